@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"net/netip"
@@ -44,10 +45,15 @@ func (n *Node) ConnectInternal() net.Conn {
 	return theirs
 }
 
+// DialInternal is ConnectInternal as a client's dialer. It ignores the address.
+func (n *Node) DialInternal(context.Context, string, string) (net.Conn, error) {
+	return n.ConnectInternal(), nil
+}
+
 // HTTPAddr returns the address for metrics and health checks; nil for none.
 func (n *Node) HTTPAddr() net.Addr { return n.http }
 
-// ClientAddr returns the address for clients.
+// ClientAddr returns the address for clients. A helper has none.
 func (n *Node) ClientAddr() net.Addr { return n.ports.clients.Addr() }
 
 // SecureAddr returns the address only for clients with TLS; nil for none.

@@ -76,7 +76,7 @@ func Open(o Options) (*Node, error) {
 	n.connect(providers)
 	n.wg.Go(func() { n.loop.run(n.stop) })
 	err = n.startTransport()
-	if err == nil {
+	if err == nil && !o.Helper {
 		err = n.startHTTP()
 	}
 	if err != nil {
@@ -84,7 +84,9 @@ func Open(o Options) (*Node, error) {
 		_ = n.wait() // err says it already
 		return nil, err
 	}
-	n.wg.Go(func() { n.accept(n.ports.clients, how) })
+	if n.ports.clients != nil {
+		n.wg.Go(func() { n.accept(n.ports.clients, how) })
+	}
 	if n.ports.secured != nil {
 		n.wg.Go(func() { n.accept(n.ports.secured, encrypted) })
 	}

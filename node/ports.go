@@ -38,6 +38,10 @@ func (p *ports) close() (err error) {
 
 // listen opens the ports, and completes this server's own row with them.
 func (n *Node) listen(rec *zab.Recovered) error {
+	if n.opt.Helper {
+		n.self = n.opt.own()
+		return n.openForServers()
+	}
 	err := n.listenForClients()
 	if err == nil {
 		err = n.listenForServers(rec)
@@ -109,19 +113,25 @@ func (n *Node) listenForServers(rec *zab.Recovered) error {
 }
 
 func (n *Node) openForServers() (err error) {
-	if n.ports.server, err = net.Listen("tcp", n.self.ServerAddress); err != nil {
-		return fmt.Errorf("cannot listen on this server's server_port %s: %w", n.self.ServerAddress, err)
-	}
-	if n.ports.leader, err = net.Listen("tcp", n.self.LeaderAddress); err != nil {
-		err = fmt.Errorf("cannot listen on this server's leader_port %s: %w", n.self.LeaderAddress, err)
-		err = errors.Join(err, n.ports.server.Close())
-		n.ports.server = nil
+	if n.ports.server, err = n.openForPeers("server_port", n.self.ServerAddress); err != nil || n.opt.Helper {
 		return err
 	}
-	if wrap := n.opt.PeerListener; wrap != nil {
-		n.ports.server, n.ports.leader = wrap(n.ports.server), wrap(n.ports.leader)
+	if n.ports.leader, err = n.openForPeers("leader_port", n.self.LeaderAddress); err != nil {
+		err = errors.Join(err, n.ports.server.Close())
+		n.ports.server = nil
 	}
-	return nil
+	return err
+}
+
+func (n *Node) openForPeers(port, address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("cannot listen on this server's %s %s: %w", port, address, err)
+	}
+	if wrap := n.opt.PeerListener; wrap != nil {
+		l = wrap(l)
+	}
+	return l, nil
 }
 
 func portOf(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().Port() }

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// Follower is a server in this process that follows a cluster without a vote.
+// Follower is a server in this process that follows a cluster without a vote. It serves no clients.
 type Follower struct {
 	*node.Node
 	visit   *visit
@@ -61,7 +61,9 @@ func (f Flags) openFollower(ctx context.Context, env *cluster.Environment) (*nod
 		return nil, nil, err
 	}
 	log := zerolog.New(zerolog.ConsoleWriter{Out: env.Stderr, NoColor: true}).Level(zerolog.ErrorLevel)
+	t.Row(c.ID).ClientPort = 0 // the others must not send clients here
 	o := nodeOptions(c, t, log)
+	o.Helper = true
 	if err := f.asJoining(&o); err != nil {
 		return nil, nil, err
 	}
@@ -71,6 +73,9 @@ func (f Flags) openFollower(ctx context.Context, env *cluster.Environment) (*nod
 	n, err := node.Open(o)
 	return n, &o, err
 }
+
+// thisProcess stands for the address of a server whose dialer needs none.
+const thisProcess = "127.0.0.1:1"
 
 // followTime bounds how long a server may take to get what the cluster has.
 const followTime = 30 * time.Minute
@@ -87,7 +92,8 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}()
-	k, err := client.Dial(ctx, client.Options{Servers: []string{f.ClientAddr().String()}, ReadOnly: true, OnState: func(client.StateChange) {}})
+	k, err := client.Dial(ctx, client.Options{Servers: []string{thisProcess}, Dialer: f.DialInternal, ReadOnly: true,
+		OnState: func(client.StateChange) {}})
 	if err != nil {
 		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
@@ -105,9 +106,11 @@ func (f *Follower) awaitLeader(ctx context.Context) error {
 			continue
 		}
 		why := "it does not answer"
-		if self, err := cluster.AskSelf(context.WithoutCancel(ctx), f.ClientAddr().String()); err == nil {
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.AskTime)
+		if self, err := client.Status(asking, f.DialInternal, thisProcess); err == nil {
 			why = self.Why
 		}
+		cancel()
 		return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
 	}
 	return nil

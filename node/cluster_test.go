@@ -32,7 +32,7 @@ func newCluster(t *testing.T, size int, change ...func(*Options)) *cluster {
 	for i := range size {
 		c.opts = append(c.opts, Options{ID: zxid.ServerID(i + 1), DataDir: t.TempDir(), Members: members, TableHash: 1,
 			ClientAddress: fmt.Sprintf("127.0.0.1:%d", ports[3*i+2]), FourLetterWords: []string{"*"}, Version: "test",
-			Log: zerolog.New(zerolog.NewTestWriter(t)).With().Int("server", i+1).Timestamp().Logger(), SegmentBytes: 1 << 20})
+			Log: zerolog.New(zerolog.NewTestWriter(t)).With().Int("server", i+1).Timestamp().Logger().Level(zerolog.DebugLevel), SegmentBytes: 1 << 20})
 	}
 	for _, f := range change {
 		for i := range c.opts {

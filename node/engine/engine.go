@@ -163,6 +163,8 @@ type Engine struct {
 	why           string          // reason for the current role, in words
 	missing       []zxid.ServerID // servers that a new cluster waits for
 	missingLogged bool
+	linked        map[zab.LinkID]zxid.ServerID // the server at the other end
+	receivedAt    uint64                       // Counters.Received when this server chose its leader
 	send          map[zab.LinkID][]zab.Message
 	sendOrder     []zab.LinkID
 	round         taken
@@ -174,7 +176,7 @@ type Engine struct {
 // New returns the engine of a server that has recovered its state. Call Start next.
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
 	e := &Engine{opt: o, host: host, disk: d, state: shared, peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
-		send: make(map[zab.LinkID][]zab.Message),
+		send: make(map[zab.LinkID][]zab.Message), linked: make(map[zab.LinkID]zxid.ServerID),
 		// No session expires early if active sessions are reported at least four times per shortest timeout.
 		sweepEvery: max(TickEvery, min(o.MinSession/4, time.Second))}
 	own, _ := wire.ParseEnsembleServer("server.1=" + o.Self.Row) // tests have rows without addresses
@@ -267,6 +269,9 @@ func (e *Engine) handle(in *event) {
 		in.do()
 	case in.seq > 0:
 		e.persisted(in)
+	}
+	if len(in.messages) > 0 && e.tracing() {
+		e.traceReceived(in.link, in.messages)
 	}
 	for _, m := range in.messages {
 		e.replica.Message(in.link, m)

@@ -28,7 +28,7 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 			e.looksSince = e.host.Now()
 		}
 	case zab.BecameFollowing:
-		e.followsSince = e.host.Now()
+		e.followsSince, e.receivedAt = e.host.Now(), e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.noteSynchronized()
 		if e.looksSince > 0 {

@@ -13,6 +13,9 @@ import (
 
 // sendAll passes messages to the transport, all messages of a link together.
 func (e *Engine) sendAll(rd *replica.Ready) {
+	if e.tracing() {
+		e.traceSent(rd)
+	}
 	for i := range rd.Election {
 		e.peers.SendElection(rd.Election[i].To, &rd.Election[i].M)
 	}
@@ -41,7 +44,12 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 
 // ElectionMessage implements peer.Handler.
 func (e *Engine) ElectionMessage(m *election.Message) {
-	e.Post(func() { e.replica.Election().Step(m) })
+	e.Post(func() {
+		if e.tracing() {
+			e.traceElection(m.From, e.opt.Self.ID, m)
+		}
+		e.replica.Election().Step(m)
+	})
 }
 
 // Refused implements peer.Handler.
@@ -49,7 +57,10 @@ func (e *Engine) Refused(id zxid.ServerID) { e.Post(func() { e.replica.Election(
 
 // LinkUp implements peer.Handler.
 func (e *Engine) LinkUp(id zab.LinkID, server zxid.ServerID, inc zab.Incarnation) {
-	e.Post(func() { e.replica.Core().LinkUp(id, server, inc) })
+	e.Post(func() {
+		e.linked[id] = server
+		e.replica.Core().LinkUp(id, server, inc)
+	})
 }
 
 // LinkDown implements peer.Handler.
@@ -57,6 +68,7 @@ func (e *Engine) LinkDown(id zab.LinkID, why error) {
 	e.Post(func() {
 		e.opt.Log.Debug().Uint64("link", uint64(id)).AnErr("why", why).Msg("link down")
 		e.replica.Core().LinkDown(id)
+		delete(e.linked, id)
 	})
 }
 

@@ -72,6 +72,9 @@ func (e *Engine) logEvent(ev *zab.Event) {
 	if ev.Count != 0 {
 		l = l.Int(how.count, ev.Count)
 	}
+	if ev.Kind == zab.ServingStarted && !e.replica.Core().IsLeader() {
+		l = l.Uint64("downloaded_records", e.Counters.Received.Load()-e.receivedAt)
+	}
 	l.Msg(how.text)
 }
 

@@ -121,6 +121,7 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 		e.peers.CloseLink(id)
 		return
 	}
+	e.traceSnapshot(e.opt.Self.ID, e.linked[id], z)
 	e.peers.SendSnapshot(id, z, raw, raw.Size, func(err error) {
 		_ = raw.Close()
 		if err != nil {
@@ -157,6 +158,7 @@ func (s *snapshotSink) Finish() error {
 		return err
 	}
 	s.e.Post(func() {
+		s.e.traceSnapshot(s.e.linked[s.id], s.e.opt.Self.ID, a.Zxid)
 		if s.e.replica.Core().SnapshotReceived(s.id, received) {
 			s.e.disk.Offer(s.id, a)
 		}

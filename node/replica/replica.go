@@ -27,6 +27,15 @@ const (
 	HandOverCall zab.Kind = zab.PassThrough + 3
 )
 
+// KindName returns the name of any message on leader_port in logs and documentation.
+func KindName(k zab.Kind) string {
+	names := [...]string{"transaction_request", "session_touch", "election_call", "handoff_call"}
+	if k >= zab.PassThrough && int(k-zab.PassThrough) < len(names) {
+		return names[k-zab.PassThrough]
+	}
+	return k.String()
+}
+
 // Options do not change while a Replica runs.
 type Options struct {
 	Zab            zab.Options

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// At level trace, a server logs each message that it sends to or receives from another server: its name, both
+// servers, an epoch and a counter. It never logs a message's bytes, which hold the clients' data.
+
+// tracing is asked once for a batch of messages, so that a server pays nothing for each of them at other levels.
+func (e *Engine) tracing() bool {
+	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
+}
+
+func (e *Engine) trace(from, to zxid.ServerID, z zxid.Zxid) *zerolog.Event {
+	return e.opt.Log.Trace().Uint32("from", uint32(from)).Uint32("to", uint32(to)).
+		Uint32("epoch", uint32(z.Epoch())).Uint64("counter", uint64(z.Counter()))
+}
+
+func (e *Engine) traceSent(rd *replica.Ready) {
+	for i := range rd.Election {
+		e.traceElection(e.opt.Self.ID, rd.Election[i].To, &rd.Election[i].M)
+	}
+	for i := range rd.Send {
+		e.traceMessage(e.opt.Self.ID, e.linked[rd.Send[i].Link], &rd.Send[i].M)
+	}
+}
+
+func (e *Engine) traceReceived(link zab.LinkID, messages []*zab.Message) {
+	for _, m := range messages {
+		e.traceMessage(e.linked[link], e.opt.Self.ID, m)
+	}
+}
+
+func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
+	line := e.trace(from, to, m.Last)
+	if m.Leader != 0 {
+		line.Uint32("leader", uint32(m.Leader))
+	}
+	line.Msg(m.Kind.String())
+}
+
+// traceMessage logs the zxid that a message is about. A proposal is about its last record, as the acknowledgement
+// that answers it. A message about an epoch has counter 0.
+func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
+	about, records := max(m.Zxid, m.Commit), 0
+	switch {
+	case m.Kind == zab.NackEpoch:
+		about = zxid.New(m.Accepted, 0)
+	case m.Kind == zab.NewEpoch || about == 0 && m.Epoch != 0:
+		about = zxid.New(m.Epoch, 0)
+	case about == 0 && m.Kind >= zab.PassThrough:
+		about = zxid.New(e.replica.Core().Last().Epoch(), 0)
+	}
+	for _, run := range m.Runs {
+		for r, err := record.Decode(run); err == nil; r, err = record.Decode(run) {
+			about, records, run = r.Zxid, records+1, run[len(r.Raw):]
+		}
+	}
+	line := e.trace(from, to, about)
+	if records > 0 {
+		line.Int("records", records)
+	}
+	line.Msg(replica.KindName(m.Kind))
+}
+
+func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
+	e.trace(from, to, z).Msg("snapshot")
+}

@@ -1,23 +1,40 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that the system tests need: ZooKeeper and its clients, a Kerberos server, Prometheus,
-# a browser. Does nothing if all are installed.
+# Installs the Debian packages that 'make test-all' needs: ZooKeeper and its clients, Maven, a Kerberos server, Prometheus,
+# a browser. It names them first, and neither starts nor enables their services. Does nothing if all are installed.
 set -euo pipefail
-packages=(default-jdk-headless python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
-  krb5-kdc krb5-admin-server krb5-user tmux chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap systemd-container nftables openssh-client)
-complete() {
-  local program
-  for program in javac krb5kdc kinit tmux chromium prometheus promtool rpm gcc dpkg-source debootstrap systemd-nspawn nft scp; do
-    command -v "$program" >/dev/null || return 1
-  done
-  [ -e /usr/share/zookeeper/bin/zkCli.sh ] && [ -e /usr/share/java/curator-recipes.jar ] && [ -e /usr/include/openssl/ssl.h ] &&
-    /usr/bin/python3 -c 'import kazoo, puresasl, kerberos' 2>/dev/null
-}
-if complete; then exit 0; fi
+packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
+  krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
+  systemd-container nftables iproute2 openssh-client)
+services=(krb5-kdc krb5-admin-server prometheus) # each has the name of its package
+
+installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
+missing=()
+for package in "${packages[@]}"; do installed "$package" || missing+=("$package"); done
+[ ${#missing[@]} -gt 0 ] || exit 0
 if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
-  echo "Some system tests will be skipped. They need these packages, which only root can install with apt-get: ${packages[*]}" >&2
-  [ -z "${CI:-}" ] # CI skips nothing
-  exit
+  echo "These Debian packages are missing: ${missing[*]}" >&2
+  echo "Install them with 'sudo systemtest/install.sh'. 'make test' needs none of them." >&2
+  exit 1
 fi
+
+# Debian starts a service when it installs the package, unless policy-rc.d forbids it, and enables it in any case.
+policy=/usr/sbin/policy-rc.d
+new_services=()
+for service in "${services[@]}"; do installed "$service" || new_services+=("$service"); done
+disable_services() {
+  local service
+  for service in "${new_services[@]}"; do
+    rm -f /etc/systemd/system/*.wants/"$service.service"
+    if [ -e "/etc/init.d/$service" ]; then update-rc.d "$service" disable >/dev/null 2>&1 || true; fi
+  done
+  rm -f "$policy"
+  if [ -e "$policy.before-zabkeeper" ]; then mv "$policy.before-zabkeeper" "$policy"; fi
+}
+if [ -e "$policy" ]; then mv -n "$policy" "$policy.before-zabkeeper"; fi
+trap disable_services EXIT
+printf '#!/bin/sh\nexit 101\n' >"$policy"
+chmod +x "$policy"
+
+echo "Installing Debian packages, without starting or enabling a service: ${missing[*]}"
 apt-get update -qq
-echo "Installing Debian packages: ${packages[*]}"
-DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${packages[@]}" | awk '/^Need to get|disk space/ { print; fflush() }'
+DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}" | awk '/^Need to get|disk space/ { print; fflush() }'

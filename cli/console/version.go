@@ -3,24 +3,17 @@ package console
 import (
 	"cmp"
 	"runtime/debug"
-	"strings"
 	"time"
 )
 
-// release is the version of a release or package, which the linker sets.
+// number is the version of this source. The Makefile reads it from this line.
+const number = "0.4.0"
+
+// release is another version for a package or a preview, which the linker sets.
 var release string
 
 // Version is the version of this program.
-var Version = cmp.Or(release, moduleVersion(), "development")
-
-// moduleVersion returns the version that 'go install' and 'go build' note, or "".
-func moduleVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "(devel)" {
-		return ""
-	}
-	return strings.TrimPrefix(info.Main.Version, "v")
-}
+var Version = cmp.Or(release, number)
 
 // Built returns when the code of this program was committed. It is not the time of the build, so
 // that the same code always gives the same program.

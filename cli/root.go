@@ -39,11 +39,18 @@ var groups = []struct {
 // the exit status: 0 for success, 1 if something failed, 2 for a mistake in the
 // command line, 3 if no server could be reached.
 func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	output := console.NewOutput(stdout)
 	env := &cluster.Environment{
-		Streams: console.Streams{Stdin: stdin, Stdout: stdout, Stderr: stderr}, Cluster: &cluster.Flags{}}
+		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{}}
 	root := newRootCommand(env)
 	root.SetArgs(shell.Arguments(root, shell.ZooKeeperFlags(args)))
 	ran, err := root.ExecuteContextC(context.Background())
+	if lost := output.Lost(); lost != nil {
+		err = withLostOutput(err, lost)
+	}
+	if rest := ran.Flags().Args(); err == nil && !ran.Runnable() { // a topic of the help
+		err = unknownCommand(ran, rest)
+	}
 	var failed *console.ExitError
 	switch {
 	case err == nil:
@@ -65,6 +72,19 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", console.PlainWords(failed.Cause))
 	}
 	return failed.Status
+}
+
+// withLostOutput returns the result of a command that ended with err after a write to its output had failed.
+func withLostOutput(err, lost error) error {
+	failed, ok := errors.AsType[*console.ExitError](err)
+	if !ok || failed.Status == 0 {
+		failed = &console.ExitError{Status: console.StatusFailed}
+	}
+	cause := fmt.Errorf("the output is incomplete: %w", lost)
+	if failed.Cause != nil && !errors.Is(failed.Cause, lost) {
+		cause = fmt.Errorf("%w; %w", failed.Cause, cause)
+	}
+	return &console.ExitError{Status: failed.Status, Cause: cause}
 }
 
 func newRootCommand(env *cluster.Environment) *cobra.Command {
@@ -98,13 +118,20 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 	root.SetHelpCommand(newHelpCommand())
 	root.AddCommand(newManualCommand(env), newVersionCommand(env),
 		&cobra.Command{Use: "clusters", Short: "How commands find their servers", Long: cluster.Help()})
-	for _, c := range append(root.Commands(), root) {
-		if c.HasSubCommands() { // without one of them, it prints its help
-			c.Args = unknownCommand
-			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
-		}
-	}
+	root.InitDefaultCompletionCmd()
+	refuseUnknownCommands(root)
 	return root
+}
+
+// refuseUnknownCommands keeps cobra from answering a mistyped subcommand with the help text and status 0.
+func refuseUnknownCommands(c *cobra.Command) {
+	if c.HasSubCommands() { // without one of them, it prints its help
+		c.Args = unknownCommand
+		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+	}
+	for _, sub := range c.Commands() {
+		refuseUnknownCommands(sub)
+	}
 }
 
 // unknownCommand returns an error with a suggestion if there is an argument, as it is no subcommand.

@@ -55,8 +55,17 @@ func Exit(status int, cause error) error {
 
 // Terminal reports whether a stream is a terminal, and returns its file.
 func Terminal(stream any) (*os.File, bool) {
+	if w, ok := stream.(io.Writer); ok {
+		stream = Direct(w)
+	}
 	f, ok := stream.(*os.File)
 	return f, ok && term.IsTerminal(int(f.Fd()))
+}
+
+// InputWaits reports whether a file or pipe has bytes to read. It neither waits nor takes them.
+func InputWaits(in io.Reader) bool {
+	f, terminal := Terminal(in)
+	return f != nil && !terminal && unreadBytes(f) > 0
 }
 
 // Colours tells whether to colour text.

@@ -10,7 +10,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 )
 
 // Format is how a command prints its result: the value of the flag --output.
@@ -63,30 +62,15 @@ func (f Format) Write(w io.Writer, v any) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
+	out := text.Bytes()
+	var err error
 	if f == YAML {
-		var document yaml.Node
-		if err := yaml.Unmarshal(text.Bytes(), &document); err != nil { // JSON is YAML
-			return err
-		}
-		useBlockStyle(&document)
-		text.Reset()
-		text.WriteString("---\n")
-		lines := yaml.NewEncoder(&text)
-		lines.SetIndent(2)
-		if err := errors.Join(lines.Encode(&document), lines.Close()); err != nil {
+		if out, err = toYAML(out); err != nil {
 			return err
 		}
 	}
-	_, err := w.Write(text.Bytes())
+	_, err = w.Write(out)
 	return err
-}
-
-// useBlockStyle drops JSON's braces and quotes wherever YAML can do without them.
-func useBlockStyle(n *yaml.Node) {
-	n.Style = 0
-	for _, child := range n.Content {
-		useBlockStyle(child)
-	}
 }
 
 // Table aligns the columns of rows, in which tabs separate them, and returns the lines.

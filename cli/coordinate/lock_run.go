@@ -38,7 +38,7 @@ func (l *lockedCommand) run(held *recipes.Held) (status int, lost bool, err erro
 	}()
 	_, onTerminal := console.Terminal(l.env.Stdin)
 	cmd := exec.Command(l.args[0], l.args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = l.env.Stdin, l.env.Stdout, l.env.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = l.env.Stdin, console.Direct(l.env.Stdout), l.env.Stderr
 	cmd.Env = append(os.Environ(), fencingVariable+"="+strconv.FormatInt(held.Token(), 10))
 	// Signals to a process group also reach the command's children. But a group
 	// of its own could not read from the terminal.

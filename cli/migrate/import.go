@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -53,11 +54,15 @@ continue.`,
 				return err
 			}
 			defer in.Close() //nolint:errcheck // it was only read
+			nodes := bufio.NewReader(in)
+			if _, err := nodes.Peek(1); errors.Is(err, io.EOF) {
+				return console.Failed(nothingToImport(args))
+			}
 			if im.k, err = cluster.Dial(c.Context(), env, args); err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
 			defer cluster.Close(im.k)
-			err = subtree.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(in), func(changes []*subtree.Change) error {
+			err = subtree.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
 				return im.apply(c.Context(), changes)
 			})
 			summary := "%d created, %d changed, %d different and kept\n"
@@ -85,6 +90,15 @@ func exported(env *cluster.Environment, args []string) (io.ReadCloser, []string,
 		return nil, nil, errors.New("name the file with the export, or ZooKeeper's data directory")
 	}
 	return io.NopCloser(env.Stdin), args, nil
+}
+
+// nothingToImport explains an empty input. An export has at least one node, so it has failed, or the argument that was taken
+// for the target is a mistyped file.
+func nothingToImport(target []string) error {
+	if len(target) > 0 && !cluster.NamesServer(target[0]) {
+		return fmt.Errorf("nothing to import: there is no file or directory %s, and the input is empty", target[0])
+	}
+	return errors.New("nothing to import: the input is empty")
 }
 
 // apply prints changes, and makes those that it may.

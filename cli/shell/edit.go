@@ -13,6 +13,7 @@ import (
 
 	"github.com/pmezard/go-difflib/difflib"
 
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -82,7 +83,7 @@ func (sh *shell) read(ctx context.Context, path string) (data []byte, stat clien
 func (sh *shell) runEditor(file string) error {
 	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 	c := exec.Command("sh", "-c", editor+` "$1"`, "sh", file)
-	c.Stdin, c.Stdout, c.Stderr = sh.Stdin, sh.Stdout, sh.Stderr
+	c.Stdin, c.Stdout, c.Stderr = sh.Stdin, console.Direct(sh.Stdout), sh.Stderr
 	if err := c.Run(); err != nil {
 		return fmt.Errorf("the editor %q failed, and nothing was changed: %w", editor, err)
 	}

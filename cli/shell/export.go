@@ -35,7 +35,7 @@ copy a tree from one cluster to another:
 			}
 			defer cluster.Close(k)
 			nodes, denied := 0, 0
-			enc := json.NewEncoder(env.Stdout)
+			enc := json.NewEncoder(newScreen(env.Stdout))
 			enc.SetEscapeHTML(false)
 			err = subtree.Export(c.Context(), k, "/", func(n *subtree.Node) error {
 				nodes++

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -66,7 +69,7 @@ func (sh *shell) addTimeout(cmd *cobra.Command) {
 
 func shellCommand(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "cli [HOST:PORT[,HOST:PORT...][/CHROOT]] [COMMAND [ARGUMENT...]]",
+		Use:     "cli [HOST PORT | HOST:PORT[,HOST:PORT...][/CHROOT]] [COMMAND [ARGUMENT...]]",
 		Aliases: []string{"shell"},
 		Short:   "Run commands at a prompt, from a script, or one at a time",
 		Long: `Connect to a zabkeeper or ZooKeeper cluster and run commands: the one among the
@@ -76,6 +79,7 @@ lists them.
 Exit status: 0 if every command succeeded, 1 if one failed, 2 for a mistake in the
 command line, 3 if no server could be reached.`,
 		Example: `  zabkeeper cli
+  zabkeeper cli 127.0.0.1 2181 < input.txt
   zabkeeper cli localhost:2181 getAcl /a
   zabkeeper cli n1:2181,n2:2181,n3:2181/app < script.txt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -113,6 +117,9 @@ command line, 3 if no server could be reached.`,
 
 // addressFirst separates the optional address from the command. Flags may stand between the two.
 func addressFirst(cmd *cobra.Command, args []string) (address string, words []string, err error) {
+	if len(args) > 1 && commandNamed(args[0]) == nil && !cluster.HasPort(args[0]) && portWord.MatchString(args[1]) {
+		args = append([]string{net.JoinHostPort(strings.Trim(args[0], "[]"), args[1])}, args[2:]...)
+	}
 	if last := len(args) - 1; last >= 0 && last < 2 && strings.Contains(args[last], " ") { // a whole line in quotation marks
 		if line, _, err := splitWords(args[last], 0); err == nil && len(line) > 0 && commandNamed(line[0]) != nil {
 			args = append(args[:last:last], line...)
@@ -128,14 +135,29 @@ func addressFirst(cmd *cobra.Command, args []string) (address string, words []st
 		}
 		words = cmd.Flags().Args()
 	}
-	if len(words) == 0 || commandNamed(words[0]) != nil {
+	if len(words) > 0 && commandNamed(words[0]) != nil {
 		return address, words, nil
+	}
+	if last := args[len(args)-1]; isInputFile(last) {
+		return "", nil, fmt.Errorf("%s is a file; to run its commands, write < %[1]s", last)
+	}
+	if len(words) == 0 {
+		return address, nil, nil
 	}
 	wrong := words[0]
 	if !strings.ContainsAny(address, ".:,/") && didYouMean(address) != "" {
 		wrong = address
 	}
 	return "", nil, fmt.Errorf("unknown command %q%s", wrong, didYouMean(wrong))
+}
+
+// portWord is the second word of the address HOST PORT.
+var portWord = regexp.MustCompile(`^\d+(/.*)?$`)
+
+// isInputFile reports whether an argument names a file, and does not look like the name of a host.
+func isInputFile(arg string) bool {
+	info, err := os.Stat(arg)
+	return err == nil && info.Mode().IsRegular() && (cluster.IsPath(arg) || strings.HasSuffix(arg, ".txt"))
 }
 
 // topLevelCommand wraps a command of the shell as a command of zabkeeper itself.

@@ -58,9 +58,7 @@ type shell struct {
 }
 
 func newShell(env *cluster.Environment) *shell {
-	_, terminal := console.Terminal(env.Stdout)
-	out := &screen{w: env.Stdout, terminal: terminal}
-	return &shell{Streams: env.Streams, flags: env.Cluster, out: out, printWatches: true}
+	return &shell{Streams: env.Streams, flags: env.Cluster, out: newScreen(env.Stdout), printWatches: true}
 }
 
 // run runs the command in words. Without one it runs what is typed or piped in.
@@ -243,7 +241,11 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	if err != nil {
 		return sh.fail(label, sh.explain(ctx, c, in, err))
 	}
-	return sh.report(label, res)
+	err = sh.report(label, res)
+	if err != nil && !sh.out.failed() { // package cli reports a failed write
+		return sh.fail(label, err)
+	}
+	return err
 }
 
 func (sh *shell) report(label string, res result) error {
@@ -295,12 +297,22 @@ type screen struct {
 	terminal bool
 }
 
+func newScreen(w io.Writer) *screen {
+	_, terminal := console.Terminal(w)
+	return &screen{w: w, terminal: terminal}
+}
+
 func (s *screen) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.terminal {
 		return s.w.Write(p)
 	}
-	_, err := io.WriteString(s.w, printable.Text(string(p)))
+	_, err := io.WriteString(s.w, printable.Text(strings.ReplaceAll(string(p), "\r\n", "\n")))
 	return len(p), err
+}
+
+func (s *screen) failed() bool {
+	o, ok := s.w.(*console.Output)
+	return ok && o.Lost() != nil
 }

@@ -320,7 +320,7 @@ func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) 
 		return nil
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.data), sh.Stdout, sh.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.data), console.Direct(sh.Stdout), sh.Stderr
 	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)
 	if c.Version != nil {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", *c.Version))

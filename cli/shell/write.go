@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -69,6 +70,9 @@ func (sh *shell) data(in *input) ([]byte, error) {
 	case file != "":
 		return os.ReadFile(file)
 	case !ok:
+		if sh.mode == oneCommand && console.InputWaits(sh.Stdin) {
+			_, _ = fmt.Fprintln(sh.Stderr, "standard input is not stored; to store it, write - as DATA")
+		}
 		return nil, nil
 	}
 	if file, at := strings.CutPrefix(text, "@"); at && sh.mode == oneCommand {

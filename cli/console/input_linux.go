@@ -1,0 +1,15 @@
+package console
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+func unreadBytes(f *os.File) int64 {
+	var n int
+	if raw, err := f.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCINQ) }) // 0 for what has no answer
+	}
+	return int64(n)
+}

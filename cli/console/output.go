@@ -1,0 +1,42 @@
+package console
+
+import (
+	"io"
+	"sync/atomic"
+)
+
+// Output is a standard output that remembers its first failed write, so that no command can lose output and
+// still report success.
+type Output struct {
+	w    io.Writer
+	lost atomic.Pointer[error]
+}
+
+// NewOutput returns an Output that writes to w.
+func NewOutput(w io.Writer) *Output { return &Output{w: w} }
+
+func (o *Output) Write(p []byte) (int, error) {
+	n, err := o.w.Write(p)
+	if err != nil {
+		first := err
+		o.lost.CompareAndSwap(nil, &first)
+	}
+	return n, err
+}
+
+// Lost returns the error of the first write that failed, or nil.
+func (o *Output) Lost() error {
+	if err := o.lost.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Direct returns the stream behind an Output, and any other stream as it is. A child process needs it to inherit the
+// file or terminal instead of a pipe.
+func Direct(w io.Writer) io.Writer {
+	if o, ok := w.(*Output); ok {
+		return o.w
+	}
+	return w
+}

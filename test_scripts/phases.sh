@@ -14,7 +14,7 @@ export ZABKEEPER_FLAGS="--faults none"
 say() { printf '\n== %s\n' "$*"; }
 make --no-print-directory build >/dev/null
 
-cli() { timeout 30 bin/zabkeeper cli "$@"; }
+cli() { bin/zabkeeper cli --timeout 30s "$@"; }
 fault() { bin/zabkeeper fault "$(address "$1")" "$2" >/dev/null; }
 
 # leader prints the number of the leader.
@@ -65,8 +65,9 @@ slow() {
   local begin=$SECONDS
   echo "create /slow-1 entry" >&3
   sleep $((phase - 1))
-  for n in 1 2 3; do if has "$n" /slow-1; then failed "server $n has the entry before its proposal phase is over"; fi; done
-  if answered /slow-1; then failed "the entry was acknowledged before its proposal phase is over"; fi
+  early() { [ $((SECONDS - begin)) -lt "$phase" ]; } # a busy machine may take the whole phase to look
+  for n in 1 2 3; do if has "$n" /slow-1 && early; then failed "server $n has the entry before its proposal phase is over"; fi; done
+  if answered /slow-1 && early; then failed "the entry was acknowledged before its proposal phase is over"; fi
   echo "after $((SECONDS - begin)) s of $phase: no server has committed the entry"
   within 10 answered /slow-1 || failed "the entry was not committed"
   echo "after $((SECONDS - begin)) s: committed and acknowledged"
@@ -116,7 +117,7 @@ cut() {
   fault "$a" drop
   local n writers=()
   for n in 1 2 3; do
-    timeout $((phase + 1)) bin/zabkeeper cli "$(address "$n")" create "/cut-$n" entry >/dev/null 2>&1 &
+    bin/zabkeeper cli --timeout $((phase + 1))s "$(address "$n")" create "/cut-$n" entry >/dev/null 2>&1 &
     writers+=($!)
   done
   for n in 1 2 3; do if wait "${writers[$((n - 1))]}"; then failed "server $n committed an entry"; fi; done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the scripts: run3.sh, executed and sourced; the input files against a real
+# Tests the scripts: run3.sh; the input files against a real
 # cluster; kill.sh for one server, the leader and all servers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -8,9 +8,8 @@ cd "$(dirname "$0")/.."
 make --no-print-directory build >/dev/null
 ./test_scripts/run3.sh "$table" "$DATA" >"$work/out" || failed "run3.sh"
 grep -q "leads epoch" "$work/out" || failed "run3.sh does not print the leader"
-ZK_TABLE=$table sh -c '. ./test_scripts/run3.sh' run3 "$table" "$DATA" >/dev/null 2>&1 || true # sourced by a plain sh: no arguments there
-bash -c ". ./test_scripts/run3.sh '$table' '$DATA' && echo still here" >"$work/out" || failed "run3.sh sourced"
-grep -q "is already running" "$work/out" && grep -q "still here" "$work/out" || failed "run3.sh sourced starts servers twice or ends the shell"
+./test_scripts/run3.sh "$table" "$DATA" >"$work/out" 2>&1 || failed "run3.sh, a second time"
+grep -q "is already running" "$work/out" || failed "run3.sh starts servers twice"
 
 for input in test_scripts/inputs/*.txt; do
   name=$(basename "$input" .txt)

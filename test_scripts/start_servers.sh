@@ -9,12 +9,13 @@
 # of the cluster follow the new table. Process IDs are in DATA_DIR/N.pid, logs in DATA_DIR/N.log. ZABKEEPER_FLAGS can
 # have additional flags for the servers.
 set -euo pipefail
+unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
-[ $# -ge 2 ] || { sed -n '2,/^set /{/^#/s/^# \{0,1\}//p}' "$0" >&2; exit 2; }
+[ $# -ge 2 ] || { sed -n '2,/^set /{/^#/s/^# \{0,1\}//p;}' "$0" >&2; exit 2; }
 table=$1 data=$2
 shift 2
 [ -f "$table" ] || { echo "node table $table does not exist" >&2; exit 2; }
-binary=${ZABKEEPER:-$here/../bin/zabkeeper}
+. "$here/processes.sh"
 [ -x "$binary" ] || make -C "$here/.." --no-print-directory build >&2
 "$binary" config check --nodes "$table" >&2
 mkdir -p "$data"
@@ -24,23 +25,18 @@ table=$(cd "$(dirname "$table")" && pwd)/$(basename "$table")
 servers() { { "$binary" status --nodes "$1" --timeout 1ms -o json 2>/dev/null || true; } | grep -o '"number":[0-9]*' | cut -d: -f2 | sort -nu; }
 echo "$table" >"$data/table"
 
-# running N [TABLE]: server N runs from this data directory, and with this table.
-running() {
-  local pid
-  pid=$(cat "$data/$1.pid" 2>/dev/null) || return 1
-  { tr '\0' ' ' <"/proc/$pid/cmdline"; } 2>/dev/null | grep -F -- "--data $data/$1 " | grep -qF -- "${2:+--nodes $2 }"
-}
+running() { pid "$1" >/dev/null; }
 
 start() {
+  echo "$table" >"$data/$1.table"
   # shellcheck disable=SC2086
-  setsid nohup "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-} >>"$data/$1.log" 2>&1 </dev/null &
-  echo $! >"$data/$1.pid"
-  echo "server $1 started (process $!, log $data/$1.log)"
+  launch "$1" "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-}
+  echo "server $1 started (process $(cat "$data/$1.pid" "$data/$1.ended" 2>/dev/null), log $data/$1.log)"
 }
 
 # await WHAT N...: waits until WHAT is true for the answer of 'zabkeeper status' and these servers.
 await() {
-  local what=$1 n
+  local what=$1 n i
   shift
   for ((i = 0; i < 300; i++)); do
     status=$("$binary" status --nodes "$table" 2>/dev/null) || true # the leader may be no longer in the table
@@ -70,12 +66,12 @@ serving() {
 settled() { serving "$@" && grep -q "leads epoch" <<<"$status" && ! grep -q "node table" <<<"$status"; }
 
 numbers=("$@")
-if [ $# -eq 0 ]; then mapfile -t numbers < <(servers "$table"); fi
+if [ $# -eq 0 ]; then read -ra numbers <<<"$(servers "$table" | tr '\n' ' ')"; fi
 for n in "${numbers[@]}"; do
-  if running "$n" "$table"; then
+  if running "$n" && [ "$(cat "$data/$n.table" 2>/dev/null)" = "$table" ]; then
     echo "server $n is already running (process $(cat "$data/$n.pid"))"
   elif running "$n"; then
-    DATA=$data "$here/kill.sh" "$n" TERM
+    bash "$here/signal_servers.sh" "$data" "$n" TERM
     start "$n"
     await serving "$n"
   else
@@ -85,6 +81,6 @@ done
 await settled "${numbers[@]}"
 for f in "$data"/*.pid; do
   n=$(basename "$f" .pid)
-  if ! servers "$table" | grep -qx "$n"; then DATA=$data "$here/kill.sh" "$n" TERM; fi # it is no longer a member
+  if ! servers "$table" | grep -qx "$n"; then bash "$here/signal_servers.sh" "$data" "$n" TERM; fi # it is no longer a member
 done
 echo "$status"

@@ -1,0 +1,39 @@
+# What start_servers.sh and signal_servers.sh know about the servers' processes. They set $here and $data. It needs
+# neither /proc, ps nor setsid, and works with the bash 3.2 of macOS.
+binary=${ZABKEEPER:-$here/../bin/zabkeeper}
+
+# launch N COMMAND...: runs server N in a process group of its own, so that neither Ctrl-C nor a closed terminal ends it.
+# The shell around the server removes N.pid when the server ends.
+launch() {
+  local n=$1 i
+  shift
+  rm -f "$data/$n.pid" "$data/$n.ended"
+  (
+    set -m
+    (
+      set +em
+      trap '' HUP
+      "$@" &
+      server=$!
+      echo $server >"$data/$n.pid"
+      wait $server
+      if [ "$(cat "$data/$n.pid" 2>/dev/null)" = $server ]; then mv "$data/$n.pid" "$data/$n.ended" 2>/dev/null; fi
+    ) >>"$data/$n.log" 2>&1 </dev/null &
+  )
+  for ((i = 0; i < 1000; i++)); do
+    if pid "$n" >/dev/null || [ -e "$data/$n.ended" ]; then return; fi
+    sleep 0.01
+  done
+}
+
+# pid N prints the process ID of server N, and fails if it does not run. After a reboot, the ID may be that of another
+# program, so it compares the command line wherever the system shows it.
+pid() {
+  local p line
+  p=$(cat "$data/$1.pid" 2>/dev/null) && kill -0 "$p" 2>/dev/null || return 1
+  line=$({ tr '\0' ' ' <"/proc/$p/cmdline" || ps -ww -o args= -p "$p"; } 2>/dev/null) || true
+  case "$line " in
+    " " | *"--data $data/$1 "*) echo "$p" ;;
+    *) return 1 ;;
+  esac
+}

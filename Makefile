@@ -1,12 +1,14 @@
 # The targets for people who work on zabkeeper. They only need Go, unless the description says otherwise.
 SHELL := /bin/bash
-VERSION := $(or $(patsubst v%,%,$(shell git describe --tags 2>/dev/null)),0.0.0+$(shell git rev-list --count HEAD 2>/dev/null).$(shell git rev-parse --short HEAD 2>/dev/null))
+VERSION := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cli/console/version.go)
 LINT_VERSION := 2.12.2
 VULNCHECK_VERSION := v1.11.0
 NFPM_VERSION := v2.47.0
 GORELEASER_VERSION := v2.17.0
 GO_BUILD := CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X github.com/zabkeeper/zabkeeper/cli/console.release=$(VERSION)"
-TOOLS := $(CURDIR)/bin/tools
+# Relative, because make cannot have a space in the name of a target.
+TOOLS := bin/tools
+GO_INSTALL := GOBIN="$(CURDIR)/$(TOOLS)" go install
 ARCHITECTURES ?= $(shell go env GOARCH)
 FUZZTIME ?= 10s
 PREFIX ?= /usr/local
@@ -28,7 +30,7 @@ faults cycles failover: ROUNDS ?= 1
 migrations: ROUNDS ?= 20
 bench-compare: ROUNDS ?= 5
 
-.PHONY: help build install files packages release manifests try test check layout lint vulncheck coverage site fuzz bench bench-compare mutants faults cycles failover migrations applications upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint vulncheck coverage site fuzz bench bench-compare mutants faults cycles failover migrations applications upstream run stop clients clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z][a-z -]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -49,6 +51,9 @@ files: build
 	bin/zabkeeper completion bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/zabkeeper
 	bin/zabkeeper completion zsh >$(DESTDIR)$(PREFIX)/share/zsh/site-functions/_zabkeeper
 	bin/zabkeeper completion fish >$(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/zabkeeper.fish
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/zabkeeper README.md CHANGELOG.md
+	cp -R docs $(DESTDIR)$(PREFIX)/share/doc/zabkeeper
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/zabkeeper packaging/monitoring/alerts.yaml packaging/monitoring/dashboard.json
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/lib/systemd/system
 	bin/zabkeeper manual $(DESTDIR)$(PREFIX)/share/man/man1
 	sed 's|/usr/local|$(PREFIX)|' packaging/zabkeeper.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper.service
@@ -56,7 +61,7 @@ files: build
 	sed -E 's/^([a-z_]+ = |\[[a-z0-9_]+\]$$)/#\1/' config/sample.toml >bin/server.toml
 
 $(TOOLS)/nfpm:
-	GOBIN=$(TOOLS) go install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
+	$(GO_INSTALL) github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 
 packages: $(TOOLS)/nfpm ## build a .deb and a .rpm of this commit in bin/packages, for all ARCHITECTURES (this machine's)
 	rm -rf bin/root bin/packages
@@ -71,7 +76,7 @@ packages: $(TOOLS)/nfpm ## build a .deb and a .rpm of this commit in bin/package
 	done
 
 $(TOOLS)/goreleaser:
-	GOBIN=$(TOOLS) go install github.com/goreleaser/goreleaser/v2@$(GORELEASER_VERSION)
+	$(GO_INSTALL) github.com/goreleaser/goreleaser/v2@$(GORELEASER_VERSION)
 
 release: $(TOOLS)/goreleaser ## build everything that a release publishes in bin/release, and publish nothing
 	$(TOOLS)/goreleaser release --snapshot --clean
@@ -82,12 +87,15 @@ manifests: ## generate plain Kubernetes manifests from the chart, and check both
 try: build ## start three servers, use them, kill the leader, and leave the cluster running
 	./test_scripts/try.sh
 
-test: ## run everything that CI runs: lint, layout, unit and race tests, scripts, other clients
+test: ## run the tests that need only Go and make: unit tests, simulator seeds, the scripts, real clusters
+	./tools/tests.sh
+
+test-all: test ## run what CI runs; as root on Debian, it installs ZooKeeper, Java, Kerberos, a browser and more (840 MB)
 	./tools/all_tests.sh
 
 # Some tests wait, so more packages than processors run at a time.
 check: ## run the quick checks: vet, format, layout and unit tests; no root, no real clusters
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "these files need gofmt"; exit 1; }
+	@! find . -path ./bin -prune -o -name '*.go' -exec gofmt -l {} + | grep . || { echo "these files need gofmt"; exit 1; }
 	go vet ./...
 	go test -p 4 $$(go list ./... | grep -vE '/(systemtest|tools)/')
 
@@ -97,15 +105,15 @@ layout: ## check imports, pure packages, names, sizes, package comments, and the
 $(TOOLS)/golangci-lint:
 	@if command -v micromamba >/dev/null; then \
 	  echo "downloading golangci-lint from conda-forge (13 MB)"; \
-	  micromamba create -y -q -p $(TOOLS)/lint --override-channels -c conda-forge golangci-lint=$(LINT_VERSION) && ln -s lint/bin/golangci-lint $@; \
+	  micromamba create -y -q -p "$(CURDIR)/$(TOOLS)/lint" --override-channels -c conda-forge golangci-lint=$(LINT_VERSION) && ln -s lint/bin/golangci-lint $@; \
 	else \
 	  echo "building golangci-lint from source, which takes some minutes (seconds with micromamba)"; \
-	  GOBIN=$(TOOLS) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION); \
+	  $(GO_INSTALL) github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION); \
 	fi
 
 # The linter's cache remembers absolute paths, so each checkout has its own.
 lint: $(TOOLS)/golangci-lint ## run golangci-lint with .golangci.yml
-	GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
+	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint" $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
 
 vulncheck: ## look for known vulnerabilities in dependencies at vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...

@@ -122,6 +122,18 @@ func TestApplications(t *testing.T) {
 	}
 }
 
+// TestDownload only fetches the chosen programs, so that TestApplications need not wait for that.
+func TestDownload(t *testing.T) {
+	for name := range strings.SplitSeq(*chosen, ",") {
+		if name == "" || name == "all" {
+			t.Skip("-applications names no program")
+		}
+		if _, _, err := install(name); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // ensemble starts three servers, and returns their addresses for the application.
 func ensemble(t *testing.T, kind, zooKeeper string, secure bool) (servers []*compatibility.Server, addresses string) {
 	t.Helper()

@@ -4,6 +4,7 @@ package installing
 
 import (
 	"flag"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -63,8 +64,8 @@ OK: 1 server
 
 // packages builds the packages once, and returns their directory.
 var packages = sync.OnceValues(func() (string, error) {
-	if _, err := processes.Command("", "make", "-C", "../..", "packages"); err != nil {
-		return "", err
+	if out, err := exec.Command("make", "-C", "../..", "packages").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("make packages: %w\n%s", err, out)
 	}
 	return filepath.Abs("../../bin/packages")
 })

@@ -21,27 +21,7 @@ import (
 // debian returns the root directory of a minimal Debian, and creates it if it is missing.
 func debian(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs(filepath.Join("..", "..", "bin", "debian"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "usr/sbin/sshd")); err == nil {
-		return dir
-	}
-	part := dir + ".part"
-	for _, old := range []string{dir, part} {
-		if err := os.RemoveAll(old); err != nil {
-			t.Fatal(err)
-		}
-	}
-	// It downloads 60 MB, which can take long.
-	if out, err := exec.CommandContext(t.Context(), "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", "bookworm", part).CombinedOutput(); err != nil {
-		t.Fatalf("debootstrap: %v\n%s", err, out)
-	}
-	if err := os.Rename(part, dir); err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	return processes.Prepared(t, "./make_debian.sh")
 }
 
 // machine is a system with systemd in a container.

@@ -30,7 +30,7 @@ func Main(m *testing.M, after ...func()) {
 		os.Exit(1)
 	}
 	Binary = filepath.Join(dir, "zabkeeper")
-	build := exec.Command("go", "build", "-o", Binary, "github.com/zabkeeper/zabkeeper")
+	build := exec.Command("go", "build", "-trimpath", "-o", Binary, "github.com/zabkeeper/zabkeeper")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	build.Stderr = os.Stderr
 	code := 1
@@ -62,6 +62,18 @@ func Command(input string, args ...string) (string, error) {
 	return string(out), err
 }
 
+// Prepared runs a script that downloads or builds something once, and returns the path that it prints. It sets no time limit.
+func Prepared(t testing.TB, script string, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), script, args...)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s %s: %v", script, strings.Join(args, " "), err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
 // Must is Command for a program that must succeed.
 func Must(t testing.TB, args ...string) {
 	t.Helper()
@@ -70,9 +82,12 @@ func Must(t testing.TB, args ...string) {
 	}
 }
 
+// goOnly is set by 'make test', which must do the same on every machine: it uses neither root nor other programs.
+var goOnly = os.Getenv("ZABKEEPER_TESTS") == "go"
+
 // Lacking returns what a test lacks: root, or one of these programs. It is empty if nothing is missing.
 func Lacking(programs ...string) string {
-	if os.Geteuid() != 0 {
+	if goOnly || os.Geteuid() != 0 {
 		return "root"
 	}
 	i := slices.IndexFunc(programs, func(name string) bool { _, err := exec.LookPath(name); return err != nil })
@@ -91,13 +106,15 @@ func Abandoned(name, prefix string) bool {
 	return ours && err == nil && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }
 
-// Need skips the test if a program or library is not installed. In CI, which installs them all, the
+// Need skips the test if a program or library is not installed. 'make test-all' installs them all, so there the
 // test fails instead.
 func Need(t testing.TB, what string, installed bool) {
 	t.Helper()
 	switch {
+	case goOnly:
+		t.Skipf("needs %s; 'make test-all' runs this test", what)
 	case installed:
-	case os.Getenv("CI") != "":
+	case os.Getenv("ZABKEEPER_TESTS") == "all":
 		t.Fatalf("%s is not installed; run systemtest/install.sh", what)
 	default:
 		t.Skipf("%s is not installed; systemtest/install.sh installs it", what)

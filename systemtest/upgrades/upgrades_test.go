@@ -3,8 +3,6 @@
 package upgrades_test
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,31 +17,10 @@ func TestMain(m *testing.M) { processes.Main(m) }
 // Small snapshots make servers catch up from snapshots of the other version, too.
 const settings = "snapshot_count = 500\nfour_letter_words = [\"*\"]\n"
 
-// build builds the program of an earlier commit.
-func build(t *testing.T, commit string) string {
+// build returns the program of a released version.
+func build(t *testing.T, version string) string {
 	t.Helper()
-	dir := t.TempDir()
-	program := filepath.Join(dir, "zabkeeper-"+commit)
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	source, err := exec.Command("git", "-C", strings.TrimSpace(string(root)), "archive", commit).Output()
-	if err != nil {
-		t.Fatalf("this test builds version %s from its commit, which this clone lacks; get the whole history "+
-			"with 'git fetch --unshallow': %v", commit, err)
-	}
-	unpack := exec.Command("tar", "-x", "-C", dir)
-	unpack.Stdin = strings.NewReader(string(source))
-	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("unpack version %s: %v\n%s", commit, err, out)
-	}
-	compile := exec.Command("go", "build", "-trimpath", "-o", program, ".")
-	compile.Dir, compile.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("build version %s: %v\n%s", commit, err, out)
-	}
-	return program
+	return processes.Prepared(t, "./build_release.sh", version)
 }
 
 // replace stops a server and starts it with another program.
@@ -58,7 +35,7 @@ func replace(t *testing.T, c *processes.Cluster, s *processes.Server, program st
 // TestRollingUpgrade upgrades one server at a time, goes back half-way, and upgrades them again.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	old := build(t, "d9e6512")
+	old := build(t, "0.2.0")
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
 	c.Program = old
 	c.StartAll()
@@ -80,7 +57,7 @@ func TestRollingUpgrade(t *testing.T) {
 // are killed in the middle of work.
 func TestUpgradeAtOnce(t *testing.T) {
 	t.Parallel()
-	old := build(t, "38abd04")
+	old := build(t, "0.1.0")
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
 	c.Program = old
 	c.StartAll()

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Prints the root directory of a minimal Debian, which it creates once. Needs root and debootstrap.
+set -euo pipefail
+kept=$(cd "$(dirname "$0")/../.." && pwd)/bin/debian
+if [ ! -e "$kept/usr/sbin/sshd" ]; then
+  rm -rf "$kept" "$kept.part"
+  mkdir -p "$kept.part"
+  log=$(debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server bookworm "$kept.part" 2>&1) || { echo "$log" >&2; exit 1; }
+  mv "$kept.part" "$kept"
+fi
+echo "$kept"

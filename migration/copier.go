@@ -155,31 +155,39 @@ func (c *Copier) awaitOthers() error {
 
 // Begin removes an earlier copy, and begins a new one.
 func (c *Copier) Begin() error {
+	if _, err := c.begin(); err != nil {
+		return err
+	}
+	return c.clear(false)
+}
+
+// begin makes the tree an unfinished copy. It returns MirrorResponse.LeaseMs.
+func (c *Copier) begin() (leaseMs int32, err error) {
 	_ = c.awaitBatch() // of an earlier copy
 	c.batch, c.step = c.batch[:0], wire.MirrorSessions
 	if err := c.awaitOthers(); err != nil {
-		return err
+		return 0, err
 	}
 	c.sessions.Store(0)
 	c.nodes.Store(0)
 	c.applied.Store(0)
 	res, err := c.do(&wire.MirrorRequest{Step: wire.MirrorBegin, Replace: c.Replace})
 	if errors.Is(err, client.ErrNotEmpty) {
-		return ErrInUse
+		return 0, ErrInUse
 	}
 	if err != nil {
-		return err
-	}
-	if err := c.forward(); err != nil {
-		return err
+		return 0, err
 	}
 	c.copy = res.Zxid
-	for res.More = true; res.More; {
-		if res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copy}); err != nil {
-			return err
-		}
+	return res.LeaseMs, c.forward()
+}
+
+// clear removes all znodes, and if sessions is set, ends the sessions that have seen them.
+func (c *Copier) clear(sessions bool) (err error) {
+	for res := (wire.MirrorResponse{More: true}); res.More && err == nil; {
+		res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copy, Replace: sessions})
 	}
-	return nil
+	return err
 }
 
 // forward tells the cluster where to send clients that it does not serve.

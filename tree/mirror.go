@@ -104,12 +104,20 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	own := *c // with c itself, the call through the table would cost every transaction an allocation
 	code := step.do(t, &own, &req)
 	*c = own
-	if code == wire.OK {
-		more := req.Step == wire.MirrorClear && c.exhausted()
-		res.Mirror = wire.MirrorResponse{Phase: m.phase, Zxid: int64(m.zxid),
-			Nodes: int64(t.nodes.len() - t.nodes.find(pathConfig).childCount()), More: more}
+	if code != wire.OK {
+		return code
 	}
-	return code
+	res.Mirror = wire.MirrorResponse{Phase: m.phase, Zxid: int64(m.zxid), Nodes: int64(t.nodes.len() - t.nodes.find(pathConfig).childCount())}
+	switch {
+	case req.Step == wire.MirrorBegin:
+		res.Mirror.LeaseMs = t.LongestLease()
+	case req.Step == wire.MirrorClear && c.exhausted():
+		res.Mirror.More = true
+	case req.Step == wire.MirrorClear && req.Replace:
+		res.Outdated = t.outdatedSessions(c)
+		res.Mirror.More = len(res.Outdated) > 0
+	}
+	return wire.OK
 }
 
 // beginCopy makes the tree an unfinished copy, which clients do not see.

@@ -25,7 +25,8 @@ type Result struct {
 	MultiFailed bool       // no operation of the multi was applied
 	Config      []byte     // for setConfig: the new text
 	Mirror      wire.MirrorResponse
-	Cost        int // in the units of TransactionCostMax, at least 1
+	Outdated    []uint64 // for a mirror: sessions that the origin must close
+	Cost        int      // in the units of TransactionCostMax, at least 1
 }
 
 func (r *Result) reset(op Op, session uint64) {

@@ -41,7 +41,7 @@ type MirrorRequest struct {
 	Copy     int64 // MirrorClear to MirrorFollow: the copy's identifier, which a later MirrorBegin invalidates
 	Zxid     int64 // MirrorFollow, MirrorFinish
 	Readable bool  // MirrorFollow: clients may read the copy
-	Replace  bool  // MirrorBegin: replace a tree that is not empty
+	Replace  bool  // MirrorBegin: replace a tree that is not empty; MirrorClear: also end the sessions that saw it
 	Entries  []byte
 }
 
@@ -65,17 +65,24 @@ type MirrorResponse struct {
 	Phase MirrorPhase
 	Zxid  int64 // the last record of the original that the copy has; while copying, the copy's identifier; the record that handed over
 	Nodes int64 // in the tree
-	More  bool  // MirrorClear: nodes of an earlier copy remain
+	More  bool  // MirrorClear: nodes or sessions remain
+	// LeaseMs answers MirrorBegin with the longest timeout of a session that has ephemeral znodes. Servers before 0.4.0 do not
+	// send it, and it is -1 then.
+	LeaseMs int32
 }
 
 // Append appends the record.
 func (m *MirrorResponse) Append(dst []byte) []byte {
-	return AppendBool(AppendLong(AppendLong(AppendInt(dst, int32(m.Phase)), m.Zxid), m.Nodes), m.More)
+	dst = AppendBool(AppendLong(AppendLong(AppendInt(dst, int32(m.Phase)), m.Zxid), m.Nodes), m.More)
+	return AppendInt(dst, m.LeaseMs)
 }
 
 // Decode reads the record.
 func (m *MirrorResponse) Decode(r *Reader) {
 	m.Phase, m.Zxid, m.Nodes, m.More = MirrorPhase(r.Int()), r.Long(), r.Long(), r.Bool()
+	if m.LeaseMs = -1; len(r.Rest()) > 0 {
+		m.LeaseMs = r.Int()
+	}
 }
 
 // MirrorSession is a session of the original.

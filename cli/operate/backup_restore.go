@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -11,11 +12,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
+type restorer struct {
+	env               *cluster.Environment
+	target            *cluster.Cluster
+	at                string
+	sessions, replace bool
+	above             int64
+	wait              time.Duration
+}
+
 func newBackupRestoreCommand(env *cluster.Environment) *cobra.Command {
-	var at string
-	var sessions, replace bool
+	r := restorer{env: env}
 	c := &cobra.Command{
 		Use:   "restore BACKUP [HOST:PORT[,HOST:PORT...]]",
 		Short: "Make a backup the content of a cluster",
@@ -27,47 +37,67 @@ directory of a server, or a copy of one. With --at, the cluster gets the state a
 time. This needs continuous backups, or a data directory whose log goes back that far.
 Times in the names of backups and in messages are in UTC.
 
-Sessions end, and their ephemeral znodes with them, unless --sessions keeps them.
-Clients are not served while this runs.`,
-		Example: "  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181\n  zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181",
-		Args:    expect(backupArgument, serversArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			target, err := cluster.WholeCluster(env, args[1:])
-			if err != nil {
+Clients are not served while this runs. Their sessions end, and their ephemeral znodes
+with them. The cluster goes on with much higher zxids, so fencing tokens only rise. If its
+log still says that clients have seen a later zxid, restore again with --above.`,
+		Example: `  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181
+  zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181`,
+		Args: expect(backupArgument, serversArgument),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if r.target, err = cluster.WholeCluster(env, args[1:]); err != nil {
 				return err
 			}
-			until, err := parseTime(at, time.Now())
+			if r.wait < 0 || r.above < 0 {
+				return errors.New("--wait and --above cannot be negative")
+			}
+			until, err := parseTime(r.at, time.Now())
 			if err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
 			}
 			state, err := backup.Read(c.Context(), args[0], until, sayBackup(env))
-			if err != nil {
-				return console.Exit(console.StatusFailed, err)
-			}
-			to := migration.NewCopier(c.Context(), cluster.DialOperator(target))
-			to.Replace = replace
-			defer to.Close()
-			if err := to.Begin(); errors.Is(err, migration.ErrInUse) {
-				return console.Exit(console.StatusFailed, errors.New("the cluster is not empty; --replace deletes what it has"))
-			} else if err != nil {
-				return console.Exit(console.StatusFailed, err)
-			}
-			shown := console.ShowProgress(env.Stderr, func() string { return console.Copied(to.Progress().Counts()) })
-			err = backup.Pass(state.Tree, sessions, to)
 			if err == nil {
-				err = to.TakeOver(int64(state.Zxid))
+				err = state.Complete()
 			}
-			shown()
 			if err != nil {
-				return console.Exit(console.StatusFailed, fmt.Errorf("the cluster serves no clients before this is run again, with --replace: %w", err))
+				return console.Exit(console.StatusFailed, err)
 			}
-			_, err = fmt.Fprintf(env.Stdout, "%s, as of %s\n", console.Copied(to.Progress().Counts()), backup.FormatTime(state.At))
-			return err
+			return console.Failed(r.whole(c.Context(), state))
 		},
 	}
-	c.Flags().StringVar(&at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
-	c.Flags().BoolVar(&sessions, "sessions", false, "keep sessions and ephemeral znodes: clients that come back in time go on")
-	c.Flags().BoolVar(&replace, "replace", false, "delete what the cluster has")
+	f := c.Flags()
+	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
+	f.BoolVar(&r.sessions, "sessions", false, "keep the backup's sessions and ephemeral znodes; only safe if clients have done nothing since")
+	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
+	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
+	f.DurationVar(&r.wait, "wait", migration.DefaultWait, "keep clients out until sessions with ephemeral znodes have run out, at most this long")
 	env.Cluster.AddTo(c)
 	return c
+}
+
+// whole replaces the cluster's tree.
+func (r *restorer) whole(ctx context.Context, state backup.Loaded) error {
+	to := migration.NewCopier(ctx, cluster.DialOperator(r.target))
+	to.Replace = r.replace
+	defer to.Close()
+	how := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: r.above, Wait: r.wait, Say: sayBackup(r.env)}
+	how.Fill = func(into zookeeper.Receiver) error {
+		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(to.Progress().Counts()) })()
+		return backup.Fill(state.Tree, r.sessions, into)
+	}
+	if !r.sessions {
+		how.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
+	}
+	err := to.Restore(&how)
+	if errors.Is(err, migration.ErrInUse) {
+		return errors.New("the cluster is not empty; --replace deletes what it has")
+	}
+	if err != nil {
+		return err
+	}
+	if r.sessions {
+		how.Say(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
+			backup.FormatTime(state.At)))
+	}
+	_, err = fmt.Fprintf(r.env.Stdout, "%s, as of %s\n", console.Copied(to.Progress().Counts()), backup.FormatTime(state.At))
+	return err
 }

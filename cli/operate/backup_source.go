@@ -26,5 +26,5 @@ func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
 	if err := f.Close(); err != nil {
 		return l, err
 	}
-	return backup.Load(data, time.Time{})
+	return backup.LoadCommitted(data)
 }

@@ -41,14 +41,14 @@ const freshTime = 30 * time.Second
 func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Loaded, error) {
 	ctx, cancel := context.WithTimeout(ctx, freshTime)
 	defer cancel()
-	state, err := backup.Load(data, time.Time{})
+	state, err := backup.LoadCommitted(data)
 	for err != nil || state.Zxid < applied {
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
 			return state, errors.Join(fmt.Errorf("the log does not mark everything up to %s as committed yet; try again", applied), err)
 		}
-		state, err = backup.Load(data, time.Time{}) // the server may have deleted a file in the meantime
+		state, err = backup.LoadCommitted(data) // the server may have deleted a file in the meantime
 	}
 	return state, nil
 }
@@ -112,17 +112,12 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	to := migration.NewCopier(ctx, dial)
 	to.Replace = true
 	defer to.Close()
-	if err := to.Begin(); err != nil {
-		return 0, err
-	}
-	if _, err = readAgain(f, to); err == nil {
-		err = to.Copied(zxid)
-	}
-	if err == nil {
-		err = to.TakeOver(zxid)
-	}
+	err = to.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
+		_, err := readAgain(f, into)
+		return err
+	}})
 	if err != nil {
-		return 0, fmt.Errorf("the restore failed, and the cluster serves no clients until you repeat it: %w", err)
+		return 0, err
 	}
 	return zxid, nil
 }

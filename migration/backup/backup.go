@@ -68,23 +68,43 @@ type Loaded struct {
 	ended bool
 }
 
-// Load reads the newest state in dir or, if until is not zero, the state as of that time.
+// Load reads the newest state in dir or, if until is not zero, the state as of that time. Of a data directory, it reads
+// all that the server would recover if it led its cluster: that includes writes that were in flight.
 func Load(dir string, until time.Time) (Loaded, error) {
-	l, times, err := load(dir, until)
+	l, times, err := source{dir: dir}.load(until)
 	if err == nil && l.ended && until.After(times.last) {
 		err = &OutsideError{dir, until, times.first, times.last}
 	}
 	return l, err
 }
 
+// LoadCommitted reads the newest state in a data directory that the server knows to be committed.
+func LoadCommitted(dir string) (Loaded, error) {
+	l, _, err := source{dir: dir, committed: true}.load(time.Time{})
+	return l, err
+}
+
+// ErrIncomplete refuses the state of a cluster whose tree was being replaced.
+var ErrIncomplete = errors.New("the tree is incomplete, because an import, a restore or a copy was replacing it")
+
+// Complete returns ErrIncomplete if the state is of no use as a backup.
+func (l *Loaded) Complete() error {
+	m := l.Tree.Mirror()
+	if last, copies := m.Original(); copies && last == 0 && m.TakeBack() == nil {
+		return fmt.Errorf("as of %s, %w", FormatTime(l.At), ErrIncomplete)
+	}
+	return nil
+}
+
 // load is Load, but accepts a time after the last transaction.
-func load(dir string, until time.Time) (l Loaded, times timeline, err error) {
+func (from source) load(until time.Time) (l Loaded, times timeline, err error) {
+	dir := from.dir
 	folder := filepath.Join(dir, snapshots)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {
 		return l, times, fmt.Errorf("%s is neither a backup nor the data directory of a server: %w", dir, err)
 	}
-	if times, err = readTimes(dir, list); err != nil && (until.IsZero() || !until.Before(times.whole)) {
+	if times, err = readTimes(from, list); err != nil && (until.IsZero() || !until.Before(times.whole)) {
 		if !times.whole.IsZero() {
 			err = fmt.Errorf("%w; there is a state as of any time before %s", err, FormatTime(times.whole))
 		}
@@ -107,14 +127,14 @@ func load(dir string, until time.Time) (l Loaded, times timeline, err error) {
 			continue
 		}
 		l = Loaded{State: s, At: times.snapshots[i]}
-		return l, times, l.replay(dir, until)
+		return l, times, l.replay(from, until)
 	}
 	if len(damage) > 0 {
 		return l, times, fmt.Errorf("no snapshot in %s is readable: %w", folder, errors.Join(damage...))
 	}
 	// A server that is young has all of its history in its log.
 	l = Loaded{State: replica.NewState()}
-	if err = l.replay(dir, until); err == nil && l.Zxid == 0 {
+	if err = l.replay(from, until); err == nil && l.Zxid == 0 {
 		err = fmt.Errorf("%s holds no state of a cluster: %w", dir, fs.ErrNotExist)
 	}
 	return l, times, err
@@ -123,10 +143,10 @@ func load(dir string, until time.Time) (l Loaded, times timeline, err error) {
 // errOtherHistory says that a log does not continue the state to which it is applied.
 var errOtherHistory = errors.New("the log has another history than the snapshot")
 
-// replay applies what the log in dir has after the state.
-func (l *Loaded) replay(dir string, until time.Time) error {
+// replay applies what a log has after the state.
+func (l *Loaded) replay(from source, until time.Time) error {
 	enough := errors.New("enough")
-	_, err := eachRecord(dir, func(r record.Record) error {
+	_, err := from.eachRecord(func(r record.Record) error {
 		if r.Zxid <= l.Zxid {
 			return nil
 		}

@@ -13,6 +13,14 @@ import (
 // Pass hands everything in the tree to a Receiver. Without sessions their ephemeral znodes
 // are left out, too.
 func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
+	if err := Fill(t, sessions, to); err != nil {
+		return err
+	}
+	return to.Copied(int64(t.LastApplied()))
+}
+
+// Fill is Pass without the last call, of Copied.
+func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	if sessions {
 		for s := range t.SessionsAfter(0) {
 			if err := to.Session(&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs, Password: s.Password}); err != nil {
@@ -28,7 +36,7 @@ func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 			return err
 		}
 	}
-	return to.Copied(int64(t.LastApplied()))
+	return nil
 }
 
 // ZooKeeper writes a state as the data directory of a ZooKeeper. Its servers derive the passwords

@@ -73,7 +73,18 @@ func unpackPart(p part, content []byte) ([]record.Record, error) {
 // Records calls fn in order for every committed record in the log of a continuous backup, or of a server's data
 // directory. It returns the zxid before the first one.
 func Records(dir string, fn func(record.Record) error) (base zxid.Zxid, err error) {
-	dir = filepath.Join(dir, logs)
+	return source{dir: dir, committed: true}.records(fn)
+}
+
+// source is a backup or a data directory on this machine.
+type source struct {
+	dir string
+	// committed leaves out the end of a server's log, which is not marked as committed yet.
+	committed bool
+}
+
+func (s source) records(fn func(record.Record) error) (base zxid.Zxid, err error) {
+	dir := filepath.Join(s.dir, logs)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return 0, err
@@ -87,17 +98,25 @@ func Records(dir string, fn func(record.Record) error) (base zxid.Zxid, err erro
 	if len(parts) > 0 {
 		return parts[0].after, eachOfParts(dir, parts, fn)
 	}
-	base, _, err = wal.Inspect(vfs.OS{}, dir, fn)
+	inspect := wal.InspectAll
+	if s.committed {
+		inspect = wal.Inspect
+	}
+	base, _, err = inspect(vfs.OS{}, dir, fn)
 	return base, err
 }
 
-// eachRecord is Records, but there may be no log.
-func eachRecord(dir string, fn func(record.Record) error) (base zxid.Zxid, err error) {
-	base, err = Records(dir, fn)
-	if errors.Is(err, wal.ErrMissing) || errors.Is(err, fs.ErrNotExist) {
-		err = nil
+// eachRecord is records, but a backup may have no log.
+func (s source) eachRecord(fn func(record.Record) error) (base zxid.Zxid, err error) {
+	base, err = s.records(fn)
+	if !errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrNotExist) {
+		return base, err
 	}
-	return base, err
+	if _, absent := os.Stat(filepath.Join(s.dir, "identity")); absent != nil {
+		return base, nil //nolint:nilerr // only data directories have that file
+	}
+	return base, fmt.Errorf("the server's log is missing, and with it all writes since the last snapshot; put it at %s, "+
+		"or copy only %s into an empty directory to do without: %w", filepath.Join(s.dir, logs), filepath.Join(s.dir, snapshots), err)
 }
 
 // eachOfParts reads parts, which are sorted by their names.

@@ -66,7 +66,7 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (l Load
 	if err != nil {
 		return l, err
 	}
-	l, times, err := load(dir, until)
+	l, times, err := source{dir: dir}.load(until)
 	if err != nil {
 		return l, err
 	}
@@ -77,7 +77,7 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (l Load
 		}
 		gap := l.Zxid < list[i].Zxid
 		if !gap {
-			err = l.replay(dir, until)
+			err = l.replay(source{dir: dir}, until)
 			gap = errors.Is(err, errOtherHistory) // the folder also has backups of another cluster
 		}
 		if gap {

@@ -41,12 +41,13 @@ type timeline struct {
 func timeName(z zxid.Zxid) string { return vfs.NumberedName("time.", uint64(z)) }
 
 // readTimes returns the times of a directory with these snapshots, the newest first.
-func readTimes(dir string, list []snapshot.Info) (t timeline, err error) {
+func readTimes(from source, list []snapshot.Info) (t timeline, err error) {
+	dir := from.dir
 	t.snapshots = make([]time.Time, len(list))
 	next := make([]time.Time, len(list)) // when the first transaction after each snapshot was ordered
 	oldest := len(list) - 1
 	at := oldest
-	base, err := eachRecord(dir, func(r record.Record) error {
+	base, err := from.eachRecord(func(r record.Record) error {
 		ordered, ok := orderedAt(r)
 		if !ok {
 			return nil

@@ -2,10 +2,12 @@ package clients
 
 import (
 	"encoding/binary"
+	"fmt"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // refusalEvery is how often each kind of refusal is logged.
@@ -60,6 +62,19 @@ func (c *Conn) refuseFrame() {
 	}
 	c.s.refused("a client was disconnected, because its request is too long", refusal{client: c.remote,
 		size: size, limit: int64(limit), setting: "frame_bytes_max", metric: "long_requests_refused"})
+}
+
+// isAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
+func (c *Conn) isAhead(seen zxid.Zxid) bool {
+	applied := c.s.state.Applied()
+	if seen <= applied {
+		return false
+	}
+	c.s.Counters.Ahead.Add(1)
+	c.s.refused("a client was refused, because it has seen a later zxid than this server", refusal{client: c.remote, metric: "clients_ahead_refused",
+		cause: fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
+			"see 'zabkeeper backup restore --help'", seen, applied)})
+	return true
 }
 
 // refusedWrite reports a write that failed because of a limit. The state is locked, and mu is held.

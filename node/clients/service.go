@@ -77,6 +77,7 @@ type Counters struct {
 	Throttled     atomic.Uint64 // throttled_ops
 	LargeRejected atomic.Uint64 // large_requests_rejected
 	TooLong       atomic.Uint64 // requests of more than FrameBytesMax, which end the connection
+	Ahead         atomic.Uint64 // connections of clients that have seen a later zxid than this server
 	QuotaExceeded atomic.Uint64 // writes
 	TooCostly     atomic.Uint64 // writes that change too much for one transaction
 	TooManyOwned  atomic.Uint64 // ephemeral znodes that their sessions may not have as well

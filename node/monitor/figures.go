@@ -195,6 +195,7 @@ func (m *Monitor) countClients(f *figures) {
 	f.counter("large_replies_refused", c.ReplyRefused.Load())
 	f.counter("slow_connections_closed", c.SlowClosed.Load())
 	f.counter("long_requests_refused", c.TooLong.Load())
+	f.counter("clients_ahead_refused", c.Ahead.Load())
 	f.counter("quota_exceeded", c.QuotaExceeded.Load())
 	f.counter("large_writes_refused", c.TooCostly.Load())
 	f.counter("ephemerals_refused", c.TooManyOwned.Load())

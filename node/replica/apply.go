@@ -62,6 +62,11 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 		}
 		sink.SessionClosed(res)
 	default:
+		if txn.Origin == r.opt.Zab.Self {
+			for _, s := range res.Outdated { // ordinary transactions, which servers of every version apply alike (decision 21)
+				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: s}))
+			}
+		}
 		sink.Written(txn, res)
 	}
 }

@@ -48,7 +48,7 @@ func TestBackup(t *testing.T) {
 	}
 
 	other := newCluster(t)
-	t.Log(run(t, c, "backup", "restore", kept, other.Addresses()[0]))
+	t.Log(run(t, c, "backup", "restore", "--wait", "0", kept, other.Addresses()[0]))
 	restored := connect(t, other.Addresses()...)
 	if _, ok, err := restored.Exists(t.Context(), "/session"); ok || err != nil {
 		t.Errorf("an ephemeral node has outlived its session: %v", err)
@@ -260,7 +260,7 @@ func TestBackupInAFailingStore(t *testing.T) {
 	}
 	for _, s := range states {
 		run(t, c, "backup", "restore", "--replace", "--at", s.at, "s3://backups/test", c.Addresses()[0])
-		if stat, _, err := k.Exists(t.Context(), "/"); err != nil || stat.Version != s.version {
+		if stat, _, err := c.Connect(t).Exists(t.Context(), "/"); err != nil || stat.Version != s.version {
 			t.Errorf("as of %s, the version is %d, want %d: %v", s.at, stat.Version, s.version, err)
 		}
 	}

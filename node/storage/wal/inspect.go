@@ -24,7 +24,16 @@ var errChanged = errors.New("the log changed while it was read; try again")
 // Inspect reads a log without changing it, even while a server is writing to it. It calls fn in order for
 // every record that the log marks as committed. It returns the log's base and the last committed record.
 func Inspect(fsys vfs.FS, dir string, fn func(record.Record) error) (base, committed zxid.Zxid, err error) {
-	i := inspection{fs: readOnly{fsys}, dir: dir, fn: fn}
+	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn}).run()
+}
+
+// InspectAll is Inspect, but also passes the records after the mark. A mark follows its records, so clients may have been told
+// that those are committed. It returns the last record.
+func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, last zxid.Zxid, err error) {
+	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn, all: true}).run()
+}
+
+func (i *inspection) run() (base, committed zxid.Zxid, err error) {
 	var last CorruptError
 	for range inspectTries {
 		err := i.read()
@@ -47,6 +56,7 @@ type inspection struct {
 	fs              vfs.FS
 	dir             string
 	fn              func(record.Record) error
+	all             bool // every record counts as committed
 	began           bool
 	refused         bool // by fn
 	base, committed zxid.Zxid
@@ -67,7 +77,9 @@ func (i *inspection) read() error {
 	if base > i.after {
 		return errChanged
 	}
-	i.committed = min(l.committed, l.last)
+	if i.committed = min(l.committed, l.last); i.all {
+		i.committed = l.last
+	}
 	done := errors.New("done")
 	err = l.ForEach(i.after, func(recs []record.Record) error {
 		for _, r := range recs {

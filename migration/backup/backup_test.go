@@ -1,0 +1,48 @@
+package backup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+)
+
+// TestDirectoryOfACrashedServer: the server has acknowledged ten writes, and its log marks four of them as committed.
+func TestDirectoryOfACrashedServer(t *testing.T) {
+	h, dir := &history{start: time.Now()}, t.TempDir()
+	for range 10 {
+		h.create()
+	}
+	if _, err := save(dir, h.state(2)); err != nil {
+		t.Fatal(err)
+	}
+	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logs), Create: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	log.NoteCommitted(h.records[3].Zxid)
+	if err := errors.Join(log.Append(h.records), log.Close(), os.WriteFile(filepath.Join(dir, "identity"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if l, err := Load(dir, time.Time{}); err != nil || l.Tree.Digest() != h.state(10).Tree.Digest() {
+		t.Errorf("the newest state: %+v, %v", l, err)
+	}
+	if l, err := Load(dir, h.at(7)); err != nil || l.Tree.Digest() != h.state(7).Tree.Digest() {
+		t.Errorf("the state after seven writes: %+v, %v", l, err)
+	}
+	if l, err := LoadCommitted(dir); err != nil || l.Zxid != h.records[3].Zxid {
+		t.Errorf("the committed state: %+v, %v", l, err)
+	}
+
+	// A copy of a directory whose log is on another volume has only a link.
+	if err := errors.Join(os.RemoveAll(filepath.Join(dir, logs)), os.Symlink("elsewhere", filepath.Join(dir, logs))); err != nil {
+		t.Fatal(err)
+	}
+	if l, err := Load(dir, time.Time{}); err == nil {
+		t.Errorf("without its log, the directory yields the state of %s", l.Zxid)
+	}
+}

@@ -1,0 +1,106 @@
+package migration
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Restoration is an earlier state of a cluster whose clients may still run (decision 21).
+type Restoration struct {
+	Zxid int64     // of the state
+	At   time.Time // of the state; zero if it is not known
+	// Fill passes sessions and znodes. It must not call Copied.
+	Fill func(zookeeper.Receiver) error
+	// Above is a zxid that a client is known to have seen, or 0.
+	Above int64
+	// Lease is the longest timeout of a session that ends with the state and has ephemeral znodes in it.
+	Lease time.Duration
+	// Wait limits how long clients are kept away, so that sessions with ephemeral znodes run out. See DefaultWait.
+	Wait time.Duration
+	// Say prints a message for people; it may be nil.
+	Say func(text string)
+}
+
+// DefaultWait is the usual Restoration.Wait. A client that can be reached notices much earlier that it has lost its connection.
+const DefaultWait = 15 * time.Second
+
+// Restore replaces the cluster's tree. The cluster's sessions end, and it goes on with zxids far above those of the state. It serves
+// clients again when the holders of locks have had time to notice their loss.
+func (c *Copier) Restore(r *Restoration) error {
+	floor, err := r.floor(time.Now())
+	if err != nil {
+		return err
+	}
+	leaseMs, err := c.begin()
+	if err != nil {
+		return err
+	}
+	if leaseMs < 0 {
+		r.say("warning: servers before version 0.4.0 do not end their sessions in a restore; restart the cluster's clients")
+	}
+	lease := max(r.Lease, time.Duration(leaseMs)*time.Millisecond)
+	wait := min(lease, r.Wait)
+	switch {
+	case wait < lease:
+		r.say(fmt.Sprintf("clients stay out for %s, but sessions have timeouts of up to %s: a client that is cut off may trust its lock for so long",
+			wait, lease))
+	case wait > 0:
+		r.say(fmt.Sprintf("clients stay out for %s, until the sessions that may hold locks have run out", wait))
+	}
+	if err := c.refill(r.Fill, time.After(wait), int64(floor)); err != nil {
+		return fmt.Errorf("the restore failed, and the cluster serves no clients until another one has replaced its tree: %w", err)
+	}
+	return nil
+}
+
+func (r *Restoration) say(text string) {
+	if r.Say != nil {
+		r.Say(text)
+	}
+}
+
+func (c *Copier) refill(fill func(zookeeper.Receiver) error, waited <-chan time.Time, floor int64) error {
+	if err := c.clear(true); err != nil {
+		return err
+	}
+	if err := fill(c); err != nil {
+		return err
+	}
+	if err := c.Flush(); err != nil {
+		return err
+	}
+	select {
+	case <-waited:
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+	if err := c.Copied(floor); err != nil { // the cluster begins an epoch above it
+		return err
+	}
+	return c.TakeOver(floor)
+}
+
+// floor returns a zxid above all that clients have seen. The lost cluster's last epoch is not known, so this skips more epochs than
+// it can have used. The number grows with time, so that a second restore of a state is above the first one. It grows ever more slowly,
+// so that zxids stay exact as floating-point numbers: 31,000 after a day, 560,000 after a year.
+func (r *Restoration) floor(now time.Time) (zxid.Zxid, error) {
+	const (
+		skippedMin = 1000
+		ageMax     = 10 * 365 * 24 * time.Hour // an older state comes from a wrong clock
+		epochsLeft = 1 << 20
+	)
+	age := 24 * time.Hour
+	if !r.At.IsZero() {
+		age = min(max(now.Sub(r.At), 0), ageMax)
+	}
+	seen := zxid.Zxid(max(r.Zxid, r.Above))
+	epoch := uint64(seen.Epoch()) + skippedMin + uint64(100*math.Sqrt(age.Seconds()))
+	if epoch > uint64(zxid.EpochMax-epochsLeft) {
+		return 0, fmt.Errorf("too few epochs are left above zxid %s", seen)
+	}
+	return zxid.New(zxid.Epoch(epoch), 0), nil
+}

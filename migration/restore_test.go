@@ -1,0 +1,74 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
+	ctx, servers := t.Context(), []string{embedded.Start(t)}
+	holder, err := client.Dial(ctx, client.Options{Servers: servers, SessionTimeout: 30 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer holder.Close(ctx)
+	if _, err := holder.Create(ctx, "/leader", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+		t.Fatal(err)
+	}
+	c := NewCopier(ctx, func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: servers, ReadOnly: true})
+	})
+	defer c.Close()
+	c.Replace = true
+	var said []string
+	seen := int64(zxid.New(70_000, 5))
+	err = c.Restore(&Restoration{Zxid: 7, Above: seen, Wait: time.Millisecond, Say: func(text string) { said = append(said, text) },
+		Fill: func(to zookeeper.Receiver) error {
+			return to.Node(&wire.MirrorNode{Path: []byte("/old"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))})
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(said) != 1 || !strings.Contains(said[0], "up to 30s") {
+		t.Errorf("the restore said %q", said)
+	}
+	for err = client.ErrConnectionLoss; errors.Is(err, client.ErrConnectionLoss); {
+		err = holder.Sync(ctx, "/")
+	}
+	if !errors.Is(err, client.ErrSessionExpired) {
+		t.Errorf("the holder's session: %v", err)
+	}
+	next, err := client.Dial(ctx, client.Options{Servers: servers})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer next.Close(ctx)
+	if _, stat, err := next.Create2(ctx, "/old/leader", nil, client.CreateOptions{}); err != nil || stat.Czxid <= seen {
+		t.Errorf("the next token is 0x%x, after 0x%x: %v", stat.Czxid, seen, err)
+	}
+}
+
+func TestFloorOfARestore(t *testing.T) {
+	at := time.Now()
+	r, before := Restoration{Zxid: int64(zxid.New(5, 9)), At: at}, zxid.New(1000, 0)
+	for _, age := range []time.Duration{-time.Hour, time.Second, 2 * time.Second, time.Hour, time.Hour + time.Minute, 5 * 365 * 24 * time.Hour} {
+		floor, err := r.floor(at.Add(age))
+		if err != nil || floor <= before || floor >= 1<<53 {
+			t.Errorf("after %v: %v, %v; before it was %v", age, floor, err, before)
+		}
+		before = floor
+	}
+	r.Above = int64(zxid.New(zxid.EpochMax-10, 0))
+	if floor, err := r.floor(at); err == nil {
+		t.Errorf("%v leaves no epochs", floor)
+	}
+}

@@ -122,7 +122,7 @@ func standalone(c *config.Config, f Flags) (*config.Table, error) {
 // itself is created, and synced, when the server opens it.
 func ensureParent(dir string) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return fmt.Errorf("data directory: %w", err)
+		return fmt.Errorf("data directory: %w; name another one with --data", err)
 	}
 	return nil
 }

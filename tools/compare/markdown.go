@@ -69,15 +69,11 @@ func tableLine(r *tableRow, s *summary, peers []string) string {
 	return b.String() + "\n"
 }
 
-// ratioText formats a ratio for people: 5.8x, 0.70, 1/12.
+// ratioText formats a ratio with two significant digits at least: 20x, 5.8x, 0.083x.
 func ratioText(v float64) string {
 	switch {
 	case v == 0:
 		return ""
-	case v < 0.45:
-		return "1/" + strconv.FormatFloat(1/v, 'g', 2, 64)
-	case v < 1:
-		return strconv.FormatFloat(v, 'f', 2, 64)
 	case v < 10:
 		return strconv.FormatFloat(v, 'g', 2, 64) + "x"
 	}
@@ -122,8 +118,8 @@ func writeConditions(b *strings.Builder, p *report) {
 		"measure of every round. Each has an ensemble that was warmed up, and that idles between its turns.\n" +
 		"zabkeeper and ZooKeeper use the same `zoo.cfg`: the defaults, but no limit on connections. Values have 100 " +
 		"bytes\n" +
-		"unless a row says otherwise. Figures are medians, and ratios are medians of the ratios in each round. " +
-		"Memory is that\n" +
+		"unless a row says otherwise. Figures are medians. A ratio is zabkeeper's figure divided by the other one, as the median of\n" +
+		"the rounds: more is better for rates, and less for time and memory. Memory is that\n" +
 		"of the server that uses the most. A cold start finds its files in the page cache.\n")
 	rounds, seconds, others := 0, 0.0, 0.0
 	for _, u := range p.Runs {
@@ -174,7 +170,7 @@ func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 		}
 		text := notes[r.id]
 		if peer := behind(&r, s); peer != "" {
-			text = fmt.Sprintf("is behind %s. %s", peerTitle(peer), cmp.Or(text, "The reason is not known yet."))
+			text = fmt.Sprintf("zabkeeper is behind %s. %s", peerTitle(peer), cmp.Or(text, "The reason is not known yet."))
 		}
 		if text != "" {
 			lines = append(lines, fmt.Sprintf("- **%s**: %s\n", r.title, text))

@@ -45,7 +45,7 @@ func TestMarkdown(t *testing.T) {
 		"| set 50x10 | 200,000/s | 20,000/s | 10x |\n",
 		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
 		"| get 50x10 | 1,000,000/s | failed |  |\n",
-		"- **set 50x10, p99**: is behind ZooKeeper. Batches wait for the sync.\n",
+		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
 		"on 2026-01-02. 2 cores of a <CPU>", "zabkeeper `abc`", "on version 17", "Up to 3 rounds of 5 s",
 	} {
@@ -59,7 +59,7 @@ func TestMarkdown(t *testing.T) {
 }
 
 func TestFiguresAndRatiosAsText(t *testing.T) {
-	for v, want := range map[float64]string{0: "", 1.0 / 12: "1/12", 0.2: "1/5", 0.15: "1/6.7", 0.6: "0.60",
+	for v, want := range map[float64]string{0: "", 1.0 / 12: "0.083x", 0.2: "0.2x", 0.15: "0.15x", 0.6: "0.6x",
 		5.83: "5.8x", 5: "5x", 19.6: "20x"} {
 		if got := ratioText(v); got != want {
 			t.Errorf("ratio %v: %q, want %q", v, got, want)

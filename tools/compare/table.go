@@ -63,7 +63,7 @@ var sections = []section{
 		{id: "sessions-rate", measure: "sessions", title: "sessions opened", unit: perSecondUnit},
 		{id: "sessions-without", measure: "sessions", title: "set 50x10 without them", unit: perSecondUnit},
 		{id: "sessions-with", measure: "sessions", title: "set 50x10 with them", unit: perSecondUnit},
-		{id: "sessions-share", measure: "sessions", title: "with / without", unit: "", digits: 2},
+		{id: "sessions-share", measure: "sessions", title: "share of the writes that remains with them", unit: "", digits: 2},
 	}},
 	{"How cost grows with the number of znodes", "growth", growthRows()},
 	{"Five servers, snapshots, slow disks", "others", []tableRow{

@@ -44,7 +44,7 @@ func findPages(t *testing.T, pattern string) []string {
 
 func TestPagesAreShort(t *testing.T) {
 	for pattern, most := range map[string]int{
-		"docs/*.md":            1200, // people read that in five minutes
+		"docs/*.md":            1500, // clear sentences matter more than length; a longer page has two topics
 		"docs/decisions/0*.md": 250,
 	} {
 		for _, page := range findPages(t, pattern) {

@@ -137,11 +137,14 @@ func (c *Core) maybeUpToDate(l *link) {
 
 // rebind lets a voter that returned with a new data directory vote again. The voter has caught up;
 // the configuration that names its new directory commits without its vote
-// (rule votes-belong-to-directories).
+// (rule votes-belong-to-directories). It must run at the voter's address (rule a-number-is-no-identity).
 func (c *Core) rebind(l *link) {
 	cfg := c.members.newest()
 	m := cfg.Member(l.peer)
 	if m == nil || !m.Voter || m.Incarnation == l.incarnation || c.members.pending() || !c.CanPropose() {
+		return
+	}
+	if c.opt.AtAddress != nil && !c.opt.AtAddress(m, l.incarnation) {
 		return
 	}
 	next := Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: cfg.Table}

@@ -39,8 +39,10 @@ type Options struct {
 	// Complete returns the whole address of a member of the node table, which may lack the port for clients; nil if the
 	// table has it.
 	Complete func(*Member) string
-	Timing   Timing
-	Random   *rand.Rand
+	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.
+	AtAddress func(*Member, Incarnation) bool
+	Timing    Timing
+	Random    *rand.Rand
 	// HistoryBytes bounds the delivered records that are kept in memory.
 	HistoryBytes int
 	// WindowBytes and WindowRecords bound the records in flight to one follower.

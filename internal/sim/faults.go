@@ -78,10 +78,14 @@ var faults = []struct {
 		s.operate(func(r *replica.Replica) { r.CallElection() })
 	}},
 	{editsTables, (*World).editTables},
+	{strangers, (*World).startStrangers},
 }
 
-// editsTables happens in some seeds only, and is not drawn with the others.
-const editsTables = "tables"
+// These faults happen in some seeds only, and are not drawn with the others.
+const (
+	editsTables = "tables"
+	strangers   = "strangers"
+)
 
 // atLeader calls do with a server that leads, if there is one.
 func (w *World) atLeader(do func(s *server)) {

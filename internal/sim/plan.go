@@ -27,7 +27,7 @@ func (w *World) plan() []Fault {
 	r := w.split(3)
 	var kinds []string
 	for _, k := range FaultKinds() {
-		if k != editsTables && r.IntN(10) < 6 {
+		if k != editsTables && k != strangers && r.IntN(10) < 6 {
 			kinds = append(kinds, k)
 		}
 	}
@@ -41,6 +41,12 @@ func (w *World) plan() []Fault {
 		r := w.split(11)
 		for at := r.Int64N(8_000_000); at < w.par.us; at += 1_000_000 + r.Int64N(12_000_000) {
 			out = append(out, Fault{At: at, Kind: editsTables, Seed: r.Uint64()})
+		}
+	}
+	if w.seed%3 == 1 {
+		r := w.split(31)
+		for at := r.Int64N(4_000_000); at < w.par.us; at += r.Int64N(16_000_000) {
+			out = append(out, Fault{At: at, Kind: strangers, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
 	return out

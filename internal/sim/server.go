@@ -29,6 +29,8 @@ type server struct {
 	fs  *vfs.Memory
 	run uint64 // changes with every start and stop, and cancels what was scheduled before
 
+	stranger int // from 1 for servers of another cluster; see startStrangers
+
 	// State that outlives the process.
 	clockBase   int64   // ms
 	clockRate   float64 // how fast the monotonic clock runs
@@ -83,6 +85,9 @@ func (s *server) options() engine.Options {
 				CounterLimit: s.w.par.counterLimit}}}
 	if own := s.table.row(s.id); own != nil && own.Address == "" { // as package node does without a node table
 		o.Replica.Reconfig.Address = s.home().String()
+	}
+	if s.stranger != 0 {
+		o.Observer = nil
 	}
 	for _, m := range s.table {
 		o.Members = append(o.Members, s.w.place(m))
@@ -182,6 +187,9 @@ const snapshotsKept = 2
 func (s *server) diskOptions() disk.Options {
 	var inc [16]byte
 	inc[0], inc[1] = byte(s.id), s.incarnation+1
+	if s.stranger != 0 {
+		inc = s.strangerIncarnation()
+	}
 	return disk.Options{FS: vfs.Faulty{Base: s.fs, Hook: s.hook}, Dir: "/data", Server: s.id, Incarnation: inc,
 		SegmentBytes: 8 << 10, SnapshotsKept: snapshotsKept, ImageNodes: s.w.par.imageNodes}
 }

@@ -35,7 +35,11 @@ func (w *World) tableOf(servers []*server) (t table) {
 
 // home is the server's line in the list of members, unless it has moved.
 func (s *server) home() *wire.EnsembleServer {
-	return &wire.EnsembleServer{Number: uint32(s.id), Host: fmt.Sprintf("s%d", s.id), QuorumPort: 1, ElectionPort: 2}
+	host := fmt.Sprintf("s%d", s.id)
+	if s.stranger != 0 {
+		host = fmt.Sprint(strangerHost, s.stranger)
+	}
+	return &wire.EnsembleServer{Number: uint32(s.id), Host: host, QuorumPort: 1, ElectionPort: 2}
 }
 
 // row returns the line that the server gives for itself.
@@ -50,7 +54,10 @@ func (s *server) row() *wire.EnsembleServer {
 
 // place returns a row of a table as package node passes it to the engine.
 func (w *World) place(m zab.Member) engine.Member {
-	at := w.servers[m.ID-1].home()
+	at, err := wire.ParseEnsembleServer(m.Line())
+	if err != nil {
+		at = *w.servers[m.ID-1].home()
+	}
 	return engine.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, ServerAddress: at.ElectionAddress(),
 		LeaderAddress: at.QuorumAddress(), Row: m.Address}
 }

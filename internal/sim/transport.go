@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -19,32 +20,64 @@ type transport struct {
 	peers []peer.Peer
 	hears map[zxid.ServerID]visitor // the servers that are connected to this one's server_port
 	dials map[zxid.ServerID]bool
+	tries map[zxid.ServerID]int // failed connections, which choose the next of a server's addresses
 }
 
 var errBroken = errors.New("the connection broke")
 
 func (t *transport) Peers() []peer.Peer { return t.peers }
 
-func (t *transport) SetPeers(peers []peer.Peer) { t.peers = peers }
+func (t *transport) SetPeers(peers []peer.Peer) {
+	for _, p := range peers {
+		if !slices.Equal(t.places(p.ID), p.Places) {
+			delete(t.tries, p.ID)
+		}
+	}
+	t.peers = peers
+}
 
 func (t *transport) Hears(id zxid.ServerID) bool {
 	_, ok := t.hears[id]
 	return ok
 }
 
-func (t *transport) knows(id zxid.ServerID) bool {
+func (t *transport) places(id zxid.ServerID) []peer.Place {
 	for _, p := range t.peers {
 		if p.ID == id {
-			return true
+			return p.Places
 		}
 	}
-	return false
+	return nil
+}
+
+func (t *transport) knows(id zxid.ServerID) bool { return len(t.places(id)) > 0 }
+
+// route returns the address that this server dials for another one, and the machine there; nil for none.
+func (t *transport) route(id zxid.ServerID) (string, *server) {
+	places := t.places(id)
+	if len(places) == 0 {
+		return "", nil
+	}
+	address := places[t.tries[id]%len(places)].ServerAddress
+	return address, t.s.machineAt(id, address)
+}
+
+// tryNext gives up an address, unless that has happened already.
+func (t *transport) tryNext(id zxid.ServerID, failed string) {
+	if t.tries == nil {
+		t.tries = make(map[zxid.ServerID]int)
+	}
+	if address, _ := t.route(id); address == failed {
+		t.tries[id]++
+	}
 }
 
 // visitor is a server that has completed a handshake.
 type visitor struct {
+	machine     *server
 	run         uint64
 	incarnation zab.Incarnation
+	address     string // that it has dialled
 }
 
 // visit is how another server connects to this one.
@@ -56,44 +89,65 @@ const (
 	follows              // the other one connected to leader_port
 )
 
-// greets lets the engine accept or refuse another server, as package peer does in a handshake.
-func (t *transport) greets(o *server, how visit, present zab.Incarnation) bool {
-	h := peer.Hello{Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
+// hello returns how a server introduces itself.
+func hello(o *server, how visit) peer.Hello {
+	return peer.Hello{Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
 		TableHash: o.tableHash(),
 		Boot:      replica.RunNumber(o.disk.Boot(), 0),
-		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == follows, Present: present, Proof: string(o.proof())}
+		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == follows, Proof: string(o.proof())}
+}
+
+// handshake lets two engines accept or refuse each other, as package peer does. address is that of a server_port, or empty.
+func (t *transport) handshake(caller *server, how visit, present zab.Incarnation, address string) bool {
+	call, answer := hello(caller, how), hello(t.s, dialled)
+	call.Present, answer.ServerAddress = present, address
+	if answer.Refused = t.greets(caller, call); answer.Refused != nil {
+		caller.engine.PeerHello(answer)
+		return false
+	}
+	return caller.transport.greets(t.s, answer) == nil
+}
+
+func (t *transport) greets(o *server, h peer.Hello) error {
 	_, h.Refused = t.s.engine.Greet(&h)
 	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
 		delete(o.transport.hears, t.s.id) // this server must repeat its handshake with that one
 	}
 	t.s.engine.PeerHello(h)
-	return h.Refused == nil
+	return h.Refused
 }
 
 // hearsFrom reports whether messages from another server are accepted. If there was no handshake yet,
 // it does one.
-func (t *transport) hearsFrom(from *server) bool {
-	have, ok := t.hears[from.id]
-	if ok && have.run == from.run {
+func (t *transport) hearsFrom(from *server, address string) bool {
+	have, now := t.hears[from.id], visitor{from, from.run, zab.Incarnation(from.identity()), address}
+	if have == now {
 		return true
 	}
-	if !t.greets(from, calls, have.incarnation) || !from.transport.greets(t.s, dialled, zab.Incarnation{}) {
+	if !t.handshake(from, calls, have.incarnation, address) {
+		from.transport.tryNext(t.s.id, address)
 		return false
 	}
 	if t.hears == nil {
 		t.hears = make(map[zxid.ServerID]visitor)
 	}
-	t.hears[from.id] = visitor{from.run, zab.Incarnation(from.identity())}
+	t.hears[from.id] = now
 	return true
 }
 
 func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	s, n, m := t.s, t.s.w.network, *sent
-	if !t.knows(to) || n.isCut(electionPort, s.id, to) || n.w.net.IntN(100) < n.lossPct {
+	mute := n.dead[electionPort] // the oracle replaces the election, but servers still greet each other
+	if !t.knows(to) || n.cut[electionPort][direction{s.id, to}] || n.w.net.IntN(100) < n.lossPct {
 		return
 	}
-	p := n.w.servers[to-1]
+	address, p := t.route(to)
+	if p == nil {
+		t.tryNext(to, address)
+		return
+	}
 	if !p.up {
+		t.tryNext(to, address)
 		if !n.isCut(electionPort, to, s.id) {
 			s.later(n.delay(s, p), func() { s.engine.Refused(to) })
 		}
@@ -106,7 +160,7 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	run := s.run
 	for range copies {
 		p.later(n.delay(s, p), func() {
-			if s.up && s.run == run && p.transport.hearsFrom(s) {
+			if s.up && s.run == run && p.transport.hearsFrom(s, address) && !mute {
 				p.engine.ElectionMessage(&m)
 			}
 		})
@@ -144,7 +198,14 @@ func (t *transport) Dial(to zxid.ServerID) {
 		t.dials = make(map[zxid.ServerID]bool)
 	}
 	t.dials[to] = true
-	p := n.w.servers[to-1]
+	_, p := t.route(to)
+	if p == nil {
+		s.later(1_000, func() {
+			delete(t.dials, to)
+			s.engine.DialFailed(to, false)
+		})
+		return
+	}
 	took := n.delay(s, p) + n.delay(p, s)
 	cut := n.isCut(leaderPort, s.id, to) || n.isCut(leaderPort, to, s.id)
 	if cut {
@@ -157,7 +218,7 @@ func (t *transport) Dial(to zxid.ServerID) {
 			s.engine.DialFailed(to, false)
 		case !p.up:
 			s.engine.DialFailed(to, true)
-		case p.paused() || !p.transport.greets(s, follows, n.accepted(s, p)) || !t.greets(p, dialled, zab.Incarnation{}):
+		case p.paused() || !p.transport.handshake(s, follows, n.accepted(s, p), ""):
 			s.engine.DialFailed(to, false)
 		default:
 			n.connect(s, p)
@@ -221,6 +282,7 @@ func (n *network) accepted(a, b *server) (inc zab.Incarnation) {
 
 // connect opens a connection from follower a to the leader_port of b.
 func (n *network) connect(a, b *server) {
+	n.w.check.follows(a, b)
 	n.nextLink++
 	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, incarnation: zab.Incarnation(a.identity())}
 	n.links[l.id] = l

@@ -28,6 +28,9 @@ type World struct {
 	lines   []string
 	hash    uint64
 
+	strangers        []*server // of another cluster
+	strangersStarted int
+
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
 

@@ -12,8 +12,8 @@ import (
 // brokenConnection is what happened with one server since the last good connection.
 type brokenConnection struct {
 	times  int
-	logged bool
-	why    string // "" if this server did not connect to the other one, which may be none of its own
+	logged []string // the failures that were logged
+	why    string   // "" if this server did not connect to the other one, which may be none of its own
 }
 
 const (
@@ -23,10 +23,12 @@ const (
 	unsureQuiet = 3
 	// refusalsQuiet is the number of refusals that are not logged. While servers start, a few are normal.
 	refusalsQuiet = 10
+	// reasonsMax is the number of different refusals of one server that are logged.
+	reasonsMax = 4
 )
 
 // noteBroken remembers with which servers this one has no connection, and why. It logs the first failure of each server that
-// is not normal.
+// is not normal, and refusals for other reasons after it.
 func (e *Engine) noteBroken(h *peer.Hello) {
 	text, quiet := "problem with another server", refusalsQuiet
 	plain, encryption := errors.AsType[*peer.EncryptionError](h.Refused)
@@ -50,8 +52,9 @@ func (e *Engine) noteBroken(h *peer.Hello) {
 	if b.times > quiet && (h.Dialled || encryption) {
 		b.why = strings.TrimPrefix(h.Refused.Error(), "peer: ")
 	}
-	if b.times > quiet && !b.logged {
-		b.logged = true
+	another := errors.Is(h.Refused, peer.ErrHello) && len(b.logged) < reasonsMax && !slices.Contains(b.logged, h.Refused.Error())
+	if b.times > quiet && (len(b.logged) == 0 || another) {
+		b.logged = append(b.logged, h.Refused.Error())
 		log := e.opt.Log.Warn().Err(h.Refused)
 		if h.Server != 0 {
 			log = log.Uint32("server", uint32(h.Server))

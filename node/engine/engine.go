@@ -181,6 +181,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 		sweepEvery: max(TickEvery, min(o.MinSession/4, time.Second))}
 	own, _ := wire.ParseEnsembleServer("server.1=" + o.Self.Row) // tests have rows without addresses
 	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
+	o.Replica.Zab.AtAddress = e.atAddress
 	e.replica = replica.New(o.Replica, rec, shared.Current())
 	e.inbox.read = 1
 	e.log.init(e)

@@ -25,6 +25,7 @@ type membership struct {
 	removed    bool                                  // it was a member before
 	servesTill time.Duration                         // a removed server serves its clients until then
 	absent     map[zxid.ServerID]bool                // guests that were not connected at the last check
+	voteless   map[zxid.ServerID]time.Duration       // when to log next that a voter's new directory is at another address
 	looked     time.Duration
 	tableLogAt time.Duration // when to log next what the node table waits for
 }
@@ -33,6 +34,7 @@ func (m *membership) init(e *Engine) {
 	o, core := &e.opt, e.replica.Core()
 	m.rows, m.absent = make(map[zxid.ServerID]replica.Guest), make(map[zxid.ServerID]bool)
 	m.announced, m.broken = make(map[zxid.ServerID]wire.EnsembleServer), make(map[string]brokenConnection)
+	m.voteless = make(map[zxid.ServerID]time.Duration)
 	m.announce(o.Self.ID, fmt.Sprintf("server.%d=%s", o.Self.ID, o.Self.Row))
 	cfg := core.Configuration()
 	m.member = cfg != nil && cfg.Member(o.Self.ID) != nil
@@ -82,7 +84,7 @@ func (g *greeter) peers() (out []peer.Peer) {
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	in := &replica.Introduction{Server: h.Server, Incarnation: h.Incarnation, Run: h.Boot, Cluster: h.Cluster,
 		TableHash: h.TableHash, TableText: h.TableText, Row: h.Row, Dialled: h.Dialled, Follows: h.Follows,
-		Present: h.Present, Proof: []byte(h.Proof)}
+		Address: h.ServerAddress, Present: h.Present, Proof: []byte(h.Proof)}
 	if h.Follows {
 		e.state.RLock()
 		in.Standing = e.state.Current().Standing(in.Incarnation, in.Proof, e.host.WallMs())
@@ -105,6 +107,9 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	if v.NewGuest {
 		e.Post(e.refreshPeers)
 	}
+	if v.Moved {
+		e.Post(func() { e.noteRow(in.Server, in.Row) })
+	}
 	return v.Replace, err
 }
 
@@ -113,10 +118,11 @@ const earlyTime = 30 * time.Second
 
 // PeerHello implements peer.Handler. Greet has already decided about the server.
 func (e *Engine) PeerHello(h peer.Hello) {
-	if h.Refused != nil && h.Dialled && e.host.Now() < earlyTime {
+	if h.Refused != nil && h.Dialled {
 		g := &e.members.greeter
 		g.mu.Lock()
-		yields := g.YieldsTo(h.Server, h.Cluster)
+		g.Answered(h.Server, h.Incarnation, h.ServerAddress)
+		yields := e.host.Now() < earlyTime && g.YieldsTo(h.Server, h.Cluster)
 		g.mu.Unlock()
 		if yields {
 			e.opt.Fail(&replica.MisconfiguredError{Err: &replica.RivalError{Server: h.Server}})
@@ -129,10 +135,36 @@ func (e *Engine) PeerHello(h peer.Hello) {
 	default:
 		e.Post(func() {
 			delete(e.members.broken, h.OtherEnd())
-			if e.members.announce(h.Server, h.Row) {
-				e.refreshPeers() // it may have moved
+			if h.Dialled || h.Cluster != [16]byte{} { // an empty caller may be a stranger
+				e.noteRow(h.Server, h.Row)
 			}
 		})
+	}
+}
+
+// atAddress implements zab.Options.AtAddress. It logs once a minute which servers wait for their vote.
+func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
+	m := &e.members
+	m.greeter.mu.Lock()
+	found := m.greeter.AtAddress(voter, inc)
+	m.greeter.mu.Unlock()
+	switch at, waits := m.voteless[voter.ID]; {
+	case found:
+		delete(m.voteless, voter.ID)
+	case !waits:
+		m.voteless[voter.ID] = e.lastTick + tableLogAfter
+	case e.lastTick >= at:
+		m.voteless[voter.ID] = e.lastTick + tableLogEvery
+		e.opt.Log.Warn().Uint32("server", uint32(voter.ID)).Str("member", voter.Line()).Msg("a server with a new data directory has no " +
+			"vote, because it does not answer at the member's address; if it has moved, restart the other servers with its new row")
+	}
+	return found
+}
+
+// noteRow handles the line that a server gives for itself. It may have moved.
+func (e *Engine) noteRow(id zxid.ServerID, line string) {
+	if e.members.announce(id, line) {
+		e.refreshPeers()
 	}
 }
 

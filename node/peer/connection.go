@@ -46,7 +46,7 @@ func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connecti
 	}
 	defer t.closeWithTransport(raw)()
 	c := &connection{Conn: raw, frames: newFrameReader(socket.NewReceiver(raw), HelloFrameBytesMax)}
-	h, err := t.introduce(c, to, p)
+	h, err := t.introduce(c, to, address, p)
 	if err != nil {
 		return nil, h, errors.Join(err, raw.Close())
 	}
@@ -60,7 +60,7 @@ func (t *Transport) closeWithTransport(conn net.Conn) (undo func()) {
 	return func() { stop() }
 }
 
-func (t *Transport) introduce(c *connection, to zxid.ServerID, p port) (Hello, error) {
+func (t *Transport) introduce(c *connection, to zxid.ServerID, address string, p port) (Hello, error) {
 	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return Hello{}, err
 	}
@@ -69,6 +69,9 @@ func (t *Transport) introduce(c *connection, to zxid.ServerID, p port) (Hello, e
 	}
 	h, err := c.readHello()
 	if err == nil {
+		if p == portServer {
+			h.ServerAddress = address
+		}
 		_, err = t.judge(&h, p, to)
 	} else {
 		h.Server, h.Dialled, err = to, true, notEncrypted(c.Conn, err)

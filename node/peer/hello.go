@@ -51,6 +51,8 @@ type Hello struct {
 	Address string
 	// Dialled is set if this server opened the connection.
 	Dialled bool
+	// ServerAddress is the address that this server dialled, if that was a server_port.
+	ServerAddress string
 	// Follows is set if the other server connected to this one's leader_port.
 	Follows bool
 	// Present is the data directory of the server with the same number that is already connected; zero if

@@ -29,6 +29,9 @@ type Greeter struct {
 	guests  map[zxid.ServerID]Guest
 	runs    map[zab.Incarnation]uint64 // the latest run of each member's data directory
 	rivals  map[zxid.ServerID][16]byte // servers of the node table that belong to other clusters
+	answers map[zxid.ServerID][]answer
+	tables  map[zxid.ServerID]uint64 // the hashes of the members' node tables
+	moved   map[zxid.ServerID]string // addresses that only those tables have
 }
 
 // guestsMax limits the servers that follow without being members.
@@ -53,6 +56,8 @@ type Introduction struct {
 	Row         string // its line in /zookeeper/config
 	// Dialled is set if this server made the connection, to an address that it knows.
 	Dialled bool
+	// Address is the address that this server dialled, if that was a server_port.
+	Address string
 	// Follows is set if the other server wants a copy of the data.
 	Follows bool
 	// Proof is the signature made with its token, and Standing the result of checking it.
@@ -67,6 +72,7 @@ type Introduction struct {
 type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is a new guest
+	Moved    bool // dial the address in its row, even if it is refused for now
 }
 
 // MisconfiguredError means that this server must stop, because it was started with wrong settings.
@@ -106,11 +112,14 @@ func (g *Greeter) Greet(in *Introduction) (v Verdict, err error) {
 	if err := g.checkCluster(in); err != nil {
 		return v, err
 	}
+	if err := g.checkAddress(in, &v); err != nil {
+		return v, err
+	}
 	if err := g.checkRun(in); err != nil {
 		return v, err
 	}
 	if in.Present != (zab.Incarnation{}) {
-		if in.Present != in.Incarnation && g.bound(in.Server) != in.Incarnation {
+		if in.Present != in.Incarnation && !g.displaces(in) {
 			return v, fmt.Errorf("another server with number %d and a different data directory is already connected; stop one of them", in.Server)
 		}
 		v.Replace = true
@@ -236,9 +245,7 @@ func (g *Greeter) bound(id zxid.ServerID) (inc zab.Incarnation) {
 }
 
 // listed reports whether a server is in the node table.
-func (g *Greeter) listed(id zxid.ServerID) bool {
-	return (&zab.Configuration{Members: g.Table}).Member(id) != nil
-}
+func (g *Greeter) listed(id zxid.ServerID) bool { return g.row(id) != nil }
 
 func (g *Greeter) member(id zxid.ServerID) bool {
 	for _, cfg := range g.inForce {
@@ -258,15 +265,18 @@ func (g *Greeter) admit(in *Introduction) (fresh bool, err error) {
 	if err != nil || at.Number == 0 || at.Number != uint32(in.Server) {
 		return false, fmt.Errorf("server %d is not a member; start it with --join to add it", in.Server)
 	}
-	if m := (&zab.Configuration{Members: g.Table}).Member(in.Server); m != nil && at.Addresses()[0].Anywhere() {
+	if m := g.row(in.Server); m != nil && at.Addresses()[0].Anywhere() {
 		if at, err = wire.ParseEnsembleServer(m.Line()); err != nil { // it learns its address from this server
 			return false, err
 		}
 	}
 	guest := Guest{At: at}
-	if g.mayFollow(in) {
+	switch {
+	case g.mayFollow(in):
 		guest.Incarnation = in.Incarnation
-	} else if in.Follows {
+	case in.Follows && g.listed(in.Server) && len(in.Proof) == 0:
+		return false, g.elsewhere(in)
+	case in.Follows:
 		return false, &UninvitedError{Introduction: in, Redeems: in.Standing == Invited}
 	}
 	return g.AddGuest(in.Server, guest)
@@ -277,7 +287,7 @@ func (g *Greeter) admit(in *Introduction) (fresh bool, err error) {
 func (g *Greeter) mayFollow(in *Introduction) bool {
 	known := g.guests[in.Server].Incarnation
 	return g.Open || in.Standing == LetIn || known == in.Incarnation && known != (zab.Incarnation{}) ||
-		g.listed(in.Server)
+		g.listed(in.Server) && g.found(in.Server, in.Incarnation)
 }
 
 // AddGuest stores a guest and reports whether the guest or its address is new.
@@ -303,6 +313,9 @@ func (g *Greeter) Guest(id zxid.ServerID) (Guest, bool) {
 func (g *Greeter) RemoveGuest(id zxid.ServerID) bool {
 	_, known := g.guests[id]
 	delete(g.guests, id)
+	if !g.member(id) {
+		delete(g.answers, id)
+	}
 	return known
 }
 

@@ -1,0 +1,73 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// strangersMax limits the strangers that run at the same time.
+const strangersMax = 4
+
+// startStrangers starts empty servers of another cluster. Its node table was copied from this cluster's, and some rows were left
+// over. In half of the cases the other rows are unchanged too, but their names lead to other machines there.
+func (w *World) startStrangers(leftOver *server, r *rand.Rand) {
+	sameNames := r.IntN(2) == 0
+	copied, started := w.tableOf(w.servers), []*server(nil)
+	for i, o := range w.servers {
+		if o == leftOver || r.IntN(4) == 0 || len(w.strangers) == strangersMax {
+			continue
+		}
+		w.strangersStarted++
+		s := &server{w: w, id: o.id, stranger: w.strangersStarted, fs: vfs.NewMemory(), secrets: r, clockRate: 1}
+		if !sameNames {
+			copied[i].Address = s.home().String()
+		}
+		w.strangers, started = append(w.strangers, s), append(started, s)
+	}
+	for _, s := range started {
+		w.trace("a stranger with the number %d starts", s.id)
+		s.table = copied
+		s.start()
+		w.sched.after(2_000_000+r.Int64N(20_000_000), func() { w.stopStranger(s) })
+	}
+}
+
+func (w *World) stopStranger(s *server) {
+	w.strangers = slices.DeleteFunc(w.strangers, func(o *server) bool { return o == s })
+	s.stop()
+	w.network.crashed(s)
+}
+
+// strangerHost begins the host names of strangers.
+const strangerHost = "stranger"
+
+// machineAt returns the server that s reaches when it dials an address of the server with this number; nil for none. Strangers
+// with one table reach each other, whatever the address.
+func (s *server) machineAt(id zxid.ServerID, address string) *server {
+	for _, o := range s.w.strangers {
+		if o.id == id && (address == o.home().ElectionAddress() || s.stranger != 0 && &s.table[0] == &o.table[0]) {
+			return o
+		}
+	}
+	if strings.HasPrefix(address, strangerHost) {
+		return nil
+	}
+	return s.w.servers[id-1]
+}
+
+// follows checks a new link between a follower and its leader.
+func (k *checker) follows(follower, leader *server) {
+	if follower.stranger != 0 && leader.stranger == 0 {
+		k.w.fail("a stranger with the number %d follows server %d (a-number-is-no-identity)", follower.id, leader.id)
+	}
+}
+
+// strangerIncarnation returns the data directory of a stranger, which no server of the cluster has.
+func (s *server) strangerIncarnation() zab.Incarnation {
+	return zab.Incarnation{byte(s.id), 0, byte(s.stranger), byte(s.stranger >> 8)}
+}

@@ -1,0 +1,23 @@
+package zab
+
+import "testing"
+
+func TestNewDirectoryVotesOnlyAtTheVotersAddress(t *testing.T) {
+	s, there := servingLeader(t), false
+	s.opt.AtAddress = func(*Member, Incarnation) bool { return there }
+	const link = 9
+	emptied := Incarnation{9}
+	s.LinkDown(2)
+	s.LinkUp(link, 2, emptied)
+	s.Step(link, &Message{Kind: FollowerInfo, Blank: true})
+	s.run()
+	s.Step(link, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(link).offer, Vote: true})
+	s.run()
+	s.acks(s.Committed(), link)
+	for _, there = range []bool{false, true} {
+		s.ping()
+		if got := s.members.newest().binds(2, emptied); got != there {
+			t.Errorf("it is at the address: %v; it gets the vote: %v", there, got)
+		}
+	}
+}

@@ -6,7 +6,10 @@
 // After that it refuses all tokens.
 package sasl
 
-import "errors"
+import (
+	"errors"
+	"net/netip"
+)
 
 // ErrRefused means that the server refused a client's token.
 var ErrRefused = errors.New("login refused")
@@ -28,6 +31,11 @@ type Conversation interface {
 	Respond(token []byte) ([]byte, error)
 	// Name returns the user, or false if the login is not complete.
 	Name() (string, bool)
+}
+
+// AddressChecker is a Conversation whose credentials can be valid for some addresses only. Without SetAddress, it refuses those.
+type AddressChecker interface {
+	SetAddress(client netip.Addr)
 }
 
 // ClientConversation is the client's side of one login.

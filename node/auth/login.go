@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
@@ -25,7 +26,7 @@ type Login struct {
 
 // Respond answers a client's token and returns the new identities when the login is complete. It always
 // answers null if the server has no SASL users, or if the login failed and KeepRefused is set.
-func (p *Providers) Respond(l *Login, token []byte) ([]byte, []tree.Identity, error) {
+func (p *Providers) Respond(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
 	if len(p.opt.Mechanisms) == 0 || l.failed {
 		return nil, nil, nil
 	}
@@ -35,6 +36,10 @@ func (p *Providers) Respond(l *Login, token []byte) ([]byte, []tree.Identity, er
 			return nil, nil, fmt.Errorf("%w: sasl: the token does not belong to a supported mechanism", ErrRefused)
 		}
 		l.conversation = p.opt.Mechanisms[i].Begin()
+		if checker, is := l.conversation.(sasl.AddressChecker); is {
+			address, _ := netip.ParseAddr(from.Address) // the zero value stands for an unknown one
+			checker.SetAddress(address)
+		}
 	}
 	answer, err := l.conversation.Respond(token)
 	if err != nil {

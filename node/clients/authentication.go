@@ -99,7 +99,7 @@ func (c *Conn) login(body []byte) (token []byte, code wire.ErrorCode, answered b
 	if p.Decode(&r); !r.OK() || p.Token == nil {
 		return nil, wire.ErrMarshalling, false
 	}
-	token, ids, err := c.s.opt.Auth.Respond(&c.saslLogin, p.Token)
+	token, ids, err := c.s.opt.Auth.Respond(&c.saslLogin, p.Token, &c.from)
 	if err == nil {
 		err = c.addIdentities(ids)
 	}

@@ -3,6 +3,7 @@ package kerberos
 import (
 	"encoding/binary"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
 	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/service"
 	"github.com/jcmturner/gokrb5/v8/spnego"
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
@@ -37,12 +37,16 @@ const (
 // conversation is one login.
 type conversation struct {
 	mechanism *Mechanism
+	client    netip.Addr
 	phase     phase
 	name      string // the client's identity, possibly shortened
 	principal string // the client's full principal
 	key       types.EncryptionKey
 	sequence  int64
 }
+
+// SetAddress implements sasl.AddressChecker.
+func (c *conversation) SetAddress(client netip.Addr) { c.client = client }
 
 func (c *conversation) Name() (string, bool) {
 	if c.phase != complete {
@@ -86,19 +90,22 @@ func (c *conversation) accept(token []byte) ([]byte, error) {
 		return nil, refusal("the token is not a Kerberos ticket", err)
 	}
 	req := &t.APReq
-	ok, _, err := service.VerifyAPREQ(req, c.mechanism.settings)
-	if err != nil || !ok {
-		return nil, refusal("the ticket is invalid", err)
-	}
-	a := &req.Authenticator
-	if c.name, err = c.mechanism.nameOf(a.CName.NameString, a.CRealm); err != nil {
+	err := c.mechanism.verify(req, c.client)
+	if err != nil {
 		return nil, err
 	}
-	c.principal = strings.Join(a.CName.NameString, "/") + "@" + a.CRealm
-	c.sequence, c.key = a.SeqNumber, req.Ticket.DecryptedEncPart.Key
+	a, ticket := &req.Authenticator, &req.Ticket.DecryptedEncPart
+	if c.name, err = c.mechanism.nameOf(ticket.CName.NameString, ticket.CRealm); err != nil {
+		return nil, err
+	}
+	c.principal = strings.Join(ticket.CName.NameString, "/") + "@" + ticket.CRealm
+	c.sequence, c.key = a.SeqNumber, ticket.Key
 	proof := c.key
 	if len(a.SubKey.KeyValue) > 0 {
 		c.key = a.SubKey
+	}
+	if err := checkKeyType(c.key.KeyType); err != nil {
+		return nil, fmt.Errorf("%w: the session key of %q has %w", sasl.ErrRefused, c.principal, err)
 	}
 	if !wantsProof(a) {
 		return c.offer()

@@ -11,10 +11,13 @@ package kerberos
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/service"
+	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 )
 
@@ -32,9 +35,10 @@ type Options struct {
 
 // Mechanism logs in clients of one realm.
 type Mechanism struct {
-	opt      Options
-	realm    string
-	settings *service.Settings
+	opt   Options
+	name  types.PrincipalName
+	realm string
+	keys  *keytab.Keytab
 }
 
 // New reads the keytab, which must contain a key of the principal.
@@ -48,13 +52,44 @@ func New(o Options) (*Mechanism, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrKeytab, o.Keytab, err)
 	}
+	own := keys.Entries[:0]
 	for _, e := range keys.Entries {
 		if e.Principal.Realm == realm && strings.Join(e.Principal.Components, "/") == name {
-			return &Mechanism{opt: o, realm: realm, settings: service.NewSettings(keys, service.KeytabPrincipal(name),
-				service.DecodePAC(false))}, nil
+			own = append(own, e)
 		}
 	}
-	return nil, fmt.Errorf("%w: %s has no key of %s; add it with kadmin's ktadd", ErrKeytab, o.Keytab, o.Principal)
+	if keys.Entries = own; len(own) == 0 {
+		return nil, fmt.Errorf("%w: %s has no key of %s; add it with kadmin's ktadd", ErrKeytab, o.Keytab, o.Principal)
+	}
+	return &Mechanism{opt: o, name: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, name), realm: realm, keys: keys}, nil
+}
+
+// CheckKeys returns an error if the server has no AES key. A KDC then usually issues tickets that the server refuses.
+func (m *Mechanism) CheckKeys() error {
+	for _, e := range m.keys.Entries {
+		if checkKeyType(e.Key.KeyType) == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("the key of %s in %s has %w", m.opt.Principal, m.opt.Keytab, checkKeyType(m.keys.Entries[0].Key.KeyType))
+}
+
+// checkKeyType returns an error unless a key is for the tokens of RFC 4121. Older ciphers have other tokens.
+func checkKeyType(kind int32) error {
+	name := strconv.Itoa(int(kind))
+	switch kind {
+	case etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128,
+		etypeID.AES256_CTS_HMAC_SHA384_192:
+		return nil
+	case etypeID.RC4_HMAC:
+		name = "RC4"
+	case etypeID.DES3_CBC_SHA1_KD:
+		name = "triple DES"
+	case etypeID.CAMELLIA128_CTS_CMAC, etypeID.CAMELLIA256_CTS_CMAC:
+		name = "Camellia"
+	}
+	return fmt.Errorf("the encryption type %s, which is not supported; enable AES for the server's and the clients' principals, "+
+		"and create their keytabs again", name)
 }
 
 // gssTag is the first byte of the first token of every GSS-API conversation.

@@ -1,0 +1,126 @@
+package kerberos
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jcmturner/gofork/encoding/asn1"
+	"github.com/jcmturner/gokrb5/v8/asn1tools"
+	"github.com/jcmturner/gokrb5/v8/client"
+	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/crypto"
+	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
+	"github.com/jcmturner/gokrb5/v8/iana/nametype"
+	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/messages"
+	"github.com/jcmturner/gokrb5/v8/spnego"
+	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/zabkeeper/zabkeeper/internal/sasl"
+)
+
+// issue returns the first token of bob@R, with a ticket that is encrypted with the last key and that change has seen.
+func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPart)) []byte {
+	t.Helper()
+	cl, now := client.NewWithPassword("bob", "R", "x", config.New()), time.Now().UTC()
+	part := messages.EncTicketPart{Flags: types.NewKrbFlags(), CRealm: "R", CName: cl.Credentials.CName(), AuthTime: now,
+		EndTime: now.Add(time.Hour), Key: types.EncryptionKey{KeyType: etypeID.AES128_CTS_HMAC_SHA1_96, KeyValue: make([]byte, 16)}}
+	change(&part)
+	plain, err := asn1.Marshal(part)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := keys.Entries[len(keys.Entries)-1]
+	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(plain, asnAppTag.EncTicketPart), own.Key, keyusage.KDC_REP_TICKET, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	token, err := spnego.NewKRB5TokenAPREQ(cl, messages.Ticket{TktVNO: 5, Realm: own.Principal.Realm, EncPart: sealed,
+		SName: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, server)}, part.Key, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := token.Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestTickets(t *testing.T) {
+	m, keys := realmOf(t, Options{})
+	addresses := func(p *messages.EncTicketPart) {
+		p.CAddr = types.HostAddressesFromNetIPs([]net.IP{net.ParseIP("192.0.2.1"), net.ParseIP("2001:db8::1")})
+	}
+	for _, test := range []struct {
+		name, from string
+		change     func(*messages.EncTicketPart)
+		refusal    string
+	}{
+		{"its address", "192.0.2.1", addresses, ""},
+		{"its address in IPv6's notation", "::ffff:192.0.2.1", addresses, ""},
+		{"its other address", "2001:db8::1", addresses, ""},
+		{"another address", "192.0.2.2", addresses, "other addresses than 192.0.2.2"},
+		{"another realm than the client claims", "192.0.2.1", func(p *messages.EncTicketPart) { p.CRealm = "OTHER" }, `ticket has "OTHER"`},
+		{"RC4", "192.0.2.1", func(p *messages.EncTicketPart) { p.Key.KeyType = etypeID.RC4_HMAC }, "RC4, which is not supported"},
+	} {
+		c := m.Begin()
+		c.(sasl.AddressChecker).SetAddress(netip.MustParseAddr(test.from))
+		_, err := c.Respond(issue(t, keys, test.change))
+		if test.refusal == "" && err != nil || test.refusal != "" && (!errors.Is(err, sasl.ErrRefused) || !strings.Contains(err.Error(), test.refusal)) {
+			t.Errorf("%s: got %v, want %q", test.name, err, test.refusal)
+		}
+	}
+}
+
+func TestReplayWithAnotherServerName(t *testing.T) {
+	m, keys := realmOf(t, Options{})
+	token := issue(t, keys, func(*messages.EncTicketPart) {})
+	answered(t, m.Begin(), token)
+	_, err := m.Begin().Respond(bytes.Replace(token, []byte("localhost"), []byte("otherhost"), 1))
+	if err == nil || !strings.Contains(err.Error(), "used before") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// mechanismWith adds a key of the server to a keytab, and returns a mechanism for the realm R.
+func mechanismWith(t *testing.T, keys *keytab.Keytab, realm string, kind int32) *Mechanism {
+	t.Helper()
+	file := t.TempDir() + "/keytab"
+	err := keys.AddEntry(server, realm, "other secret", time.Now(), 1, kind)
+	b, failed := keys.Marshal()
+	if err := errors.Join(err, failed, os.WriteFile(file, b, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	m, err := New(Options{Keytab: file, Principal: server + "@R"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// TestKeyOfAnotherRealm: a keytab can be shared. The KDC of another realm must not vouch for clients of this one.
+func TestKeyOfAnotherRealm(t *testing.T) {
+	_, keys := realmOf(t, Options{})
+	m := mechanismWith(t, keys, "OTHER", etypeID.AES256_CTS_HMAC_SHA1_96)
+	if _, err := m.Begin().Respond(issue(t, keys, func(*messages.EncTicketPart) {})); !errors.Is(err, sasl.ErrRefused) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestCheckKeys(t *testing.T) {
+	keys := keytab.New()
+	if err := mechanismWith(t, keys, "R", etypeID.RC4_HMAC).CheckKeys(); err == nil || !strings.Contains(err.Error(), "RC4") {
+		t.Errorf("with only RC4: %v", err)
+	}
+	if err := mechanismWith(t, keys, "R", etypeID.AES128_CTS_HMAC_SHA1_96).CheckKeys(); err != nil {
+		t.Errorf("with AES, too: %v", err)
+	}
+}

@@ -14,14 +14,7 @@ func fromContainer(t *testing.T, environment ...string) (*Container, *Config, *T
 	if err != nil {
 		t.Fatal(err)
 	}
-	flags, _ := javaFlags(box.File, files(nil), func(name string) string {
-		for _, line := range environment {
-			if value, found := strings.CutPrefix(line, name+"="); found {
-				return value
-			}
-		}
-		return ""
-	})
+	flags, _, _ := javaFlags(box.File, nil, environment...)
 	all := map[string]string{box.JAASFile: box.JAAS}
 	if box.Number != "" {
 		all[box.Data+"/myid"] = box.Number

@@ -44,13 +44,16 @@ func (z *zooCfg) finishMetrics() {
 	port, https, host := z.text("metricsProvider.httpPort"), z.text("metricsProvider.httpsPort"),
 		strings.Trim(z.text("metricsProvider.httpHost"), "[]")
 	class := z.values["metricsProvider.className"]
-	if !strings.HasSuffix(class.value, "PrometheusMetricsProvider") {
-		if class.value != "" && !strings.HasSuffix(class.value, "DefaultMetricsProvider") && !strings.HasSuffix(class.value, "NullMetricsProvider") {
-			z.warn(class.property, "unsupported class: metrics are only in mntr", prometheusClass)
-		} else if port != "" || https != "" {
-			z.warn(z.below("metricsProvider.http")[0].property, "no effect without the Prometheus provider", prometheusClass)
-		}
+	prometheus := strings.HasSuffix(class.value, "PrometheusMetricsProvider")
+	if !prometheus && class.value != "" && !strings.HasSuffix(class.value, "DefaultMetricsProvider") &&
+		!strings.HasSuffix(class.value, "NullMetricsProvider") {
+		z.warn(class.property, "unsupported class: it gets no metrics", prometheusClass)
+	}
+	if !prometheus && port == "" && https == "" {
 		return
+	}
+	if !prometheus {
+		z.warn(z.below("metricsProvider.http")[0].property, "this server obeys it, but ZooKeeper only with the Prometheus provider", prometheusClass)
 	}
 	for _, key := range []string{"metricsProvider.httpPort", "metricsProvider.httpsPort"} {
 		if v := z.values[key]; v.value != "" && !portNumber(v.value, 0) {
@@ -58,18 +61,19 @@ func (z *zooCfg) finishMetrics() {
 			return
 		}
 	}
-	c.Clients = "need" // ZooKeeper's default
 	if port == "" && https == "" {
 		port = "7000"
 	}
+	need, asked := z.values[ssl+"need.client.auth"].read, z.values[ssl+"clientAuth"].read
 	switch {
-	case z.has(ssl+"need.client.auth") && z.is(ssl+"need.client.auth"):
+	case need == true, need == nil && prometheus, asked == "need": // ZooKeeper's default is true
 		c.Clients = "need"
-	case z.has(ssl+"need.client.auth") && z.has(ssl+"want.client.auth") && z.is(ssl+"want.client.auth"):
+	case z.values[ssl+"want.client.auth"].read == true, asked == "want":
 		c.Clients = "want"
-	case z.has(ssl + "need.client.auth"):
+	default:
 		c.Clients = "none"
 	}
+	c.PasswordFile, c.TrustedPasswordFile = z.text(ssl+"keyStore.passwordPath"), z.text(ssl+"trustStore.passwordPath")
 	c.Certificate, c.Password = z.text(ssl+"keyStore.location"), z.text(ssl+"keyStore.password")
 	c.Trusted, c.TrustedPassword = z.text(ssl+"trustStore.location"), z.text(ssl+"trustStore.password")
 	z.protocols(&c.Certificates, ssl, https != "")

@@ -3,10 +3,13 @@ package config
 import (
 	"cmp"
 	"errors"
-	"io/fs"
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/shellscript"
 )
 
 // shellFiles are the files beside a zoo.cfg in which ZooKeeper's start script finds Java's command line;
@@ -22,135 +25,140 @@ func flagVariables(path string) []string {
 	return []string{"JAVA_OPTS", "SERVER_JVMFLAGS", "JVMFLAGS"}
 }
 
-// javaFlags returns the options on Java's command line, as the start script composes it from the environment and
-// the files in $ZOOCFGDIR, or beside the zoo.cfg. The key of an option like -Da=b is -Da.
-func javaFlags(path string, read func(string) ([]byte, error), getenv func(string) string) ([]property, Problems) {
-	dir, flagVariables := cmp.Or(getenv("ZOOCFGDIR"), filepath.Dir(path)), flagVariables(path)
-	s := &shell{variables: map[string]string{}}
-	for _, name := range flagVariables {
-		s.variables[name] = getenv(name)
-	}
-	texts := map[string]string{}
-	for _, file := range shellFiles {
-		file = filepath.Join(dir, file)
-		text, err := read(file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
+// startScriptVariables are set by ZooKeeper's start script, from the place where it is installed.
+var startScriptVariables = []string{"ZOOBIN", "ZOOBINDIR", "ZOOKEEPER_PREFIX"}
+
+// javaEnvironment is where the start script finds Java's command line.
+type javaEnvironment struct {
+	zoocfg string
+	read   func(string) ([]byte, error)
+	lookUp func(string) (string, bool)
+
+	files, texts []string // that were read
+}
+
+// flags returns the options on Java's command line, as the start script composes it from the environment and the files in
+// $ZOOCFGDIR, or beside the zoo.cfg. The key of an option like -Da=b is -Da. It returns mistakes if a setting depends
+// on something that only running the files would show.
+func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) {
+	all, skipped, doubt := e.evaluate(true)
+	if doubt != nil {
+		fix := `write lines like SERVER_JVMFLAGS="-Dzookeeper.KEY=VALUE" instead`
+		if doubt.Line == 0 {
+			fix = "make it readable for the server's user"
 		}
-		if err != nil {
-			s.problems.add(file, 0, "", err.Error(), "make it readable for the server's user")
-		}
-		s.run(file, string(text))
-		texts[file] = string(text)
+		return nil, nil, Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
 	}
-	var all []property
-	for _, name := range flagVariables {
-		for word := range strings.FieldsSeq(s.variables[name]) {
-			p := property{file: "$" + name}
-			p.key, p.value, _ = strings.Cut(word, "=")
-			for _, file := range shellFiles {
-				file = filepath.Join(dir, file)
-				if before, _, found := strings.Cut(texts[file], word); found {
-					p.file, p.line = file, strings.Count(before, "\n")+1
+	if skipped != nil {
+		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
+			"if the server needs their effect, run them before it starts")
+	}
+	// ZooKeeper's service may have had another environment than this one.
+	if _, _, doubt = e.evaluate(false); doubt != nil {
+		warnings.add(doubt.File, doubt.Line, shownCommand(doubt.Text), "settings depend on a variable that is not set",
+			"if ZooKeeper had it in its environment, set it for this server, too")
+	}
+	return all, warnings, nil
+}
+
+// shownCommand returns how messages quote a piece of a script. They do not show passwords.
+func shownCommand(text string) string {
+	if lower := strings.ToLower(text); strings.Contains(lower, "pass") || strings.Contains(lower, "digest") {
+		return ""
+	}
+	return text
+}
+
+// evaluate returns the options and the first command that was not run, or why the settings are in doubt. Unless unsetIsEmpty,
+// a variable that is not in the environment can have any value.
+func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *shellscript.Place, doubt *shellscript.Error) {
+	dir, _ := e.lookUp("ZOOCFGDIR")
+	dir, _ = filepath.Abs(cmp.Or(dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
+	var files []string
+	for _, name := range shellFiles {
+		files = append(files, filepath.Join(dir, name))
+	}
+	variable := func(name string) (value string, set, known bool) {
+		if name == "ZOOCFGDIR" {
+			return dir, true, true
+		}
+		value, set = e.lookUp(name)
+		return value, set, slices.Contains(flagVariables(e.zoocfg), name) || unsetIsEmpty && !slices.Contains(startScriptVariables, name)
+	}
+	outcomes, err := shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.script, Stat: os.Stat}, files...)
+	if failed, is := errors.AsType[*shellscript.Error](err); is {
+		return nil, nil, failed
+	}
+	first := outcomes[0]
+	for _, o := range outcomes {
+		options, cause := e.options(o)
+		if o == first {
+			all = options
+		} else if cause == nil && !maps.Equal(settingsOf(all), settingsOf(options)) {
+			cause = o.PartsFrom(first)
+		}
+		if cause != nil {
+			return nil, nil, &shellscript.Error{Place: *cause, Why: "ZooKeeper's settings depend on this, and this server cannot evaluate it"}
+		}
+		if skipped == nil && len(o.Skipped) > 0 {
+			skipped = &o.Skipped[0]
+		}
+	}
+	return all, skipped, nil
+}
+
+// script reads a file, and keeps it to find the lines of options.
+func (e *javaEnvironment) script(file string) ([]byte, error) {
+	if i := slices.Index(e.files, file); i >= 0 {
+		return []byte(e.texts[i]), nil
+	}
+	text, err := e.read(file)
+	if err == nil {
+		e.files, e.texts = append(e.files, file), append(e.texts, string(text))
+	}
+	return text, err
+}
+
+// options returns the command line of an outcome, or the cause of an unknown part that could be a setting.
+func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, cause *shellscript.Place) {
+	for _, name := range flagVariables(e.zoocfg) {
+		for word := range strings.FieldsSeq(o.Value(name)) {
+			known, cause := o.Unknown(word)
+			p, complete := property{file: "$" + name}, false
+			p.key, p.value, complete = strings.Cut(known, "=")
+			forJava := complete && !isSetting(p.key) || len(known) > 1 && known[0] == '-' && known[1] != 'D'
+			if cause != nil && !forJava {
+				return nil, cause
+			}
+			for _, piece := range []string{p.key, known} {
+				for i, text := range e.texts {
+					if before, _, found := strings.Cut(text, piece); found {
+						p.file, p.line = e.files[i], strings.Count(before, "\n")+1
+					}
 				}
 			}
 			all = append(all, p)
 		}
 	}
-	return all, s.problems
+	return all, nil
 }
 
-// shell runs the assignments of a shell script. It ignores other commands, and reports them.
-type shell struct {
-	variables map[string]string
-	problems  Problems
+// isSetting reports whether an option like -Da can have an effect on this server.
+func isSetting(option string) bool {
+	name, defined := strings.CutPrefix(option, "-D")
+	key := zooNamed(strings.TrimPrefix(name, flagPrefix))
+	return defined && key != nil && key.here.needless == ""
 }
 
-func (s *shell) run(file, text string) {
-	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\\\n", "")
-	line, reported := 1, false
-	for text != "" {
-		words, rest := s.command(text)
-		for i, word := range words {
-			name, value, assigned := strings.Cut(word, "=")
-			switch {
-			case assigned && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789") == "":
-				s.variables[name] = value
-			case i == 0 && word == "export", slices.Contains(words, "export"):
-			case !reported:
-				reported = true
-				s.problems.add(file, line, word, "this server only reads the assignments in this file",
-					`check that it has lines like SERVER_JVMFLAGS="-Dzookeeper.KEY=VALUE"`)
-			}
-		}
-		line += strings.Count(text[:len(text)-len(rest)], "\n")
-		text = rest
-	}
-}
-
-// command returns the words of the first command, with quotes removed and variables replaced.
-func (s *shell) command(text string) (words []string, rest string) {
-	var word strings.Builder
-	quote, begun := byte(0), false
-	end := func() {
-		if begun {
-			words = append(words, word.String())
-		}
-		word.Reset()
-		begun = false
-	}
-	for i := 0; i < len(text); i++ {
-		c := text[i]
-		switch {
-		case quote != 0 && c == quote:
-			quote = 0
-		case quote == 0 && (c == '"' || c == '\''):
-			quote, begun = c, true
-		case quote == 0 && c == '#' && !begun:
-			n := strings.IndexByte(text[i:], '\n')
-			if n < 0 {
-				return words, ""
-			}
-			i += n - 1
-		case quote == 0 && (c == '\n' || c == ';'):
-			end()
-			return words, text[i+1:]
-		case quote == 0 && (c == ' ' || c == '\t'):
-			end()
-		case quote != '\'' && c == '\\' && i+1 < len(text):
-			i++
-			word.WriteByte(text[i])
-			begun = true
-		case quote != '\'' && c == '$':
-			value, length := s.expand(text[i+1:])
-			word.WriteString(value)
-			i += length
-			begun = true
-		default:
-			word.WriteByte(c)
-			begun = true
+// settingsOf returns the options that can have an effect on this server.
+func settingsOf(options []property) map[string]string {
+	all := map[string]string{}
+	for _, p := range options {
+		if isSetting(p.key) {
+			all[p.key] = p.value
 		}
 	}
-	end()
-	return words, ""
-}
-
-// expand returns the value of the variable at the beginning of a text, and the length of its name. It
-// supports NAME, {NAME} and {NAME:-DEFAULT}.
-func (s *shell) expand(text string) (value string, length int) {
-	if inside, braces := strings.CutPrefix(text, "{"); braces {
-		inside, _, _ = strings.Cut(inside, "}")
-		name, otherwise, _ := strings.Cut(inside, ":-")
-		if value = s.variables[name]; value == "" {
-			value = otherwise
-		}
-		return value, min(len(inside)+2, len(text))
-	}
-	for length < len(text) && (text[length] == '_' || text[length] >= '0' && text[length] <= '9' ||
-		text[length] >= 'A' && text[length] <= 'Z' || text[length] >= 'a' && text[length] <= 'z') {
-		length++
-	}
-	return s.variables[text[:length]], length
+	return all
 }
 
 // collectFlags adds ZooKeeper's properties on Java's command line to the values.
@@ -173,7 +181,7 @@ func (z *zooCfg) collectFlags(flags []property) {
 		case key.place == inBoth && !prefixed && key.here.needless == "":
 			z.warn(p, "ZooKeeper and this server read this property only with its prefix", "write -D"+flagPrefix+short)
 		default:
-			z.add(short, key, p)
+			z.add(short, key, p, key.rule.read(p.value))
 		}
 	}
 }

@@ -25,7 +25,7 @@ another one than its words say, and finds out whether the server would start:
 const pageReading = `
 ## How values are read
 
-ZooKeeper often reads a value in another way than its word suggests, and so does this server, with a warning: ` + "`skipACL=true`" + `
+ZooKeeper often reads a value in another way than its word suggests. This server mostly does the same, with a warning: ` + "`skipACL=true`" + `
 does not turn access lists off, because only ` + "`yes`" + ` does. The column "Value" below says which rule a key has:
 
 | Value | Rule |
@@ -36,6 +36,27 @@ does not turn access lists off, because only ` + "`yes`" + ` does. The column "V
 | switch | ` + "`true` or `false`" + `; the server does not start with another word |
 | number | a decimal number; the server does not start with another text |
 | integer | also ` + "`0x10` for 16 and `010`" + ` for 8; with another text, the default applies |
+
+## Lines that ZooKeeper reads in another way
+
+Earlier versions of this server obeyed these lines of a file, so it still does, with a warning:
+
+| Line | Here | In ZooKeeper |
+|---|---|---|
+| a key with the prefix ` + "`zookeeper.`" + ` | obeyed, unless the key is also set without it | ignored |
+| a switch with ` + "`yes` or `no`, except `sslQuorum=yes` and `portUnification=yes`" + ` | on or off | does not start |
+| ` + "`yes`" + ` for %s | on | off |
+| a number above 2147483647 | obeyed, up to this server's limit | the default, or does not start |
+
+If access depends on it, [the safer reading wins](decisions/0023-the-safer-reading-of-a-setting-wins.md). For these keys, a line with the prefix is ignored if it would lower the protection,
+and has precedence if it raises it: %s.
+
+## java.env
+
+The server reads ` + "`zookeeper-env.sh`, `java.env` and Debian's `environment` in `$ZOOCFGDIR` or beside the `zoo.cfg`" + ` as bash would, with
+its own environment: variables, ` + "`if`, `case`, `test`" + ` and included files. It runs no command, loop or function. If a setting
+depends on one, as in ` + "`-Dzookeeper.superUser=$(cat /etc/admin)`" + `, or if it cannot read a file, it does not start, and names the line.
+Options for Java itself, such as ` + "`-Xmx$(heap)`" + `, do no harm. It warns if a setting depends on a variable that is not set.
 `
 
 const pageKeys = `
@@ -48,7 +69,7 @@ const pageKeys = `
 - option: only ` + "`-DKEY=VALUE`" + ` on Java's command line; this server also accepts it in ` + "`zoo.cfg`" + `
 - nowhere: the documentation of ZooKeeper names it, but its source does not read it
 
-The server finds Java's command line in ` + "`java.env`, `zookeeper-env.sh` and Debian's `environment` beside the `zoo.cfg`" + `,
+The server finds Java's command line in [java.env](#javaenv),
 and in the variables ` + "`SERVER_JVMFLAGS` and `JVMFLAGS`" + `. The column "Here" has the setting in this
 server's own ` + "`server.toml`" + ` with the same effect, or why none is needed.
 
@@ -83,7 +104,14 @@ func settingsPage() string {
 	exceptions(&b, keys, func(e effect) string { return joined(e.lost, e.fix) })
 	b.WriteString("\n| Another effect | What differs |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return e.but })
-	b.WriteString(pageReading)
+	words := slices.DeleteFunc(slices.Clone(wordSwitches), func(name string) bool { return protections[name] != "" })
+	var guarded []string
+	for _, k := range keys {
+		if _, is := protections[k.name]; is {
+			guarded = append(guarded, k.pattern())
+		}
+	}
+	fmt.Fprintf(&b, pageReading, "`"+strings.Join(words, "`, `")+"`", "`"+strings.Join(guarded, "`, `")+"`")
 	b.WriteString(pageKeys)
 	for _, k := range keys {
 		source := k.source

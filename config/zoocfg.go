@@ -21,9 +21,9 @@ func LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Problem, error
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	flags, warnings := javaFlags(path, readFile, os.Getenv)
+	flags, warnings, mistakes := (&javaEnvironment{zoocfg: path, read: readFile, lookUp: os.LookupEnv}).flags()
 	z := newZooCfg(path)
-	z.hosts = hosts
+	z.hosts, z.problems = hosts, mistakes
 	c, t, more, err := z.parse(text, func(other string) ([]byte, error) {
 		// ZooKeeper resolves paths against its working directory. The directory of the file is more
 		// likely to be what the operator meant.

@@ -123,13 +123,25 @@ func readHours(s string) any {
 	return nil
 }
 
-// misread returns what to tell the operator if a switch does not mean what its word says.
+// misread returns what to tell the operator if a switch or a number does not mean what it says.
 func misread(text string, value any) string {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) > 1 && text[0] == '0' {
+		if octal, is := value.(int64); is && octal != n {
+			return "ZooKeeper reads this as " + shownValue(value) + ", and so does this server"
+		}
+	}
 	on, ok := value.(bool)
 	says := slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(text))
 	denies := slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(text))
 	if !ok || on && says || !on && denies {
 		return ""
 	}
-	return fmt.Sprintf("ZooKeeper reads this as %s, and so does this server", map[bool]string{true: "on", false: "off"}[on])
+	return "ZooKeeper reads this as " + shownValue(value) + ", and so does this server"
+}
+
+func shownValue(value any) string {
+	if on, is := value.(bool); is {
+		return map[bool]string{true: "on", false: "off"}[on]
+	}
+	return fmt.Sprint(value)
 }

@@ -18,22 +18,22 @@ func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 		{"skipACL=YES", func(c *Config) any { return c.SkipACL }, false, "reads this as off"},
 		{"skipACL=yes", func(c *Config) any { return c.SkipACL }, true, "access lists are off"},
 		{"skipACL=no", func(c *Config) any { return c.SkipACL }, false, ""},
-		{"zookeeper.skipACL=yes", func(c *Config) any { return c.SkipACL }, false, "write skipACL"},
+		{"zookeeper.skipACL=yes", func(c *Config) any { return c.SkipACL }, false, "if you want that, write skipACL"},
 		{"allowSaslFailedClients=yes", func(c *Config) any { return c.SASL.AllowFailed }, false, "reads this as off"},
 		{"enforceQuota=TRUE", func(c *Config) any { return c.EnforceQuota }, true, ""},
 		{"enforceQuota=1", func(c *Config) any { return c.EnforceQuota }, false, "reads this as off"},
-		{"DigestAuthenticationProvider.enabled=yes", func(c *Config) any { return c.DigestEnabled }, false, "reads this as off"},
-		{"admin.enableServer=no", func(c *Config) any { return c.Admin.Address }, ":8080", "reads this as on"},
+		{"DigestAuthenticationProvider.enabled=yes", func(c *Config) any { return c.DigestEnabled }, true, "but ZooKeeper as off"},
+		{"admin.enableServer=no", func(c *Config) any { return c.Admin.Address }, "", "but ZooKeeper as on"},
 		{"jute.maxbuffer=0x400000", func(c *Config) any { return c.FrameBytesMax }, 4 << 20, ""},
 		{"jute.maxbuffer=4MB", func(c *Config) any { return c.FrameBytesMax }, 1<<20 - 1, "use the default"},
-		{"snapCount=010", func(c *Config) any { return c.SnapshotCount }, 8, ""},
-		{"snapCount=1", func(c *Config) any { return c.SnapshotCount }, 2, ""},
+		{"snapCount=010", func(c *Config) any { return c.SnapshotCount }, 8, "reads this as 8"},
+		{"snapCount=1", func(c *Config) any { return c.SnapshotCount }, 2, "use 2"},
 		{"maxCnxns=-5", func(c *Config) any { return c.MaxConnections }, 0, ""},
-		{"autopurge.snapRetainCount=1", func(c *Config) any { return c.SnapshotsKept }, 3, ""},
+		{"autopurge.snapRetainCount=1", func(c *Config) any { return c.SnapshotsKept }, 3, "use 3"},
 		{"minSessionTimeout=-1", func(c *Config) any { return c.MinSessionTimeout }, time.Duration(0), ""},
 		{"minSessionTimeout=0", func(c *Config) any { return c.MinSessionTimeout }, time.Millisecond, ""},
 		{"largeRequestMaxBytes=0", func(c *Config) any { return c.Throttle.LargeBytesMax }, 100 << 20, ""},
-		{"requestThrottleLimit=5", func(c *Config) any { return c.Throttle.Requests }, 0, "write request_throttle_max_requests"},
+		{"requestThrottleLimit=5", func(c *Config) any { return c.Throttle.Requests }, 5, "write request_throttle_max_requests"},
 		{"authProvider.1=" + authPackage + "SASLAuthenticationProvider", func(c *Config) any { return c.SASL.Enabled }, true, "no users"},
 		{"skipACL=yes # for now", func(c *Config) any { return c.SkipACL }, false, "the comment is a part of the value"},
 		{"snapCount=\"5\"", func(c *Config) any { return c.SnapshotCount }, Defaults().SnapshotCount, "the quotes are a part of the value"},
@@ -56,17 +56,14 @@ func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 
 // TestJavaFlags: ZooKeeper's start script runs java.env, and composes Java's command line.
 func TestJavaFlags(t *testing.T) {
-	env := files(map[string]string{"/c/java.env": `# a comment with "quotes
+	flags, problems, mistakes := javaFlags("/c/zoo.cfg", map[string]string{"/c/java.env": `# a comment with "quotes
 export SERVER_JVMFLAGS="-Xmx1g -Djava.security.auth.login.config=jaas.conf \
   -Djute.maxbuffer=5000000"
 JVMFLAGS="$JVMFLAGS ${MORE:--Dzookeeper.tickTime=9} -DskipACL=yes"
-if [ -f /x ]; then . /x; fi
-`})
-	flags, problems := javaFlags("/c/zoo.cfg", env, func(name string) string {
-		return map[string]string{"JVMFLAGS": "-Dzookeeper.enforceQuota=true -Dzookeeper.nonesuch=1"}[name]
-	})
-	if len(problems) != 1 || problems[0].Line != 4 {
-		t.Errorf("got %v, want one problem: the command on line 4", problems)
+ulimit -n 65536
+`}, "JVMFLAGS=-Dzookeeper.enforceQuota=true -Dzookeeper.nonesuch=1", "MORE=")
+	if len(problems) != 1 || problems[0].Line != 5 || mistakes != nil {
+		t.Errorf("got %v and %v, want one warning: the command on line 5", problems, mistakes)
 	}
 	c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=1\nenforceQuota=false\njute.maxbuffer=3000000\n"),
 		files(map[string]string{"jaas.conf": jaasFile}), flags...)

@@ -131,7 +131,10 @@ func (z *zooCfg) clientAddress() {
 // finishTable checks the table, or creates one for a standalone server.
 func (z *zooCfg) finishTable() {
 	if len(z.t.Rows) <= 1 && z.is("standaloneEnabled") {
-		z.c.LocalSessions = LocalSessions{} // only ZooKeepers in an ensemble have them
+		if z.c.LocalSessions.Enabled {
+			z.warn(z.values["localSessionsEnabled"].property, "no effect on a standalone server, as in ZooKeeper", "remove it")
+		}
+		z.c.LocalSessions = LocalSessions{}
 	}
 	if len(z.t.Rows) == 0 {
 		port, _ := strconv.ParseUint(z.text("clientPort"), 10, 16)

@@ -54,7 +54,7 @@ func refused(what, fix string) effect         { return effect{refused: what, fix
 func (e effect) below(least, to int64) effect { e.least, e.instead = least, to; return e }
 func (e effect) except(but string) effect     { e.but = but; return e }
 
-// zooTable has every setting of ZooKeeper 3.4 to 3.10, and one that only this server has. docs/zookeeper-settings.md is made from it.
+// zooTable has every setting of ZooKeeper 3.4 to 3.10, and two that only this server has. docs/zookeeper-settings.md is made from it.
 var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zooNetwork, zooAuthentication, zooAdminKeys,
 	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, []zooKey{
 		{"operators", ownKey, inBoth, textRule, "this machine", "not in ZooKeeper", by("`operators`")},
@@ -98,6 +98,11 @@ type ZooKeeperSetting struct {
 // Refuses reports whether ZooKeeper does not start with a value, because it cannot read it.
 func (s *ZooKeeperSetting) Refuses(value string) bool {
 	return s.rule.strict && s.rule.read(value) == nil
+}
+
+// ReadsAlike reports whether this server reads a value in a zoo.cfg as ZooKeeper does. If not, it warns.
+func (s *ZooKeeperSetting) ReadsAlike(value string) bool {
+	return zooNamed(s.Name).readLine(value) == s.rule.read(value)
 }
 
 // ZooKeeperSettings returns every setting of ZooKeeper.

@@ -69,7 +69,7 @@ var zooAuthentication = []zooKey{
 
 var zooAdminKeys = []zooKey{
 	{"admin.enableServer", "3.5", inBoth, notFalseRule, "true", "AdminServerFactory.createAdminServer",
-		by("`admin.address`").except("without this key, the admin server is off, as in 3.10")},
+		by("`admin.address`").except("in a file, only `true` turns it on; without this key, it is off, as in 3.10")},
 	{"admin.serverPort", "3.5", inBoth, integerRule, "8080", "JettyAdminServer", by("`admin.address`")},
 	{"admin.serverAddress", "3.5", inBoth, textRule, "0.0.0.0", "JettyAdminServer", by("`admin.address`")},
 	{"admin.commandURL", "3.5", inBoth, textRule, "/commands", "JettyAdminServer", by("`admin.commands`")},
@@ -85,7 +85,7 @@ var zooAdminKeys = []zooKey{
 	{"audit.enable", "3.6", inBoth, trueRule, "false", "ZKAuditProvider", by("`audit_log`")},
 	{"audit.impl.class", "3.6", inBoth, textRule, "org.apache.zookeeper.audit.Slf4jAuditLogger", "ZKAuditProvider",
 		lost("the audit log is a file in dataDir", "")},
-	{"metricsProvider.className", "3.6", inFile, textRule, "DefaultMetricsProvider", "", by("`http_address`").except("only the Prometheus provider has an effect")},
+	{"metricsProvider.className", "3.6", inFile, textRule, "DefaultMetricsProvider", "", by("`http_address`").except("only the Prometheus provider has an effect, and its ports are opened without this key, too")},
 	{"metricsProvider.httpPort", "3.6", inFile, textRule, "7000", "PrometheusMetricsProvider", by("`http_address`")},
 	{"metricsProvider.httpHost", "3.8", inFile, textRule, "0.0.0.0", "PrometheusMetricsProvider", by("`http_address`")},
 	{"metricsProvider.httpsPort", "3.10", inFile, textRule, "", "PrometheusMetricsProvider", by("`http_tls.address`")},
@@ -93,6 +93,7 @@ var zooAdminKeys = []zooKey{
 		by("`http_tls.clients`")},
 	{"metricsProvider.ssl.want.client.auth", "3.10", inFile, trueRule, "true", "PrometheusMetricsProvider",
 		by("`http_tls.clients`")},
+	{"metricsProvider.ssl.clientAuth", ownKey, inFile, clientsRule, "", "not in ZooKeeper", by("`http_tls.clients`")},
 	{"metricsProvider.ssl.keyStore.", "3.10", inFile, textRule, "", "PrometheusMetricsProvider", by("`http_tls`")},
 	{"metricsProvider.ssl.trustStore.", "3.10", inFile, textRule, "", "PrometheusMetricsProvider", by("`http_tls`")},
 	{"metricsProvider.ssl.enabledProtocols", "3.10", inFile, textRule, "", "PrometheusMetricsProvider",

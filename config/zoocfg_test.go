@@ -177,8 +177,8 @@ func TestZooCfgToleratesWhatWorksInZooKeeper(t *testing.T) {
 		c.FrameBytesMax != 15<<20 || c.ClientAddress != ":2182" {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if len(warnings) != 2 {
-		t.Errorf("got %d warnings, want 2: %v", len(warnings), warnings)
+	if len(warnings) != 3 {
+		t.Errorf("got %d warnings, want 3: %v", len(warnings), warnings)
 	}
 }
 

@@ -13,8 +13,9 @@ import (
 type zooValue struct {
 	property // with the name as written
 	key      *zooKey
-	read     any // the value by the rule of the key
-	order    int // in which the values were written
+	read     any  // the value by the rule of the key
+	order    int  // in which the values were written
+	prefixed bool // its line has flagPrefix
 }
 
 // flagPrefix begins the names of ZooKeeper's own properties on Java's command line.
@@ -22,15 +23,16 @@ const flagPrefix = "zookeeper."
 
 // collect adds the lines of a zoo.cfg or a dynamic file to the values. The last one wins.
 func (z *zooCfg) collect(file string, text []byte) {
+	var later []property
 	for _, p := range parseProperties(text) {
 		p.file = file
 		name, prefixed := strings.CutPrefix(p.key, flagPrefix)
 		key := zooNamed(p.key)
 		switch {
 		case key != nil:
-			z.add(p.key, key, p)
+			z.addLine(p.key, key, p)
 		case prefixed && zooNamed(name) != nil:
-			z.warn(p, "ZooKeeper and this server ignore keys with this prefix in a file", "write "+name)
+			later = append(later, p)
 		default:
 			fix := ""
 			if n := nearestKey(p.key); n != "" {
@@ -38,6 +40,10 @@ func (z *zooCfg) collect(file string, text []byte) {
 			}
 			z.warn(p, "unknown key", fix)
 		}
+	}
+	for _, p := range later {
+		name := strings.TrimPrefix(p.key, flagPrefix)
+		z.addPrefixed(name, zooNamed(name), p)
 	}
 }
 
@@ -69,9 +75,9 @@ func zooNames() (names []string) {
 	return names
 }
 
-// add reads a value by the rule of its key. name is the full name, also for keys like authProvider.1.
-func (z *zooCfg) add(name string, key *zooKey, p property) {
-	v := zooValue{p, key, key.rule.read(p.value), len(z.values)}
+// add adds a value, which is nil if it is unreadable. name is the full name, also for keys like authProvider.1.
+func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
+	v := zooValue{property: p, key: key, read: value, order: len(z.values)}
 	if before, twice := z.values[name]; twice {
 		v.order = before.order
 		switch {
@@ -87,6 +93,8 @@ func (z *zooCfg) add(name string, key *zooKey, p property) {
 	odd, fix := notPlain(p.value)
 	switch {
 	case v.read == nil && key.here.needless != "" && key.place != inFile: // ZooKeeper may not read it either
+	case v.read == nil && key.here.needless+key.here.lost != "" && key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
+		z.warn(p, "ignored: not "+key.rule.what+", so ZooKeeper does not start with it", key.rule.want)
 	case odd != "" && v.read == nil && key.rule.strict:
 		z.problem(p, odd, fix)
 		v.value = ""
@@ -99,7 +107,7 @@ func (z *zooCfg) add(name string, key *zooKey, p property) {
 		z.warn(p, "not "+key.rule.what+": ZooKeeper and this server use the default", key.rule.want)
 		v.value = ""
 	}
-	if odd = misread(p.value, v.read); odd != "" && key.here.needless == "" {
+	if odd = misread(p.value, v.read); odd != "" && key.here.needless == "" && value == key.rule.read(p.value) {
 		z.warn(p, odd, key.rule.want)
 	}
 	z.values[name] = v
@@ -144,7 +152,9 @@ func (z *zooCfg) apply() {
 		switch {
 		case v.read == nil:
 		case here.sets != "":
-			z.assign(settings[here.sets], v)
+			if z.assign(settings[here.sets], v); v.key.place == nowhere {
+				z.warn(v.property, here.but, here.fix)
+			}
 		case here.lost != "" && !isDefault:
 			z.warn(v.property, here.lost, here.fix)
 		case here.refused != "" && !isDefault:
@@ -161,6 +171,9 @@ func (z *zooCfg) assign(s setting, v zooValue) {
 	if isNumber {
 		switch {
 		case n < here.least || here.least == 0 && n < 0:
+			if n > 0 {
+				z.warn(v.property, fmt.Sprintf("too small: ZooKeeper and this server use %d", here.instead/here.unit), "")
+			}
 			n = here.instead
 		case n > 1<<62/here.unit:
 			n = 1 << 62

@@ -95,7 +95,7 @@ func (c *settingsComparison) all() {
 	for _, s := range config.ZooKeeperSettings() {
 		for i, value := range valuesOf(&s) {
 			w := written{&s, value}
-			visible := s.Refuses(value) || slices.Contains(visibleSettings, s.Name) || strings.Contains(value, "\n")
+			visible := s.Refuses(value) || !s.ReadsAlike(value) || slices.Contains(visibleSettings, s.Name) || strings.Contains(value, "\n")
 			switch {
 			case *everySetting == "" && (i > 0 || visible || s.Differs) && !slices.Contains(surprising, w.String()), !chosen.MatchString(s.Name):
 				continue
@@ -134,7 +134,8 @@ func (c *settingsComparison) compare(settings []written) {
 		c.compare(settings[:half])
 		c.compare(settings[half:])
 	case len(settings) != 1 || seen[0] == seen[1]:
-	case settings[0].Differs, seen[0] == "refused" && (settings[0].NeedsNot || !settings[0].Refuses(settings[0].value)):
+	case settings[0].Differs, !settings[0].ReadsAlike(settings[0].value),
+		seen[0] == "refused" && (settings[0].NeedsNot || !settings[0].Refuses(settings[0].value)):
 		c.intended = append(c.intended, settings[0].String())
 	default:
 		c.t.Errorf("%s\nZooKeeper: %s\nzabkeeper: %s", settings[0], without(seen[0], seen[1]), without(seen[1], seen[0]))

@@ -1,0 +1,86 @@
+package config
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func javaFlags(zoocfg string, scripts map[string]string, environment ...string) (all []property, warnings, mistakes Problems) {
+	return (&javaEnvironment{zoocfg: zoocfg, read: files(scripts), lookUp: func(name string) (string, bool) {
+		for _, line := range environment {
+			if value, found := strings.CutPrefix(line, name+"="); found {
+				return value, true
+			}
+		}
+		return "", false
+	}}).flags()
+}
+
+// TestJavaEnv: a setting has the value that a shell would give it, or the file is refused. In a script, @ is the setting.
+func TestJavaEnv(t *testing.T) {
+	const option = "-Dzookeeper.sessionRequireClientSASLAuth"
+	dir := filepath.ToSlash(t.TempDir())
+	for _, test := range []struct{ script, value, warning, mistake string }{
+		{script: `JVMFLAGS="@=${LOGIN:-false}"`, value: "true"},
+		{script: `JVMFLAGS="@=${OTHER:-false}"`, value: "false", warning: `:1: "${OTHER:-false}": settings depend on a variable that is not set`},
+		{script: `JVMFLAGS="-Xmx${HEAP:-1g} $JVMFLAGS @=$LOGIN"`, value: "true"},
+		{script: "A=' @'\nJVMFLAGS=-ea\nJVMFLAGS+=$A=${LOGIN/x/y}", value: "true"},
+		{script: `: ${A:=true}; export "JVMFLAGS=@=$A"`, value: "true", warning: "not set"},
+		{script: `JVMFLAGS=@=true; unset JVMFLAGS`},
+		{script: `JVMFLAGS=@=true; if [ "$LOGIN" != true ]; then JVMFLAGS=@=false; fi`, value: "true"},
+		{script: `if [ -z "$LOGIN" ]; then :; elif [ ! 2 -gt 1 ]; then :; else JVMFLAGS=@=true; fi`, value: "true"},
+		{script: `[[ $LOGIN == t* && ! -f /no/such/file ]] && JVMFLAGS=@=true || JVMFLAGS=@=false`, value: "true"},
+		{script: `case $LOGIN in no) JVMFLAGS=@=false;; y*|t*) JVMFLAGS=@=true;; *) JVMFLAGS=;; esac`, value: "true"},
+		{script: `[ -d "$ZOOCFGDIR" ] && . "$ZOOCFGDIR/more"`, value: "true"},
+		{script: "JVMFLAGS=@=true\nreturn\nJVMFLAGS=", value: "true"},
+		{script: "JVMFLAGS=@=true\noff() { JVMFLAGS=; }", value: "true"},
+		{script: "JVMFLAGS=@=true\n(JVMFLAGS=)\nJVMFLAGS= true", value: "true", warning: "runs no commands"},
+		// What cannot be evaluated does no harm if no setting depends on it.
+		{script: "M=$(free)\nJVMFLAGS=\"-Xmx$((M / 2))m -Dzookeeper.log.dir=`pwd` @=true\"", value: "true"},
+		{script: "JVMFLAGS=@=true\nif java -version | grep 17; then JVMFLAGS=\"$JVMFLAGS -ea\"; fi", value: "true", warning: "runs no commands"},
+		{script: "mkdir /log || exit\nfor j in *; do CLASSPATH=$j; done\nJVMFLAGS=@=true", value: "true", warning: "runs no commands"},
+
+		{script: "\nJVMFLAGS=@=$(cat /login)", mistake: `:2: "$(cat /login)": ZooKeeper's settings depend on this`},
+		{script: "A=`options`\nJVMFLAGS=\"-ea $A\"", mistake: ":1: \"`options`\""},
+		{script: `A=$(x); JVMFLAGS=@=${A:-false}`, mistake: "depend on this"},
+		{script: `A=$(x); JVMFLAGS=@=${A##*}`, mistake: "depend on this"},
+		{script: `JVMFLAGS=-Djava.security.auth.login.config=$ZOOBINDIR/jaas`, mistake: "$ZOOBINDIR"},
+		{script: `if grep -q x /y; then JVMFLAGS=@=true; fi`, mistake: `"grep -q x /y"`},
+		{script: `[ "$(hostname)" = a ] || JVMFLAGS=@=true`, mistake: "depend on this"},
+		{script: `case $(hostname) in a) JVMFLAGS=@=true;; esac`, mistake: "depend on this"},
+		{script: `for a in b; do JVMFLAGS=@=true; done`, mistake: "depend on this"},
+		{script: `while x; do return; done; JVMFLAGS=@=true`, mistake: "depend on this"},
+		{script: `on() { A=true; }; A=false; on; JVMFLAGS=@=$A`, mistake: `"on"`},
+		{script: `A=false; read A </login; JVMFLAGS=@=$A`, mistake: "depend on this"},
+		{script: `eval "$(options)"`, mistake: "can set any variable"},
+		{script: `export $(cat /options)`, mistake: "can set any variable"},
+		{script: `. ./more`, mistake: "unknown which file"},
+		{script: `. $ZOOCFGDIR/java.env`, mistake: "include each other"},
+		{script: `JVMFLAGS=-ea @=true`, mistake: "quotes are missing"},
+		{script: `export JVMFLAGS=-ea @=true`, mistake: "not a valid shell script"},
+		{script: `JVMFLAGS="@=true`, mistake: "not a valid shell script"},
+		{script: `JVMFLAGS=@=${OTHER:?must be set}`, mistake: "must be set"},
+		{script: `exit 1`, mistake: "would start no server"},
+		{script: "A=x\n" + strings.Repeat("A=$A$A\n", 64), mistake: "too long"},
+		{script: strings.Repeat("x && y\n", 64), mistake: "too many conditions"},
+	} {
+		all, warnings, mistakes := javaFlags(dir+"/zoo.cfg", map[string]string{dir + "/java.env": strings.ReplaceAll(test.script, "@", option),
+			dir + "/more": "JVMFLAGS=" + option + "=true"}, "LOGIN=true")
+		says := func(p Problems, want string) bool {
+			return (want == "") == (p == nil) && strings.Contains(p.Error(), want)
+		}
+		if got := settingsOf(all)[option]; got != test.value || !says(warnings, test.warning) || !says(mistakes, test.mistake) {
+			t.Errorf("%.200s\ngot %q, warnings %q, mistakes %q", test.script, got, warnings.Error(), mistakes.Error())
+		}
+	}
+}
+
+func TestUnreadableJavaEnv(t *testing.T) {
+	e := &javaEnvironment{zoocfg: "zoo.cfg", read: func(string) ([]byte, error) { return nil, fs.ErrPermission }, lookUp: os.LookupEnv}
+	if _, _, mistakes := e.flags(); !strings.Contains(mistakes.Error(), "permission denied") {
+		t.Errorf("got %q", mistakes)
+	}
+}

@@ -1,0 +1,100 @@
+package config
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Versions 0.1.0 and 0.2.0 read a zoo.cfg by its words, and 0.3.0 as ZooKeeper does. This file lets the lines of both work; see
+// docs/decisions/0023.
+
+// protections are the settings on which it depends who gets access, each with its safer value; "" is no value at all. If two
+// readings of a file differ, the safer one wins.
+var protections = map[string]string{
+	"skipACL": "no", "allowSaslFailedClients": "false", "letAnySaslUserDoX": "", "superUser": "", "superUser.": "",
+	"DigestAuthenticationProvider.superDigest": "", "SASLAuthenticationProvider.superPassword": "", "X509AuthenticationProvider.superUser": "",
+	"sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true",
+
+	"admin.enableServer": "false", "admin.snapshot.enabled": "false", "admin.restore.enabled": "false", "admin.forceHttps": "true",
+	"admin.needClientAuth": "true", "metricsProvider.ssl.need.client.auth": "true",
+
+	"ssl.clientAuth": "need", "sslQuorum": "true", "portUnification": "false", "ssl.quorum.clientAuth": "need",
+	"ssl.quorum.hostnameVerification": "true", "ssl.quorum.clientHostnameVerification": "true",
+}
+
+// safety reports whether a setting is one of protections, and whether a value is its safer one.
+func (k *zooKey) safety(value any) (protects, safe bool) {
+	safer, protects := protections[k.name]
+	return protects, protects && value == k.rule.read(safer)
+}
+
+// wordSwitches are the switches that took yes and no, in any case, beside those that ZooKeeper refuses with these words.
+var wordSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
+	"connection_throttle_weight_enabled", "DigestAuthenticationProvider.enabled", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"}
+
+// readLine returns the value of a line in a file: what ZooKeeper reads, unless an earlier version obeyed the line in another way.
+func (k *zooKey) readLine(text string) any {
+	theirs, word := k.rule.read(text), strings.ToLower(text)
+	says, isSwitch := map[string]bool{"true": true, "yes": true, "false": false, "no": false}[word]
+	number, err := strconv.ParseInt(text, 10, 64)
+	var ours any
+	switch {
+	case k.name == "admin.enableServer":
+		ours = word == "true"
+	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // it was read as off
+	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(wordSwitches, k.name)):
+		ours = says
+	case theirs == nil && err == nil && k.here.sets != "" && k.rule.what == isNumber: // too large for Java
+		ours = number
+	}
+	if protects, safe := k.safety(ours); ours == nil || protects && !safe && theirs != nil {
+		return theirs
+	}
+	return ours
+}
+
+// addLine adds a line of a file, and warns if ZooKeeper reads it in another way.
+func (z *zooCfg) addLine(name string, key *zooKey, p property) {
+	value := key.readLine(p.value)
+	switch theirs := key.rule.read(p.value); {
+	case value == theirs, key.here.needless != "":
+	case theirs == nil && key.rule.strict:
+		z.warn(p, "this server reads it as "+shownValue(value)+", but ZooKeeper does not start with it", key.rule.want)
+	case theirs == nil:
+		z.warn(p, "this server reads it as "+shownValue(value)+", but ZooKeeper uses the default", key.rule.want)
+	default:
+		z.warn(p, "this server reads it as "+shownValue(value)+", but ZooKeeper as "+shownValue(theirs), key.rule.want)
+	}
+	z.add(name, key, p, value)
+}
+
+// addPrefixed adds a line whose key has the prefix of Java's command line, after all other lines. ZooKeeper ignores it.
+func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
+	value, fix := key.readLine(p.value), "write "+name
+	before, written := z.values[name]
+	written = written && !before.prefixed
+	protects, safe := key.safety(value)
+	switch {
+	case value == nil, key.here.sets+key.here.by == "", name == "operators":
+		z.warn(p, "ZooKeeper and this server ignore this key with the prefix in a file", fix)
+	case written && !safe:
+		z.warn(p, "the value without the prefix has precedence", "remove one")
+	case protects && !safe && value != key.rule.read(key.preset) && !z.onlyPrefixedTLS(name), name == "admin.enableServer" && !safe:
+		z.warn(p, "ignored, as in ZooKeeper, because it would give clients more access", "if you want that, "+fix)
+	default:
+		z.warn(p, "this server obeys it, but ZooKeeper ignores keys with this prefix in a file", fix)
+		p.key = name
+		z.add(name, key, p, value)
+		v := z.values[name]
+		v.prefixed = true
+		z.values[name] = v
+	}
+}
+
+// onlyPrefixedTLS reports whether a key belongs to TLS that ZooKeeper would not offer, because it finds no certificate. Then there
+// is no second reading.
+func (z *zooCfg) onlyPrefixedTLS(name string) bool {
+	store, set := z.values[name[:strings.LastIndexByte(name, '.')+1]+"keyStore.location"]
+	return strings.HasPrefix(name, "ssl.") && (!set || store.prefixed)
+}

@@ -1,0 +1,169 @@
+package shellscript
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// unpredictable are the builtins that can assign any variable, or change what later commands mean.
+var unpredictable = []string{"eval", "alias", "builtin", "enable", "getopts", "mapfile", "readarray"}
+
+func (r *run) call(c *syntax.CallExpr) status {
+	at := r.place(c)
+	if len(c.Args) == 0 {
+		marks := len(r.unknown)
+		for _, a := range c.Assigns {
+			r.assign(a)
+		}
+		if len(r.unknown) > marks { // it ends as the command in the value does
+			return status{unknown: &at}
+		}
+		return succeeded
+	}
+	args := r.fields(c.Args)
+	if len(args) > 1 && args[0] == "command" && !strings.HasPrefix(args[1], "-") {
+		args = args[1:]
+	}
+	if len(args) == 0 {
+		return succeeded
+	}
+	switch name := args[0]; {
+	case r.functions[name] != nil:
+		r.forget(r.functions[name], at, map[string]bool{name: true})
+	case strings.HasPrefix(name, "-"):
+		r.fail(r.place(c.Args[0]), "the shell takes this for a command, because quotes are missing")
+	case slices.Contains(unpredictable, name), !isKnown(name) && !strings.Contains(name, "/"):
+		r.fail(at, "this command can set any variable")
+	default:
+		return r.builtin(name, args[1:], c)
+	}
+	return r.skip(c)
+}
+
+func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
+	at := r.place(c)
+	switch name {
+	case ":", "true", "false":
+		return status{ok: name != "false"}
+	case "[", "test":
+		if name == "[" {
+			args = args[:max(len(args)-1, 0)]
+		}
+		return r.test(args, at)
+	case ".", "source":
+		if len(args) == 0 || !isKnown(args[0]) || !filepath.IsAbs(args[0]) {
+			r.fail(at, "it is unknown which file this is, because that depends on a command or on the working directory")
+			return status{}
+		}
+		return r.source(args[0], at)
+	case "unset":
+		for _, variable := range args {
+			r.variables[variable] = nil
+		}
+		return succeeded
+	case "return":
+		r.returned = true
+		return status{unknown: &at}
+	case "exit":
+		r.exited = r.err == nil
+		r.fail(at, "the script ends here, and would start no server")
+	case "read", "printf":
+		for _, variable := range args {
+			if syntax.ValidName(variable) && (name == "read" || args[0] == "-v") {
+				r.set(variable, r.mark(at), at)
+			}
+		}
+	case "cd", "pushd", "popd":
+		r.set("PWD", r.mark(at), at)
+	}
+	return r.skip(c)
+}
+
+// declare evaluates export, readonly and the like.
+func (r *run) declare(c *syntax.DeclClause) {
+	for _, a := range c.Args {
+		switch {
+		case a.Name != nil && !a.Naked:
+			r.assign(a)
+		case a.Name != nil, a.Value != nil && slices.Contains([]string{"-x", "-r", "-g", "-rx", "-xr", "-gx", "--"}, a.Value.Lit()):
+		default:
+			word := r.value(a.Value)
+			name, value, assigns := strings.Cut(word, "=")
+			if !syntax.ValidName(name) || len(r.fields([]*syntax.Word{a.Value})) != 1 {
+				r.fail(r.place(c), "this command can set any variable")
+			} else if assigns {
+				r.set(name, value, r.place(a))
+			}
+		}
+	}
+}
+
+func (r *run) assign(a *syntax.Assign) {
+	at, value := r.place(a), ""
+	if a.Append {
+		value, _ = r.lookUp(a.Name.Value, at)
+	}
+	if a.Array != nil || a.Index != nil {
+		value = r.mark(at)
+	} else {
+		value += r.value(a.Value)
+	}
+	r.set(a.Name.Value, value, at)
+}
+
+// forget makes every variable unknown that a loop or a function can assign. called has the functions that it has visited.
+func (r *run) forget(body syntax.Node, at Place, called map[string]bool) {
+	syntax.Walk(body, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.CmdSubst, *syntax.Subshell:
+			return false
+		case *syntax.Assign:
+			if n.Name != nil && !n.Naked {
+				r.set(n.Name.Value, r.mark(at), at)
+			} else if n.Name == nil && n.Value != nil && !strings.HasPrefix(n.Value.Lit(), "-") {
+				r.fail(at, "this command can set any variable")
+			}
+		case *syntax.WordIter:
+			r.set(n.Name.Value, r.mark(at), at)
+		case *syntax.ParamExp:
+			if n.Param != nil && n.Exp != nil && (n.Exp.Op == syntax.AssignUnset || n.Exp.Op == syntax.AssignUnsetOrNull) {
+				r.set(n.Param.Value, r.mark(at), at)
+			}
+		case *syntax.BinaryArithm:
+			r.forgetOperand(n.X, at)
+		case *syntax.UnaryArithm:
+			r.forgetOperand(n.X, at)
+		case *syntax.CallExpr:
+			r.forgetCall(n.Args, at, called)
+		}
+		return true
+	})
+}
+
+func (r *run) forgetOperand(x syntax.Node, at Place) {
+	if w, is := x.(*syntax.Word); is && syntax.ValidName(w.Lit()) {
+		r.set(w.Lit(), r.mark(at), at)
+	}
+}
+
+func (r *run) forgetCall(args []*syntax.Word, at Place, called map[string]bool) {
+	if len(args) == 0 {
+		return
+	}
+	switch name := args[0].Lit(); {
+	case r.functions[name] != nil && !called[name]:
+		called[name] = true
+		r.forget(r.functions[name], at, called)
+	case name == ".", name == "source", slices.Contains(unpredictable, name):
+		r.fail(at, "this command can set any variable")
+	case name == "read", name == "unset", name == "printf":
+		for _, a := range args[1:] {
+			r.forgetOperand(a, at)
+		}
+	case name == "return" && len(called) == 0: // in a loop
+		r.returned = r.returned || !r.holds(status{unknown: &at})
+	}
+}

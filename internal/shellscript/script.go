@@ -1,0 +1,261 @@
+// Package shellscript finds out which values shell scripts give to variables, without running a program or writing a file.
+//
+// It evaluates assignments, if, case, &&, ||, test and source as bash does. It never guesses the rest:
+//
+//   - Text that it cannot know, such as the output of a command, becomes a mark in the value; see Outcome.Unknown.
+//   - If it cannot know whether a condition holds, it follows both ways, and returns an Outcome for each.
+//   - A variable that a loop or a function assigns is unknown.
+//   - What could assign any variable, such as eval, is an Error.
+package shellscript
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// Limits, far above those of any settings file.
+const (
+	outcomesMax   = 1024
+	stepsMax      = 10_000 // commands in one outcome
+	depthMax      = 16     // files that include each other
+	valueBytesMax = 1 << 20
+)
+
+// Place is a piece of a script.
+type Place struct {
+	File string
+	Line int
+	Text string
+}
+
+// Error says why a script cannot be evaluated.
+type Error struct {
+	Place
+	Why string
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Why) }
+
+// Machine is what scripts can see.
+type Machine struct {
+	// Variable returns the value before the scripts run. If it is not set, known says whether that is certain.
+	Variable func(name string) (value string, set, known bool)
+	Read     func(file string) ([]byte, error)
+	Stat     func(file string) (fs.FileInfo, error)
+}
+
+// choice is a condition that could not be evaluated, and what an Outcome assumes.
+type choice struct {
+	Place
+	holds bool
+}
+
+// Outcome is one way in which the scripts can end.
+type Outcome struct {
+	Skipped []Place // the commands that were not run
+
+	machine   *Machine
+	choices   []choice
+	variables map[string]*string // nil if a script has unset it
+	unknown   []Place
+}
+
+// PartsFrom returns the first condition about which two outcomes assume different things.
+func (o *Outcome) PartsFrom(other *Outcome) *Place {
+	for i, c := range o.choices {
+		if i >= len(other.choices) || c != other.choices[i] {
+			return &c.Place
+		}
+	}
+	return &Place{}
+}
+
+// Evaluate sources those of the files that exist, and returns at least one outcome, or an *Error.
+func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
+	var all []*Outcome
+	var exited error
+	for plan, n := []choice(nil), 1; ; n++ {
+		r := &run{Outcome: &Outcome{machine: m, variables: map[string]*string{}}, plan: plan, functions: map[string]*syntax.Stmt{}}
+		for _, file := range files {
+			r.source(file, Place{File: file})
+		}
+		switch {
+		case r.exited: // nothing would start then
+			exited = r.err
+		case r.err != nil:
+			return nil, r.err
+		default:
+			all = append(all, r.Outcome)
+		}
+		plan = slices.Clone(r.choices)
+		for len(plan) > 0 && !plan[len(plan)-1].holds {
+			plan = plan[:len(plan)-1]
+		}
+		switch {
+		case len(plan) == 0 && len(all) == 0:
+			return nil, exited
+		case len(plan) == 0:
+			return all, nil
+		case n == outcomesMax:
+			return nil, &Error{plan[0].Place, "too many conditions depend on commands"}
+		}
+		plan[len(plan)-1].holds = false
+	}
+}
+
+// status is how a command ends.
+type status struct {
+	ok      bool
+	unknown *Place // nil if ok is certain
+}
+
+var succeeded = status{ok: true}
+
+// run evaluates the scripts once.
+type run struct {
+	*Outcome
+	plan      []choice // the first choices; later conditions hold
+	functions map[string]*syntax.Stmt
+
+	file, text   string // being evaluated
+	depth, steps int
+	returned     bool // from this file
+	exited       bool
+	err          error
+}
+
+func (r *run) place(n syntax.Node) Place {
+	from, to := min(int(n.Pos().Offset()), len(r.text)), min(int(n.End().Offset()), len(r.text))
+	text, _, _ := strings.Cut(r.text[from:max(from, to)], "\n")
+	return Place{r.file, int(n.Pos().Line()), text}
+}
+
+func (r *run) fail(at Place, why string) {
+	if r.err == nil {
+		r.err = &Error{at, why}
+	}
+}
+
+// skip notes a command that cannot change a variable.
+func (r *run) skip(n syntax.Node) status {
+	at := r.place(n)
+	r.Skipped = append(r.Skipped, at)
+	return status{unknown: &at}
+}
+
+// holds decides a condition.
+func (r *run) holds(s status) bool {
+	if s.unknown == nil {
+		return s.ok
+	}
+	c := choice{*s.unknown, len(r.choices) >= len(r.plan) || r.plan[len(r.choices)].holds}
+	r.choices = append(r.choices, c)
+	return c.holds
+}
+
+// source evaluates a file. One that does not exist only makes the command fail.
+func (r *run) source(file string, at Place) status {
+	b, err := r.machine.Read(file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return status{}
+	case err != nil:
+		r.fail(at, err.Error())
+		return status{}
+	case r.depth == depthMax:
+		r.fail(at, "the files include each other")
+		return status{}
+	}
+	text := strings.ReplaceAll(string(b), "\r\n", "\n")
+	script, err := syntax.NewParser().Parse(strings.NewReader(text), "")
+	if err != nil {
+		at, why := Place{File: file}, err.Error()
+		if wrong, is := errors.AsType[syntax.ParseError](err); is {
+			at.Line, why = int(wrong.Pos.Line()), wrong.Text
+		}
+		r.fail(at, "not a valid shell script: "+why)
+		return status{}
+	}
+	outerFile, outerText := r.file, r.text
+	r.file, r.text, r.depth = file, text, r.depth+1
+	s := r.list(script.Stmts)
+	r.file, r.text, r.depth, r.returned = outerFile, outerText, r.depth-1, false
+	return s
+}
+
+func (r *run) list(all []*syntax.Stmt) status {
+	s := succeeded
+	for _, stmt := range all {
+		if r.steps++; r.steps > stepsMax {
+			r.fail(r.place(stmt), "the scripts have too many commands")
+		}
+		if r.err != nil || r.returned {
+			break
+		}
+		s = r.statement(stmt)
+		s.ok = s.ok != stmt.Negated
+	}
+	return s
+}
+
+func (r *run) statement(stmt *syntax.Stmt) status {
+	if stmt.Background || stmt.Coprocess {
+		return r.skip(stmt)
+	}
+	switch c := stmt.Cmd.(type) {
+	case *syntax.CallExpr:
+		return r.call(c)
+	case *syntax.DeclClause:
+		r.declare(c)
+		return succeeded
+	case *syntax.Block:
+		return r.list(c.Stmts)
+	case *syntax.IfClause:
+		for ; c != nil; c = c.Else {
+			if r.holds(r.list(c.Cond)) {
+				return r.list(c.Then)
+			}
+		}
+		return succeeded
+	case *syntax.CaseClause:
+		return r.choose(c)
+	case *syntax.TestClause:
+		return r.extendedTest(c.X)
+	case *syntax.BinaryCmd:
+		if c.Op != syntax.AndStmt && c.Op != syntax.OrStmt { // a pipeline runs in other shells
+			return r.skip(c)
+		}
+		if ok := r.holds(r.list([]*syntax.Stmt{c.X})); ok != (c.Op == syntax.AndStmt) {
+			return status{ok: ok}
+		}
+		return r.list([]*syntax.Stmt{c.Y})
+	case *syntax.FuncDecl:
+		if c.Name != nil {
+			r.functions[c.Name.Value] = c.Body
+		}
+		return succeeded
+	case *syntax.Subshell, nil:
+		return r.skip(stmt)
+	}
+	r.forget(stmt, r.place(stmt), map[string]bool{})
+	return r.skip(stmt)
+}
+
+// choose evaluates a case clause.
+func (r *run) choose(c *syntax.CaseClause) status {
+	word := r.value(c.Word)
+	for _, item := range c.Items {
+		if item.Op != syntax.Break {
+			r.fail(r.place(item), "a case that falls through is not supported")
+		}
+		if slices.ContainsFunc(item.Patterns, func(p *syntax.Word) bool { return r.holds(r.matches(word, p, c)) }) {
+			return r.list(item.Stmts)
+		}
+	}
+	return succeeded
+}

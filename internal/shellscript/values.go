@@ -1,0 +1,212 @@
+package shellscript
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"mvdan.cc/sh/v3/expand"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// A mark is a character for private use, whose offset from firstMark is an index of Outcome.unknown.
+const firstMark, lastMark = 0xF0000, 0xFFFFD
+
+func isMark(c rune) bool       { return c >= firstMark && c <= lastMark }
+func isKnown(text string) bool { return !strings.ContainsFunc(text, isMark) }
+
+// Value returns a variable's value at the end. It can contain marks.
+func (o *Outcome) Value(name string) string {
+	value, _ := o.lookUp(name, Place{Text: "$" + name})
+	return value
+}
+
+// Unknown returns the text before the first mark in a value, and what the mark stands for, or nil if there is none.
+func (o *Outcome) Unknown(value string) (before string, cause *Place) {
+	at := strings.IndexFunc(value, isMark)
+	if at < 0 {
+		return value, nil
+	}
+	if c, _ := utf8.DecodeRuneInString(value[at:]); int(c-firstMark) < len(o.unknown) {
+		return value[:at], &o.unknown[c-firstMark]
+	}
+	return value[:at], &Place{Text: value} // a script has such a character
+}
+
+// mark returns what stands for unknown text.
+func (o *Outcome) mark(at Place) string {
+	o.unknown = append(o.unknown, at)
+	return string(rune(min(firstMark+len(o.unknown)-1, lastMark)))
+}
+
+func (o *Outcome) lookUp(name string, at Place) (value string, set bool) {
+	if v, assigned := o.variables[name]; assigned {
+		if v == nil {
+			return "", false
+		}
+		return *v, true
+	}
+	value, set, known := o.machine.Variable(name)
+	if !set && (!known || isShellsOwn(name)) {
+		return o.mark(at), true
+	}
+	return value, set
+}
+
+// isShellsOwn reports whether a shell sets a parameter itself.
+func isShellsOwn(name string) bool {
+	return !syntax.ValidName(name) || strings.HasPrefix(name, "BASH") ||
+		strings.Contains(" _ EUID HOSTNAME HOSTTYPE LINENO MACHTYPE OSTYPE PPID PWD RANDOM SECONDS SHLVL UID ", " "+name+" ")
+}
+
+func (r *run) set(name, value string, at Place) {
+	if len(value) > valueBytesMax {
+		r.fail(at, "the value is too long")
+		return
+	}
+	r.variables[name] = &value
+}
+
+// environment lets package expand read and write the variables for a word.
+type environment struct {
+	*run
+	at Place
+}
+
+func (e environment) Get(name string) expand.Variable {
+	if _, assigned := e.variables[name]; name == "IFS" && !assigned {
+		return expand.Variable{}
+	}
+	if value, set := e.lookUp(name, e.at); set {
+		return expand.Variable{Set: true, Kind: expand.String, Str: value}
+	}
+	return expand.Variable{}
+}
+
+func (e environment) Set(name string, v expand.Variable) error {
+	e.set(name, v.String(), e.at)
+	return nil
+}
+
+func (environment) Each(func(string, expand.Variable) bool) {}
+
+// prepare replaces the parts of a word that cannot be known by marks, and returns what expands it.
+func (r *run) prepare(w *syntax.Word) *expand.Config {
+	at := r.place(w)
+	replace := func(parts []syntax.WordPart) {
+		for i, part := range parts {
+			if at := r.place(part); !r.canExpand(part, at) {
+				parts[i] = &syntax.Lit{ValuePos: part.Pos(), ValueEnd: part.End(), Value: r.mark(at)}
+			}
+		}
+	}
+	syntax.Walk(w, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Word:
+			replace(n.Parts)
+		case *syntax.DblQuoted:
+			replace(n.Parts)
+		}
+		return true
+	})
+	return &expand.Config{Env: environment{r, at}}
+}
+
+// canExpand reports whether a part has the right value, with marks where its variables have them.
+func (r *run) canExpand(part syntax.WordPart, at Place) bool {
+	switch p := part.(type) {
+	case *syntax.Lit, *syntax.SglQuoted, *syntax.DblQuoted:
+		return true
+	case *syntax.ParamExp:
+		if p.Param == nil || p.Excl || p.Index != nil {
+			return false
+		}
+		value, _ := r.lookUp(p.Param.Value, at)
+		switch {
+		case p.Length || p.Slice != nil || p.Repl != nil || p.Exp != nil && !isConditional(p.Exp.Op):
+			return r.usesOnlyKnown(p, at)
+		case p.Exp != nil: // it must be certain whether the value is empty
+			return value == "" || strings.TrimFunc(value, isMark) != ""
+		}
+		return isKnown(value) || r.variables[p.Param.Value] != nil
+	case *syntax.ArithmExp:
+		return r.usesOnlyKnown(p, at)
+	}
+	return false
+}
+
+func isConditional(op syntax.ParExpOperator) bool {
+	switch op {
+	case syntax.AlternateUnset, syntax.AlternateUnsetOrNull, syntax.DefaultUnset, syntax.DefaultUnsetOrNull,
+		syntax.ErrorUnset, syntax.ErrorUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
+		return true
+	default:
+		return false
+	}
+}
+
+// usesOnlyKnown reports whether all that a computation needs is known.
+func (r *run) usesOnlyKnown(part syntax.WordPart, at Place) bool {
+	_, arithmetic := part.(*syntax.ArithmExp)
+	known := true
+	need := func(name string) {
+		value, _ := r.lookUp(name, at)
+		known = known && isKnown(value)
+	}
+	syntax.Walk(part, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.CmdSubst, *syntax.ProcSubst:
+			known = false
+		case *syntax.ParamExp:
+			if n.Param != nil {
+				need(n.Param.Value)
+			}
+		case *syntax.Word:
+			if arithmetic && syntax.ValidName(n.Lit()) {
+				need(n.Lit())
+			}
+		}
+		return known
+	})
+	return known
+}
+
+// expanded calls a function of package expand, which panics at some expansions that it lacks.
+func (r *run) expanded(w *syntax.Word, do func(*expand.Config) error) {
+	at := r.place(w)
+	defer func() {
+		if recover() != nil {
+			r.fail(at, "this expansion is not supported")
+		}
+	}()
+	if err := do(r.prepare(w)); err != nil {
+		r.fail(at, err.Error())
+	}
+}
+
+// value returns a word as the value of an assignment.
+func (r *run) value(w *syntax.Word) (text string) {
+	if w != nil {
+		r.expanded(w, func(c *expand.Config) (err error) {
+			text, err = expand.Literal(c, w)
+			return err
+		})
+	}
+	return text
+}
+
+// fields returns words as the arguments of a command. The names of files that match a pattern are unknown.
+func (r *run) fields(words []*syntax.Word) (all []string) {
+	for _, w := range words {
+		r.expanded(w, func(c *expand.Config) error {
+			more, err := expand.Fields(c, w)
+			for _, part := range w.Parts {
+				if l, is := part.(*syntax.Lit); is && strings.ContainsAny(l.Value, "*?") && len(more) > 0 {
+					more[0] += r.mark(r.place(w))
+				}
+			}
+			all = append(all, more...)
+			return err
+		})
+	}
+	return all
+}

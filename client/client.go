@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -16,7 +15,7 @@ import (
 // outstandingMax bounds a client's requests that are queued or unanswered.
 const outstandingMax = 10_000
 
-// Client is one session. Dial opens it and Close ends it.
+// Client is one session, or one after the other with Options.RenewSession. Dial opens it and Close ends it.
 type Client struct {
 	opt  Options
 	ctx  context.Context // canceled to stop the client's goroutines
@@ -28,24 +27,27 @@ type Client struct {
 	wake      chan struct{} // tells the writer that the queue is not empty
 	watchGate chan struct{} // a mutex for changes of persistent watches
 	onState   func(StateChange)
+	watched   bool     // the program has set OnState
 	servers   []string // in the order they are tried
 
 	requests sync.Pool // finished requests, for reuse
 
-	mu       sync.Mutex
-	state    State
-	server   string
-	lastErr  error // of the last attempt to connect
-	final    error // why the client ended; set once and never cleared
-	closing  bool
-	queue    []*request // not sent yet
-	prime    []*request // sent before queue on a new connection
-	sent     fifo       // in flight, in the order in which they will be answered
-	authSent fifo       // the same for authentication, which is answered out of order
-	auths    []credential
-	logins   []SASL
-	watches  registry
-	xid      int32
+	mu        sync.Mutex
+	state     State
+	conn      *connection // nil between connections
+	server    string
+	lastErr   error // of the last attempt to connect
+	final     error // why the client ended; set once and never cleared
+	closing   bool
+	queue     []*request // not sent yet
+	prime     []*request // sent before queue on a new connection
+	sent      fifo       // in flight, in the order in which they will be answered
+	authSent  fifo       // the same for authentication, which is answered out of order
+	auths     []credential
+	logins    []SASL
+	watches   registry
+	xid       int32
+	batchSent time.Time // when the writer took the last batch
 
 	limited         bool // send nothing until the server knows the limit on replies
 	extensionsAsked bool // on this connection
@@ -58,6 +60,10 @@ type Client struct {
 	password  [wire.PasswordBytes]byte
 	timeout   time.Duration
 	lastZxid  int64
+	session   int // counts the sessions from 1
+	lease     lease
+	pings     int       // unanswered ones on this connection
+	pingSent  time.Time // of the last one
 }
 
 type credential struct {
@@ -65,14 +71,10 @@ type credential struct {
 	auth   []byte
 }
 
-// noticeAfter is how long Dial tries before it logs why there is no connection, and noticeEvery how often it repeats that.
-const (
-	noticeAfter = 2 * time.Second
-	noticeEvery = 30 * time.Second
-)
-
-// Dial returns when the session is established or ctx ends. Once established, the session does not depend on ctx. If
-// no server can be reached for two seconds, Dial logs the reason with slog, unless Options.OnState is set.
+// Dial returns when the session is established or ctx ends. Once established, the session does not depend on ctx.
+//
+// Whenever no server can be reached for two seconds, now or later, the client logs the reason with slog, unless
+// Options.OnState is set.
 func Dial(ctx context.Context, o Options) (*Client, error) {
 	limited, watched := o.ReplyBytesMax > 0, o.OnState != nil
 	o, err := o.complete()
@@ -81,6 +83,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	}
 	c := &Client{
 		opt: o, onState: o.OnState, servers: slices.Clone(o.Servers), timeout: o.SessionTimeout, limited: limited,
+		watched: watched, session: 1,
 		done: make(chan struct{}), first: make(chan struct{}), wake: make(chan struct{}, 1),
 		slots: make(chan struct{}, outstandingMax), watchGate: make(chan struct{}, 1),
 	}
@@ -91,22 +94,13 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	go c.run()
-	notice := time.NewTimer(noticeAfter)
-	defer notice.Stop()
-	for err == nil {
-		select {
-		case <-c.first:
-			return c, nil
-		case <-notice.C:
-			if !watched {
-				c.sayUnconnected()
-			}
-			notice.Reset(noticeEvery)
-		case <-ctx.Done():
-			err = ctx.Err()
-		case <-c.done:
-			err = c.finalError()
-		}
+	select {
+	case <-c.first:
+		return c, nil
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-c.done:
+		err = c.finalError()
 	}
 	c.stop()
 	<-c.done
@@ -114,16 +108,6 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		return nil, fmt.Errorf("connect to %v: %w: %w", o.Servers, err, c.lastErr)
 	}
 	return nil, fmt.Errorf("connect to %v: %w", o.Servers, err)
-}
-
-func (c *Client) sayUnconnected() {
-	c.mu.Lock()
-	reason := c.lastErr
-	c.mu.Unlock()
-	if reason == nil {
-		reason = errors.New("no answer")
-	}
-	slog.Warn("not connected to any ZooKeeper server yet", "servers", c.opt.Servers, "reason", reason)
 }
 
 // Close ends the session and the client. The session's ephemeral znodes are
@@ -142,8 +126,13 @@ func (c *Client) Close(ctx context.Context) error {
 		}
 	}
 	c.closing = true
-	timeout := c.timeout
+	timeout, between := c.timeout, c.sessionID == 0
 	c.mu.Unlock()
+	if between { // two sessions: there is none to end
+		c.stop()
+		<-c.done
+		return nil
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -168,7 +157,7 @@ func (c *Client) Close(ctx context.Context) error {
 }
 
 // Done returns a channel that is closed when the client has ended: it was closed,
-// its session expired, or a server refused its credentials.
+// its session expired without Options.RenewSession, or a server refused its credentials.
 func (c *Client) Done() <-chan struct{} { return c.done }
 
 // State returns the current state of the session.
@@ -187,7 +176,8 @@ func (c *Client) Server() string {
 }
 
 // SessionID returns the ID of the session. A session that began on a read-only
-// server gets a new ID when the client finds a server with a leader.
+// server gets a new ID when the client finds a server with a leader. With Options.RenewSession, it is 0
+// between two sessions.
 func (c *Client) SessionID() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,98 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-const (
-	connectTimeoutMin = time.Second
-	backoffMin        = 50 * time.Millisecond
-	backoffMax        = time.Second
-	// steadyTime is how long a connection without a single reply must last to
-	// count as a success. Without it, the client would retry a server that accepts
-	// and hangs up in a tight loop.
-	steadyTime = time.Second
-	// replyBytesMax is the default limit on replies. A list of children may be far
-	// larger than any request.
-	replyBytesMax = 64 << 20
-)
-
-// run connects to one server after another until the session ends.
-func (c *Client) run() {
-	defer close(c.done)
-	defer c.stop()
-	for attempt, failures := 0, 0; ; attempt++ {
-		server := c.nextServer(attempt)
-		started := time.Now()
-		conn, err := c.connect(server)
-		if err == nil {
-			err = c.serve(conn)
-			if conn.answered || time.Since(started) >= steadyTime {
-				failures = -1
-			}
-		}
-		if c.ended(server, err) {
-			return
-		}
-		c.setState(StateConnecting, server, err)
-		failures++
-		if failures > 0 && failures%len(c.servers) == 0 {
-			c.pause(failures / len(c.servers))
-		}
-	}
-}
-
-// pause backs off, longer after each round in which every server failed, with
-// jitter so that clients do not retry in step.
-func (c *Client) pause(round int) {
-	d := min(backoffMin<<min(round-1, 10), backoffMax)
-	d = d/2 + rand.N(d)
-	select {
-	case <-time.After(d):
-	case <-c.ctx.Done():
-	}
-}
-
-// ended reports whether the session is over. If so, it fails all queued requests
-// and ends all watches.
-func (c *Client) ended(server string, err error) bool {
-	c.mu.Lock()
-	if c.final == nil {
-		switch {
-		case errors.Is(err, ErrSessionExpired):
-			c.final = ErrSessionExpired
-		case c.ctx.Err() != nil:
-			c.final = ErrClosed
-		default:
-			c.mu.Unlock()
-			return false
-		}
-	}
-	final := c.final
-	for _, req := range c.queue {
-		c.finish(req, nil, final)
-	}
-	c.queue = nil
-	c.watches.end(final)
-	c.mu.Unlock()
-	c.setState(finalState(final), server, err)
-	return true
-}
-
-func finalState(err error) State {
-	switch {
-	case errors.Is(err, ErrSessionExpired):
-		return StateExpired
-	case errors.Is(err, ErrAuthFailed):
-		return StateAuthFailed
-	}
-	return StateClosed
-}
+// replyBytesMax is the default limit on replies. A list of children may be far
+// larger than any request.
+const replyBytesMax = 64 << 20
 
 type connection struct {
 	nc       net.Conn
@@ -108,102 +27,131 @@ type connection struct {
 	readOnly bool          // the server has no leader
 	answered bool          // the server sent at least one reply
 	release  func() bool   // detaches nc from the client's context
+
+	opened    time.Time
+	readLimit time.Duration // also limits a write
+	lastRead  atomic.Int64  // when the last read began, as the time since opened
 }
 
-// deadlineReader applies the same timeout to every read.
-type deadlineReader struct {
-	nc    net.Conn
-	limit time.Duration
+func (conn *connection) close() {
+	conn.release()
+	_ = conn.nc.Close()
 }
 
-func (d deadlineReader) Read(p []byte) (int, error) {
-	if err := d.nc.SetReadDeadline(time.Now().Add(d.limit)); err != nil {
+// Read reads from the socket, and fails if no byte arrives within readLimit.
+func (conn *connection) Read(p []byte) (int, error) {
+	now := time.Now()
+	conn.lastRead.Store(int64(now.Sub(conn.opened)))
+	if err := conn.nc.SetReadDeadline(now.Add(conn.readLimit)); err != nil {
 		return 0, err
 	}
-	return d.nc.Read(p)
+	return conn.nc.Read(p)
+}
+
+// silence returns how long the reader has been waiting for a byte.
+func (conn *connection) silence() time.Duration {
+	return time.Since(conn.opened) - time.Duration(conn.lastRead.Load())
 }
 
 // silenceMax is how long a connection may be silent before it counts as dead:
-// long enough for two pings, and short enough to reach another server before the
+// long enough for several pings, and short enough to reach another server before the
 // session expires.
 func silenceMax(timeout time.Duration) time.Duration { return timeout * 2 / 3 }
 
-func (c *Client) connect(server string) (*connection, error) {
-	c.mu.Lock()
+// hello returns the connect request. The caller holds c.mu.
+func (c *Client) hello() wire.ConnectRequest {
 	hello := wire.ConnectRequest{
 		LastZxidSeen: c.lastZxid, TimeoutMs: int32(c.opt.SessionTimeout.Milliseconds()),
-		SessionID: c.sessionID, Password: c.password[:], HasReadOnly: true, ReadOnly: c.opt.ReadOnly,
+		SessionID: c.sessionID, Password: bytes.Clone(c.password[:]), HasReadOnly: true, ReadOnly: c.opt.ReadOnly,
 		Operator: c.opt.Operator,
 	}
 	if c.guest {
 		// No other server knows this session, and it owns nothing.
 		hello.SessionID, hello.Password = 0, make([]byte, wire.PasswordBytes)
 	}
-	frame := wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)
-	limit := max(connectTimeoutMin, silenceMax(c.timeout)/time.Duration(len(c.servers)))
-	c.mu.Unlock()
+	return hello
+}
 
-	ctx, cancel := context.WithTimeout(c.ctx, limit)
-	defer cancel()
-	nc, err := c.opt.Dialer(ctx, "tcp", server)
+// connect opens or resumes the session on a server, and logs in.
+func (c *Client) connect(server string, limit time.Duration) (*connection, error) {
+	c.mu.Lock()
+	hello := c.hello()
+	c.mu.Unlock()
+	conn, answer, err := c.open(server, &hello, limit)
 	if err != nil {
 		return nil, err
 	}
-	release := context.AfterFunc(c.ctx, func() { _ = nc.Close() })
-	conn := &connection{nc: nc, in: bufio.NewReaderSize(deadlineReader{nc, limit}, 64<<10),
-		server: server, release: release}
-	if err = c.greet(conn, frame, limit, hello.SessionID == 0); err == nil {
-		err = c.logInAgain(conn)
-	}
-	if err != nil {
-		release()
-		_ = nc.Close()
+	conn.readOnly, conn.timeout = answer.ReadOnly, time.Duration(answer.TimeoutMs)*time.Millisecond
+	conn.readLimit = silenceMax(conn.timeout)
+	conn.in.Reset(conn)
+	c.mu.Lock()
+	c.sessionID, c.password, c.timeout, c.guest = answer.SessionID, answer.Password, conn.timeout, answer.ReadOnly
+	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pings = false, false, 0, 0
+	c.lease.begin(conn.opened, conn.timeout)
+	c.mu.Unlock()
+	if err := c.logInAgain(conn); err != nil {
+		conn.close()
 		return nil, fmt.Errorf("%s: %w", server, err)
 	}
 	return conn, nil
 }
 
-// greet exchanges the connect records and stores the session that the server granted.
-func (c *Client) greet(conn *connection, hello []byte, limit time.Duration, fresh bool) error {
-	if err := conn.nc.SetWriteDeadline(time.Now().Add(limit)); err != nil {
-		return err
+// open connects to a server and exchanges the connect records. Each of the two steps may take as long as limit.
+func (c *Client) open(server string, hello *wire.ConnectRequest, limit time.Duration) (*connection, *wire.ConnectResponse, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, limit)
+	defer cancel()
+	nc, err := c.opt.Dialer(ctx, "tcp", server)
+	if err != nil {
+		return nil, nil, err
 	}
-	if _, err := conn.nc.Write(hello); err != nil {
-		return err
+	conn := &connection{nc: nc, server: server, opened: time.Now(), readLimit: limit,
+		release: context.AfterFunc(c.ctx, func() { _ = nc.Close() })}
+	conn.in = bufio.NewReaderSize(conn, 64<<10)
+	answer, err := c.greet(conn, hello)
+	if err != nil {
+		conn.close()
+		return nil, nil, fmt.Errorf("%s: %w", server, err)
+	}
+	return conn, answer, nil
+}
+
+func (c *Client) greet(conn *connection, hello *wire.ConnectRequest) (*wire.ConnectResponse, error) {
+	if err := conn.send(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err != nil {
+		return nil, err
 	}
 	body, err := readFrame(conn.in, c.opt.ReplyBytesMax)
 	if errors.Is(err, io.EOF) {
 		err = ErrNotServing
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var answer wire.ConnectResponse
 	r := wire.NewReader(body)
-	if answer.Decode(&r); !r.OK() {
-		return fmt.Errorf("%w: malformed connect response of %d bytes", ErrProtocol, len(body))
+	switch answer.Decode(&r); {
+	case !r.OK():
+		return nil, fmt.Errorf("%w: malformed connect response of %d bytes", ErrProtocol, len(body))
+	case answer.SessionID != 0 && answer.TimeoutMs > 0:
+		return &answer, nil
+	case hello.SessionID == 0:
+		return nil, fmt.Errorf("%w: the server refused a new session", ErrProtocol)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if answer.SessionID == 0 || answer.TimeoutMs <= 0 {
-		if fresh {
-			return fmt.Errorf("%w: the server refused a new session", ErrProtocol)
-		}
-		return ErrSessionExpired
+	return nil, ErrSessionExpired
+}
+
+func (conn *connection) send(b []byte) error {
+	err := conn.nc.SetWriteDeadline(time.Now().Add(conn.readLimit))
+	if err == nil {
+		_, err = conn.nc.Write(b)
 	}
-	conn.readOnly, c.guest = answer.ReadOnly, answer.ReadOnly
-	conn.timeout = time.Duration(answer.TimeoutMs) * time.Millisecond
-	conn.in.Reset(deadlineReader{conn.nc, silenceMax(conn.timeout)})
-	c.sessionID, c.password, c.timeout = answer.SessionID, answer.Password, conn.timeout
-	c.extensionsAsked, c.extensionsKnown, c.extensions = false, false, 0
-	return nil
+	return err
 }
 
 // serve runs an established connection until it breaks. Requests that are still in
 // flight then fail with ErrConnectionLoss, because their outcome is unknown.
 func (c *Client) serve(conn *connection) error {
 	c.mu.Lock()
-	c.prime = c.primer()
+	c.prime, c.conn = c.primer(), conn
 	c.mu.Unlock()
 	state := StateConnected
 	if conn.readOnly {
@@ -222,21 +170,20 @@ func (c *Client) serve(conn *connection) error {
 		helpers.Go(func() { c.seekWriter(conn, broken) })
 	}
 	err := c.read(conn)
-	conn.release()
-	_ = conn.nc.Close()
+	conn.close()
 	close(broken)
 	helpers.Wait()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.prime = nil
+	c.prime, c.conn = nil, nil
 	c.failSent(&c.sent, ErrConnectionLoss)
 	c.failSent(&c.authSent, ErrConnectionLoss)
 	return err
 }
 
 func (c *Client) write(conn *connection, broken <-chan struct{}) {
-	idle := conn.timeout / 3
+	idle := conn.timeout / 6 // twice as often as other clients, so that Confirm finds a recent request that was reported
 	ping := time.NewTimer(idle)
 	defer ping.Stop()
 	var out []byte
@@ -250,13 +197,12 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 			case <-ping.C:
 				out = wire.RequestHeader{Xid: wire.XidPing, Op: wire.OpPing}.Append(wire.BeginFrame(out))
 				out = wire.EndFrame(out, 0)
+				c.mu.Lock()
+				c.pings, c.pingSent = c.pings+1, time.Now()
+				c.mu.Unlock()
 			}
 		}
-		err := conn.nc.SetWriteDeadline(time.Now().Add(silenceMax(conn.timeout)))
-		if err == nil {
-			_, err = conn.nc.Write(out)
-		}
-		if err != nil {
+		if conn.send(out) != nil {
 			_ = conn.nc.Close() // the reader notices
 			return
 		}
@@ -312,6 +258,9 @@ func (c *Client) receive(body []byte) error {
 	defer c.mu.Unlock()
 	switch h.Xid {
 	case wire.XidPing:
+		if c.pings--; c.pings == 0 {
+			c.lease.note(c.pingSent, c.timeout)
+		}
 		return nil
 	case wire.XidEvent:
 		var e wire.WatcherEvent
@@ -336,6 +285,7 @@ func (c *Client) receive(body []byte) error {
 	// Only replies advance lastZxid. Several events may share a zxid, and a
 	// setWatches sent after the first of them must still deliver the others.
 	c.lastZxid = max(c.lastZxid, h.Zxid)
+	c.lease.note(req.sent, c.timeout)
 	c.finish(req, r.Rest(), h.Err.Err())
 	return c.final
 }

@@ -13,8 +13,12 @@
 //     true of a sent request whose context ends.
 //   - A request that was not sent yet waits for the next connection until its
 //     context ends. It then fails with the context's error and ErrNotSent.
-//   - Expiry is final. Every later call returns ErrSessionExpired, all watches
-//     end, and the program must dial a new Client.
+//   - With Options.RenewSession, the client continues with a new session after an
+//     expiry. Otherwise expiry is final: every later call returns ErrSessionExpired,
+//     and all watches end.
+//   - Only a server can say that a session has expired, because sessions survive an
+//     outage of the cluster. A session also counts as expired if the servers have
+//     older data than it has seen, as after a restore.
 //   - A call does not keep the byte slices it is given; the slices it returns
 //     belong to the caller.
 //   - Paths are absolute, and relative to the chroot if there is one. The client

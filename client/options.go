@@ -21,7 +21,8 @@ const DefaultSessionTimeout = 10 * time.Second
 
 // Options says where and how to connect. Only Servers is required.
 type Options struct {
-	// Servers are host:port addresses, tried in random order.
+	// Servers are host:port addresses, tried in random order. An element may also be a
+	// connect string as in ZooKeeper: "host:port,host:port/chroot".
 	Servers []string
 	// Chroot is prepended to every path. ParseConnectString extracts it.
 	Chroot string
@@ -40,6 +41,11 @@ type Options struct {
 	// SessionTimeout is how long the session outlives a lost connection. The
 	// server may grant a different value: see Client.SessionTimeout.
 	SessionTimeout time.Duration
+	// RenewSession makes the client continue with a new session after an expiry. The
+	// ephemeral znodes of the old session are gone, and its one-shot watches end with
+	// ErrSessionExpired. Every Watch continues after EventResync, credentials are sent
+	// again, and calls go to the new session unless PinSession ties them to the old one.
+	RenewSession bool
 	// Dialer opens connections; nil is DefaultDialer. For TLS, use the DialContext
 	// method of a tls.Dialer.
 	Dialer Dialer
@@ -98,12 +104,41 @@ func cleanChroot(chroot string) (string, error) {
 	return chroot, nil
 }
 
+// splitServers replaces the connect strings among o.Servers by their addresses and chroot.
+func (o *Options) splitServers() error {
+	var all []string
+	for _, s := range o.Servers {
+		hosts, _, hasChroot := strings.Cut(s, "/")
+		_, port, err := net.SplitHostPort(hosts)
+		isList := strings.Contains(hosts, ",")
+		isAddress := err == nil && !hasChroot && !strings.Contains(s, " ")
+		isForDialer := o.Dialer != nil && port == "" // such as the path of a Unix socket
+		if !isList && (isAddress || isForDialer) {
+			all = append(all, s)
+			continue
+		}
+		servers, chroot, err := ParseConnectString(s)
+		if err != nil {
+			return err
+		}
+		if chroot != "" && o.Chroot != "" && chroot != o.Chroot {
+			return fmt.Errorf("%w: two chroots, %s and %s", ErrOptions, o.Chroot, chroot)
+		}
+		all, o.Chroot = append(all, servers...), cmp.Or(chroot, o.Chroot)
+	}
+	o.Servers = all
+	return nil
+}
+
 func (o Options) complete() (Options, error) {
 	var err error
 	if len(o.Servers) == 0 {
 		return o, fmt.Errorf("%w: no servers", ErrOptions)
 	}
 	if o.Chroot, err = cleanChroot(o.Chroot); err != nil {
+		return o, err
+	}
+	if err = o.splitServers(); err != nil {
 		return o, err
 	}
 	if o.SASL != nil && o.SASL.User == "" {

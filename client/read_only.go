@@ -7,9 +7,8 @@ import (
 )
 
 const (
-	seekMin     = 100 * time.Millisecond
-	seekMax     = 10 * time.Second
-	seekTimeout = time.Second // for one server's answer
+	seekMin = 100 * time.Millisecond
+	seekMax = 10 * time.Second
 )
 
 // seekWriter runs while the client is connected to a read-only server. It looks for
@@ -23,7 +22,7 @@ func (c *Client) seekWriter(conn *connection, broken <-chan struct{}) {
 			return
 		}
 		for _, server := range c.servers {
-			if c.isWritable(server) {
+			if c.isWritable(server, max(connectTimeoutMin, pause)) {
 				c.mu.Lock()
 				c.better = server
 				c.mu.Unlock()
@@ -35,8 +34,8 @@ func (c *Client) seekWriter(conn *connection, broken <-chan struct{}) {
 }
 
 // isWritable asks a server with the four-letter word isro whether it takes writes.
-func (c *Client) isWritable(server string) bool {
-	ctx, cancel := context.WithTimeout(c.ctx, seekTimeout)
+func (c *Client) isWritable(server string, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, limit)
 	defer cancel()
 	answer, err := Ask(ctx, c.opt.Dialer, server, "isro")
 	return err == nil && strings.HasPrefix(answer, "rw")

@@ -120,8 +120,8 @@ func TestPingsKeepAnIdleSession(t *testing.T) {
 		time.Sleep(time.Minute + time.Millisecond)
 		synctest.Wait()
 		w.server.Decide(nil)
-		if pings != 60 || len(w.changes()) != 1 {
-			t.Errorf("got %d pings and states %v in a minute, want 60 and one connection", pings, w.changes())
+		if pings != 120 || len(w.changes()) != 1 {
+			t.Errorf("got %d pings and states %v in a minute, want 120 and one connection", pings, w.changes())
 		}
 	})
 }

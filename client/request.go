@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -14,16 +15,18 @@ import (
 // fields belong to the caller until the request is queued, and again once done is
 // signalled.
 type request struct {
-	op    wire.OpCode
-	xid   int32
-	frame []byte // length, header and body; send fills in the xid
-	phase phase
-	watch *watchIntent                 // the reader registers it before it reads the next frame
-	needs wire.Extensions              // the server must have these
-	then  func(body []byte, err error) // called when the request finishes, with Client.mu held
-	done  chan struct{}                // receives one token when the request finishes
-	body  []byte
-	err   error
+	op      wire.OpCode
+	xid     int32
+	frame   []byte // length, header and body; send fills in the xid
+	phase   phase
+	session int // the only session in which it may be sent; 0 for any
+	sent    time.Time
+	watch   *watchIntent                 // the reader registers it before it reads the next frame
+	needs   wire.Extensions              // the server must have these
+	then    func(body []byte, err error) // called when the request finishes, with Client.mu held
+	done    chan struct{}                // receives one token when the request finishes
+	body    []byte
+	err     error
 }
 
 type phase uint8
@@ -66,6 +69,7 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 	case <-c.done:
 		return nil, c.finalError()
 	}
+	req.session = c.pinOf(ctx)
 	if err := c.enqueue(req); err != nil {
 		<-c.slots
 		return nil, err
@@ -95,6 +99,8 @@ func (c *Client) enqueue(req *request) error {
 		return c.final
 	case c.closing && req.op != wire.OpCloseSession:
 		return ErrClosed
+	case req.session != 0 && req.session != c.session:
+		return ErrSessionExpired
 	}
 	req.phase = phaseQueued
 	c.queue = append(c.queue, req)
@@ -135,7 +141,11 @@ func (c *Client) finish(req *request, body []byte, err error) {
 		req.then(body, err)
 	}
 	abandoned := req.phase == phaseAbandoned
-	if req.watch != nil && !abandoned && c.final == nil {
+	switch {
+	case req.watch == nil || c.final != nil:
+	case abandoned:
+		c.removeIfUnused(req.watch.path)
+	default:
 		c.watches.register(req.watch, err)
 	}
 	if req.phase == phaseNew { // a request of the client itself: it has no slot, and no caller waits
@@ -160,6 +170,9 @@ func (c *Client) failSent(sent *fifo, err error) {
 func (c *Client) takeBatch(dst []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.prime)+len(c.queue) > 0 {
+		c.batchSent = time.Now()
+	}
 	dst = c.take(dst, &c.prime)
 	if len(c.prime) == 0 {
 		dst = c.take(dst, &c.queue)
@@ -217,6 +230,7 @@ func (c *Client) send(dst []byte, req *request) []byte {
 	if req.phase == phaseQueued {
 		req.phase = phaseSent
 	}
+	req.sent = c.batchSent
 	binary.BigEndian.PutUint32(req.frame[wire.FrameHeaderBytes:], uint32(req.xid))
 	return append(dst, req.frame...)
 }

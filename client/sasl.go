@@ -93,7 +93,7 @@ func (c *Client) logInAgain(conn *connection) error {
 func (c *Client) saslRequest(conn *connection, xid int32, token []byte) ([]byte, error) {
 	frame := wire.RequestHeader{Xid: xid, Op: wire.OpSASL}.Append(wire.BeginFrame(nil))
 	frame = wire.EndFrame((&wire.SASLToken{Token: token}).Append(frame), 0)
-	if _, err := conn.nc.Write(frame); err != nil {
+	if err := conn.send(frame); err != nil {
 		return nil, err
 	}
 	body, err := readFrame(conn.in, c.opt.ReplyBytesMax)

@@ -3,7 +3,7 @@ package client
 // State is the state of a session.
 type State int
 
-// The states. The last three are final.
+// The states. The last three are final, except for StateExpired with Options.RenewSession.
 const (
 	StateConnecting State = iota
 	StateConnected

@@ -39,7 +39,7 @@ type Watch struct {
 }
 
 // Events returns the channel of events. Close, RemoveWatches and the end of the
-// session close it.
+// client close it.
 func (w *Watch) Events() <-chan Event { return w.intent.sink.events }
 
 // GetW is Get, plus a watch for the next change of the znode. The channel receives
@@ -64,6 +64,35 @@ func (c *Client) ChildrenW(ctx context.Context, path string) ([]string, Stat, <-
 	w := &watchIntent{kind: watchChild}
 	names, stat, err := c.children(ctx, path, w)
 	return names, stat, w.channel(err), err
+}
+
+// StopWatch ends a watch that GetW, ExistsW or ChildrenW has set on path, and closes its channel. Without it, a watch that
+// is no longer needed takes memory here and on the server until the znode changes. It does not wait for the server, and does
+// nothing if the watch has ended.
+func (c *Client) StopWatch(path string, events <-chan Event) {
+	full := c.chrooted(path)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, kind := range []watchKind{watchData, watchExist, watchChild} {
+		sinks := c.watches.tables[kind][full]
+		if i := slices.IndexFunc(sinks, func(s *sink) bool { return s.events == events }); i >= 0 {
+			c.watches.drop(kind, full, sinks[i])
+			c.removeIfUnused(full)
+		}
+	}
+}
+
+// removeIfUnused removes the server's watches on a path, unless this client has one there or is about to get one. The
+// removal overtakes the queue, so it cannot undo a watch that waits there. The caller holds c.mu.
+func (c *Client) removeIfUnused(path string) {
+	sets := func(req *request) bool { return req.watch != nil && req.watch.path == path }
+	if c.conn == nil || c.countLocked(path) > 0 || slices.ContainsFunc(c.sent.items[c.sent.head:], sets) {
+		return
+	}
+	req := c.newRequest(wire.OpRemoveWatches)
+	req.frame = (&wire.PathModeRequest{Path: []byte(path), Mode: int32(WatcherAny)}).Append(req.frame)
+	c.prime = append(c.prime, c.framed(req))
+	c.wakeWriter()
 }
 
 func (w *watchIntent) channel(err error) <-chan Event {

@@ -163,11 +163,11 @@ func (g *registry) resync() {
 	}
 }
 
-// end ends every watch, because the session ended with err.
-func (g *registry) end(err error) {
-	for k := range g.tables {
+// end ends every watch of these kinds, because the session ended with err.
+func (g *registry) end(err error, kinds ...watchKind) {
+	for _, k := range kinds {
 		for path := range g.tables[k] {
-			g.remove(watchKind(k), path, &Event{Type: EventEnded, Zxid: -1, Err: err})
+			g.remove(k, path, &Event{Type: EventEnded, Zxid: -1, Err: err})
 		}
 	}
 }

@@ -1,0 +1,126 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	connectTimeoutMin = time.Second
+	connectTimeoutMax = 20 * time.Second
+	backoffMin        = 50 * time.Millisecond
+	backoffMax        = time.Second
+	// steadyTime is how long a connection without a single reply must last to
+	// count as a success. Without it, the client would retry a server that accepts
+	// and hangs up in a tight loop.
+	steadyTime = time.Second
+)
+
+// run connects to one server after another until the client ends.
+func (c *Client) run() {
+	defer close(c.done)
+	defer c.stop()
+	away, stopReport := outage{since: time.Now()}, c.report()
+	defer func() { stopReport() }()
+	var patience patience
+	for attempt, failures := 0, 0; ; attempt++ {
+		server := c.nextServer(attempt)
+		started, limit := time.Now(), patience.limit(c.SessionTimeout(), len(c.servers))
+		conn, err := c.connect(server, limit)
+		patience.learn(time.Since(started), limit, err, len(c.servers))
+		if err == nil {
+			stopReport()
+			err = c.serve(conn)
+			away, stopReport = outage{since: time.Now()}, c.report()
+			if conn.answered || time.Since(started) >= steadyTime {
+				failures = -1
+			}
+		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&away, server, limit) {
+			err = fmt.Errorf("%s has older data than the session has seen: %w", server, ErrSessionExpired)
+		}
+		if renewed := errors.Is(err, ErrSessionExpired) && c.renew(server); !renewed && c.ended(server, err) {
+			return
+		}
+		c.setState(StateConnecting, server, err)
+		failures++
+		if failures > 0 && failures%len(c.servers) == 0 {
+			c.pause(failures / len(c.servers))
+		}
+	}
+}
+
+// patience says how long an attempt to connect may take. The first round is short, so that the client tries every server before its
+// session expires. Later rounds get longer if servers are slow.
+type patience struct {
+	least    time.Duration
+	timedOut bool // an attempt of this round
+	attempts int  // in this round
+}
+
+func (p *patience) limit(timeout time.Duration, servers int) time.Duration {
+	return max(connectTimeoutMin, silenceMax(timeout)/time.Duration(servers), min(p.least, connectTimeoutMax))
+}
+
+func (p *patience) learn(took, limit time.Duration, err error, servers int) {
+	if err == nil {
+		*p = patience{least: 2 * took}
+		return
+	}
+	p.timedOut = p.timedOut || took >= limit
+	if p.attempts++; p.attempts < servers {
+		return
+	}
+	if p.timedOut {
+		p.least = 2 * limit
+	}
+	p.timedOut, p.attempts = false, 0
+}
+
+// pause backs off, longer after each round in which every server failed, with
+// jitter so that clients do not retry in step.
+func (c *Client) pause(round int) {
+	d := min(backoffMin<<min(round-1, 10), backoffMax)
+	d = d/2 + rand.N(d)
+	select {
+	case <-time.After(d):
+	case <-c.ctx.Done():
+	}
+}
+
+// ended reports whether the session is over. If so, it fails all queued requests
+// and ends all watches.
+func (c *Client) ended(server string, err error) bool {
+	c.mu.Lock()
+	if c.final == nil {
+		switch {
+		case errors.Is(err, ErrSessionExpired):
+			c.final = ErrSessionExpired
+		case c.ctx.Err() != nil:
+			c.final = ErrClosed
+		default:
+			c.mu.Unlock()
+			return false
+		}
+	}
+	final := c.final
+	for _, req := range c.queue {
+		c.finish(req, nil, final)
+	}
+	c.queue = nil
+	c.watches.end(final, watchData, watchExist, watchChild, watchPersistent, watchRecursive)
+	c.mu.Unlock()
+	c.setState(finalState(final), server, err)
+	return true
+}
+
+func finalState(err error) State {
+	switch {
+	case errors.Is(err, ErrSessionExpired):
+		return StateExpired
+	case errors.Is(err, ErrAuthFailed):
+		return StateAuthFailed
+	}
+	return StateClosed
+}

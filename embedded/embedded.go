@@ -5,6 +5,8 @@
 //
 //	address := embedded.Start(t)
 //
+// StartCluster starts several servers, of which a test can stop some, and which expire sessions on demand.
+//
 // Tests in other languages start 'zabkeeper serve --ephemeral', which prints its address.
 package embedded
 
@@ -20,18 +22,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 const (
 	// startTimeout is how long a server may take to start.
-	startTimeout = 10 * time.Second
+	startTimeout = time.Minute
 	// segmentBytes is small, because the log allocates whole segments.
 	segmentBytes = 1 << 20
 	// sessionMinMs is low, so that tests can let a session expire.
 	sessionMinMs = 500
 	sessionMaxMs = 60_000
+	// reapIntervalMs is short, so that tests can see empty containers go.
+	reapIntervalMs = 1000
+	reapPerMinute  = 60_000
 )
 
 // Options say where a server stores its data and listens. The zero value is an in-memory server
@@ -53,15 +59,7 @@ func New(o Options) (*Server, error) {
 	if o.Dir == "" {
 		disk = vfs.NewMemory()
 	}
-	n, err := node.Open(node.Options{
-		ID: 1, Members: []engine.Member{{ID: 1, Voter: true}},
-		DataDir: cmp.Or(o.Dir, "/data"), FS: disk, SegmentBytes: segmentBytes,
-		ClientAddress: cmp.Or(o.Address, "127.0.0.1:0"),
-		Limits:        clients.Limits{MinSessionMs: sessionMinMs, MaxSessionMs: sessionMaxMs},
-		Settings:      tree.SettingExtendedTypes, FourLetterWords: []string{"*"},
-		Operators: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
-		Version:   "3.9.4-zabkeeper-embedded", Program: "embedded", Log: zerolog.Nop(),
-	})
+	n, err := node.Open(nodeOptions(disk, cmp.Or(o.Dir, "/data"), cmp.Or(o.Address, "127.0.0.1:0")))
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +75,19 @@ func New(o Options) (*Server, error) {
 		}
 	}
 	return s, nil
+}
+
+// nodeOptions returns the options of a server that is alone.
+func nodeOptions(disk vfs.FS, dir, address string) node.Options {
+	return node.Options{
+		ID: 1, Members: []engine.Member{{ID: 1, Voter: true}},
+		DataDir: dir, FS: disk, SegmentBytes: segmentBytes, ClientAddress: address,
+		Limits:   clients.Limits{MinSessionMs: sessionMinMs, MaxSessionMs: sessionMaxMs},
+		Reaping:  replica.Reaping{Interval: reapIntervalMs, PerMinute: reapPerMinute},
+		Settings: tree.SettingExtendedTypes, FourLetterWords: []string{"*"},
+		Operators: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
+		Version:   "3.9.4-zabkeeper-embedded", Program: "embedded", Log: zerolog.Nop(),
+	}
 }
 
 // Address returns where clients connect.

@@ -25,21 +25,8 @@ func (b *Barrier) Raise(ctx context.Context) error { return ensurePath(ctx, b.c,
 func (b *Barrier) Lift(ctx context.Context) error { return remove(ctx, b.c, b.path) }
 
 // Wait blocks until the barrier is lifted.
-func (b *Barrier) Wait(ctx context.Context) error { return untilGone(ctx, b.c, b.path) }
-
-func untilGone(ctx context.Context, c *client.Client, path string) error {
-	for {
-		_, changed, err := getW(ctx, c, path)
-		if errors.Is(err, client.ErrNoNode) {
-			return nil
-		}
-		if err == nil {
-			_, err = await(ctx, changed)
-		}
-		if err != nil {
-			return err
-		}
-	}
+func (b *Barrier) Wait(ctx context.Context) error {
+	return inSessions(ctx, b.c, func(ctx context.Context) error { return untilGone(ctx, b.c, b.path) })
 }
 
 // readyName is the znode that opens a double barrier.
@@ -68,60 +55,122 @@ func NewDoubleBarrier(c *client.Client, path string, count int, o LockOptions) *
 // Enter waits until all participants have entered. If ctx ends first, this
 // participant withdraws.
 func (b *DoubleBarrier) Enter(ctx context.Context) error {
-	b.own = newID()
-	err := b.enter(ctx)
+	return inSessions(ctx, b.c, func(ctx context.Context) error {
+		b.own = newID()
+		err := b.enter(ctx)
+		if err != nil {
+			b.withdraw(ctx)
+		}
+		return err
+	})
+}
+
+func (b *DoubleBarrier) enter(ctx context.Context) error {
+	if err := (create{dir: b.path, names: []string{b.own}, data: b.o.Identifier}).enroll(ctx, b.c); err != nil {
+		return err
+	}
+	if err := b.closeIfAbandoned(ctx); err != nil {
+		return err
+	}
+	for {
+		if open, err := b.awaitOpening(ctx); err != nil || open {
+			return err
+		}
+	}
+}
+
+// awaitOpening opens the barrier if all have entered, or waits for the participant that does.
+func (b *DoubleBarrier) awaitOpening(ctx context.Context) (open bool, err error) {
+	ready := child(b.path, readyName)
+	_, open, opened, err := existsW(ctx, b.c, ready)
+	defer opened.stop()
+	if err != nil || open {
+		return open, err
+	}
+	members, err := b.members(ctx)
 	if err != nil {
-		giveUp(ctx, func(ctx context.Context) error { return remove(ctx, b.c, b.path+"/"+b.own) })
+		return false, err
+	}
+	if len(members) >= b.count {
+		return true, ensurePath(ctx, b.c, ready)
+	}
+	e, err := opened.await(ctx)
+	return e.Type == client.EventCreated, err
+}
+
+// passed returns whether the barrier is open, and the members that entered before it was opened.
+func (b *DoubleBarrier) passed(ctx context.Context) (open bool, inside []string, err error) {
+	_, opened, err := read(ctx, b.c, child(b.path, readyName))
+	if errors.Is(err, client.ErrNoNode) {
+		return false, nil, nil
+	}
+	if err != nil {
+		return false, nil, err
+	}
+	members, err := b.members(ctx)
+	for _, name := range members {
+		_, entered, err := read(ctx, b.c, child(b.path, name))
+		if err != nil && !errors.Is(err, client.ErrNoNode) {
+			return false, nil, err
+		}
+		if err == nil && entered.Czxid < opened.Czxid {
+			inside = append(inside, name)
+		}
+	}
+	return true, inside, err
+}
+
+// closeIfAbandoned closes a barrier that is open although all who passed it are gone. It would let the next round begin early.
+func (b *DoubleBarrier) closeIfAbandoned(ctx context.Context) error {
+	open, inside, err := b.passed(ctx)
+	if err != nil || !open || len(inside) > 0 {
+		return err
+	}
+	return remove(ctx, b.c, child(b.path, readyName))
+}
+
+func (b *DoubleBarrier) withdraw(ctx context.Context) {
+	own := child(b.path, b.own)
+	cleanUp(ctx, b.c, func(ctx context.Context) error {
+		if err := remove(ctx, b.c, own); err != nil {
+			return err
+		}
+		return b.closeIfAbandoned(ctx)
+	}).linger()
+}
+
+// Leave waits until all participants have left. If ctx ends first, this participant leaves
+// without waiting.
+func (b *DoubleBarrier) Leave(ctx context.Context) error {
+	err := inSessions(ctx, b.c, b.leave)
+	if err != nil {
+		b.withdraw(ctx)
 	}
 	return err
 }
 
-func (b *DoubleBarrier) enter(ctx context.Context) error {
-	if err := enroll(ctx, b.c, b.path, b.own, b.o.Identifier); err != nil {
-		return err
-	}
-	ready := b.path + "/" + readyName
-	for {
-		var open bool
-		var opened <-chan client.Event
-		err := again(func() (err error) {
-			_, open, opened, err = b.c.ExistsW(ctx, ready)
-			return err
-		})
-		if err != nil || open {
-			return err
-		}
-		members, err := b.members(ctx)
-		if err != nil {
-			return err
-		}
-		if len(members) >= b.count {
-			return ensurePath(ctx, b.c, ready)
-		}
-		if e, err := await(ctx, opened); err != nil || e.Type == client.EventCreated {
-			return err
-		}
-	}
-}
-
-// Leave waits until all participants have left.
-func (b *DoubleBarrier) Leave(ctx context.Context) error {
+func (b *DoubleBarrier) leave(ctx context.Context) error {
 	// List the members before leaving. None of them can enter again before this one has
 	// left, so everyone we wait for below belongs to this round.
 	members, err := b.members(ctx)
 	if err != nil {
 		return err
 	}
-	if err := remove(ctx, b.c, b.path+"/"+b.own); err != nil {
+	if !slices.Contains(members, b.own) { // its session has expired, so others may be waiting for the next round
+		if _, members, err = b.passed(ctx); err != nil {
+			return err
+		}
+	}
+	if err := remove(ctx, b.c, child(b.path, b.own)); err != nil {
 		return err
 	}
 	for _, name := range members {
-		if err := untilGone(ctx, b.c, b.path+"/"+name); err != nil {
+		if err := untilGone(ctx, b.c, child(b.path, name)); err != nil {
 			return err
 		}
 	}
 	// All participants delete it; kazoo does so before it waits.
-	return remove(ctx, b.c, b.path+"/"+readyName)
+	return remove(ctx, b.c, child(b.path, readyName))
 }
 
 func (b *DoubleBarrier) members(ctx context.Context) ([]string, error) {

@@ -5,16 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-)
-
-// The marks between a participant's ID and its sequence number, as in kazoo.
-const (
-	markLock = "__lock__"
-	markRead = "__rlock__"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // positionInterval is how often a waiting contender counts the participants ahead of
@@ -22,90 +16,79 @@ const (
 const positionInterval = time.Second
 
 // contender is one attempt to get to the front of a queue of ephemeral
-// sequential znodes.
+// sequential znodes, in one session.
 type contender struct {
 	*Lock
 	id     string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
 	name   string // of its znode; empty before the znode exists
-	czxid  int64
-	unsure bool // the answer to a create was lost, so there may be a second znode
+	unsure bool   // the answer to a create was lost, so there may be a znode that name does not tell
 }
 
 // enter puts the contender into the queue exactly once, even if answers are lost.
 func (q *contender) enter(ctx context.Context) error {
-	q.id = newID()
-	return below(ctx, q.c, q.path, func() error {
-		for {
-			path, stat, err := q.c.Create2(ctx, q.path+"/"+q.id+q.mark, []byte(q.o.Identifier),
-				client.CreateOptions{Mode: client.ModeEphemeralSequential})
-			if err == nil {
-				q.name, q.czxid = strings.TrimPrefix(path, q.path+"/"), stat.Czxid
-				return nil
-			}
-			if !errors.Is(err, client.ErrConnectionLoss) {
-				return err
-			}
-			q.unsure = true
-			if found, err := q.find(ctx); err != nil || found {
-				return err
-			}
-		}
-	})
-}
-
-// find looks for the znode of a create whose answer was lost.
-func (q *contender) find(ctx context.Context) (bool, error) {
-	if err := latest(ctx, q.c, q.path); err != nil {
-		return false, err
+	r := create{dir: q.path, data: q.o.Identifier, mode: client.ModeEphemeralSequential}
+	for _, mark := range q.marks {
+		r.names = append(r.names, q.id+mark)
 	}
-	mine, err := q.own(ctx)
-	for _, name := range mine {
-		var stat client.Stat
-		var exists bool
-		err = again(func() error {
-			stat, exists, err = q.c.Exists(ctx, q.path+"/"+name)
+	for {
+		path, err := r.do(ctx, q.c)
+		if err == nil {
+			q.name = wire.Base(path)
+			return nil
+		}
+		q.unsure = q.unsure || mayHaveHappened(err)
+		if !cutOff(err) {
 			return err
-		})
-		if err != nil || exists {
-			q.name, q.czxid = name, stat.Czxid
-			return exists, err
+		}
+		mine, err := q.own(ctx)
+		if len(mine) > 0 {
+			q.name = mine[0]
+		}
+		if err != nil || len(mine) > 0 {
+			return err
 		}
 	}
-	return false, err
 }
 
-// own lists the znodes of this attempt in queue order.
+// own lists the znodes of this attempt in queue order, including those of creates whose answers were lost.
 func (q *contender) own(ctx context.Context) ([]string, error) {
+	if err := latest(ctx, q.c, q.path); err != nil {
+		return nil, err
+	}
 	names, err := children(ctx, q.c, q.path)
 	var mine []string
-	for _, m := range queueOf(names, q.mark) {
-		if strings.HasPrefix(m.name, q.id) {
+	for _, m := range queueOf(names, q.marks...) {
+		if m.id == q.id {
 			mine = append(mine, m.name)
 		}
 	}
 	return mine, err
 }
 
+// leave deletes all znodes that the contender may have.
 func (q *contender) leave(ctx context.Context) error {
-	if q.id == "" {
-		return nil
-	}
 	if q.name != "" {
-		if err := remove(ctx, q.c, q.path+"/"+q.name); err != nil {
+		if err := remove(ctx, q.c, child(q.path, q.name)); err != nil {
 			return err
 		}
 	}
-	if !q.unsure {
+	if !q.unsure && (q.name == "" || len(q.marks) == 1) {
 		return nil
-	}
-	if err := latest(ctx, q.c, q.path); err != nil {
-		return err
 	}
 	mine, err := q.own(ctx)
 	for _, name := range mine {
-		if err := remove(ctx, q.c, q.path+"/"+name); err != nil {
+		if err := remove(ctx, q.c, child(q.path, name)); err != nil {
 			return err
 		}
+	}
+	return err
+}
+
+// first returns ErrTaken unless nothing ahead blocks the contender.
+func (q *contender) first(ctx context.Context) error {
+	ahead, err := q.ahead(ctx)
+	if err == nil && len(ahead) > 0 {
+		return ErrTaken
 	}
 	return err
 }
@@ -120,7 +103,7 @@ func (q *contender) ahead(ctx context.Context) ([]member, error) {
 		return nil, ErrLost // another client deleted it
 	}
 	_, number, _ := sequence(q.name)
-	queue := queueOf(names, q.blockedBy...)
+	queue := contendersOf(names, q.blockedBy...)
 	before, _ := slices.BinarySearchFunc(queue, number, func(m member, n int64) int { return cmp.Compare(m.number, n) })
 	return queue[:before], nil
 }
@@ -133,7 +116,7 @@ func (q *contender) waitForTurn(ctx context.Context) error {
 		if err != nil || len(ahead) == 0 {
 			return err
 		}
-		_, gone, err := getW(ctx, q.c, q.path+"/"+ahead[len(ahead)-1].name)
+		_, _, gone, err := getW(ctx, q.c, child(q.path, ahead[len(ahead)-1].name))
 		if errors.Is(err, client.ErrNoNode) {
 			continue
 		}
@@ -147,17 +130,18 @@ func (q *contender) waitForTurn(ctx context.Context) error {
 }
 
 // awaitTurn waits for the end of the nearest predecessor, and reports the position in the queue until then.
-func (q *contender) awaitTurn(ctx context.Context, gone <-chan client.Event, ahead int) error {
+func (q *contender) awaitTurn(ctx context.Context, gone watch, ahead int) error {
 	if q.o.Waiting == nil {
-		_, err := await(ctx, gone)
+		_, err := gone.await(ctx)
 		return err
 	}
+	defer gone.stop()
 	tick := time.NewTicker(positionInterval)
 	defer tick.Stop()
 	q.o.Waiting(ahead)
 	for {
 		select {
-		case e := <-gone:
+		case e := <-gone.events:
 			return e.Err
 		case <-ctx.Done():
 			return ctx.Err()

@@ -16,8 +16,8 @@ var ErrNotANumber = errors.New("not a number")
 // with its default value of 0.
 //
 // Guarantees: every Add counts exactly once, even if answers are lost. If all deltas are
-// positive, no two Adds return the same value. If the context ends, the outcome of an Add
-// is unknown.
+// positive, no two Adds return the same value. An Add that fails has not counted, unless
+// its error is ErrUnknown.
 type Counter struct {
 	c    *client.Client
 	path string
@@ -29,14 +29,30 @@ func NewCounter(c *client.Client, path string) *Counter { return &Counter{c, pat
 // Value returns the number. It may lag behind, because any server can answer.
 func (n *Counter) Value(ctx context.Context) (int64, error) {
 	value, _, err := n.value(ctx)
+	if errors.Is(err, client.ErrNoNode) {
+		return 0, nil
+	}
 	return value, err
 }
 
 // Add adds delta, which may be negative, and returns the sum.
-func (n *Counter) Add(ctx context.Context, delta int64) (int64, error) {
+func (n *Counter) Add(ctx context.Context, delta int64) (sum int64, err error) {
+	err = writeOnce(ctx, n.c, func(ctx context.Context) error {
+		sum, err = n.add(ctx, delta)
+		return err
+	})
+	return sum, err
+}
+
+func (n *Counter) add(ctx context.Context, delta int64) (int64, error) {
 	write := newOnce(n.c, n.path)
 	for {
-		value, version, err := n.value(ctx)
+		var value int64
+		var version int32
+		err := below(ctx, n.c, n.path, func() (err error) {
+			value, version, err = n.value(ctx)
+			return err
+		})
 		if err != nil {
 			return 0, err
 		}
@@ -55,12 +71,7 @@ func (n *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 }
 
 func (n *Counter) value(ctx context.Context) (value int64, version int32, err error) {
-	var data []byte
-	var stat client.Stat
-	err = below(ctx, n.c, n.path, func() (err error) {
-		data, stat, err = read(ctx, n.c, n.path)
-		return err
-	})
+	data, stat, err := read(ctx, n.c, n.path)
 	if err != nil || len(data) == 0 {
 		return 0, stat.Version, err
 	}

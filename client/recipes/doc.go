@@ -1,17 +1,21 @@
 // Package recipes implements common coordination primitives on top of a
 // client.Client: Lock, RWLock, Semaphore, Election, Queue, Barrier, DoubleBarrier,
-// Group, Counter and Room (a chat room). Follow keeps a program's settings up to date.
+// Group, Counter and Room (a chat room). Follow keeps a program's settings up to date,
+// Cache a copy of a subtree, and Register an ephemeral znode.
 //
 // The following holds for all of them:
 //
 //   - A recipe value is one participant. Create one for every goroutine that takes
 //     part; they may share a Client.
 //   - A lost connection is not an error. Requests are retried on the next server,
-//     and no write happens twice, even if its answer was lost. Results are therefore
-//     final, unless the context ends: then the outcome of a write may be unknown.
-//   - When the session ends, methods return client.ErrSessionExpired. The participant
-//     has lost everything it held, and the program must start over with a new Client.
-//   - Missing parents are created as persistent znodes.
+//     and no write happens twice, even if its answer was lost.
+//   - A call that fails leaves nothing behind. What it may have created is deleted in the
+//     background, until that succeeds or the session ends.
+//   - When the session expires, the participant loses everything it held. With
+//     client.Options.RenewSession, calls that wait or watch continue in the new session.
+//     Without it they return client.ErrSessionExpired.
+//   - Missing parents of ephemeral znodes are created as containers, which the servers delete
+//     some time after their last child. Queue, Counter, Barrier and Room create persistent ones.
 //   - Znodes are named as in kazoo (Room has no counterpart there), so programs that
 //     use kazoo can take part on the same paths.
 //

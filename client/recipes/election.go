@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"context"
+	"errors"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -13,7 +14,7 @@ type Election struct{ lock *Lock }
 
 // NewElection returns the election at path.
 func NewElection(c *client.Client, path string, o LockOptions) *Election {
-	return &Election{NewLock(c, path, o)}
+	return &Election{newLock(c, path, o, allMarks, markLock, markCuratorLock, markCuratorLatch)}
 }
 
 // Run waits until this participant is the leader, calls lead, and resigns when lead
@@ -22,6 +23,54 @@ func NewElection(c *client.Client, path string, o LockOptions) *Election {
 // could not become the leader.
 func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, token int64) error) error {
 	return e.lock.Do(ctx, lead)
+}
+
+// Campaign waits until this participant is the leader. It leads until the Held is released or lost.
+func (e *Election) Campaign(ctx context.Context) (*Held, error) { return e.lock.Acquire(ctx) }
+
+// Leader is the participant that leads an election. The zero value means that there is none.
+type Leader struct {
+	Identifier string
+	Token      int64 // its fencing token
+}
+
+// Observe calls changed with the leader, at once and whenever another participant or none leads. It does not take
+// part in the election. It may skip leaders that follow each other quickly, and lags behind like every read: only a
+// Held proves leadership. Observe returns when ctx or the client ends, with the reason.
+func (e *Election) Observe(ctx context.Context, changed func(Leader)) error {
+	last := Leader{Token: -1}
+	return inSessions(ctx, e.lock.c, func(ctx context.Context) error {
+		for {
+			leader, next, err := e.leader(ctx)
+			if err != nil {
+				return err
+			}
+			if leader != last {
+				last = leader
+				changed(leader)
+			}
+			if _, err := next.await(ctx); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+// leader returns the leader, and watches for its end. Without one, it watches for a participant.
+func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
+	c, path := e.lock.c, e.lock.path
+	for {
+		names, joined, err := childrenW(ctx, c, path)
+		queue := queueOf(names, allMarks...)
+		if err != nil || len(queue) == 0 {
+			return Leader{}, joined, err
+		}
+		joined.stop()
+		data, stat, gone, err := getW(ctx, c, child(path, queue[0].name))
+		if !errors.Is(err, client.ErrNoNode) {
+			return Leader{string(data), stat.Czxid}, gone, err
+		}
+	}
 }
 
 // Contenders returns the identifiers of the leader and of all waiting participants, in

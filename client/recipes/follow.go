@@ -20,41 +20,29 @@ var ErrValue = errors.New("not a usable value")
 // does not exist, apply gets client.ErrNoNode; if its data is not a T, ErrValue. A program should
 // then keep its current settings.
 //
-// Follow returns when ctx or the session ends, with the reason.
+// Follow returns when ctx or the client ends, with the reason.
 func Follow[T any](ctx context.Context, c *client.Client, path string, apply func(value T, err error)) error {
-	for {
-		data, exists, changed, err := watched(ctx, c, path)
-		if err != nil {
-			return err
+	return inSessions(ctx, c, func(ctx context.Context) error {
+		for {
+			var data []byte
+			changed, exists, err := orCreation(ctx, c, path, func() (w watch, err error) {
+				data, _, w, err = getW(ctx, c, path)
+				return w, err
+			})
+			if err != nil {
+				return err
+			}
+			var value T
+			if !exists {
+				err = &client.OpError{Op: "read", Path: path, Err: client.ErrNoNode}
+			} else if wrong := json.Unmarshal(data, &value); wrong != nil {
+				var none T
+				value, err = none, fmt.Errorf("%s: %w: %w", path, ErrValue, wrong)
+			}
+			apply(value, err)
+			if _, err := changed.await(ctx); err != nil {
+				return err
+			}
 		}
-		var value T
-		if !exists {
-			err = &client.OpError{Op: "read", Path: path, Err: client.ErrNoNode}
-		} else if wrong := json.Unmarshal(data, &value); wrong != nil {
-			var none T
-			value, err = none, fmt.Errorf("%s: %w: %w", path, ErrValue, wrong)
-		}
-		apply(value, err)
-		if _, err := await(ctx, changed); err != nil {
-			return err
-		}
-	}
-}
-
-// watched reads a znode and watches for its next change, or for its creation if it does not exist.
-func watched(ctx context.Context, c *client.Client, path string) (data []byte, exists bool, changed <-chan client.Event,
-	err error) {
-	for {
-		data, changed, err = getW(ctx, c, path)
-		if !errors.Is(err, client.ErrNoNode) {
-			return data, err == nil, changed, err
-		}
-		err = again(func() (err error) {
-			_, exists, changed, err = c.ExistsW(ctx, path)
-			return err
-		})
-		if err != nil || !exists {
-			return nil, false, changed, err
-		} // created in the meantime: read it
-	}
+	})
 }

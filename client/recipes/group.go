@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -21,13 +22,18 @@ type Member struct {
 // Group is the list of participants that are alive. It is compatible with kazoo's Party.
 //
 // Guarantees: a member is listed from Join until Leave or until its session ends. After a
-// crash, that takes up to one session timeout.
+// crash, that takes up to one session timeout. Register keeps a znode through expiries.
 type Group struct {
 	c          *client.Client
 	path       string
 	identifier string
 	own        string
 	known      map[string]string // identifiers by znode name; they never change
+	changed    watch
+
+	mu      sync.Mutex // Leave may be called while Join is in progress
+	joined  bool
+	leaving *cleanup // the last one; nil before the first
 }
 
 // NewGroup returns the group at path. identifier is what other members see of this
@@ -39,21 +45,88 @@ func NewGroup(c *client.Client, path, identifier string) *Group {
 // ID returns this participant's Member.ID.
 func (g *Group) ID() string { return g.own }
 
-// Join enters the group. Joining again has no effect.
+// Join enters the group. Joining again has no effect. After an error the participant is no
+// member, unless it was one before.
 func (g *Group) Join(ctx context.Context) error {
-	return enroll(ctx, g.c, g.path, g.own, g.identifier)
+	g.mu.Lock()
+	leaving, joined := g.leaving, g.joined
+	g.mu.Unlock()
+	if leaving != nil {
+		if _ = leaving.wait(ctx); ctx.Err() != nil { // Leave has reported other errors
+			return ctx.Err()
+		}
+	}
+	g.mu.Lock()
+	g.joined = true
+	g.mu.Unlock()
+	err := inSessions(ctx, g.c, func(ctx context.Context) error {
+		return create{dir: g.path, names: []string{g.own}, data: g.identifier}.enroll(ctx, g.c)
+	})
+	if err != nil && !joined {
+		g.leave(ctx).linger()
+	}
+	return err
 }
 
-// Leave leaves the group.
-func (g *Group) Leave(ctx context.Context) error { return remove(ctx, g.c, g.path+"/"+g.own) }
+// Leave leaves the group. If ctx ends first, that goes on in the background.
+func (g *Group) Leave(ctx context.Context) error { return g.leave(ctx).wait(ctx) }
 
-// Members returns the members, ordered by ID, and a channel that receives an event when
-// the membership changes.
+func (g *Group) leave(ctx context.Context) *cleanup {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	earlier := g.leaving
+	g.joined, g.leaving = false, cleanUp(ctx, g.c, func(ctx context.Context) error {
+		if earlier != nil { // Join only waits for the last one
+			<-earlier.done
+		}
+		return remove(ctx, g.c, child(g.path, g.own))
+	})
+	return g.leaving
+}
+
+// List returns the members, ordered by ID.
+func (g *Group) List(ctx context.Context) ([]Member, error) {
+	names, err := children(ctx, g.c, g.path)
+	if err != nil {
+		return nil, err
+	}
+	return g.describe(ctx, names)
+}
+
+// Members is List, and also returns a channel that receives an event when the membership
+// changes, and is then closed. Until then, every call returns the same channel.
 func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, error) {
-	names, changed, err := childrenW(ctx, g.c, g.path)
+	var names []string
+	var err error
+	if g.watching() {
+		names, err = children(ctx, g.c, g.path)
+	} else {
+		names, g.changed, err = childrenW(ctx, g.c, g.path)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
+	members, err := g.describe(ctx, names)
+	if err != nil {
+		return nil, nil, err
+	}
+	return members, g.changed.events, nil
+}
+
+// watching reports whether the watch of an earlier call is still waiting for a change.
+func (g *Group) watching() bool {
+	if g.changed.events == nil || len(g.changed.events) > 0 {
+		return false
+	}
+	select {
+	case <-g.changed.events:
+		return false
+	default:
+		return true
+	}
+}
+
+func (g *Group) describe(ctx context.Context, names []string) ([]Member, error) {
 	var members []Member
 	for _, name := range names {
 		if !strings.Contains(name, markParty) {
@@ -61,12 +134,12 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 		}
 		identifier, seen := g.known[name]
 		if !seen {
-			data, _, err := read(ctx, g.c, g.path+"/"+name)
+			data, _, err := read(ctx, g.c, child(g.path, name))
 			if errors.Is(err, client.ErrNoNode) {
 				continue
 			}
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
 			identifier = string(data)
 			g.known[name] = identifier
@@ -74,5 +147,5 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 		members = append(members, Member{name, identifier})
 	}
 	maps.DeleteFunc(g.known, func(name, _ string) bool { return !slices.Contains(names, name) })
-	return members, changed, nil
+	return members, nil
 }

@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -15,34 +16,93 @@ var (
 	// ErrLost means that another client deleted the participant's znode, although its
 	// session is alive.
 	ErrLost = errors.New("the lock's znode was deleted")
-	// ErrSilence means that no server answered for almost a session timeout. The session
-	// may have expired, and the lock may have a new owner.
-	ErrSilence = errors.New("no server has answered for almost a session timeout")
+	// ErrSilence means that the leader has not confirmed the session for so long that it may
+	// expire soon. The lock may then get a new owner.
+	ErrSilence = errors.New("the servers have not confirmed the session in time")
 )
 
-// releaseTime is how long the cleanup may take after the caller's context has ended.
-const releaseTime = 5 * time.Second
+// The times of a Held, as parts of the session timeout (decision 22).
+const (
+	confirmPart = 8 // between two confirmations
+	warningPart = 4 // from Lost to the deadline
+)
 
 // Held is an acquired lock, or a lease of a semaphore, until it is released or lost.
 type Held struct {
 	c       *client.Client
 	path    string // of the znode
 	token   int64
-	release func(context.Context) error
-	stop    context.CancelFunc
+	release func() *cleanup // starts the cleanup once
 	lost    chan struct{}
 
-	mu  sync.Mutex
-	why error
+	mu       sync.Mutex
+	why      error
+	deadline time.Time
 }
 
-// hold returns the Held for a lock that was just acquired, and starts to guard it. proof is
-// a time at which the session was known to be alive.
-func hold(c *client.Client, path string, token int64, proof time.Time, release func(context.Context) error) *Held {
-	ctx, stop := context.WithCancel(context.Background())
-	h := &Held{c: c, path: path, token: token, release: release, stop: stop, lost: make(chan struct{})}
-	go h.guard(ctx, proof)
-	return h
+// hold asks the leader to confirm the znode with which a participant has reached the front, and starts to guard it.
+func hold(ctx context.Context, c *client.Client, path string, leave func(context.Context) error) (*Held, error) {
+	h := &Held{c: c, path: path, lost: make(chan struct{})}
+	_, stat, changed, err := getW(ctx, c, path)
+	if err == nil {
+		h.token, err = stat.Czxid, h.prove(ctx)
+	}
+	if errors.Is(err, client.ErrNoNode) {
+		err = fmt.Errorf("%w: %w", ErrLost, err)
+	}
+	if err != nil {
+		return nil, err // the deletion of the znode ends the watch
+	}
+	guarding, stop := context.WithCancel(context.WithoutCancel(ctx))
+	h.release = sync.OnceValue(func() *cleanup {
+		stop()
+		return cleanUp(ctx, c, leave)
+	})
+	go func() {
+		if err := h.guard(guarding, changed); guarding.Err() == nil {
+			h.lose(err)
+		}
+	}()
+	return h, nil
+}
+
+// prove waits until the session is sure to live long enough to begin. After a stall, that takes more than one confirmation.
+func (h *Held) prove(ctx context.Context) error {
+	timeout := h.c.SessionTimeout()
+	for range 2 * confirmPart {
+		if err := again(func() error { return h.confirm(ctx) }); err != nil {
+			return err
+		}
+		if time.Until(h.warning()) > timeout/confirmPart {
+			return nil
+		}
+		if err := sleep(ctx, timeout/(2*confirmPart)); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: they are too slow for a session timeout of %v; ask for a longer one", ErrSilence, timeout)
+}
+
+func (h *Held) confirm(ctx context.Context) error {
+	until, err := h.c.Confirm(ctx, h.path)
+	if err == nil {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.deadline = until
+	}
+	return err
+}
+
+// warning returns when the lock counts as lost, unless the leader confirms it again.
+func (h *Held) warning() time.Time { return h.Deadline().Add(-h.c.SessionTimeout() / warningPart) }
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Token returns the fencing token: the zxid that created the lock's znode. Every later
@@ -53,9 +113,17 @@ func (h *Held) Token() int64 { return h.token }
 func (h *Held) Path() string { return h.path }
 
 // Lost returns a channel that is closed when the lock is lost or may be lost: the session
-// ended, the znode was deleted, or no server has answered for 5/6 of the session timeout.
-// Release does not close it.
+// ended, the znode was deleted, or Deadline is only a quarter of the session timeout away. That
+// is the case after about half a session timeout without a leader. Release does not close it.
 func (h *Held) Lost() <-chan struct{} { return h.lost }
+
+// Deadline returns a time before which the session cannot expire, by the leader's last
+// confirmation. It moves on while the lock is held. After Lost, work must end before it.
+func (h *Held) Deadline() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.deadline
+}
 
 // Err returns why the lock was lost, or nil if it was not.
 func (h *Held) Err() error {
@@ -78,56 +146,40 @@ func (h *Held) Context(ctx context.Context) (held context.Context, end context.C
 	return held, func() { cancel(nil) }
 }
 
-// Release passes the lock to the next participant in the queue. After an error the lock may
-// stay taken until the session ends.
-func (h *Held) Release(ctx context.Context) error {
-	h.stop()
-	return h.release(ctx)
-}
+// Release passes the lock to the next participant in the queue. Call it after Lost too, once the
+// work has stopped: the session and the znode may have survived. If ctx ends first, the release goes on
+// in the background until it succeeds or the session ends.
+func (h *Held) Release(ctx context.Context) error { return h.release().wait(ctx) }
 
-// guard checks periodically that the session is alive and the znode exists. The server
-// counts the session timeout from the last request that it received. So if a request is
-// answered, the session lives for at least one timeout after the request was sent.
-func (h *Held) guard(ctx context.Context, proof time.Time) {
-	timeout := h.c.SessionTimeout()
-	tick := time.NewTicker(timeout / 6)
-	defer tick.Stop()
-	var changed <-chan client.Event // nil without a watch
+// guard has the leader confirm the znode again and again, and returns why the lock is lost.
+func (h *Held) guard(ctx context.Context, changed watch) error {
 	for {
-		limit, cancel := context.WithDeadline(ctx, proof.Add(timeout-timeout/6))
-		asked := time.Now()
-		var exists bool
-		var err error
-		if changed == nil {
-			_, exists, changed, err = h.c.ExistsW(limit, h.path)
-		} else {
-			_, exists, err = h.c.Exists(limit, h.path)
+		interval := h.c.SessionTimeout() / confirmPart
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case e := <-changed.events:
+			if changed.events = nil; e.Err != nil {
+				return e.Err
+			}
+			if e.Type == client.EventDeleted {
+				return ErrLost
+			}
+		case <-time.After(min(interval, max(time.Until(h.warning())/3, interval/8))): // sooner if time is short
+		}
+		limit, cancel := context.WithDeadline(ctx, h.warning())
+		err := again(func() error { return h.confirm(limit) })
+		if err == nil && changed.events == nil {
+			_, _, changed, err = getW(limit, h.c, h.path)
 		}
 		cancel()
 		switch {
-		case ctx.Err() != nil:
-			return
-		case errors.Is(err, client.ErrConnectionLoss):
-			continue
 		case errors.Is(err, context.DeadlineExceeded):
-			err = ErrSilence
-		case err == nil && !exists:
-			err = ErrLost
-		}
-		if err != nil {
-			h.lose(err)
-			return
-		}
-		proof = asked
-		select {
-		case <-ctx.Done():
-			return
-		case e := <-changed:
-			if changed = nil; e.Err != nil {
-				h.lose(e.Err)
-				return
-			}
-		case <-tick.C:
+			return ErrSilence
+		case errors.Is(err, client.ErrNoNode):
+			return ErrLost
+		case err != nil && !overloaded(err):
+			return err
 		}
 	}
 }
@@ -137,11 +189,4 @@ func (h *Held) lose(why error) {
 	h.why = why
 	h.mu.Unlock()
 	close(h.lost)
-}
-
-// giveUp calls leave with a new deadline, because the caller's context may have ended.
-func giveUp(ctx context.Context, leave func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
-	defer cancel()
-	_ = leave(ctx) // if it fails, the end of the session removes the znode
 }

@@ -2,7 +2,6 @@ package recipes
 
 import (
 	"context"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -15,10 +14,16 @@ type LockOptions struct {
 	// Waiting is called with the number of participants ahead in the queue, when the
 	// wait begins and whenever the number changes.
 	Waiting func(ahead int)
+	// Curator makes Curator's locks and elections wait for this participant, which then has
+	// further znodes with Curator's names. Lock matches InterProcessMutex, RWLock matches
+	// InterProcessReadWriteLock, and Election matches LeaderLatch and LeaderSelector.
+	// Semaphore has no match.
+	Curator bool
 }
 
 // Lock is a fair mutual exclusion lock: participants acquire it in the order in which
-// their znodes were created. It is compatible with kazoo's Lock.
+// their znodes were created. It waits for the holders of kazoo's, Curator's and
+// go-zookeeper's locks at the same path; see LockOptions.Curator for the other direction.
 //
 // Guarantees: while a participant's znode exists and is first in the queue, no other
 // participant holds the lock. Release deletes the znode, and so does the end of the
@@ -28,14 +33,21 @@ type LockOptions struct {
 type Lock struct {
 	c         *client.Client
 	path      string
-	mark      string   // of the participants' znodes
+	marks     []string // of a participant's znodes; all but the first are for Curator
 	blockedBy []string // marks of the znodes that a participant waits for
 	o         LockOptions
 }
 
 // NewLock returns the lock at path.
 func NewLock(c *client.Client, path string, o LockOptions) *Lock {
-	return &Lock{c, path, markLock, []string{markLock}, o}
+	return newLock(c, path, o, allMarks, markLock, markCuratorLock)
+}
+
+func newLock(c *client.Client, path string, o LockOptions, blockedBy []string, marks ...string) *Lock {
+	if !o.Curator {
+		marks = marks[:1]
+	}
+	return &Lock{c, path, marks, blockedBy, o}
 }
 
 // Acquire waits for the lock until ctx ends.
@@ -44,15 +56,22 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 }
 
 // Do acquires the lock, calls work, and releases the lock when work returns. The context passed
-// to work is canceled when the lock is lost; context.Cause says why. token is the fencing token.
+// to work is canceled when the lock is lost; context.Cause says why. It is also pinned to the
+// lock's session (Client.PinSession). token is the fencing token.
 // Do returns work's error, or why it could not acquire the lock.
 func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int64) error) error {
-	held, err := l.Acquire(ctx)
+	var held *Held
+	var session context.Context
+	err := inSessions(ctx, l.c, func(ctx context.Context) (err error) {
+		session = ctx
+		held, err = l.Acquire(ctx)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	defer giveUp(ctx, held.Release)
-	working, end := held.Context(ctx)
+	defer func() { held.release().linger() }()
+	working, end := held.Context(session)
 	defer end()
 	return work(working, held.Token())
 }
@@ -60,31 +79,25 @@ func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int6
 // TryAcquire acquires the lock if it is free and no participant waits for it.
 // Otherwise it returns ErrTaken.
 func (l *Lock) TryAcquire(ctx context.Context) (*Held, error) {
-	return l.acquire(ctx, func(q *contender, ctx context.Context) error {
-		ahead, err := q.ahead(ctx)
-		if err == nil && len(ahead) > 0 {
-			return ErrTaken
+	return l.acquire(ctx, (*contender).first)
+}
+
+func (l *Lock) acquire(ctx context.Context, wait func(*contender, context.Context) error) (held *Held, err error) {
+	err = inSessions(ctx, l.c, func(ctx context.Context) error {
+		q := &contender{Lock: l, id: newID()}
+		err := q.enter(ctx)
+		if err == nil {
+			err = wait(q, ctx)
+		}
+		if err == nil {
+			held, err = hold(ctx, l.c, child(l.path, q.name), q.leave)
+		}
+		if err != nil {
+			cleanUp(ctx, l.c, q.leave).linger()
 		}
 		return err
 	})
-}
-
-func (l *Lock) acquire(ctx context.Context, wait func(*contender, context.Context) error) (*Held, error) {
-	q := &contender{Lock: l}
-	err := q.enter(ctx)
-	if err == nil {
-		err = wait(q, ctx)
-	}
-	var alive time.Time
-	if err == nil { // the znode may have been deleted since the last look at the queue
-		alive = time.Now()
-		_, _, err = read(ctx, l.c, l.path+"/"+q.name)
-	}
-	if err != nil {
-		giveUp(ctx, q.leave)
-		return nil, err
-	}
-	return hold(l.c, l.path+"/"+q.name, q.czxid, alive, q.leave), nil
+	return held, err
 }
 
 // Contenders returns the identifiers of the holder and of all waiting participants, in
@@ -94,7 +107,7 @@ func (l *Lock) Contenders(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	queue := queueOf(names, markLock, markRead)
+	queue := contendersOf(names, allMarks...)
 	for i, m := range queue {
 		names[i] = m.name
 	}
@@ -109,8 +122,8 @@ type RWLock struct{ read, write *Lock }
 // NewRWLock returns the lock at path.
 func NewRWLock(c *client.Client, path string, o LockOptions) *RWLock {
 	return &RWLock{
-		read:  &Lock{c, path, markRead, []string{markLock}, o},
-		write: &Lock{c, path, markLock, []string{markLock, markRead}, o},
+		read:  newLock(c, path, o, writerMarks, markRead, markCuratorRead),
+		write: newLock(c, path, o, allMarks, markLock, markCuratorLock, markCuratorWrite),
 	}
 }
 

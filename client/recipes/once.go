@@ -3,9 +3,14 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
+
+// ErrUnknown means that the write of a Queue or Counter may or may not have happened: its answer was
+// lost, and the session or the context ended before a server could tell. It wraps that reason.
+var ErrUnknown = errors.New("the outcome is unknown")
 
 // onceSuffix is appended to a recipe's path for the markers of its writes.
 const onceSuffix = "-__once__"
@@ -14,11 +19,12 @@ const onceSuffix = "-__once__"
 // also creates a marker, an ephemeral znode with a unique name. If the marker exists, the
 // write has happened. The markers are not below the recipe's path, because kazoo would
 // take them for entries there.
+//
+// Markers end with their session, so the context of all calls must be pinned to it.
 type once struct {
 	c      *client.Client
 	dir    string
 	marker string
-	unsure bool
 }
 
 func newOnce(c *client.Client, path string) *once {
@@ -29,33 +35,62 @@ func newOnce(c *client.Client, path string) *once {
 // do carries out the operations that add appends. If they fail, do may be called again
 // with others.
 func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
-	for {
-		ops := new(client.Ops).Create(o.marker, nil, client.CreateOptions{Mode: client.ModeEphemeral})
-		add(ops)
+	for unsure, withDir := false, false; ; {
+		ops := new(client.Ops)
+		if withDir {
+			ops.Create(o.dir, nil, client.CreateOptions{Mode: client.ModeContainer})
+		}
+		marker := ops.Len()
+		add(ops.Create(o.marker, nil, client.CreateOptions{Mode: client.ModeEphemeral}))
 		results, err := o.c.Multi(ctx, ops)
+		failedWith := func(i int, code error) bool { return len(results) > i && errors.Is(results[i].Err, code) }
 		switch {
-		case err == nil:
-			return o.finish(ctx)
-		case errors.Is(err, client.ErrConnectionLoss):
-			o.unsure = true
-		case len(results) > 0 && errors.Is(results[0].Err, client.ErrNodeExists):
-			return o.finish(ctx)
-		case len(results) > 0 && errors.Is(results[0].Err, client.ErrNoNode):
-			if err := ensurePath(ctx, o.c, o.dir); err != nil {
-				return err
-			}
+		case err == nil, failedWith(marker, client.ErrNodeExists):
+			o.removeMarker(ctx)
+			return nil
+		case cutOff(err):
+			unsure = true
+		case failedWith(marker, client.ErrNoNode), withDir && failedWith(0, client.ErrNodeExists):
+			withDir = !withDir
+		case results == nil && (unsure || mayHaveHappened(err)):
+			return o.settle(ctx, sentBefore(err, true))
 		default:
 			return err
 		}
 	}
 }
 
-// finish deletes the marker. It keeps the marker if an earlier attempt may still be in
-// flight: that attempt must then fail because the marker exists.
-func (o *once) finish(ctx context.Context) error {
-	if o.unsure {
-		return nil
+// settle finds out whether a write that was sent has happened, although ctx may have ended: a caller that
+// gives up must not lose the entry that it has just taken from a queue. It returns nil if so, and otherwise why.
+func (o *once) settle(ctx context.Context, why error) error {
+	defer o.removeMarker(ctx)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.c.SessionTimeout()/2)
+	defer cancel()
+	err := latest(ctx, o.c, o.dir)
+	if err == nil {
+		_, _, err = read(ctx, o.c, o.marker)
 	}
-	_ = o.c.Delete(ctx, o.marker, client.AnyVersion) // if it fails, the end of the session deletes it
-	return nil
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, client.ErrNoNode):
+		return why
+	}
+	return fmt.Errorf("%w: %w", ErrUnknown, why)
+}
+
+// removeMarker is safe although answers were lost: servers refuse the requests of a connection that the session has left.
+func (o *once) removeMarker(ctx context.Context) {
+	cleanUp(ctx, o.c, func(ctx context.Context) error { return remove(ctx, o.c, o.marker) }).linger()
+}
+
+// writeOnce calls f in one session after the other, until one of its writes has or may have happened.
+func writeOnce(ctx context.Context, c *client.Client, f func(context.Context) error) (err error) {
+	_ = inSessions(ctx, c, func(ctx context.Context) error { // err has the result
+		if err = f(ctx); errors.Is(err, ErrUnknown) {
+			return nil
+		}
+		return err
+	})
+	return err
 }

@@ -108,6 +108,7 @@ func TestSessionTimeoutCountsFromTheRequest(t *testing.T) {
 		c := w.dial()
 		held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
 		w.must(err)
+		time.Sleep(c.SessionTimeout())
 		synctest.Wait()
 		var asked time.Time
 		slept := make(chan struct{})
@@ -115,11 +116,11 @@ func TestSessionTimeoutCountsFromTheRequest(t *testing.T) {
 			switch {
 			case !asked.IsZero():
 				return clienttest.Ignore
-			case r.Op != wire.OpExists:
+			case r.Op != wire.OpMulti:
 				return clienttest.Answer
 			}
 			asked = time.Now()
-			time.Sleep(c.SessionTimeout() / 3)
+			time.Sleep(c.SessionTimeout() / 5)
 			close(slept)
 			return clienttest.Answer
 		})
@@ -128,39 +129,11 @@ func TestSessionTimeoutCountsFromTheRequest(t *testing.T) {
 		w.server.Refuse(true)
 		w.server.Drop()
 		<-held.Lost()
-		if d := time.Since(asked); d >= c.SessionTimeout() {
-			t.Errorf("lost %v after the last answered request, want less than the session timeout", d)
+		if d := time.Since(asked); d > c.SessionTimeout()/2 || held.Deadline().Sub(asked) > c.SessionTimeout()*3/4 {
+			t.Errorf("lost %v after the last confirmed request, with a deadline of %v", d, held.Deadline().Sub(asked))
 		}
 		w.server.Decide(nil)
 		w.server.Refuse(false)
 		w.close(c)
 	})
-}
-
-// TestALateWriteFindsItsMarker: a write whose answer was lost may still be in flight when its retry
-// has succeeded. The marker keeps it from happening again.
-func TestALateWriteFindsItsMarker(t *testing.T) {
-	for _, lost := range []int{0, 1} {
-		inWorld(t, func(w *world) {
-			c := w.dial()
-			counter := recipes.NewCounter(c, "/n")
-			_, err := counter.Add(w.Context(), 1) // creates the paths
-			w.must(err)
-			left := lost
-			w.server.Decide(func(r clienttest.Request) clienttest.Action {
-				if r.Op == wire.OpMulti && left > 0 {
-					left--
-					return clienttest.DropBefore
-				}
-				return clienttest.Answer
-			})
-			if sum, err := counter.Add(w.Context(), 1); sum != 2 || err != nil {
-				t.Errorf("got %d, %v, want 2", sum, err)
-			}
-			if markers := w.names(c, "/n-__once__"); len(markers) != lost {
-				t.Errorf("%d answers lost: got markers %v", lost, markers)
-			}
-			w.close(c)
-		})
-	}
 }

@@ -19,7 +19,7 @@ const entryPrefix = "entry-"
 //
 // Guarantees: if Put returned nil, exactly one Take returns the entry, even if answers are
 // lost. Take removes the entry before it returns it, so a program that crashes afterwards
-// loses the entry. If the context ends, the outcome is unknown.
+// loses the entry. A call that fails has changed nothing, unless its error is ErrUnknown.
 type Queue struct {
 	c    *client.Client
 	path string
@@ -36,17 +36,26 @@ func (q *Queue) Put(ctx context.Context, data []byte, priority int) error {
 	if priority < 0 || priority > 999 {
 		return fmt.Errorf("%w: %d is not between 0 and 999", ErrPriority, priority)
 	}
-	if err := ensurePath(ctx, q.c, q.path); err != nil {
-		return err
-	}
-	name := fmt.Sprintf("%s/%s%03d-", q.path, entryPrefix, priority)
-	return newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) {
-		ops.Create(name, data, client.CreateOptions{Mode: client.ModePersistentSequential})
+	name := child(q.path, fmt.Sprintf("%s%03d-", entryPrefix, priority))
+	return writeOnce(ctx, q.c, func(ctx context.Context) error {
+		return below(ctx, q.c, q.path, func() error {
+			return newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) {
+				ops.Create(name, data, client.CreateOptions{Mode: client.ModePersistentSequential})
+			})
+		})
 	})
 }
 
 // Take removes and returns the first entry. If the queue is empty, it waits until ctx ends.
-func (q *Queue) Take(ctx context.Context) ([]byte, error) {
+func (q *Queue) Take(ctx context.Context) (data []byte, err error) {
+	err = writeOnce(ctx, q.c, func(ctx context.Context) error {
+		data, err = q.take(ctx)
+		return err
+	})
+	return data, err
+}
+
+func (q *Queue) take(ctx context.Context) ([]byte, error) {
 	for {
 		names, changed, err := childrenW(ctx, q.c, q.path)
 		if err != nil {
@@ -57,17 +66,18 @@ func (q *Queue) Take(ctx context.Context) ([]byte, error) {
 				continue
 			}
 			if data, err := q.takeEntry(ctx, name); !errors.Is(err, client.ErrNoNode) {
+				changed.stop()
 				return data, err
 			}
 		}
-		if _, err := await(ctx, changed); err != nil {
+		if _, err := changed.await(ctx); err != nil {
 			return nil, err
 		}
 	}
 }
 
 func (q *Queue) takeEntry(ctx context.Context, name string) ([]byte, error) {
-	path := q.path + "/" + name
+	path := child(q.path, name)
 	data, _, err := read(ctx, q.c, path)
 	if err != nil {
 		return nil, err

@@ -126,7 +126,7 @@ func (r *Room) Send(ctx context.Context, text string) (number int64, err error) 
 			return 0, err
 		case errors.Is(err, client.ErrSessionExpired) || errors.Is(err, client.ErrClosed):
 			r.drop(c) // try again with the next session
-		case !errors.Is(err, client.ErrConnectionLoss):
+		case !cutOff(err):
 			return 0, err
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -17,7 +17,7 @@ var ErrLeases = errors.New("the semaphore has a different number of leases")
 // Semaphore lets a limited number of participants in at a time, in the order in which they
 // arrived. It is compatible with kazoo's Semaphore: the leases are znodes below path, and
 // the queue is a Lock at path+"-__lock__". The data of path is the number of leases; the
-// first participant writes it, and the others check it.
+// first participant writes it, and the others check it while the semaphore is in use.
 //
 // Guarantees: there are never more leases than that number. Release ends a lease, and so
 // does the end of the session.
@@ -44,36 +44,43 @@ func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 	return s.acquire(ctx, true)
 }
 
-func (s *Semaphore) acquire(ctx context.Context, try bool) (*Held, error) {
-	if err := s.agree(ctx); err != nil {
-		return nil, err
-	}
+func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err error) {
 	o := s.o
+	o.Curator = false
 	if o.Waiting != nil { // the head of the queue waits for a lease
 		o.Waiting = func(ahead int) { s.o.Waiting(ahead + 1) }
 	}
-	queue := NewLock(s.c, s.path+"-"+markLock, o)
-	get := queue.Acquire
+	wait := (*contender).waitForTurn
 	if try {
-		get = queue.TryAcquire
+		wait = (*contender).first
 	}
-	front, err := get(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer giveUp(ctx, front.Release)
-	return s.lease(ctx, try)
-}
-
-// agree writes the number of leases, or checks the one that another participant wrote.
-func (s *Semaphore) agree(ctx context.Context) error {
-	for {
-		if err := ensurePath(ctx, s.c, s.path); err != nil {
+	err = inSessions(ctx, s.c, func(ctx context.Context) error {
+		if err := s.agree(ctx); err != nil {
 			return err
 		}
+		q := &contender{Lock: NewLock(s.c, s.path+"-"+markLock, o), id: newID()}
+		defer func() { cleanUp(ctx, s.c, q.leave).linger() }()
+		err := q.enter(ctx)
+		if err == nil {
+			err = wait(q, ctx)
+		}
+		if err == nil {
+			err = s.awaitFree(ctx, try)
+		}
+		if err == nil {
+			held, err = s.take(ctx, child(q.path, q.name))
+		}
+		return err
+	})
+	return held, err
+}
+
+// agree checks the number of leases that another participant wrote, or writes it if the znode exists without one.
+func (s *Semaphore) agree(ctx context.Context) error {
+	for {
 		data, stat, err := read(ctx, s.c, s.path)
 		if errors.Is(err, client.ErrNoNode) {
-			continue
+			return nil
 		}
 		if err != nil {
 			return err
@@ -86,51 +93,57 @@ func (s *Semaphore) agree(ctx context.Context) error {
 			}
 			return nil
 		}
-		_, err = s.c.Set(ctx, s.path, strconv.AppendInt(nil, int64(s.leases), 10), stat.Version)
-		if err != nil && !errors.Is(err, client.ErrBadVersion) && !errors.Is(err, client.ErrConnectionLoss) &&
-			!errors.Is(err, client.ErrNoNode) {
+		_, err = s.c.Set(ctx, s.path, s.number(), stat.Version)
+		if err != nil && !errors.Is(err, client.ErrBadVersion) && !cutOff(err) && !errors.Is(err, client.ErrNoNode) {
 			return err
 		}
 	}
 }
 
-// lease waits for a free lease and takes it. Only the head of the queue gets here. The
-// previous head created its lease before it left the queue, so this one sees all leases.
-func (s *Semaphore) lease(ctx context.Context, try bool) (*Held, error) {
+func (s *Semaphore) number() []byte { return strconv.AppendInt(nil, int64(s.leases), 10) }
+
+// awaitFree waits for a free lease. Only the head of the queue gets here. The previous
+// head created its lease before it left the queue, so this one sees all leases.
+func (s *Semaphore) awaitFree(ctx context.Context, try bool) error {
+	if err := s.agree(ctx); err != nil { // again: the previous head may have created the semaphore
+		return err
+	}
 	for {
 		names, changed, err := childrenW(ctx, s.c, s.path)
 		switch {
 		case err != nil:
-			return nil, err
+			return err
+		case slices.Contains(names, "leases") || slices.Contains(names, "locks"):
+			changed.stop()
+			return fmt.Errorf("%s is a semaphore of Curator, which counts its leases differently; use another path", s.path)
 		case len(names) < s.leases:
-			return s.take(ctx)
+			changed.stop()
+			return nil
 		case try:
-			return nil, ErrTaken
+			changed.stop()
+			return ErrTaken
 		}
 		if s.o.Waiting != nil {
 			s.o.Waiting(1)
 		}
-		if _, err := await(ctx, changed); err != nil {
-			return nil, err
+		if _, err := changed.await(ctx); err != nil {
+			return err
 		}
 	}
 }
 
-func (s *Semaphore) take(ctx context.Context) (*Held, error) {
+// take creates a lease, provided that the participant's znode at the head of the queue still exists.
+func (s *Semaphore) take(ctx context.Context, head string) (held *Held, err error) {
 	id := newID()
-	path := s.path + "/" + id
-	leave := func(ctx context.Context) error { return remove(ctx, s.c, path) }
-	err := enroll(ctx, s.c, s.path, id, s.o.Identifier)
-	var stat client.Stat
-	alive := time.Now()
+	leave := func(ctx context.Context) error { return remove(ctx, s.c, child(s.path, id)) }
+	err = create{dir: s.path, names: []string{id}, data: s.o.Identifier, dirData: s.number(), guard: head}.enroll(ctx, s.c)
 	if err == nil {
-		_, stat, err = read(ctx, s.c, path)
+		held, err = hold(ctx, s.c, child(s.path, id), leave)
 	}
 	if err != nil {
-		giveUp(ctx, leave)
-		return nil, err
+		cleanUp(ctx, s.c, leave).linger()
 	}
-	return hold(s.c, path, stat.Czxid, alive, leave), nil
+	return held, err
 }
 
 // Holders returns the identifiers of all participants that have a lease, in no particular

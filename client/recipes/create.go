@@ -1,0 +1,81 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// create creates ephemeral znodes below dir, all or none, and returns the path of the first. It creates missing parents as
+// containers, which the servers delete when they are empty. That happens in the same transaction, because a container that never had
+// a child stays. dirData is the data of a new dir, and guard a znode that must exist, or "".
+type create struct {
+	dir     string
+	names   []string
+	data    string
+	mode    client.CreateMode
+	dirData []byte
+	guard   string
+}
+
+// do sends the create. It does not repeat a request whose outcome is unknown.
+func (r create) do(ctx context.Context, c *client.Client) (path string, err error) {
+	var missing []string // the outermost first
+	for {
+		ops := new(client.Ops)
+		if r.guard != "" {
+			ops.Check(r.guard, client.AnyVersion)
+		}
+		for _, parent := range missing {
+			var data []byte
+			if parent == r.dir {
+				data = r.dirData
+			}
+			ops.Create(parent, data, client.CreateOptions{Mode: client.ModeContainer})
+		}
+		first := ops.Len()
+		for _, name := range r.names {
+			ops.Create(child(r.dir, name), []byte(r.data), client.CreateOptions{Mode: r.mode})
+		}
+		var results []client.Result
+		if ops.Len() == 1 {
+			path, err = c.Create(ctx, child(r.dir, r.names[0]), []byte(r.data), client.CreateOptions{Mode: r.mode})
+		} else if results, err = c.Multi(ctx, ops); err == nil {
+			path = results[first].Path
+		}
+		failed := slices.IndexFunc(results, func(r client.Result) bool { return errors.Is(err, r.Err) })
+		next := r.dir
+		if len(missing) > 0 {
+			next = wire.Parent(missing[0])
+		}
+		switch {
+		case err == nil:
+			return path, nil
+		case failed == 0 && r.guard != "":
+			return "", fmt.Errorf("%w: %w", ErrLost, err)
+		case errors.Is(err, client.ErrNodeExists) && failed >= 0 && failed < first: // another client was faster
+			missing = nil
+		case errors.Is(err, client.ErrNoNode) && next != "": // "/" is missing if the chroot is
+			missing = slices.Insert(missing, 0, next)
+		default:
+			return "", err
+		}
+	}
+}
+
+// enroll carries out the create of one znode with a unique name, even if answers are lost.
+func (r create) enroll(ctx context.Context, c *client.Client) error {
+	r.mode = client.ModeEphemeral
+	err := again(func() error {
+		_, err := r.do(ctx, c)
+		return err
+	})
+	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its answer was lost
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,74 @@
+package recipes
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The marks between a contender's ID and its sequence number. Ours are kazoo's.
+const (
+	markLock = "__lock__"
+	markRead = "__rlock__"
+
+	markCuratorLock  = "lock-" // InterProcessMutex and LeaderSelector; also go-zookeeper's Lock
+	markCuratorLatch = "latch-"
+	markCuratorWrite = "__WRIT__"
+	markCuratorRead  = "__READ__"
+)
+
+var (
+	writerMarks = []string{markLock, markCuratorLock, markCuratorLatch, markCuratorWrite}
+	allMarks    = append([]string{markRead, markCuratorRead}, writerMarks...)
+)
+
+// Servers append ten digits to the name of a sequential znode. After 9999999999 zabkeeper
+// appends the letter a and nineteen digits.
+const (
+	sequenceDigits     = 10
+	sequenceLongDigits = 19
+)
+
+// sequence splits the name of a sequential znode into its prefix and its number.
+func sequence(name string) (prefix string, number int64, ok bool) {
+	if cut := len(name) - sequenceLongDigits; cut > 0 && name[cut-1] == 'a' {
+		if number, err := strconv.ParseUint(name[cut:], 10, 63); err == nil {
+			return name[:cut-1], int64(number), true
+		}
+	}
+	if len(name) < sequenceDigits {
+		return "", 0, false
+	}
+	cut := len(name) - sequenceDigits
+	if cut > 1 && name[cut-1] == '-' && (name[cut-2] == '_' || name[cut-2] == '-') { // "__lock__-2147483648": the counter wrapped
+		cut--
+	}
+	number, err := strconv.ParseInt(name[cut:], 10, 64)
+	return name[:cut], number, err == nil
+}
+
+type member struct {
+	name   string
+	number int64
+	id     string // the name without mark and number
+}
+
+// queueOf returns the children that have one of the marks before their number, in the order
+// of their numbers.
+func queueOf(names []string, marks ...string) []member {
+	var queue []member
+	for _, name := range names {
+		prefix, number, ok := sequence(name)
+		if i := slices.IndexFunc(marks, func(m string) bool { return strings.HasSuffix(prefix, m) }); ok && i >= 0 {
+			queue = append(queue, member{name, number, strings.TrimSuffix(prefix, marks[i])})
+		}
+	}
+	slices.SortFunc(queue, func(a, b member) int { return cmp.Compare(a.number, b.number) })
+	return queue
+}
+
+// contendersOf is queueOf without the further znodes of contenders with LockOptions.Curator.
+func contendersOf(names []string, marks ...string) []member {
+	return slices.CompactFunc(queueOf(names, marks...), func(a, b member) bool { return a.id == b.id && len(a.id) == idLength })
+}

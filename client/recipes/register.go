@@ -1,0 +1,63 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Register keeps an ephemeral znode with this data at path, as a service does that others must find. It creates the znode again
+// after a deletion and, with client.Options.RenewSession, after an expiry.
+//
+// While another session owns path, such as that of the program's previous run, Register waits. If a persistent znode is there, it
+// returns ErrTaken. Otherwise it returns when ctx or the client ends, with the reason, and deletes the znode.
+func Register(ctx context.Context, c *client.Client, path string, data []byte) error {
+	if wire.CheckPath(path) != wire.OK || path == "/" {
+		return &client.OpError{Op: "register", Path: path, Err: client.ErrBadArguments}
+	}
+	own := create{dir: wire.Parent(path), names: []string{wire.Base(path)}, data: string(data)}
+	return inSessions(ctx, c, func(ctx context.Context) error {
+		defer func() { cleanUp(ctx, c, func(ctx context.Context) error { return removeOwn(ctx, c, path) }).linger() }()
+		for {
+			if err := own.enroll(ctx, c); err != nil {
+				return err
+			}
+			stat, exists, changed, err := existsW(ctx, c, path)
+			switch {
+			case err != nil:
+				return err
+			case !exists:
+				changed.stop()
+				continue
+			case stat.EphemeralOwner == 0:
+				changed.stop()
+				return fmt.Errorf("register %s: %w: the znode is not ephemeral; delete it, or use another path", path, ErrTaken)
+			}
+			if _, err := changed.await(ctx); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+// removeOwn deletes an ephemeral znode if it belongs to this session.
+func removeOwn(ctx context.Context, c *client.Client, path string) error {
+	for {
+		if err := latest(ctx, c, path); err != nil {
+			return err
+		}
+		_, stat, err := read(ctx, c, path)
+		if err == nil && stat.EphemeralOwner != 0 && stat.EphemeralOwner == c.SessionID() {
+			err = c.Delete(ctx, path, stat.Version) // not repeated blindly: another session may be waiting for the path
+		}
+		switch {
+		case errors.Is(err, client.ErrNoNode):
+			return nil
+		case !cutOff(err) && !errors.Is(err, client.ErrBadVersion):
+			return err
+		}
+	}
+}

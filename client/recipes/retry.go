@@ -1,0 +1,107 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// cutOff reports whether a request failed because of its connection, so that it can be sent again on the next one.
+func cutOff(err error) bool {
+	return errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, wire.ErrSessionMoved)
+}
+
+// mayHaveHappened reports whether a write that ended with err may have been carried out.
+func mayHaveHappened(err error) bool {
+	_, answered := errors.AsType[wire.ErrorCode](err)
+	return cutOff(err) || errors.Is(err, client.ErrDoneReplyTooLarge) || !answered && !errors.Is(err, client.ErrNotSent)
+}
+
+// again retries f while its outcome is unknown. f must be idempotent.
+func again(f func() error) error {
+	for lost := false; ; lost = true {
+		err := f()
+		if !cutOff(err) {
+			return sentBefore(err, lost)
+		}
+	}
+}
+
+// sentBefore removes ErrNotSent from err if an earlier attempt was sent.
+func sentBefore(err error, sent bool) error {
+	switch {
+	case !sent || !errors.Is(err, client.ErrNotSent):
+		return err
+	case errors.Is(err, context.Canceled):
+		return context.Canceled
+	}
+	return context.DeadlineExceeded
+}
+
+// inSessions calls f with a context that is pinned to the current session. If that expires and the client continues with a new
+// one, f starts over.
+func inSessions(ctx context.Context, c *client.Client, f func(context.Context) error) error {
+	for {
+		pinned, renews := c.PinSession(ctx)
+		if err := f(pinned); !renews || !errors.Is(err, client.ErrSessionExpired) {
+			return err
+		}
+	}
+}
+
+const (
+	// cleanupWait is how long a call waits for its cleanup, which then goes on in the background.
+	cleanupWait = time.Second
+	// busyPause is the time between two attempts on a server that is overloaded.
+	busyPause = 250 * time.Millisecond
+)
+
+func overloaded(err error) bool {
+	return errors.Is(err, client.ErrThrottledOp) || errors.Is(err, client.ErrOperationTimeout)
+}
+
+// cleanup removes znodes in the background, until that succeeds, is refused for good, or the session ends. No deadline would be
+// right: a session survives an outage of any length, and so does a znode that blocks everyone.
+type cleanup struct {
+	c    *client.Client
+	done chan struct{}
+	err  error // set when done is closed
+}
+
+// cleanUp starts f, with a context that has the values of ctx but does not end.
+func cleanUp(ctx context.Context, c *client.Client, f func(context.Context) error) *cleanup {
+	u := &cleanup{c: c, done: make(chan struct{})}
+	go func() {
+		defer close(u.done)
+		for ctx := context.WithoutCancel(ctx); ; time.Sleep(busyPause) {
+			if u.err = f(ctx); !overloaded(u.err) {
+				return
+			}
+		}
+	}()
+	return u
+}
+
+// wait returns the result, unless ctx ends first.
+func (u *cleanup) wait(ctx context.Context) error {
+	select {
+	case <-u.done:
+		return u.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// linger gives a healthy cluster the time to finish, so that the caller's next step finds nothing left.
+func (u *cleanup) linger() {
+	if u.c.State() != client.StateConnected {
+		return
+	}
+	select {
+	case <-u.done:
+	case <-time.After(cleanupWait):
+	}
+}

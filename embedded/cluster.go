@@ -1,0 +1,151 @@
+package embedded
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Cluster is a cluster of in-memory servers for a test, which fail on demand. A server's number is its index in Addresses. If a method
+// cannot do its job, it fails the test.
+type Cluster struct {
+	t       TB
+	options []node.Options
+
+	mu    sync.Mutex
+	nodes []*node.Node // nil while stopped
+}
+
+// sizeMax is the size of the largest Cluster.
+const sizeMax = 9
+
+// StartCluster starts a cluster of this many servers, and waits until all of them serve clients. They stop when the test ends.
+func StartCluster(t TB, size int) *Cluster {
+	t.Helper()
+	if size < 1 || size > sizeMax {
+		t.Fatal(fmt.Sprintf("a cluster has 1 to %d servers, not %d", sizeMax, size))
+	}
+	ports, err := process.FreePorts(3 * size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
+	members := make([]engine.Member, size)
+	for i := range members {
+		members[i] = engine.Member{ID: zxid.ServerID(i + 1), Voter: true, ServerAddress: address(3 * i), LeaderAddress: address(3*i + 1),
+			Row: fmt.Sprintf("%s:%d:participant;%s", address(3*i+1), ports[3*i], address(3*i+2))}
+	}
+	c := &Cluster{t: t, nodes: make([]*node.Node, size)}
+	for i, m := range members {
+		o := nodeOptions(vfs.NewMemory(), "/data", address(3*i+2))
+		o.ID, o.Members, o.TableHash = m.ID, members, uint64(ports[0])
+		c.options = append(c.options, o)
+	}
+	t.Cleanup(func() {
+		for i := range size {
+			c.Stop(i)
+		}
+	})
+	for i := range size {
+		c.Start(i)
+	}
+	c.await("the cluster has no leader", func() bool { return len(c.serving()) == size })
+	return c
+}
+
+// Addresses returns where clients connect. A server keeps its address when it starts again.
+func (c *Cluster) Addresses() []string {
+	var addresses []string
+	for _, o := range c.options {
+		addresses = append(addresses, o.ClientAddress)
+	}
+	return addresses
+}
+
+// Stop stops a server, unless it is stopped. It warns neither its clients nor the other servers, and keeps its data.
+func (c *Cluster) Stop(server int) {
+	c.t.Helper()
+	c.check(server)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n := c.nodes[server]; n != nil {
+		c.nodes[server] = nil
+		if err := n.Close(); err != nil {
+			c.t.Fatal(fmt.Errorf("server %d: %w", server, err))
+		}
+	}
+}
+
+// Start starts a server again, unless it runs. It does not wait for a leader.
+func (c *Cluster) Start(server int) {
+	c.t.Helper()
+	c.check(server)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.nodes[server] == nil {
+		var err error
+		if c.nodes[server], err = node.Open(c.options[server]); err != nil {
+			c.t.Fatal(fmt.Errorf("server %d: %w", server, err))
+		}
+	}
+}
+
+// Leader waits until a server leads, and returns its number.
+func (c *Cluster) Leader() (server int) {
+	c.t.Helper()
+	c.await("the cluster has no leader", func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		server = slices.IndexFunc(c.nodes, func(n *node.Node) bool { return n != nil && n.Serving() && n.Leads() })
+		return server >= 0
+	})
+	return server
+}
+
+// Expire ends a session as if it had timed out, and waits until all servers that serve clients have done so. It needs a leader. The
+// argument is Client.SessionID, or Stat.EphemeralOwner of one of the session's znodes.
+func (c *Cluster) Expire(session int64) {
+	c.t.Helper()
+	has := func(n *node.Node) (found bool) {
+		n.Locked(func(s *replica.State) { _, found = s.Tree.Session(uint64(session)) })
+		return found
+	}
+	c.await(fmt.Sprintf("the cluster has no leader that expires session 0x%x", uint64(session)), func() bool {
+		nodes := c.serving()
+		i := slices.IndexFunc(nodes, has)
+		if i >= 0 {
+			nodes[i].Expire(uint64(session))
+		}
+		return i < 0 && len(nodes) > len(c.nodes)/2
+	})
+}
+
+func (c *Cluster) serving() []*node.Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node.Node) bool { return n == nil || !n.Serving() })
+}
+
+func (c *Cluster) check(server int) {
+	c.t.Helper()
+	if server < 0 || server >= len(c.nodes) {
+		c.t.Fatal(fmt.Sprintf("there is no server %d; the numbers are 0 to %d", server, len(c.nodes)-1))
+	}
+}
+
+func (c *Cluster) await(failure string, done func() bool) {
+	c.t.Helper()
+	for began := time.Now(); !done(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(began) > startTimeout {
+			c.t.Fatal(fmt.Sprintf("%s after %v", failure, startTimeout))
+		}
+	}
+}

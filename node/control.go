@@ -1,0 +1,15 @@
+package node
+
+import "github.com/zabkeeper/zabkeeper/tree"
+
+// Expire asks the leader to end a session, as if it had timed out. The request is lost if there is no leader.
+func (n *Node) Expire(session uint64) {
+	n.engine.Submit(tree.AppendFramed(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: n.opt.ID, Session: session}))
+	n.engine.Wake(false)
+}
+
+// Leads reports whether this server is the leader, or alone.
+func (n *Node) Leads() bool {
+	mode := n.engine.Role().Mode
+	return mode == "leader" || mode == "standalone"
+}

@@ -24,8 +24,9 @@ func newElectCommand(env *cluster.Environment) *cobra.Command {
 command ends by itself, the leader resigns, the next in the queue leads, and zabkeeper
 exits with the command's status.
 
-If the leadership is lost, the command gets TERM, and KILL after --grace. The machine
-then stands for election again.
+If the leadership is lost, the command and all that it has started get TERM, and KILL
+after --grace. If no server answers, KILL comes before another leader can start, which
+leaves a fifth of --session-timeout at most. The machine then stands for election again.
 
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
 every new leader. 'zabkeeper elect --list PATH' shows who leads and who is next.
@@ -64,6 +65,7 @@ reached, 126 if the command cannot be run, 127 if it was not found.`,
 // whileElected runs the command whenever this participant leads, until the
 // command ends by itself.
 func (l *lockedCommand) whileElected(ctx context.Context) error {
+	l.elects = true
 	defer l.catchSignals()()
 	for {
 		c, held, err := l.acquire(ctx)
@@ -75,11 +77,10 @@ func (l *lockedCommand) whileElected(ctx context.Context) error {
 		if err != nil {
 			return l.failure(err)
 		}
-		l.cluster.Patient = true // the address is right, so keep trying from now on
 		l.notify("elected at %s", l.path)
-		status, lost, err := l.run(held)
+		status, lost, err := l.run(held, c.SessionTimeout())
 		cluster.Close(c)
-		if !lost {
+		if !lost || l.stopSignal != nil {
 			return console.Exit(status, err)
 		}
 	}

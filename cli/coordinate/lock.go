@@ -33,6 +33,8 @@ type lockFlags struct {
 	name           string
 	sessionTimeout time.Duration
 	grace          time.Duration
+	graceGiven     func() bool
+	curator        bool
 
 	try       bool
 	timeout   time.Duration
@@ -49,7 +51,9 @@ func (f *lockFlags) add(cmd *cobra.Command) {
 	console.KeepName(cmd, "identifier", "name")
 	flags.DurationVar(&f.sessionTimeout, "session-timeout", client.DefaultSessionTimeout,
 		"how long others have to wait if this machine fails")
-	flags.DurationVar(&f.grace, "grace", 5*time.Second, "time between TERM and KILL if the session is lost")
+	flags.DurationVar(&f.grace, "grace", 5*time.Second, "longest time between TERM and KILL when the command must end")
+	f.graceGiven = func() bool { return flags.Changed("grace") }
+	flags.BoolVar(&f.curator, "curator", false, "make Curator's locks and elections at PATH wait for this participant")
 }
 
 func defaultName() string {
@@ -73,7 +77,10 @@ every new holder. Whatever the command writes to should refuse a lower number th
 has seen before: nothing else can stop a command that was paused for longer than the
 session timeout.
 
-If the session is lost, the command gets TERM, and KILL after --grace.
+If the lock is lost, the command and all that it has started get TERM, and KILL after
+--grace. If no server answers, KILL comes before another holder can start, which leaves a
+fifth of --session-timeout at most. Programs that outlive the command are ended in the
+same way before the lock is released.
 
 Exit status: the command's own (128+N if signal N ended it), or
   123  the lock was lost, and the command was stopped
@@ -106,6 +113,7 @@ Exit status: the command's own (128+N if signal N ended it), or
 	cmd.Flags().BoolVar(&f.read, "read", false, "share the lock with other readers")
 	cmd.Flags().IntVarP(&f.leases, "leases", "n", 1, "let this many hold it at a time, as a semaphore")
 	cmd.MarkFlagsMutuallyExclusive("try", "timeout")
+	cmd.MarkFlagsMutuallyExclusive("curator", "leases")
 	cmd.Flags().Bool("write", true, "be the only holder, which is the default") // of an earlier version
 	_ = cmd.Flags().MarkHidden("write")                                         // the flag exists
 	cmd.MarkFlagsMutuallyExclusive("read", "write", "leases")
@@ -147,7 +155,9 @@ type lockedCommand struct {
 	path       string
 	args       []string
 	signals    chan os.Signal
-	stopSignal os.Signal // the signal that ended the waiting for the lock
+	elects     bool
+	warned     bool      // that --grace does not fit
+	stopSignal os.Signal // the last signal that asked this process to end
 }
 
 func (l *lockedCommand) runOnce(ctx context.Context) error {
@@ -157,7 +167,7 @@ func (l *lockedCommand) runOnce(ctx context.Context) error {
 		return l.failure(err)
 	}
 	defer cluster.Close(c)
-	status, _, err := l.run(held)
+	status, _, err := l.run(held, c.SessionTimeout())
 	return console.Exit(status, err)
 }
 
@@ -196,27 +206,36 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 		if err != nil {
 			return nil, nil, err
 		}
+		l.checkGrace(c.SessionTimeout())
+		l.cluster.Patient = true // the address is right, so keep trying from now on
 		held, err := l.acquireWith(ctx, c)
 		if err == nil {
 			return c, held, nil
 		}
 		cluster.Close(c)
-		if !errors.Is(err, client.ErrSessionExpired) {
+		switch {
+		case errors.Is(err, client.ErrSessionExpired):
+			l.notify("the session expired while waiting for %s; queueing again", l.path)
+		case errors.Is(err, recipes.ErrLost):
+			l.notify("another client deleted this participant from the queue of %s; queueing again", l.path)
+		default:
 			return nil, nil, err
 		}
-		l.notify("the session expired while waiting for %s; queueing again", l.path)
 	}
 }
 
 func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
 	defer cancel()
-	return l.cluster.Dial(ctx, client.Options{SessionTimeout: l.flags.sessionTimeout})
+	return l.cluster.Dial(ctx, client.Options{SessionTimeout: l.flags.sessionTimeout, OnState: cluster.ReportOutages(l.env.Stderr)})
 }
 
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
-	o := recipes.LockOptions{Identifier: l.flags.name,
+	o := recipes.LockOptions{Identifier: l.flags.name, Curator: l.flags.curator,
 		Waiting: func(ahead int) { l.notify("waiting for %s, %d ahead", l.path, ahead) }}
+	if l.elects {
+		return recipes.NewElection(c, l.path, o).Campaign(ctx)
+	}
 	lock := recipes.NewRWLock(c, l.path, o)
 	var get interface {
 		Acquire(context.Context) (*recipes.Held, error)

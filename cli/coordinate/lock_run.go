@@ -3,87 +3,116 @@ package coordinate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"runtime"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/coordinate/job"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
 
 const fencingVariable = "ZABKEEPER_FENCING_TOKEN"
 
-// releaseTime limits how long releasing a lock may take.
-const releaseTime = 5 * time.Second
+const (
+	// killPart is the part of the session timeout by which KILL comes before the lock's deadline. With the quarter from Held.Lost to the
+	// deadline, it leaves the command the part gracePart.
+	killPart  = 20
+	gracePart = 5
+	// pollInterval is how often a job that must end is checked.
+	pollInterval = 20 * time.Millisecond
+)
+
+// checkGrace warns if an outage would not leave the command the time that the user has asked for.
+func (l *lockedCommand) checkGrace(timeout time.Duration) {
+	if grace := l.flags.grace; l.flags.graceGiven() && grace > timeout/gracePart && !l.warned {
+		l.warned = true
+		l.notify("--grace %v does not fit a session timeout of %v: if no server answers, KILL follows TERM after %v; "+
+			"it needs --session-timeout %v, and servers that grant it", grace, timeout, timeout/gracePart, grace*gracePart)
+	}
+}
 
 // run runs the command and then releases the lock, unless it was lost: then the
 // end of the session removes it. An error means that the command did not start.
-func (l *lockedCommand) run(held *recipes.Held) (status int, lost bool, err error) {
-	// The kernel kills the command when the thread that started it ends (see
-	// withParent). If this process is killed, the lock goes to the next in the
-	// queue, so the command must not continue.
+func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status int, lost bool, err error) {
+	// Linux kills the command when the thread that started it ends.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer func() {
 		if !lost {
-			ctx, cancel := context.WithTimeout(context.Background(), releaseTime)
+			ctx, cancel := context.WithTimeout(context.Background(), timeout/2)
 			defer cancel()
 			_ = held.Release(ctx) // if this fails, the end of the session does it
 		}
 	}()
+	if held.Err() != nil { // this process has stalled
+		return statusLost, true, fmt.Errorf("%s was lost before the command could start: %w", l.path, held.Err())
+	}
 	_, onTerminal := console.Terminal(l.env.Stdin)
 	cmd := exec.Command(l.args[0], l.args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = l.env.Stdin, console.Direct(l.env.Stdout), l.env.Stderr
-	cmd.Env = append(os.Environ(), fencingVariable+"="+strconv.FormatInt(held.Token(), 10))
-	// Signals to a process group also reach the command's children. But a group
-	// of its own could not read from the terminal.
-	cmd.SysProcAttr = withParent(&syscall.SysProcAttr{Setpgid: !onTerminal})
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = l.env.Stdin, l.env.Stdout, l.env.Stderr
+	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
+	cmd.Env = append(os.Environ(), fencing)
 	cmd.WaitDelay = time.Second // some children keep the streams open
-	if err := cmd.Start(); err != nil {
+	j, err := job.Start(cmd, job.Options{OnTerminal: onTerminal, Mark: fencing})
+	if err != nil {
 		return startStatus(err), false, err
 	}
+	defer j.Close()
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	send := func(s syscall.Signal) {
-		pid := cmd.Process.Pid
-		if !onTerminal {
-			pid = -pid
-		}
-		_ = syscall.Kill(pid, s) // the command may have ended
-	}
 	for {
 		select {
 		case err := <-done:
+			if j.Running() {
+				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
+			}
 			status, err := commandStatus(cmd, err)
 			return status, false, err
 		case s := <-l.signals:
+			if s == syscall.SIGTERM {
+				l.stopSignal = s
+			}
 			if !onTerminal || s != syscall.SIGINT { // the terminal sends Ctrl-C to the command, too
-				send(s.(syscall.Signal))
+				j.Signal(s.(syscall.Signal))
 			}
 		case <-held.Lost():
-			l.end(held.Err(), send, done)
+			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
+				<-done // the exit status of a command that was stopped does not matter
+			}
 			return statusLost, true, nil
 		}
 	}
 }
 
-// end stops the command because the lock is lost.
-func (l *lockedCommand) end(why error, send func(syscall.Signal), done <-chan error) {
-	l.notify("%s is lost (%s); stopping the command", l.path, client.Describe(why))
-	send(syscall.SIGTERM)
-	grace := time.NewTimer(l.flags.grace)
-	defer grace.Stop()
-	select {
-	case <-done: // the exit status of a command that was stopped does not matter
-	case <-grace.C:
-		send(syscall.SIGKILL)
-		<-done
+// end sends TERM to all processes of the job, and KILL after --grace or shortly before another holder can start, whichever comes
+// first. It reports whether they have ended.
+func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, why string) (ended bool) {
+	j.Signal(syscall.SIGTERM)
+	var said sync.WaitGroup
+	defer said.Wait()
+	said.Go(func() { l.notify("%s", why) }) // a full pipe must not delay KILL
+	termed := time.Now()
+	for ; j.Running(); time.Sleep(pollInterval) {
+		if time.Since(termed) >= l.flags.grace || time.Until(held.Deadline()) <= timeout/killPart {
+			break
+		}
 	}
+	for killed := time.Now(); j.Running(); time.Sleep(pollInterval) {
+		if j.Signal(syscall.SIGKILL); time.Since(killed) > timeout {
+			said.Wait()
+			l.notify("KILL has not ended all of the command within %v; a part may belong to another user, or wait for a device", timeout)
+			return false
+		}
+	}
+	return true
 }
 
 func startStatus(err error) int {

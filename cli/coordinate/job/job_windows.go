@@ -1,0 +1,89 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
+)
+
+// Job is a running command and what it has started. Use it from one goroutine.
+type Job struct {
+	object windows.Handle
+	group  uint32 // 0 on a terminal
+}
+
+// Start starts cmd. The caller waits for it, and closes the Job.
+func Start(cmd *exec.Cmd, o Options) (*Job, error) {
+	object, err := windows.CreateJobObject(nil, nil)
+	if err != nil {
+		return nil, fmt.Errorf("create a job object: %w", err)
+	}
+	j := &Job{object: object}
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
+	_, err = windows.SetInformationJobObject(object, windows.JobObjectExtendedLimitInformation,
+		uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
+	if !o.OnTerminal { // a group of its own would not get Ctrl-C
+		cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
+	}
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		err = j.adopt(cmd)
+	}
+	if err != nil {
+		j.Close()
+		return nil, err
+	}
+	if !o.OnTerminal {
+		j.group = uint32(cmd.Process.Pid)
+	}
+	return j, nil
+}
+
+func (j *Job) adopt(cmd *exec.Cmd) error {
+	var failed error
+	err := cmd.Process.WithHandle(func(h uintptr) {
+		if failed = windows.AssignProcessToJobObject(j.object, windows.Handle(h)); failed != nil {
+			if state, _ := windows.WaitForSingleObject(windows.Handle(h), 0); state == windows.WAIT_OBJECT_0 {
+				failed = nil // it has ended already
+			}
+		}
+	})
+	if err = errors.Join(err, failed); err != nil {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		return fmt.Errorf("add the command to a job object: %w", err)
+	}
+	return nil
+}
+
+// Signal ends all processes of the job for KILL. For other signals it sends Ctrl-Break, unless the job is on a terminal.
+func (j *Job) Signal(s syscall.Signal) {
+	switch {
+	case s == syscall.SIGKILL:
+		_ = windows.TerminateJobObject(j.object, 128+uint32(s)) // they may have ended
+	case j.group != 0:
+		_ = windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, j.group)
+	}
+}
+
+// Running reports whether any process of the job runs.
+func (j *Job) Running() bool {
+	var counts struct { // JOBOBJECT_BASIC_ACCOUNTING_INFORMATION
+		_            [4]int64
+		_, _, active uint32
+		_            uint32
+	}
+	err := windows.QueryInformationJobObject(j.object, windows.JobObjectBasicAccountingInformation,
+		uintptr(unsafe.Pointer(&counts)), uint32(unsafe.Sizeof(counts)), nil)
+	return err != nil || counts.active > 0
+}
+
+// Close ends what is left of the job.
+func (j *Job) Close() { _ = windows.CloseHandle(j.object) }

@@ -1,0 +1,5 @@
+//go:build unix && !linux
+
+package job
+
+func (j *Job) processes() (pids []int, listed bool) { return nil, false }

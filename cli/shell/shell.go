@@ -134,6 +134,8 @@ func (sh *shell) connect(ctx context.Context) (err error) {
 	o := client.Options{SessionTimeout: sh.sessionTimeout, ReadOnly: sh.readOnly}
 	if sh.prompt != nil {
 		o.OnState = sh.prompt.showState(sh.cluster.String())
+	} else {
+		o.OnState = cluster.ReportOutages(sh.Stderr)
 	}
 	sh.client, err = sh.cluster.Dial(ctx, o)
 	return err

@@ -245,7 +245,7 @@ func (w *watcher) catchUp(ctx context.Context) error {
 // compare shows how a node has changed since it was shown.
 func (w *watcher) compare(ctx context.Context, n *node) error {
 	was, known := w.nodes[n.path]
-	if known && was.mzxid >= n.stat.Mzxid && was.czxid == n.stat.Czxid {
+	if known && was.mzxid == n.stat.Mzxid && was.czxid == n.stat.Czxid { // a restore can set a node back
 		return nil
 	}
 	data, stat, err := w.get(ctx, n.path)
@@ -272,7 +272,7 @@ func (w *watcher) compare(ctx context.Context, n *node) error {
 	if !known || recreated {
 		c.Change = "created"
 	} else {
-		c.Missed = stat.Version - was.version - 1
+		c.Missed = max(0, stat.Version-was.version-1)
 	}
 	return w.show(c)
 }

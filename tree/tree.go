@@ -3,7 +3,6 @@ package tree
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
@@ -30,8 +29,8 @@ type Tree struct {
 	acls        aclTable
 	sessions    map[uint64]*session
 	order       sessionOrder
-	reapable    map[*znode]struct{} // containers and TTL nodes
-	quotas      map[string]*quota   // by the path that they limit
+	reapable    int               // number of containers and TTL nodes
+	quotas      map[string]*quota // by the path that they limit
 	dirtyQuotas []*quota
 	lastApplied zxid.Zxid
 	digest      uint64
@@ -63,8 +62,8 @@ func newTree() *Tree {
 		nodes:    newPathIndex(),
 		acls:     aclTable{byRaw: make(map[string]*acl)},
 		sessions: make(map[uint64]*session),
-		reapable: make(map[*znode]struct{}),
-		quotas:   make(map[string]*quota),
+
+		quotas: make(map[string]*quota),
 	}
 }
 
@@ -144,7 +143,7 @@ func (t *Tree) link(n *znode) bool {
 		t.sessions[n.owner()].own(n)
 		t.ephemerals++
 	case kindContainer, kindTTL:
-		t.reapable[n] = struct{}{}
+		t.reapable++
 	default: // persistent nodes are in no list
 	}
 	return true
@@ -162,7 +161,7 @@ func (t *Tree) detach(n *znode) {
 		t.sessions[n.owner()].disown(n)
 		t.ephemerals--
 	case kindContainer, kindTTL:
-		delete(t.reapable, n)
+		t.reapable--
 	default: // persistent nodes are in no list
 	}
 	t.digest -= t.statTerm(n) + t.dataTerm(n)
@@ -204,22 +203,6 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 		t.dataBytes += delta
 		t.resize(n, 0, delta)
 	}
-}
-
-// ReapCandidates returns the paths that a leader may propose to reap now: empty containers that
-// once had children, containers that were never used for maxNeverUsedMs (unless that is 0), and
-// childless TTL nodes whose time is over. Apply checks again.
-func (t *Tree) ReapCandidates(nowMs, maxNeverUsedMs int64) []string {
-	var paths []string
-	for n := range t.reapable {
-		unused := n.kind == kindContainer && n.created() == 0 && n.childCount() == 0 &&
-			maxNeverUsedMs > 0 && nowMs-n.ctime > maxNeverUsedMs
-		if unused || n.idle(nowMs) {
-			paths = append(paths, n.path())
-		}
-	}
-	slices.Sort(paths)
-	return paths
 }
 
 // Lives reports whether a znode exists at path and its time to live has not passed.

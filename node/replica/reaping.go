@@ -19,7 +19,8 @@ type Reaping struct {
 // reaper is the leader's list of nodes to remove.
 type reaper struct {
 	next clock.Millis // time of the next scan
-	idle []string     // found by the last scan, and not removed yet
+	scan tree.ReapScan
+	idle []string // found by the last step of the scan, and not removed yet
 	pace reapPace
 	// missed says how many scans in a row have missed a guest, by its znode.
 	missed map[string]int
@@ -41,12 +42,18 @@ func (p *reapPace) due(now clock.Millis, perMinute int) bool {
 func (r *Replica) reap() {
 	o, s := &r.opt.Reaping, &r.reaper
 	if o.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
-		s.idle, s.missed = nil, nil
+		s.scan, s.idle, s.missed = tree.ReapScan{}, nil, nil
 		return
 	}
-	if len(s.idle) == 0 && r.now >= s.next {
+	switch {
+	case len(s.idle) > 0:
+	case s.scan.Running():
+		if s.pace.due(r.now, o.PerMinute) {
+			s.idle, s.pace = s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs), reapPace{from: r.now}
+		}
+	case r.now >= s.next:
 		s.next, s.pace = r.now+o.Interval, reapPace{from: r.now}
-		s.idle = append(r.state.Tree.ReapCandidates(r.wall, o.NeverUsedMs), r.leftGuests()...)
+		s.idle = append(s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs), r.leftGuests()...)
 	}
 	for len(s.idle) > 0 && s.pace.due(r.now, o.PerMinute) && r.core.CanPropose() {
 		r.propose(removal(s.idle[0]))

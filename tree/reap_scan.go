@@ -1,0 +1,54 @@
+package tree
+
+import "slices"
+
+// reapScanBlocks is how many blocks of nodes one step of a ReapScan visits. That takes a few milliseconds if all are idle.
+const reapScanBlocks = 4
+
+// ReapScan finds the nodes that a leader may propose to reap, in steps of bounded work: empty containers that once had
+// children, containers that were never used for maxNeverUsedMs (unless that is 0), and childless TTL nodes whose time is over.
+// The tree may change between two steps, because Apply checks again, and the next scan finds what this one has missed.
+// The zero value is at the beginning.
+type ReapScan struct{ block int }
+
+// Running reports whether the scan has begun and not reached the end. After the end, the next step begins again.
+func (s *ReapScan) Running() bool { return s.block > 0 }
+
+// Step returns the paths of the next candidates, which may be none.
+func (s *ReapScan) Step(t *Tree, nowMs, maxNeverUsedMs int64) []string {
+	blocks := t.nodes.blocks
+	if t.reapable == 0 {
+		blocks = nil
+	}
+	var paths []string
+	for end := min(s.block+reapScanBlocks, len(blocks)); s.block < end; s.block++ {
+		b := blocks[s.block]
+		for i := 0; b != nil && i < blockNodes; i++ {
+			n := &b.nodes[i]
+			if n.kind != kindContainer && n.kind != kindTTL {
+				continue
+			}
+			unused := n.kind == kindContainer && n.created() == 0 && n.childCount() == 0 &&
+				maxNeverUsedMs > 0 && nowMs-n.ctime > maxNeverUsedMs
+			if unused || n.idle(nowMs) {
+				paths = append(paths, n.path())
+			}
+		}
+	}
+	if s.block >= len(blocks) {
+		s.block = 0
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+// ReapCandidates returns the sorted result of a whole ReapScan.
+func (t *Tree) ReapCandidates(nowMs, maxNeverUsedMs int64) []string {
+	var s ReapScan
+	paths := s.Step(t, nowMs, maxNeverUsedMs)
+	for s.Running() {
+		paths = append(paths, s.Step(t, nowMs, maxNeverUsedMs)...)
+	}
+	slices.Sort(paths)
+	return paths
+}

@@ -130,7 +130,7 @@ func (s *nodeStore) free(n *znode) {
 	if r.used--; r.used > 0 {
 		if b := s.blocks[number]; r.used < r.most/4 && b.textSize > smallText {
 			r.most = r.used
-			b.repack(0) // or a few nodes that remain would keep the memory of all
+			b.repack(0, demand{}) // or a few nodes that remain would keep the memory of all
 		}
 		return
 	}

@@ -71,6 +71,7 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 		invariant.Hold(false, "invalid node size: name %d bytes, data %d bytes", len(name), len(data))
 	}
 	begin := 0
+	isNew, was := n.nameLen == 0, n.sharedBytes()
 	if n.revised = r != n.first(); n.revised {
 		begin = revisionBytes
 	}
@@ -84,7 +85,7 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 		n.text, n.ensureFamily().text = ownText, unsafe.Pointer(&b[begin])
 	} else {
 		block := n.block()
-		at := block.reserve(begin + size)
+		at := block.reserve(begin+size, demand{nodes: isNew, longer: !isNew && begin+size > 2*was})
 		b = unsafe.Slice((*byte)(unsafe.Add(block.text, at)), begin+size)
 		n.text = at + uint32(begin)
 	}
@@ -98,10 +99,16 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 }
 
+// demand is the kind of text that needs room. More of its kind probably follow.
+type demand struct {
+	nodes  bool // of a new node
+	longer bool // much longer than the text that it replaces
+}
+
 // reserve returns where size bytes of b's text are free.
-func (b *nodeBlock) reserve(size int) uint32 {
+func (b *nodeBlock) reserve(size int, d demand) uint32 {
 	if int(b.textSize-b.textUsed) < size {
-		b.repack(size)
+		b.repack(size, d)
 	}
 	at := b.textUsed
 	b.textUsed += uint32(size)
@@ -109,15 +116,20 @@ func (b *nodeBlock) reserve(size int) uint32 {
 }
 
 // repack copies the texts in use to new memory, which has room for size more bytes and for what probably follows.
-func (b *nodeBlock) repack(size int) {
+func (b *nodeBlock) repack(size int, d demand) {
 	nodes, used := 1, size
 	for i := range b.nodes {
 		if bytes := b.nodes[i].sharedBytes(); bytes > 0 {
 			nodes, used = nodes+1, used+bytes
 		}
 	}
-	room := min(3*used, used/nodes*(blockNodes-nodes)) // for new nodes
-	if unused := int(b.textUsed) + size - used; unused > 0 {
+	room := 0
+	if d.nodes {
+		room = min(3*used, used/nodes*(blockNodes-nodes))
+	}
+	if unused := int(b.textUsed) + size - used; d.longer {
+		room += used / 4
+	} else if unused > 0 {
 		room += min(used/4, 2*unused) // for changes
 	}
 	old := b.text

@@ -122,3 +122,43 @@ func TestTextsOfFreedNodes(t *testing.T) {
 		}
 	}
 }
+
+// TestChangesReserveNoRoomForNewNodes: a restore leaves blocks of large nodes half empty.
+func TestChangesReserveNoRoomForNewNodes(t *testing.T) {
+	var s nodeStore
+	data := bytes.Repeat([]byte("x"), 900)
+	var n *znode
+	for range blockNodes / 2 {
+		n = s.allocate()
+		setText(n, n.first(), "name", data)
+	}
+	b := n.block()
+	b.repack(0, demand{})
+	before := b.textSize
+	for version := range int32(100) {
+		setText(n, revision{version: version + 1}, "name", data)
+	}
+	if b.textSize > before+before/4 {
+		t.Errorf("changes of the same size have raised the block's memory from %d to %d bytes", before, b.textSize)
+	}
+}
+
+func TestFillingEmptyNodesCopiesRarely(t *testing.T) {
+	var s nodeStore
+	var nodes []*znode
+	for range blockNodes {
+		n := s.allocate()
+		setText(n, n.first(), "name", nil)
+		nodes = append(nodes, n)
+	}
+	data, b, copied := bytes.Repeat([]byte("x"), 900), nodes[0].block(), 0
+	for _, n := range nodes {
+		old := b.text
+		if setText(n, n.first(), "name", data); b.text != old {
+			copied += int(b.textUsed)
+		}
+	}
+	if copied > 6*len(nodes)*len(data) {
+		t.Errorf("%d bytes were copied to store %d", copied, len(nodes)*len(data))
+	}
+}

@@ -112,6 +112,13 @@ func (v *visit) key(name string) {
 	}
 }
 
+// enter presses Enter in a field.
+func (v *visit) enter(selector string) {
+	v.Helper()
+	v.run(fmt.Sprintf(`document.querySelector(%q).focus()`, selector))
+	v.do("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": "Enter", "code": "Enter", "text": "\r", "windowsVirtualKeyCode": 13})
+}
+
 // picture writes a screenshot, if -pictures is set.
 func (v *visit) picture(name string, width, height int, scheme string) {
 	v.Helper()
@@ -148,12 +155,14 @@ func TestPage(t *testing.T) {
 	v := newVisit(t, true)
 	c := v.connect()
 	v.create(c, "/services", "", client.CreateOptions{})
-	billing := `{"image":"billing:4.2","replicas":3,"limits":{"cpu":2,"memory":"512Mi"},"<b>":"text & <i>more</i>"}`
+	billing := `{"image":"billing:4.2","replicas":3,"limits":{"cpu":2,"memory":"512Mi"},"<b>":"text & <i>more</i>",` +
+		`"2":72057594037927937,"1":[1.10,{},"a\",:["]}`
 	v.create(c, "/services/billing", billing, client.CreateOptions{})
 	for i := range 230 {
 		v.create(c, fmt.Sprintf("/services/worker-%03d", i), fmt.Sprint(i), client.CreateOptions{})
 	}
 	v.create(c, "/services/leader", "\x00\x01binary\xff", client.CreateOptions{Mode: client.ModeEphemeral})
+	v.create(c, "/services/leader:1798166168156000000", "", client.CreateOptions{Mode: client.ModeEphemeral})
 	ann := v.connect()
 	if err := ann.AddAuth(t.Context(), "digest", []byte("ann:pass:word")); err != nil {
 		t.Fatal(err)
@@ -171,11 +180,12 @@ func TestPage(t *testing.T) {
 	v.open("#/tree/services/billing")
 	v.sees(`"memory": "512Mi"`)
 	v.sees(`text & <i>more</i>`)
+	v.sees("\"2\": 72057594037927937,\n  \"1\": [\n    1.10,\n    {},\n    \"a\\\",:[\"\n  ]\n}")
 	v.picture("node", 1280, 640, "light")
 	v.picture("node-phone", 390, 844, "dark")
 	v.open("#/tree/services")
-	v.sees("232 children")
-	v.sees("worker-197")
+	v.sees("233 children")
+	v.sees("worker-196")
 	v.click("Show more")
 	v.sees("worker-229")
 	v.fill(`[aria-label="Names that begin with"]`, "worker-22")
@@ -185,7 +195,7 @@ func TestPage(t *testing.T) {
 	v.sees("00 01 62 69 6e")
 	v.click("of session")
 	v.sees("127.0.0.1:")
-	v.sees("/services/leader")
+	v.sees("/services/leader:1798166168156000000")
 	v.picture("sessions", 1280, 480, "light")
 
 	// With the keyboard.
@@ -204,7 +214,7 @@ func TestPage(t *testing.T) {
 	v.click("Log in")
 	v.fill("#login [name=user]", "ann")
 	v.fill("#login [name=password]", "pass:word")
-	v.run(`document.querySelector('#login .main').click()`)
+	v.enter("#login [name=password]")
 	v.sees("for Ann")
 	v.sees("Log out ann")
 
@@ -274,7 +284,7 @@ func exportAndImport(v *visit, c *client.Client) {
 func edit(v *visit, c *client.Client) {
 	v.Helper()
 	v.open("#/tree/services")
-	v.sees("232 children")
+	v.sees("233 children")
 	v.click("New child")
 	v.fill("#create [name=name]", "from the page")
 	v.fill("#create [name=data]", "one")
@@ -307,7 +317,7 @@ func edit(v *visit, c *client.Client) {
 		_, found, err := c.Exists(v.Context(), "/services/from the page")
 		return err == nil && !found
 	})
-	v.sees("232 children") // of the parent, which the page opens by itself
+	v.sees("233 children") // of the parent, which the page opens by itself
 }
 
 // loseServers kills the servers one after another while the page of server 1 is open. If another server leads, it dies

@@ -39,11 +39,14 @@ export async function settings() {
 
 export const mayWrite = () => known.write
 
+// jsonTokens matches the strings, other values and punctuation of JSON, as they are written.
+export const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"{}[\],:]+|[{}[\],:]/g
+
 // command asks ZooKeeper's admin server. Sessions are numbers of 64 bits, which JavaScript
 // does not have: they become text.
 export async function command(name) {
   const text = await ask('GET', `${known.commands}/${name}`)
-  const answer = JSON.parse(text.replace(/([:[,]\s*)(-?\d{16,})/g, '$1"$2"'))
+  const answer = JSON.parse(text.replace(jsonTokens, token => /^-?\d{16,}$/.test(token) ? `"${token}"` : token))
   if (answer.error) throw new Error(answer.error)
   return answer
 }

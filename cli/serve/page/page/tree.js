@@ -1,6 +1,6 @@
 // The tree: the children of a node beside what the node has.
 import { el, trouble } from './elements.js'
-import { api, mayWrite, time, link } from './server.js'
+import { api, jsonTokens, mayWrite, time, link } from './server.js'
 import { subtreeButtons } from './subtree.js'
 
 const join = (path, name) => (path === '/' ? '' : path) + '/' + name
@@ -117,13 +117,30 @@ function formsOf(bytes) {
     if (!/[\0-\x08\x0e-\x1f]/.test(text)) {
       try {
         const value = JSON.parse(text)
-        if (value !== null && typeof value === 'object') forms.JSON = () => JSON.stringify(value, null, 2)
+        if (value !== null && typeof value === 'object') forms.JSON = () => indented(text)
       } catch { /* it is other text */ }
       forms.text = () => text
     }
   } catch { /* it is no text */ }
   forms.hex = () => dump(bytes)
   return forms
+}
+
+const indentMax = 40
+
+// indented changes only the white space of JSON. Parsing and writing it would round numbers and reorder keys.
+function indented(text) {
+  let depth = 0
+  const line = () => '\n' + '  '.repeat(Math.min(depth, indentMax))
+  return text.match(jsonTokens).map((token, i, all) => {
+    switch (token) {
+      case '{': case '[': depth++; return '}]'.includes(all[i + 1]) ? token : token + line()
+      case '}': case ']': depth--; return '{['.includes(all[i - 1]) ? token : line() + token
+      case ',': return token + line()
+      case ':': return ': '
+      default: return token
+    }
+  }).join('')
 }
 
 const dumpMax = 16384

@@ -77,6 +77,7 @@ var _ = func(x *client.Child) {
 }
 
 var _ = func(x *client.Client) {
+	var _ func(ctx context.Context, path string) ([]string, client.Stat, error) = x.ListAll
 	var _ func(ctx context.Context, scheme string, auth []byte) error = x.AddAuth
 	var _ func(ctx context.Context, path string, mode client.WatchMode) (*client.Watch, error) = x.AddWatch
 	var _ func(ctx context.Context, path string, o client.PageOptions) iter.Seq2[client.Child, error] = x.AllChildren
@@ -191,6 +192,7 @@ var _ = func(x *client.Ops) {
 }
 
 var _ = func(x *client.Options) {
+	var _ *bool = &x.Operator
 	var _ *string = &x.Chroot
 	var _ *func(ctx context.Context, network string, address string) (net.Conn, error) = &x.Dialer
 	var _ *int = &x.FrameBytesMax
@@ -323,6 +325,7 @@ var _ = func(x *clienttest.Server) {
 
 // Package client/recipes.
 var _ = func() {
+	var _ func(ctx context.Context, c *client.Client, path string, apply func(value int, err error)) error = recipes.Follow[int]
 	_ = []any{
 		recipes.DefaultPriority, recipes.TextBytesMax,
 	}
@@ -439,6 +442,8 @@ var _ = func(x *recipes.Semaphore) {
 
 // Package client/subtree.
 var _ = func() {
+	var _ func(ctx context.Context, k *client.Client, changes []*subtree.Change) (int, error) = subtree.Apply
+	var _ func(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*subtree.Change) error) error = subtree.CompareBatches
 	var _ func(ctx context.Context, k *client.Client, root string, in io.Reader, fn func(*subtree.Change) error) error = subtree.Compare
 	var _ func(ctx context.Context, k *client.Client, root string, fn func(*subtree.Node) error, denied func(path string)) error = subtree.Export
 	var _ error = subtree.ErrInput
@@ -459,6 +464,10 @@ var _ = func(x *subtree.Node) {
 	var _ *[]byte = &x.Bytes
 	var _ *string = &x.Path
 	var _ **string = &x.Text
+}
+
+var _ = func(x *subtree.Rehearsal) {
+	var _ func(ctx context.Context, k *client.Client, changes []*subtree.Change) (int, error) = x.Apply
 }
 
 // Package embedded.

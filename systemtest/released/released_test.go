@@ -1,5 +1,5 @@
 // Package released checks that each later version offers what a released version offered: commands with
-// their flags, settings, commands of the shell, HTTP routes, four-letter words, metrics, and the
+// their flags, settings, lines of a zoo.cfg, commands of the shell, HTTP routes, four-letter words, metrics, and the
 // packages for Go programs. Add what a new version offers; take away nothing.
 package released_test
 
@@ -52,7 +52,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestShell(t *testing.T) {
-	for _, version := range []string{"38abd04", "d9e6512"} {
+	for _, version := range []string{"38abd04", "d9e6512", "6d1952b"} {
 		c := processes.NewWith(t, 1, "extended_types = true\n")
 		c.StartAll()
 		script := strings.Join(lines(t, "shell-"+version+".txt"), "\n")

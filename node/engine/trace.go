@@ -18,9 +18,15 @@ func (e *Engine) tracing() bool {
 	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
 }
 
-func (e *Engine) trace(from, to zxid.ServerID, z zxid.Zxid) *zerolog.Event {
-	return e.opt.Log.Trace().Uint32("from", uint32(from)).Uint32("to", uint32(to)).
-		Uint32("epoch", uint32(z.Epoch())).Uint64("counter", uint64(z.Counter()))
+// trace logs one message. It adds the detail unless its value is 0.
+func (e *Engine) trace(name string, from, to zxid.ServerID, z zxid.Zxid, detail string, value int) {
+	e.opt.Log.Trace().Uint32("from", uint32(from)).Uint32("to", uint32(to)).
+		Uint32("epoch", uint32(z.Epoch())).Uint64("counter", uint64(z.Counter())).
+		Func(func(line *zerolog.Event) {
+			if value != 0 {
+				line.Int(detail, value)
+			}
+		}).Msg(name)
 }
 
 func (e *Engine) traceSent(rd *replica.Ready) {
@@ -39,11 +45,7 @@ func (e *Engine) traceReceived(link zab.LinkID, messages []*zab.Message) {
 }
 
 func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
-	line := e.trace(from, to, m.Last)
-	if m.Leader != 0 {
-		line.Uint32("leader", uint32(m.Leader))
-	}
-	line.Msg(m.Kind.String())
+	e.trace(m.Kind.String(), from, to, m.Last, "leader", int(m.Leader))
 }
 
 // traceMessage logs the zxid that a message is about. A proposal is about its last record, as the acknowledgement
@@ -63,13 +65,9 @@ func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
 			about, records, run = r.Zxid, records+1, run[len(r.Raw):]
 		}
 	}
-	line := e.trace(from, to, about)
-	if records > 0 {
-		line.Int("records", records)
-	}
-	line.Msg(replica.KindName(m.Kind))
+	e.trace(replica.KindName(m.Kind), from, to, about, "records", records)
 }
 
 func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
-	e.trace(from, to, z).Msg("snapshot")
+	e.trace("snapshot", from, to, z, "", 0)
 }

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -36,10 +38,10 @@ cluster: nodes with their zxids, versions and times, ACLs, and sessions with the
 ephemeral nodes. Clients reconnect with their sessions and continue. Use the directory of
 the server with the highest zxid. If that server has a dataLogDir, add it with --logs.
 
-Otherwise read an export from FILE or standard input, and create its nodes below PATH,
-which must exist. Nodes that exist with other data are listed and stay as they are, unless
-you use --replace. Nothing is deleted. If an import is interrupted, run it again to
-continue.`,
+Otherwise read an export from FILE or standard input, and create its nodes at PATH,
+whose parent must exist. Nodes that exist with other data are listed and stay as they are,
+unless you use --replace. Nothing is deleted. Sequential creates go on after the imported
+nodes. If an import is interrupted, run it again to continue.`,
 		Example: `  zabkeeper import /var/lib/zookeeper localhost:2181
   zabkeeper export old:2181 | zabkeeper import new:2181
   zabkeeper import export.json localhost:2181/app`,
@@ -62,9 +64,15 @@ continue.`,
 				return console.Exit(console.StatusNoServers, err)
 			}
 			defer cluster.Close(im.k)
-			err = subtree.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
+			var counters subtree.Counters
+			err = counters.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
 				return im.apply(c.Context(), changes)
 			})
+			if !im.dry { // also for what was imported before a mistake
+				err = cmp.Or(err, counters.Raise(c.Context(), im.k, func(err error) {
+					_, _ = fmt.Fprintln(env.Stderr, "warning:", printable.Line(err.Error()))
+				}))
+			}
 			summary := "%d created, %d changed, %d different and kept\n"
 			if im.dry {
 				summary = "would create %d, change %d, and keep %d that are different\n"

@@ -24,7 +24,7 @@ type Change struct {
 	node    *input
 }
 
-// Compare reads exported nodes and calls fn for each one below root that is missing or has other
+// Compare reads exported nodes and calls fn for each one that is missing or has other
 // data. Access lists of existing nodes are not compared. fn may change the tree.
 func Compare(ctx context.Context, k *client.Client, root string, in io.Reader, fn func(*Change) error) error {
 	return CompareBatches(ctx, k, root, in, func(changes []*Change) error {
@@ -39,7 +39,11 @@ func Compare(ctx context.Context, k *client.Client, root string, in io.Reader, f
 
 // CompareBatches is like Compare, but calls fn with up to some hundred changes, for Apply.
 func CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	r := newReader(in)
+	return compareBatches(ctx, k, root, newReader(in), func(*input) {}, fn)
+}
+
+// compareBatches also calls read for every node of the input.
+func compareBatches(ctx context.Context, k *client.Client, root string, r *reader, read func(*input), fn func([]*Change) error) error {
 	for {
 		batch, end := r.batch()
 		if len(batch) == 0 {
@@ -49,6 +53,7 @@ func CompareBatches(ctx context.Context, k *client.Client, root string, in io.Re
 		var all sync.WaitGroup
 		limit := make(chan struct{}, concurrent)
 		for i, n := range batch {
+			read(n)
 			limit <- struct{}{}
 			all.Go(func() {
 				found[i], failed[i] = compare(ctx, k, root, n)
@@ -84,7 +89,7 @@ func compare(ctx context.Context, k *client.Client, root string, n *input) (*Cha
 	}
 	before, stat, err := k.Get(ctx, c.Path)
 	switch {
-	case errors.Is(err, client.ErrNoNode) && n.Path != "/":
+	case errors.Is(err, client.ErrNoNode):
 		c.Create = true
 		c.Access = n.ACL
 		for _, text := range n.ACL {

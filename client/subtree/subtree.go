@@ -1,5 +1,6 @@
 // Package subtree exports a subtree as a list of nodes, and compares such a list with a tree before
 // changing it. 'zabkeeper export', 'zabkeeper import' and the web page use it, with any ZooKeeper.
+// It also makes a subtree what it was in a backup; see Saved.
 //
 // An export is not a snapshot: each node is read at a slightly different time. Ephemeral nodes and
 // /zookeeper are left out.
@@ -59,7 +60,7 @@ func Export(ctx context.Context, k *client.Client, root string, fn func(*Node) e
 				}
 				for _, name := range names[i] {
 					child := strings.TrimSuffix(path, "/") + "/" + name
-					if join(root, child) != "/zookeeper" {
+					if join(root, child) != system {
 						next = append(next, child)
 					}
 				}

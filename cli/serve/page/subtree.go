@@ -49,9 +49,12 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		return nil, errImport
 	}
 	changes, ops := []*subtree.Change{}, client.Ops{}
-	err = subtree.Compare(ctx, c, query.Get("path"), textfile.NewStrictReader(bytes.NewReader(body)), func(change *subtree.Change) error {
-		changes = append(changes, change)
-		change.AddTo(&ops)
+	var counters subtree.Counters
+	err = counters.CompareBatches(ctx, c, query.Get("path"), textfile.NewStrictReader(bytes.NewReader(body)), func(batch []*subtree.Change) error {
+		changes = append(changes, batch...)
+		for _, change := range batch {
+			change.AddTo(&ops)
+		}
 		return nil
 	})
 	if err != nil {
@@ -69,6 +72,12 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if query.Get("apply") != digest {
 		return nil, errStale
 	}
-	_, err = c.Multi(ctx, &ops)
-	return nil, err
+	if _, err = c.Multi(ctx, &ops); err != nil {
+		return nil, err
+	}
+	var low error
+	if err := counters.Raise(ctx, c, func(err error) { low = fmt.Errorf("the nodes were imported, but %w", err) }); err != nil {
+		return nil, err
+	}
+	return nil, low
 }

@@ -1,0 +1,110 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// sequenceOf returns the number at the end of a name, if it looks like that of a sequential node.
+func sequenceOf(name string) (number int64, ok bool) {
+	const digits = 10
+	if len(name) < digits {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(name[len(name)-digits:], 10, 31)
+	return int64(n), err == nil
+}
+
+// counterOf returns the number that a node's next sequential child gets. Cversion counts creations and deletions, and may have wrapped.
+func counterOf(stat *client.Stat) int64 {
+	return int64((uint32(stat.Cversion) + uint32(stat.NumChildren)) / 2)
+}
+
+// filler is the name of the child that raise creates and deletes.
+const filler = ".counter"
+
+// raise makes a node's counter of sequential children at least next. No request sets it, but every create adds one, so raise creates
+// and deletes a child in one transaction. Only watches notice that.
+func raise(ctx context.Context, k *client.Client, parent string, next int64) error {
+	const bytesOfPair = 80 // without the paths
+	child := path.Join(parent, filler)
+	for lost := 0; ; {
+		stat, found, err := k.Exists(ctx, parent)
+		if err == nil && (!found || counterOf(&stat) >= next) {
+			return nil
+		}
+		if err == nil {
+			var ops client.Ops
+			for range min(next-counterOf(&stat), 1+batchBytesMax/int64(bytesOfPair+2*len(child))) {
+				ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
+			}
+			_, err = k.Multi(ctx, &ops)
+		}
+		if lost++; err == nil {
+			lost = 0
+		} else if !errors.Is(err, client.ErrConnectionLoss) || lost == lostMax {
+			return err
+		}
+	}
+}
+
+// lostMax is how often in a row a request may lose its connection. A server also hangs up on a request that is too long for it.
+const lostMax = 10
+
+// Counters makes sequential creates go on after imported nodes. Without it, a queue's next entry would get the name of an imported
+// one, and fail for ever. The zero value is ready to use.
+type Counters struct {
+	next map[string]int64 // by parent
+}
+
+const (
+	// guessedMax limits how far Counters goes for a name, which may end with ten digits for another reason.
+	guessedMax = 10_000_000
+	// timesFrom is where such numbers are times in seconds.
+	timesFrom = 1_000_000_000
+)
+
+// CompareBatches is the function of that name. It also notes the sequential nodes of the input, whether or not they are new.
+func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
+	return compareBatches(ctx, k, root, newReader(in), func(n *input) {
+		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timesFrom {
+			if c.next == nil {
+				c.next = map[string]int64{}
+			}
+			parent := join(root, path.Dir(n.Path))
+			c.next[parent] = max(c.next[parent], number+1)
+		}
+	}, fn)
+}
+
+// Raise raises the counters above the nodes that were noted. If it cannot raise one, it calls warn and goes on.
+func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)) error {
+	for _, parent := range slices.Sorted(maps.Keys(c.next)) {
+		next := c.next[parent]
+		stat, _, err := k.Exists(ctx, parent)
+		if err != nil {
+			return err
+		}
+		if next-counterOf(&stat) > guessedMax {
+			err = fmt.Errorf("the limit is %d steps", guessedMax)
+		} else {
+			err = raise(ctx, k, parent, next)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			warn(fmt.Errorf("the counter of %s was not raised to %d, so new sequential children will sort before the imported ones, "+
+				"and may collide with them: %w", parent, next, err))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package subtree_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+type fixture struct {
+	*testing.T
+	k *client.Client
+}
+
+func start(t *testing.T) fixture {
+	k, err := client.Dial(t.Context(), client.Options{Servers: []string{embedded.Start(t)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = k.Close(t.Context()) })
+	return fixture{t, k}
+}
+
+func (f fixture) create(path, data string, mode client.CreateMode) string {
+	f.Helper()
+	made, err := f.k.Create(f.Context(), path, []byte(data), client.CreateOptions{Mode: mode, Parents: true})
+	if err != nil {
+		f.Fatal(err)
+	}
+	return made
+}
+
+func (f fixture) export(root string) string {
+	f.Helper()
+	var b bytes.Buffer
+	if err := subtree.Export(f.Context(), f.k, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}); err != nil {
+		f.Fatal(err)
+	}
+	return b.String()
+}
+
+// restore returns what was done, sorted.
+func (f fixture) restore(root string, dry bool, nodes ...wire.MirrorNode) string {
+	f.Helper()
+	saved, err := subtree.Save(func(yield func(*wire.MirrorNode) bool) {
+		for _, n := range nodes {
+			if n.ACL.Len() == 0 {
+				n.ACL = wire.NewACLs(wire.WorldAnyone(wire.PermAll))
+			}
+			yield(&n)
+		}
+	}, root)
+	if err != nil {
+		f.Fatal(err)
+	}
+	var did []string
+	if err := saved.Restore(f.Context(), f.k, dry, func(a subtree.Action, path string) { did = append(did, fmt.Sprint(a, " ", path)) }); err != nil {
+		f.Fatal(err)
+	}
+	slices.Sort(did)
+	return strings.Join(did, ", ")
+}
+
+func node(path, data string, counter int64) wire.MirrorNode {
+	return wire.MirrorNode{Path: []byte(path), Data: []byte(data), Created: counter}
+}
+
+func TestRestore(t *testing.T) {
+	f := start(t)
+	f.create("/apple", "untouched", client.ModePersistent)
+	f.create("/app/config", "bad", client.ModePersistent)
+	f.create("/app/new/deep", "", client.ModePersistent)
+	f.create("/app/lock/holder", "", client.ModeEphemeral)
+	f.create("/app/leader", "live", client.ModeEphemeral)
+	_, _, changed, err := f.k.GetW(t.Context(), "/app/config")
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, owned := node("/app/config", "good", 0), node("/app/owned", "", 0)
+	config.ACL, owned.Kind = wire.NewACLs(wire.WorldAnyone(wire.PermRead|wire.PermAdmin)), wire.NodeEphemeral
+	nodes := []wire.MirrorNode{node("/", "root", 2), node("/app", "", 4), config, node("/app/leader", "old", 1), node("/app/leader/x", "", 0), owned,
+		node("/app/queue", "", 5000), node("/app/queue/job-0000004990", "a", 0), node("/app/queue/job-0000004991", "b", 0),
+		node("/app/used", "", 900_000_000), node("/apple", "old", 0), node("/other", "", 0)}
+	const kept = "keep /app/leader, keep /app/lock, keep /app/lock/holder"
+	const want = "counter /app/used, create /app/queue, create /app/queue/job-0000004990, create /app/queue/job-0000004991, create /app/used, " +
+		"delete /app/new, delete /app/new/deep, " + kept + ", set /app/config, setAcl /app/config"
+	before := f.export("/")
+	if got := f.restore("/app", true, nodes...); got != want || f.export("/") != before {
+		t.Errorf("a dry run: %s\nleaves %s", got, f.export("/"))
+	}
+	if got := f.restore("/app", false, nodes...); got != want {
+		t.Errorf("did: %s", got)
+	}
+	if e := <-changed; e.Type != wire.EventNodeDataChanged {
+		t.Errorf("the watch got %+v", e)
+	}
+	if got := f.restore("/app", false, nodes...); got != "counter /app/used, "+kept {
+		t.Errorf("a second run did: %s", got)
+	}
+	if all := f.export("/"); !strings.Contains(all, "untouched") || strings.Contains(all, "/other") || strings.Contains(all, "root") {
+		t.Errorf("the rest of the tree has changed: %s", all)
+	}
+	if next := f.create("/app/queue/job-", "", client.ModePersistentSequential); next != "/app/queue/job-0000005000" {
+		t.Errorf("the queue goes on with %s", next)
+	}
+}
+
+func TestRestoreCreatesParents(t *testing.T) {
+	f := start(t)
+	nodes := []wire.MirrorNode{node("/", "", 1), node("/a", "", 900), node("/a/other", "", 0), node("/a/n-0000000700", "", 1000)}
+	for i := range 600 {
+		nodes = append(nodes, node(fmt.Sprintf("/a/n-0000000700/%010d", 400+i), "", 0))
+	}
+	if got := f.restore("/a/n-0000000700", false, nodes...); strings.Count(got, "create") != 602 {
+		t.Errorf("did: %s", got)
+	}
+	for prefix, last := range map[string]string{"/a/n-": "0000000700", "/a/n-0000000700/": "0000000999"} {
+		if next := f.create(prefix, "", client.ModePersistentSequential); next <= prefix+last {
+			t.Errorf("%s comes after %s", next, last)
+		}
+	}
+}
+
+// TestRestoreBesideOtherClients changes the tree between what Restore reads and what it writes.
+func TestRestoreBesideOtherClients(t *testing.T) {
+	f := start(t)
+	f.create("/app/extra", "", client.ModePersistent)
+	f.create("/app/gone", "bad", client.ModePersistent)
+	f.create("/app/z", "", client.ModeEphemeral)
+	nodes := []wire.MirrorNode{node("/", "", 0), node("/app", "", 0), node("/app/back", "good", 0), node("/app/gone", "good", 0), node("/app/z", "", 0)}
+	saved, err := subtree.Save(func(yield func(*wire.MirrorNode) bool) {
+		for _, n := range nodes {
+			n.ACL = wire.NewACLs(wire.WorldAnyone(wire.PermAll))
+			yield(&n)
+		}
+	}, "/app")
+	if err != nil {
+		t.Fatal(err)
+	}
+	did := map[string]subtree.Action{}
+	err = saved.Restore(t.Context(), f.k, false, func(a subtree.Action, path string) {
+		if did[path] = a; path == "/app/z" { // the other writes still wait
+			f.create("/app/back", "bad", client.ModePersistent)
+			if err := f.k.Delete(t.Context(), "/app/gone", client.AnyVersion); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	want := map[string]subtree.Action{"/app/back": subtree.Created, "/app/gone": subtree.Created, "/app/z": subtree.Kept, "/app/extra": subtree.Deleted}
+	if all := f.export("/app"); err != nil || !maps.Equal(did, want) || strings.Count(all, "good") != 2 {
+		t.Errorf("did %v, %v; the tree has %s", did, err, all)
+	}
+}
+
+func TestImportedQueueGoesOn(t *testing.T) {
+	f := start(t)
+	const export = `{"path":"/"} {"path":"/q"} {"path":"/q/job-0000000003"} {"path":"/q/job-0000000007"}
+		{"path":"/times"} {"path":"/times/at-1790000000"} {"path":"/ids"} {"path":"/ids/0500000000"}`
+	var counters subtree.Counters
+	err := counters.CompareBatches(t.Context(), f.k, "/app", strings.NewReader(export), func(changes []*subtree.Change) error {
+		_, err := subtree.Apply(t.Context(), f.k, changes)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var warnings []error
+	if err := counters.Raise(t.Context(), f.k, func(err error) { warnings = append(warnings, err) }); err != nil {
+		t.Fatal(err)
+	}
+	if len(warnings) != 1 || !strings.Contains(warnings[0].Error(), "/app/ids") {
+		t.Errorf("warnings: %v", warnings)
+	}
+	if next := f.create("/app/q/job-", "", client.ModePersistentSequential); next != "/app/q/job-0000000008" {
+		t.Errorf("the queue goes on with %s", next)
+	}
+}

@@ -3,7 +3,9 @@ package operate
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -38,11 +40,19 @@ credentials and the region come from the environment, such as AWS_ACCESS_KEY_ID,
 }
 
 func newBackupListCommand(env *cluster.Environment) *cobra.Command {
-	return &cobra.Command{
+	var ageMax time.Duration
+	c := &cobra.Command{
 		Use:   "list FOLDER",
 		Short: "List the backups in a folder, the newest first",
-		Args:  expect(folderArgument),
+		Long: `List the backups in a folder, the newest first. A backup has every write that was
+acknowledged before the time in the column CURRENT AS OF. With --max-age, the exit status
+is 1 unless a backup is that current, so that you can alert on it.`,
+		Example: "  zabkeeper backup list --max-age 5m /backups",
+		Args:    expect(folderArgument),
 		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("max-age") && ageMax <= 0 {
+				return errors.New("--max-age must be positive, such as 5m")
+			}
 			folder, err := backup.Open(args[0], sayBackup(env))
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
@@ -53,13 +63,22 @@ func newBackupListCommand(env *cluster.Environment) *cobra.Command {
 				return console.Exit(console.StatusFailed, err)
 			}
 			w := tabwriter.NewWriter(env.Stdout, 0, 0, 2, ' ', 0)
-			_, _ = fmt.Fprintln(w, "BACKUP\tMADE\tSIZE\tLAST ZXID")
+			_, _ = fmt.Fprintln(w, "BACKUP\tMADE\tSIZE\tLAST ZXID\tCURRENT AS OF")
 			for _, k := range list {
-				_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", k.Address, backup.FormatTime(k.Made), console.ByteText(k.Bytes), k.Zxid)
+				current := "unknown"
+				if !k.Current.IsZero() {
+					current = backup.FormatTime(k.Current)
+				}
+				_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Address, backup.FormatTime(k.Made), console.ByteText(k.Bytes), k.Zxid, current)
 			}
-			return w.Flush()
+			if err := w.Flush(); err != nil || ageMax == 0 || slices.ContainsFunc(list, func(k backup.Kept) bool { return time.Since(k.Current) <= ageMax }) {
+				return err
+			}
+			return console.Failed(fmt.Errorf("no backup in %s was current within the last %s; see the messages of 'backup create'", args[0], ageMax))
 		},
 	}
+	c.Flags().DurationVar(&ageMax, "max-age", 0, "fail unless a backup was current within this time")
+	return c
 }
 
 func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
@@ -104,7 +123,7 @@ func newBackupShowCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "show BACKUP",
 		Short: "Print what is in a backup, or in a data directory, as JSON",
 		Long: `Print every znode with all its numbers, a line each and parents first. With the data
-directory of a server it is the state as of its last committed transaction; the server
+directory of a server it is the state as of the last transaction in its log; the server
 may be running. 'zabkeeper history' prints the transactions themselves.`,
 		Args: expect(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {

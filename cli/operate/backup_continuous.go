@@ -21,6 +21,7 @@ type archiver struct {
 	*backupMaker
 	follower *serve.Follower
 	data     string // directory of the follower
+	currency currency
 
 	current *archive
 	next    *archive   // takes the place of current when the folder has it
@@ -70,13 +71,19 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastTime, cancel) })()
 
-	first := a.add(ctx, last)
+	first := a.add(ctx, last, true)
 	if first.err != nil {
 		return first.err
 	}
 	a.current = first.archive
 	a.current.Explain()
-	err = a.run(ctx, last)
+	a.currency.note(backup.Proof{Zxid: first.Zxid, At: first.Current})
+	running, stop := context.WithCancel(ctx)
+	var confirming sync.WaitGroup
+	confirming.Go(func() { a.follower.KeepConfirming(running, a.currency.note) })
+	err = a.run(running, last)
+	stop()
+	confirming.Wait()
 	if a.adding != nil {
 		if late := <-a.adding; late.err == nil {
 			a.next = late.archive
@@ -97,6 +104,9 @@ func (a *archiver) run(ctx, last context.Context) error {
 		}
 		select {
 		case <-second.C:
+			if err := a.checkCurrency(ctx); err != nil {
+				return err
+			}
 		case <-due.C:
 			if a.next != nil {
 				due.Reset(addAgain) // the folder has not taken the last one yet
@@ -128,15 +138,23 @@ func (a *archiver) addNext(ctx, last context.Context, torn bool) added {
 			return added{err: err}
 		}
 	}
-	return a.add(ctx, last)
+	return a.add(ctx, last, false)
 }
 
-// add writes a backup to which transactions can be added.
-func (a *archiver) add(ctx, last context.Context) added {
-	state, err := serve.LoadRunning(ctx, a.data, a.follower.Applied())
+// add writes a backup to which transactions can be added, as soon as a quorum has confirmed that the follower is current.
+func (a *archiver) add(ctx, last context.Context, first bool) added {
+	proof, err := a.follower.Confirm(ctx)
 	if err != nil {
 		return added{err: err}
 	}
+	state, err := serve.LoadRunning(ctx, a.data, proof.Zxid)
+	if err == nil && first { // the follower stays with its cluster
+		_, err = a.check(ctx, state)
+	}
+	if err != nil {
+		return added{err: err}
+	}
+	state.Confirmed = proof.At
 	begun, err := a.folder.Begin(last, state)
 	if err != nil {
 		return added{err: err}
@@ -147,11 +165,15 @@ func (a *archiver) add(ctx, last context.Context) added {
 // follow archives what is new, and goes on with the next backup if it can. It returns false if the current backup
 // cannot go on, because its folder has failed for too long.
 func (a *archiver) follow(last context.Context) (whole bool) {
+	proof := a.currency.latest()
 	for _, to := range []*archive{a.current, a.next} {
 		if to == nil || to.torn {
 			continue
 		}
 		err := to.Follow(a.follower, waitingMax)
+		if err == nil {
+			err = to.Confirm(proof.Proof)
+		}
 		to.torn = errors.Is(err, wal.ErrTrimmed)
 		a.report(to, err)
 		if !to.printed && to.Sent() != 0 {
@@ -190,7 +212,7 @@ func (a *archive) end() zxid.Zxid {
 func (a *archiver) report(to *archive, err error) {
 	switch {
 	case to.torn && to == a.current:
-		sayBackup(a.env)(fmt.Sprintf("the folder has failed for so long that transactions after %s are lost; a new backup begins", to.Last()))
+		sayBackup(a.env)(fmt.Sprintf("the folder or the cluster was out of reach for so long that transactions after %s are not archived; a new backup begins", to.Last()))
 	case err != nil && time.Since(a.said) > time.Minute:
 		a.said = time.Now()
 		sayBackup(a.env)(fmt.Sprintf("new transactions are not archived, but the follower keeps some time of them: %v; trying again", err))
@@ -206,9 +228,12 @@ func (a *archiver) finish(ctx, last context.Context) error {
 	defer cancel()
 	var err error
 	if ctx.Err() != nil {
-		err = a.follower.AwaitEverything(last)
-		for end := a.follower.Applied(); err == nil && a.current.Last() < end; time.Sleep(time.Millisecond) {
-			a.follow(last) // the follower's disk may not have them yet
+		var proof backup.Proof
+		if proof, err = a.follower.Confirm(last); err == nil {
+			a.currency.note(proof)
+		}
+		for a.follow(last); err == nil && a.current.Last() < proof.Zxid; a.follow(last) {
+			time.Sleep(time.Millisecond) // the follower's disk may not have them yet
 			err = last.Err()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -40,14 +41,14 @@ func newBackupCreateCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "create FOLDER [HOST:PORT[,HOST:PORT...]]",
 		Short: "Add a backup to a folder, once, on a schedule or continuously",
 		Long: `Add a backup to a folder. It holds everything that the cluster had acknowledged before
-the command began.
+the command began, which a quorum confirms. Without that, nothing is written or deleted.
 
 With --continuous, the command keeps running and also archives every transaction within a
 second, so that you can restore the state as of any time.
 
 Run this command on the machine of a server that was started without a node table: no
 other machine can follow it. For a server that does not run, name its data directory with
---data.`,
+--data; that backup has the time of the directory's last transaction as its name.`,
 		Example: `  zabkeeper backup create /backups 10.0.0.1:2181
   zabkeeper backup create --every 1h --keep 48 /backups 10.0.0.1:2181
   zabkeeper backup create --continuous --keep 30 s3://backups/production 10.0.0.1:2181
@@ -116,6 +117,16 @@ func (m *backupMaker) create(ctx context.Context) error {
 	state, err := m.load(ctx)
 	if err != nil {
 		return err
+	}
+	list, err := m.check(ctx, state)
+	if err != nil {
+		return err
+	}
+	// No quorum vouches for a data directory. If its server is dead, copies of one state would displace the other backups.
+	if i := slices.IndexFunc(list, func(k backup.Kept) bool { return k.Has(state) }); i >= 0 && m.data != "" {
+		sayBackup(m.env)(fmt.Sprintf("%s has not changed since %s, and the folder has that state; nothing is added", m.data, backup.FormatTime(state.At)))
+		m.made(list[i], state.Tree.NodeCount())
+		return nil
 	}
 	k, err := m.folder.Add(ctx, state)
 	if err != nil {

@@ -2,6 +2,9 @@ package operate
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -23,8 +26,29 @@ func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
 	if err != nil {
 		return l, err
 	}
-	if err := f.Close(); err != nil {
+	proof, err := f.Confirm(ctx)
+	if err = errors.Join(err, f.Close()); err != nil { // first, so that there is only one tree in memory
 		return l, err
 	}
-	return backup.LoadCommitted(data)
+	if l, err = backup.LoadCommitted(data); err == nil && l.Zxid < proof.Zxid {
+		err = fmt.Errorf("the follower's files end at %s, before %s; try again", l.Zxid, proof.Zxid)
+	}
+	l.Confirmed = proof.At
+	return l, err
+}
+
+// check returns the folder's backups, and an error if a backup of the state could displace those of a lost cluster.
+func (m *backupMaker) check(ctx context.Context, state backup.Loaded) ([]backup.Kept, error) {
+	list, err := m.folder.List(ctx)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err = state.Follows(list); err != nil && m.every == 0 && m.keep == 0 {
+		sayBackup(m.env)(fmt.Sprintf("warning: %v; name the backup when you restore one", backup.ErrOtherCluster))
+		return list, nil
+	}
+	return list, err
 }

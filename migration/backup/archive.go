@@ -35,6 +35,7 @@ type Archive struct {
 	Kept
 	folder *Folder
 	chain  uint64 // at the snapshot
+	marked mark   // the latest one
 	recs   []record.Record
 	sender *sender // nil for a directory
 
@@ -49,7 +50,7 @@ func (f *Folder) Begin(ctx context.Context, l Loaded) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{Kept: k, folder: f, chain: l.Chain}
+	a := &Archive{Kept: k, folder: f, chain: l.Chain, marked: k.mark()}
 	if err := a.open(); err != nil {
 		return nil, err
 	}

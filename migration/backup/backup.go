@@ -8,7 +8,8 @@
 // holds the backups of a cluster, on this machine or in an S3-compatible store.
 //
 // All times are in the backup itself, because copying it may change the times of its files. They are
-// those of the cluster's leader, and this package writes them in UTC.
+// those of the cluster's leader, and this package writes them in UTC. A backup yields the state as of
+// a time only if a later transaction or a Proof shows that nothing is missing.
 package backup
 
 import (
@@ -54,6 +55,9 @@ func save(dir string, l Loaded) (snapshot.Info, error) {
 	if err := vfs.WriteFile(fsys, filepath.Join(folder, timeName(info.Zxid)), []byte(FormatTime(l.At)+"\n")); err != nil {
 		return info, err
 	}
+	if err := vfs.WriteFile(fsys, filepath.Join(folder, l.mark().String()), markContent); err != nil {
+		return info, err
+	}
 	// Earlier versions look only at the time of the file.
 	return info, errors.Join(os.Chtimes(filepath.Join(folder, info.Name), l.At, l.At), fsys.SyncDir(dir))
 }
@@ -64,6 +68,10 @@ type Loaded struct {
 	// At is when the last transaction was ordered, or, where there is no log, when the snapshot
 	// was written.
 	At time.Time
+	// Confirmed is a time at which a quorum confirmed that the state is current; see Proof. The maker of a backup sets it.
+	Confirmed time.Time
+	// Highest is the highest zxid of the backups beside the one that Read took the state from, or 0.
+	Highest zxid.Zxid
 	// ended: the log has no transaction after the time that was asked for.
 	ended bool
 }
@@ -72,7 +80,7 @@ type Loaded struct {
 // all that the server would recover if it led its cluster: that includes writes that were in flight.
 func Load(dir string, until time.Time) (Loaded, error) {
 	l, times, err := source{dir: dir}.load(until)
-	if err == nil && l.ended && until.After(times.last) {
+	if err == nil && l.ended && !times.reach(until) {
 		err = &OutsideError{dir, until, times.first, times.last}
 	}
 	return l, err

@@ -104,8 +104,14 @@ type Kept struct {
 	Made    time.Time
 	Zxid    zxid.Zxid // of its snapshot
 	Bytes   int64
+	// Current is the latest time up to which the backup is known to have every write; zero for those of versions before 0.4.0.
+	Current time.Time
 	name    string
+	cluster string    // see mark; empty if Current is zero
+	reach   zxid.Zxid // as of Current
 }
+
+func (k *Kept) mark() mark { return mark{Proof{k.reach, k.Current}, k.cluster} }
 
 // layout names backups so that they sort by time.
 const layout = "2006-01-02T15-04-05Z"
@@ -116,7 +122,7 @@ func IsName(name string) bool {
 	return err == nil
 }
 
-// Add writes a state as a new backup.
+// Add writes a state as a new backup. Its name is the time at which the state was last known to be current.
 func (f *Folder) Add(ctx context.Context, l Loaded) (Kept, error) {
 	k, err := f.write(ctx, l)
 	if err != nil || f.bucket == nil {
@@ -127,6 +133,9 @@ func (f *Folder) Add(ctx context.Context, l Loaded) (Kept, error) {
 
 // write writes a state as a new backup on this machine.
 func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
+	if err := l.Complete(); err != nil {
+		return Kept{}, err
+	}
 	part, remove, err := f.Unfinished()
 	if err != nil {
 		return Kept{}, err
@@ -137,13 +146,10 @@ func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
 		return Kept{}, err
 	}
 	// Nothing in a backup is later than its name, so a restore to a time can choose by name.
-	made := time.Now()
-	if l.At.After(made) {
-		made = l.At
-	}
-	made = made.Add(time.Second - 1).UTC().Truncate(time.Second)
+	m := l.mark()
+	made := m.At.Add(time.Second - 1).UTC().Truncate(time.Second)
 	for ; ; made = made.Add(time.Second) { // several machines may make backups at the same time
-		k := Kept{Made: made, Zxid: l.Zxid, Bytes: info.Bytes, name: made.Format(layout)}
+		k := Kept{Made: made, Zxid: l.Zxid, Bytes: info.Bytes, Current: m.At, name: made.Format(layout), cluster: m.cluster, reach: l.Zxid}
 		k.Address = f.address + "/" + k.name
 		if f.bucket != nil {
 			if taken, err := f.bucket.list(ctx, k.name+"/"); err != nil {
@@ -160,9 +166,9 @@ func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
 	}
 }
 
-// send stores the snapshot of a backup. The time comes first, because a backup with a snapshot is listed.
+// send stores the snapshot of a backup. The times come first, because a backup with a snapshot is listed.
 func (f *Folder) send(ctx context.Context, forever bool, k Kept) error {
-	for _, name := range []string{timeName(k.Zxid), snapshot.Name(k.Zxid)} {
+	for _, name := range []string{timeName(k.Zxid), k.mark().String(), snapshot.Name(k.Zxid)} {
 		file := path.Join(k.name, snapshots, name)
 		if err := f.bucket.putFile(ctx, forever, file, filepath.Join(f.dir, filepath.FromSlash(file))); err != nil {
 			return err
@@ -198,6 +204,9 @@ func (f *Folder) list(ctx context.Context) (list, remains []Kept, err error) {
 		k.Bytes += size
 		if z, ok := snapshot.ParseName(path.Base(rest)); ok {
 			k.Zxid = z
+		}
+		if m, ok := parseMark(path.Base(rest)); ok && m.At.After(k.Current) {
+			k.Current, k.cluster, k.reach = m.At, m.cluster, m.Zxid
 		}
 	}
 	for _, k := range found {

@@ -100,7 +100,7 @@ func TestFolder(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		s := storetest.Start(t)
 		testFolder(t, "s3://bucket/some/prefix")
-		if s.Puts > 10 || len(s.Replaced) > 0 { // three snapshots with their times, and the logs of two
+		if s.Puts > 13 || len(s.Replaced) > 0 { // three snapshots with their times and marks, and the logs of two
 			t.Errorf("the store has received %d files, and %v again", s.Puts, s.Replaced)
 		}
 	})

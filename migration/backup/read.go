@@ -33,14 +33,18 @@ func Read(ctx context.Context, address string, until time.Time, say func(string)
 		if err != nil {
 			return l, err
 		}
-		return Load(dir, until)
+		l, err = Load(dir, until)
+		l.Highest = f.highest(ctx)
+		return l, err
 	}
 	list, err := f.List(ctx)
 	switch {
 	case err != nil:
 		return l, err
 	case len(list) > 0:
-		return f.read(ctx, list, until)
+		l, err = f.read(ctx, list, until)
+		l.Highest = highestOf(list)
+		return l, err
 	case f.bucket != nil:
 		return l, fmt.Errorf("%s holds no backup: %w", address, fs.ErrNotExist)
 	}
@@ -71,7 +75,7 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (l Load
 		return l, err
 	}
 	// What was ordered shortly before the next backup may be only in that one's log.
-	for i := from - 1; i >= 0 && l.ended && until.After(times.last); i-- {
+	for i := from - 1; i >= 0 && l.ended && !times.reach(until); i-- {
 		if dir, err = f.fetch(ctx, list[i].name); err != nil {
 			return l, err
 		}
@@ -87,9 +91,9 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (l Load
 		if err != nil {
 			return l, err
 		}
-		times.last = latest(l.At, list[i].Made)
+		times.last = latest(l.At, provenUntil(dir, l.Zxid))
 	}
-	if l.ended && until.After(times.last) {
+	if l.ended && !times.reach(until) {
 		return l, f.outside(ctx, list, until)
 	}
 	return l, nil
@@ -101,11 +105,11 @@ func (f *Folder) outside(ctx context.Context, list []Kept, until time.Time) erro
 	if err != nil {
 		return err
 	}
-	newest, err := Load(dir, time.Time{})
+	_, newest, err := source{dir: dir}.load(time.Time{})
 	if err != nil {
 		return err
 	}
-	return &OutsideError{f.address, until, list[len(list)-1].Made, latest(newest.At, list[0].Made)}
+	return &OutsideError{f.address, until, list[len(list)-1].Made, latest(newest.last, list[len(list)-1].Made)}
 }
 
 func latest(a, b time.Time) time.Time {

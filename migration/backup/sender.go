@@ -24,12 +24,18 @@ type sender struct {
 	last    zxid.Zxid // the last transaction in the store
 	at      time.Time // when last was ordered
 	ending  bool
+	// newest is the latest mark, next the one that waits for its transactions to be stored, and marked the time of the last one that was.
+	newest, next mark
+	marked       time.Time
 }
+
+// markEvery is how often a store is told that the backup is current.
+const markEvery = 30 * time.Second
 
 func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &sender{archive: a, ended: make(chan struct{}), cancel: cancel, news: make(chan struct{}, 1),
-		storing: true, last: a.Zxid, at: at}
+		storing: true, last: a.Zxid, at: at, marked: a.Current}
 	go func() {
 		defer close(s.ended)
 		if a.folder.send(ctx, true, a.Kept) != nil {
@@ -54,10 +60,14 @@ func pace(first time.Duration, objects int) time.Duration {
 // sendNext waits for transactions and stores them. It returns false at the end.
 func (s *sender) sendNext(ctx context.Context) bool {
 	for {
+		ending := s.isEnding() // first, because the last transactions and mark come before it
+		if !s.sendMark(ctx) {
+			return false
+		}
 		if records := s.read(); len(records) > 0 {
 			return s.send(ctx, records)
 		}
-		if s.isEnding() {
+		if ending {
 			return false
 		}
 		select {
@@ -66,6 +76,30 @@ func (s *sender) sendNext(ctx context.Context) bool {
 			return false
 		}
 	}
+}
+
+func (s *sender) confirm(m mark) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest = m; s.next.At.Sub(s.marked) < markEvery {
+		s.next = m
+	}
+	s.notify()
+}
+
+// sendMark stores a mark if one is due, and the store has its transactions.
+func (s *sender) sendMark(ctx context.Context) bool {
+	s.mu.Lock()
+	m, pause := s.next, markEvery
+	if s.ending {
+		m, pause = s.newest, time.Millisecond
+	}
+	due := m.Zxid <= s.last && m.At.Sub(s.marked) >= pause
+	if due {
+		s.marked = m.At
+	}
+	s.mu.Unlock()
+	return !due || s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshots, m.String()), markContent) == nil
 }
 
 // read returns the next transactions for the store.

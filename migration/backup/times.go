@@ -23,7 +23,7 @@ type OutsideError struct {
 }
 
 func (e *OutsideError) Error() string {
-	what := "its last transaction is older: omit the time to get the newest state, or choose one"
+	what := "it is not known to be current up to then: omit the time to get the newest state, or choose one"
 	if e.At.Before(e.First) {
 		what = "it does not go back so far: choose a time"
 	}
@@ -35,7 +35,11 @@ type timeline struct {
 	snapshots   []time.Time // of their states
 	first, last time.Time
 	whole       time.Time // after an error, the log is good up to here
+	named       time.Time // the name of a backup, which stands for its state
 }
+
+// reach reports whether the newest state is that as of a time, if no transaction is later.
+func (t *timeline) reach(until time.Time) bool { return !until.After(t.last) || until.Equal(t.named) }
 
 // timeName returns the name of the file with the time of a snapshot's state.
 func timeName(z zxid.Zxid) string { return vfs.NumberedName("time.", uint64(z)) }
@@ -46,8 +50,9 @@ func readTimes(from source, list []snapshot.Info) (t timeline, err error) {
 	t.snapshots = make([]time.Time, len(list))
 	next := make([]time.Time, len(list)) // when the first transaction after each snapshot was ordered
 	oldest := len(list) - 1
-	at := oldest
+	at, end := oldest, zxid.Zxid(0)
 	base, err := from.eachRecord(func(r record.Record) error {
+		end = r.Zxid
 		ordered, ok := orderedAt(r)
 		if !ok {
 			return nil
@@ -74,11 +79,9 @@ func readTimes(from source, list []snapshot.Info) (t timeline, err error) {
 		t.first = t.snapshots[oldest]
 	}
 	if len(list) > 0 {
-		t.last = latest(t.last, t.snapshots[0])
+		t.last = latest(latest(t.last, t.snapshots[0]), provenUntil(dir, max(end, list[0].Zxid)))
 	}
-	if made, err := time.Parse(layout, filepath.Base(dir)); err == nil {
-		t.last = latest(t.last, made)
-	}
+	t.named, _ = time.Parse(layout, filepath.Base(dir)) // a data directory has another name
 	return t, err
 }
 

@@ -179,7 +179,7 @@ func TestNoRightToDelete(t *testing.T) {
 	if deleted, err := f.Prune(t.Context(), 2); err != nil || len(deleted) != 3 {
 		t.Errorf("deleted %v, %v; want 3 backups", deleted, err)
 	}
-	if list, err := f.List(t.Context()); err != nil || len(list) != 2 || len(s.Objects) != 4 {
+	if list, err := f.List(t.Context()); err != nil || len(list) != 2 || len(s.Objects) != 6 {
 		t.Errorf("%v are left, %v", slices.Sorted(maps.Keys(s.Objects)), err)
 	}
 }

@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// TestOnlyProvenTimesAreRestored: the cluster writes for five seconds, and is idle until second 100. Then it is out of reach.
+func TestOnlyProvenTimesAreRestored(t *testing.T) {
+	storetest.Start(t)
+	for _, address := range []string{t.TempDir(), "s3://bucket/prefix"} {
+		h := &history{start: time.Now().Truncate(time.Second).Add(-time.Hour), applied: 5}
+		for range 6 {
+			h.create()
+		}
+		f, err := Open(address, logTo(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		first := h.state(3)
+		first.Confirmed = h.at(3).Add(time.Millisecond)
+		a, err := f.Begin(t.Context(), first)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = errors.Join(a.Follow(h, 1<<30), a.Confirm(Proof{h.records[4].Zxid, h.at(50)}), a.Confirm(Proof{h.records[4].Zxid, h.at(100)}),
+			a.Confirm(Proof{h.records[5].Zxid, h.at(200)}), // of a transaction that the archive lacks
+			a.Close(t.Context()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l, err := Read(t.Context(), address, h.at(100), logTo(t)); err != nil || l.Zxid != h.records[4].Zxid || l.Highest != l.Zxid {
+			t.Errorf("%s as of a proven time: %+v, %v", address, l, err)
+		}
+		_, err = Read(t.Context(), address, h.at(101), logTo(t))
+		if o, ok := errors.AsType[*OutsideError](err); !ok || !o.Last.Equal(h.at(100)) {
+			t.Errorf("%s as of a later time: %v", address, err)
+		}
+		if list, err := f.List(t.Context()); err != nil || len(list) != 1 || !list[0].Current.Equal(h.at(100)) || !list[0].Made.Equal(h.at(4)) {
+			t.Errorf("%s has %+v, %v", address, list, err)
+		}
+	}
+}
+
+// TestNamesProveNothing: earlier versions went on writing backups after they had lost their cluster.
+func TestNamesProveNothing(t *testing.T) {
+	h, dir := &history{start: time.Now().Truncate(time.Second)}, t.TempDir()
+	h.create()
+	h.create()
+	for _, second := range []int{10, 20} {
+		if _, err := save(dir+"/"+h.at(second).UTC().Format(layout), h.state(2)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := Read(t.Context(), dir, h.at(15), logTo(t)); err == nil {
+		t.Error("there is a state as of a time between two backups")
+	}
+	if _, err := Read(t.Context(), dir, h.at(20), logTo(t)); err != nil {
+		t.Errorf("a backup's name is not its time: %v", err)
+	}
+}
+
+func TestBackupsOfAnotherCluster(t *testing.T) {
+	h := &history{start: time.Now()}
+	h.create()
+	l := h.state(1)
+	for _, tt := range []struct {
+		cluster       string
+		newest, state zxid.Epoch
+		follows       bool
+	}{{l.mark().cluster, 5, 4, true}, {"lost", 1, 3, false}, {"lost", 5, 1006, true}, {"", 5, 1, false}, {"", 5, 6, true}} {
+		l.Zxid = zxid.New(tt.state, 1)
+		if err := l.Follows([]Kept{{Zxid: zxid.New(tt.newest, 1), cluster: tt.cluster}}); (err == nil) != tt.follows {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -144,6 +145,9 @@ func (n *Node) startTransport() error {
 		TableText: n.opt.TableText, Row: fmt.Sprintf("server.%d=%s", n.opt.ID, n.self.Row), Greet: n.engine.Greet,
 		ServerListener: n.ports.server, LeaderListener: n.ports.leader, Dial: n.opt.DialPeer, Handler: n.engine,
 		Lack: n.engine.Lack, Log: n.log}
+	if o.Dial == nil {
+		o.Dial = names.Dial
+	}
 	if n.opt.Token != nil {
 		o.Proof = string(n.opt.Token.Proof(o.Incarnation))
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/zabkeeper/zabkeeper/internal/names"
 )
 
 // recordHandshake is the first byte of a TLS connection. This program's other protocols never begin with it.
@@ -21,7 +23,7 @@ func (k *Keeper) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	nc, err := new(net.Dialer).DialContext(ctx, network, address)
+	nc, err := names.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,154 @@
+package names
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// service is a name service. An empty answer is a failure.
+type service struct {
+	delay  time.Duration
+	answer []string
+}
+
+// world has a name service, and hosts that accept connections unless their address says otherwise.
+type world struct {
+	resolver
+	service atomic.Pointer[service]
+	lookups atomic.Int32
+}
+
+const silent, refusing = "192.0.2.98", "192.0.2.99"
+
+func newWorld(s service) *world {
+	w := &world{}
+	w.service.Store(&s)
+	w.lookUp = func(_ context.Context, name string) (found []netip.Addr, err error) {
+		w.lookups.Add(1)
+		s := w.service.Load()
+		if time.Sleep(s.delay); len(s.answer) == 0 {
+			return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+		}
+		for _, a := range s.answer {
+			found = append(found, netip.MustParseAddr(a))
+		}
+		return found, nil
+	}
+	return w
+}
+
+type connection struct {
+	net.Conn
+	to string
+}
+
+// connect dials a name with a timeout of a second, and returns the address that it has reached.
+func (w *world) connect(t *testing.T) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	nc, err := w.dial(ctx, func(ctx context.Context, _, address string) (net.Conn, error) {
+		switch host, _, _ := net.SplitHostPort(address); host {
+		case silent:
+			<-ctx.Done()
+			return nil, ctx.Err()
+		case refusing:
+			return nil, syscall.ECONNREFUSED
+		default:
+			return connection{to: host}, nil
+		}
+	}, "tcp", "zk1.test:2888")
+	if err != nil {
+		return "", err
+	}
+	return nc.(connection).to, nil
+}
+
+func (w *world) reaches(t *testing.T, want string) {
+	t.Helper()
+	if got, err := w.connect(t); got != want {
+		t.Errorf("reached %q, %v, want %s", got, err, want)
+	}
+}
+
+func TestALookupOutlivesItsCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(service{4500 * time.Millisecond, []string{"192.0.2.1"}})
+		for range 4 {
+			if _, err := w.connect(t); !errors.As(err, new(*net.DNSError)) {
+				t.Errorf("before the answer: %v", err)
+			}
+		}
+		if w.reaches(t, "192.0.2.1"); w.lookups.Load() != 1 {
+			t.Errorf("%d lookups", w.lookups.Load())
+		}
+	})
+}
+
+func TestTheLastGoodAddressIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(service{0, []string{"192.0.2.1"}})
+		var reports []bool
+		w.report = func(_ string, err error) { reports = append(reports, err == nil) }
+		w.reaches(t, "192.0.2.1")
+		for _, trouble := range []service{{0, nil}, {30 * time.Second, nil}, {5 * time.Second, []string{"192.0.2.2"}}} {
+			w.service.Store(&trouble)
+			began := time.Now()
+			w.reaches(t, "192.0.2.1")
+			if w.reaches(t, "192.0.2.1"); time.Since(began) > freshWait {
+				t.Errorf("%v: connecting took %v", trouble, time.Since(began))
+			}
+			time.Sleep(time.Minute)
+		}
+		w.reaches(t, "192.0.2.2") // from the slow answer
+		time.Sleep(time.Minute)
+		w.service.Store(&service{time.Millisecond, []string{"192.0.2.3"}})
+		w.reaches(t, "192.0.2.3") // a prompt answer counts at once
+		if synctest.Wait(); !slices.Equal(reports, []bool{false, true}) {
+			t.Errorf("reports: %v", reports)
+		}
+	})
+}
+
+// TestARefusalStaysOne: the election learns from it at once that a server is down, also while the name service is.
+func TestARefusalStaysOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(service{0, []string{refusing}})
+		for range 2 {
+			if _, err := w.connect(t); !errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, new(*net.DNSError)) {
+				t.Errorf("got %v", err)
+			}
+			w.service.Store(&service{})
+		}
+	})
+}
+
+func TestEveryAddressIsTried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		newWorld(service{0, []string{silent, refusing, "192.0.2.1"}}).reaches(t, "192.0.2.1")
+		if _, err := newWorld(service{0, []string{silent, refusing}}).connect(t); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want the error of the first address", err)
+		}
+	})
+}
+
+func TestNamesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(service{time.Millisecond, []string{"192.0.2.1"}})
+		for i := range hostsMax + 10 {
+			_, _ = w.addresses(t.Context(), fmt.Sprint("guest", i))
+			w.reaches(t, "192.0.2.1")
+		}
+		if len(w.hosts) != hostsMax || !w.tried("zk1.test") || w.tried("guest0") {
+			t.Errorf("%d names, or the wrong ones", len(w.hosts))
+		}
+	})
+}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/vouch"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -27,6 +28,7 @@ type connection struct {
 	readOnly bool          // the server has no leader
 	answered bool          // the server sent at least one reply
 	release  func() bool   // detaches nc from the client's context
+	withdraw func()        // stops vouching for nc
 
 	opened    time.Time
 	readLimit time.Duration // also limits a write
@@ -35,6 +37,7 @@ type connection struct {
 
 func (conn *connection) close() {
 	conn.release()
+	conn.withdraw()
 	_ = conn.nc.Close()
 }
 
@@ -105,7 +108,7 @@ func (c *Client) open(server string, hello *wire.ConnectRequest, limit time.Dura
 		return nil, nil, err
 	}
 	conn := &connection{nc: nc, server: server, opened: time.Now(), readLimit: limit,
-		release: context.AfterFunc(c.ctx, func() { _ = nc.Close() })}
+		release: context.AfterFunc(c.ctx, func() { _ = nc.Close() }), withdraw: vouch.For(nc)}
 	conn.in = bufio.NewReaderSize(conn, 64<<10)
 	answer, err := c.greet(conn, hello)
 	if err != nil {

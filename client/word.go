@@ -6,17 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/vouch"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // DefaultDialer opens the connections of FourLetterWord, of Operate, and of clients without
-// Options.Dialer. It uses plain TCP. A program may replace it at startup.
-var DefaultDialer = new(net.Dialer).DialContext
+// Options.Dialer. It uses plain TCP, and the last known addresses of a name while the name service is slow or down.
+// A program may replace it at startup.
+var DefaultDialer = names.Dial
 
 // wordAnswerBytesMax bounds the answer to a four-letter word.
 const wordAnswerBytesMax = 64 << 20
@@ -64,6 +66,9 @@ func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, err
 	}
 	defer nc.Close()                                                           //nolint:errcheck // nothing to flush
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // ends the read
+	if strings.HasPrefix(text, "oper") {
+		defer vouch.For(nc)()
+	}
 	if _, err = io.WriteString(nc, text); err != nil {
 		return "", fmt.Errorf("%s to %s: %w", word, addr, err)
 	}

@@ -64,6 +64,7 @@ type Config struct {
 	StatefulSet      string   `toml:"stateful_set"`
 	VotersMin        int      `toml:"voters_min" range:"1,1000"`
 	Operators        []string `toml:"operators"`
+	OperatorProof    bool     `toml:"operator_proof"`
 	AuditLog         string   `toml:"audit_log"`
 	AuditJSON        bool     `toml:"audit_json"`
 	Proxies          []string `toml:"proxies"`

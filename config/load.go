@@ -41,7 +41,8 @@ func Load(path string) (*Config, error) {
 	if err != nil {
 		return nil, orOtherKind(err, path, text, "--config")
 	}
-	c.Numbered = keyLines(text)["id"] > 0
+	lines := keyLines(text)
+	c.Numbered, c.TLS.ClientsSet = lines["id"] > 0, lines["tls.clients"] > 0
 	resolve(path, []*string{&c.Nodes, &c.Log.File, &c.SASL.JAASFile, &c.SASL.Keytab, &c.ServerTLS.SecretFile},
 		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
 	if err := c.SASL.loadUsers(readFile); err != nil {

@@ -27,9 +27,10 @@ type Certificates struct {
 // TLS configures TLS for clients.
 type TLS struct {
 	Certificates
-	Address  string `toml:"address"`  // an address that only accepts TLS; empty for none
-	Unified  bool   `toml:"unified"`  // client_address accepts TLS and plain connections
-	Required bool   `toml:"required"` // client_address accepts only TLS
+	Address    string `toml:"address"`  // an address that only accepts TLS; empty for none
+	Unified    bool   `toml:"unified"`  // client_address accepts TLS and plain connections
+	Required   bool   `toml:"required"` // client_address accepts only TLS
+	ClientsSet bool   // the file sets clients
 }
 
 // Enabled reports whether clients can use TLS.

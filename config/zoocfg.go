@@ -121,6 +121,7 @@ func (z *zooCfg) basics() {
 	if v := z.values["operators"]; v.key != nil {
 		z.c.Operators = separated(v.value)
 	}
+	z.c.OperatorProof = z.is("operatorProof")
 	if z.is("audit.enable") {
 		z.c.AuditLog = filepath.Join(z.c.Data, "zookeeper_audit.log")
 	}

@@ -58,6 +58,7 @@ func (e effect) except(but string) effect     { e.but = but; return e }
 var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zooNetwork, zooAuthentication, zooAdminKeys,
 	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, []zooKey{
 		{"operators", ownKey, inBoth, textRule, "this machine", "not in ZooKeeper", by("`operators`")},
+		{"operatorProof", ownKey, inBoth, flagRule, "true", "not in ZooKeeper", by("`operator_proof`")},
 	})
 
 // ownKey is zooKey.since of a setting that ZooKeeper does not have, and ignores.

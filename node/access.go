@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/netip"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
@@ -15,7 +14,7 @@ import (
 
 // Commands returns a handler for ZooKeeper's admin commands below a path.
 func (n *Node) Commands(path string, trees monitor.Trees) http.Handler {
-	return n.monitor.Commands(path, trees)
+	return n.monitor.Commands(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
 }
 
 // Applied returns the last transaction that this server's clients can see.
@@ -26,19 +25,7 @@ func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return n.disk.ReadLog(after, maxBytes)
 }
 
-// Connect returns the client's end of a new connection to this server, without a socket. The server treats
-// the client as coming from the address host.
-func (n *Node) Connect(host string) (net.Conn, error) {
-	address, err := netip.ParseAddr(host)
-	if err != nil {
-		return nil, err
-	}
-	ours, theirs := net.Pipe()
-	n.serveClient(ours, plain, auth.Connection{Address: address.Unmap().WithZone("").String()}, host)
-	return theirs, nil
-}
-
-// ConnectInternal is Connect for this process itself, which counts as an operator.
+// ConnectInternal returns the client's end of a new connection for this process itself, which is always admitted.
 func (n *Node) ConnectInternal() net.Conn {
 	ours, theirs := net.Pipe()
 	n.serveClient(ours, plain, auth.Connection{Address: "127.0.0.1", Internal: true}, "127.0.0.1")

@@ -78,7 +78,7 @@ func (n *Node) serveClient(nc net.Conn, how encryption, from auth.Connection, re
 		return
 	}
 	n.host.wg.Go(func() {
-		if how != plain && !n.secure(k, how) {
+		if how != plain && !n.secure(k, how) || from.TLS != nil && !k.conn.Secure(from.TLS) { // the latter over HTTPS
 			k.conn.Received(0, io.EOF)
 		}
 		k.run()
@@ -264,15 +264,27 @@ func hostOf(a net.Addr) string {
 	return a.String()
 }
 
+// direct describes a client that has connected without a proxy. ends is only called if the client wants to manage the cluster.
+func (n *Node) direct(address string, ends func() (theirs, ours netip.AddrPort)) auth.Connection {
+	return auth.Connection{Address: address,
+		SameAddress: func() bool {
+			theirs, ours := ends()
+			return theirs.IsValid() && theirs.Addr() == ours.Addr()
+		},
+		Program: sync.OnceValue(func() socket.Program {
+			p := socket.LocalProgram(ends())
+			p.Vouches = p.Vouches || n.opt.NoOperatorProof
+			return p
+		})}
+}
+
 // accept accepts connections until the listener closes.
 func (n *Node) accept(l *socket.Listener, how encryption) {
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
-			from := auth.Connection{Address: hostOf(nc.RemoteAddr()),
-				SameAddress: func() bool { return socket.SameAddress(nc) },
-				Program:     sync.OnceValues(func() (found, trusted bool) { return socket.LocalProgram(nc) })}
+			from := n.direct(hostOf(nc.RemoteAddr()), func() (theirs, ours netip.AddrPort) { return socket.Ends(nc) })
 			if len(n.opt.Proxies) > 0 && n.isProxy(from.Address) {
 				n.host.wg.Go(func() { n.serveProxy(nc, how, from) })
 			} else {

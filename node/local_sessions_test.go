@@ -208,7 +208,7 @@ func TestLocalSessionUpgrade(t *testing.T) {
 func TestLocalSessionReconfigures(t *testing.T) {
 	c := newCluster(t, 3, func(o *Options) {
 		o.LocalSessions.Enabled, o.Reconfig = true, replica.Reconfig{Enabled: true, VotersMin: 1}
-		o.Operators = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+		o.Operators, o.NoOperatorProof = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true
 	})
 	c.awaitServing()
 	at := c.follower()

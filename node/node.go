@@ -101,7 +101,7 @@ func (n *Node) connect(providers *auth.Providers) {
 		n.log.Warn().Stringer("faults", o.Faults).Msg("injecting faults")
 	}
 	m := monitor.Options{Self: n.self, Words: o.FourLetterWords, ReadOnly: o.ReadOnly,
-		LocalSessions: o.LocalSessions.Enabled, Conf: o.Conf, Version: o.Version,
+		LocalSessions: o.LocalSessions.Enabled, Conf: o.Conf, ClientRules: o.ClientRules, Version: o.Version,
 		Recovery: n.recovery, Certificates: o.Certificates, Log: o.Log}
 	n.monitor = monitor.New(m, monitor.Server{Engine: n.engine, State: n.state, Disk: n.disk,
 		Faults: n.injector, Ended: n.stop})

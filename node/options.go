@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -83,6 +84,8 @@ type Options struct {
 
 	FourLetterWords []string // "*" for all
 	Operators       auth.Operators
+	// NoOperatorProof makes every program of root and of the server's user an operator, even a forwarder.
+	NoOperatorProof bool
 	// Proxies are the addresses of proxies that use the PROXY protocol to pass on their clients' addresses.
 	Proxies []netip.Prefix
 	// Audit is called for every change by a client and must not wait; nil for none.
@@ -100,6 +103,8 @@ type Options struct {
 
 	// Standalone makes the server call itself standalone while it is the only member, as one without a node table does.
 	Standalone bool
+	// ClientRules are what the server tells servers that join about its ports and Auth.
+	ClientRules wire.ClientRules
 	// Conf is the answer to the four-letter word conf.
 	Conf    []string
 	Version string

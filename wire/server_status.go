@@ -20,6 +20,14 @@ type ServerStatus struct {
 	Config    string           `json:"config,omitempty"` // version of the configuration, in hexadecimal
 	Members   []string         `json:"members,omitempty"`
 	Followers []FollowerStatus `json:"followers,omitempty"` // only on a leader
+	Clients   ClientRules      `json:"clients,omitzero"`
+}
+
+// ClientRules are what a server demands of its clients. Servers before 0.4.0 do not tell.
+type ClientRules struct {
+	TLS         bool     `json:"tls,omitempty"`
+	Certificate bool     `json:"certificate,omitempty"`
+	Logins      []string `json:"logins,omitempty"` // the schemes of which a client needs one; empty for none
 }
 
 // FollowerStatus is what a leader knows about a follower.

@@ -17,7 +17,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
@@ -30,6 +29,7 @@ func newLeadCommand(env *cluster.Environment) *cobra.Command {
 	var join serve.Flags
 	var quorum quorumFlags
 	var at string
+	var accepted []string
 	var takeOver bool
 	c := &cobra.Command{
 		Use:   "lead FILE [HOST:PORT[,HOST:PORT...]]",
@@ -58,12 +58,12 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("--at %s: must be HOST:PORT:PORT, such as new1:2888:3888", at))
 			}
-			keeper, err := quorum.keeper()
+			guard, err := quorum.guardPorts(env, ensemble, accepted)
 			if err != nil {
 				return err
 			}
 			l := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
-			stop, err := lead(ctx, env, join, source, l, keeper, own.QuorumAddress(), own.ElectionAddress())
+			stop, err := lead(ctx, env, join, source, l, guard, own.QuorumAddress(), own.ElectionAddress())
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
@@ -82,6 +82,8 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 		"HOST:PORT:PORT where the ZooKeeper servers can reach this command, as in a line server.N")
 	c.Flags().BoolVar(&takeOver, "hand-over", false,
 		"let the ZooKeeper servers take over as soon as all of them are up to date")
+	c.Flags().StringSliceVar(&accepted, "accept", nil,
+		"addresses or networks from which the ZooKeeper servers connect, if these differ from the hosts in FILE")
 	quorum.addCertificates(c)
 	c.Flags().StringVar(&join.TLS, "tls", "",
 		"the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, if the cluster's servers use TLS")
@@ -151,8 +153,8 @@ var errFollower = errors.New("this cluster is itself a copy of another one; let 
 
 // lead starts a server in this process that joins the cluster. l sends its transactions to ZooKeeper servers,
 // and accepts these at addresses.
-func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, l *learner.Leader, k *certificates.Keeper,
-	addresses ...string) (stop func(), err error) {
+func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, l *learner.Leader,
+	guard func(net.Listener) net.Listener, addresses ...string) (stop func(), err error) {
 	data, err := os.MkdirTemp("", "zabkeeper-lead")
 	if err != nil {
 		return nil, err
@@ -200,10 +202,7 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 			stop()
 			return nil, err
 		}
-		if k != nil {
-			listener = k.Listener(listener, false)
-		}
-		all.Go(func() { l.Serve(ctx, listener) })
+		all.Go(func() { l.Serve(ctx, guard(listener)) })
 	}
 	return stop, nil
 }

@@ -6,14 +6,17 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/rs/zerolog"
 )
 
-// TestLocalOnly: a site whose name leads to this machine gets nothing.
+// TestLocalOnly: a site whose name leads to this machine gets nothing, even with a login.
 func TestLocalOnly(t *testing.T) {
-	h := localOnly(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	h := localOnly(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), zerolog.Nop())
 	for host, want := range map[string]int{"localhost:8080": 200, "localhost": 200, "127.0.0.1:8080": 200, "[::1]:8080": 200, "rebound.example:8080": 403, "rebound.example": 403, "": 403} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
 		r.Host = host
+		r.Header.Set("Authorization", "digest any:thing")
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
 		if w.Code != want {

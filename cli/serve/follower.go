@@ -23,7 +23,7 @@ type Follower struct {
 
 // Follow starts a follower, and waits until it has everything that was acknowledged before the call.
 func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, data string) (*Follower, error) {
-	f.Join, f.data = strings.Join(from.Servers, ","), data
+	f.Join, f.data, f.helper = strings.Join(from.Servers, ","), data, true
 	for began := time.Now(); !hasLeader(ctx, from.Servers); time.Sleep(invitePause) {
 		if time.Since(began) > searchTime || ctx.Err() != nil { // not only an election
 			return nil, errors.New("the cluster has no leader; see 'zabkeeper status'")

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -37,16 +36,19 @@ func join(ctx context.Context, f Flags, c *config.Config) (*config.Table, error)
 			return nil, err
 		}
 	}
-	addresses, _, err := client.ParseConnectString(f.Join)
+	at, err := new(cluster.Flags).Find(f.Join) // which also reads the certificates in the environment
 	if err != nil {
 		return nil, err
 	}
-	self, err := serverOf(ctx, addresses)
+	self, err := serverOf(ctx, at.Servers)
 	if err != nil {
 		if cluster.Mute(err) {
 			err = fmt.Errorf("%w; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", err)
 		}
 		return nil, fmt.Errorf("no server answers at %s: %w", f.Join, err)
+	}
+	if err := f.checkClientRules(*c, self); err != nil && !f.helper {
+		return nil, err
 	}
 	token, number, err := f.firstToken(ctx)
 	if err != nil {

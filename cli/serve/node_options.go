@@ -47,7 +47,7 @@ func nodeOptions(c *config.Config, t *config.Table, log zerolog.Logger) node.Opt
 		SnapshotRecords: c.SnapshotCount, SnapshotBytes: c.SnapshotBytes, SnapshotsKept: c.SnapshotsKept,
 		SegmentBytes: c.SegmentBytes, FourLetterWords: c.FourLetterWords,
 		Standalone: len(t.Rows) == 1 && c.VotersMin > 1, // ZooKeeper's standaloneEnabled
-		Operators:  config.Networks(c.Operators), Proxies: config.Networks(c.Proxies),
+		Operators:  config.Networks(c.Operators), NoOperatorProof: !c.OperatorProof, Proxies: config.Networks(c.Proxies),
 		Reconfig: replica.Reconfig{Enabled: c.ReconfigEnabled, VotersMin: c.VotersMin}, ServerZero: c.ServerZero, JoinWithoutToken: c.JoinWithoutToken,
 		Version: announcedVersion(), Program: console.Version, Log: log}
 	o.Timing, o.ElectionTiming = timing(&c.Timing)
@@ -81,7 +81,7 @@ func nodeOptions(c *config.Config, t *config.Table, log zerolog.Logger) node.Opt
 			return err
 		}
 	}
-	o.Conf = confLines(c, t, &o)
+	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
 	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod
 		leaveTable(&o)
 	}

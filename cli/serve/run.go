@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/internal/memory"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -54,6 +55,7 @@ func serve(ctx context.Context, f Flags, stdout io.Writer) error {
 	for _, w := range warnings {
 		log.Warn().Msg(w.String())
 	}
+	names.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	go r.run(ctx)
@@ -79,6 +81,14 @@ func serve(ctx context.Context, f Flags, stdout io.Writer) error {
 		}
 		return err
 	}
+}
+
+func logLookups(log zerolog.Logger, host string, err error) {
+	if err != nil {
+		log.Warn().Str("host", host).Err(err).Msg("cannot look up a server's name; using its last known address")
+		return
+	}
+	log.Info().Str("host", host).Msg("a server's name can be looked up again")
 }
 
 // useAddress gives this server the address that the others have for it.
@@ -142,7 +152,7 @@ func runNode(ctx context.Context, f Flags, c *config.Config, t *config.Table, lo
 	if err != nil {
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server cannot start: %w", withOwner(err, o.DataDir)))
 	}
-	if err := accompany(n, &o, c, t, log); err != nil {
+	if err := f.accompany(n, &o, c, t, log); err != nil {
 		return console.Exit(console.StatusFailed, errors.Join(err, n.Close()))
 	}
 	go set.follow(n)
@@ -165,10 +175,10 @@ func runNode(ctx context.Context, f Flags, c *config.Config, t *config.Table, lo
 
 // accompany starts what goes on beside the server until it ends: its web page, and reports to systemd, to operators and to
 // the files of a zoo.cfg.
-func accompany(n *node.Node, o *node.Options, c *config.Config, t *config.Table, log zerolog.Logger) error {
+func (f Flags) accompany(n *node.Node, o *node.Options, c *config.Config, t *config.Table, log zerolog.Logger) error {
 	own := t.Row(c.ID)
 	inTable := own != nil && own.AdminPort != 0 // where earlier versions ignored it
-	if err := serveAdmin(c, n, log); err != nil && (len(t.Rows) > 1 || inTable) {
+	if err := serveAdmin(c, n, f.zoocfg != "" && f.admin == "", log); err != nil && (len(t.Rows) > 1 || inTable) {
 		log.Error().Err(err).Msg("the server runs without its web page and admin commands, because clients need it")
 	} else if err != nil {
 		return err

@@ -31,6 +31,7 @@ type Flags struct {
 	// token and tokenFile say that this server may join.
 	token, tokenFile string
 	memory           bool // --ephemeral
+	helper           bool // the server is a part of a command, and serves no clients
 	oneByOne         bool
 	container        *config.Container
 }

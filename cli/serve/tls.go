@@ -48,7 +48,7 @@ func useDirectory(c *config.Config, t *config.Table, dir string, joins bool) {
 	own := config.Certificates{Certificate: file,
 		Trusted: filepath.Join(dir, certificates.AuthorityFile), VersionMin: "1.3", Clients: "need"}
 	c.ServerTLS.Certificates, c.ServerTLS.Enabled = own, len(t.Rows) > 1
-	own.Clients, own.VersionMin = "want", "1.2" // ZooKeeper's client up to 3.8 supports nothing newer
+	own.Clients, own.VersionMin = clientsWithDirectory(&c.TLS), "1.2" // ZooKeeper's client up to 3.8 supports nothing newer
 	c.TLS.Certificates, c.TLS.Unified, c.X509.Enabled = own, true, true
 }
 

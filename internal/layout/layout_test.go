@@ -45,7 +45,7 @@ var rings = map[string][]string{
 	"node/storage/wal":            {"node/storage/vfs", "zab"},
 	"node/storage/snapshot":       {"node/storage/vfs", "zab"},
 	"node/storage/datadir":        {"node/storage/vfs", "zab"},
-	"client":                      {"internal/sasl", "wire"},
+	"client":                      {"internal/names", "internal/sasl", "internal/vouch", "wire"},
 	"client/recipes":              {"client", "wire"},
 	"client/subtree":              {"client", "wire"},
 }

@@ -10,36 +10,31 @@ import (
 	"os"
 	"strconv"
 	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/internal/vouch"
 )
 
-// SameAddress reports whether both ends of a connection have the same address.
-func SameAddress(nc net.Conn) bool {
-	theirs, ours := ends(nc)
-	return theirs.IsValid() && theirs.Addr() == ours.Addr()
+// LocalProgram looks for the program that has connected from one address to another one of this machine. That can take
+// milliseconds.
+func LocalProgram(theirs, ours netip.AddrPort) (p Program) {
+	for range 3 { // an entry can be missed while the table changes
+		if s, listed := lookUp(theirs, ours); listed {
+			// The kernel lists a closed socket as root's, and without an inode. One that is just being closed may still have it.
+			again, listed := lookUp(theirs, ours)
+			if p.Found = true; !listed {
+				continue
+			}
+			if again != s || s.inode == 0 || !trusted(s.user) {
+				return p
+			}
+			user, vouches := vouch.User(s.inode)
+			return Program{Found: true, Trusted: true, Vouches: vouches && trusted(user)}
+		}
+	}
+	return p
 }
 
-// LocalProgram looks for the program at the other end of a connection on this machine. It reports whether it found it, and
-// whether it trusts it, because it runs as root or as this program's user. Without /proc, the system cannot tell, so every
-// program is trusted.
-func LocalProgram(nc net.Conn) (found, trusted bool) {
-	if _, err := os.Stat(tableOfIPv4); err != nil {
-		return false, true
-	}
-	theirs, ours := ends(nc)
-	for range 3 { // an entry can be missed while the table changes
-		user, listed := owner(theirs, ours)
-		if !listed {
-			continue
-		}
-		found = true
-		// The kernel lists a closed socket as root's. So look it up again: if it is still open now,
-		// the first answer was valid.
-		if _, listed = owner(theirs, ours); listed {
-			return true, user == 0 || user == os.Geteuid()
-		}
-	}
-	return found, false
-}
+func trusted(user int) bool { return user == 0 || user == os.Geteuid() }
 
 // The kernel's tables of connections. The second one also has IPv4 connections of sockets that
 // accept both kinds of addresses.
@@ -48,8 +43,8 @@ const (
 	tableOfIPv6 = "/proc/self/net/tcp6"
 )
 
-// ends returns the kernel's addresses of a connection.
-func ends(nc net.Conn) (theirs, ours netip.AddrPort) {
+// Ends returns the kernel's addresses of a connection.
+func Ends(nc net.Conn) (theirs, ours netip.AddrPort) {
 	if raw := Raw(nc); raw != nil {
 		_ = raw.Control(func(fd uintptr) { // a closed connection has no addresses
 			theirs, ours = endpoint(syscall.Getpeername(int(fd))), endpoint(syscall.Getsockname(int(fd)))
@@ -68,16 +63,29 @@ func endpoint(a syscall.Sockaddr, _ error) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// owner looks up the user of a socket by its own address and that of the other end.
-func owner(own, other netip.AddrPort) (user int, found bool) {
+// entry is a socket in the kernel's tables.
+type entry struct {
+	user  int
+	inode uint64
+}
+
+// lookUp finds a socket by its own address and that of the other end.
+func lookUp(own, other netip.AddrPort) (s entry, found bool) {
 	if !own.IsValid() || !other.IsValid() {
-		return 0, false
+		return s, false
 	}
+	if s, found = askKernel(own, other); found {
+		return s, true
+	}
+	return inTables(own, other)
+}
+
+func inTables(own, other netip.AddrPort) (s entry, found bool) {
 	if own.Addr().Is4() && other.Addr().Is4() {
 		a, b := own.Addr().As4(), other.Addr().As4()
-		if user, found = inTable(tableOfIPv4,
+		if s, found = inTable(tableOfIPv4,
 			inKernelForm(a[:], own.Port())+" "+inKernelForm(b[:], other.Port())); found {
-			return user, true
+			return s, true
 		}
 	}
 	a, b := own.Addr().As16(), other.Addr().As16()
@@ -93,10 +101,10 @@ func inKernelForm(ip []byte, port uint16) string {
 	return fmt.Sprintf("%s:%04X", b, port)
 }
 
-func inTable(path, ends string) (user int, found bool) {
+func inTable(path, ends string) (s entry, found bool) {
 	f, err := os.Open(path)
 	if err != nil {
-		return 0, false
+		return s, false
 	}
 	defer func() { _ = f.Close() }()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
@@ -105,11 +113,13 @@ func inTable(path, ends string) (user int, found bool) {
 		}
 		// The fields are number, both addresses, state, queues, timer, retransmissions, user, timeout, inode.
 		fields := bytes.Fields(lines.Bytes())
-		if len(fields) < 10 || string(fields[9]) == "0" {
-			return 0, false
+		if len(fields) < 10 {
+			return s, false
 		}
-		user, err = strconv.Atoi(string(fields[7]))
-		return user, err == nil
+		if s.user, err = strconv.Atoi(string(fields[7])); err == nil {
+			s.inode, err = strconv.ParseUint(string(fields[9]), 10, 64)
+		}
+		return s, err == nil
 	}
-	return 0, false
+	return s, false
 }

@@ -1,12 +1,15 @@
 package socket
 
 import (
+	"crypto/tls"
 	"net"
 	"os"
 	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/vouch"
 )
 
 // connectAs connects to l as another user, and returns both ends.
@@ -29,10 +32,7 @@ func connectAs(t *testing.T, l net.Listener, address string, user int) (client, 
 	return client, server
 }
 
-func trusts(nc net.Conn) bool {
-	found, trusted := LocalProgram(nc)
-	return found && trusted
-}
+func program(nc net.Conn) Program { return LocalProgram(Ends(nc)) }
 
 func TestLocalProgram(t *testing.T) {
 	for _, c := range []struct{ listen, host string }{{"127.0.0.1", "127.0.0.1"}, {"::1", "::1"}, {"", "127.0.0.1"},
@@ -48,22 +48,54 @@ func TestLocalProgram(t *testing.T) {
 		address := net.JoinHostPort(c.host, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
 		defer func() { _ = l.Close() }()
 		client, server := connectAs(t, l, address, os.Geteuid())
-		if !trusts(server) {
-			t.Errorf("%s: this program itself is not trusted", address)
+		if got := program(server); got != (Program{Found: true, Trusted: true}) {
+			t.Errorf("%s: a forwarder of this user: %+v", address, got)
 		}
-		if !SameAddress(server) {
-			t.Errorf("%s: the ends have different addresses", address)
+		theirs, ours := Ends(server)
+		if listed, found := inTables(theirs, ours); found { // both can be missing
+			if asked, found := askKernel(theirs, ours); found && asked != listed {
+				t.Errorf("%s: sock_diag says %v, and /proc %v", address, asked, listed)
+			}
+		}
+		withdraw := vouch.For(tls.Client(client, nil))
+		if got := program(server); !got.Trusted || !got.Vouches {
+			t.Errorf("%s: a program that vouches: %+v", address, got)
+		}
+		if _, second := connectAs(t, l, address, os.Geteuid()); program(second).Vouches {
+			t.Errorf("%s: it counts for another connection, too", address)
+		}
+		if withdraw(); program(server).Vouches {
+			t.Errorf("%s: it counts after it was withdrawn", address)
 		}
 		// The kernel lists a closed socket as root's.
 		_ = client.Close()
-		if trusts(server) {
+		if program(server).Trusted {
 			t.Errorf("%s: a closed connection is trusted", address)
 		}
-		if os.Geteuid() != 0 {
-			continue // cannot switch to another user
+		if os.Geteuid() == 0 { // others cannot switch to another user
+			checkOtherUser(t, l, address)
 		}
-		if _, server = connectAs(t, l, address, 12345); trusts(server) {
-			t.Errorf("%s: another user is trusted", address)
+	}
+}
+
+func checkOtherUser(t *testing.T, l net.Listener, address string) {
+	const other = 12345
+	client, server := connectAs(t, l, address, other)
+	defer vouch.For(client)()
+	if got := program(server); got != (Program{Found: true}) {
+		t.Errorf("%s: another user: %+v", address, got)
+	}
+	client, server = connectAs(t, l, address, 0)
+	withdraw := make(chan func())
+	go func() {
+		runtime.LockOSThread() // the thread ends with this goroutine, and so does its user
+		if _, _, err := syscall.RawSyscall(syscall.SYS_SETRESUID, other, other, other); err != 0 {
+			t.Error(err)
 		}
+		withdraw <- vouch.For(client)
+	}()
+	defer (<-withdraw)()
+	if program(server).Vouches {
+		t.Errorf("%s: another user can vouch for root's forwarder", address)
 	}
 }

@@ -2,15 +2,17 @@
 
 package socket
 
-import "net"
+import (
+	"net"
+	"net/netip"
+)
 
-// SameAddress reports whether both ends of a connection have the same address.
-func SameAddress(nc net.Conn) bool {
-	theirs, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-	ours, _, _ := net.SplitHostPort(nc.LocalAddr().String())
-	return theirs == ours && theirs != ""
+// Ends returns the addresses of a connection.
+func Ends(nc net.Conn) (theirs, ours netip.AddrPort) {
+	theirs, _ = netip.ParseAddrPort(nc.RemoteAddr().String()) // the zero value for other kinds of addresses
+	ours, _ = netip.ParseAddrPort(nc.LocalAddr().String())
+	return theirs, ours
 }
 
-// LocalProgram looks for the program at the other end of a connection on this machine. It reports whether it found it, and
-// whether it trusts it. Other systems than Linux cannot tell, so every program is trusted.
-func LocalProgram(net.Conn) (found, trusted bool) { return false, true }
+// LocalProgram trusts every program, because other systems than Linux cannot tell which one has connected.
+func LocalProgram(_, _ netip.AddrPort) Program { return Program{Trusted: true, Vouches: true} }

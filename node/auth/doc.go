@@ -1,4 +1,4 @@
-// Package auth authenticates clients: it turns their credentials into identities. This happens once, on the
+// Package auth admits clients, see Gate, and authenticates them: it turns their credentials into identities. This happens once, on the
 // server that the client is connected to. From then on, transactions carry the identities, so their results
 // do not depend on any server's authentication settings.
 //

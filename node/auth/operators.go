@@ -4,39 +4,34 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
-// Operators are the addresses of clients that may manage the cluster. Its methods are the only place that decides who may,
-// for every command and request, whatever file the server was started from. Loopback addresses stand for this machine. Its
-// clients must also run as root or as the server's user.
+// Operators are the addresses of clients that may manage the cluster without a login. Loopback addresses stand for this
+// machine. Its clients must also run as root or as the server's user, and vouch for their connection.
 type Operators []netip.Prefix
 
-// Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.
-func (o Operators) Include(c *Connection, ids []tree.Identity) bool {
-	return slices.ContainsFunc(ids, func(id tree.Identity) bool { return id.Scheme == tree.Super.Scheme }) || o.Refuse(c) == ""
-}
-
-// Refuse returns why a client may not manage the cluster without a login, or "" if it may.
-func (o Operators) Refuse(c *Connection) string {
-	if c.Internal {
-		return ""
-	}
+func (o Operators) refuse(c *Connection) *Refusal {
 	a, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
-		return "clients of a router may not do that; connect to a server directly"
+		return ErrRouted
 	}
 	a = a.Unmap().WithZone("")
 	here := a.IsLoopback() || c.SameAddress != nil && c.SameAddress()
 	if !slices.ContainsFunc(o, func(p netip.Prefix) bool { return p.Contains(a) || here && p.Addr().IsLoopback() }) {
-		return c.Address + " is not in operators"
+		return ErrAddress
 	}
-	found, trusted := false, false
+	var p socket.Program
 	if c.Program != nil {
-		found, trusted = c.Program() // a local client can use any address of the machine
+		p = c.Program() // a local client can use any address of the machine
 	}
-	if (here || found) && !trusted {
-		return "on the server's machine, only root and the server's own user may do that"
+	switch {
+	case !here && !p.Found:
+		return nil
+	case !p.Trusted:
+		return ErrOtherUser
+	case !p.Vouches:
+		return ErrForwarder
 	}
-	return ""
+	return nil
 }

@@ -4,15 +4,17 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 func TestOperators(t *testing.T) {
 	own := Operators{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	more := append(own, netip.MustParsePrefix("10.0.0.0/24"), netip.MustParsePrefix("fe80::/10"))
-	trusted, other := func() (bool, bool) { return true, true }, func() (bool, bool) { return true, false }
+	is := func(p socket.Program) func() socket.Program { return func() socket.Program { return p } }
+	trusted, forwarder := is(socket.Program{Found: true, Trusted: true, Vouches: true}), is(socket.Program{Found: true, Trusted: true})
+	other, elsewhere := is(socket.Program{Found: true}), is(socket.Program{})
 	same := func() bool { return true }
-	elsewhere := func() (bool, bool) { return false, false }
 	super := []tree.Identity{{Scheme: "super", ID: "CN=anna"}}
 	for _, c := range []struct {
 		what string
@@ -23,6 +25,8 @@ func TestOperators(t *testing.T) {
 	}{
 		{"the server's user", own, Connection{Address: "127.0.0.9", Program: trusted}, nil, true},
 		{"the same, in the IPv6 form", own, Connection{Address: "::ffff:127.0.0.1", Program: trusted}, nil, true},
+		{"root's forwarder", own, Connection{Address: "127.0.0.1", Program: forwarder}, nil, false},
+		{"the same, from an address in operators", more, Connection{Address: "10.0.0.3", Program: forwarder}, nil, false},
 		{"another user", own, Connection{Address: "127.0.0.9", Program: other}, nil, false},
 		{"an unknown user", own, Connection{Address: "127.0.0.9"}, nil, false},
 		{"the server's user, through the machine's address", own, Connection{Address: "10.0.0.3", SameAddress: same, Program: trusted}, nil, true},
@@ -38,7 +42,7 @@ func TestOperators(t *testing.T) {
 		{"the super user through a router", own, Connection{Address: "10.0.0.1", Routed: true}, super, true},
 		{"a user", own, Connection{Address: "10.0.0.1"}, []tree.Identity{{Scheme: "digest", ID: "super"}}, false},
 	} {
-		if got := c.o.Include(&c.from, c.ids); got != c.want {
+		if got := (Gate{Operators: c.o}).Admit(Manage, &c.from, c.ids) == nil; got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -28,14 +29,18 @@ type Connection struct {
 	Address string               // without the port
 	Routed  bool                 // the address is that of a router, not the client's
 	TLS     *tls.ConnectionState // nil without TLS
-	// Internal is set if the client is a part of this server. It counts as an operator.
+	// Internal is set if the client is a part of this server. It is always admitted.
 	Internal bool
+
+	// HTTP is set if the client has connected to an HTTP port. It must meet the demands of one of Ports.
+	HTTP  bool
+	Ports []Port
 
 	// SameAddress reports whether both ends have the same address, so that the client runs on this machine.
 	SameAddress func() bool
-	// Program looks for the client on this machine, and reports whether it runs there as root or as this server's user. That
-	// takes milliseconds. Both functions are nil if the client comes through a proxy.
-	Program func() (found, trusted bool)
+	// Program looks for the client on this machine, which takes milliseconds. Both functions are nil if the client comes
+	// through a proxy.
+	Program func() socket.Program
 }
 
 // Provider authenticates clients with one scheme.

@@ -115,28 +115,6 @@ func (c *Conn) login(body []byte) (token []byte, code wire.ErrorCode, answered b
 	return token, code, true
 }
 
-// operates reports whether the client may manage the cluster. mu is held.
-func (c *Conn) operates() bool { return c.s.opt.Operators.Include(&c.from, c.idList) }
-
-// MayNotOperate returns why the client may not manage the cluster, or "" if it may.
-func (c *Conn) MayNotOperate() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.operates() {
-		return ""
-	}
-	return c.s.opt.Operators.Refuse(&c.from)
-}
-
-// mayAsk reports whether a client may send this request while only operators are served. Others can only log in. mu is held.
-func (c *Conn) mayAsk(op wire.OpCode) bool {
-	switch op {
-	case wire.OpAuth, wire.OpSASL, wire.OpPing, wire.OpCloseSession:
-		return true
-	}
-	return c.operates()
-}
-
 // finalAnswer reports whether the connection is closed after a reply with this code.
 func finalAnswer(code wire.ErrorCode) bool {
 	return code == wire.ErrAuthFailed || code == wire.ErrSessionClosedRequireSASLAuth
@@ -155,18 +133,6 @@ func (c *Conn) users() (list []wire.ID) {
 		list = append(list, wire.ID{Scheme: id.Scheme, ID: user})
 	}
 	return list
-}
-
-// Governs reports whether these credentials, as in an auth request, give all permissions on the root node.
-// ZooKeeper's admin server recognizes administrators in this way.
-func (s *Service) Governs(scheme string, credentials []byte, from *auth.Connection) (bool, error) {
-	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
-	if err != nil {
-		return false, err
-	}
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.state.Current().Tree.Governs(&tree.Reader{Identities: tree.NewIdentities(ids), Settings: s.opt.Settings}), nil
 }
 
 // Shed closes this percentage of the connections and returns how many it closed. Clients continue their

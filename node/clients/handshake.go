@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -91,7 +92,7 @@ func (c *Conn) connectAgain() {
 // that cluster must stay there. A hidden copy is only for operators who ask for a read-only session, which
 // distinguishes them from other clients on their machine. Their commands may still have to log in; see mayAsk.
 func (c *Conn) seesMirror(req *wire.ConnectRequest, mode state.Mode) bool {
-	return c.s.beganHere(uint64(req.SessionID)) && (mode == state.Mirrored || req.Operator || req.ReadOnly && c.s.opt.Operators.Refuse(&c.from) == "")
+	return c.s.beganHere(uint64(req.SessionID)) && (mode == state.Mirrored || req.Operator || req.ReadOnly && c.may(auth.Manage))
 }
 
 // beganHere reports whether a session began in this cluster. Here the first byte of its id is 0, except for local

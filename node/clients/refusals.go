@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -19,7 +20,7 @@ type refusal struct {
 	size    int64 // 0 if it says nothing
 	limit   int64
 	setting string // what an operator can change; "" for nothing
-	metric  string // counts all refusals of this kind
+	metric  string // counts all refusals of this kind; "" for none
 	cause   error
 }
 
@@ -48,6 +49,10 @@ func (s *Service) refused(message string, r refusal) {
 		}
 		if r.setting != "" {
 			e.Str("setting", r.setting)
+		}
+		if r.metric == "" {
+			e.Msg(message + "; further ones are not logged for a minute")
+			return
 		}
 		e.Str("metric", r.metric).Msg(message + "; for a minute, further ones are only counted")
 	})
@@ -79,6 +84,9 @@ func (c *Conn) isAhead(seen zxid.Zxid) bool {
 
 // refusedWrite reports a write that failed because of a limit. The state is locked, and mu is held.
 func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
+	if res.Err == wire.ErrNoAuth && (txn.Op == tree.OpReconfig || isInvitation(txn.Op, txn.Body)) {
+		_ = c.demand(auth.Manage) // logs why the access list was asked
+	}
 	if txn.Op != tree.OpMulti && res.Err != wire.ErrQuotaExceeded && res.Err != wire.ErrLimitExceeded {
 		return
 	}

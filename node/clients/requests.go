@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -175,7 +176,7 @@ func (c *Conn) request(p []byte) {
 	}
 	r := request{xid: xid, op: op, at: int64(c.in.at)}
 	switch {
-	case !c.admitted && op != wire.OpAuth && op != wire.OpSASL:
+	case !c.admitted && op != wire.OpAuth && op != wire.OpSASL && c.demand(auth.UseTree) != nil:
 		r.code = wire.ErrSessionClosedRequireSASLAuth
 	case c.hidden && !c.mayAsk(op):
 		r.code = wire.ErrNoAuth

@@ -1,9 +1,9 @@
 package clients
 
 import (
-	"bytes"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -67,12 +67,12 @@ func (c *Conn) encode(r *request, body []byte) {
 	r.submitted, r.sequence = true, tree.RequestSequence(c.queue.sequence)
 	op, _ := tree.OpFor(r.op)
 	ids := c.reader.Identities
-	if r.op == wire.OpMirror || (r.op == wire.OpCreateTTL || r.op == wire.OpCreate2) && c.invites(body) {
+	if r.op == wire.OpMirror || isInvitation(op, body) && c.may(auth.Manage) {
 		ids = superIdentities
 	}
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.sequence),
 		Session: c.reader.Session, Identities: ids, Body: body}
-	if r.op == wire.OpReconfig && c.operates() {
+	if r.op == wire.OpReconfig && c.may(auth.Manage) {
 		txn.Settings = tree.SettingOperator
 	}
 	if c.local {
@@ -126,7 +126,7 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	if p.Decode(&r); !r.OK() {
 		return r.Code()
 	}
-	if !c.s.opt.Reconfig && (!c.command || !c.operates()) {
+	if !c.s.opt.Reconfig && (!c.command || c.demand(auth.Manage) != nil) {
 		return wire.ErrReconfigDisabled
 	}
 	return wire.OK
@@ -135,19 +135,13 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 // superIdentities are the identities of transactions that the server makes for operators.
 var superIdentities = tree.NewIdentities([]tree.Identity{tree.Super})
 
-// invites reports whether a create is an operator's invitation of a server.
-func (c *Conn) invites(body []byte) bool {
-	r := wire.NewReader(body)
-	return bytes.HasPrefix(r.Buffer(), []byte(tree.PathInvitations)) && c.operates()
-}
-
 // mirrorFrameBytesMax limits requests that copy another cluster. That cluster may have accepted longer requests than
 // this one does, and its transactions can be longer than the requests that caused them.
 const mirrorFrameBytesMax = 15<<20 + 64<<10
 
 // checkMirror allows operators to copy another cluster into this one.
 func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
-	if !c.operates() {
+	if c.demand(auth.Manage) != nil {
 		return wire.ErrNoAuth
 	}
 	c.frameBytesMax = mirrorFrameBytesMax

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
@@ -93,11 +94,14 @@ var commands = []command{
 	{"zabstate", "", true, (*Monitor).commandZabState},
 }
 
+// ListingZnodes are the names of the commands whose answers have paths of znodes. The caller must admit their clients.
+var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
+
 func nothing(*Monitor, *http.Request) (object, error) { return nil, nil }
 
 // Commands returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only
-// once.
-func (m *Monitor) Commands(path string, trees Trees) http.Handler {
+// once. sender describes the client behind a request.
+func (m *Monitor) Commands(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
 	m.trees = trees
 	path = strings.TrimRight(path, "/")
 	mux := http.NewServeMux()
@@ -109,7 +113,7 @@ func (m *Monitor) Commands(path string, trees Trees) http.Handler {
 		names = append(names, c.name)
 		for _, name := range []string{c.name, c.short} {
 			for _, method := range []string{"GET ", "POST "} {
-				mux.HandleFunc(method+path+"/"+name, func(w http.ResponseWriter, r *http.Request) { m.govern(&c, w, r) })
+				mux.HandleFunc(method+path+"/"+name, func(w http.ResponseWriter, r *http.Request) { m.govern(&c, sender(r), w, r) })
 			}
 		}
 	}

@@ -3,37 +3,38 @@ package monitor
 import (
 	"encoding/json"
 	"errors"
-	"net"
 	"net/http"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// governingCommand is a command for administrators. These are clients with all permissions on the root node.
+// governingCommand is a command for administrators; see clients.Service.Govern.
 type governingCommand struct {
 	name, short, method string
+	everywhere          wire.Perms // what the command does to all znodes
 	run                 func(*Monitor, http.ResponseWriter, *http.Request) (object, error)
 }
 
 var governing = []governingCommand{
-	{"restore", "rest", http.MethodPost, (*Monitor).commandRestore},
-	{"shed_connections", "shed", http.MethodPost, (*Monitor).commandShed},
-	{"snapshot", "snap", http.MethodGet, (*Monitor).commandSnapshot},
+	{"restore", "rest", http.MethodPost, wire.PermAll, (*Monitor).commandRestore},
+	{"shed_connections", "shed", http.MethodPost, 0, (*Monitor).commandShed},
+	{"snapshot", "snap", http.MethodGet, wire.PermRead, (*Monitor).commandSnapshot},
 }
 
 // errAnswered is returned by a command that has already sent its answer.
 var errAnswered = errors.New("answered")
 
-func (m *Monitor) govern(c *governingCommand, w http.ResponseWriter, r *http.Request) {
+func (m *Monitor) govern(c *governingCommand, from auth.Connection, w http.ResponseWriter, r *http.Request) {
 	if r.Method != c.method {
 		w.Header().Set("Allow", c.method)
 		http.Error(w, c.method+" this command", http.StatusMethodNotAllowed)
 		return
 	}
 	var o object
-	err := m.authorize(r)
+	err := m.authorize(c, &from, r)
 	if err == nil && m.state.Mode() == state.Closed {
 		err = errNotServing
 	}
@@ -45,21 +46,20 @@ func (m *Monitor) govern(c *governingCommand, w http.ResponseWriter, r *http.Req
 	}
 }
 
-// authorize checks that a request comes from an administrator, in the same way as ZooKeeper.
-func (m *Monitor) authorize(r *http.Request) error {
+// authorize checks that a request comes from an administrator. Header and status codes are ZooKeeper's. Even operators need
+// the header, because other sites cannot make a browser send it.
+func (m *Monitor) authorize(c *governingCommand, from *auth.Connection, r *http.Request) error {
 	scheme, credentials, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if scheme == "" {
-		return &commandError{http.StatusUnauthorized, "Auth info is missing for the command"}
-	}
-	host, _, _ := net.SplitHostPort(r.RemoteAddr)
-	governs, err := m.clients.Governs(scheme, []byte(credentials), &auth.Connection{Address: host, TLS: r.TLS})
+	err := m.clients.Govern(scheme, []byte(credentials), from, r.RemoteAddr, c.everywhere)
 	switch {
-	case err != nil:
+	case err == nil:
+		return nil
+	case scheme == "":
+		return &commandError{http.StatusUnauthorized, "Auth info is missing for the command"}
+	case !errors.As(err, new(*auth.Refusal)):
 		return &commandError{http.StatusUnauthorized, "Not authenticated"}
-	case !governs:
-		return &commandError{http.StatusForbidden, "Not authorized"}
 	}
-	return nil
+	return &commandError{http.StatusForbidden, "Not authorized: " + err.Error()}
 }
 
 // commandShed closes some of the connections, so that their clients move to other servers.

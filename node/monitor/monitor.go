@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // Options are the settings of a Monitor.
@@ -29,6 +30,7 @@ type Options struct {
 	ReadOnly      bool     // the server may serve read-only clients
 	LocalSessions bool     // local sessions are enabled
 	Conf          []string // the lines of the word conf
+	ClientRules   wire.ClientRules
 	Version       string
 	Recovery      Recovery
 	Certificates  func() []certificates.Expiry // that this server uses; nil for none

@@ -108,7 +108,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	own := m.opt.Self
 	d := wire.ServerStatus{Number: uint32(own.ID), Mode: role.Mode, Phase: role.Phase, Leader: uint32(role.Leader),
 		Epoch: uint32(role.Epoch), Zxid: m.state.Applied().String(), Serving: m.state.Mode() == state.ReadWrite,
-		Version: m.opt.Version, Why: m.engine.Why()}
+		Version: m.opt.Version, Clients: m.opt.ClientRules, Why: m.engine.Why()}
 	if own.Row != "" {
 		d.Row = fmt.Sprintf("server.%d=%s", own.ID, own.Row)
 	}

@@ -141,10 +141,16 @@ const zabbixNames = `
 	bytes_received_count avg_election_time cnt_election_time avg_fsynctime cnt_fsynctime avg_snapshottime
 	cnt_snapshottime`
 
+var ownedByLoopback = wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "ip", ID: "127.0.0.1"}}
+
 // checkShedding checks that only an administrator can close connections.
 func checkShedding(t *testing.T, s withAdmin) {
 	t.Helper()
 	const path = "/commands/shed_connections"
+	if status, text := overHTTP(t, http.MethodPost, s.port, path, "ip", `{"percentage":100}`); status != http.StatusForbidden {
+		t.Errorf("while the root node is open: status %d: %s", status, text)
+	}
+	equal(t, "setACL", connect(t, s.Server).setACL("/", -1, ownedByLoopback), wire.OK)
 	for _, test := range []struct {
 		authorization, body string
 		status              int
@@ -175,6 +181,7 @@ func TestAdminServerCopiesTrees(t *testing.T) {
 	const take, put = "/commands/snapshot", "/commands/restore"
 	u := connect(t, s.Server)
 	u.mustCreate("/kept", "one", wire.FlagPersistent)
+	equal(t, "setACL", u.setACL("/", -1, ownedByLoopback), wire.OK)
 	for _, authorization := range []string{"", "nonesuch x"} {
 		for method, path := range map[string]string{http.MethodGet: take, http.MethodPost: put} {
 			if status, text := overHTTP(t, method, s.port, path, authorization, ""); status != http.StatusUnauthorized {

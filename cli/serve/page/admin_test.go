@@ -13,6 +13,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
+// browser is admitted, and connects by calling itself.
+type browser func() (net.Conn, error)
+
+func (b browser) admit(*http.Request) (Browser, error) { return b, nil }
+func (browser) Address() string                        { return "192.0.2.1" }
+func (browser) Certificate() string                    { return "" }
+func (b browser) Connect() (net.Conn, error)           { return b() }
+
 func newPage(t *testing.T, write bool) *Page {
 	t.Helper()
 	address, stop, err := clienttest.New().Listen()
@@ -20,7 +28,7 @@ func newPage(t *testing.T, write bool) *Page {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	p := New(Options{Dial: func(string) (net.Conn, error) { return net.Dial("tcp", address) }, Commands: "/commands", Write: write})
+	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Commands: "/commands", Write: write})
 	t.Cleanup(p.Close)
 	return p
 }
@@ -121,7 +129,7 @@ func TestSessionsAreShared(t *testing.T) {
 func TestSessionsEndWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := clienttest.New()
-		p := New(Options{Dial: func(string) (net.Conn, error) { return server.Dial(t.Context(), "", "") }})
+		p := New(Options{Admit: browser(func() (net.Conn, error) { return server.Dial(t.Context(), "", "") }).admit})
 		for range 3 { // a browser in use keeps its session
 			p.ask(t, "GET", "/api/node?path=/", "", "")
 			if time.Sleep(idleTime - time.Second); server.Sessions() != 1 {

@@ -2,8 +2,10 @@ package page
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -24,9 +26,8 @@ var (
 	errTooMany = errors.New("too many browsers use this page; try again in a minute")
 )
 
-// clients holds the sessions of browsers by address and login.
+// clients holds the sessions of browsers by address, certificate and login.
 type clients struct {
-	dial func(host string) (net.Conn, error)
 	mu   sync.Mutex
 	open map[string]*entry
 }
@@ -40,8 +41,9 @@ type entry struct {
 }
 
 // get returns the client of a browser. authorization is "SCHEME BASE64" with user:password inside, or empty.
-func (c *clients) get(ctx context.Context, host, authorization string) (*client.Client, error) {
-	key := host + " " + authorization
+func (c *clients) get(ctx context.Context, b Browser, authorization string) (*client.Client, error) {
+	host := b.Address()
+	key := fmt.Sprintf("%s %x %s", host, sha256.Sum256([]byte(b.Certificate())), authorization)
 	c.mu.Lock()
 	e := c.open[key]
 	if e == nil {
@@ -53,7 +55,7 @@ func (c *clients) get(ctx context.Context, host, authorization string) (*client.
 		e.idle = time.AfterFunc(idleTime, func() { c.drop(key, e) })
 		c.open[key] = e
 		go func() {
-			e.client, e.err = c.connect(host, authorization)
+			e.client, e.err = connect(b, authorization)
 			close(e.ready)
 		}()
 	}
@@ -68,6 +70,20 @@ func (c *clients) get(ctx context.Context, host, authorization string) (*client.
 		c.drop(key, e) // the next request tries again
 	}
 	return e.client, e.err
+}
+
+// try returns an error unless the server answers a browser's requests.
+func (c *clients) try(ctx context.Context, b Browser, authorization string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	k, err := c.get(ctx, b, authorization)
+	if err == nil {
+		_, _, err = k.Exists(ctx, "/")
+	}
+	if errors.Is(err, client.ErrNoAuth) { // only the access list of the root refuses it
+		return nil
+	}
+	return err
 }
 
 // of returns the number of sessions of an address. The lock is held.
@@ -89,12 +105,16 @@ func ended(c *client.Client) bool {
 	}
 }
 
-func (c *clients) connect(host, authorization string) (*client.Client, error) {
+func connect(b Browser, authorization string) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTime)
 	defer cancel()
-	o := client.Options{Servers: []string{"this server"}, Dialer: dialer(c.dial, host), OnState: func(client.StateChange) {}}
+	dial := func(context.Context, string, string) (net.Conn, error) { return b.Connect() }
+	o := client.Options{Servers: []string{"this server"}, Dialer: dial, OnState: func(client.StateChange) {}}
 	scheme, encoded, _ := strings.Cut(authorization, " ")
 	login, err := base64.StdEncoding.DecodeString(encoded)
+	if strings.Contains(encoded, ":") { // as for admin commands
+		login, err = []byte(encoded), nil
+	}
 	user, password, ok := strings.Cut(string(login), ":")
 	switch {
 	case authorization == "":
@@ -111,11 +131,6 @@ func (c *clients) connect(host, authorization string) (*client.Client, error) {
 		}
 	}
 	return z, err
-}
-
-// dialer returns a client's dialer for a browser at address host.
-func dialer(dial func(host string) (net.Conn, error), host string) client.Dialer {
-	return func(context.Context, string, string) (net.Conn, error) { return dial(host) }
 }
 
 func (c *clients) drop(key string, e *entry) {

@@ -24,7 +24,7 @@ const askTime = 800 * time.Millisecond
 func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), askTime)
 	defer cancel()
-	self, err := client.Status(ctx, dialer(p.opt.Dial, "127.0.0.1"), "this server") // which may serve no clients
+	self, err := client.Status(ctx, p.opt.Status, "this server") // which may serve no clients
 	if err != nil {
 		refuse(w, err)
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/node/auth"
 )
 
 //go:embed page
@@ -18,11 +19,20 @@ var files embed.FS
 
 // Options are the settings of a Page.
 type Options struct {
-	// Dial opens a client connection to this server on behalf of a browser at address host.
-	Dial func(host string) (net.Conn, error)
+	// Admit returns the browser behind a request, or why it gets no data of the tree.
+	Admit func(*http.Request) (Browser, error)
+	// Status opens a connection on which the page asks this server about the cluster.
+	Status client.Dialer
 	// Commands is the path of ZooKeeper's admin commands, which return the sessions.
 	Commands string
 	Write    bool // allow changes of nodes
+}
+
+// Browser is a client of this server that uses HTTP.
+type Browser interface {
+	Address() string
+	Certificate() string // empty for none
+	Connect() (net.Conn, error)
 }
 
 // Page serves the web page. Create it with New.
@@ -34,7 +44,7 @@ type Page struct {
 
 // New returns a page.
 func New(o Options) *Page {
-	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{dial: o.Dial, open: map[string]*entry{}}}
+	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}}
 	static, err := fs.Sub(files, "page")
 	if err != nil { // cannot happen: the directory is embedded
 		static = files
@@ -77,9 +87,12 @@ func (p *Page) as(do action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTime)
 		defer cancel()
-		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		c, err := p.clients.get(ctx, host, r.Header.Get("Authorization"))
+		var c *client.Client
 		var result any
+		b, err := p.opt.Admit(r)
+		if err == nil {
+			c, err = p.clients.get(ctx, b, r.Header.Get("Authorization"))
+		}
 		if err == nil {
 			result, err = do(ctx, c, r)
 		}
@@ -89,6 +102,22 @@ func (p *Page) as(do action) http.HandlerFunc {
 		}
 		answer(w, result)
 	}
+}
+
+// Guard passes a request on only if admit returns its browser. If logIn is set, the browser must also get a session that the
+// server serves.
+func (p *Page) Guard(admit func(*http.Request) (Browser, error), logIn bool, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		b, err := admit(r)
+		if err == nil && logIn {
+			err = p.clients.try(r.Context(), b, r.Header.Get("Authorization"))
+		}
+		if err != nil {
+			refuse(w, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 var errReadOnly = errors.New("this page is read-only; set admin.write = true to change nodes here")
@@ -136,6 +165,9 @@ func refuse(w http.ResponseWriter, err error) {
 		if errors.Is(err, known.err) {
 			status = known.status
 		}
+	}
+	if errors.As(err, new(*auth.Refusal)) {
+		status = http.StatusForbidden
 	}
 	text := client.Describe(err)
 	if errors.Is(err, client.ErrAuthFailed) {

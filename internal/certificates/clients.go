@@ -1,0 +1,42 @@
+package certificates
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+)
+
+// current returns the configuration that the next client of a server would meet.
+func current(server *tls.Config) *tls.Config {
+	if server.GetConfigForClient != nil {
+		if c, _ := server.GetConfigForClient(&tls.ClientHelloInfo{}); c != nil { // a Keeper for clients never fails
+			return c
+		}
+	}
+	return server
+}
+
+// NeedsCertificate reports whether a server refuses clients without a certificate.
+func NeedsCertificate(server *tls.Config) bool {
+	return current(server).ClientAuth == tls.RequireAndVerifyClientCert
+}
+
+// AsSeenBy returns the state of a connection that another port has accepted, without the client's certificate if server would
+// refuse that: the other port may trust other CAs.
+func AsSeenBy(server *tls.Config, state *tls.ConnectionState) *tls.ConnectionState {
+	if server == nil || state == nil || len(state.PeerCertificates) == 0 {
+		return state
+	}
+	if server = current(server); server.ClientAuth == tls.NoClientCert {
+		return state
+	}
+	o := x509.VerifyOptions{Roots: server.ClientCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	for _, c := range state.PeerCertificates[1:] {
+		o.Intermediates.AddCert(c)
+	}
+	seen := *state
+	var err error
+	if seen.VerifiedChains, err = state.PeerCertificates[0].Verify(o); err != nil {
+		seen.PeerCertificates = nil
+	}
+	return &seen
+}

@@ -1,0 +1,94 @@
+package auth
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Gate is the only place that decides whether a client is admitted, at every entrance of a server: client ports, proxies, the
+// web page and admin commands. Access lists apply after it.
+type Gate struct {
+	Logins    *Providers
+	Operators Operators
+}
+
+// Need is what a client wants to do.
+type Need uint8
+
+// The needs. Each includes the first.
+const (
+	Connect Need = iota // reach the point where it can log in
+	UseTree             // read or change znodes, or see their names
+	Manage              // what only operators may do
+)
+
+// Refusal says why a client is not admitted. There are only the following ones, so that each can be logged.
+type Refusal struct {
+	Cause   string
+	Setting string // that decides it
+}
+
+func (r *Refusal) Error() string { return r.Cause }
+
+// The refusals.
+var (
+	ErrNoPort = &Refusal{"no client port listens on this address, so the web page does not show the tree here; " +
+		"open it on the server's machine, or start the server with --admin", "clientPortAddress"}
+	ErrPlain         = &Refusal{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
+	ErrNoCertificate = &Refusal{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
+	ErrNoLogin       = &Refusal{"this server serves only clients that have logged in", "enforce_auth"}
+	ErrRouted        = &Refusal{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
+	ErrAddress       = &Refusal{"the client's address is not in operators", "operators"}
+	ErrOtherUser     = &Refusal{"on the server's machine, only root and the server's own user may do that", "operators"}
+	ErrForwarder     = &Refusal{"the connection may come from a forwarder; connect directly, with zabkeeper 0.4.0 or later", "operator_proof"}
+	ErrNotOwner      = &Refusal{"only the super user and operators may do that, or a login that the root znode's access list names " +
+		"and that no other access list keeps out", "super_digest"}
+)
+
+// Port is what a client port demands of its connections.
+type Port struct {
+	TLS         bool // it accepts no plain connections
+	Certificate bool // clients with TLS need one
+}
+
+// Admit returns why a client with these identities may not do something, or nil if it may.
+func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *Refusal {
+	if c.Internal {
+		return nil
+	}
+	if refusal := c.meetsPorts(); refusal != nil {
+		return refusal
+	}
+	switch {
+	case need == UseTree && !g.Logins.Admits(ids):
+		return ErrNoLogin
+	case need == Manage && !IsSuper(ids):
+		return g.Operators.refuse(c)
+	}
+	return nil
+}
+
+// meetsPorts checks that a client port would have accepted a connection to an HTTP port.
+func (c *Connection) meetsPorts() *Refusal {
+	if !c.HTTP {
+		return nil // the port has checked it
+	}
+	refusal := ErrNoPort
+	for _, p := range c.Ports {
+		switch {
+		case p.TLS && c.TLS == nil:
+			refusal = ErrPlain
+		case p.TLS && p.Certificate && len(c.TLS.VerifiedChains) == 0:
+			refusal = ErrNoCertificate
+		default:
+			return nil
+		}
+	}
+	return refusal
+}
+
+// IsSuper reports whether a client has logged in as the super user.
+func IsSuper(ids []tree.Identity) bool {
+	return slices.ContainsFunc(ids, func(id tree.Identity) bool { return id.Scheme == tree.Super.Scheme })
+}

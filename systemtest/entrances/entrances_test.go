@@ -1,0 +1,184 @@
+// Package entrances_test tries every way to the data at every socket on which the programs listen, under each policy.
+package entrances_test
+
+import (
+	"context"
+	"crypto/tls"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// policy is a way to protect a cluster.
+type policy struct {
+	settings, tls string
+	prepare       func(*site)
+	// open has the ways that work for a stranger, by entrance. Those with the prefix "tls " use TLS.
+	open   map[string]string
+	causes []string // that the server must log
+}
+
+const optionalTLS = "unified = true\nclients = \"want\""
+
+var policies = map[string]policy{
+	"none": {settings: "operator_proof = false", tls: optionalTLS, open: map[string]string{ // which shows that the ways can work
+		"client_port":      "read,copy,oper,tls read,tls copy,tls oper",
+		"tls.address":      "tls read,tls copy,tls oper",
+		"admin.address":    "page,dump,snapshot,restore,tls page,tls dump,tls snapshot,tls restore",
+		"balance --listen": "read"}},
+	"operators": {tls: optionalTLS, open: map[string]string{
+		"client_port":      "read,tls read",
+		"tls.address":      "tls read",
+		"admin.address":    "page,dump,tls page,tls dump",
+		"balance --listen": "read"},
+		causes: []string{"may come from a forwarder", "clients of a proxy", "only the super user and operators"}},
+	"TLS only": {tls: "required = true\nclients = \"need\"",
+		causes: []string{"TLS handshake failed", "must use TLS", "need a certificate"}},
+	"enforce_auth": {settings: `enforce_auth = ["sasl"]`, tls: optionalTLS, causes: []string{"only clients that have logged in"}},
+	"access lists": {tls: optionalTLS, prepare: protectSecret,
+		open:   map[string]string{"admin.address": "dump,tls dump"}, // as in ZooKeeper, access lists do not hide names
+		causes: []string{"only the super user and operators"}},
+}
+
+// protectSecret closes the secret, and lets the stranger take the open root.
+func protectSecret(s *site) {
+	_, err := s.owner.SetACL(s.Context(), "/secret", client.CreatorACL(), client.AnyVersion)
+	s.must(err)
+	taken := stranger{}.inSession(s.Context(), s.address("client_port"), func(k *client.Client) bool {
+		_, err := k.SetACL(s.Context(), "/", append(client.CreatorACL(), client.ReadACL()...), client.AnyVersion)
+		return err == nil
+	})
+	if !taken {
+		s.Fatal("the stranger cannot take the root")
+	}
+}
+
+func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/security.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(manual), "\n## Entrances\n")
+	table, _, _ = strings.Cut(table, "\n## ")
+	for name, p := range policies {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, p.settings, p.tls)
+			if s.startHelpers(p.tls == optionalTLS); p.prepare != nil {
+				p.prepare(s)
+			}
+			sockets := s.sockets()
+			for address, entrance := range sockets {
+				if entrance == "" || !strings.Contains(table, "`"+entrance+"`") {
+					t.Errorf("docs/security.md does not list the entrance %q at %s", entrance, address)
+				}
+			}
+			// On a busy machine, an attempt may end before it is refused.
+			processes.Eventually(t, "the logs name the causes of the refusals", func() bool {
+				var all sync.WaitGroup
+				for address, entrance := range sockets {
+					all.Go(func() { s.walk(address, entrance, strings.Split(p.open[entrance], ",")) })
+				}
+				all.Wait()
+				log := s.read("server.log")
+				return !slices.ContainsFunc(p.causes, func(cause string) bool { return !strings.Contains(log, cause) }) &&
+					strings.Contains(s.read("lead.log"), "is not the address of a server in the ensemble's file")
+			})
+		})
+	}
+}
+
+// walk tries all ways at an address. A port that does not understand a way may be silent, so those that must fail get little time.
+func (s *site) walk(address, entrance string, open []string) {
+	var all sync.WaitGroup
+	for prefix, who := range map[string]stranger{"": {}, "tls ": {&tls.Config{InsecureSkipVerify: true}}} { //nolint:gosec // a stranger
+		for _, way := range slices.Sorted(maps.Keys(ways)) {
+			try := func(limit time.Duration) bool {
+				ctx, cancel := context.WithTimeout(s.Context(), limit)
+				defer cancel()
+				return ways[way](who, ctx, address)
+			}
+			all.Go(func() {
+				if !slices.Contains(open, prefix+way) {
+					if try(3 * time.Second) {
+						s.Errorf("%s at %s: a stranger can %q", entrance, address, prefix+way)
+					}
+					return
+				}
+				for end := time.Now().Add(time.Minute); !try(time.Minute); time.Sleep(50 * time.Millisecond) {
+					if time.Now().After(end) {
+						s.Errorf("%s at %s: %q does not work", entrance, address, prefix+way)
+						return
+					}
+				}
+			})
+		}
+	}
+	all.Wait()
+}
+
+// TestThoseWhoMayGetIn checks the other side of the rules, where they are strictest.
+func TestThoseWhoMayGetIn(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, `enforce_auth = ["sasl"]`, "required = true\nclients = \"need\"")
+	admin := s.address("admin.address")
+	for _, c := range []struct{ path, login, want string }{
+		{"/api/subtree?path=/secret", "sasl owner:password", secret},
+		{"/commands/dump", "sasl owner:password", secretName},
+		{"/commands/dump", "sasl owner:wrong", "wrong user or password"},
+		{"/commands/snapshot", "digest " + superLogin, secret},
+		{"/commands/snapshot", "x509", "only clients that have logged in"},
+	} {
+		if got := fetch(t.Context(), s.keeper.Dial, http.MethodGet, admin+c.path, c.login); !strings.Contains(got, c.want) {
+			t.Errorf("%s as %s: %.200q", c.path, c.login, got)
+		}
+	}
+	for path, want := range map[string]string{"/commands/ruok": `"error" : null`, "/api/cluster": `"mode"`} {
+		if got := fetch(t.Context(), names.Dial, http.MethodGet, admin+path, ""); !strings.Contains(got, want) {
+			t.Errorf("%s without anything: %.200q", path, got)
+		}
+	}
+	if got, err := client.Ask(t.Context(), s.keeper.Dial, s.address("client_port"), "oper conf\n"); !strings.Contains(got, "dataDir=") {
+		t.Errorf("the server's user is no operator: %q, %v", got, err)
+	}
+
+	s.write("open.toml", "")
+	s.start("open guest", "would serve", "serve", "--join", s.address("client_port"), "--data", s.path("guest"), "--config", s.path("open.toml"))
+	s.logs("open guest", `enforce_auth = ["sasl"] and tls.required = true and tls.clients = "need"`)
+}
+
+// TestThePageTrustsOnlyTheClientPortsCA uses a zoo.cfg, whose admin server has the certificates of the servers.
+func TestThePageTrustsOnlyTheClientPortsCA(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "", optionalTLS) // for its certificates
+	processes.Must(t, processes.Binary, "cert", "--nodes", s.path("nodes"), "--dir", s.path("other"))
+	other, err := certificates.New(certificates.Options{Certificate: s.path("other/client.pem"), Trusted: s.path("other/ca.pem")})
+	s.must(err)
+	admin := s.open("admin.address")
+	s.write("zoo.cfg", strings.ReplaceAll(`dataDir=DIR/zoo
+secureClientPort=`+port(s.open("client_port"))+`
+secureClientPortAddress=127.0.0.1
+ssl.keyStore.location=DIR/tls/server-1.pem
+ssl.trustStore.location=DIR/tls/ca.pem
+ssl.quorum.keyStore.location=DIR/other/server-1.pem
+ssl.quorum.trustStore.location=DIR/other/ca.pem
+admin.enableServer=true
+admin.forceHttps=true
+admin.needClientAuth=true
+admin.serverAddress=127.0.0.1
+admin.serverPort=`+port(admin)+"\n", "DIR", s.dir))
+	s.start("zoo", "serving the web page", "serve", "--zoocfg", s.path("zoo.cfg"))
+	if got := fetch(t.Context(), other.Dial, http.MethodGet, admin+"/api/node?path=/", ""); !strings.Contains(got, "a certificate that it trusts") {
+		t.Errorf("with a certificate that the client port refuses: %.200q", got)
+	}
+}

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -65,7 +66,10 @@ func serve(ctx context.Context, f Flags, stdout io.Writer) error {
 		}
 	}
 	for {
-		err := runNode(ctx, f, c, t, log)
+		err := runServer(ctx, f, c, t, log)
+		if errors.Is(err, errScaled) {
+			continue
+		}
 		if errors.Is(err, context.Canceled) { // while the server waited for others
 			return nil
 		}
@@ -118,18 +122,28 @@ func (f Flags) options(c *config.Config, t *config.Table, log zerolog.Logger) (o
 	return o, (&encryption{c: c, log: log}).apply(&o, t)
 }
 
+// runServer is runNode for a server that may be a pod of a StatefulSet.
+func runServer(ctx context.Context, f Flags, c *config.Config, t *config.Table, log zerolog.Logger) error {
+	set, err := openStatefulSet(c.StatefulSet, serviceAccount, log)
+	if err != nil {
+		return console.Exit(console.StatusUsage, err)
+	}
+	if f.Join == "" {
+		if t, err = set.founders(ctx, c, t); err != nil {
+			return err
+		}
+	}
+	return runNode(ctx, f, c, t, set, log)
+}
+
 // runNode builds the server's options, opens its files, and runs it until ctx or the server ends.
-func runNode(ctx context.Context, f Flags, c *config.Config, t *config.Table, log zerolog.Logger) (err error) {
+func runNode(ctx context.Context, f Flags, c *config.Config, t *config.Table, set *statefulSet, log zerolog.Logger) (err error) {
 	o, err := f.options(c, t, log)
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
 	log.Info().Str("version", console.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
 		Int("servers", len(o.Members)).Msg("starting")
-	set, err := openStatefulSet(c.StatefulSet, serviceAccount, log)
-	if err != nil {
-		return console.Exit(console.StatusUsage, err)
-	}
 	memory.TightenCollector()
 	AwaitOwnName(ctx, listensOn(ownMember(&o)), net.DefaultResolver.LookupHost, log)
 	lock, err := f.prepareDirectory(ctx, c, t, &o)
@@ -160,6 +174,8 @@ func runNode(ctx context.Context, f Flags, c *config.Config, t *config.Table, lo
 	case <-ctx.Done():
 		log.Info().Msg("shutting down")
 		set.leave(n, c.ID)
+	case <-set.scaled(n.Done(), c.Data):
+		return cmp.Or(console.Failed(n.Close()), errScaled)
 	case <-n.Done():
 	}
 	err = n.Close()

@@ -41,6 +41,7 @@ type statefulSet struct {
 	client    http.Client
 	tokenFile string
 	log       zerolog.Logger
+	founding  int // the number of pods when the server started with an empty directory; 0 if it had data
 }
 
 // openStatefulSet reads a pod's credentials from the directory account. Without a name, it returns nil, which does nothing.
@@ -64,28 +65,28 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 		client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}}}}, nil
 }
 
-// replicas returns the number of pods that there should be.
-func (s *statefulSet) replicas(ctx context.Context) (int, error) {
+// scale returns the number of pods that there should be, and that there are.
+func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error) {
 	token, err := os.ReadFile(s.tokenFile) // Kubernetes replaces it every hour
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url, nil)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	answer, err := s.client.Do(request)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer answer.Body.Close() //nolint:errcheck // read only
 	if answer.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("%s: %s; the pod's service account needs permission to get statefulsets/scale", s.url, answer.Status)
+		return 0, 0, fmt.Errorf("%s: %s; the pod's service account needs permission to get statefulsets/scale", s.url, answer.Status)
 	}
-	var scale struct{ Spec struct{ Replicas int } }
+	var scale struct{ Spec, Status struct{ Replicas int } }
 	err = json.NewDecoder(http.MaxBytesReader(nil, answer.Body, 1<<20)).Decode(&scale)
-	return scale.Spec.Replicas, err
+	return scale.Spec.Replicas, scale.Status.Replicas, err
 }
 
 // follow changes the members whenever this server leads and the number of replicas has changed, until the server ends.
@@ -117,7 +118,7 @@ func (s *statefulSet) align(n *node.Node) error {
 	if err != nil || self.Mode != "leader" {
 		return err
 	}
-	replicas, err := s.replicas(ctx)
+	replicas, _, err := s.scale(ctx)
 	if err != nil {
 		return err
 	}
@@ -164,7 +165,7 @@ func (s *statefulSet) leave(n *node.Node, id uint32) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
 	defer cancel()
-	replicas, err := s.replicas(ctx)
+	replicas, _, err := s.scale(ctx)
 	if err != nil {
 		s.log.Warn().Err(err).Msg("cannot find out whether this pod ends for good; it stays a member")
 		return
@@ -194,16 +195,21 @@ func isMember(n *node.Node, id uint32) bool {
 // StatefulSet. Pod 0 is server 1.
 func addPod(t *config.Table, set string, hosts []string) uint32 {
 	last := t.Rows[len(t.Rows)-1]
-	_, domain, _ := strings.Cut(last.Host, ".")
 	for _, host := range hosts {
 		ordinal, ours := strings.CutPrefix(host, set+"-")
 		n, err := strconv.ParseUint(ordinal, 10, 16)
 		if !ours || err != nil || uint32(n) < last.ID {
 			continue
 		}
-		t.Rows = append(t.Rows, config.Row{ID: uint32(n) + 1, Host: host + "." + domain, ServerPort: last.ServerPort,
-			LeaderPort: last.LeaderPort, ClientPort: last.ClientPort, Weight: 1})
+		t.Rows = append(t.Rows, podRow(&last, set, uint32(n)+1))
 		return uint32(n) + 1
 	}
 	return 0
+}
+
+// podRow returns the row of the pod that is server id, with the domain and ports of another row.
+func podRow(like *config.Row, set string, id uint32) config.Row {
+	_, domain, _ := strings.Cut(like.Host, ".")
+	return config.Row{ID: id, Host: fmt.Sprintf("%s-%d.%s", set, id-1, domain), ServerPort: like.ServerPort,
+		LeaderPort: like.LeaderPort, ClientPort: like.ClientPort, Weight: 1}
 }

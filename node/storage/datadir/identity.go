@@ -2,9 +2,13 @@ package datadir
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
+	"path"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -21,6 +25,19 @@ type Identity struct {
 	Server      zxid.ServerID
 	Incarnation [16]byte // chosen at random when the directory was created
 	ClusterID   [16]byte // zero until the server belongs to a cluster
+}
+
+// Bound reports whether a data directory exists and belongs to a cluster. It may be in use.
+func Bound(fsys vfs.FS, dir string) (bool, error) {
+	b, err := vfs.ReadFile(fsys, path.Join(dir, IdentityFile), slotBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	id, err := decodeIdentity(b)
+	return id.ClusterID != [16]byte{}, err
 }
 
 func (id Identity) encode() []byte {

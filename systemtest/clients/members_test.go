@@ -13,7 +13,7 @@ import (
 // covers: G06, Y02
 func TestZkCliReconfigures(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
-	c := processes.New(t, 3)
+	c := processes.NewWith(t, 3, `super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="`)
 	follower := c.Followers()[0].ID
 	c.Plan(1)
 	fourth := c.Join()
@@ -21,6 +21,8 @@ func TestZkCliReconfigures(t *testing.T) {
 	_, row, _ := strings.Cut(fourth.Word("self"), `"row":"`)
 	row, _, _ = strings.Cut(row, `"`)
 	runScript(t, fourth.Client, []scriptLine{
+		{"reconfig -add " + row, "Insufficient permission"}, // it might be a forwarder
+		{"addauth digest super:test", ""},
 		{"reconfig -add " + row, row},
 		{"config", row},
 		{fmt.Sprintf("reconfig -remove %d", follower), "Committed new configuration:"},

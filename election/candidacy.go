@@ -233,7 +233,7 @@ func (c *Core) founders() (missing []zxid.ServerID, history bool) {
 
 func (c *Core) considerWin() {
 	supported := func(id zxid.ServerID) bool { return id == c.opt.Self || slices.Contains(c.supporters, id) }
-	if c.quorum(supported) && (c.allUpAnswered() || c.now-c.roundStarted >= c.opt.Timing.Settle) {
+	if c.quorum(supported) && (c.allUpAnswered() || c.now-c.roundStarted >= c.opt.Timing.Settle+c.farthest()) {
 		c.phase = probing
 		c.standAfter = 0
 		c.ready.Suggestion = &Suggestion{Lead: true, Supporters: len(c.supporters) + 1,
@@ -242,7 +242,7 @@ func (c *Core) considerWin() {
 		c.broadcast(Message{Kind: Coordinator, Round: c.round})
 		return
 	}
-	if c.now-c.roundStarted >= 2*c.opt.Timing.Settle+c.opt.Timing.Heartbeat {
+	if c.now-c.roundStarted >= c.roundLength() {
 		c.failures++
 		c.broadcast(Message{Kind: Withdraw, Round: c.round})
 		wait := min(c.opt.Timing.Heartbeat<<min(c.failures, 10), c.opt.Timing.BackoffMax)
@@ -301,9 +301,12 @@ func (c *Core) becomeStanding() {
 }
 
 func (c *Core) becomeStandingBy(expected zxid.ServerID) {
+	if c.vetoedBy != expected {
+		c.ready.Expected = expected
+	}
 	c.phase = standingBy
 	c.vetoedBy = expected
-	c.standbyUntil = c.now + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
+	c.standbyUntil = c.now + 3*c.farthest() + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
 }
 
 // FollowFailed reports that the suggested leader did not answer on its leader_port. The election

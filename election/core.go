@@ -12,12 +12,13 @@ import (
 
 // Options do not change while a Core runs. No duration may be zero; DefaultTiming sets them all.
 type Options struct {
-	Self   zxid.ServerID
-	Timing Timing
-	Random *rand.Rand
+	Self     zxid.ServerID
+	Timing   Timing
+	Priority uint8 // for the heartbeats; it does not change the rank
+	Random   *rand.Rand
 }
 
-// Timing holds the waits of the election, in milliseconds.
+// Timing holds the waits of the election, in milliseconds. They grow with the distance between the servers.
 type Timing struct {
 	Heartbeat   clock.Millis // between heartbeats to every other voter
 	LinkTimeout clock.Millis // a link is down after this long without a heartbeat
@@ -28,7 +29,7 @@ type Timing struct {
 	BackoffMax  clock.Millis // longest wait between two candidacies
 }
 
-// DefaultTiming suits servers in one data centre.
+// DefaultTiming suits servers at any distance.
 func DefaultTiming() Timing {
 	return Timing{Heartbeat: 50, LinkTimeout: 300, Settle: 60, Standby: 300,
 		PenaltyMin: 1000, PenaltyMax: 30_000, BackoffMax: 5000}
@@ -46,7 +47,7 @@ type Local struct {
 	// or Blank in a cluster that never ran.
 	Eligible bool
 	Blank    bool
-	// Full: the disk has no room for more of the log.
+	// Full: the disk takes no more of the log, because it has no room or is stuck.
 	Full bool
 	// Electorates are the sets of voters of which a quorum each is needed.
 	Electorates [][]quorum.Voter
@@ -73,6 +74,8 @@ type Outbound struct {
 type Ready struct {
 	Send       []Outbound
 	Suggestion *Suggestion
+	// Expected is a server that will probably win soon; 0 for none.
+	Expected zxid.ServerID
 }
 
 type phase uint8

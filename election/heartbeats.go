@@ -16,6 +16,7 @@ const goodHeartbeatsMin = 3
 type peer struct {
 	last      Message // its latest heartbeat
 	lastHeard clock.Millis
+	roundTrip clock.Millis
 	good      int // heartbeats since the link was last down
 	hadBeenUp bool
 	hearsUs   bool
@@ -32,7 +33,7 @@ func (p *peer) up() bool {
 }
 
 func (p *peer) expire(now, timeout clock.Millis) {
-	if p.inbound && now-p.lastHeard > timeout {
+	if p.inbound && now-p.lastHeard > timeout+2*p.roundTrip { // a lost packet holds up the later ones
 		p.down()
 	}
 }
@@ -96,7 +97,7 @@ func (c *Core) beat() {
 	}
 	c.broadcast(Message{Kind: Heartbeat, Role: c.local.Role, Leader: c.local.Leader, LeaderEpoch: c.local.LeaderEpoch,
 		Established: c.local.Established, Live: c.local.Live, Eligible: c.eligible() && !c.local.Full, Connected: c.connected(),
-		Blank: c.local.Blank, Heard: heard})
+		Blank: c.local.Blank, Heard: heard, Priority: c.opt.Priority})
 	if c.local.Role == Leading && !c.local.Established {
 		c.broadcast(Message{Kind: Coordinator, Round: c.round})
 	}

@@ -79,6 +79,10 @@ type Message struct {
 	Connected   bool // Heartbeat: the sender hears a quorum
 	Blank       bool // Heartbeat: the sender's log is empty and it belongs to no cluster
 	Heard       []zxid.ServerID
+	Priority    uint8 // Heartbeat: the voter with the highest should lead
+
+	// Heartbeat: the caller measures round trips with these nanoseconds; the election ignores them.
+	Sent, Echo int64
 }
 
 // Rank returns the sender's rank.

@@ -217,6 +217,13 @@ func (t *Tree) attachSession(c *change, body []byte, res *Result) wire.ErrorCode
 	return wire.OK
 }
 
+// MayAttach reports whether an OpAttachSession names a session that exists, and has its password.
+func (t *Tree) MayAttach(txn *Transaction) bool {
+	b, ok := decodeSessionBody(txn.Body)
+	s := t.sessions[txn.Session]
+	return ok && s != nil && s.Password == b.password
+}
+
 // closeSession ends a session. It does not check the owner, because the request may come from the
 // client through any server, or from the leader that expires the session.
 func (t *Tree) closeSession(c *change, res *Result) wire.ErrorCode {

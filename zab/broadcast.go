@@ -157,7 +157,7 @@ func (c *Core) checkServing() {
 		c.lead.serving = true
 		c.event(Event{Kind: ServingStarted, Epoch: c.epoch, Zxid: c.delivered})
 	}
-	if f := &c.follow; c.role == Following && !f.serving && f.upToDate && c.delivered >= f.serveFrom {
+	if f := &c.follow; c.role == Following && !f.serving && !f.lagging && f.upToDate && c.delivered >= f.serveFrom {
 		f.serving = true
 		c.event(Event{Kind: ServingStarted, Server: c.leader, Epoch: c.epoch, Zxid: c.delivered})
 	}

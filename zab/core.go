@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
@@ -94,13 +95,19 @@ type Core struct {
 	yieldNext clock.Millis // earliest time of the next yieldToTable
 	started   []Member     // the members when this server was started; nil while it does not know them
 
-	firstTick clock.Millis
+	firstTick  clock.Millis
+	roundTrips map[zxid.ServerID]clock.Millis
+	disk       diskWatch
+	timeouts   int           // attempts to lead that ran out of time after some progress, since the last that succeeded
+	expected   zxid.ServerID // the server that was dialled before it was elected
 }
 
 // New returns the Core of a server that has recovered rec from its disk.
 func New(o Options, rec Recovered) *Core {
 	invariant.Hold(o.Random != nil && o.Timing.Ping > 0 && o.WindowRecords > 0,
 		"zab: options of server %d are incomplete", o.Self)
+	t, usual := &o.Timing, DefaultTiming() // programs for earlier releases do not set these
+	t.Disk, t.SyncLimit, t.InitLimit = cmp.Or(t.Disk, usual.Disk), cmp.Or(t.SyncLimit, usual.SyncLimit), cmp.Or(t.InitLimit, usual.InitLimit)
 	c := &Core{opt: o, accepted: max(rec.Accepted, rec.Last.Epoch()), promisedTo: rec.PromisedTo,
 		base: rec.Base, last: rec.Last, lastChain: rec.LastChain, durable: rec.Last,
 		committed: rec.Applied, delivered: rec.Applied, deliveredChain: rec.AppliedChain,
@@ -123,6 +130,9 @@ func New(o Options, rec Recovered) *Core {
 
 // Tick advances the clock and does what is due.
 func (c *Core) Tick(now clock.Millis) {
+	if gap := now - c.now; gap > clock.PauseMax {
+		c.slept(gap)
+	}
 	c.now = now
 	if c.firstTick == 0 {
 		c.firstTick = now
@@ -142,16 +152,17 @@ func (c *Core) Step(id LinkID, m *Message) {
 	switch {
 	case l == nil:
 	case c.role == Leading:
+		c.hearFollower(l, m)
 		c.stepLeader(l, m)
 	default:
-		c.follow.lastContact = c.now
+		c.hearLeader(l, m)
 		c.stepFollower(l, m)
 	}
 }
 
 // LinkUp reports a new replication link to peer, which the handshake has identified.
 func (c *Core) LinkUp(id LinkID, peer zxid.ServerID, inc Incarnation) {
-	l := &link{id: id, peer: peer, incarnation: inc, lastPong: c.now}
+	l := &link{id: id, peer: peer, incarnation: inc, heard: c.now}
 	switch c.role {
 	case Leading:
 		c.acceptLink(l)
@@ -185,6 +196,7 @@ func (c *Core) Persisted(seq uint64) {
 		if !ok {
 			break
 		}
+		c.diskMoved()
 		c.persisted(op)
 	}
 	c.afterDurable()

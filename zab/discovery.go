@@ -82,6 +82,7 @@ func (c *Core) promiseDurable() {
 		return
 	}
 	c.lead.promised = true
+	c.progress()
 	for _, l := range c.lead.links {
 		if l.stage >= introduced {
 			c.offerEpoch(l)
@@ -176,11 +177,6 @@ func (c *Core) mustRestartDiscovery() bool {
 	c.epoch, c.lead.promised = 0, false
 	c.maybeChooseEpoch()
 	return true
-}
-
-// progress extends the deadline for establishing the leader (rule progress-buys-time).
-func (c *Core) progress() {
-	c.lead.deadline = max(c.lead.deadline, c.now+c.opt.Timing.Progress)
 }
 
 // isVoter reports whether id is a voter, whatever its data directory.

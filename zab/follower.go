@@ -14,6 +14,8 @@ import (
 type followership struct {
 	link         *link
 	lastContact  clock.Millis
+	alive        clock.Millis // the leader's last heartbeat that counted
+	progressAt   clock.Millis // when synchronization last advanced
 	patience     clock.Millis // the leader counts as lost after this long without a message
 	redialAt     clock.Millis // 0: nothing to dial
 	vote         bool         // whether answerEpoch gives this server's vote
@@ -23,6 +25,9 @@ type followership struct {
 	upToDate     bool
 	serveFrom    zxid.Zxid
 	serving      bool
+	leaderCommit zxid.Zxid    // as of its last ping
+	lag          lag          // of the delivered records behind leaderCommit
+	lagging      bool         // it serves no clients until it has caught up
 	connected    bool         // a link to this leader has been up
 	askAgain     clock.Millis // until then, the leader may not know yet that it leads
 }
@@ -35,7 +40,8 @@ func (c *Core) linkToLeader(l *link) {
 	}
 	// An open connection does not prove that there is a leader; only its messages do.
 	c.follow.link, c.follow.connected = l, true
-	c.follow.aligned, c.follow.acknowledged = false, 0
+	c.follow.aligned, c.follow.acknowledged, c.follow.progressAt = false, 0, c.now
+	c.ready.Dial = 0 // another link would replace this one, whose end would cause the next dial
 	c.sendInfo(l)
 }
 
@@ -68,10 +74,10 @@ func (c *Core) redial() {
 }
 
 func (c *Core) tickFollower() {
-	if c.now-c.follow.lastContact > c.follow.patience {
-		c.becomeLooking(fmt.Sprintf("leader %d is silent", c.leader))
+	if c.checkLeader(); c.role != Following {
 		return
 	}
+	c.checkLag()
 	if at := c.follow.redialAt; at != 0 && c.now >= at && c.follow.link == nil {
 		c.follow.redialAt = 0
 		c.ready.Dial = c.leader
@@ -109,6 +115,7 @@ func (c *Core) stepFollower(l *link, m *Message) {
 		c.checkServing()
 	case Ping:
 		c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
+		c.follow.leaderCommit = m.Commit
 		c.learnCommit(l, m.Commit)
 	case ReadGrant:
 		c.ready.Grants = append(c.ready.Grants, Grant{Round: m.Seq, Zxid: m.Zxid})
@@ -124,7 +131,7 @@ func (c *Core) stepFollower(l *link, m *Message) {
 		c.becomeLooking(fmt.Sprintf("server %d does not lead", l.peer))
 	case HandOver:
 		c.onHandOver(m)
-	case FollowerInfo, AckEpoch, NackEpoch, Pong, ReadRequest, PassThrough:
+	case FollowerInfo, AckEpoch, NackEpoch, Pong, ReadRequest, Arriving, PassThrough:
 	}
 }
 

@@ -17,22 +17,6 @@ func (s *script) ahead(n int) {
 	}
 }
 
-// A leader closes the link of a silent follower, so that both give up at about the same time. A
-// pong to a ping that was never sent does not count.
-func TestASilentFollowerLosesItsLink(t *testing.T) {
-	s := servingLeader(t)
-	s.Step(3, &Message{Kind: Pong, Time: s.now + 100_000})
-	for end := s.now + 2*s.opt.Timing.Peer; s.now < end; {
-		s.Tick(s.now + 50)
-		for _, m := range sent(s.run(), Ping) {
-			s.Step(2, &Message{Kind: Pong, Seq: m.Seq, Time: m.Time})
-		}
-	}
-	if s.lead.link(3) != nil || s.lead.link(2) == nil || !s.Serving() {
-		t.Errorf("linked: 2 %v, 3 %v; serving %v", s.lead.link(2) != nil, s.lead.link(3) != nil, s.Serving())
-	}
-}
-
 // A follower that is nearly up to date may serve clients. A configuration that needs a
 // follower that lags is refused.
 func TestLaggingFollower(t *testing.T) {

@@ -38,6 +38,7 @@ type leadership struct {
 	leaving     bool         // the newest configuration does not count this leader (rule removed-leader-hands-over)
 	freeNext    clock.Millis // earliest time of the next renewal for a stuck follower
 	reads       []pendingRead
+	commitLag   lag
 	heard       map[Incarnation]clock.Millis // when each voter last answered, by data directory; outlives the link
 }
 
@@ -125,7 +126,7 @@ func (c *Core) stepLeader(l *link, m *Message) {
 	case Goodbye:
 		c.closeLink(l.id)
 		c.dropLink(l.id)
-	case AskInfo, NewEpoch, HistoryPull, Commit, UpToDate, Ping, ReadGrant, HandOver, PassThrough:
+	case AskInfo, NewEpoch, HistoryPull, Commit, UpToDate, Ping, ReadGrant, HandOver, Arriving, PassThrough:
 	}
 }
 
@@ -150,16 +151,17 @@ func (c *Core) tickLeader() {
 		return
 	}
 	if c.phase != Broadcast && c.now >= c.lead.deadline {
+		if c.epoch != 0 {
+			c.timeouts++
+		}
 		c.becomeLooking(cmp.Or(c.LostVotes(), fmt.Sprintf("not established in time, in phase %s", c.phase)))
 		return
 	}
-	for _, l := range slices.Clone(c.lead.links) {
-		// Rule hang-up-on-the-silent: close the link, so that both sides give up at about the same time.
-		if c.now-l.lastPong > c.opt.Timing.Peer {
-			c.closeLink(l.id)
-			c.dropLink(l.id)
-		}
+	if c.phase == Broadcast {
+		c.timeouts = 0
 	}
+	c.hangUp()
+	c.timeFollowers()
 	if c.phase == Pull {
 		c.finishPull()
 	}
@@ -176,7 +178,7 @@ func (c *Core) quorumHeard() bool {
 	for _, p := range c.members.inForce() {
 		if !p.c.Quorum(func(m *Member) bool {
 			at, ok := c.lead.heard[m.Incarnation]
-			return m.ID == c.opt.Self || ok && c.now-at <= c.opt.Timing.Quorum
+			return m.ID == c.opt.Self || ok && c.now-at <= c.patience(c.opt.Timing.Quorum, m.ID)
 		}) {
 			return false
 		}
@@ -205,10 +207,6 @@ func (c *Core) pingLink(l *link) {
 }
 
 func (c *Core) onPong(l *link, m *Message) {
-	if m.Time > l.lastPong && m.Time <= c.now {
-		l.lastPong = m.Time
-	}
-	c.lead.heard[l.incarnation] = l.lastPong
 	if m.Seq > l.pongSeq && m.Seq <= c.lead.pingSeq {
 		l.pongSeq = m.Seq
 		c.answerReads()

@@ -33,8 +33,9 @@ type link struct {
 	windowBytes int
 	windowCount int
 
-	lastPong clock.Millis // send time of the ping that the last pong answered
-	pongSeq  uint64
+	heard   clock.Millis // when the last bytes arrived
+	lag     lag          // of its acknowledgements
+	pongSeq uint64
 }
 
 // stage is how far a leader has synchronized a follower. These functions change it, and no others:

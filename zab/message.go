@@ -24,11 +24,14 @@ const (
 	Commit       Kind = 10 // L: Zxid, cumulative
 	UpToDate     Kind = 11 // L: Zxid, the record to apply before serving clients
 	Ping         Kind = 12 // L: Seq, Time, Commit
-	Pong         Kind = 13 // F: Seq, Time, Zxid (durable)
+	Pong         Kind = 13 // F: Seq, Time, Zxid (durable); without Seq and Time it answers Arriving
 	ReadRequest  Kind = 14 // F: Seq
 	ReadGrant    Kind = 15 // L: Seq, Zxid
 	Goodbye      Kind = 16 // both: the sender ends this link on purpose
 	HandOver     Kind = 17 // L: Epoch, Seq (the successor's number)
+
+	// Arriving is never sent. The transport reports with it that a long message or a snapshot is coming in.
+	Arriving Kind = 63
 
 	PassThrough Kind = 64
 )
@@ -64,6 +67,9 @@ func (k Kind) String() string {
 		"ping", "pong", "read_index", "read_index_ok", "goodbye", "handoff"}
 	if k > 0 && int(k) < len(names) {
 		return names[k]
+	}
+	if k == Arriving {
+		return "arriving"
 	}
 	return "pass_through"
 }

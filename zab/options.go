@@ -8,19 +8,24 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Timing holds the waits of the protocol, in milliseconds.
+// Timing holds the waits of the protocol, in milliseconds. They grow with the distance between the servers.
 type Timing struct {
 	Ping      clock.Millis // between a leader's pings
 	Follow    clock.Millis // a follower abandons a leader that is silent for this long
 	Quorum    clock.Millis // a leader steps down after this long without pongs from a quorum; below Follow
-	Peer      clock.Millis // a leader drops a follower that is silent for this long
+	Peer      clock.Millis // a leader no longer counts on a follower that is silent for this long
 	Establish clock.Millis // a new leader must make progress within this time
 	Progress  clock.Millis // and again within this time after each sign of progress
+	Disk      clock.Millis // a disk that completes nothing for this long is stuck
+	// SyncLimit bounds how far the waits for silence and disk grow. It is also how long a follower may be silent and keep its
+	// link, or lag and keep its clients. InitLimit bounds the waits for progress before a server serves.
+	SyncLimit, InitLimit clock.Millis
 }
 
-// DefaultTiming suits servers in one data centre.
+// DefaultTiming suits servers at any distance.
 func DefaultTiming() Timing {
-	return Timing{Ping: 50, Follow: 600, Quorum: 500, Peer: 500, Establish: 2000, Progress: 5000}
+	return Timing{Ping: 50, Follow: 600, Quorum: 500, Peer: 500, Establish: 2000, Progress: 5000, Disk: 2000,
+		SyncLimit: 10_000, InitLimit: 20_000}
 }
 
 // Options do not change while a Core runs.

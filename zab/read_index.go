@@ -64,10 +64,11 @@ func (c *Core) sendReads() {
 	c.answerReads()
 }
 
-// confirmedSeq returns the newest ping that a quorum has answered.
+// confirmedSeq returns the newest ping that a quorum has answered. A server that has not accepted this epoch may have helped
+// a later leader, so it does not count.
 func (c *Core) confirmedSeq() uint64 {
 	seq := c.lead.pingSeq
-	for seq > 0 && !c.quorumOfLinks(true, func(l *link) bool { return l.pongSeq >= seq }) {
+	for seq > 0 && !c.quorumOfLinks(true, func(l *link) bool { return l.stage >= promised && l.pongSeq >= seq }) {
 		best := uint64(0)
 		for _, l := range c.lead.links {
 			if l.pongSeq < seq {

@@ -169,6 +169,9 @@ func (c *Core) addPersist(op PersistOp) {
 	if op.Kind != PersistAppend {
 		c.flushAppends() // operations must stay in order
 	}
+	if len(c.persist.ops) == 0 {
+		c.disk.since = c.now
+	}
 	c.persist.next++
 	op.Seq = c.persist.next
 	c.persist.ops = append(c.persist.ops, op)

@@ -78,7 +78,7 @@ func (c *Core) withinReach(next *Configuration, m *Member) bool {
 		return c.bound(next)
 	}
 	l := c.lead.peer(m.ID)
-	return l != nil && l.stage == upToDate && l.counted(next) && l.matched+upToDateLag >= c.committed
+	return l != nil && c.synced(l) && l.counted(next) && l.matched+upToDateLag >= c.committed
 }
 
 // leaving reports whether the newest configuration does not count this leader's vote. Such a leader
@@ -103,7 +103,7 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	}
 	var successor *link
 	for _, l := range c.lead.links {
-		if (to == 0 || l.peer == to) && l.stage == upToDate && l.counted(c.members.committed.c) &&
+		if (to == 0 || l.peer == to) && c.synced(l) && l.counted(c.members.committed.c) &&
 			(successor == nil || l.matched > successor.matched) {
 			successor = l
 		}

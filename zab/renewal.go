@@ -33,7 +33,7 @@ func (c *Core) renew() bool {
 	c.lead.renewing, c.lead.established = true, false
 	c.enter(Discovery)
 	c.epoch, c.lead.promised = 0, false
-	c.lead.deadline = c.now + c.opt.Timing.Progress
+	c.progress()
 	for _, l := range c.lead.links {
 		l.stage, l.matched = connected, 0
 		c.send(l.id, Message{Kind: AskInfo})

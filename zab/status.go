@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -118,7 +119,9 @@ type FollowerStatus struct {
 	Server   zxid.ServerID
 	Member   bool
 	Voter    bool
-	UpToDate bool
+	UpToDate bool         // it serves clients, answers, and gets new records on its disk in time
+	Behind   bool         // it was up to date, and is no longer
+	Lag      clock.Millis // how long it takes to acknowledge a record
 	Matched  zxid.Zxid
 	InFlight int // bytes
 }
@@ -129,7 +132,8 @@ func (c *Core) Followers() []FollowerStatus {
 	for _, l := range c.lead.links {
 		cfg := c.members.newest()
 		out = append(out, FollowerStatus{Server: l.peer, Member: cfg != nil && cfg.Member(l.peer) != nil,
-			Voter: c.isVoter(l.peer), UpToDate: l.stage == upToDate,
+			Voter: c.isVoter(l.peer), UpToDate: c.synced(l), Behind: l.stage == upToDate && !c.synced(l),
+			Lag:     l.lag.at(c.now),
 			Matched: l.matched, InFlight: l.windowBytes})
 	}
 	return out

@@ -118,7 +118,7 @@ func (c *Core) awaited(cfg *Configuration, members []Member) (ids []zxid.ServerI
 		if !m.Voter || m.ID == c.opt.Self || old != nil && old.Voter && c.address(old) == m.Address {
 			continue
 		}
-		if l := c.lead.peer(m.ID); l == nil || l.stage != upToDate || l.table != c.opt.TableHash ||
+		if l := c.lead.peer(m.ID); l == nil || !c.synced(l) || l.table != c.opt.TableHash ||
 			l.matched+upToDateLag < c.committed {
 			ids = append(ids, m.ID)
 		}

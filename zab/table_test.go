@@ -21,7 +21,7 @@ func edited(t *testing.T, ids ...zxid.ServerID) *script {
 func (s *script) wait() (seen []Event) {
 	now := s.now + s.opt.Timing.Ping
 	for _, l := range s.lead.links {
-		l.lastPong, s.lead.heard[l.incarnation] = now, now
+		l.heard, s.lead.heard[l.incarnation] = now, now
 	}
 	s.Tick(now)
 	seen = s.run().Events

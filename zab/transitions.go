@@ -11,7 +11,7 @@ func (c *Core) Lead() {
 		return
 	}
 	c.role, c.phase, c.leader, c.epoch = Leading, Discovery, c.opt.Self, 0
-	c.lead = leadership{deadline: c.now + c.opt.Timing.Establish, nextPing: c.now, heard: make(map[Incarnation]clock.Millis)}
+	c.lead = leadership{deadline: c.now + c.establishPatience(), nextPing: c.now, heard: make(map[Incarnation]clock.Millis)}
 	c.event(Event{Kind: BecameLeading, Zxid: c.last})
 	c.maybeChooseEpoch()
 }
@@ -25,6 +25,10 @@ func (c *Core) Follow(id zxid.ServerID) {
 	c.follow = followership{lastContact: c.now, patience: c.opt.Timing.Follow + clock.Millis(c.opt.Random.Int64N(250))}
 	c.event(Event{Kind: BecameFollowing, Server: id, Zxid: c.last})
 	c.ready.Dial = id
+	if id == c.expected { // that dial may have come too early
+		c.follow.askAgain = c.now + 2*c.roundTrips[id]
+	}
+	c.expected = 0
 }
 
 // FollowSuccessor makes a looking server follow id, which the last leader has named. That server may learn it later than this
@@ -32,7 +36,7 @@ func (c *Core) Follow(id zxid.ServerID) {
 func (c *Core) FollowSuccessor(id zxid.ServerID) {
 	c.Follow(id)
 	if c.role == Following {
-		c.follow.askAgain = c.now + c.opt.Timing.Quorum
+		c.follow.askAgain = c.now + c.patience(c.opt.Timing.Quorum, id)
 	}
 }
 

@@ -45,7 +45,8 @@ Modes:
   safety     all kinds of faults, then everything heals
   liveness   all kinds of faults, then only a quorum heals
   oracle     the election is broken and gives arbitrary advice
-  priority   servers of very different speeds`,
+  priority   servers of very different speeds
+  lasting    distance, narrow links and slow or hung disks that never heal`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			modes, err := s.parseModes()
@@ -66,7 +67,7 @@ Modes:
 	c.Flags().Uint64Var(&s.from, "from", uint64(time.Now().Unix())<<20, "the first seed (default: from the current time)")
 	c.Flag("from").DefValue = "0"
 	c.Flags().Float64Var(&s.minutes, "minutes", 0, "how long to run")
-	c.Flags().StringSliceVar(&s.modes, "mode", nil, "safety, liveness, oracle, priority (default all; safety with --seed)")
+	c.Flags().StringSliceVar(&s.modes, "mode", nil, "safety, liveness, oracle, priority, lasting (default all; safety with --seed)")
 	c.Flags().IntVar(&s.jobs, "jobs", runtime.NumCPU(), "how many seeds to run in parallel")
 	c.Flag("jobs").DefValue = "one per CPU"
 	c.Flags().BoolVar(&s.shrink, "shrink", false, "with --seed: leave out faults that are not needed for the failure")

@@ -23,6 +23,7 @@ type checker struct {
 	archive  map[zab.Incarnation]entries // the logs of lost data directories
 	decided  map[zxid.Epoch]entry        // the last record that the leader of the epoch was first to commit
 	applies  map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
+	expiries map[zxid.Zxid]uint64        // the records in which a leader expires a session
 
 	committed   entry   // the highest commit point of all servers
 	order       entries // all committed records: the global order
@@ -54,7 +55,7 @@ func newChecker(w *World) *checker {
 	return &checker{w: w, leaders: make(map[zxid.Epoch]zxid.ServerID), promises: make(map[promise]zxid.ServerID),
 		chains: make(map[zxid.Zxid]uint64), digests: make(map[zxid.Zxid]uint64), requests: make(map[request]zxid.Zxid),
 		archive: make(map[zab.Incarnation]entries), decided: make(map[zxid.Epoch]entry),
-		applies: make(map[zxid.Epoch]zxid.Zxid)}
+		applies: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64)}
 }
 
 // persists checks the operations that a server passes to its log writer.
@@ -137,6 +138,7 @@ func (k *checker) proposed(s *server, r record.Record) {
 		}
 		k.requests[key] = r.Zxid
 	} else if txn.Op == tree.OpCloseSession {
+		k.expiries[r.Zxid] = txn.Session
 		k.w.expired(s, txn.Session)
 		k.mayExpire(s, txn.Session)
 	}
@@ -269,6 +271,7 @@ func (k *checker) commit(s *server, z zxid.Zxid) {
 	for _, next := range s.history.written.through(z) {
 		if next.zxid > k.committed.zxid {
 			k.order = append(k.order, next)
+			k.toldBeforeExpiry(next.zxid)
 		}
 	}
 	k.committed = e

@@ -16,18 +16,19 @@ type client struct {
 	user    user
 	address string
 
-	session  int64
-	password [wire.PasswordBytes]byte
-	conn     *socket // nil while disconnected
-	attempt  int     // number of connections so far
-	welcomed bool    // the session is established
-	input    []byte  // the beginning of a frame that has not arrived completely
-	xid      int32
-	calls    []call // in flight, in order
-	lastCall int64  // when the last request was sent
-	stopped  bool   // sends no more requests
-	done     int    // answered requests
-	lastZxid zxid.Zxid
+	timeoutMs int32
+	session   int64
+	password  [wire.PasswordBytes]byte
+	conn      *socket // nil while disconnected
+	attempt   int     // number of connections so far
+	welcomed  bool    // the session is established
+	input     []byte  // the beginning of a frame that has not arrived completely
+	xid       int32
+	calls     []call // in flight, in order
+	lastCall  int64  // when the last request was sent
+	stopped   bool   // sends no more requests
+	done      int    // answered requests
+	lastZxid  zxid.Zxid
 
 	knowledge
 }
@@ -48,10 +49,8 @@ type call struct {
 	answer func(*call, wire.ReplyHeader, *wire.Reader)
 }
 
-const (
-	sessionTimeoutMs = 4000
-	patienceUs       = sessionTimeoutMs * 1000 / 2
-)
+// sessionTimeoutMs is the usual timeout of a session.
+const sessionTimeoutMs = 4000
 
 // act does the client's next action: connect, send some requests, or drop the connection.
 func (c *client) act() {
@@ -62,14 +61,14 @@ func (c *client) act() {
 	switch {
 	case c.conn == nil:
 		c.connect()
-	case len(c.calls) > 0 && c.w.sched.now-c.calls[0].at > patienceUs:
+	case len(c.calls) > 0 && c.w.sched.now-c.calls[0].at > int64(c.w.par.sessionMs)*1000/2:
 		if c.conn.s.reliable() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
 				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].at)/1e6)
 		}
 		c.leave()
 	case !c.welcomed:
-	case c.w.faulty && c.w.cli.IntN(c.w.par.cutEvery) == 0:
+	case c.w.faulty && c != c.w.holder && c.w.cli.IntN(c.w.par.cutEvery) == 0:
 		c.leave()
 	case len(c.calls) < c.w.par.pipeline:
 		for range 1 + c.w.cli.IntN(c.w.par.burst) {
@@ -78,7 +77,7 @@ func (c *client) act() {
 			}
 		}
 	}
-	if c.welcomed && c.w.sched.now-c.lastCall > sessionTimeoutMs*1000/3 {
+	if c.welcomed && c.w.sched.now-c.lastCall > int64(c.timeoutMs)*1000/3 {
 		c.send(&call{xid: wire.XidPing, kind: "ping"}, wire.OpPing, nil)
 	}
 }
@@ -104,7 +103,7 @@ func (c *client) connect() {
 		return
 	}
 	c.conn, c.welcomed, c.input = k, false, nil
-	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: sessionTimeoutMs, SessionID: c.session,
+	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: c.timeoutMs, SessionID: c.session,
 		Password: c.password[:], HasReadOnly: true, ReadOnly: c.address == operatorAddress}
 	k.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
 	c.calls = []call{{kind: "connect", at: c.w.sched.now}}
@@ -116,7 +115,7 @@ func (c *client) disconnected(k *socket) {
 	if c.conn != k {
 		return
 	}
-	if c.welcomed && !k.lost && !c.closing && k.s.reliable() {
+	if c.welcomed && !k.lost && !c.closing && c != c.w.holder && k.s.reliable() {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
 	}
 	if c.welcomed {

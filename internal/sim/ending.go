@@ -29,12 +29,32 @@ func (w *World) finish() {
 		s.resume()
 		s.power, s.failSyncs = powerCut{}, false
 	}
-	if !w.awaitServing(healthy, r) {
+	if w.mode == Lasting {
+		healthy = w.breakMinority(r)
+	}
+	if w.err != nil || !w.awaitServing(healthy, r) {
 		return
 	}
 	if w.par.edits && w.mode != Liveness {
 		w.settleTables(w.split(12))
 	}
+	if w.mode == Lasting {
+		w.run(3_000_000) // let slow operations finish
+		w.demandProgress(healthy)
+	} else {
+		w.demandAnswers(healthy)
+	}
+	w.drain(healthy)
+	if w.err == nil {
+		w.check.finish(healthy)
+	}
+	if w.err == nil {
+		w.restartAll(healthy, r)
+	}
+}
+
+// demandAnswers runs a cluster that has recovered. It must answer its clients, and keep its leader.
+func (w *World) demandAnswers(healthy []*server) {
 	done := 0
 	for _, c := range w.clients {
 		done += c.done
@@ -55,13 +75,6 @@ func (w *World) finish() {
 	}
 	if w.err == nil && done == 0 && len(w.clients) > 0 {
 		w.fail("no client was answered in 8 s after the faults stopped")
-	}
-	w.drain(healthy)
-	if w.err == nil {
-		w.check.finish(healthy)
-	}
-	if w.err == nil {
-		w.restartAll(healthy, r)
 	}
 }
 
@@ -89,7 +102,7 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 		}
 		healed := true
 		for _, s := range healthy {
-			healed = healed && s.upToDate() && !s.damaged && w.moved(s)
+			healed = healed && s.upToDate() && !s.damaged && w.moved(s) && w.ledByHealthy(s)
 		}
 		if healed {
 			return true
@@ -188,7 +201,7 @@ func (w *World) pauseForever(s *server, r *rand.Rand) {
 
 // drain stops the clients and waits until all healthy servers have the same state.
 func (w *World) drain(healthy []*server) {
-	for _, c := range w.clients {
+	for _, c := range slices.Concat(w.clients, w.others) {
 		c.stopped = true
 	}
 	if w.mover != nil {

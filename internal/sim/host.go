@@ -87,6 +87,9 @@ func (t *task) delay() int64 {
 	if t.name == w.par.slowKind {
 		us += int64(w.steps.IntN(2_000))
 	}
+	if t.name == "log writer" {
+		us += t.s.syncDelay()
+	}
 	if t.usesDisk() {
 		us += t.s.diskDelay()
 	}
@@ -105,7 +108,7 @@ func (t *task) step() {
 		t.s.stopped = append(t.s.stopped, t.step)
 		return
 	}
-	if t.s.frozen && t.usesDisk() {
+	if (t.s.frozen || t.s.hung) && t.usesDisk() {
 		t.s.waiting = append(t.s.waiting, t.step)
 		return
 	}

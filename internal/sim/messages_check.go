@@ -55,7 +55,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			l.bytes += len(r.Raw)
 		}
 	}
-	if l.bytes > 3*windowBytes { // an older cursor may have its own window in flight
+	if windowBytes := from.w.par.windowBytes; l.bytes > 3*windowBytes { // an older cursor may have its own window in flight
 		from.w.fail("server %d has %d bytes of records in flight to one server; the window is %d (bounded-window)",
 			from.id, l.bytes, windowBytes)
 	}
@@ -87,7 +87,7 @@ func (k *checker) bounds(s *server) {
 		return
 	}
 	for _, f := range core.Followers() {
-		if f.InFlight > 2*windowBytes {
+		if windowBytes := k.w.par.windowBytes; f.InFlight > 2*windowBytes {
 			k.w.fail("leader %d has %d bytes in flight to server %d; the window is %d (bounded-window)",
 				s.id, f.InFlight, f.Server, windowBytes)
 		}

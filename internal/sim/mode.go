@@ -21,10 +21,13 @@ const (
 	Oracle Mode = "oracle"
 	// Priority: the servers run at very different speeds, which change a few times in a run.
 	Priority Mode = "priority"
+	// Lasting: distance, narrow links and slow disks last for the whole run. The cluster must work without an election
+	// before the faults begin, and again at the end, when the disks of a minority hang.
+	Lasting Mode = "lasting"
 )
 
 // Modes returns all modes.
-func Modes() []Mode { return []Mode{Safety, Liveness, Oracle, Priority} }
+func Modes() []Mode { return []Mode{Safety, Liveness, Oracle, Priority, Lasting} }
 
 // ParseMode returns the mode of that name.
 func ParseMode(name string) (Mode, error) {
@@ -60,6 +63,7 @@ type parameters struct {
 	adviceUs      int64   // minimum time between two pieces of the oracle's advice
 	moves         bool    // the cluster begins as a copy of another one
 	edits         bool    // operators edit the node tables
+	priorities    []uint8 // by server; nil for none
 	rewrites      bool    // servers update their tables when the members change
 
 	// Clients and their connections:
@@ -68,9 +72,11 @@ type parameters struct {
 	window          int // size of a client's receive buffer in bytes
 	readUs          int // the most time that a client takes to read what has arrived
 	localSessions   bool
+	sessionMs       int32
 
 	// The servers' limits and workers:
 	stepBytes, requests, outstanding int
+	windowBytes                      int // that a leader may have in flight to one follower
 	slowKind                         string
 	imageNodes                       int
 }
@@ -90,6 +96,8 @@ func (w *World) draw(o Options) parameters {
 		moves:         w.seed%8 == 5, // not drawn, so that other seeds keep their meaning
 		edits:         (w.seed%2 == 0) != (w.mode == Liveness),
 		rewrites:      w.seed/2%2 == 0,
+		sessionMs:     sessionTimeoutMs,
+		windowBytes:   10_000,
 	}
 	p.pipeline, p.burst = []int{1, 5, 50}[r.IntN(3)], []int{1, 3, 10}[r.IntN(3)]
 	p.cutEvery = []int{20, 200, 2_000}[r.IntN(3)]
@@ -103,6 +111,9 @@ func (w *World) draw(o Options) parameters {
 	p.imageNodes = []int{1, 8, 0}[r.IntN(3)]
 	if w.mode == Liveness {
 		p.servers = max(p.servers, 3)
+	}
+	if w.mode == Lasting {
+		p.lasting()
 	}
 	if o.Clients > 0 {
 		p.clients = o.Clients

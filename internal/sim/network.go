@@ -44,6 +44,8 @@ type simLink struct {
 	bRun        uint64
 	lastToA     int64 // when the last message to a arrives, to keep the order
 	lastToB     int64
+	busyToA     int64 // until when earlier bytes occupy the link
+	busyToB     int64
 	closed      bool
 	stranded    bool // it delivers nothing any more, but an end may not know yet
 	skip        bool // lose the next records but deliver what follows
@@ -66,7 +68,7 @@ func (n *network) isCut(p port, from, to zxid.ServerID) bool {
 
 // delay returns how long a message travels.
 func (n *network) delay(from, to *server) int64 {
-	d := 50 + n.w.net.Int64N(n.delayMax)
+	d := 50 + n.w.net.Int64N(n.delayMax) + n.w.conditions.oneWayUs[direction{from.id, to.id}]
 	if until := n.clogged[direction{from.id, to.id}]; until > n.w.sched.now {
 		d += until - n.w.sched.now
 	}
@@ -81,9 +83,9 @@ func (l *simLink) other(s *server) (to *server, run uint64, last *int64) {
 	return l.a, l.aRun, &l.lastToA
 }
 
-// deliver delivers a message to the other end, in order, unless the connection or the receiving
+// deliver delivers a message of that size to the other end, in order, unless the connection or the receiving
 // process has ended by then. If the network is cut, the link delivers nothing more.
-func (n *network) deliver(s *server, id zab.LinkID, do func(to *server, l *simLink)) {
+func (n *network) deliver(s *server, id zab.LinkID, size int64, do func(to *server, l *simLink)) {
 	l := n.links[id]
 	if l == nil || l.closed {
 		return
@@ -95,7 +97,7 @@ func (n *network) deliver(s *server, id zab.LinkID, do func(to *server, l *simLi
 	if l.stranded {
 		return // a connection never skips bytes: once one is lost, all are
 	}
-	at := max(n.w.sched.now+n.delay(s, to), *last+1)
+	at := max(n.occupy(s, l, size)+n.delay(s, to), *last+1)
 	*last = at
 	n.w.sched.after(at-n.w.sched.now, func() {
 		if to.up && to.run == run && !l.closed {
@@ -148,7 +150,7 @@ func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
 // crashed closes all connections of a process that has ended.
 func (n *network) crashed(s *server) {
 	for _, o := range n.w.servers {
-		o.later(50+n.w.net.Int64N(n.delayMax), func() {
+		o.later(50+n.w.net.Int64N(n.delayMax)+n.w.conditions.oneWayUs[direction{s.id, o.id}], func() {
 			if have, ok := o.transport.hears[s.id]; ok && have.run != s.run {
 				delete(o.transport.hears, s.id)
 			}
@@ -161,7 +163,8 @@ func (n *network) crashed(s *server) {
 			continue
 		}
 		if l.a == s || l.b == s {
-			n.close(id)
+			oneWay := n.w.conditions.oneWayUs[direction{l.a.id, l.b.id}]
+			n.closeLate(id, oneWay, oneWay)
 			continue
 		}
 		kept = append(kept, id)

@@ -88,7 +88,8 @@ func (w *World) expired(s *server, session uint64) {
 	if !ok || !s.serving() {
 		return
 	}
-	if ago := w.sched.now - at; float64(ago) < 0.94*sessionTimeoutMs*1000 {
+	known, _ := s.state.Current().Tree.Session(session)
+	if ago := w.sched.now - at; float64(ago) < 0.94*float64(known.TimeoutMs)*1000 {
 		w.fail("leader %d expires session %x, which was alive %.3f s ago (sleep-is-not-silence)",
 			s.id, session, float64(ago)/1e6)
 	}

@@ -52,10 +52,12 @@ type server struct {
 	slowDisk    int64    // maximum duration of a write in µs; 0 for a fast disk
 	frozen      bool     // every write waits, as during a snapshot of the virtual machine
 	waiting     []func() // steps that continue when it ends
+	hung        bool     // the same, for good
 	descriptors int      // with as many connections of clients, it cannot open files; 0 for no limit
 
 	up          bool
 	pausedUntil int64
+	resumedAt   int64
 	stopped     []func() // steps that continue when the pause ends
 	disk        *disk.Disk
 	state       *state.Shared
@@ -81,8 +83,11 @@ func (s *server) options() engine.Options {
 			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
 				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.par.rewrites,
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
-				HistoryBytes: 20_000, WindowBytes: windowBytes, WindowRecords: windowRecords,
+				HistoryBytes: 20_000, WindowBytes: s.w.par.windowBytes, WindowRecords: windowRecords,
 				CounterLimit: s.w.par.counterLimit}}}
+	if p := s.w.par.priorities; p != nil {
+		o.Replica.Priority = p[s.id-1]
+	}
 	if own := s.table.row(s.id); own != nil && own.Address == "" { // as package node does without a node table
 		o.Replica.Reconfig.Address = s.home().String()
 	}
@@ -114,11 +119,8 @@ func (s *server) join() {
 	s.table, s.rewritten = slices.DeleteFunc(s.table, func(m zab.Member) bool { return m.ID == s.id }), nil
 }
 
-// The limits on what a leader may have in flight to one follower.
-const (
-	windowBytes   = 10_000
-	windowRecords = 200
-)
+// windowRecords limits what a leader may have in flight to one follower.
+const windowRecords = 200
 
 // start boots the server from its disk.
 func (s *server) start() {
@@ -279,7 +281,7 @@ func (s *server) pause(until int64) {
 
 // resume ends a pause.
 func (s *server) resume() {
-	s.pausedUntil = 0
+	s.pausedUntil, s.resumedAt = 0, s.w.sched.now
 	stopped := s.stopped
 	s.stopped = nil
 	for _, do := range stopped {

@@ -149,7 +149,7 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	if !p.up {
 		t.tryNext(to, address)
 		if !n.isCut(electionPort, to, s.id) {
-			s.later(n.delay(s, p), func() { s.engine.Refused(to) })
+			s.later(n.delay(s, p)+n.w.conditions.oneWayUs[direction{to, s.id}], func() { s.engine.Refused(to) })
 		}
 		return
 	}
@@ -180,7 +180,7 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 				continue
 			}
 		}
-		n.deliver(t.s, id, func(to *server, l *simLink) {
+		n.deliver(t.s, id, weight(&m), func(to *server, l *simLink) {
 			if m.Kind == zab.Acknowledge {
 				l.acknowledged(m.Zxid)
 			}
@@ -221,6 +221,8 @@ func (t *transport) Dial(to zxid.ServerID) {
 		case p.paused() || !p.transport.handshake(s, follows, n.accepted(s, p), ""):
 			s.engine.DialFailed(to, false)
 		default:
+			t.dials[to] = true // until the answer to its hello arrives
+			s.later(2*n.w.conditions.oneWayUs[direction{s.id, to}], func() { delete(t.dials, to) })
 			n.connect(s, p)
 		}
 	})
@@ -240,7 +242,7 @@ func (t *transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, file io.ReaderAt, s
 		s.w.network.close(id)
 		return
 	}
-	s.w.network.deliver(s, id, func(to *server, _ *simLink) { to.receiveSnapshot(s, id, z, b) })
+	s.w.network.deliver(s, id, size*snapshotScale, func(to *server, _ *simLink) { to.receiveSnapshot(s, id, z, b) })
 }
 
 // receiveSnapshot receives the bytes of a snapshot file.
@@ -287,6 +289,7 @@ func (n *network) connect(a, b *server) {
 	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, incarnation: zab.Incarnation(a.identity())}
 	n.links[l.id] = l
 	n.order = append(n.order, l.id)
-	n.deliver(a, l.id, func(b *server, _ *simLink) { b.engine.LinkUp(l.id, a.id, zab.Incarnation(a.identity())) })
-	n.deliver(b, l.id, func(a *server, _ *simLink) { a.engine.LinkUp(l.id, b.id, zab.Incarnation(b.identity())) })
+	n.deliver(a, l.id, 0, func(b *server, _ *simLink) { b.engine.LinkUp(l.id, a.id, zab.Incarnation(a.identity())) })
+	l.lastToA = n.w.sched.now + 2*n.w.conditions.oneWayUs[direction{a.id, b.id}] - 1 // the answer to a's hello
+	n.deliver(b, l.id, 0, func(a *server, _ *simLink) { a.engine.LinkUp(l.id, b.id, zab.Incarnation(b.identity())) })
 }

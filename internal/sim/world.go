@@ -21,8 +21,10 @@ type World struct {
 	network *network
 	servers []*server
 	clients []*client
-	tables  []table // that operators have made
-	mover   *mover  // nil unless the run begins with a migration
+	others  []*client // that do not check their answers
+	holder  *client   // the one of those with the shortest session; may be nil
+	tables  []table   // that operators have made
+	mover   *mover    // nil unless the run begins with a migration
 	check   *checker
 	err     error
 	lines   []string
@@ -30,6 +32,8 @@ type World struct {
 
 	strangers        []*server // of another cluster
 	strangersStarted int
+
+	conditions conditions
 
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
@@ -78,6 +82,9 @@ func newWorld(seed uint64, o Options) *World {
 func Run(seed uint64, o Options) Result {
 	w := newWorld(seed, o)
 	w.build()
+	if w.mode == Lasting {
+		w.beginLasting()
+	}
 	w.faulty = true
 	w.schedulePlan(o.Keep)
 	w.startMode()
@@ -104,6 +111,9 @@ func (w *World) build() {
 		w.servers = append(w.servers, s)
 		w.slowness = append(w.slowness, 0)
 	}
+	if w.mode == Lasting {
+		w.drawConditions(w.split(14))
+	}
 	founders := w.tableOf(w.servers[:w.par.servers])
 	if w.par.edits && len(founders) == 1 {
 		founders[0].Address = "" // a standalone server
@@ -123,7 +133,7 @@ func (w *World) build() {
 
 // connects returns a client that begins to connect.
 func (w *World) connects(n int, address string) *client {
-	c := &client{w: w, n: n, address: address}
+	c := &client{w: w, n: n, address: address, timeoutMs: w.par.sessionMs}
 	c.user = c
 	w.sched.after(int64(n)*1000, c.act)
 	return c
@@ -137,7 +147,7 @@ func (w *World) startMode() {
 		w.sched.after(100_000, w.advise)
 	case Priority:
 		w.reorder()
-	case Safety, Liveness:
+	case Safety, Liveness, Lasting:
 	}
 }
 

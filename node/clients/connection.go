@@ -65,11 +65,12 @@ type Conn struct {
 	// Other goroutines read these without mu:
 	session        atomic.Uint64
 	deadline       atomic.Int64 // when to close the connection; 0 for never
-	heard          atomic.Bool  // a frame was received since the last sweep
-	waitsForServer atomic.Bool  // requests wait because this server is busy
-	isClient       atomic.Bool  // it has asked for a session
-	awaitsLeader   atomic.Bool  // the client connected while there was none
-	isForwarded    atomic.Bool  // another cluster serves the client
+	lease          lease
+	heard          atomic.Bool // a frame was received since the last sweep
+	waitsForServer atomic.Bool // requests wait because this server is busy
+	isClient       atomic.Bool // it has asked for a session
+	awaitsLeader   atomic.Bool // the client connected while there was none
+	isForwarded    atomic.Bool // another cluster serves the client
 
 	mu sync.Mutex // guards the rest
 	client

@@ -167,6 +167,7 @@ func (c *Conn) attach() worker.State {
 // submitSession submits a transaction that creates a session, or attaches an existing one to this connection.
 func (c *Conn) submitSession(h *hello) {
 	h.submitted = true
+	c.lease.begin(c.s.host.Now(), h.timeoutMs)
 	txn := tree.Transaction{Op: tree.OpAttachSession, Origin: c.s.opt.Server, Session: h.session}
 	if h.session == 0 {
 		txn.Op = tree.OpCreateSession
@@ -190,6 +191,8 @@ func (c *Conn) established(res *tree.Result) {
 	case c.connected:
 	case res.Failed():
 		c.refuse()
+	case c.lease.ending(c.s.host.Now()):
+		c.cutUnconfirmed()
 	default:
 		c.welcome(&res.Session)
 	}
@@ -200,6 +203,7 @@ func (c *Conn) welcome(s *tree.Session) {
 	c.session.Store(s.ID)
 	c.timeoutMs, c.password, c.reader.Session = s.TimeoutMs, s.Password, s.ID
 	c.connected = true
+	c.heard.Store(true) // its lease began before the session did
 	c.s.logClient(c, "client connected")
 	c.answerConnect(&wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID),
 		Password: s.Password, ReadOnly: c.readOnly})

@@ -75,6 +75,7 @@ func (s *Service) knowsSession(id uint64) bool {
 func (c *Conn) upgrade() {
 	id := c.reader.Session
 	c.s.locals.upgrade(id)
+	c.lease.begin(c.s.host.Now(), c.timeoutMs)
 	txn := tree.Transaction{Op: tree.OpCreateSession, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, 0),
 		Session: id, Body: tree.AppendSessionBody(nil, c.timeoutMs, c.password, c.id)}
 	c.pending.add(&txn)

@@ -73,6 +73,7 @@ type Counters struct {
 	AuthFailed    atomic.Uint64
 	ReplyRefused  atomic.Uint64 // replies that were too long for the client
 	SlowClosed    atomic.Uint64 // connections closed because the client did not read
+	Unconfirmed   atomic.Uint64 // connections closed because their lease ended
 	ThrottleWaits atomic.Uint64 // request_throttle_wait_count
 	Throttled     atomic.Uint64 // throttled_ops
 	LargeRejected atomic.Uint64 // large_requests_rejected
@@ -118,6 +119,7 @@ type Service struct {
 	indexed   []*Conn // connections with waiting syncs
 
 	// Used only by the event loop:
+	reports reports
 	dirty   []*Conn           // connections with new output since the last Flush
 	spent   int               // cost of replies from queues since the last Spent
 	writes  latency.Histogram // since the last Flush
@@ -227,6 +229,7 @@ func (s *Service) waitForIndex(c *Conn) {
 // ReadIndexReached answers the syncs up to this round.
 func (s *Service) ReadIndexReached(round uint64) {
 	s.reached.Store(round)
+	s.reports.confirm(round, s.host.Now())
 	s.indexLock.Lock()
 	conns := s.indexed
 	s.indexed = nil
@@ -411,7 +414,7 @@ func (s *Service) Close() {
 // Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
 // since the last call. every is the period of the calls.
 func (s *Service) Sweep(every time.Duration) (heard []uint64) {
-	now, wait := s.host.Now(), s.expectsLeader()
+	now, wait, leases := s.host.Now(), s.expectsLeader(), false
 	for _, c := range s.directory.all() {
 		if !wait {
 			c.connectAgain()
@@ -425,9 +428,14 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 		}
 		// A client whose requests wait because this server is busy counts as active.
 		id := c.session.Load()
+		leases = s.renewLease(c) || leases
 		if active := c.heard.Swap(false) || c.waitsForServer.Load(); active && id != 0 && !s.locals.touch(id, now) {
 			heard = append(heard, id)
+			c.lease.reported(now)
 		}
+	}
+	if leases {
+		s.reports.add(s.loop.ReadIndex(), now)
 	}
 	for _, c := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {
 		c.closeGracefully()

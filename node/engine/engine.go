@@ -39,6 +39,8 @@ type Clients interface {
 	Relieve() int
 	// Sweep is called periodically. It returns the sessions whose clients were active.
 	Sweep(every time.Duration) []uint64
+	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
+	EndLeases(patience time.Duration)
 }
 
 // Peers sends messages to other servers. No method waits.
@@ -149,9 +151,12 @@ type Engine struct {
 	log       logWriter
 	snapshots snapshots
 	members   membership
+	health    health
 
 	lastTick      time.Duration
 	lastSweep     time.Duration
+	lastLeases    time.Duration
+	roundTrips    map[zxid.ServerID]*roundTrip
 	sweepEvery    time.Duration // how often active sessions are reported
 	servedLast    time.Duration // when the server last had a leader, or when it started
 	followsSince  time.Duration // when this server chose its leader; 0 once it serves clients
@@ -177,8 +182,9 @@ type Engine struct {
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
 	e := &Engine{opt: o, host: host, disk: d, state: shared, peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
 		send: make(map[zab.LinkID][]zab.Message), linked: make(map[zab.LinkID]zxid.ServerID),
-		// No session expires early if active sessions are reported at least four times per shortest timeout.
-		sweepEvery: max(TickEvery, min(o.MinSession/4, time.Second))}
+		roundTrips: make(map[zxid.ServerID]*roundTrip),
+		// The shortest session's lease must have time left for the leader's answer to a report.
+		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second))}
 	own, _ := wire.ParseEnsembleServer("server.1=" + o.Self.Row) // tests have rows without addresses
 	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
 	o.Replica.Zab.AtAddress = e.atAddress
@@ -224,6 +230,9 @@ func (e *Engine) Step() worker.Next {
 		e.handle(&e.round.events[i])
 		e.round.events[i] = event{}
 	}
+	if e.replica.Core().Redials() != 0 {
+		e.replica.CheckConnections(e.peers.Hears)
+	}
 	tree.EachFramed(e.round.submits, e.replica.Submit)
 	if e.round.reads {
 		e.replica.ReadIndex(e.round.read)
@@ -247,12 +256,17 @@ func (e *Engine) tick() {
 			Msg("this server was paused: the machine is overloaded, or the process was stopped for a while")
 	}
 	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
+	e.noteHealth()
 	for _, id := range e.replica.Expired() {
 		e.Counters.Expired.Add(1)
 		e.opt.Log.Debug().Str("session", fmt.Sprintf("0x%x", id)).Msg("session expired: its client was silent for too long")
 	}
 	if e.lastTick-e.members.looked >= guestsEvery {
 		e.forgetGuests()
+	}
+	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
+		e.lastLeases = e.lastTick
+		e.clients.EndLeases(e.sweepEvery / 4)
 	}
 	if e.lastTick-e.lastSweep >= e.sweepEvery {
 		e.lastSweep = e.lastTick

@@ -62,6 +62,7 @@ func (m *machine) Spent() int                                               { re
 func (m *machine) ReadIndexReached(uint64)                                  {}
 func (m *machine) Flush(bool)                                               {}
 func (m *machine) Sweep(time.Duration) []uint64                             { m.swept++; return nil }
+func (m *machine) EndLeases(time.Duration)                                  {}
 func (m *machine) Relieve() int                                             { m.relieved++; return 1 }
 func (m *machine) SetMode(mode state.Mode, _ bool) {
 	m.modes = append(m.modes, mode)

@@ -17,7 +17,11 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 		e.traceSent(rd)
 	}
 	for i := range rd.Election {
-		e.peers.SendElection(rd.Election[i].To, &rd.Election[i].M)
+		o := &rd.Election[i]
+		if o.M.Kind == election.Heartbeat {
+			e.stamp(o.To, &o.M)
+		}
+		e.peers.SendElection(o.To, &o.M)
 	}
 	for _, o := range rd.Send {
 		if len(e.send[o.Link]) == 0 {
@@ -44,11 +48,13 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 
 // ElectionMessage implements peer.Handler.
 func (e *Engine) ElectionMessage(m *election.Message) {
+	arrived := e.host.Now()
 	e.Post(func() {
 		if e.tracing() {
 			e.traceElection(m.From, e.opt.Self.ID, m)
 		}
-		e.replica.Election().Step(m)
+		e.timeHeartbeat(m, arrived)
+		e.replica.ElectionMessage(m)
 	})
 }
 

@@ -134,7 +134,7 @@ type direction struct {
 // overtakes reports whether a message only shows that its sender is alive. Such messages do not wait behind
 // others, because a slow phase is not a lost connection.
 func overtakes(m *zab.Message) bool {
-	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == replica.SessionTouch
+	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch
 }
 
 // through passes messages on, or keeps them if they must wait.
@@ -202,6 +202,7 @@ type Injector struct {
 	mu      sync.Mutex
 	now     Faults
 	in, out direction
+	lossy   sync.Map // the links that have lost a message
 }
 
 // New returns an injector in front of an event loop. Join adds the transport.
@@ -270,9 +271,22 @@ func (i *Injector) SendElection(to zxid.ServerID, m *election.Message) {
 
 // Send implements engine.Peers.
 func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
-	if f := i.Now(); !f.Drop {
+	if f := i.Now(); !i.drops(id, f) {
 		i.out.through(id, m, f.delayOut)
 	}
+}
+
+// drops reports whether a link's messages are lost. A link must not lose messages and continue, so it ends with the fault.
+func (i *Injector) drops(id zab.LinkID, f Faults) bool {
+	if f.Drop {
+		i.lossy.Store(id, true)
+		return true
+	}
+	_, lossy := i.lossy.Load(id)
+	if lossy {
+		i.transport.CloseLink(id)
+	}
+	return lossy
 }
 
 // SendNow implements engine.Peers.
@@ -288,7 +302,7 @@ func (i *Injector) ElectionMessage(m *election.Message) {
 // Messages implements peer.Handler.
 func (i *Injector) Messages(id zab.LinkID, messages []*zab.Message) {
 	f := i.Now()
-	if f.Drop {
+	if i.drops(id, f) {
 		return
 	}
 	var all []zab.Message
@@ -307,6 +321,7 @@ func (i *Injector) Messages(id zab.LinkID, messages []*zab.Message) {
 
 // LinkDown implements peer.Handler.
 func (i *Injector) LinkDown(id zab.LinkID, why error) {
+	i.lossy.Delete(id)
 	i.in.forget(id)
 	i.out.forget(id)
 	i.loop.LinkDown(id, why)

@@ -32,9 +32,11 @@ func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
 // connect dials a port of server to and exchanges hellos.
 func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connection, Hello, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, dialTimeout)
+	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimes.timeout(to))
 	defer cancel()
+	started := time.Now()
 	raw, err := t.opt.Dial(ctx, "tcp", address)
+	t.dialTimes.note(to, time.Since(started), err)
 	if err != nil {
 		t.opt.Lack(err)
 		err = notEncrypted(nil, err)

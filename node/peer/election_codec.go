@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"math"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -15,6 +17,9 @@ func flagsOf(m *election.Message) [5]*bool {
 // leader, leader's epoch, flags, heard].
 const electionElements = 10
 
+// heartbeatExtras are [sent, echo, priority]. Heartbeats have them since 0.4.0, and earlier releases skip them.
+const heartbeatExtras = 3
+
 // heardMax limits the servers that one message can name: the members of two configurations, and guests.
 const heardMax = 4096
 
@@ -28,7 +33,12 @@ func appendElection(dst []byte, m *election.Message) []byte {
 			flags |= 1 << i
 		}
 	}
-	e.array(electionElements)
+	extras := m.Sent != 0 || m.Priority != 0
+	if extras {
+		e.array(electionElements + heartbeatExtras)
+	} else {
+		e.array(electionElements)
+	}
 	e.uint(uint64(m.Kind))
 	e.uint(uint64(m.From))
 	e.uint(uint64(m.Last.Epoch()))
@@ -41,6 +51,11 @@ func appendElection(dst []byte, m *election.Message) []byte {
 	e.array(len(m.Heard))
 	for _, id := range m.Heard {
 		e.uint(uint64(id))
+	}
+	if extras {
+		e.uint(uint64(m.Sent))
+		e.uint(uint64(m.Echo))
+		e.uint(uint64(m.Priority))
 	}
 	return e.b
 }
@@ -78,6 +93,11 @@ func (d *decoder) election(m *election.Message, n int) {
 	}
 	for ; heard > 0 && d.err == nil; heard-- {
 		m.Heard = append(m.Heard, zxid.ServerID(d.uint(1<<32-1)))
+	}
+	if n >= electionElements+heartbeatExtras {
+		m.Sent, m.Echo = int64(d.uint(math.MaxUint64)), int64(d.uint(math.MaxUint64))
+		m.Priority = uint8(d.uint(math.MaxUint8))
+		n -= heartbeatExtras
 	}
 	d.skip(n - electionElements)
 }

@@ -95,7 +95,8 @@ func (s *electionSender) run() {
 // only when the connection has ended.
 func (s *electionSender) serve(c *connection) {
 	defer context.AfterFunc(s.ctx, func() { _ = c.Close() })()
-	limitUnacknowledged(c.Conn, electionTimeout)
+	patience := electionTimeout + s.t.dialTimes.allowance(s.peer.ID)
+	limitUnacknowledged(c.Conn, patience)
 	ended := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -122,7 +123,7 @@ func (s *electionSender) serve(c *connection) {
 				frame, payload = appendFrame(frame, payload), payload[:0]
 			}
 		}
-		if c.SetWriteDeadline(time.Now().Add(electionTimeout)) != nil {
+		if c.SetWriteDeadline(time.Now().Add(patience)) != nil {
 			return
 		}
 		if _, err := c.Write(frame); err != nil {

@@ -23,6 +23,8 @@ type frameReader struct {
 	r     *bufio.Reader
 	max   int
 	arena []byte
+	// partial is called when a part of a payload has arrived; nil for none.
+	partial func()
 }
 
 func newFrameReader(r io.Reader, max int) *frameReader {
@@ -71,18 +73,33 @@ func (f *frameReader) read(n int) ([]byte, error) {
 		at := len(f.arena)
 		f.arena = f.arena[:at+n]
 		p := f.arena[at : at+n : at+n]
-		_, err := io.ReadFull(f.r, p)
-		return p, err
+		return p, f.fill(p)
 	}
 	p := make([]byte, 0, min(n, 1<<20))
 	for {
 		end := min(n, cap(p))
 		have := len(p)
 		p = p[:end]
-		if _, err := io.ReadFull(f.r, p[have:]); err != nil || end == n {
+		if err := f.fill(p[have:]); err != nil || end == n {
 			return p, err
 		}
 		p = append(make([]byte, 0, min(n, 2*cap(p))), p...)
+	}
+}
+
+// fill reads all of p.
+func (f *frameReader) fill(p []byte) error {
+	for {
+		n, err := f.r.Read(p)
+		if p = p[n:]; len(p) == 0 {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if f.partial != nil {
+			f.partial()
+		}
 	}
 }
 

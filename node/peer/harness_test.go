@@ -7,6 +7,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ type down struct {
 
 // inbox is a Handler that stores everything in channels for a test to read.
 type inbox struct {
+	arriving atomic.Int64
 	election chan election.Message
 	refused  chan zxid.ServerID
 	hellos   chan Hello
@@ -69,6 +71,10 @@ func (h *inbox) Messages(_ zab.LinkID, m []*zab.Message) {
 		<-h.hold
 	}
 	for _, m := range m {
+		if m.Kind == zab.Arriving {
+			h.arriving.Add(1)
+			continue
+		}
 		h.messages <- *m
 	}
 }

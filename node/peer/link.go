@@ -16,14 +16,15 @@ import (
 // the disk while a snapshot is transferred. The sender of a small message may write it directly instead of
 // the writer (push).
 type link struct {
-	t    *Transport
-	id   zab.LinkID
-	peer zxid.ServerID
-	inc  zab.Incarnation
-	conn *connection
-	work sync.WaitGroup // writer and snapshot goroutines
-	wake chan struct{}  // wakes the writer
-	out  output         // used by the goroutine that has set writing
+	t       *Transport
+	id      zab.LinkID
+	peer    zxid.ServerID
+	inc     zab.Incarnation
+	conn    *connection
+	work    sync.WaitGroup // writer and snapshot goroutines
+	wake    chan struct{}  // wakes the writer
+	out     output         // used by the goroutine that has set writing
+	arrived time.Time      // when the reader last delivered zab.Arriving
 	// ended is closed when the link has failed. No goroutine of the link waits longer.
 	ended chan struct{}
 
@@ -171,6 +172,7 @@ func (l *link) read() error {
 		return err
 	}
 	d, frames := newDecoder(nil), l.conn.frames
+	frames.partial = l.arriving
 	for bytes := 0; ; {
 		p, err := frames.next()
 		if err != nil {
@@ -189,6 +191,14 @@ func (l *link) read() error {
 			deliver()
 			bytes = 0
 		}
+	}
+}
+
+// arriving tells the handler that bytes come in, although no message is complete (rule bytes-are-life).
+func (l *link) arriving() {
+	if now := time.Now(); now.Sub(l.arrived) >= arrivingEvery && !l.closing() {
+		l.arrived = now
+		l.t.opt.Handler.Messages(l.id, []*zab.Message{{Kind: zab.Arriving}})
 	}
 }
 

@@ -145,10 +145,15 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (own bool, err er
 		l.startReceiving(m)
 		return true, nil
 	case snapshotChunk, snapshotEnd:
+		l.arriving()
 		return true, in.take(m)
 	case snapshotAcknowledge:
+		l.arriving()
 		return true, l.acknowledged(m)
 	case zab.Ping, zab.Pong:
+		if in != nil && in.ended {
+			l.arriving() // verifying a large snapshot takes long, and the sender must not give up on it
+		}
 		return false, nil
 	}
 	if in != nil {

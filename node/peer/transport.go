@@ -33,8 +33,9 @@ const (
 	batchBytes         = 1 << 20 // one write on a link, so that a ping waits for no more than this
 	urgentMax          = 256     // pings and pongs that wait on one link
 	electionQueueMax   = 64
-	handshakesMax      = 64 // accepted connections without a hello
-	dialTimeout        = time.Second
+	handshakesMax      = 64                    // accepted connections without a hello
+	dialTimeout        = time.Second           // at first
+	arrivingEvery      = 50 * time.Millisecond // between two reports of a long message
 	handshakeTimeout   = 5 * time.Second
 	electionTimeout    = 2 * time.Second  // an election connection without progress is dialled again
 	silenceMax         = 10 * time.Second // of an election connection, which has many heartbeats a second
@@ -119,7 +120,7 @@ type Handler interface {
 	// DialFailed reports that Transport.Dial has failed.
 	DialFailed(id zxid.ServerID, refused bool)
 	// Messages delivers all messages of one read, in order. The handler may keep the messages, but not the
-	// slice.
+	// slice. While a long message or a snapshot comes in, it also delivers zab.Arriving.
 	Messages(id zab.LinkID, m []*zab.Message)
 	// SnapshotBegin and the sink are called from a separate goroutine, so they may wait for the disk.
 	// Messages sent after the snapshot are delivered after Finish has returned; pings and pongs are delivered
@@ -146,16 +147,17 @@ type Counters struct {
 
 // Transport holds the connections to all other servers.
 type Transport struct {
-	opt      Options
-	roster   atomic.Pointer[roster]
-	server   net.Listener
-	leader   net.Listener
-	ctx      context.Context
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup
-	greeting handshakes
-	Counters Counters
-	lastID   atomic.Uint64
+	opt       Options
+	roster    atomic.Pointer[roster]
+	server    net.Listener
+	leader    net.Listener
+	ctx       context.Context
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup
+	greeting  handshakes
+	dialTimes dialTimes
+	Counters  Counters
+	lastID    atomic.Uint64
 
 	mu       sync.Mutex
 	closed   bool

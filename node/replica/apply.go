@@ -47,6 +47,10 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 
 // updateSessions keeps deadlines and connections up to date with the session table.
 func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink Sink) {
+	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
+		r.heardFrom(txn.Session)
+		r.expiry.attaching(txn.Session, -1)
+	}
 	if res.Failed() {
 		return
 	}

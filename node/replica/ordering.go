@@ -44,9 +44,14 @@ func (r *Replica) propose(txn []byte) {
 	if len(txn) > record.BodyMax {
 		txn = failing(txn)
 	}
+	if len(txn) < tree.TransactionBytesMin {
+		return
+	}
+	if tree.TransactionOp(txn) == tree.OpAttachSession {
+		r.attaches(txn)
+	}
 	o := &r.order
 	switch {
-	case len(txn) < tree.TransactionBytesMin:
 	case len(o.waiting) == 0 && o.mayOrder(r.core):
 		r.proposeNow(txn)
 	case r.core.CanPropose() || r.core.Serving():

@@ -45,7 +45,9 @@ type Options struct {
 	ExpiryGranule clock.Millis
 	Reaping       Reaping
 	Reconfig      Reconfig
-	Random        *rand.Rand
+	// Priority makes a leader with a lower one hand over to this server.
+	Priority uint8
+	Random   *rand.Rand
 }
 
 // Outbound is an election message to a peer.
@@ -106,14 +108,16 @@ type Replica struct {
 	noRoom  bool // the disk has no room for another segment of the log
 	copied  bool // the tree was a copy of another cluster's at the last Apply
 	absence absence
+
+	preferred map[zxid.ServerID]*preferred
 }
 
 // New returns a Replica that continues from the recovered rec and state.
 func New(o Options, rec zab.Recovered, state *State) *Replica {
 	o.Zab.Random = o.Random
-	r := &Replica{opt: o, state: state,
+	r := &Replica{opt: o, state: state, preferred: make(map[zxid.ServerID]*preferred),
 		core:     zab.New(o.Zab, rec),
-		election: election.New(election.Options{Self: o.Zab.Self, Timing: o.ElectionTiming, Random: o.Random})}
+		election: election.New(election.Options{Self: o.Zab.Self, Timing: o.ElectionTiming, Priority: o.Priority, Random: o.Random})}
 	r.stale = true
 	return r
 }
@@ -144,6 +148,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	r.core.Tick(now)
 	r.order.tick(r.core)
 	r.election.Tick(now)
+	r.stepAside()
 	if r.expiry != nil {
 		if paused {
 			r.expiry.sleep(gap)
@@ -307,6 +312,15 @@ func (r *Replica) heardFrom(session uint64) {
 	}
 }
 
+// attaches keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent, but waits.
+func (r *Replica) attaches(encoded []byte) {
+	var txn tree.Transaction
+	if r.expiry != nil && tree.DecodeTransaction(encoded, &txn) == nil && r.state.Tree.MayAttach(&txn) {
+		r.heardFrom(txn.Session)
+		r.expiry.attaching(txn.Session, 1)
+	}
+}
+
 // expireMax limits the sessions that one tick expires. The next ticks expire the rest.
 const expireMax = 1000
 
@@ -355,6 +369,10 @@ func (r *Replica) exchange() {
 		er := r.election.Ready()
 		r.out.Election = append(r.out.Election, er.Send...)
 		if er.Suggestion == nil {
+			if r.far(er.Expected) {
+				r.core.Expect(er.Expected)
+				continue
+			}
 			if r.offered {
 				r.offered = false
 				continue
@@ -412,6 +430,7 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.stale = true
 		case zab.LeadershipOffered:
 			r.election.LeaderLeft(e.Epoch)
+			r.offeredTo(e.Server)
 			r.takeOver(e.Server)
 		case zab.ServingStarted:
 			if e.Server != 0 {
@@ -436,7 +455,7 @@ func (r *Replica) refreshLocal() {
 	l.Established = r.core.Established()
 	l.Live = r.core.Role() != zab.Looking
 	l.Blank = r.core.Blank()
-	l.Eligible, l.Full = r.core.Eligible(), r.noRoom
+	l.Eligible, l.Full = r.core.Eligible(), r.noRoom || r.core.Stuck()
 	if r.stale {
 		r.stale = false
 		l.Electorates, l.Peers = r.core.Electorates(), r.peers()

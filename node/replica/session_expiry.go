@@ -22,8 +22,9 @@ type expiry struct {
 }
 
 type deadline struct {
-	timeout clock.Millis
-	bucket  int64
+	timeout  clock.Millis
+	bucket   int64
+	attaches int // ordered, but not applied
 }
 
 func newExpiry(granule, now clock.Millis) *expiry {
@@ -43,6 +44,13 @@ func (e *expiry) add(session uint64, timeout, now clock.Millis) {
 }
 
 func (e *expiry) remove(session uint64) { delete(e.sessions, session) }
+
+// attaching counts the transactions that are about to attach a session. It does not expire while there are any.
+func (e *expiry) attaching(session uint64, more int) {
+	if d := e.sessions[session]; d != nil {
+		d.attaches = max(0, d.attaches+more)
+	}
+}
 
 // touch restarts a session's timeout. It returns false if the session has no deadline.
 func (e *expiry) touch(session uint64, now clock.Millis) bool {
@@ -91,7 +99,7 @@ func (e *expiry) due(now clock.Millis, limit int) []uint64 {
 				e.buckets[e.next] = sessions[i:]
 				return out
 			}
-			if d := e.sessions[s]; d != nil && d.bucket == e.next {
+			if d := e.sessions[s]; d != nil && d.bucket == e.next && d.attaches == 0 {
 				delete(e.sessions, s)
 				out = append(out, s)
 			}

@@ -1,0 +1,43 @@
+package election
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Knows reports whether id is a server whose messages count.
+func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
+
+// SetRoundTrip reports the measured round trip to a server. Every wait for its answer grows with it
+// (rule timeouts-follow-round-trips).
+func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
+	if p := c.peers[id]; p != nil {
+		p.roundTrip = took
+	}
+}
+
+// RoundTrip returns the round trip to a server that this one hears, and 0 for others.
+func (c *Core) RoundTrip(id zxid.ServerID) clock.Millis {
+	if p := c.peers[id]; p != nil && p.inbound {
+		return p.roundTrip
+	}
+	return 0
+}
+
+// farthest returns the longest round trip to a voter that this server hears.
+func (c *Core) farthest() (longest clock.Millis) {
+	for _, id := range c.local.Peers {
+		if c.voter(id) {
+			longest = max(longest, c.RoundTrip(id))
+		}
+	}
+	return longest
+}
+
+// roundLength returns how long a candidate waits for a quorum of answers. Round trips are not known for servers of earlier
+// releases, so it also doubles after each failure (rule retries-wait-longer).
+func (c *Core) roundLength() clock.Millis {
+	t := &c.opt.Timing
+	first := 2*t.Settle + t.Heartbeat + 2*c.farthest()
+	return max(first, min(first<<min(c.failures, 10), t.BackoffMax))
+}

@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"bytes"
+	"math/rand/v2"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// conditions are what a cluster has to live with: distance, narrow links and slow disks. Unlike faults they never end. The
+// zero value is a cluster in one rack.
+type conditions struct {
+	oneWayUs map[direction]int64
+	mbit     map[direction]int64 // 0 for no limit
+	syncUs   []int64             // by server: the longest sync
+}
+
+const (
+	roundTripUsMax = 500_000
+	syncUsMax      = 1_000_000
+	mbitMin        = 8
+)
+
+// drawConditions chooses a limit of each kind for the run, and then a value for each pair of servers and each disk.
+func (w *World) drawConditions(r *rand.Rand) {
+	roundTrip := []int64{2_000, 30_000, 200_000, roundTripUsMax}[r.IntN(4)]
+	sync := []int64{0, 0, 50_000, syncUsMax}[r.IntN(4)]
+	mbit := []int64{0, mbitMin, mbitMin, 100}[r.IntN(4)]
+	alike := r.IntN(2) == 0
+	upTo := func(most int64) int64 {
+		if alike {
+			return most
+		}
+		return r.Int64N(most + 1)
+	}
+	c := conditions{oneWayUs: make(map[direction]int64), mbit: make(map[direction]int64)}
+	for i, a := range w.servers {
+		c.syncUs = append(c.syncUs, upTo(sync))
+		for _, b := range w.servers[:i] {
+			oneWay, width := upTo(roundTrip)/2, mbit*(4-upTo(3))
+			for _, d := range []direction{{a.id, b.id}, {b.id, a.id}} {
+				c.oneWayUs[d], c.mbit[d] = oneWay, width
+			}
+		}
+	}
+	w.conditions = c
+	w.trace("round trips up to %d ms, at least %d Mbit/s, syncs up to %d ms, alike: %t", roundTrip/1000, mbit, sync/1000, alike)
+}
+
+// syncDelay returns what the conditions add to a step of the log writer.
+func (s *server) syncDelay() int64 {
+	if most := s.w.conditions.syncUs; most != nil {
+		return most[s.id-1] - s.w.disks.Int64N(most[s.id-1]/2+1)
+	}
+	return 0
+}
+
+// Real megabytes would make runs slow, so the network charges more for some bytes than they are. A large value stands for
+// 1 MB, and eight of them fill a leader's window, as in a real server.
+const (
+	largeMark     = "a value of 1 MB"
+	largeBytes    = 4000
+	largeWeight   = 1 << 20
+	largeWindow   = 8 * largeBytes
+	snapshotScale = 500
+)
+
+// weight returns how many bytes a message stands for.
+func weight(m *zab.Message) int64 {
+	of := func(b []byte) int { return len(b) + largeWeight*bytes.Count(b, []byte(largeMark)) }
+	n := of(m.Payload)
+	for _, run := range m.Runs {
+		n += of(run)
+	}
+	return int64(n)
+}
+
+// arrivingEveryUs is how often a transport reports the bytes of an incomplete message.
+const arrivingEveryUs = 100_000
+
+// occupy sends size bytes on a link, and returns when the last one has left. Nothing overtakes them, not even a ping.
+func (n *network) occupy(from *server, l *simLink, size int64) int64 {
+	to, run, _ := l.other(from)
+	d, now := direction{from.id, to.id}, n.w.sched.now
+	mbit := n.w.conditions.mbit[d]
+	if mbit == 0 {
+		return now
+	}
+	busy := &l.busyToA
+	if to == l.b {
+		busy = &l.busyToB
+	}
+	start := max(now, *busy)
+	*busy = start + size*8/mbit
+	for at := start + arrivingEveryUs; at < *busy; at += arrivingEveryUs {
+		n.w.sched.after(at-now+n.w.conditions.oneWayUs[d], func() {
+			if to.up && to.run == run && !l.closed && !l.stranded {
+				to.engine.Messages(l.id, []*zab.Message{{Kind: zab.Arriving}})
+			}
+		})
+	}
+	return *busy
+}

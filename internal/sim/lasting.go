@@ -1,0 +1,140 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// What mode Lasting demands of a cluster while its conditions last.
+
+// lastingSessionMs is long enough for a request under the worst conditions.
+const lastingSessionMs = 40_000
+
+// lasting changes the parameters to a load that the worst conditions can carry.
+func (p *parameters) lasting() {
+	p.servers, p.spares, p.clients = min(max(p.servers, 3), 5), min(p.spares, 1), min(p.clients, 3)
+	p.us, p.thinkUs, p.snapshotEvery = p.us/4, 4*p.thinkUs, 4*p.snapshotEvery+200
+	p.pipeline, p.burst, p.moves, p.edits = min(p.pipeline, 2), 1, false, false
+	p.sessionMs, p.windowBytes = lastingSessionMs, largeWindow
+}
+
+// beginLasting runs the cluster without any fault. It must elect a leader and keep it.
+func (w *World) beginLasting() {
+	bulk := w.connects(len(w.clients), clientAddress)
+	bulk.user = &bulkWriter{c: bulk}
+	w.holder = w.connects(len(w.clients)+1, clientAddress)
+	w.holder.user, w.holder.timeoutMs = idler{}, minSessionMs
+	w.others = []*client{bulk, w.holder}
+	r := w.split(13)
+	if founders := w.servers[:w.par.servers]; w.awaitServing(founders, r) {
+		w.demandProgress(founders)
+	}
+}
+
+// demandProgress runs the cluster while the healthy servers have no fault. Each of them must keep its leader and its clients,
+// and apply new writes. No other server may serve an old state.
+func (w *World) demandProgress(healthy []*server) {
+	elections := func() (n uint64) {
+		for _, s := range healthy {
+			n += s.engine.Counters.Elections.Load()
+		}
+		return n
+	}
+	before, committed := elections(), w.check.committed.zxid
+	behind := func(s *server) bool { return s.up && s.state.Applied() <= committed }
+	outdated := func(s *server) bool { return behind(s) && (s.serving() || slices.Contains(healthy, s)) }
+	w.calm = true
+	w.run(6_000_000)
+	for second := 0; w.err == nil && slices.ContainsFunc(w.servers, outdated); second++ {
+		if second == recoverySecondsMax/3 {
+			s := w.servers[slices.IndexFunc(w.servers, outdated)]
+			w.fail("server %d has applied nothing after %s for %d s (slow-is-not-dead, laggards-send-clients-away)", s.id, committed, second)
+		}
+		w.run(1_000_000)
+	}
+	w.calm = false
+	if elections() != before {
+		w.fail("a server looked for a leader, although nothing is broken (slow-is-not-dead)")
+	}
+}
+
+// breakMinority ends some servers, or stops their disks for good. It returns the others, which are a quorum.
+func (w *World) breakMinority(r *rand.Rand) []*server {
+	if !w.awaitServing(w.servers, r) {
+		return nil
+	}
+	order := slices.Clone(w.servers)
+	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	if r.IntN(3) > 0 {
+		w.atLeader(func(s *server) { order = slices.Insert(order, 0, s) })
+	}
+	outside := make(map[*server]bool)
+	for _, s := range order {
+		if outside[s] {
+			continue
+		}
+		if outside[s] = true; !w.quorumWithout(outside) {
+			delete(outside, s)
+		}
+	}
+	for _, s := range w.servers {
+		if s.broken = outside[s]; !s.broken {
+			continue
+		}
+		if s.hung = r.IntN(3) > 0; s.hung {
+			w.trace("the disk of server %d hangs for good", s.id)
+		} else {
+			s.gone = true
+			w.crash(s, r)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s.broken })
+}
+
+// ledByHealthy reports whether s follows a leader without a lasting fault, or need not.
+func (w *World) ledByHealthy(s *server) bool {
+	leader, _ := s.core().Leader()
+	return w.mode != Lasting || leader != 0 && !w.servers[leader-1].broken
+}
+
+// bulkWriter is a user who writes up to three large values at once, and leaves the narrowest link idle most of the time.
+type bulkWriter struct {
+	c     *client
+	after int64 // the time of its next writes
+}
+
+func (b *bulkWriter) begin() {}
+
+func (b *bulkWriter) next() {
+	c, w := b.c, b.c.w
+	if len(c.calls) > 0 || w.sched.now < b.after {
+		return
+	}
+	value := append([]byte(largeMark), make([]byte, largeBytes-len(largeMark))...)
+	count := 1 + w.cli.Int64N(3)
+	b.after = w.sched.now + count*3*largeWeight*8/mbitMin
+	for range count {
+		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", answer: c.expect(wire.ErrNodeExists)})
+	}
+}
+
+// idler is a user who only holds a session.
+type idler struct{}
+
+func (idler) begin() {}
+func (idler) next()  {}
+
+// toldBeforeExpiry checks a committed record. If it ends the holder's session, the holder's server must have closed its
+// connection by now (rule leave-before-expiry). A paused server cannot.
+func (k *checker) toldBeforeExpiry(z zxid.Zxid) {
+	c := k.w.holder
+	if c == nil || c.conn == nil || !c.welcomed || k.expiries[z] != uint64(c.session) {
+		return
+	}
+	if s := c.conn.s; !c.conn.closed && !s.paused() && k.w.sched.now-s.resumedAt > 100_000 {
+		k.w.fail("session %x has expired, but its client is still connected to server %d (leave-before-expiry)", c.session, s.id)
+	}
+}

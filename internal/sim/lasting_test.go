@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// apart returns three servers with that round trip between them, which have a leader.
+func apart(t *testing.T, seed uint64, roundTripUs int64, priorities ...uint8) *World {
+	t.Helper()
+	w := newWorld(seed, Options{Mode: Lasting, Clients: 1})
+	w.par.servers, w.par.spares, w.par.counterLimit, w.par.priorities = 3, 0, 1<<31, priorities
+	w.build()
+	w.conditions = conditions{oneWayUs: map[direction]int64{}}
+	for _, a := range w.servers {
+		for _, b := range w.servers {
+			w.conditions.oneWayUs[direction{a.id, b.id}] = roundTripUs / 2
+		}
+	}
+	w.awaitServing(w.servers, w.split(8))
+	w.run(2_000_000)
+	return w
+}
+
+func (w *World) leader() (leader *server) {
+	w.atLeader(func(s *server) { leader = s })
+	return leader
+}
+
+// await runs until done, and returns how many microseconds that took.
+func (w *World) await(t *testing.T, what string, done func() bool) int64 {
+	t.Helper()
+	start := w.sched.now
+	for !done() {
+		if w.run(1000); w.err != nil || w.sched.now-start > 60_000_000 {
+			report(t, Result{Err: fmt.Errorf("%s: not within a minute, or %w", what, w.err), Trace: w.lines})
+		}
+	}
+	return w.sched.now - start
+}
+
+// A new leader serves six round trips after a crash, so a client that must attach its session has its write after eight.
+func TestFailoverAtADistance(t *testing.T) {
+	for seed, roundTrip := range []int64{2_000, 30_000, 200_000, 500_000} {
+		w := apart(t, uint64(seed+4), roundTrip)
+		old := w.leader()
+		old.gone = true
+		w.crash(old, w.split(8))
+		if took := w.await(t, "a new leader", func() bool { return w.leader() != nil }); took > 150_000+6*roundTrip {
+			report(t, Result{Err: fmt.Errorf("at a round trip of %d µs, failover takes %d µs", roundTrip, took), Trace: w.lines})
+		}
+	}
+}
+
+func TestFrozenLeaderIsReplaced(t *testing.T) {
+	w := apart(t, 1, 2_000)
+	old := w.leader()
+	old.pause(1 << 60)
+	took := w.await(t, "a new leader", func() bool { return w.check.leading != old.id })
+	if took > 1_100_000 {
+		t.Errorf("it takes %d µs", took)
+	}
+}
+
+// The server with the highest priority gets the leadership. If it keeps failing, it waits ever longer for it.
+func TestPriority(t *testing.T) {
+	w := apart(t, 1, 30_000, 9, 5, 0)
+	leads := func(id zxid.ServerID) func() bool { return func() bool { return w.check.leading == id } }
+	before := w.check.established
+	w.await(t, "server 1 leads", leads(1))
+	if w.run(30_000_000); !leads(1)() || w.check.established != before+1 {
+		t.Fatalf("server %d leads after %d changes", w.check.leading, w.check.established-before)
+	}
+	for _, least := range []int64{20_000_000, 40_000_000} {
+		w.crash(w.servers[0], w.split(8))
+		w.await(t, "another server leads", func() bool { return !leads(1)() })
+		if took := w.await(t, "server 1 leads again", leads(1)); took < least {
+			t.Errorf("server 1 leads again after %d µs, want at least %d", took, least)
+		}
+	}
+}
+
+// A follower is cut off from the leader's port only, so it waits long for its leader. Its client must not.
+func TestToldBeforeExpiry(t *testing.T) {
+	for seed := range uint64(4) {
+		w := apart(t, seed+4, 300_000)
+		w.beginLasting()
+		w.await(t, "a session", func() bool { return w.holder.welcomed })
+		session := uint64(w.holder.session)
+		w.network.cutOff(w.holder.conn.s, true, true, leaderPort)
+		w.await(t, "the client is disconnected", func() bool { return !w.holder.welcomed })
+		w.holder.stopped = true
+		w.await(t, "the session expires", func() bool {
+			leader := w.leader()
+			if leader == nil {
+				return false
+			}
+			_, lives := leader.state.Current().Tree.Session(session)
+			return !lives
+		})
+	}
+}

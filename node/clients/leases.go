@@ -1,0 +1,117 @@
+package clients
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of active
+// sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later leaders give a
+// full timeout. A client whose reports are not confirmed is disconnected in time (rule leave-before-expiry).
+
+// lease says how long a connection's session is sure to last.
+type lease struct {
+	// from is a time such that no leader counts the session's timeout from an earlier one; 0 without a global session.
+	from, timeout atomic.Int64
+	// The oldest and the newest report that is not confirmed; 0 for none. Only the event loop uses them.
+	first, latest time.Duration
+}
+
+// begin starts the lease. Call it before the transaction for the session is submitted.
+func (l *lease) begin(now time.Duration, timeoutMs int32) {
+	l.timeout.Store(int64(timeoutMs) * int64(time.Millisecond))
+	l.from.Store(max(1, int64(now)))
+}
+
+// reported notes that the session is in the report of this time.
+func (l *lease) reported(now time.Duration) {
+	if l.latest = now; l.first == 0 {
+		l.first = now
+	}
+}
+
+// ending reports whether less than a fifth of the lease is left.
+func (l *lease) ending(now time.Duration) bool {
+	from := l.from.Load()
+	return from != 0 && int64(now)-from >= l.timeout.Load()*4/5
+}
+
+// reports are those that the leader has not confirmed yet. Only the event loop uses them.
+type reports struct {
+	pending     []report
+	confirmed   time.Duration // the time of the newest one that it has confirmed
+	confirmedAt time.Duration // when it did
+}
+
+type report struct {
+	round uint64
+	at    time.Duration
+}
+
+// reportsMax bounds the pending reports. A later round covers the earlier ones, so the newest can be replaced.
+const reportsMax = 256
+
+func (r *reports) add(round uint64, at time.Duration) {
+	r.pending = append(r.pending[:min(len(r.pending), reportsMax-1)], report{round, at})
+}
+
+func (r *reports) confirm(round uint64, now time.Duration) {
+	n := 0
+	for ; n < len(r.pending) && r.pending[n].round <= round; n++ {
+		r.confirmed, r.confirmedAt = r.pending[n].at, now
+	}
+	r.pending = slices.Delete(r.pending, 0, n)
+}
+
+// renewLease extends c's lease by the confirmed reports. It returns false if c has none.
+func (s *Service) renewLease(c *Conn) bool {
+	l, r := &c.lease, &s.reports
+	from := l.from.Load()
+	switch {
+	case from == 0:
+		return false
+	case c.session.Load() == 0: // the leader counts from when it applies the transaction, which it had not when it confirmed
+		l.from.Store(max(from, int64(r.confirmed)))
+	case l.first == 0 || l.first > r.confirmed:
+	case int64(r.confirmedAt) >= from+l.timeout.Load(): // the session may have expired before the report arrived
+		s.endLease(c)
+	case l.latest <= r.confirmed:
+		l.from.Store(int64(l.latest))
+		l.first, l.latest = 0, 0
+	default:
+		l.from.Store(int64(l.first))
+		l.first = l.latest
+	}
+	return true
+}
+
+// EndLeases disconnects the clients whose leases are ending. It does nothing while the leader confirms reports within patience:
+// then only silent clients can lose their sessions, and this server learns of it at once.
+func (s *Service) EndLeases(patience time.Duration) {
+	now := s.host.Now()
+	if len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience {
+		return
+	}
+	for _, c := range s.directory.all() {
+		if s.renewLease(c) && c.session.Load() != 0 && c.lease.ending(now) {
+			s.endLease(c)
+		}
+	}
+}
+
+func (s *Service) endLease(c *Conn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cutUnconfirmed()
+}
+
+// cutUnconfirmed closes a connection whose lease has ended. mu is held.
+func (c *Conn) cutUnconfirmed() {
+	if c.stage != closed {
+		c.cut()
+		c.s.Counters.Unconfirmed.Add(1)
+		c.s.refused("a client was disconnected, because the leader has not confirmed in time that its session goes on",
+			refusal{client: c.remote, metric: "unconfirmed_sessions_closed"})
+	}
+}

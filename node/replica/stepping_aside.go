@@ -1,0 +1,78 @@
+package replica
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// stepAside gives up leadership if this server's disk holds the cluster up, and the others are a quorum without it
+// (rule stuck-leader-steps-aside).
+func (r *Replica) stepAside() {
+	const why = "this server's disk does not answer"
+	if r.core.HeldUpByDisk() && r.election.RoomElsewhere() && !r.core.HandOver(0, why) {
+		r.core.Leave(why)
+	}
+}
+
+// preferred is what this server knows about one with a higher priority.
+type preferred struct {
+	priority  uint8
+	fitSince  clock.Millis // it has been fit to take over from this server since then
+	fitAt     clock.Millis // at its last heartbeat that said so
+	offers    int          // how often any leader has handed over to it lately
+	offeredAt clock.Millis
+}
+
+const (
+	// fitFor is how long a preferred server must be fit before it gets the leadership. The time doubles with each hand-over,
+	// doublingsMax times at most, so that a server that keeps failing disturbs the cluster ever more rarely.
+	fitFor       clock.Millis = 10_000
+	doublingsMax              = 6
+	// offersCount is how long a hand-over counts.
+	offersCount clock.Millis = 30 * 60_000
+	// fitGapMax is the longest time between two heartbeats of a server that stays fit.
+	fitGapMax clock.Millis = 1000
+)
+
+// prefer hands over to the sender of a heartbeat if it has the highest priority of the servers that are fit to lead, and has
+// been fit for a while (rule priority-by-hand-over).
+func (r *Replica) prefer(m *election.Message) {
+	if m.Priority <= r.opt.Priority || !r.election.Knows(m.From) {
+		return
+	}
+	p := r.preferred[m.From]
+	if p == nil {
+		p = &preferred{}
+		r.preferred[m.From] = p
+	}
+	if !m.Eligible || !m.Connected || !r.core.Synced(m.From) {
+		p.fitAt = 0
+		return
+	}
+	if p.fitAt == 0 || r.now-p.fitAt > fitGapMax {
+		p.fitSince = r.now
+	}
+	p.priority, p.fitAt = m.Priority, r.now
+	if r.now-p.offeredAt > offersCount {
+		p.offers = 0
+	}
+	if r.now-p.fitSince < fitFor<<min(p.offers, doublingsMax) {
+		return
+	}
+	for _, other := range r.preferred {
+		if other.priority > p.priority && other.fitAt != 0 && r.now-other.fitAt <= fitGapMax {
+			return
+		}
+	}
+	r.core.HandOver(m.From, fmt.Sprintf("server %d has a higher priority", m.From))
+}
+
+// offeredTo notes that a leader has handed over to id.
+func (r *Replica) offeredTo(id zxid.ServerID) {
+	if p := r.preferred[id]; p != nil {
+		p.offers, p.offeredAt = p.offers+1, r.now
+	}
+}

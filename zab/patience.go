@@ -1,0 +1,165 @@
+package zab
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file tells a slow server from a dead one (rule slow-is-not-dead, decision 17).
+
+const (
+	// roundTripsExtra is how many round trips a timeout grows by: enough to connect with TLS, or to repeat a lost packet.
+	roundTripsExtra = 3
+	// stallsMax is how many timeouts a link may be silent while the other server's heartbeats arrive. TCP needs that long
+	// if it loses a packet three times.
+	stallsMax = 3
+)
+
+// grown returns a timeout with an allowance, which must not take it beyond limit.
+func grown(timeout, allowance, limit clock.Millis) clock.Millis {
+	return max(timeout, min(timeout+allowance, limit))
+}
+
+// SetRoundTrip reports the measured round trip to a server.
+func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
+	if c.roundTrips == nil {
+		c.roundTrips = make(map[zxid.ServerID]clock.Millis)
+	}
+	c.roundTrips[id] = took
+}
+
+// patience returns a timeout for the silence of id (rule timeouts-follow-round-trips).
+func (c *Core) patience(timeout clock.Millis, id zxid.ServerID) clock.Millis {
+	return grown(timeout, roundTripsExtra*c.roundTrips[id], c.opt.Timing.SyncLimit)
+}
+
+// Alive reports a heartbeat which says that id hears this server and has the same leader (rule heartbeats-bridge-a-stall).
+func (c *Core) Alive(id zxid.ServerID) {
+	bridged := func(timeout, heard clock.Millis) bool {
+		p := c.patience(timeout, id)
+		return c.now-heard+p <= grown(p, (stallsMax-1)*p, c.opt.Timing.SyncLimit)
+	}
+	if l := c.lead.peer(id); l != nil && bridged(c.opt.Timing.Quorum, l.heard) {
+		c.lead.heard[l.incarnation] = c.now
+	}
+	if f := &c.follow; c.role == Following && id == c.leader && bridged(f.patience, f.lastContact) {
+		f.alive = c.now
+	}
+}
+
+// Disagrees reports a heartbeat which says that id has another leader, or none.
+func (c *Core) Disagrees(id zxid.ServerID) {
+	if id == c.leader {
+		c.follow.alive = 0
+	}
+}
+
+// slept excludes a pause of this server from what it holds against its leader or its disk (rule sleep-is-not-silence).
+func (c *Core) slept(gap clock.Millis) {
+	c.disk.since += gap
+	if c.role == Following && gap <= c.opt.Timing.SyncLimit {
+		c.follow.lastContact += gap
+		c.follow.progressAt += gap
+	}
+}
+
+// hearFollower notes a message on l. However long it took, it shows that the follower lives (rule bytes-are-life).
+func (c *Core) hearFollower(l *link, m *Message) {
+	if m.Kind == Ping {
+		return // from another leader
+	}
+	l.heard, c.lead.heard[l.incarnation] = c.now, c.now
+	copies := m.Kind == Arriving || m.Kind == Pong && m.Time == 0
+	if copies && c.phase != Broadcast && (l.stage >= copying || l.id == c.lead.donor) {
+		c.progress()
+	}
+}
+
+// hearLeader notes a message on l. Pings may be stuck behind a long message, so its first bytes are answered like one
+// (rule bytes-are-life).
+func (c *Core) hearLeader(l *link, m *Message) {
+	c.follow.lastContact = c.now
+	if m.Kind != Ping {
+		c.follow.progressAt = c.now
+	}
+	if m.Kind == Arriving {
+		c.send(l.id, Message{Kind: Pong, Zxid: c.durable})
+	}
+}
+
+// answers reports whether l's server has given a sign of life lately.
+func (c *Core) answers(l *link) bool {
+	return c.now-max(l.heard, c.lead.heard[l.incarnation]) <= c.patience(c.opt.Timing.Peer, l.peer)
+}
+
+// hangUp closes the links that have been silent for too long (rule hang-up-on-the-silent). Only a donor holds the leader up.
+// The others may have paused, and would lose their clients with the link.
+func (c *Core) hangUp() {
+	for _, l := range slices.Clone(c.lead.links) {
+		awaited := c.phase == Pull && l.id == c.lead.donor
+		if c.now-l.heard > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit) || awaited && !c.answers(l) {
+			c.closeLink(l.id)
+			c.dropLink(l.id)
+		}
+	}
+}
+
+// farthest returns the longest round trip to a voter.
+func (c *Core) farthest() (longest clock.Millis) {
+	for id, took := range c.roundTrips {
+		if c.isVoter(id) {
+			longest = max(longest, took)
+		}
+	}
+	return longest
+}
+
+// establishPatience returns how long a new leader waits for its first followers. They must hear of it, connect, and introduce
+// themselves.
+func (c *Core) establishPatience() clock.Millis {
+	return grown(c.opt.Timing.Establish, 2*roundTripsExtra*c.farthest(), c.opt.Timing.InitLimit)
+}
+
+// progress extends the deadline for establishing the leader (rule progress-buys-time), by more after each attempt that ran out
+// of time (rule retries-wait-longer).
+func (c *Core) progress() {
+	t := &c.opt.Timing
+	wait := (t.Progress + roundTripsExtra*c.farthest()) << min(c.timeouts, 10)
+	c.lead.deadline = max(c.lead.deadline, c.now+grown(t.Progress, wait-t.Progress, t.InitLimit))
+}
+
+// checkLeader leaves a leader that is silent (rule leader-lives-by-its-word), and starts over with one that only pings
+// (rule every-phase-ends).
+func (c *Core) checkLeader() {
+	f := &c.follow
+	if silence := c.now - max(f.lastContact, f.alive); silence > c.patience(f.patience, c.leader) {
+		c.becomeLooking(fmt.Sprintf("leader %d is silent", c.leader))
+		return
+	}
+	if f.link == nil || f.upToDate || c.DiskWait() > 0 {
+		f.progressAt = c.now
+	}
+	if c.now-f.progressAt > max(c.opt.Timing.InitLimit, c.opt.Timing.Progress) {
+		c.closeLink(f.link.id)
+		c.LinkDown(f.link.id)
+	}
+}
+
+// Expect connects to a server that will probably win the election, so that the link is ready when it has
+// (rule dial-ahead).
+func (c *Core) Expect(id zxid.ServerID) {
+	if c.role == Looking && id != c.opt.Self {
+		c.expected, c.ready.Dial = id, id
+	}
+}
+
+// Redials returns the leader whose link has ended and is not replaced yet, or 0.
+func (c *Core) Redials() zxid.ServerID {
+	if c.role == Following && c.follow.connected && c.follow.link == nil {
+		return c.leader
+	}
+	return 0
+}

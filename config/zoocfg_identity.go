@@ -17,7 +17,11 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 		return
 	}
 	path := filepath.Join(z.c.Data, "myid")
-	text, err := read(path)
+	absolute, _ := filepath.Abs(path) // dataDir is relative to the working directory, and read to the zoo.cfg
+	text, err := read(absolute)
+	if errors.Is(err, fs.ErrNotExist) {
+		text, err = read(path)
+	}
 	switch {
 	case err == nil:
 		number := strings.TrimSpace(string(text))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // batchBytes is the maximum size of a request. A longer entry has a request of its own.
@@ -30,6 +31,7 @@ type Copier struct {
 	copy   int64 // the cluster's number for this copy
 	step   wire.MirrorStep
 	batch  []byte
+	lost   zookeeper.LostACLs
 	// One batch can be in flight while the next one is collected.
 	spare    []byte
 	inFlight chan error
@@ -168,6 +170,7 @@ func (c *Copier) begin() (leaseMs int32, err error) {
 	if err := c.awaitOthers(); err != nil {
 		return 0, err
 	}
+	c.lost = zookeeper.LostACLs{}
 	c.sessions.Store(0)
 	c.nodes.Store(0)
 	c.applied.Store(0)
@@ -263,6 +266,7 @@ func (c *Copier) Session(s *wire.MirrorSession) error {
 // Node implements zookeeper.Receiver.
 func (c *Copier) Node(n *wire.MirrorNode) error {
 	c.nodes.Add(1)
+	c.lost.Note(n)
 	if err := c.add(wire.MirrorNodes, n.Append); err != nil {
 		return fmt.Errorf("at %s: %w", n.Path, err)
 	}
@@ -285,6 +289,7 @@ func (c *Copier) Copied(zxid int64) error {
 
 // Transaction implements zookeeper.Receiver.
 func (c *Copier) Transaction(zxid int64, entry []byte) error {
+	entry = c.lost.Mend(entry)
 	err := c.add(wire.MirrorTransactions, func(b []byte) []byte { return wire.AppendBuffer(b, entry) })
 	if err != nil {
 		return fmt.Errorf("transaction 0x%x: %w", zxid, err)

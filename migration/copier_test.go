@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // TestCopiersDoNotInterruptEachOther: 'follow' continues while 'migrate' runs, and both may need a new copy.
@@ -43,5 +44,28 @@ func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 	// A copy that its program has abandoned does not stay in the way.
 	if err := errors.Join(first.Begin(), third.Begin()); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestCopyOfAFuzzySnapshot: a znode gets the ACL that the snapshot lacks from the transaction that creates it.
+func TestCopyOfAFuzzySnapshot(t *testing.T) {
+	address := embedded.Start(t)
+	dial := func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
+	}
+	c := NewCopier(t.Context(), dial)
+	defer c.Close()
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermRead)), Created: 1}
+	if err := errors.Join(c.Begin(), c.Node(&wire.MirrorNode{Path: create.Path, ACL: zookeeper.PlaceholderACL(), ACLLost: true}), c.Copied(1),
+		c.Transaction(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, []zookeeper.Change{create})), c.TakeOver(2)); err != nil {
+		t.Fatal(err)
+	}
+	k, err := dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = k.Close(t.Context()) }) // the server ends with the test
+	if _, stat, err := k.Get(t.Context(), "/a"); err != nil || stat.Aversion != 0 {
+		t.Errorf("got %+v, %v", stat, err)
 	}
 }

@@ -61,6 +61,9 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 	if !txn.Decode(entry) {
 		return fmt.Errorf("%w: transaction 0x%x has an unknown format", errContent, z)
 	}
+	if zxid.Zxid(txn.Zxid) > t.mirror.zxid {
+		t.restoreACLs(&txn)
+	}
 	if code := t.replay(&change{}, &txn); code != wire.OK {
 		return fmt.Errorf("%w: transaction 0x%x: %w", errContent, z, code.Err())
 	}
@@ -72,6 +75,24 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 	t.flushQuotas()
 	t.freeRemoved()
 	return nil
+}
+
+// restoreACLs gives znodes the ACL that a snapshot lacked, if a transaction creates them. replay must not: its outcome in a copy of
+// another cluster is a part of the format. There, the sender uses zookeeper.LostACLs.
+func (t *Tree) restoreACLs(txn *zookeeper.Transaction) {
+	for step := range txn.Changes {
+		placeholder := t.acls.byRaw[placeholderACL]
+		if placeholder == nil {
+			return
+		}
+		switch step.Op {
+		case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
+			if n := t.nodes.findBytes(step.Path); n != nil && n.acl == placeholder.id {
+				t.replaceACL(n, storedACL(step.ACL), n.aversion())
+			}
+		default:
+		}
+	}
 }
 
 // Tree returns the complete tree. The Loader must not be used afterwards.

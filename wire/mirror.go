@@ -125,6 +125,8 @@ type MirrorNode struct {
 	Created             int64 // number of children ever created, for the names of sequential nodes
 	Kind                NodeKind
 	Owner               uint64 // session of an ephemeral node, time to live in ms of a TTL node
+	// ACLLost says that ZooKeeper's snapshot lacks the ACL, so that ACL is a placeholder. It is not a part of the record.
+	ACLLost bool
 }
 
 // Append appends the record.

@@ -61,6 +61,9 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 	if errors.Is(err, files.ErrMissing) {
 		err = fmt.Errorf("%w; if dataLogDir is another directory, name it with --logs; if the log is lost, use --incomplete", err)
 	}
+	if lost := found.CheckACLs(); err == nil && lost != nil && !from.incomplete {
+		err = fmt.Errorf("%w; with --incomplete, only the super user can use them", lost)
+	}
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}

@@ -107,7 +107,7 @@ func (f Flags) check(ctx context.Context, textOnly bool) (t *config.Table, data 
 		return t, "", warnings, err
 	}
 	found, err := replaceable(c)
-	mistakes, more := notStartable(ctx, c, t, found != nil)
+	mistakes, more := notStartable(ctx, c, t, found != nil || err != nil)
 	o := nodeOptions(c, t, zerolog.Nop())
 	if err := f.amongZooKeepers(ctx, c, &o); err != nil {
 		mistakes = append(mistakes, config.Problem{What: err.Error()})

@@ -67,3 +67,54 @@ func TestFilesOfAnotherUser(t *testing.T) {
 		t.Error("another error is changed")
 	}
 }
+
+// TestPlacesOfTheLog: whatever ZooKeeper accepts as dataDir and dataLogDir, the log can be written, also at the next start.
+func TestPlacesOfTheLog(t *testing.T) {
+	for _, test := range []struct{ data, logs, link, want string }{
+		{data: "./data", logs: "./logs", want: "logs/zabkeeper/log"},
+		{data: "data", logs: "logs", link: "logs/zabkeeper/log", want: "logs/zabkeeper/log"}, // as 0.3.0 left it
+		{data: "data", link: "logs/zabkeeper/log", want: "data/log"},
+		{data: "data", logs: "data/log", want: "data/log"},
+		{data: "data", logs: "data/log/more", want: "data/log"},
+		{data: "data", logs: "data/log", link: "../disk", want: "disk"},
+		{data: "data", logs: "data/txn", want: "data/txn/zabkeeper/log"},
+		{data: "data", logs: "./data/", want: "data/log"},
+		{data: "zabkeeper", logs: ".", want: "zabkeeper/log"},
+	} {
+		t.Chdir(t.TempDir())
+		c := config.Defaults()
+		c.Data, c.DataLogDir = test.data, test.logs
+		name := filepath.Join(c.Data, "log")
+		if test.link != "" {
+			if err := errors.Join(os.Mkdir("disk", 0o750), os.Mkdir(c.Data, 0o750), os.Symlink(test.link, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 2 {
+			lock, err := placeLog(c)
+			if lock != nil {
+				err = lock.Close()
+			}
+			if err := errors.Join(err, os.MkdirAll(name, 0o750), os.WriteFile(name+"/x", nil, 0o600)); err != nil {
+				t.Errorf("%+v: %v", test, err)
+			}
+		}
+		if _, err := os.Stat(test.want + "/x"); err != nil {
+			t.Errorf("%+v: %v", test, err)
+		}
+		if !strings.Contains(sharedLog(c).Error(), "such as x") {
+			t.Errorf("%+v: no warning about the other file", test)
+		}
+	}
+}
+
+func TestAFileInTheWay(t *testing.T) {
+	c := config.Defaults()
+	c.Data = t.TempDir()
+	if err := os.WriteFile(filepath.Join(c.Data, "log"), []byte("text"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := placeLog(c); err == nil || !strings.Contains(err.Error(), "needs the name") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -182,20 +181,15 @@ func replaceEnsemble(ctx context.Context, o *node.Options, r *replace.Options, e
 }
 
 // replaceable describes ZooKeeper's data with which a server would continue; nil if there is none.
-func replaceable(c *config.Config) (*files.Found, error) {
+func replaceable(c *config.Config) (*replace.Survey, error) {
 	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
 		return nil, err
 	}
-	dir, err := placeOf(c).Find()
-	if err != nil {
-		return nil, err
-	}
-	found, err := dir.Check()
-	return &found, err
+	return placeOf(c).Survey()
 }
 
 // describeReplacement says what happens to ZooKeeper's data.
-func (f Flags) describeReplacement(c *config.Config, t *config.Table, found *files.Found) string {
+func (f Flags) describeReplacement(c *config.Config, t *config.Table, found *replace.Survey) string {
 	then := "ZooKeeper's files in %s stay, but are closed."
 	if len(t.Rows) > 1 {
 		then = "When 'zabkeeper status' shows it as a follower, go to the next server,\n" +

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -37,6 +38,16 @@ func notStartable(ctx context.Context, c *config.Config, t *config.Table, replac
 		note(&mistakes, "", err, "")
 	}
 	dirs := []string{c.Data, c.DataLogDir}
+	log, err := findLog(c)
+	if err != nil {
+		note(&mistakes, "", err, "")
+	}
+	warnings = append(warnings, sharedLog(c)...)
+	for _, dir := range append(placeOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
+		if info, err := os.Stat(dir); dir != "." && err == nil && info.IsDir() && !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
 	for _, file := range []string{c.AuditLog, c.Log.File} {
 		if dir := filepath.Dir(file); file != "" && dir != filepath.Clean(c.Data) {
 			dirs = append(dirs, dir)

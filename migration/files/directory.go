@@ -58,18 +58,25 @@ type file struct {
 const ClosedLog = "log.7fffffffffffffff"
 
 // Find looks for ZooKeeper's files in data and, unless it is "", in logs, the dataLogDir. Both paths can include the
-// folder version-2 or not.
+// folder version-2 or not, and can name the same directory.
 func Find(data, logs string) (*Directory, error) {
 	d := &Directory{}
-	for _, dir := range []string{data, logs} {
-		if dir == "" {
+	var listed []string
+	for _, folder := range []string{data, logs} {
+		if folder == "" {
 			continue
 		}
-		for _, folder := range []string{dir, filepath.Join(dir, "version-2")} {
-			if err := d.list(folder); err != nil {
-				return nil, err
-			}
+		// Files beside that folder are not ZooKeeper's, even with names like its own.
+		if _, err := os.Stat(filepath.Join(folder, "version-2")); !errors.Is(err, fs.ErrNotExist) {
+			folder = filepath.Join(folder, "version-2")
 		}
+		if len(listed) > 0 && Same(listed[0], folder) {
+			continue
+		}
+		if err := d.list(folder); err != nil {
+			return nil, err
+		}
+		listed = append(listed, folder)
 	}
 	if len(d.snapshots)+len(d.logs) == 0 {
 		return nil, fmt.Errorf("%s contains no ZooKeeper data: no snapshot.* or log.* in it or in its folder version-2: %w",
@@ -78,6 +85,18 @@ func Find(data, logs string) (*Directory, error) {
 	slices.SortFunc(d.snapshots, func(a, b file) int { return cmp.Compare(b.zxid, a.zxid) })
 	slices.SortFunc(d.logs, func(a, b file) int { return cmp.Compare(a.zxid, b.zxid) })
 	return d, nil
+}
+
+// Same reports whether two paths name one directory, which need not exist.
+func Same(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	if errA == nil && errB == nil {
+		return os.SameFile(infoA, infoB)
+	}
+	a, errA = filepath.Abs(a)
+	b, errB = filepath.Abs(b)
+	return errA == nil && errB == nil && a == b
 }
 
 func (d *Directory) list(folder string) error {
@@ -114,8 +133,28 @@ type Found struct {
 	Zxid     int64    // the last transaction
 	Sessions int      // that have not ended
 	Skipped  []string // what was skipped, and why
+	// LostACLs are the znodes whose access list is neither in the snapshot nor in a log.
+	LostACLs []string
 
 	start int64 // the last transaction before those from the logs
+}
+
+// CheckACLs returns an error if there are LostACLs.
+func (f *Found) CheckACLs() error {
+	if len(f.LostACLs) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the access lists of znodes are neither in %s nor in the log: %s; use the directory of another server, "+
+		"or delete these znodes in ZooKeeper", f.Snapshot, Sample(f.LostACLs))
+}
+
+// Sample names the first few znodes of a list.
+func Sample(paths []string) string {
+	const shown = 10
+	if len(paths) <= shown {
+		return strings.Join(paths, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(paths[:shown], ", "), len(paths)-shown)
 }
 
 // Check reads all files, and finds out what Read will use. It returns an error if they are damaged, or if transactions
@@ -138,6 +177,7 @@ func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	if err != nil {
 		return found, err
 	}
+	found.LostACLs = seen.lost.Paths()
 	newest := seen.newest
 	for _, s := range d.snapshots {
 		newest = max(newest, s.zxid)
@@ -233,6 +273,7 @@ type contents struct {
 	zookeeper.Receiver
 	sessions map[uint64]bool
 	newest   int64
+	lost     zookeeper.LostACLs
 }
 
 func newContents(to zookeeper.Receiver) *contents {
@@ -248,6 +289,7 @@ func (c *contents) Session(s *wire.MirrorSession) error {
 // Node implements zookeeper.Receiver.
 func (c *contents) Node(n *wire.MirrorNode) error {
 	c.newest = max(c.newest, n.Czxid, n.Mzxid, n.Pzxid)
+	c.lost.Note(n)
 	return c.Receiver.Node(n)
 }
 
@@ -255,6 +297,7 @@ func (c *contents) Node(n *wire.MirrorNode) error {
 func (c *contents) Transaction(zxid int64, entry []byte) error {
 	var txn zookeeper.Transaction
 	txn.Decode(entry) // readLog has checked it
+	c.lost.Mend(entry)
 	switch txn.Op {
 	case wire.OpCreateSession:
 		c.sessions[txn.Session] = true

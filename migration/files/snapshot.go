@@ -2,6 +2,7 @@ package files
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
@@ -86,28 +87,52 @@ func (s *summed) readSnapshot(to zookeeper.Receiver) (zxid int64, err error) {
 	} else if err != nil {
 		return 0, err
 	}
-	// A checksum of everything so far follows, and a slash. Newer files continue with a digest of the tree and the last
-	// zxid, each followed by another checksum.
-	for part, size := range []int{0, 8 + 4 + 8, 8} {
-		rest := make([]byte, size)
-		if _, err := io.ReadFull(s, rest); part > 0 && errors.Is(err, io.EOF) {
-			return zxid, nil
-		} else if err != nil {
-			return 0, fmt.Errorf("%w: the file ends too early: %w", ErrDamaged, err)
-		}
-		if part > 0 {
-			zxid = int64(binary.BigEndian.Uint64(rest))
-		}
+	return s.readEnd()
+}
+
+// The lengths of the parts after the tree.
+const (
+	sealBytes   = 8 + 4 + 1
+	digestBytes = 8 + 4 + 8
+	zxidBytes   = 8
+)
+
+// readEnd reads a checksum of everything so far, and a slash. Newer files continue with a digest of the tree and the last zxid, each
+// followed by another checksum. A setting turns each of the two off, and only the length tells which.
+func (s *summed) readEnd() (zxid int64, err error) {
+	const longest = digestBytes + zxidBytes + 3*sealBytes
+	end, err := io.ReadAll(io.LimitReader(s.r, longest+1))
+	if err != nil {
+		return 0, fmt.Errorf("%w: the file ends too early: %w", ErrDamaged, err)
+	}
+	parts := []int{0, digestBytes, zxidBytes}
+	switch len(end) {
+	case sealBytes:
+		parts = parts[:1]
+	case zxidBytes + 2*sealBytes:
+		parts = []int{0, zxidBytes}
+	case digestBytes + 2*sealBytes:
+		parts = parts[:2]
+	}
+	s.r = bytes.NewReader(end)
+	for _, size := range parts {
+		part, seal := make([]byte, size), make([]byte, sealBytes)
+		_, err := io.ReadFull(s, part)
 		want := s.sum.Sum32()
-		var seal [8 + 4 + 1]byte
-		if _, err := io.ReadFull(s, seal[:]); err != nil {
+		if err == nil {
+			_, err = io.ReadFull(s, seal)
+		}
+		if err != nil {
 			return 0, fmt.Errorf("%w: the file ends too early: %w", ErrDamaged, err)
 		}
-		if got := binary.BigEndian.Uint64(seal[:]); got != uint64(want) || string(seal[8:]) != "\x00\x00\x00\x01/" {
+		if got := binary.BigEndian.Uint64(seal); got != uint64(want) || string(seal[8:]) != "\x00\x00\x00\x01/" {
 			return 0, fmt.Errorf("%w: the checksum is %x, but should be %x", ErrDamaged, got, want)
 		}
+		if size > 0 {
+			zxid = int64(binary.BigEndian.Uint64(part))
+		}
 	}
-	if n, _ := s.r.Read(make([]byte, 1)); n > 0 {
+	if len(end) > longest {
 		return 0, fmt.Errorf("%w: unexpected data after the end of the snapshot", ErrDamaged)
 	}
 	return zxid, nil

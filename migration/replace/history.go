@@ -218,7 +218,7 @@ func (s *server) install(f *os.File, last zxid.Zxid) error {
 	if err := errors.Join(s.log.Close(), s.keepSnapshot(f, last)); err != nil {
 		return err
 	}
-	own, err := files.Find(s.Data, s.Logs)
+	own, err := s.Find()
 	if err != nil || s.last <= last {
 		return err
 	}

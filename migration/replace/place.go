@@ -28,10 +28,18 @@ type Place struct {
 
 // logs returns the folder with ZooKeeper's logs.
 func (p Place) logs() string {
-	if p.Logs == "" {
+	if p.Logs == "" || files.Same(p.Logs, p.Data) {
 		return folder(p.Data)
 	}
 	return folder(p.Logs)
+}
+
+// Written returns ZooKeeper's folders if a server that takes its place has to write to them.
+func (p Place) Written() []string {
+	if owner, _ := p.Owner(); owner != ZooKeeper {
+		return nil
+	}
+	return []string{folder(p.Data), p.logs()}
 }
 
 // folder returns the folder in which ZooKeeper keeps its files.
@@ -62,7 +70,7 @@ func (p Place) Owner() (Owner, error) {
 	switch own, reopened := exists(filepath.Join(p.Data, datadir.IdentityFile)), len(found) > 0 && p.reopened(); {
 	case own && reopened:
 		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were closed, and an operator has opened them again. To take ZooKeeper's "+
-			"place again, and delete what zabkeeper had, remove %s, and meta, log and snap beside it. To continue with zabkeeper's data, remove %s", ErrBoth,
+			"place again, and delete what zabkeeper had, remove %s. To continue with zabkeeper's data, remove %s", ErrBoth,
 			filepath.Join(p.Data, datadir.IdentityFile), strings.Join(found, " and "))
 	case own || p.joined():
 		return Zabkeeper, nil

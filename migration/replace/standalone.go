@@ -43,6 +43,7 @@ type Options struct {
 	kept    *history // what an earlier call of Ensemble has read
 	members string   // the content of membersPath in ZooKeeper's data
 	logged  logged
+	loaded  bool // ZooKeeper's files, at least once
 }
 
 // logged is how much ZooKeeper's log has after the newest snapshot.
@@ -108,7 +109,7 @@ func (o *Options) create(state *replica.State, accepted zxid.Epoch, ready func()
 // Find returns ZooKeeper's files. As ZooKeeper does, it accepts a snapshot that no log continues, but only if the disk with
 // the logs is certainly there.
 func (p Place) Find() (*files.Directory, error) {
-	dir, err := files.Find(p.Data, p.Logs)
+	dir, err := files.Find(folder(p.Data), p.logs())
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +126,11 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 	}
 	o.Log.Info().Str("from", folder(o.Data)).Msg("reading ZooKeeper's data")
 	var to *reader
+	var survey *surveyor
 	found, err := dir.Load(func() zookeeper.Receiver {
 		to = &reader{Loader: tree.NewLoader(), log: o.Log}
-		return to
+		survey = newSurveyor(to)
+		return survey
 	})
 	for _, skipped := range found.Skipped {
 		o.Log.Warn().Str("what", skipped).Msg("skipped, as ZooKeeper does")
@@ -139,7 +142,13 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 	if err != nil {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)
 	}
-	o.members, o.logged = to.members, to.logged
+	// Once the files are closed, or the ensemble counts on this server, it has to go on.
+	if err := survey.verdict(&found); err != nil && !o.loaded && !o.epochIsClosed() && !exists(o.closing()) {
+		return nil, found, fmt.Errorf("ZooKeeper's data was not changed: %w", err)
+	} else if err != nil {
+		o.Log.Error().Err(err).Msg("clients cannot use all znodes")
+	}
+	o.members, o.logged, o.loaded = to.members, to.logged, true
 	return newState(to.Tree()), found, nil
 }
 

@@ -44,7 +44,7 @@ func ReadTree(r io.Reader, to Receiver) error {
 		}
 		n := wire.MirrorNode{Path: path}
 		n.Data = d.buffer()
-		n.ACL = acls.list(d.long())
+		n.ACL, n.ACLLost = acls.list(d.long())
 		if stat := d.bytes(statBytes); d.err == nil && !DecodeStat(&n, stat) {
 			d.fail()
 		}
@@ -71,16 +71,15 @@ const aclOpen = -1
 
 type aclLists map[int64]wire.ACLs
 
-// list returns an ACL by its number. It can be missing if ACLs changed while the snapshot was written. Then the log
-// contains the change, and until its replay the ACL allows nothing.
-func (a aclLists) list(number int64) wire.ACLs {
+// list returns an ACL by its number. It is lost if ACLs changed while the snapshot was written; see LostACLs.
+func (a aclLists) list(number int64) (list wire.ACLs, lost bool) {
 	if number == aclOpen {
-		return wire.NewACLs(wire.WorldAnyone(wire.PermAll))
+		return wire.NewACLs(wire.WorldAnyone(wire.PermAll)), false
 	}
 	if list, ok := a[number]; ok {
-		return list
+		return list, false
 	}
-	return wire.NewACLs(wire.WorldAnyone(0))
+	return PlaceholderACL(), true
 }
 
 // decoder reads jute from a stream. After an error every further read returns zero.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,11 +79,20 @@ func renameAll(fsys vfs.FS, dir, prefix string) error {
 	return nil
 }
 
-// content lists the files in dir, except those that were set aside.
+// ownName matches the files of packages wal and snapshot.
+var ownName = regexp.MustCompile(`^(log\.[0-9a-f]{16}|spare\.[0-9]+|(receive\.)?snapshot\.[0-9a-f]{16}(\.tmp)?)$`)
+
+// IsOwn reports whether a file in LogDir or SnapDir is one that a server writes.
+func IsOwn(name string) bool {
+	return strings.HasPrefix(name, asidePrefix) || ownName.MatchString(name)
+}
+
+// content lists a server's files in dir, except those that were set aside. Others are neither in the way nor touched: the directory
+// can be a volume with lost+found, or ZooKeeper's dataLogDir.
 func content(fsys vfs.FS, dir string) ([]string, error) {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, asidePrefix) }), err
+	return slices.DeleteFunc(names, func(name string) bool { return !ownName.MatchString(name) }), err
 }

@@ -108,7 +108,7 @@ func TestLosses(t *testing.T) {
 		{"nothing", remove(), 3, nil},
 		{"other server", remove(), 4, ErrWrongServer},
 		{"identity gone", remove("identity"), 3, ErrIdentityLost},
-		{"identity and log gone", remove("identity", "log/log.0"), 3, ErrIdentityLost},
+		{"identity and log gone", remove("identity", "log/log.0000000000000000"), 3, ErrIdentityLost},
 		{"identity and meta gone", remove("identity", "meta"), 3, ErrIdentityLost},
 		{"identity rotten", corrupt("identity", 20), 3, ErrIdentityLost},
 		{"meta gone", remove("meta"), 3, ErrMetaLost},
@@ -120,7 +120,7 @@ func TestLosses(t *testing.T) {
 		m := vfs.NewMemory()
 		d := mustOpen(t, m, dir)
 		must(t, d.Promise(4, 2))
-		_, err := m.Create(dir + "/log/log.0")
+		_, err := m.Create(dir + "/log/log.0000000000000000")
 		must(t, err)
 		must(t, d.Close())
 		must(t, tt.change(m))

@@ -77,7 +77,7 @@ func RemoveTemporary(fsys vfs.FS, dir string) error {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, tempSuffix) {
+		if strings.Contains(name, namePrefix) && strings.HasSuffix(name, tempSuffix) {
 			if err := fsys.Remove(path.Join(dir, name)); err != nil {
 				return err
 			}

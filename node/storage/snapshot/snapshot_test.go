@@ -146,7 +146,7 @@ func TestRetainCountsGoodOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := fsys.Create(dir + "/x.tmp"); err != nil {
+	if _, err := fsys.Create(dir + "/snapshot.0000000000000007.tmp"); err != nil {
 		t.Fatal(err)
 	}
 	good, err := Retain(fsys, dir, 3, nil)

@@ -1,0 +1,105 @@
+package replace
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+)
+
+// dataBytesMax is the size of the largest znode that clients can read and write again.
+const dataBytesMax = 15 << 20
+
+// Survey is what a server would find in ZooKeeper's files.
+type Survey struct {
+	files.Found
+	// Schemes has, for each scheme in an access list, a znode that has or had such a list.
+	Schemes map[string]string
+}
+
+// Survey reads ZooKeeper's files without keeping the tree. It returns an error if clients could not use all of it afterwards.
+func (p Place) Survey() (*Survey, error) {
+	dir, err := p.Find()
+	if err != nil {
+		return nil, err
+	}
+	var s *surveyor
+	found, err := dir.Load(func() zookeeper.Receiver {
+		s = newSurveyor(files.Discard{})
+		return s
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Survey{found, s.schemes}, s.verdict(&found)
+}
+
+// surveyor passes everything on, and notes what matters for a replacement.
+type surveyor struct {
+	zookeeper.Receiver
+	large   map[string]bool
+	schemes map[string]string
+	longACL string // a znode with such a list
+}
+
+func newSurveyor(to zookeeper.Receiver) *surveyor {
+	return &surveyor{Receiver: to, large: map[string]bool{}, schemes: map[string]string{}}
+}
+
+// Node implements zookeeper.Receiver.
+func (s *surveyor) Node(n *wire.MirrorNode) error {
+	s.noteData(n.Path, n.Data)
+	s.noteACL(n.Path, n.ACL)
+	if n.ACL.Len() > tree.ACLEntriesMax {
+		s.longACL = string(n.Path)
+	}
+	return s.Receiver.Node(n)
+}
+
+// Transaction implements zookeeper.Receiver.
+func (s *surveyor) Transaction(zxid int64, entry []byte) error {
+	var txn zookeeper.Transaction
+	txn.Decode(entry) // package files has checked it
+	for c := range txn.Changes {
+		if c.Op != wire.OpSetACL && c.Op != wire.OpCheck {
+			s.noteData(c.Path, c.Data)
+		}
+		s.noteACL(c.Path, c.ACL)
+	}
+	return s.Receiver.Transaction(zxid, entry)
+}
+
+func (s *surveyor) noteData(path, data []byte) {
+	if len(data) > dataBytesMax {
+		s.large[string(path)] = true
+	} else {
+		delete(s.large, string(path))
+	}
+}
+
+func (s *surveyor) noteACL(path []byte, list wire.ACLs) {
+	const schemesMax = 100
+	for e := range list.All {
+		if s.schemes[string(e.Scheme)] == "" && len(s.schemes) < schemesMax {
+			s.schemes[string(e.Scheme)] = string(path)
+		}
+	}
+}
+
+// verdict returns an error that names the znodes that clients could not use.
+func (s *surveyor) verdict(found *files.Found) error {
+	var large, long error
+	if len(s.large) > 0 {
+		large = fmt.Errorf("znodes have more than %d MiB of data, which clients could not read or write any more: %s; "+
+			"make them smaller, or delete them", dataBytesMax>>20, files.Sample(slices.Sorted(maps.Keys(s.large))))
+	}
+	if s.longACL != "" {
+		long = fmt.Errorf("the access list of %s has more than %d entries; shorten it, and restart ZooKeeper", s.longACL, tree.ACLEntriesMax)
+	}
+	return errors.Join(large, long, found.CheckACLs())
+}

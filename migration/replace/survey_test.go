@@ -1,0 +1,127 @@
+package replace
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+)
+
+var owned = wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "app:x"}})
+
+// fuzzy returns a server for a snapshot that has /a, but not its ACL, and a log with these changes.
+func fuzzy(t *testing.T, changes ...zookeeper.Change) *Options {
+	t.Helper()
+	o := stopped(t, vfs.OS{}, "3.9.6")
+	tree, _ := zookeeper.AppendNode(make([]byte, 8), &wire.MirrorNode{Path: []byte("/")}, -1) // no sessions, no ACLs
+	tree, _ = zookeeper.AppendNode(tree, &wire.MirrorNode{Path: []byte("/a"), Czxid: 2, Mzxid: 2, Pzxid: 2}, 7)
+	var snapshot bytes.Buffer
+	log := files.Log{FS: vfs.OS{}, Folder: folder(o.Data)}
+	err := errors.Join(os.RemoveAll(log.Folder), os.Mkdir(log.Folder, 0o750),
+		files.WriteTree(&snapshot, func(w io.Writer) error { return binary.Write(w, binary.BigEndian, zookeeper.AppendEnd(tree)) }),
+		os.WriteFile(filepath.Join(log.Folder, "snapshot.1"), snapshot.Bytes(), 0o600),
+		log.Append(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, changes)), log.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func TestACLThatASnapshotLacks(t *testing.T) {
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: owned, Created: 1}
+	o := fuzzy(t, create)
+	if s, err := o.Survey(); err != nil || s.Schemes["digest"] != "/a" {
+		t.Errorf("got %+v, %v", s, err)
+	}
+	if err := o.Standalone(); err != nil {
+		t.Fatal(err)
+	}
+	if locked := slices.Collect(o.State.Tree.LockedNodes); locked != nil {
+		t.Errorf("%v have no ACL", locked)
+	}
+}
+
+// TestRefusalsChangeNothing: what clients could not use afterwards is named while ZooKeeper can still run.
+func TestRefusalsChangeNothing(t *testing.T) {
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: owned, Created: 1}
+	large := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a"), Data: make([]byte, dataBytesMax+1)}
+	for want, changes := range map[string][]zookeeper.Change{"nor in the log: /a;": nil, "read or write any more: /a;": {create, large}} {
+		o := fuzzy(t, changes...)
+		_, surveyed := o.Survey()
+		for _, err := range []error{surveyed, o.Standalone()} {
+			if err == nil || !strings.Contains(err.Error(), want) || exists(o.closing()) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+	}
+	if _, err := fuzzy(t, create, large, zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a")}).Survey(); err != nil {
+		t.Errorf("a znode that was large: %v", err)
+	}
+}
+
+// TestClosedFilesWithALostACL: there is no way back, so the server starts, and names the znode.
+func TestClosedFilesWithALostACL(t *testing.T) {
+	o := fuzzy(t)
+	var log bytes.Buffer
+	o.Log = zerolog.New(&log)
+	if err := errors.Join(o.close(), o.Standalone()); err != nil || !strings.Contains(log.String(), "nor in the log: /a") {
+		t.Fatalf("got %v and %s", err, &log)
+	}
+	if locked := slices.Collect(o.State.Tree.LockedNodes); !slices.Equal(locked, []string{"/a"}) {
+		t.Errorf("%v have no ACL", locked)
+	}
+}
+
+// TestLogsBelowData: ZooKeeper's files in the server's directory log are not in its way, and it never removes them.
+func TestLogsBelowData(t *testing.T) {
+	o := stopped(t, vfs.OS{}, "3.9.6")
+	o.Logs = filepath.Join(o.Data, "log")
+	text := filepath.Join(o.Logs, "log.1")
+	logs, _ := filepath.Glob(folder(o.Data) + "/log.*")
+	err := errors.Join(os.MkdirAll(o.logs(), 0o750), os.WriteFile(text, []byte("text"), 0o600))
+	for _, log := range logs {
+		err = errors.Join(err, os.Rename(log, filepath.Join(o.logs(), filepath.Base(log))))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second time after the way back
+		if err := o.Standalone(); err != nil {
+			t.Fatal(err)
+		}
+		if state, _ := open(t, o); state.Tree.NodeCount() < 10 || !exists(text) {
+			t.Errorf("%d znodes; the text log exists: %t", state.Tree.NodeCount(), exists(text))
+		}
+		if err := errors.Join(os.Remove(o.closing()), os.Remove(filepath.Join(o.Data, datadir.IdentityFile))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestLogsInData(t *testing.T) {
+	o := stopped(t, vfs.OS{}, "3.9.6")
+	o.Logs = filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(o.Data, o.Logs); err != nil {
+		t.Fatal(err)
+	}
+	dir, err := files.Find(o.Data, o.Logs)
+	if err == nil {
+		_, err = dir.Purge(3)
+	}
+	if kept, _ := filepath.Glob(folder(o.Data) + "/snapshot.*"); len(kept) != 3 || err != nil {
+		t.Errorf("kept %v, %v", kept, err)
+	}
+}

@@ -1,0 +1,35 @@
+package tree
+
+import (
+	"net/netip"
+
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+)
+
+var placeholderACL = string(zookeeper.PlaceholderACL().Bytes())
+
+// LockedNodes yields the znodes that have zookeeper.PlaceholderACL, so that only the super user can use them. It visits the tree
+// only if there are any.
+func (t *Tree) LockedNodes(yield func(path string) bool) {
+	a := t.acls.byRaw[placeholderACL]
+	if a == nil {
+		return
+	}
+	var w walker
+	for n := t.nodes.find(pathRoot); n != nil; n = w.next(n) {
+		if n.acl == a.id && !yield(string(n.appendPath(nil))) {
+			return
+		}
+	}
+}
+
+// Networks yields the addresses and networks that ACLs name, some more than once.
+func (t *Tree) Networks(yield func(netip.Prefix) bool) {
+	for _, a := range t.acls.byID {
+		for i := 0; a != nil && i < len(a.networks); i++ {
+			if !yield(a.networks[i].prefix) {
+				return
+			}
+		}
+	}
+}

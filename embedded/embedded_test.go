@@ -1,11 +1,16 @@
 package embedded_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
 func TestStart(t *testing.T) {
@@ -45,6 +50,39 @@ func TestADirectoryKeepsTheData(t *testing.T) {
 		}
 		if err := s.Close(); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// TestClientOutlivesAServerInMemory: the new server has never seen the client's last transaction.
+func TestClientOutlivesAServerInMemory(t *testing.T) {
+	ports, err := process.FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := embedded.Options{Address: fmt.Sprint("127.0.0.1:", ports[0])}
+	var c *client.Client
+	for round := range 2 {
+		s, err := embedded.New(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if round == 0 {
+			if c, err = client.Dial(t.Context(), client.Options{Servers: []string{o.Address}, SessionTimeout: time.Second, RenewSession: true}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		for written := 0; written < 20 && ctx.Err() == nil; {
+			if _, err = c.Set(ctx, "/", nil, client.AnyVersion); err == nil {
+				written++
+			}
+		}
+		if cancel(); round == 1 {
+			_ = c.Close(t.Context())
+		}
+		if err := errors.Join(err, s.Close()); err != nil {
+			t.Errorf("round %d: %v", round, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func main() {
 }
 
 func run(ctx context.Context, servers []string, out io.Writer) error {
-	c, err := client.Dial(ctx, client.Options{Servers: servers})
+	c, err := client.Dial(ctx, client.Options{Servers: servers, RenewSession: true})
 	if err != nil {
 		return err
 	}

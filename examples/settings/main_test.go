@@ -11,7 +11,8 @@ import (
 )
 
 func TestRun(t *testing.T) {
-	servers := []string{embedded.Start(t)}
+	cluster := embedded.StartCluster(t, 1)
+	servers := cluster.Addresses()
 	c, err := client.Dial(t.Context(), client.Options{Servers: servers})
 	if err != nil {
 		t.Fatal(err)
@@ -34,6 +35,12 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("using {Workers:8 Sender:a@example.org}")
+	cluster.Expire(c.SessionID() + 1) // the program's session is the next transaction
+	expect("using {Workers:8 Sender:a@example.org}")
+	if err := c.Delete(t.Context(), "/settings/mailer", client.AnyVersion); err != nil {
+		t.Fatal(err)
+	}
+	expect("keeping {Workers:8 Sender:a@example.org}: read /settings/mailer: node does not exist")
 	cancel()
 	if err := <-ended; err == nil {
 		t.Error("run returned no error")

@@ -1,0 +1,58 @@
+// Command service registers itself, finds its peers, elects one of them, and reloads its settings.
+package main
+
+import (
+	"context"
+	"flag"
+	"log"
+	"os"
+	"os/signal"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+)
+
+func main() {
+	servers := flag.String("servers", "localhost:2181", "connect string")
+	address := flag.String("address", "localhost:8080", "where peers reach this instance")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if err := run(ctx, *servers, *address, log.Default()); ctx.Err() == nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, servers, address string, out *log.Logger) error {
+	c, err := client.Dial(ctx, client.Options{Servers: []string{servers}, RenewSession: true})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close(context.Background()) }()
+	ctx, fail := context.WithCancelCause(ctx)
+	var all sync.WaitGroup
+	defer all.Wait()
+	peers := recipes.NewCache(c, "/mailer/peers")
+	count := func(recipes.Change) { out.Println("peers:", len(peers.Children("/mailer/peers"))) }
+	apply := func(s struct{ Workers int }, err error) { out.Println("workers:", s.Workers, err) } // after an error, keep the old ones
+	all.Go(func() { fail(recipes.Register(ctx, c, "/mailer/peers/"+address, []byte(address))) })
+	all.Go(func() { fail(peers.Run(ctx, count)) })
+	all.Go(func() { fail(recipes.Follow(ctx, c, "/settings/mailer", apply)) })
+
+	election := recipes.NewElection(c, "/mailer/leader", recipes.LockOptions{Identifier: address})
+	for {
+		err := election.Run(ctx, func(ctx context.Context, token int64) error {
+			out.Println("leading: true, token", token)
+			<-ctx.Done() // the leader's work goes here, and ends with ctx
+			return context.Cause(ctx)
+		})
+		out.Println("leading: false,", err)
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

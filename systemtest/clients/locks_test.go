@@ -1,0 +1,88 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// TestCuratorTakesTurnsWithOurLocks runs Curator's locks and elections on one path with ours.
+func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
+	_, err := os.Stat(curatorJars[0])
+	processes.Need(t, "Curator", err == nil)
+	c := processes.New(t, 1)
+	k := c.Connect(t)
+	acquire := func(ctx context.Context, kind string, o recipes.LockOptions) (*recipes.Held, error) {
+		return map[string]func(context.Context) (*recipes.Held, error){
+			"lock": recipes.NewLock(k, "/l", o).Acquire, "election": recipes.NewElection(k, "/l", o).Campaign,
+			"reader": recipes.NewRWLock(k, "/l", o).Read().Acquire, "writer": recipes.NewRWLock(k, "/l", o).Write().Acquire,
+		}[kind](ctx)
+	}
+	var held *recipes.Held
+	serve(t, command(t, "java", java(compile(t, "CuratorLocks.java", curatorJars...), "CuratorLocks", c.Addresses()[0])...), map[string]func(string){
+		"hold": func(kind string) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if held, err = acquire(ctx, kind, recipes.LockOptions{Curator: true}); err != nil {
+				t.Fatal(kind, err)
+			}
+		},
+		"release": func(string) {
+			if err := held.Release(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"refused": func(kind string) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if _, err := acquire(ctx, kind, recipes.LockOptions{Waiting: func(int) { cancel() }}); !errors.Is(err, context.Canceled) {
+				t.Fatalf("%s: got %v while Curator holds the lock", kind, err)
+			}
+		},
+	})
+}
+
+// TestGoZooKeeperTakesTurnsWithOurLocks needs no option: go-zookeeper reads kazoo's names.
+func TestGoZooKeeperTakesTurnsWithOurLocks(t *testing.T) {
+	c := processes.New(t, 1)
+	k := c.Connect(t)
+	conn, _, err := zk.Connect(c.Addresses(), 30*time.Second, zk.WithLogger(silent))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for _, curator := range []bool{false, true} {
+		ours, theirs := recipes.NewRWLock(k, "/l", recipes.LockOptions{Curator: curator}).Write(), zk.NewLock(conn, "/l", zk.WorldACL(zk.PermAll))
+		held, err := ours.Acquire(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		locked := make(chan error, 1)
+		go func() { locked <- theirs.Lock() }()
+		processes.Eventually(t, "go-zookeeper has queued", func() bool {
+			names, _ := ours.Contenders(t.Context())
+			return len(names) == 2
+		})
+		select {
+		case err := <-locked:
+			t.Fatal("go-zookeeper did not wait:", err)
+		case <-time.After(100 * time.Millisecond):
+		}
+		if err := errors.Join(held.Release(t.Context()), <-locked); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ours.TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
+			t.Errorf("got %v while go-zookeeper holds the lock", err)
+		}
+		if err := theirs.Unlock(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package recipes_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
+
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// stubborn starts a child that ignores TERM and has an environment of its own, and one that is an orphan. They write their numbers.
+const stubborn = `env -i sh -c 'trap "" TERM; echo $$ >child; while :; do sleep 0.1; done' &
+(sh -c 'trap "" TERM; echo $$ >orphan; while :; do sleep 0.1; done' &)
+until [ -e finish ]; do sleep 0.05; done`
+
+// TestLockEndsTheWholeJob: however a holder ends, none of its processes stays.
+func TestLockEndsTheWholeJob(t *testing.T) {
+	c := processes.New(t, 1)
+	k := c.Connect(t)
+	for _, test := range []struct {
+		how        string
+		onTerminal bool
+		status     int
+	}{{"deleted", false, 123}, {"deleted", true, 123}, {"finished", false, 0}, {"term", false, 143}, {"term", true, 143}, {"kill", false, -1}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			dir, path := t.TempDir(), fmt.Sprint("/", test.how, test.onTerminal)
+			cmd := exec.Command(processes.Binary, "lock", "--server", c.Addresses()[0], "--grace", "100ms", path, "sh", "-c", stubborn)
+			if cmd.Dir = dir; test.onTerminal {
+				cmd.Stdin = openTerminal(t)
+			}
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			defer cmd.Process.Kill()
+			pids := []int{awaitNumber(t, filepath.Join(dir, "child")), awaitNumber(t, filepath.Join(dir, "orphan"))}
+			ended := func() bool { return !runs(pids[0]) && !runs(pids[1]) }
+			var err error
+			switch test.how {
+			case "deleted":
+				_, err = k.DeleteAll(t.Context(), path, 10)
+			case "finished":
+				err = os.WriteFile(filepath.Join(dir, "finish"), nil, 0o600)
+			case "term":
+				err = cmd.Process.Signal(syscall.SIGTERM)
+			case "kill":
+				err = cmd.Process.Kill()
+				processes.Eventually(t, "the job ends with zabkeeper", ended)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != test.status || !ended() {
+				t.Errorf("got %v, want status %d; the job has ended: %v", cmd.ProcessState, test.status, ended())
+				for _, pid := range pids {
+					_ = syscall.Kill(pid, syscall.SIGKILL)
+				}
+			}
+		})
+	}
+}
+
+// TestKillComesBeforeTheNextHolder: a command that ignores TERM is gone when the next one starts, whatever --grace says.
+func TestKillComesBeforeTheNextHolder(t *testing.T) {
+	c, dir := processes.New(t, 1), t.TempDir()
+	address, cut := cuttable(t, c.Addresses()[0])
+	var said strings.Builder
+	cmd := exec.Command(processes.Binary, "lock", "--server", address, "--session-timeout", "6s", "--grace", "1m", "/l", "sh", "-c", stubborn)
+	cmd.Dir, cmd.Stderr = dir, &said
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer cmd.Process.Kill()
+	pid := awaitNumber(t, filepath.Join(dir, "child"))
+	cut()
+	held, err := recipes.NewLock(c.Connect(t), "/l", recipes.LockOptions{}).Acquire(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.Release(t.Context())
+	if runs(pid) {
+		t.Error("the command runs beside the next holder")
+	}
+	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 123 || !strings.Contains(said.String(), "--grace 1m0s does not fit a session timeout of 6s") {
+		t.Errorf("got %v, %s", cmd.ProcessState, &said)
+	}
+}
+
+// cuttable relays one connection to a server. After cut, nothing passes, and no side is told.
+func cuttable(t *testing.T, server string) (address string, cut func()) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	passing, cut := context.WithCancel(t.Context())
+	go func() {
+		near, err := l.Accept()
+		if err != nil {
+			return
+		}
+		far, err := net.Dial("tcp", server)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		go io.Copy(near, far)
+		go io.Copy(far, near)
+		<-passing.Done()
+		_, _ = near.SetDeadline(time.Unix(1, 0)), far.SetDeadline(time.Unix(1, 0))
+		<-t.Context().Done()
+		_, _ = near.Close(), far.Close()
+	}()
+	return l.Addr().String(), cut
+}
+
+func awaitNumber(t *testing.T, file string) (n int) {
+	t.Helper()
+	processes.Eventually(t, file+" has a number", func() bool {
+		text, _ := os.ReadFile(file)
+		n, _ = strconv.Atoi(strings.TrimSpace(string(text)))
+		return n > 0
+	})
+	return n
+}
+
+func runs(pid int) bool {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	stat, err := p.Stat()
+	return err == nil && stat.State != "Z"
+}
+
+// openTerminal returns the program's end of a new terminal.
+func openTerminal(t *testing.T) *os.File {
+	t.Helper()
+	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
+	if err != nil {
+		t.Skipf("no terminals here: %v", err)
+	}
+	t.Cleanup(func() { _ = user.Close() })
+	n, err := unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN)
+	if err = errors.Join(err, unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
+		t.Fatal(err)
+	}
+	program, err := os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = program.Close() })
+	return program
+}

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
@@ -116,7 +115,7 @@ func prepareVolumes(c *config.Container) error {
 	if !isRoot {
 		return nil
 	}
-	if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(c.User), syscall.Setuid(c.User)); err != nil {
+	if err := becomeUser(c.User); err != nil {
 		return fmt.Errorf("become user %d: %w", c.User, err)
 	}
 	return nil

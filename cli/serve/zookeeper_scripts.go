@@ -127,7 +127,7 @@ func (s *serverScript) start() error {
 	}
 	server := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
 	server.Args[0] = "zabkeeper" // not the name of a script
-	server.Stdout, server.Stderr, server.SysProcAttr = log, log, &syscall.SysProcAttr{Setsid: true}
+	server.Stdout, server.Stderr, server.SysProcAttr = log, log, detached()
 	if err := server.Start(); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}

@@ -4,21 +4,6 @@
 // return 0, which means unknown or unlimited.
 package machine
 
-import (
-	"math"
-	"syscall"
-)
-
-// Descriptors returns how many files and connections the process may have open. Go's runtime has raised the soft
-// limit to the hard one when the process started.
-func Descriptors() int {
-	var l syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil || l.Cur > math.MaxInt32 {
-		return 0
-	}
-	return int(l.Cur)
-}
-
 // ownDescriptors is how many files and connections a program needs for itself: a server its log, snapshots, links to
 // other servers, and the admin port.
 const ownDescriptors = 100

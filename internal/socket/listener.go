@@ -47,7 +47,7 @@ func NewListener(l net.Listener) (*Listener, error) {
 	a := &Listener{Listener: l}
 	a.once = a.acceptOnce
 	socket, ok := l.(interface{ File() (*os.File, error) })
-	if !ok {
+	if !ok || !rawCalls {
 		return a, nil
 	}
 	var err error
@@ -71,12 +71,20 @@ func (l *Listener) Close() error {
 }
 
 // Interrupt lets Accept return os.ErrDeadlineExceeded, until Continue. Clients that connect in between wait.
-func (l *Listener) Interrupt() { _ = l.file.SetReadDeadline(time.Unix(1, 0)) }
+func (l *Listener) Interrupt() { l.setDeadline(time.Unix(1, 0)) }
 
 // Continue ends Interrupt. Accept then first returns these connections again.
 func (l *Listener) Continue(again []net.Conn) {
 	l.again = again
-	_ = l.file.SetReadDeadline(time.Time{})
+	l.setDeadline(time.Time{})
+}
+
+func (l *Listener) setDeadline(t time.Time) {
+	if l.file != nil {
+		_ = l.file.SetReadDeadline(t)
+	} else if tcp, ok := l.Listener.(*net.TCPListener); ok {
+		_ = tcp.SetDeadline(t)
+	}
 }
 
 // Accept waits for the next connection.
@@ -130,19 +138,6 @@ type accepted struct {
 
 func (c *accepted) LocalAddr() net.Addr  { return c.local }
 func (c *accepted) RemoteAddr() net.Addr { return c.remote }
-
-// CloseWrite shuts down the sending side, like net.TCPConn.
-func (c *accepted) CloseWrite() error {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var failed error
-	if err := raw.Control(func(fd uintptr) { failed = syscall.Shutdown(int(fd), syscall.SHUT_WR) }); err != nil {
-		return err
-	}
-	return os.NewSyscallError("shutdown", failed)
-}
 
 // address6 converts an address like the net package: an IPv4 client gets an IPv4 address, and a
 // zone is given by number.

@@ -35,7 +35,7 @@ func NewSender(nc net.Conn) *Sender {
 // Raw returns access to nc's descriptor, or nil if nc is not a plain socket.
 func Raw(nc net.Conn) syscall.RawConn {
 	c, ok := nc.(syscall.Conn)
-	if !ok {
+	if !ok || !rawCalls {
 		return nil
 	}
 	raw, err := c.SyscallConn()

@@ -3,8 +3,8 @@ package replace
 import (
 	"fmt"
 	"os"
-	"syscall"
 
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -66,9 +66,5 @@ func ownerOf(folder string) (user, group int) {
 	if err != nil {
 		return -1, -1
 	}
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return -1, -1
-	}
-	return int(s.Uid), int(s.Gid)
+	return machine.Owner(info)
 }

@@ -3,7 +3,6 @@ package monitor
 import (
 	"os"
 	"strings"
-	"syscall"
 )
 
 // kernel returns the version of the Linux kernel, or "" on other systems.
@@ -19,12 +18,4 @@ func openFiles() int {
 		return 0
 	}
 	return len(entries)
-}
-
-func maxFiles() uint64 {
-	var l syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {
-		return 0
-	}
-	return l.Cur
 }

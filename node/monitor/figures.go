@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/latency"
@@ -115,7 +116,7 @@ func (m *Monitor) figures() (f figures) {
 	f.gauge("uptime", time.Since(m.started).Milliseconds())
 	m.countState(&f)
 	f.gauge("open_file_descriptor_count", openFiles())
-	f.gauge("max_file_descriptor_count", maxFiles())
+	f.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
 	m.countTraffic(&f)
 	m.countClients(&f)
 	m.countWork(&f)

@@ -1,5 +1,3 @@
-//go:build unix
-
 package vfs
 
 import (
@@ -8,11 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // OS is the file system of the operating system.
@@ -59,17 +54,17 @@ func wrap(f *os.File, err error) (File, error) {
 
 // Create implements FS.
 func (OS) Create(name string) (File, error) {
-	return wrap(os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600))
+	return wrap(openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600))
 }
 
 // Open implements FS.
-func (OS) Open(name string) (File, error) { return wrap(os.Open(name)) }
+func (OS) Open(name string) (File, error) { return wrap(openFile(name, os.O_RDONLY, 0)) }
 
 // OpenWrite implements FS.
-func (OS) OpenWrite(name string) (File, error) { return wrap(os.OpenFile(name, os.O_RDWR, 0)) }
+func (OS) OpenWrite(name string) (File, error) { return wrap(openFile(name, os.O_RDWR, 0)) }
 
 // Rename implements FS.
-func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+func (OS) Rename(oldName, newName string) error { return rename(oldName, newName) }
 
 // Remove implements FS.
 func (OS) Remove(name string) error { return os.Remove(name) }
@@ -101,7 +96,7 @@ func (OS) Stat(name string) (int64, error) {
 
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error {
-	d, err := os.Open(dir)
+	d, err := openDir(dir)
 	if err != nil {
 		return err
 	}
@@ -110,7 +105,7 @@ func (OS) SyncDir(dir string) error {
 
 // OpenDir implements FS.
 func (OS) OpenDir(dir string) (Dir, error) {
-	d, err := os.Open(dir)
+	d, err := openDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -124,10 +119,10 @@ func (OS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := tryLock(f); err != nil {
 		holder, _ := io.ReadAll(io.LimitReader(f, 32))
 		_ = f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, errWouldBlock) {
 			return nil, fmt.Errorf("%w: %s, process %s; stop it or use another directory",
 				ErrLocked, name, strings.TrimSpace(string(holder)))
 		}
@@ -141,15 +136,6 @@ func (OS) Lock(name string) (io.Closer, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
-}
-
-// Free returns the free disk space for dir in bytes.
-func (OS) Free(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(filepath.Clean(dir), &st); err != nil {
-		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	return int64(st.Bavail) * int64(st.Bsize), nil //nolint:unconvert // the types differ between systems
 }
 
 // zeroFill reserves space by writing zeros, which is slow.

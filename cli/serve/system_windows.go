@@ -1,0 +1,15 @@
+package serve
+
+import (
+	"errors"
+	"syscall"
+
+	"golang.org/x/sys/windows"
+)
+
+func becomeUser(int) error { return errors.ErrUnsupported }
+
+// detached makes a program independent of the console.
+func detached() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{CreationFlags: windows.DETACHED_PROCESS | windows.CREATE_NEW_PROCESS_GROUP}
+}

@@ -34,7 +34,7 @@ func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 
 // Ask is FourLetterWord over a connection that dial opens.
 func Ask(ctx context.Context, dial Dialer, addr, word string) (string, error) {
-	return ask(ctx, dial, addr, word, word)
+	return ask(ctx, dial, addr, strings.TrimSpace(word), word)
 }
 
 // ErrNotZabkeeper is returned by Status if another program answers.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -117,7 +118,7 @@ const firstNumber = 200
 // Complete sets the usual settings of l, and its server number. No member has that number or the next one, because a
 // Fence needs both. They are above those of the voters, who only accept connections for elections from higher numbers.
 func Complete(l *learner.Learner, members []wire.EnsembleServer) {
-	l.Dialer, l.Timeout = new(net.Dialer).DialContext, leaderTimeout
+	l.Dialer, l.Timeout = names.Dial, leaderTimeout
 	l.Number = firstNumber
 	for _, m := range members {
 		if !m.Observer { // an interrupted migration leaves observers with higher numbers

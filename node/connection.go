@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -217,7 +218,7 @@ func (k *connection) Forward(received []byte, servers []string) {
 // forwardTo lets a server of another cluster serve the client. It returns false if the server does not answer the bytes
 // that the client has sent.
 func (k *connection) forwardTo(ctx context.Context, address string, client net.Conn, received []byte) bool {
-	server, err := (&net.Dialer{Timeout: forwardDialTime}).DialContext(ctx, "tcp", address)
+	server, err := names.DialWithin(ctx, forwardDialTime, address)
 	if err != nil {
 		return false
 	}

@@ -35,20 +35,6 @@ func (s *ServerSelf) Ensemble() []wire.EnsembleServer {
 	return []wire.EnsembleServer{own}
 }
 
-// AskTime is the timeout for a question to a server.
-const AskTime = 3 * time.Second
-
-// AskSelf asks the server at address about itself.
-func AskSelf(ctx context.Context, address string) (*ServerSelf, error) {
-	ctx, cancel := context.WithTimeout(ctx, AskTime)
-	defer cancel()
-	s, err := client.Status(ctx, client.DefaultDialer, address)
-	if err != nil {
-		return nil, err
-	}
-	return &ServerSelf{*s, address}, nil
-}
-
 // ServerStatus is what a server, also a ZooKeeper, tells about itself.
 type ServerStatus struct {
 	Number      uint32 `json:"number,omitempty"`
@@ -80,15 +66,13 @@ const (
 	roleNotServing = "not serving"
 )
 
-// AskServers fills in what the servers at these addresses answer.
+// AskServers fills in what the servers at these addresses answer. timeout is as for Word.
 func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	var all sync.WaitGroup
 	for i := range servers {
 		all.Go(func() {
 			s := &servers[i]
-			answer, err := client.FourLetterWord(ctx, s.Address, "srvr")
+			answer, err := Word(ctx, s.Address, "srvr", timeout)
 			if err != nil {
 				s.Role, s.Problem = RoleDown, Reason(err)
 				if Mute(err) {
@@ -100,7 +84,7 @@ func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Durati
 			if s.Role != roleNotServing {
 				return
 			}
-			if self, err := AskSelf(ctx, s.Address); err == nil {
+			if self, err := AskSelfWithin(ctx, s.Address, timeout); err == nil {
 				s.Problem, s.Version = cmp.Or(self.Why, s.Problem), self.Version
 			}
 		})

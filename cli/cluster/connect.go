@@ -7,11 +7,18 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // ConnectTime is how long connecting may take.
 const ConnectTime = 10 * time.Second
+
+// Connecting looks up the servers' names, and then returns a context that ends after ConnectTime.
+func (c *Cluster) Connecting(ctx context.Context) (context.Context, context.CancelFunc) {
+	names.Await(ctx, c.Servers...)
+	return context.WithTimeout(ctx, ConnectTime)
+}
 
 // Dial connects to the cluster that args or the flags name.
 func Dial(ctx context.Context, env *Environment, args []string) (*client.Client, error) {
@@ -19,7 +26,7 @@ func Dial(ctx context.Context, env *Environment, args []string) (*client.Client,
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ConnectTime)
+	ctx, cancel := c.Connecting(ctx)
 	defer cancel()
 	return c.Dial(ctx, client.Options{})
 }
@@ -46,7 +53,7 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 // DialOperator returns a function that connects to a zabkeeper cluster, for operators' commands.
 func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 	return func(ctx context.Context) (*client.Client, error) {
-		ctx, cancel := context.WithTimeout(ctx, ConnectTime)
+		ctx, cancel := c.Connecting(ctx)
 		defer cancel()
 		k, err := AsOperator(ctx, c, c.Servers).Dial(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
 		if err != nil {

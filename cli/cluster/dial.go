@@ -179,17 +179,12 @@ func (a *attempts) note(ctx context.Context, s client.StateChange) {
 // without a leader, or with too many clients: all of them close connections.
 var errOtherPort = errors.New("this port serves no clients, or needs --tls")
 
-// answerTime is how long a port for clients may need to answer a word.
+// answerTime is how long a near port for clients may need to answer a word.
 const answerTime = time.Second
 
 func ignoresWords(ctx context.Context, server string) bool {
-	if end, limited := ctx.Deadline(); limited && time.Until(end) < answerTime {
-		return false // too late to find out
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	_, err := client.FourLetterWord(ctx, server, "ruok") // servers that do not allow the word say so
-	return errors.Is(err, context.DeadlineExceeded)
+	_, err := Word(ctx, server, "ruok", answerTime) // servers that do not allow the word say so
+	return Mute(err) && ctx.Err() == nil
 }
 
 func (a *attempts) reasons(servers []string) map[string]string {
@@ -224,6 +219,8 @@ func Reason(err error) string {
 		return "the server has no leader, or too many clients; see 'zabkeeper status'"
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return "no such host"
+	case dns != nil:
+		return "the name service does not answer"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return "no answer"
 	case strings.Contains(err.Error(), "tls: certificate required"):

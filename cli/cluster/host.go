@@ -3,8 +3,11 @@ package cluster
 import (
 	"context"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/names"
 )
 
 // ThisHost returns the name and the addresses of this machine, except loopback.
@@ -24,13 +27,11 @@ func ThisHost() (hosts []string) {
 // onThisHost returns the servers that run on this machine.
 func onThisHost(ctx context.Context, servers []string) (here []string) {
 	own := ThisHost()
+	names.Await(ctx, servers...)
 	for _, s := range servers {
 		host, _, _ := net.SplitHostPort(s)
-		found, _ := net.DefaultResolver.LookupHost(ctx, host) // a name without an address is not this machine's
-		if slices.ContainsFunc(found, func(a string) bool {
-			ip := net.ParseIP(a)
-			return ip.IsLoopback() || slices.Contains(own, a)
-		}) {
+		found, _ := names.Lookup(ctx, host) // a name without an address is not this machine's
+		if slices.ContainsFunc(found, func(a netip.Addr) bool { return a.IsLoopback() || slices.Contains(own, a.String()) }) {
 			here = append(here, s)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 )
 
@@ -60,9 +59,7 @@ func operate(ctx context.Context, env *cluster.Environment, address, command str
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.AskTime)
-	defer cancel()
-	answer, err := client.Operate(ctx, c.Servers[0], command)
+	answer, err := cluster.Operate(ctx, c.Servers[0], command)
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}

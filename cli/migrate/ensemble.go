@@ -78,7 +78,7 @@ func (f *quorumFlags) ensemble(ctx context.Context, address string) (*learner.Le
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
+	ctx, cancel := old.Connecting(ctx)
 	defer cancel()
 	k, err := old.Dial(ctx, client.Options{})
 	if err != nil {

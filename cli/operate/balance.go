@@ -133,8 +133,6 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		if err != nil {
 			return o, err
 		}
-		ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
-		defer cancel()
 		o.Follow = true
 		o.Servers, o.ConfigVersion, err = balancer.Discover(ctx, c.Servers)
 		return o, err

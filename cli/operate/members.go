@@ -117,24 +117,24 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 
 // awaitUpToDate waits until the server at address has joined and caught up.
 func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string) (*cluster.ServerSelf, error) {
-	said := false
+	var number uint32 // 0 until it has answered
 	for {
 		self, err := cluster.AskSelf(ctx, address)
 		switch {
+		case number != 0 && errors.Is(err, context.DeadlineExceeded): // it is busy with a snapshot, or its link is full
 		case err != nil:
 			return nil, fmt.Errorf("the new server does not answer; start it with 'zabkeeper serve --join': %w", err)
 		case self.Row == "":
 			return nil, fmt.Errorf("%s is a standalone server, without ports for other servers", address)
 		case self.Leader != 0 && self.Phase == "broadcast" && self.Cluster != "":
 			return self, nil
-		}
-		if !said {
-			said = true
-			_, _ = fmt.Fprintf(env.Stderr, "server %d at %s is not up to date yet; waiting\n", self.Number, address)
+		case number == 0:
+			number = self.Number
+			_, _ = fmt.Fprintf(env.Stderr, "server %d at %s is not up to date yet; waiting\n", number, address)
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("server %d at %s is still not up to date", self.Number, address)
+			return nil, fmt.Errorf("server %d at %s is still not up to date", number, address)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
@@ -236,7 +236,7 @@ func (f *memberFlags) reconfigure(ctx context.Context, env *cluster.Environment,
 	if err != nil {
 		return "", err
 	}
-	defer c.Close(context.WithoutCancel(ctx)) //nolint:errcheck // the change is committed or refused
+	defer cluster.Close(c)
 	patience := time.Now().Add(quorumPatience)
 	for {
 		text, _, err := c.Reconfig(ctx, change)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -120,12 +122,10 @@ func statusServers(env *cluster.Environment, args []string, nodes string) ([]clu
 // otherMembers asks servers for the members of their cluster, and returns those that are not among
 // them. It also fills in the numbers of servers.
 func otherMembers(ctx context.Context, servers []cluster.ServerStatus, timeout time.Duration) (others []cluster.ServerStatus) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	selves := make([]*cluster.ServerSelf, len(servers))
 	var all sync.WaitGroup
 	for i := range servers {
-		all.Go(func() { selves[i], _ = cluster.AskSelf(ctx, servers[i].Address) }) // ZooKeeper does not know this word
+		all.Go(func() { selves[i], _ = cluster.AskSelfWithin(ctx, servers[i].Address, timeout) }) // ZooKeeper does not know this word
 	}
 	all.Wait()
 	var members []wire.EnsembleServer
@@ -162,9 +162,9 @@ func sameAddress(ctx context.Context, a, b string) bool {
 	if errA != nil || errB != nil || portA != portB || hostA == hostB {
 		return a == b
 	}
-	atA, _ := net.DefaultResolver.LookupHost(ctx, hostA) // a name that is unknown here is another server's
-	atB, _ := net.DefaultResolver.LookupHost(ctx, hostB)
-	return slices.ContainsFunc(atA, func(ip string) bool { return slices.Contains(atB, ip) })
+	atA, _ := names.Lookup(ctx, hostA) // a name that is unknown here is another server's
+	atB, _ := names.Lookup(ctx, hostB)
+	return slices.ContainsFunc(atA, func(ip netip.Addr) bool { return slices.Contains(atB, ip) })
 }
 
 // leaderOf returns the server that leads. For a moment two may claim to; then the

@@ -89,14 +89,12 @@ func (w *statusWatch) endByKey(end func()) (stop func()) {
 
 // poll asks every server and returns a line for each change.
 func (w *statusWatch) poll(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, w.timeout)
-	defer cancel()
 	now := make([]cluster.ServerSelf, len(w.servers))
 	var all sync.WaitGroup
 	for i := range w.servers {
 		all.Go(func() {
 			now[i].Number, now[i].Mode, now[i].Address = w.seen[i].Number, cluster.RoleDown, w.servers[i].Address
-			if s, err := cluster.AskSelf(ctx, w.servers[i].Address); err == nil {
+			if s, err := cluster.AskSelfWithin(ctx, w.servers[i].Address, w.timeout); err == nil {
 				now[i] = *s
 			}
 		})

@@ -1,7 +1,6 @@
 package operate
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/client"
 )
 
 // Words are ZooKeeper's four-letter words that print something.
@@ -66,16 +64,14 @@ const refusal = " is not executed because it is not in the whitelist"
 
 // ask sends a word to a server, as an operator if the server refuses it to others.
 func ask(c *cobra.Command, server, word string) (string, error) {
-	ctx, cancel := context.WithTimeout(c.Context(), cluster.AskTime)
-	defer cancel()
-	answer, err := client.FourLetterWord(ctx, server, word)
+	answer, err := cluster.Word(c.Context(), server, word, cluster.AskTime)
 	if err != nil {
 		return "", errors.New(cluster.Reason(err))
 	}
 	if !strings.HasPrefix(answer, word+refusal) {
 		return answer, nil
 	}
-	answer, err = client.Operate(ctx, server, word)
+	answer, err = cluster.Operate(c.Context(), server, word)
 	if err != nil || answer == "" || strings.HasPrefix(answer, "refused: ") {
 		return "", console.Exit(console.StatusFailed, fmt.Errorf("the server does not allow the word; add it to four_letter_words in its "+
 			"settings, or to 4lw.commands.whitelist in its zoo.cfg; or run this on its machine as root or as its user"))

@@ -26,13 +26,13 @@ import (
 // Invite creates a token, and its invitation in the cluster. If a server fails just then, it tries again, because
 // a server that joined without a token would never be let in.
 func Invite(ctx context.Context, c *cluster.Cluster, valid time.Duration) (token replica.Token, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
-	defer cancel()
-	k, err := cluster.AsOperator(ctx, c, c.Servers).Dial(ctx, client.Options{Operator: true})
+	k, err := dialToInvite(ctx, c)
 	if err != nil {
 		return token, err
 	}
 	defer cluster.Close(k)
+	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer cancel()
 	_, _ = rand.Read(token[:]) // never fails
 	for {
 		var answer wire.ErrorCode
@@ -48,6 +48,15 @@ func Invite(ctx context.Context, c *cluster.Cluster, valid time.Duration) (token
 	}
 	return token, err
 }
+
+func dialToInvite(ctx context.Context, c *cluster.Cluster) (*client.Client, error) {
+	ctx, cancel := c.Connecting(ctx)
+	defer cancel()
+	return cluster.AsOperator(ctx, c, c.Servers).Dial(ctx, client.Options{Operator: true})
+}
+
+// inviteTime limits the work on an invitation after connecting. It takes about ten round trips, and may meet an election.
+const inviteTime = 20 * time.Second
 
 // invitePause is the pause between attempts to create an invitation.
 const invitePause = 50 * time.Millisecond
@@ -115,13 +124,15 @@ func readToken(file string) (string, error) {
 // checkToken reports an invalid token early; the servers check it again. It returns the number that is reserved for
 // the server with the token, or 0.
 func checkToken(ctx context.Context, c *cluster.Cluster, token replica.Token) (number uint32, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
+	dialing, cancel := c.Connecting(ctx)
 	defer cancel()
-	k, err := c.Dial(ctx, client.Options{ReadOnly: true})
+	k, err := c.Dial(dialing, client.Options{ReadOnly: true})
 	if err != nil {
 		return 0, nil //nolint:nilerr // clients may not be served at the moment
 	}
 	defer cluster.Close(k)
+	ctx, cancel = context.WithTimeout(ctx, inviteTime)
+	defer cancel()
 	if err := k.Sync(ctx, "/"); err != nil {
 		return 0, nil //nolint:nilerr // the same
 	}

@@ -63,12 +63,12 @@ func (f Flags) startVisit(ctx context.Context, to *cluster.Cluster) (*visit, err
 
 // admit creates the invitation, which lasts as long as the session of the client that it returns.
 func admit(ctx context.Context, to *cluster.Cluster, token replica.Token) (*client.Client, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
-	defer cancel()
-	k, err := cluster.AsOperator(ctx, to, to.Servers).Dial(ctx, client.Options{Operator: true})
+	k, err := dialToInvite(ctx, to)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer cancel()
 	if err := createInvitation(ctx, k, token.Invitation(), client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		cluster.Close(k)
 		return nil, err

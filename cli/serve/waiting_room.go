@@ -15,6 +15,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -55,6 +56,7 @@ func newOnward(address string) *onward {
 const (
 	waitingMax   = 100 // connections at a time
 	waitingBrief = time.Second
+	forwardTime  = 3 * time.Second        // for a ZooKeeper to accept a client, even if a packet is lost
 	passedOnMax  = 10_000                 // clients at a time
 	noticeWithin = 200 * time.Millisecond // that a ZooKeeper has stopped
 	leaderSoon   = 3 * time.Second        // after that, also if the servers found a cluster with a large tree
@@ -235,7 +237,7 @@ func (w *waitingRoom) relay(client net.Conn, to *onward) {
 		w.refusals.tooMany.note(client, nil)
 		return
 	}
-	server, err := (&net.Dialer{Timeout: waitingBrief}).DialContext(to.ctx, "tcp", to.address)
+	server, err := names.DialWithin(to.ctx, forwardTime, to.address)
 	if err == nil {
 		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -56,7 +57,7 @@ const standInMark = "zabkeeper 1"
 func newPolls(s *server) *polls {
 	p := &polls{server: s, open: make(map[zxid.ServerID]*poll), dialling: make(map[zxid.ServerID]bool)}
 	if p.dialer = s.e.Network.Dial; p.dialer == nil {
-		p.dialer = new(net.Dialer).DialContext
+		p.dialer = names.Dial
 	}
 	return p
 }

@@ -1,6 +1,10 @@
 package balancer
 
-import "github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
+)
 
 // backend is the router's view of a server. Balancer.mu guards all fields after gone.
 type backend struct {
@@ -14,8 +18,9 @@ type backend struct {
 	role        string
 	isZooKeeper bool // it does not understand the mark wire.Routed
 	zxid        int64
-	problem     string // why it is not healthy
-	misses      int    // unanswered probes in a row
+	problem     string        // why it is not healthy
+	misses      int           // unanswered probes in a row
+	answerTime  time.Duration // of the last probe that it answered
 	conns       map[*relay]struct{}
 	dialing     int    // connections being opened
 	routed      uint64 // connections since the router started

@@ -40,7 +40,7 @@ type Options struct {
 	// 0 means a majority.
 	Expected int
 	// ProbeInterval is the time between two probes of a server; 0 means 500 ms.
-	// ProbeTimeout is how long a probe may take; 0 means 1 s.
+	// ProbeTimeout is how long a near server may take to answer; 0 means 1 s. Slow ones get up to eight times that.
 	ProbeInterval, ProbeTimeout time.Duration
 	// HandshakeTimeout is how long a client may take to send its first frame; 0 means 10 s.
 	HandshakeTimeout time.Duration

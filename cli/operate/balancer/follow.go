@@ -8,25 +8,31 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // ErrDiscovery means that no server named the members of the cluster.
 var ErrDiscovery = errors.New("cannot find out the servers of the cluster")
 
+// discoverTime is how long Discover waits for each server.
+const discoverTime = 5 * time.Second
+
 // Discover asks the given servers in turn for the members of their cluster. It also
 // returns the version of that configuration, or 0 from ZooKeeper, which does not tell it.
 func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error) {
 	var problems []error
+	names.Await(ctx, addresses...)
 	for _, a := range addresses {
-		self, err := askSelf(ctx, a)
+		self, err := askSelf(ctx, a, discoverTime)
 		if err == nil && len(self.members) > 0 {
 			return self.members, self.version, nil
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, errTimeout) {
 			var text string
-			if text, err = word(ctx, a, "conf"); err == nil {
+			if text, err = word(ctx, a, "conf", discoverTime); err == nil {
 				if servers := serversIn(text); len(servers) > 0 {
 					return servers, 0, nil
 				}
@@ -47,8 +53,8 @@ type self struct {
 	members []Server
 }
 
-func askSelf(ctx context.Context, address string) (self, error) {
-	text, err := word(ctx, address, "self")
+func askSelf(ctx context.Context, address string, timeout time.Duration) (self, error) {
+	text, err := word(ctx, address, "self", timeout)
 	if err != nil {
 		return self{}, err
 	}

@@ -23,6 +23,7 @@ const (
 type health struct {
 	role string // empty if the server does not serve clients
 	zxid int64
+	took time.Duration // to connect and answer
 	err  error
 
 	isZooKeeper bool
@@ -46,19 +47,29 @@ func (b *Balancer) watch(s *backend) {
 	}
 }
 
+// patience returns how long a server may take to answer a word or to accept a client. It follows the server's last answer, and
+// grows with every miss. The caller holds b.mu.
+func (b *Balancer) patience(s *backend) time.Duration {
+	const factorMax = 8
+	return min(max(b.o.ProbeTimeout, 3*s.answerTime)<<min(s.misses, 3), factorMax*b.o.ProbeTimeout)
+}
+
 // probe asks a server for its role. If the server was not healthy before, or the router
 // follows the membership, it also asks for the server's number.
 func (b *Balancer) probe(s *backend) health {
-	ctx, cancel := context.WithTimeout(b.ctx, b.o.ProbeTimeout)
-	defer cancel()
-	answer, err := word(ctx, s.address, "srvr")
+	b.mu.Lock()
+	known, isZooKeeper, patience := s.healthy, s.isZooKeeper, b.patience(s)
+	b.mu.Unlock()
+	ctx, began := b.ctx, time.Now()
+	answer, err := word(ctx, s.address, "srvr", patience)
 	if err != nil {
 		return health{err: err}
 	}
 	h := parseServer(answer)
+	h.took = time.Since(began)
 	hidden := strings.Contains(answer, notAllowed)
 	if hidden {
-		if answer, err = word(ctx, s.address, "isro"); err != nil {
+		if answer, err = word(ctx, s.address, "isro", patience); err != nil {
 			return health{err: err}
 		}
 		if answer == "rw" {
@@ -69,22 +80,19 @@ func (b *Balancer) probe(s *backend) health {
 		line, _, _ := strings.Cut(answer, "\n")
 		return health{err: fmt.Errorf("%w: %.80q", errNotServing, line)}
 	}
-	b.mu.Lock()
-	known, isZooKeeper := s.healthy, s.isZooKeeper
-	b.mu.Unlock()
 	if known && !b.o.Follow {
 		h.isZooKeeper = h.isZooKeeper || hidden && isZooKeeper
 		return h
 	}
 	id := ""
-	self, err := askSelf(ctx, s.address)
+	self, err := askSelf(ctx, s.address, patience)
 	if err == nil {
 		id = strconv.FormatUint(uint64(self.number), 10)
 		h.version, h.members = self.version, self.members
 	} else {
 		// Only ZooKeeper hangs up on this word.
 		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errors.Is(err, syscall.ECONNRESET)
-		if answer, err = word(ctx, s.address, "conf"); err != nil {
+		if answer, err = word(ctx, s.address, "conf", patience); err != nil {
 			return health{err: err}
 		}
 		id = parseNumber(answer)
@@ -104,7 +112,9 @@ var (
 )
 
 // word sends a four-letter word to a server and returns the answer.
-func word(ctx context.Context, address, word string) (string, error) {
+func word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	answer, err := client.FourLetterWord(ctx, address, word)
 	switch {
 	case ctx.Err() != nil:
@@ -149,7 +159,7 @@ func (b *Balancer) update(s *backend, h health) {
 	if h.err == nil {
 		b.follow(&h)
 		s.misses, s.zxid, s.problem, s.refused = 0, h.zxid, "", false
-		s.isZooKeeper = h.isZooKeeper
+		s.isZooKeeper, s.answerTime = h.isZooKeeper, h.took
 		if s.role != h.role || !s.healthy {
 			b.log.Info().Uint32("server", s.id).Str("address", s.address).Str("role", h.role).Msg("server is up")
 			s.role, s.healthy = h.role, true

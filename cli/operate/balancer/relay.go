@@ -9,8 +9,10 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -18,8 +20,6 @@ import (
 const (
 	// helloBytesMax bounds the first frame of either side.
 	helloBytesMax = 4 << 10
-	// dialTimeout is how long a healthy server may take to accept a connection.
-	dialTimeout = time.Second
 	// operatorWord begins the commands that only operators may use.
 	operatorWord = "oper"
 )
@@ -150,17 +150,21 @@ func (b *Balancer) connect(nc net.Conn, h hello) (*relay, *backend) {
 		r.active.Store(time.Now().UnixNano())
 		b.mu.Lock()
 		s := b.choose(h.session, tried)
-		b.mu.Unlock()
 		if s == nil {
+			b.mu.Unlock()
 			return nil, nil
 		}
+		patience := b.patience(s)
+		b.mu.Unlock()
 		tried[s] = true
-		server, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(b.ctx, "tcp", s.address)
+		server, err := names.DialWithin(b.ctx, patience, s.address)
 		b.mu.Lock()
 		s.dialing--
 		switch {
-		case err != nil:
+		case errors.Is(err, syscall.ECONNREFUSED):
 			b.markDown(s, err)
+		case err != nil: // one lost packet must not end the server's other connections, so the probes decide
+			b.log.Debug().Err(err).Uint32("server", s.id).Msg("could not connect a client")
 		case b.ctx.Err() == nil && s.healthy && !s.draining: // still usable
 			r.server, r.marked = server, !s.isZooKeeper
 			s.conns[r] = struct{}{}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -17,7 +18,7 @@ type server struct {
 	Self              bool   `json:"self"` // the server that serves this page
 }
 
-// askTime is the time for all answers, less than the page's refresh interval.
+// askTime is the time for a near server's answer, less than the page's refresh interval.
 const askTime = 800 * time.Millisecond
 
 // cluster returns the state of each member. A server that does not answer counts as down.
@@ -43,9 +44,9 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 			s := own
 			if m.Number != own.Number {
 				s = server{ServerStatus: wire.ServerStatus{Mode: "down"}}
-				status, err := client.Status(ctx, client.DefaultDialer, m.ClientAddress())
+				status, err := cluster.AskSelfWithin(r.Context(), m.ClientAddress(), askTime)
 				if err == nil {
-					s.ServerStatus = *status
+					s.ServerStatus = status.ServerStatus
 				} else if errors.Is(err, client.ErrNotZabkeeper) { // such as a ZooKeeper that will take over
 					s.Why = err.Error()
 				}

@@ -3,7 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -201,49 +200,8 @@ func (w *World) replaceDirectory(s *server) {
 	w.check.lost(s)
 	s.fs, s.disk = vfs.NewMemory(), nil
 	s.incarnation++
-	s.damaged = false
+	s.damaged, s.unusable = false, false
 	s.join()
-}
-
-// rot flips bits in a file that was durable.
-func (w *World) rot(s *server, r *rand.Rand) {
-	if !s.up || !s.engine.Sealed() || !w.maySpare(s) {
-		return // damage to an unsealed last write looks like a torn write
-	}
-	name, size := s.someFile(r)
-	if size == 0 {
-		return
-	}
-	s.damaged = true
-	flips := 1 // a log can always tell damage in one place from a torn write
-	if strings.HasPrefix(name, "/data/snap/") {
-		flips += r.IntN(3)
-	}
-	for range flips {
-		at := r.Int64N(size)
-		w.trace("server %d: byte %d of %s rots", s.id, at, name)
-		if err := s.fs.Corrupt(name, at); err != nil {
-			w.fail("corrupt: %v", err)
-		}
-	}
-	if r.IntN(2) == 0 {
-		w.crash(s, r)
-	}
-	w.sched.after(3_000_000+r.Int64N(5_000_000), func() { w.repair(s, r) })
-}
-
-// repair replaces the data directory of a damaged server as soon as the cluster can do without it.
-func (w *World) repair(s *server, r *rand.Rand) {
-	if w.err != nil || !s.damaged {
-		return
-	}
-	if !w.maySpare(s) {
-		w.sched.after(1_000_000, func() { w.repair(s, r) })
-		return
-	}
-	w.crash(s, r)
-	w.replaceDirectory(s)
-	w.restartLater(s, 1000)
 }
 
 // swapDirectories tries to start two servers on each other's data directories. Both must refuse.

@@ -43,6 +43,8 @@ type server struct {
 	joins       bool  // started with --join
 	token       replica.Token
 	damaged     bool // the content of its disk is damaged
+	rotted      rotted
+	unusable    bool // it has refused to start because of the damage
 	gone        bool // it stays down for good
 	broken      bool // it has a fault that never ends
 	history     ledger
@@ -77,7 +79,7 @@ func (s *server) options() engine.Options {
 	o := engine.Options{Self: s.w.place(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
 		Joining: s.joins, TableHash: s.tableHash(), Random: random, Log: zerolog.Nop(),
 		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.par.snapshotEvery, SnapshotBytes: 1 << 30,
-		Fail: s.fails, Observer: s,
+		ScrubPause: 2 * time.Second, Fail: s.fails, Observer: s,
 		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50,
 			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: tree.SettingExtendedTypes,
 			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
@@ -203,6 +205,7 @@ func (s *server) refused(err error) {
 	s.w.trace("server %d does not start: %v", s.id, err)
 	switch {
 	case s.damaged:
+		s.unusable = true
 		r := s.w.split(uint64(s.id)<<20 | s.run)
 		s.w.sched.after(1_000_000, func() { s.w.repair(s, r) })
 		s.fs = s.fs.Crash(r)

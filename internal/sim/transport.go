@@ -93,6 +93,7 @@ const (
 func hello(o *server, how visit) peer.Hello {
 	return peer.Hello{Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
 		TableHash: o.tableHash(),
+		Progress:  o.engine.Progress(),
 		Boot:      replica.RunNumber(o.disk.Boot(), 0),
 		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == follows, Proof: string(o.proof())}
 }

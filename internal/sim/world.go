@@ -156,6 +156,7 @@ func (w *World) everySecond() {
 	w.inviteOutsiders()
 	for _, s := range w.servers {
 		s.rewriteTable()
+		w.checkHealed(s)
 	}
 	w.check.wholeStates()
 	w.check.connections()

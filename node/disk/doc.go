@@ -3,7 +3,7 @@
 // a simulated disk.
 //
 // One goroutine, the writer, calls Execute, Idle and TrimIfAsked. Another one writes snapshots. Any goroutine
-// may call Offer, Arrived, Take and AskTrim.
+// may call Offer, Arrived, Take, AskTrim and Damage, and scrub.
 //
 // After an error from Execute the process must end: nothing that was not reported may be acknowledged, and a
 // failed sync is never repeated (rule failed-sync-is-final).

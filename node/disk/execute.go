@@ -27,6 +27,9 @@ type shared struct {
 	newest  zxid.Zxid                     // the newest snapshot on disk
 	good    map[string]bool               // snapshots that this process has written or read completely
 	trims   bool
+
+	damaged   map[zxid.Zxid]error // snapshots that could not be read
+	dirDamage error               // of the identity or the promises
 }
 
 // Execute carries out ops and returns how many are done. Consecutive appends and marks share one sync.
@@ -231,7 +234,7 @@ func (d *Disk) AskTrim() {
 }
 
 // TrimIfAsked removes log segments up to the oldest kept snapshot (rule keep-good-snapshots), if AskTrim was
-// called. It returns the zxid after which the log now begins.
+// called, and damaged ones that the newest snapshot covers. It returns the zxid after which the log now begins.
 func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	d.mu.Lock()
 	asked := d.trims
@@ -241,12 +244,10 @@ func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 		return 0, false, nil
 	}
 	list, err := snapshot.List(d.opt.FS, d.dir.SnapDir())
-	if err != nil || len(list) < d.opt.SnapshotsKept {
-		return 0, false, err
+	if err == nil && len(list) >= d.opt.SnapshotsKept && d.Damage().SnapshotFrom == 0 {
+		err = d.log.TrimThrough(list[len(list)-1].Zxid)
 	}
-	if err := d.log.TrimThrough(list[len(list)-1].Zxid); err != nil {
-		return 0, false, err
-	}
+	err = errors.Join(err, d.mend())
 	base, _ = d.log.Base()
-	return base, true, nil
+	return base, base != 0, err
 }

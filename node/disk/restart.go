@@ -42,6 +42,7 @@ type Found struct {
 	Torn      *wal.TornTail
 	Damaged   error  // damaged snapshots that were skipped
 	Instead   string // the snapshot used instead
+	Dropped   error  // damage in log segments that the snapshot covers, which were removed
 	Replayed  int
 	Undecided int
 	Boot      uint64
@@ -56,6 +57,7 @@ type Disk struct {
 	dir  *datadir.Dir
 	log  *wal.Log
 	boot uint64
+	torn uint32 // see TornRecords
 	shared
 
 	joined []record.Record // scratch space of append
@@ -69,7 +71,7 @@ func Open(o Options) (*Disk, *replica.State, zab.Recovered, Found, error) {
 	}
 	d := &Disk{opt: o}
 	d.arrived = make(map[zab.LinkID]*replica.State)
-	d.good = make(map[string]bool)
+	d.good, d.damaged = make(map[string]bool), make(map[zxid.Zxid]error)
 	state, rec, found, err := d.restart()
 	if err == nil && o.Others {
 		var setAside string
@@ -82,6 +84,9 @@ func Open(o Options) (*Disk, *replica.State, zab.Recovered, Found, error) {
 	}
 	if err != nil {
 		_ = d.Close(false)
+		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrMissing) {
+			err = fmt.Errorf("%w; %s", err, datadir.StartAgain(o.Dir))
+		}
 		return nil, nil, zab.Recovered{}, Found{}, err
 	}
 	return d, state, rec, found, nil
@@ -107,6 +112,9 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	found.Boot = d.boot
 	var logErr error
 	d.opt.Together(func() { state, err = d.newestState(list, &found) }, func() { logErr = d.openLog(meta, list, &found) })
+	for err == nil && d.dropDamaged(logErr, state, &found) {
+		logErr = d.openLog(meta, list, &found)
+	}
 	if meta.Clean && errors.Is(logErr, wal.ErrCorrupt) { // otherwise, the next start would take the damage for an interrupted write
 		logErr = errors.Join(logErr, d.dir.SetClean(true))
 	}
@@ -114,7 +122,7 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 		err = logErr
 	}
 	if err == nil {
-		err = d.alignLog(state)
+		err = d.alignLog(state, found.Damaged)
 	}
 	if err != nil {
 		return nil, rec, found, err
@@ -126,8 +134,21 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	return state, rec, found, err
 }
 
-// newestState reads the newest good snapshot. A damaged one is skipped if there is an older one, since the
-// log reaches back to it.
+// dropDamaged removes the log up to the damage that err reports, if the state has all that is in that part.
+func (d *Disk) dropDamaged(err error, state *replica.State, found *Found) bool {
+	damage, is := errors.AsType[*wal.CorruptError](err)
+	if !is {
+		return false
+	}
+	dropped, _ := wal.DropDamaged(d.opt.FS, d.dir.LogDir(), damage, state.Zxid) // if it fails, the damage is the reason to stop
+	if dropped {
+		found.Dropped = errors.Join(found.Dropped, damage)
+	}
+	return dropped
+}
+
+// newestState reads the newest good snapshot. It skips damaged ones, since the log may reach back to an older one or to its
+// beginning.
 func (d *Disk) newestState(list []snapshot.Info, found *Found) (*replica.State, error) {
 	if s := d.opt.State; s != nil && len(list) > 0 && list[0].Zxid == s.Zxid {
 		d.opt.State = nil
@@ -144,14 +165,13 @@ func (d *Disk) newestState(list []snapshot.Info, found *Found) (*replica.State, 
 			d.noteSnapshot(s.Zxid)
 			return s, nil
 		}
-		if formats.IsUnknown(err) {
+		if formats.IsUnknown(err) || vfs.Lacks(err) {
 			return nil, err
 		}
+		d.noteDamage(info.Zxid, err)
 		damage = append(damage, err)
 	}
-	if len(damage) > 0 {
-		return nil, fmt.Errorf("no snapshot in %s is readable; empty the data directory, so that the server gets a new copy from its cluster, or restore a backup: %w", d.dir.SnapDir(), errors.Join(damage...))
-	}
+	found.Damaged = errors.Join(damage...)
 	return replica.NewState(), nil
 }
 
@@ -210,11 +230,14 @@ func (d *Disk) openLog(meta datadir.Meta, snapshots []snapshot.Info, found *Foun
 		return err
 	}
 	d.log, found.Torn = l, r.Torn
+	if r.Torn != nil {
+		d.torn = r.Torn.Records
+	}
 	return nil
 }
 
 // alignLog checks that the log continues the snapshot.
-func (d *Disk) alignLog(state *replica.State) error {
+func (d *Disk) alignLog(state *replica.State, damaged error) error {
 	if state.Zxid > d.log.Last() {
 		// The server crashed after installing a snapshot and before emptying the log for it (rule
 		// install-all-or-nothing).
@@ -224,7 +247,10 @@ func (d *Disk) alignLog(state *replica.State) error {
 	}
 	d.synced.Store(uint64(d.log.Last()))
 	if base, _ := d.log.Base(); base > state.Zxid {
-		return fmt.Errorf("%w: the log begins after %s, but the newest readable snapshot is of %s; empty %s, so that the server gets a new copy from its cluster", wal.ErrMissing, base, state.Zxid, d.opt.Dir)
+		if damaged != nil && state.Zxid == 0 {
+			return fmt.Errorf("no snapshot in %s is readable: %w; %s", d.dir.SnapDir(), damaged, datadir.StartAgain(d.opt.Dir))
+		}
+		return errors.Join(damaged, fmt.Errorf("%w: it begins after %s, but the newest readable snapshot is of %s", wal.ErrMissing, base, state.Zxid))
 	}
 	return nil
 }
@@ -297,6 +323,12 @@ func CheckFormat(r record.Record) error {
 
 // Identity returns the identity of the data directory.
 func (d *Disk) Identity() datadir.Identity { return d.dir.Identity() }
+
+// TornRecords returns how many records the unfinished write had that this start has removed from the log, as far as that is known.
+func (d *Disk) TornRecords() uint32 { return d.torn }
+
+// Refuse makes Open fail from now on, because the cluster has refused this directory. It returns the error for that.
+func (d *Disk) Refuse(reason string) error { return d.dir.Refuse(reason) }
 
 // Boot returns the number of starts of this server, from 1.
 func (d *Disk) Boot() uint64 { return d.boot }

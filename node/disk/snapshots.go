@@ -78,6 +78,9 @@ func (s *Snapshot) Write() (done bool, err error) {
 		return false, err
 	}
 	s.d.noteSnapshot(s.header.Zxid)
+	if err := s.d.removeDamaged(s.header.Zxid); err != nil {
+		return false, err
+	}
 	_, err = snapshot.Retain(s.d.opt.FS, s.d.dir.SnapDir(), s.d.opt.SnapshotsKept, s.d.isGood)
 	return err == nil, err
 }
@@ -118,6 +121,7 @@ func (d *Disk) noteSnapshot(z zxid.Zxid) {
 	d.mu.Lock()
 	d.newest = max(d.newest, z)
 	d.good[snapshot.Name(z)] = true
+	delete(d.damaged, z)
 	d.mu.Unlock()
 }
 
@@ -127,11 +131,11 @@ func (d *Disk) isGood(name string) bool {
 	return d.good[name]
 }
 
-// NewestSnapshot returns the zxid of the newest snapshot on disk, 0 for none.
+// NewestSnapshot returns the zxid of the newest snapshot on disk, 0 if there is none or it is damaged.
 func (d *Disk) NewestSnapshot() zxid.Zxid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.newest
+	return d.usable()
 }
 
 // NewestSnapshotFile returns the path of the newest snapshot.

@@ -41,7 +41,7 @@ func (e *Engine) noteBroken(h *peer.Hello) {
 		}
 	case unknown:
 		text, quiet = "cannot find the address of another server", unsureQuiet
-	case errors.Is(h.Refused, peer.ErrVersion):
+	case errors.Is(h.Refused, peer.ErrVersion), isOlderCopy(h.Refused):
 		quiet = 0
 	}
 	b, known := e.members.broken[h.OtherEnd()]

@@ -108,6 +108,8 @@ type Options struct {
 
 	SnapshotRecords int
 	SnapshotBytes   int64
+	// ScrubPause is the shortest time between two readings of all stored files; 0 for the default.
+	ScrubPause time.Duration
 
 	Random *rand.Rand
 	Log    zerolog.Logger
@@ -127,6 +129,7 @@ type Counters struct {
 	Learned                 atomic.Uint64   // records that were applied while another server led
 	Batches                 latency.Numbers // records that one sync covered
 	Expired                 atomic.Uint64   // sessions that this server expired
+	Scrubs, Damage          atomic.Uint64   // readings of all stored files, and findings of damage
 	Proposals               Proposals
 	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
 	ObserverSync            latency.Meter // the same, as an observer
@@ -150,6 +153,8 @@ type Engine struct {
 	inbox     inbox
 	log       logWriter
 	snapshots snapshots
+	sending   sending
+	healing   healing
 	members   membership
 	health    health
 
@@ -275,6 +280,10 @@ func (e *Engine) tick() {
 		}
 		e.noteMissing()
 		e.noteTable()
+		e.heal()
+	}
+	if len(e.sending.waiting) > 0 {
+		e.serveRecipients(0)
 	}
 }
 
@@ -289,6 +298,7 @@ func (e *Engine) handle(in *event) {
 		e.traceReceived(in.link, in.messages)
 	}
 	for _, m := range in.messages {
+		e.witnessMessage(in.link, m)
 		e.replica.Message(in.link, m)
 	}
 }

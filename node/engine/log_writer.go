@@ -216,7 +216,7 @@ func (w *logWriter) findRoom() {
 func (w *logWriter) trim() {
 	base, trimmed, err := w.e.disk.TrimIfAsked()
 	if err != nil {
-		w.e.opt.Log.Warn().Err(err).Msg("old log segments could not be removed")
+		w.e.opt.Log.Warn().Err(err).Msg("old or damaged files could not be removed")
 	}
 	if trimmed {
 		w.e.Post(func() { w.e.replica.Core().Rebased(base) })
@@ -231,8 +231,8 @@ type logReader struct {
 
 func (r *logReader) Step() worker.Next {
 	raw, err := r.e.disk.ReadLog(r.q.After, r.q.MaxBytes)
-	if err != nil && !errors.Is(err, wal.ErrTrimmed) && !r.e.Lack(err) {
-		r.e.opt.Log.Warn().Err(err).Stringer("after", r.q.After).Msg("old records could not be read for a follower")
+	if err != nil && !r.e.Lack(err) && !errors.Is(err, wal.ErrTrimmed) && !errors.Is(err, wal.ErrUnknown) {
+		r.e.Post(r.e.logUnreadable)
 	}
 	r.e.Post(func() { r.e.replica.Core().LogRead(r.q.Link, r.q.After, raw) })
 	return worker.Next{State: worker.Done}

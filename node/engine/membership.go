@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -26,6 +27,8 @@ type membership struct {
 	servesTill time.Duration                         // a removed server serves its clients until then
 	absent     map[zxid.ServerID]bool                // guests that were not connected at the last check
 	voteless   map[zxid.ServerID]time.Duration       // when to log next that a voter's new directory is at another address
+	progress   zxid.Zxid                             // see Engine.Progress
+	stopped    atomic.Bool                           // by stopIfCopy
 	looked     time.Duration
 	tableLogAt time.Duration // when to log next what the node table waits for
 }
@@ -36,6 +39,8 @@ func (m *membership) init(e *Engine) {
 	m.announced, m.broken = make(map[zxid.ServerID]wire.EnsembleServer), make(map[string]brokenConnection)
 	m.voteless = make(map[zxid.ServerID]time.Duration)
 	m.announce(o.Self.ID, fmt.Sprintf("server.%d=%s", o.Self.ID, o.Self.Row))
+	accepted, _ := core.Accepted()
+	m.progress = replica.Progress(accepted, core.Durable()) + zxid.Zxid(e.disk.TornRecords()) // a torn write is no sign of a copy
 	cfg := core.Configuration()
 	m.member = cfg != nil && cfg.Member(o.Self.ID) != nil
 	m.removed = cfg != nil && !m.member && !o.Joining
@@ -82,7 +87,7 @@ func (g *greeter) peers() (out []peer.Peer) {
 
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
-	in := &replica.Introduction{Server: h.Server, Incarnation: h.Incarnation, Run: h.Boot, Cluster: h.Cluster,
+	in := &replica.Introduction{Server: h.Server, Incarnation: h.Incarnation, Run: h.Boot, Progress: h.Progress, Cluster: h.Cluster,
 		TableHash: h.TableHash, TableText: h.TableText, Row: h.Row, Dialled: h.Dialled, Follows: h.Follows,
 		Address: h.ServerAddress, Present: h.Present, Proof: []byte(h.Proof)}
 	if h.Follows {
@@ -119,6 +124,7 @@ const earlyTime = 30 * time.Second
 // PeerHello implements peer.Handler. Greet has already decided about the server.
 func (e *Engine) PeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
+		e.stopIfCopy(&h)
 		g := &e.members.greeter
 		g.mu.Lock()
 		g.Answered(h.Server, h.Incarnation, h.ServerAddress)

@@ -48,6 +48,7 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 
 // ElectionMessage implements peer.Handler.
 func (e *Engine) ElectionMessage(m *election.Message) {
+	e.members.greeter.witness(m.From, zab.Incarnation{}, m.Last)
 	arrived := e.host.Now()
 	e.Post(func() {
 		if e.tracing() {

@@ -13,13 +13,14 @@ import (
 
 // snapshots is the event loop's state of snapshots.
 type snapshots struct {
-	writer  *snapshotWriter // nil if none is being written
-	jitter  int             // random number of extra records, so that servers do not take snapshots at the same time
-	covered disk.Logged     // what the log had when the newest snapshot began
-	nodes   int64           // number of nodes when the last one began; 0 before the first one since the start
-	data    int64           // their bytes of data
-	retryAt time.Duration
-	waiting []zab.LinkID // links that wait for the snapshot being written
+	writer   *snapshotWriter // nil if none is being written
+	jitter   int             // random number of extra records, so that servers do not take snapshots at the same time
+	covered  disk.Logged     // what the log had when the newest snapshot began
+	nodes    int64           // number of nodes when the last one began; 0 before the first one since the start
+	data     int64           // their bytes of data
+	retryAt  time.Duration
+	needed   retry // of snapshots that cannot wait until retryAt
+	received retry // of snapshots from other servers
 }
 
 // A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records in a
@@ -61,6 +62,13 @@ func (e *Engine) considerSnapshot() {
 	}
 }
 
+// needSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just failed.
+func (e *Engine) needSnapshot() {
+	if s := &e.snapshots; s.writer == nil && e.host.Now() >= s.needed.at {
+		e.startSnapshot()
+	}
+}
+
 // startSnapshot takes an exact image of the current state. A worker writes it while the server continues.
 func (e *Engine) startSnapshot() {
 	s := &e.snapshots
@@ -71,7 +79,6 @@ func (e *Engine) startSnapshot() {
 	s.writer = &snapshotWriter{e: e, snapshot: e.disk.BeginSnapshot(e.state.Current()),
 		digest: t.Digest(), began: e.host.Now(), covers: e.disk.Logged()}
 	e.state.Unlock()
-	s.writer.urgent.Store(len(s.waiting) > 0)
 	e.host.Start("snapshot writer", s.writer)
 }
 
@@ -80,55 +87,25 @@ func (e *Engine) Uncovered() int64 { return e.disk.Logged().Records - e.snapshot
 
 func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	s := &e.snapshots
-	waiting, covers := s.waiting, s.writer.covers
-	s.writer, s.waiting = nil, nil
+	covers := s.writer.covers
+	s.writer = nil
 	if err != nil {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		s.retryAt = e.host.Now() + snapshotRetry
 		e.Lack(err)
-		for _, id := range waiting {
-			e.peers.CloseLink(id)
+		if s.needed.failed(e.host.Now(), time.Second, snapshotRetry); s.needed.failures > 1 {
+			e.leaveRecipients()
 		}
 		return
 	}
-	s.covered = covers
+	s.covered, s.needed = covers, retry{}
 	if o := e.opt.Observer; o != nil {
 		o.SnapshotWritten(z, digest)
 	}
 	e.opt.Log.Info().Stringer("zxid", z).Msg("snapshot written")
 	e.disk.AskTrim()
 	e.log.wake()
-	for _, id := range waiting {
-		e.sendSnapshot(id)
-	}
-}
-
-// sendSnapshot sends the newest snapshot on a link. If there is no usable one, it starts a new one first.
-func (e *Engine) sendSnapshot(id zab.LinkID) {
-	s := &e.snapshots
-	if z := e.disk.NewestSnapshot(); z == 0 || z < e.replica.Core().Base() {
-		s.waiting = append(s.waiting, id)
-		if s.writer == nil {
-			e.startSnapshot()
-		}
-		s.writer.urgent.Store(true)
-		return
-	}
-	z, raw, err := e.disk.OpenSnapshot()
-	if err != nil {
-		e.opt.Log.Error().Err(err).Msg("a follower needs a snapshot that cannot be read")
-		e.Lack(err)
-		e.peers.CloseLink(id)
-		return
-	}
-	e.traceSnapshot(e.opt.Self.ID, e.linked[id], z)
-	e.peers.SendSnapshot(id, z, raw, raw.Size, func(err error) {
-		_ = raw.Close()
-		if err != nil {
-			e.opt.Log.Warn().Err(err).Msg("a snapshot was not sent to its end")
-		}
-	})
-	e.replica.Core().SnapshotSent(id, z)
+	e.serveRecipients(z)
 }
 
 // snapshotSink takes a snapshot that the leader sends.
@@ -142,20 +119,22 @@ type snapshotSink struct {
 func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.SnapshotSink, error) {
 	r, err := e.disk.Receive(z, size)
 	if err != nil {
-		e.Lack(err)
-		return nil, err
+		return nil, e.receiveFailed(err)
 	}
 	return &snapshotSink{e: e, id: id, r: r}, nil
 }
 
-func (s *snapshotSink) Write(p []byte) (int, error) { return s.r.Write(p) }
+func (s *snapshotSink) Write(p []byte) (int, error) {
+	n, err := s.r.Write(p)
+	return n, s.e.receiveFailed(err)
+}
 
 // Finish verifies the file and adds it to this server's snapshots. The state in memory is replaced once the
 // log has been emptied.
 func (s *snapshotSink) Finish() error {
 	a, received, err := s.e.disk.FinishReceiving(s.r)
 	if err != nil {
-		return err
+		return s.e.receiveFailed(err)
 	}
 	s.e.Post(func() {
 		s.e.traceSnapshot(s.e.linked[s.id], s.e.opt.Self.ID, a.Zxid)
@@ -177,7 +156,7 @@ func (e *Engine) install(link zab.LinkID, seq uint64) {
 	e.replica.Install(a)
 	e.state.Replace(a)
 	e.state.Unlock()
-	e.snapshots.covered = e.disk.Logged()
+	e.snapshots.covered, e.snapshots.received = e.disk.Logged(), retry{}
 	e.opt.Log.Info().Stringer("zxid", a.Zxid).Int("znodes", a.Tree.NodeCount()).
 		Msg("snapshot from the leader installed")
 	if o := e.opt.Observer; o != nil {

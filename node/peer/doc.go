@@ -15,7 +15,7 @@
 // more msgpack arrays. If a frame is too long, has a wrong checksum or cannot be decoded, its
 // connection is closed; no frame is skipped.
 //
-//	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof]
+//	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [heard...]]
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]
 //

@@ -44,8 +44,9 @@ type Hello struct {
 	Boot        uint64
 	TableHash   uint64
 	TableText   string
-	Row         string // the server's line in /zookeeper/config; empty from older versions
-	Proof       string // proof of an operator's invitation; empty for members
+	Row         string    // the server's line in /zookeeper/config; empty from older versions
+	Proof       string    // proof of an operator's invitation; empty for members
+	Progress    zxid.Zxid // of the data directory when the server started; 0 from older versions
 
 	// Address is the remote address.
 	Address string
@@ -69,10 +70,14 @@ type Hello struct {
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table
-// hash, table text, port, refusal, row, proof].
+// hash, table text, port, refusal, row, proof], and the progress if there is one.
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
-	e.array(12)
+	if h.Progress == 0 {
+		e.array(12)
+	} else {
+		e.array(13)
+	}
 	e.uint(helloMagic)
 	e.uint(h.Version)
 	e.bin(h.Cluster[:])
@@ -85,6 +90,9 @@ func appendHello(dst []byte, h *Hello) []byte {
 	e.bin([]byte(h.refusal))
 	e.bin([]byte(h.Row))
 	e.bin([]byte(h.Proof))
+	if h.Progress != 0 {
+		e.uint(uint64(h.Progress))
+	}
 	return e.b
 }
 
@@ -117,7 +125,10 @@ func decodeHello(p []byte) (Hello, error) {
 	}
 	if n > 11 {
 		h.Proof = string(d.bin())
-		d.skip(n - 12)
+	}
+	if n > 12 {
+		h.Progress = zxid.Zxid(d.uint(1<<64 - 1))
+		d.skip(n - 13)
 	}
 	d.end()
 	return h, d.err
@@ -125,7 +136,8 @@ func decodeHello(p []byte) (Hello, error) {
 
 func (t *Transport) hello(p port, refusal error) *Hello {
 	h := &Hello{Version: protocolVersion, Cluster: t.opt.Cluster(), Server: t.opt.Self, Incarnation: t.opt.Incarnation,
-		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof, port: p}
+		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof,
+		Progress: t.opt.Progress, port: p}
 	if refusal != nil {
 		h.refusal = strings.TrimPrefix(refusal.Error(), ErrHello.Error()+": ")
 	}

@@ -23,15 +23,15 @@ type Greeter struct {
 	// Open allows servers to follow without an invitation.
 	Open bool
 
-	cluster [16]byte // zero while this server belongs to no cluster
-	kin     [16]byte // the cluster of a server in the node table
-	inForce []*zab.Configuration
-	guests  map[zxid.ServerID]Guest
-	runs    map[zab.Incarnation]uint64 // the latest run of each member's data directory
-	rivals  map[zxid.ServerID][16]byte // servers of the node table that belong to other clusters
-	answers map[zxid.ServerID][]answer
-	tables  map[zxid.ServerID]uint64 // the hashes of the members' node tables
-	moved   map[zxid.ServerID]string // addresses that only those tables have
+	cluster   [16]byte // zero while this server belongs to no cluster
+	kin       [16]byte // the cluster of a server in the node table
+	inForce   []*zab.Configuration
+	guests    map[zxid.ServerID]Guest
+	witnessed map[zxid.ServerID]*witnessed
+	rivals    map[zxid.ServerID][16]byte // servers of the node table that belong to other clusters
+	answers   map[zxid.ServerID][]answer
+	tables    map[zxid.ServerID]uint64 // the hashes of the members' node tables
+	moved     map[zxid.ServerID]string // addresses that only those tables have
 }
 
 // guestsMax limits the servers that follow without being members.
@@ -49,7 +49,8 @@ type Guest struct {
 type Introduction struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
-	Run         uint64 // see RunNumber
+	Run         uint64    // see RunNumber
+	Progress    zxid.Zxid // when this run began; 0 from earlier versions
 	Cluster     [16]byte
 	TableHash   uint64
 	TableText   string
@@ -115,7 +116,7 @@ func (g *Greeter) Greet(in *Introduction) (v Verdict, err error) {
 	if err := g.checkAddress(in, &v); err != nil {
 		return v, err
 	}
-	if err := g.checkRun(in); err != nil {
+	if err := g.checkCopy(in); err != nil {
 		return v, err
 	}
 	if in.Present != (zab.Incarnation{}) {
@@ -129,6 +130,9 @@ func (g *Greeter) Greet(in *Introduction) (v Verdict, err error) {
 	}
 	if !g.member(in.Server) {
 		v.NewGuest, err = g.admit(in)
+	}
+	if err == nil {
+		g.noteRun(in)
 	}
 	return v, err
 }
@@ -204,34 +208,6 @@ func (g *Greeter) YieldsTo(server zxid.ServerID, cluster [16]byte) bool {
 		}
 	}
 	return server < g.Self
-}
-
-// runBits is the size of the random part of a run number.
-const runBits = 20
-
-// RunNumber returns the number of a server's run. The data directory counts its runs, and the random part
-// distinguishes runs of two copies of one directory.
-func RunNumber(boot, random uint64) uint64 { return boot<<runBits | random&(1<<runBits-1) }
-
-// checkRun refuses a member whose data directory was replaced by an older copy: it no longer knows what the
-// server promised and acknowledged since (rule copies-do-not-vote). Only servers that this one has dialled
-// can advance the latest run number, since others could make it up.
-func (g *Greeter) checkRun(in *Introduction) error {
-	if in.Run == 0 || g.bound(in.Server) != in.Incarnation {
-		return nil
-	}
-	latest := g.runs[in.Incarnation]
-	if in.Run != latest && in.Run>>runBits <= latest>>runBits {
-		return fmt.Errorf("the data directory of server %d was replaced by an older copy, which lacks later promises; empty it, "+
-			"and the server will get a new copy from the others", in.Server)
-	}
-	if in.Dialled {
-		if g.runs == nil {
-			g.runs = make(map[zab.Incarnation]uint64)
-		}
-		g.runs[in.Incarnation] = in.Run
-	}
-	return nil
 }
 
 // bound returns the data directory whose votes count for a server; zero if there is none.
@@ -315,6 +291,7 @@ func (g *Greeter) RemoveGuest(id zxid.ServerID) bool {
 	delete(g.guests, id)
 	if !g.member(id) {
 		delete(g.answers, id)
+		delete(g.witnessed, id)
 	}
 	return known
 }

@@ -120,6 +120,9 @@ func (d *Dir) open(o Options) error {
 	if identity.Server != o.ServerID && !o.AnyServer {
 		return d.WrongServer(o.ServerID)
 	}
+	if err := d.checkRefused(); err != nil {
+		return err
+	}
 	if err := d.fs.SyncDir(d.dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -143,17 +146,17 @@ func (d *Dir) WrongServer(id zxid.ServerID) error {
 }
 
 func identityLost(file, reason string) error {
-	return fmt.Errorf("%w: %s: %s; %s", ErrIdentityLost, file, reason, startAgain(path.Dir(file)))
+	return fmt.Errorf("%w: %s: %s; %s", ErrIdentityLost, file, reason, StartAgain(path.Dir(file)))
 }
 
-// startAgain says what to do with a directory whose server cannot continue.
-func startAgain(dir string) string {
-	return fmt.Sprintf("move the content of %s away and start the server again: it gets a new copy from its cluster; "+
-		"a server on its own gets its data back with 'zabkeeper backup restore' and the directory that has the content now", dir)
+// StartAgain says what to do with a directory whose server cannot continue. Emptying it is safe only if the others are a majority.
+func StartAgain(dir string) string {
+	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
+		"with the empty directory: it gets a new copy; otherwise keep the content, which 'zabkeeper backup restore' can read", dir)
 }
 
 func (d *Dir) metaLost(reason string) error {
-	return fmt.Errorf("%w: %s: %s; %s", ErrMetaLost, d.path(metaFileName), reason, startAgain(d.dir))
+	return fmt.Errorf("%w: %s: %s; %s", ErrMetaLost, d.path(metaFileName), reason, StartAgain(d.dir))
 }
 
 // create sets up a new directory. It can be repeated after a crash interrupted it.

@@ -37,8 +37,11 @@
 // the invalid frame is the tail of a write that was never acknowledged, and Open removes and
 // reports it. In an older segment, or after a clean shutdown, every invalid frame is corruption.
 //
+// While the log is open, Read and Check note the segments that they find damaged. The caller removes
+// them with LeaveDamage and TrimThrough, once it has a snapshot with their records.
+//
 // # Concurrency
 //
 // Only one goroutine may call the methods that change the log: Append, Sync, Seal, Headroom,
-// TruncateAfter, Rebase, TrimThrough, BindCluster, Close. All other methods are safe for concurrent use.
+// TruncateAfter, Rebase, TrimThrough, LeaveDamage, BindCluster, Close. All other methods are safe for concurrent use.
 package wal

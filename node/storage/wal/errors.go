@@ -38,9 +38,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%v: %s at byte %d, after record %v: %s; do not delete records by hand: move the whole content of the "+
-		"data directory away, and the server gets a new copy from its cluster; a server on its own needs a backup",
-		ErrCorrupt, e.File, e.Offset, e.After, e.Reason)
+	return fmt.Sprintf("%v: %s at byte %d, after record %v: %s", ErrCorrupt, e.File, e.Offset, e.After, e.Reason)
 }
 
 // Unwrap makes errors.Is(err, ErrCorrupt) true.

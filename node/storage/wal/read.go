@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -27,6 +28,9 @@ func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
 		return nil, 0, 0, ErrClosed
 	}
 	if err := l.open(s); err != nil {
+		if !vfs.Lacks(err) && s.damage == nil {
+			s.damage = err
+		}
 		return nil, 0, 0, err
 	}
 	return s, s.seek(z), s.end, nil
@@ -79,6 +83,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 			return true, nil
 		})
 		l.release(s)
+		l.noteDamage(s, err)
 		invariant.Hold(err != nil || full || after > began, "%s ends without the record after %v", s.name, began)
 		if err != nil || full || len(dst)-start >= maxBytes {
 			return dst, err

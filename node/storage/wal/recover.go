@@ -25,6 +25,8 @@ type TornTail struct {
 	Offset int64
 	After  zxid.Zxid // the last record that was kept
 	Reason string
+	// Records is the number of records in the first frame that was removed; 0 if its header is invalid.
+	Records uint32
 	// Doubtful: the frame seems to be fully written, so the disk may have damaged it later. In that
 	// case the lost record is newer than the last Seal.
 	Doubtful bool
@@ -52,9 +54,7 @@ func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 		return nil, Recovered{}, l.abandon(err)
 	}
 	if len(l.segs) == 0 && !o.Create {
-		return nil, Recovered{}, l.abandon(fmt.Errorf("%w: %s has no segment, but this server had one; "+
-			"restore it, or move the whole content of the data directory away, and the server gets a new copy from its cluster",
-			ErrMissing, o.Dir))
+		return nil, Recovered{}, l.abandon(fmt.Errorf("%w: %s has no segment, but this server had one", ErrMissing, o.Dir))
 	}
 	rec, err := l.recover(names, void)
 	if err != nil {

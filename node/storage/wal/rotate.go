@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -108,6 +109,9 @@ func (l *Log) rotate() error {
 	}
 	full := l.active()
 	l.mu.Lock()
+	if full.base == s.base { // it had no records, and its file was replaced
+		l.segs = l.segs[:len(l.segs)-1]
+	}
 	l.segs = append(l.segs, s)
 	l.mu.Unlock()
 	l.release(full)
@@ -119,11 +123,14 @@ func (l *Log) rotate() error {
 // it has no readers. The caller syncs the directory.
 func (l *Log) retire(s *segment) error {
 	size, err := l.fs.Stat(l.path(s.name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
-	reuse := s.users == 0 && size == l.o.SegmentBytes && len(l.spares) < l.o.Spares
+	reuse := s.users == 0 && s.damage == nil && size == l.o.SegmentBytes && len(l.spares) < l.o.Spares
 	l.mu.Unlock()
 	if !reuse {
 		return l.fs.Remove(l.path(s.name))

@@ -24,6 +24,7 @@ type scanner struct {
 	blocks    unpacker
 	committed zxid.Zxid
 
+	count  uint32    // of the records in the frame that is being read
 	sealed bool      // the last frame is a seal
 	doubt  bool      // the end of the newest segment was not known to be durable
 	torn   *TornTail // the removed end of the newest segment
@@ -90,7 +91,7 @@ func (sc *scanner) frames(s *segment, w *window) (proven int64, st stop, err err
 	off := int64(segmentHeader)
 	sc.sealed = false
 	for {
-		s.end = off
+		s.end, sc.count = off, 0
 		if w.limit-off < frameHeader {
 			return proven, stop{off, "the file ends", -1}, nil
 		}
@@ -102,6 +103,7 @@ func (sc *scanner) frames(s *segment, w *window) (proven int64, st stop, err err
 		if !ok {
 			return proven, stop{off, "no valid frame header", -1}, nil
 		}
+		sc.count = h.count
 		if h.length > w.limit-off-frameHeader {
 			return proven, stop{off, "the frame is longer than the file", w.limit - off - frameHeader}, nil
 		}
@@ -165,7 +167,7 @@ func (sc *scanner) checkEnd(s *segment, w *window, st stop) error {
 			"%s, but a later frame says that %d bytes were durable", st.reason, durable)}
 	}
 	if remains {
-		sc.torn = &TornTail{File: s.name, Offset: st.off, After: sc.last, Reason: st.reason}
+		sc.torn = &TornTail{File: s.name, Offset: st.off, After: sc.last, Reason: st.reason, Records: sc.count}
 		if sc.torn.Doubtful, err = full(w, st); err != nil {
 			return fmt.Errorf("read %s: %w", s.name, err)
 		}

@@ -84,6 +84,7 @@ type segment struct {
 	f       vfs.File // nil without users
 	users   int      // the readers, and the writer if the segment is active
 	end     int64    // the end of the last frame
+	damage  error    // why it could not be read; nil if it could
 	index   []mark
 	unnoted int64 // total size of the frames since the last one in the index, including that one
 }

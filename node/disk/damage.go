@@ -1,0 +1,193 @@
+package disk
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// A running server has the right state in memory, so it needs no other server to replace damaged files: it writes a fresh snapshot,
+// and then removes them (rule replace-what-is-damaged).
+
+// Damage is what reads have found in the directory, and what is needed to replace it.
+type Damage struct {
+	Err error // nil for none
+	// SnapshotFrom asks for a fresh snapshot as of this record or a later one; 0 for none.
+	SnapshotFrom zxid.Zxid
+	// Trim asks for a call of AskTrim, because the writer has work to do.
+	Trim bool
+}
+
+// Damage returns the known damage. Any goroutine may call it.
+func (d *Disk) Damage() Damage {
+	log := d.log.Damage()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	all := Damage{Err: errors.Join(log.Err, d.dirDamage), Trim: log.Active || d.dirDamage != nil}
+	switch {
+	case log.Err == nil || log.Active:
+	case d.usable() >= log.Through:
+		all.Trim = true
+	default:
+		all.SnapshotFrom = log.Through
+	}
+	for _, z := range slices.Sorted(maps.Keys(d.damaged)) {
+		all.Err, all.SnapshotFrom = errors.Join(all.Err, d.damaged[z]), max(all.SnapshotFrom, z)
+	}
+	return all
+}
+
+// usable returns the newest snapshot; 0 if there is none, or if it is damaged. The caller holds the lock.
+func (d *Disk) usable() zxid.Zxid {
+	if d.damaged[d.newest] != nil {
+		return 0
+	}
+	return d.newest
+}
+
+// noteDamage notes that reading a snapshot has failed, unless that says nothing about the file.
+func (d *Disk) noteDamage(z zxid.Zxid, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err == nil || vfs.Lacks(err) || formats.IsUnknown(err) || errors.Is(err, fs.ErrNotExist) && z != d.newest {
+		return
+	}
+	delete(d.good, snapshot.Name(z))
+	d.damaged[z] = err
+}
+
+// removeDamaged removes the damaged snapshots that are older than a fresh one.
+func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
+	d.mu.Lock()
+	damaged := slices.Sorted(maps.Keys(d.damaged))
+	d.mu.Unlock()
+	for _, z := range damaged {
+		if z >= fresh {
+			break
+		}
+		if err := d.opt.FS.Remove(path.Join(d.dir.SnapDir(), snapshot.Name(z))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := d.opt.FS.SyncDir(d.dir.SnapDir()); err != nil {
+			return err
+		}
+		d.mu.Lock()
+		delete(d.damaged, z)
+		d.mu.Unlock()
+	}
+	return nil
+}
+
+// mend is the writer's part of replacing damage.
+func (d *Disk) mend() error {
+	d.mu.Lock()
+	damaged, covered := d.dirDamage != nil, d.usable()
+	d.mu.Unlock()
+	if damaged {
+		if err := d.dir.Mend(); err != nil {
+			return err
+		}
+		d.mu.Lock()
+		d.dirDamage = nil
+		d.mu.Unlock()
+	}
+	if err := d.log.LeaveDamage(); err != nil {
+		return err
+	}
+	if log := d.log.Damage(); log.Err != nil && log.Through <= covered {
+		return d.log.TrimThrough(log.Through)
+	}
+	return nil
+}
+
+// Scrub reads stored files piece by piece, so that damage is found before they are needed. Disk.Damage reports it.
+type Scrub struct {
+	d         *Disk
+	whole     bool // all files, and from the disk instead of the system's cache
+	began     bool
+	snapshots []zxid.Zxid // that are left; the first one may be open
+	open      *snapshot.Reader
+	log       wal.Place
+}
+
+// ScrubAll begins to read all files.
+func (d *Disk) ScrubAll() *Scrub { return &Scrub{d: d, whole: true} }
+
+// ScrubSnapshot begins to read one snapshot, as it would be sent.
+func (d *Disk) ScrubSnapshot(z zxid.Zxid) *Scrub {
+	return &Scrub{d: d, began: true, snapshots: []zxid.Zxid{z}}
+}
+
+// scrubBytes is about how much a step reads.
+const scrubBytes = 256 << 10
+
+// Step reads the next piece, and returns its size.
+func (s *Scrub) Step() (read int64, done bool) {
+	switch {
+	case !s.began:
+		s.begin()
+	case len(s.snapshots) > 0:
+		read = s.stepSnapshot()
+	case s.whole:
+		s.log, read = s.d.log.Check(s.log, scrubBytes)
+		done = read == 0
+	default:
+		done = true
+	}
+	return read, done
+}
+
+func (s *Scrub) begin() {
+	d := s.d
+	s.began = true
+	if err := d.dir.Check(); err != nil {
+		d.mu.Lock()
+		d.dirDamage = err
+		d.mu.Unlock()
+	}
+	newest := d.NewestSnapshot()
+	if newest != 0 {
+		s.snapshots = append(s.snapshots, newest) // even if the file is missing
+	}
+	names, _ := d.opt.FS.List(d.dir.SnapDir()) // the next scrub tries again
+	for _, name := range names {
+		if z, ok := snapshot.ParseName(name); ok && z != newest && z != 0 {
+			s.snapshots = append(s.snapshots, z)
+		}
+	}
+}
+
+func (s *Scrub) stepSnapshot() (read int64) {
+	z := s.snapshots[0]
+	var err error
+	if s.open == nil {
+		if s.open, err = snapshot.Open(s.d.opt.FS, s.d.dir.SnapDir(), snapshot.Name(z)); err == nil && s.whole {
+			s.open.Evict()
+		}
+	}
+	if err == nil {
+		read, err = s.open.Skip(scrubBytes)
+	}
+	if err != nil || read == 0 {
+		s.d.noteDamage(z, err)
+		s.Close()
+		s.snapshots = s.snapshots[1:]
+	}
+	return read
+}
+
+// Close ends a scrub that is not done.
+func (s *Scrub) Close() {
+	if s.open != nil {
+		_ = s.open.Close() // read only
+		s.open = nil
+	}
+}

@@ -1,0 +1,224 @@
+package engine
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// used returns a lone server with several snapshots and log segments, and its log.
+func used(t *testing.T, fsys vfs.FS) (*machine, *bytes.Buffer) {
+	t.Helper()
+	log := &bytes.Buffer{}
+	m := boot(t, fsys, func(o *Options) { o.Log, o.SnapshotRecords = zerolog.New(log).Level(zerolog.WarnLevel), 4000 }, Member{ID: 1, Voter: true})
+	m.run(time.Second)
+	for range 220 {
+		m.create(50)
+		m.run(2 * TickEvery)
+	}
+	m.run(time.Second)
+	return m, log
+}
+
+// stored returns the oldest (0) or newest (-1) file that begins with prefix.
+func stored(t *testing.T, fsys vfs.FS, prefix string, which int) string {
+	t.Helper()
+	dir, start, _ := strings.Cut(prefix, " ")
+	names, err := fsys.List(dir)
+	var found []string
+	for _, name := range names {
+		if strings.HasPrefix(name, start) {
+			found = append(found, dir+"/"+name)
+		}
+	}
+	if len(found) < 1-which {
+		t.Fatalf("too few files in %s: %v, %v", dir, names, err)
+	}
+	return found[(len(found)+which)%len(found)]
+}
+
+func TestDamageIsFoundAndReplaced(t *testing.T) {
+	const deleted = -1
+	for name, test := range map[string]struct {
+		files  string
+		which  int
+		offset int64
+	}{
+		"newest snapshot":     {"/data/snap snapshot.", -1, 500},
+		"older snapshot":      {"/data/snap snapshot.", 0, 20},
+		"deleted snapshot":    {"/data/snap snapshot.", -1, deleted},
+		"old log segment":     {"/data/log log.", 0, 600},
+		"active log segment":  {"/data/log log.", -1, 600},
+		"header of a segment": {"/data/log log.", -1, 40},
+		"deleted segment":     {"/data/log log.", 0, deleted},
+		"deleted active one":  {"/data/log log.", -1, deleted},
+		"identity":            {"/data identity", 0, 20},
+		"promises":            {"/data meta", 0, 4096 + 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fsys := vfs.NewMemory()
+			m, log := used(t, fsys)
+			file := stored(t, fsys, test.files, test.which)
+			damage := func() error { return fsys.Corrupt(file, test.offset) }
+			if test.offset == deleted {
+				damage = func() error { return fsys.Remove(file) }
+			}
+			if err := damage(); err != nil {
+				t.Fatal(err)
+			}
+			m.run(3 * scrubPauseMin)
+			if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, file[strings.LastIndex(file, "/")+1:]) {
+				t.Errorf("want one line about %s:\n%s", file, text)
+			}
+			m.create(1)
+			m.run(time.Second)
+			checkFiles(t, fsys)
+			want := m.state.Current().Tree.Digest()
+			if err := m.e.disk.Close(true); err != nil {
+				t.Fatal(err)
+			}
+			if boot(t, fsys, nil, Member{ID: 1, Voter: true}).state.Current().Tree.Digest() != want {
+				t.Error("the tree differs after a restart")
+			}
+		})
+	}
+}
+
+func checkFiles(t *testing.T, fsys vfs.FS) {
+	t.Helper()
+	if _, _, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil }); err != nil {
+		t.Error(err)
+	}
+	list, err := snapshot.List(fsys, "/data/snap")
+	for i := 0; err == nil && i < len(list); i++ {
+		err = snapshot.Verify(fsys, "/data/snap", list[i].Name)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// receiver is a transport whose transfers end with err.
+type receiver struct {
+	noPeers
+	err   error
+	files [][]byte
+}
+
+func (p *receiver) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
+	b, _ := io.ReadAll(io.NewSectionReader(file, 0, size))
+	p.files = append(p.files, b)
+	done(p.err)
+}
+
+func TestDamagedSnapshotIsNotSent(t *testing.T) {
+	fsys := vfs.NewMemory()
+	m, _ := used(t, fsys)
+	p := &receiver{}
+	m.e.SetTransport(p)
+	if err := fsys.Corrupt(stored(t, fsys, "/data/snap snapshot.", -1), 500); err != nil {
+		t.Fatal(err)
+	}
+	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.run(time.Second)
+	checkFiles(t, fsys)
+	good, err := vfs.ReadFile(fsys, stored(t, fsys, "/data/snap snapshot.", -1), 1<<30)
+	if err != nil || len(p.files) != 1 || !bytes.Equal(p.files[0], good) {
+		t.Errorf("%d snapshots were sent, want only the fresh one; %v", len(p.files), err)
+	}
+}
+
+func TestFailingTransfersBackOff(t *testing.T) {
+	m, log := used(t, vfs.NewMemory())
+	p := &receiver{err: io.EOF}
+	m.e.SetTransport(p)
+	for end := m.now + time.Minute; m.now < end; m.run(2 * TickEvery) {
+		if len(m.e.sending.waiting) == 0 { // the follower asks again at once
+			m.e.Post(func() { m.e.sendSnapshot(7) })
+		}
+	}
+	if sent, lines := len(p.files), strings.Count(log.String(), "\n"); sent < 5 || sent > 15 || lines < 1 || lines > 5 {
+		t.Errorf("%d transfers and %d lines in a minute", sent, lines)
+	}
+}
+
+// TestFollowerWaitsForAFailingSnapshot: the leader neither tries all the time, nor forgets the follower.
+func TestFollowerWaitsForAFailingSnapshot(t *testing.T) {
+	tried, broken := 0, true
+	m := boot(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
+		if op != vfs.OpCreate || !strings.Contains(name, "/snap") || !broken {
+			return nil
+		}
+		tried++
+		return syscall.EIO
+	}}, nil, Member{ID: 1, Voter: true})
+	p := &receiver{}
+	m.e.SetTransport(p)
+	m.run(time.Second)
+	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.run(time.Minute)
+	broken = false
+	if m.run(snapshotRetry); tried < 2 || tried > 8 || len(p.files) != 1 {
+		t.Errorf("%d attempts in a minute, and then %d transfers", tried, len(p.files))
+	}
+}
+
+func TestScrubIsPaced(t *testing.T) {
+	m, _ := used(t, vfs.NewMemory())
+	w := &scrubber{e: m.e, scrub: m.e.disk.ScrubAll(), paced: true, done: func(int64) {}}
+	began := m.now
+	for range 1000 {
+		m.now = max(m.now, w.Step().At)
+	}
+	if took := m.now - began; w.read == 0 || took < scrubTime(w.read)*99/100 {
+		t.Errorf("it read %d bytes in %s", w.read, took)
+	}
+}
+
+// TestStartWithDamageThatIsCovered: a server starts if it needs nothing of what is damaged, and then replaces that.
+func TestStartWithDamageThatIsCovered(t *testing.T) {
+	for name, damage := range map[string]func(*testing.T, *vfs.Memory) (*machine, string){
+		"log before the snapshot": func(t *testing.T, fsys *vfs.Memory) (*machine, string) {
+			m, _ := used(t, fsys)
+			return m, stored(t, fsys, "/data/log log.", 0)
+		},
+		"the only snapshot": func(t *testing.T, fsys *vfs.Memory) (*machine, string) {
+			m := boot(t, fsys, nil, Member{ID: 1, Voter: true})
+			m.run(time.Second)
+			m.create(150)
+			m.run(time.Second)
+			return m, stored(t, fsys, "/data/snap snapshot.", 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fsys := vfs.NewMemory()
+			m, file := damage(t, fsys)
+			want := m.state.Current().Tree.NodeCount()
+			if err := m.e.disk.Close(true); err != nil {
+				t.Fatal(err)
+			}
+			if err := fsys.Corrupt(file, 600); err != nil {
+				t.Fatal(err)
+			}
+			m = boot(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, Member{ID: 1, Voter: true})
+			m.run(3 * time.Second)
+			checkFiles(t, fsys)
+			if got := m.state.Current().Tree.NodeCount(); got != want {
+				t.Errorf("%d znodes, want %d", got, want)
+			}
+		})
+	}
+}

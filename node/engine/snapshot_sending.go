@@ -1,0 +1,120 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// sending is the event loop's state of the snapshots that other servers need.
+type sending struct {
+	waiting    []recipient
+	checking   bool                    // the newest snapshot is being read for them
+	transfers  map[zxid.ServerID]retry // to servers whose last one has failed
+	handOverAt time.Duration
+}
+
+// recipient is a link that waits for a snapshot. Pings keep it open in the meantime.
+type recipient struct {
+	link   zab.LinkID
+	server zxid.ServerID
+}
+
+const (
+	// After a failed transfer, the next one to that server waits from transferRetryMin up to transferRetryMax.
+	transferRetryMin = 100 * time.Millisecond
+	transferRetryMax = 10 * time.Second
+	// handOverEvery limits how often a leader hands over because it cannot write a snapshot. Its successor may fail too.
+	handOverEvery = 5 * time.Minute
+)
+
+// sendSnapshot sends a snapshot on a link, as soon as there is a good one that the log continues.
+func (e *Engine) sendSnapshot(id zab.LinkID) {
+	e.sending.waiting = append(e.sending.waiting, recipient{id, e.linked[id]})
+	e.serveRecipients(0)
+}
+
+// serveRecipients does the next step for the links that wait. good is a snapshot that was just read without errors, or 0. Any other
+// is read first, because a server that gets a damaged one can only ask again.
+func (e *Engine) serveRecipients(good zxid.Zxid) {
+	s, now := &e.sending, e.host.Now()
+	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return e.linked[r.link] != r.server })
+	due := func(r recipient) bool { return now >= s.transfers[r.server].at }
+	if !slices.ContainsFunc(s.waiting, due) {
+		return
+	}
+	switch z := e.disk.NewestSnapshot(); {
+	case z == 0 || z < e.replica.Core().Base():
+		if e.needSnapshot(); e.snapshots.writer != nil {
+			e.snapshots.writer.urgent.Store(true)
+		}
+	case z == good:
+		s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return due(r) && e.transfer(r) })
+	case !s.checking:
+		s.checking = true
+		e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: func(int64) {
+			s.checking = false
+			e.heal()
+			e.serveRecipients(z)
+		}})
+	}
+}
+
+// transfer begins to send the newest snapshot, and reports whether it could.
+func (e *Engine) transfer(r recipient) bool {
+	z, raw, err := e.disk.OpenSnapshot()
+	if err != nil {
+		e.Lack(err)
+		e.transferEnded(r.server, err)
+		return false
+	}
+	e.traceSnapshot(e.opt.Self.ID, r.server, z)
+	e.peers.SendSnapshot(r.link, z, raw, raw.Size, func(err error) {
+		_ = raw.Close()
+		e.Post(func() { e.transferEnded(r.server, err) })
+	})
+	e.replica.Core().SnapshotSent(r.link, z)
+	return true
+}
+
+func (e *Engine) transferEnded(to zxid.ServerID, err error) {
+	s := &e.sending
+	if err == nil {
+		delete(s.transfers, to)
+		return
+	}
+	if s.transfers == nil || len(s.transfers) > announcedMax { // guests come and go
+		s.transfers = make(map[zxid.ServerID]retry)
+	}
+	r := s.transfers[to]
+	r.failed(e.host.Now(), transferRetryMin, transferRetryMax)
+	s.transfers[to] = r
+	if r.worthLogging() {
+		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", r.failures).
+			Msg("a snapshot was not sent to its end; if that goes on, see the other server's log")
+	}
+}
+
+// leaveRecipients lets another server lead if followers wait for a snapshot that this one keeps failing to write.
+func (e *Engine) leaveRecipients() {
+	s, now := &e.sending, e.host.Now()
+	if len(s.waiting) > 0 && now >= s.handOverAt && e.replica.Core().HandOver(0, "this server cannot write the snapshot that a follower needs") {
+		s.handOverAt = now + handOverEvery
+	}
+}
+
+// receiveFailed logs why this server could not store a snapshot. The sender slows down its attempts. Any goroutine may call it.
+func (e *Engine) receiveFailed(err error) error {
+	if err != nil {
+		e.Lack(err)
+		e.Post(func() {
+			r := &e.snapshots.received
+			if r.failures++; r.worthLogging() {
+				e.opt.Log.Error().Err(err).Int("failures", r.failures).Msg("could not store a snapshot from another server")
+			}
+		})
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
+	g, cfg := production()
+	inc := cfg.Member(2).Incarnation
+	refused := func(boot uint64, progress zxid.Zxid) bool {
+		t.Helper()
+		_, err := g.Greet(&Introduction{Server: 2, Incarnation: inc, Cluster: cfg.Cluster, Run: RunNumber(boot, 0), Progress: progress})
+		_, copied := errors.AsType[*OlderCopyError](err)
+		if err != nil && !copied {
+			t.Fatal(err)
+		}
+		return copied
+	}
+	refused(1, Progress(0, 0))
+	g.Witness(2, inc, Reported(&zab.Message{Kind: zab.Acknowledge, Zxid: zxid.New(3, 10)}))
+	g.Witness(2, zab.Incarnation{9}, zxid.New(9, 0)) // another directory
+	for _, step := range []struct {
+		what     string
+		boot     uint64
+		progress zxid.Zxid
+		want     bool
+	}{
+		{"the same run again", 1, Progress(0, 0), false},
+		{"a copy from that run", 2, Progress(3, zxid.New(3, 9)), true},
+		{"the copy after many restarts", 50, Progress(3, zxid.New(3, 9)), true},
+		{"an earlier version", 2, 0, false},
+		{"the right directory", 3, Progress(3, zxid.New(3, 10)), false},
+		{"a later leader has removed records", 4, Progress(4, zxid.New(3, 7)), false},
+		{"a copy that has forgotten the promise", 5, Progress(3, zxid.New(3, 10)), true},
+	} {
+		if got := refused(step.boot, step.progress); got != step.want {
+			t.Errorf("%s: refused is %v", step.what, got)
+		}
+	}
+}
+
+// A copy that is started on another machine must not cost the original its vote.
+func TestCopyBesideTheOriginal(t *testing.T) {
+	g, cfg := production()
+	original := Introduction{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+		Dialled: true, Address: "a2:2"}
+	beside := original
+	beside.Run, beside.Progress, beside.Address = RunNumber(2, 0), zxid.New(1, 5), "elsewhere:2"
+	for i, in := range []Introduction{original, beside, original} {
+		if _, err := g.Greet(&in); err != nil {
+			t.Errorf("hello %d: %v", i+1, err)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// refusedFile says why the cluster has refused this directory. Version 0.3.0 and earlier ones ignore it.
+const refusedFile = "refused"
+
+// ErrRefused says that the cluster has refused a directory as an older copy (rule copies-do-not-vote).
+var ErrRefused = errors.New("this data directory must not vote again")
+
+// refusalStart begins the file, so that it does not apply to a later directory in the same place.
+func (d *Dir) refusalStart() string { return fmt.Sprintf("%x: ", d.Identity().Incarnation) }
+
+// Refuse makes Open fail from now on, and returns the error with which it will. Any goroutine may call it, once.
+func (d *Dir) Refuse(reason string) error {
+	reason = reason[:min(len(reason), slotBytes/2)]
+	return errors.Join(d.refusal(reason), vfs.WriteFile(d.fs, d.path(refusedFile), []byte(d.refusalStart()+reason+"\n")))
+}
+
+func (d *Dir) refusal(reason string) error {
+	return fmt.Errorf("%w: %s; %s", ErrRefused, reason, StartAgain(d.dir))
+}
+
+func (d *Dir) checkRefused() error {
+	b, err := vfs.ReadFile(d.fs, d.path(refusedFile), slotBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	if reason, applies := strings.CutPrefix(string(b), d.refusalStart()); applies {
+		return d.refusal(strings.TrimSpace(reason))
+	}
+	return nil
+}

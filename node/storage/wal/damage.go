@@ -1,0 +1,135 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Place is how far Check has read. The zero value is the beginning of the log.
+type Place struct {
+	generation uint64
+	off        int64
+}
+
+// Check reads about size bytes of the log from the disk, and notes damage for Damage. It returns where to continue and how much
+// it has read, which is 0 at the end of the log.
+func (l *Log) Check(from Place, size int64) (next Place, read int64) {
+	l.mu.Lock()
+	i := slices.IndexFunc(l.segs, func(s *segment) bool { return s.generation >= from.generation && s.damage == nil })
+	if i < 0 || l.closed {
+		l.mu.Unlock()
+		return from, 0
+	}
+	s, end := l.segs[i], l.segs[i].end
+	if s.generation != from.generation {
+		from = Place{generation: s.generation}
+	}
+	err := l.open(s)
+	l.mu.Unlock()
+	off := end
+	if err == nil {
+		if off, err = l.check(s, from.off, end, size); err != nil { // a disk may fail to read once
+			off, err = l.check(s, from.off, end, size)
+		}
+		l.release(s)
+	}
+	l.noteDamage(s, err)
+	if err != nil || off >= end {
+		return Place{generation: s.generation + 1}, max(1, off-from.off)
+	}
+	return Place{s.generation, off}, off - from.off
+}
+
+// check reads the frames of s from one offset on, and its header if that is 0. It returns the offset of the next frame.
+func (l *Log) check(s *segment, from, end, size int64) (int64, error) {
+	vfs.Evict(s.f, from, min(end-from, size+windowSize))
+	if from == 0 {
+		if _, err := l.fs.Stat(l.path(s.name)); err != nil { // an open file stays readable after it was deleted
+			return end, err
+		}
+		if h, err := readHeader(s.f); err != nil || h != s.header {
+			return end, &CorruptError{File: s.name, After: s.base, Reason: errHeader.Error()}
+		}
+	}
+	c := s.cursor(max(from, segmentHeader), end)
+	err := s.walk(c, s.base, func([]record.Record) (bool, error) { return c.off-from < size, nil })
+	return c.off, err
+}
+
+// noteDamage notes that reading a segment has failed, unless the machine only lacked something.
+func (l *Log) noteDamage(s *segment, err error) {
+	if err == nil || vfs.Lacks(err) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s.damage == nil {
+		s.damage = err
+	}
+}
+
+// Damage is what Read and Check have found in the segments that are still part of the log.
+type Damage struct {
+	Err error // nil for none
+	// Through is the last record of the last damaged segment. TrimThrough removes the damage with this record or a later one.
+	Through zxid.Zxid
+	// Active is set if that segment is still written to. Call LeaveDamage first.
+	Active bool
+}
+
+// Damage returns the known damage.
+func (l *Log) Damage() (d Damage) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, s := range l.segs {
+		if s.damage == nil {
+			continue
+		}
+		d.Err, d.Through, d.Active = errors.Join(d.Err, s.damage), l.last, i+1 == len(l.segs)
+		if !d.Active {
+			d.Through = l.segs[i+1].base
+		}
+	}
+	return d
+}
+
+// LeaveDamage begins a new segment if the active one is damaged. As with Append, the log stays usable if there is no room for it.
+func (l *Log) LeaveDamage() error {
+	if l.failed != nil || !l.Damage().Active {
+		return l.failed
+	}
+	return l.rotate()
+}
+
+// DropDamaged removes the segments of a closed log up to the one in which Open has found damage, if a snapshot as of z contains
+// all their records. Otherwise it changes nothing and returns false.
+func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
+	names, err := segmentNames(fsys, dir)
+	i := slices.Index(names, damage.File)
+	if err != nil || i < 0 || i+1 == len(names) {
+		return false, err
+	}
+	if next, _ := vfs.ParseNumberedName(segmentPrefix, names[i+1]); zxid.Zxid(next) > z {
+		return false, nil
+	}
+	for _, name := range names[:i+1] { // one at a time, as in TrimThrough
+		if err := errors.Join(fsys.Remove(dir+"/"+name), fsys.SyncDir(dir)); err != nil {
+			return false, fmt.Errorf("remove a damaged log segment: %w", err)
+		}
+	}
+	return true, nil
+}
+
+// segmentNames returns the names of a log's segments, oldest first.
+func segmentNames(fsys vfs.FS, dir string) ([]string, error) {
+	names, err := fsys.List(dir)
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, segment := vfs.ParseNumberedName(segmentPrefix, name)
+		return !segment
+	}), err
+}

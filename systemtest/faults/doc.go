@@ -2,18 +2,19 @@
 // servers, broken networks and disks, damaged and emptied data directories. Afterwards every server must have every
 // acknowledged write, in order, and all servers must have the same history.
 //
-// Each of 24 scenarios repeats one fault for a while, then heals everything, and all servers must serve again. A run with
+// Each of 29 scenarios repeats one fault for a while, then heals everything, and all servers must serve again. A run with
 // fewer than 100 answered operations a second is void, and fails. What clients saw is checked (package history), and
-// compared with the servers' own histories.
+// compared with the servers' own histories. Scenarios 25 to 29 have a light load, and demand progress while a condition
+// lasts: distance, narrow or lossy links, a disk that hangs, names that do not resolve. They need root.
 //
-//	go test ./systemtest/faults                                             tier 1: no root, under two minutes
+//	go test ./systemtest/faults                                             tier 1: about two minutes
 //	go test ./systemtest/faults -run Scenario/07 -tier 2 -duration 60s -v   one scenario, as root
 //
 // Another -seed makes another run. Tier 1 puts a proxy in front of every port. Behind it, a server listens at the settings
 // server_address and leader_address instead of those in the node table. Tier 2 uses what the system offers:
 //
 //	cuts and loss        a network namespace for each server, with nft rules
-//	delay                a switch in the test's process, which connects TAP devices; many kernels lack netem
+//	delay, bandwidth     a switch in the test's process, which connects TAP devices; many kernels lack netem
 //	power cut            ext4 on a loop device, shut down without flushing its journal, then mounted again. Servers are
 //	                     stopped first, because a sync in progress could wrongly succeed
 //	full disk            the same file system, filled

@@ -32,6 +32,7 @@ type fixture struct {
 	disks    []*disks.Image      // by server; empty if the servers use plain directories
 	r        *rand.Rand
 	below    []string // the file systems below thin disks, by server
+	hosts    string   // the servers' /etc/hosts, if they have their own
 	deadline time.Time
 	load     *history.Load
 	faults   int // injected so far
@@ -86,7 +87,7 @@ func (f *fixture) electionReporter() (report func(format string, args ...any)) {
 	return func(format string, args ...any) {
 		f.Helper()
 		for p, n := range lengths {
-			if strings.Contains(p.ReadLog()[n:], "not running for a while") {
+			if strings.Contains(p.ReadLog()[n:], "this server was paused") {
 				f.Logf("on an overloaded machine, where server %d was not running for a while: "+format,
 					append([]any{p.ID}, args...)...)
 				return

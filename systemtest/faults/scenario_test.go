@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	tierFlag     = flag.Int("tier", 1, "1: scenarios without root; 2: all scenarios, with network namespaces and disks")
+	tierFlag     = flag.Int("tier", 1, "1: quick scenarios, most without root; 2: all scenarios, with network namespaces and disks")
 	durationFlag = flag.Duration("duration", 0,
 		"how long each scenario injects faults (default 8s in tier 1, 60s in tier 2)")
 	programFlag = flag.String("program", "", "test this zabkeeper binary")
@@ -65,12 +65,14 @@ type scenario struct {
 	disk      diskKind
 	megabytes int // of an image
 	settings  string
-	program   func(t *testing.T) string // builds another program; nil for the usual one
+	program   func(t *testing.T) string        // builds another program; nil for the usual one
+	light     bool                             // little load is enough
+	change    func(*fixture, []processes.Spec) // changes how the servers run; nil for nothing
 	run       func(f *fixture)
 }
 
 func scenarios() []scenario {
-	return slices.Concat(killScenarios(), linkScenarios(), diskScenarios(), operatorScenarios(), sizeScenarios())
+	return slices.Concat(killScenarios(), linkScenarios(), diskScenarios(), operatorScenarios(), sizeScenarios(), lastingScenarios())
 }
 
 // plays counts the scenarios that have run, so that repetitions get other seeds.
@@ -91,7 +93,7 @@ func TestScenario(t *testing.T) {
 	}
 }
 
-// TestScenariosAreComplete checks that each number from 1 to 24 has one scenario.
+// TestScenariosAreComplete checks that each number from 1 to 29 has one scenario.
 func TestScenariosAreComplete(t *testing.T) {
 	seen := map[int]bool{}
 	for _, s := range scenarios() {
@@ -100,7 +102,7 @@ func TestScenariosAreComplete(t *testing.T) {
 		}
 		seen[s.number] = true
 	}
-	for n := 1; n <= 24; n++ {
+	for n := 1; n <= 29; n++ {
 		if !seen[n] {
 			t.Errorf("scenario %d is missing", n)
 		}
@@ -143,8 +145,12 @@ func play(t *testing.T, s *scenario) {
 	stopped = true
 	res.faults, res.elections, res.traffic = f.faults, f.epoch()-before, h.Traffic()
 	t.Logf("seed %d: %d faults, %d elections, %+v", seed, res.faults, res.elections, res.traffic)
-	if res.void = res.traffic.PerSecond < perSecondLeast; res.void {
-		t.Errorf("void: the servers answered only %.0f operations per second, want %d", res.traffic.PerSecond, perSecondLeast)
+	least := perSecondLeast
+	if s.light {
+		least = 1
+	}
+	if res.void = res.traffic.PerSecond < float64(least); res.void {
+		t.Errorf("void: the servers answered only %.0f operations per second, want %d", res.traffic.PerSecond, least)
 	}
 	if f.faults == 0 {
 		t.Error("void: there was no fault")
@@ -269,6 +275,9 @@ func (f *fixture) prepare() {
 		if f.s.disk != directory && *tierFlag > 1 {
 			specs[i].Data = filepath.Join(f.addDisk(), "data")
 		}
+	}
+	if f.s.change != nil {
+		f.s.change(f, specs)
 	}
 	// All clients have the same address.
 	f.c = processes.Prepare(f, specs, strings.TrimLeft("max_client_connections = 0\n"+f.s.settings, "\n"))

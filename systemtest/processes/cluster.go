@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -28,6 +29,7 @@ type Cluster struct {
 // Spec says how one server runs.
 type Spec struct {
 	Host     string   // address of its row in the node table
+	Name     string   // replaces Host in the node table; empty for none
 	Ports    [3]int   // server_port, leader_port and client_port
 	Words    string   // further words of the row, such as role=observer
 	Settings string   // TOML for this server only, before any table
@@ -70,7 +72,7 @@ func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 	var table strings.Builder
 	for i, spec := range specs {
 		id := i + 1
-		fmt.Fprintf(&table, "%d %s %d %d %d %s\n", id, spec.Host, spec.Ports[0], spec.Ports[1], spec.Ports[2], spec.Words)
+		fmt.Fprintf(&table, "%d %s %d %d %d %s\n", id, cmp.Or(spec.Name, spec.Host), spec.Ports[0], spec.Ports[1], spec.Ports[2], spec.Words)
 		s := c.server(id, strconv.Itoa(id), spec.Host, spec.Ports[2])
 		s.command = spec.Command
 		if spec.Data != "" {

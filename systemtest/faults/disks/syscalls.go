@@ -32,6 +32,12 @@ func SlowSyncs(t testing.TB, pid int, by time.Duration) (stop func()) {
 	return inject(t, pid, fmt.Sprintf("delay_enter=%d", by.Microseconds()))
 }
 
+// HangSyncs keeps every sync of a process from returning until stop is called.
+func HangSyncs(t testing.TB, pid int) (stop func()) {
+	t.Helper()
+	return SlowSyncs(t, pid, 30*time.Minute)
+}
+
 // inject attaches strace to a process, and waits until it is attached.
 func inject(t testing.TB, pid int, what string) (stop func()) {
 	t.Helper()

@@ -3,8 +3,8 @@
 // Proxies need no privileges. Every row of the node table points at proxies in this process, and the servers listen
 // behind them. A proxy learns from the first frame of a connection which server opened it.
 //
-// Namespaces need root. Each server has its own network namespace with nftables, and a bridge joins them. To delay
-// packets, a switch in this process replaces the bridge and holds frames back: many kernels lack netem. Unlike a delay
+// Namespaces need root. Each server has its own network namespace with nftables, and a bridge joins them. For delay,
+// jitter and bandwidth, a switch in this process replaces the bridge and holds frames back: many kernels lack netem. Unlike a delay
 // in a proxy, this also affects TCP's retransmissions and windows.
 //
 // All names contain the number of the process that created them. The end of a test removes its network, and the next

@@ -37,6 +37,7 @@ type Namespaces struct {
 	subnet string // the first three numbers of its addresses
 	cuts   []Cut
 	loss   int
+	delays [membersMax]time.Duration
 	frames *frameSwitch // nil with a bridge
 }
 
@@ -65,7 +66,7 @@ var missing = sync.OnceValue(func() string {
 	return ""
 })
 
-// NewNamespaces creates a network for n servers. If late is set, it can delay packets.
+// NewNamespaces creates a network for n servers. If late is set, it can delay packets, and has Shape.
 func NewNamespaces(t testing.TB, n int, late bool) *Namespaces {
 	t.Helper()
 	sweep()
@@ -178,7 +179,10 @@ func (s *Namespaces) Lose(percent int) {
 }
 
 // Delay delays everything that a server sends to other servers or receives from them. The network must be late.
-func (s *Namespaces) Delay(id int, d time.Duration) { s.frames.delay[id].Store(int64(d)) }
+func (s *Namespaces) Delay(id int, d time.Duration) {
+	s.delays[id] = d
+	s.Shape(func(from, to int) Link { return Link{Delay: s.delays[from] + s.delays[to]} })
+}
 
 func (s *Namespaces) apply() {
 	s.t.Helper()

@@ -4,6 +4,7 @@ package network
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -19,9 +20,9 @@ const (
 	membersMax  = 33
 )
 
-// frameSwitch connects TAP devices, and delays frames. It keeps the order of frames between two members.
+// frameSwitch connects TAP devices, and delays or drops frames as their links say. It keeps the order of frames between two members.
 type frameSwitch struct {
-	delay   [membersMax]atomic.Int64 // for frames from and to a server
+	links   [membersMax][membersMax]atomic.Pointer[Link] // by sender and receiver; nil for a perfect one
 	mu      sync.Mutex
 	members [membersMax]*tapMember
 	wg      sync.WaitGroup
@@ -82,6 +83,7 @@ func (f *frameSwitch) join(id int, device *os.File) {
 // plus one.
 func (f *frameSwitch) read(id int, m *tapMember) {
 	var queues [membersMax]chan lateFrame
+	var wires [membersMax]wire
 	for {
 		b := make([]byte, frameBytesMax)
 		n, err := m.device.Read(b)
@@ -100,15 +102,19 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 		}
 		if queues[to] == nil {
 			q := make(chan lateFrame, queueFrames)
-			queues[to] = q
+			queues[to], wires[to].random = q, rand.New(rand.NewPCG(uint64(id), uint64(to)))
 			f.wg.Go(func() { f.write(target, q) })
 		}
-		late := time.Duration(0)
-		if id != Clients && to != Clients {
-			late = time.Duration(f.delay[id].Load() + f.delay[to].Load())
+		var link Link
+		if l := f.links[id][to].Load(); l != nil {
+			link = *l
+		}
+		due, arrives := wires[to].carry(link, time.Now(), n)
+		if !arrives {
+			continue
 		}
 		select {
-		case queues[to] <- lateFrame{time.Now().Add(late), b[:n]}:
+		case queues[to] <- lateFrame{due, b[:n]}:
 		default:
 		}
 	}

@@ -17,7 +17,7 @@ type WebClient struct {
 }
 
 // AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs and
-// returns an auth.Refusal. A confined request counts only at the addresses of client ports and on loopback.
+// returns an auth.RefusalError. A confined request counts only at the addresses of client ports and on loopback.
 func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
 	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
 	w.from.Program = nil // its session is shared by all requests from an address

@@ -23,26 +23,26 @@ const (
 	Manage              // what only operators may do
 )
 
-// Refusal says why a client is not admitted. There are only the following ones, so that each can be logged.
-type Refusal struct {
+// RefusalError says why a client is not admitted. There are only the following ones, so that each can be logged.
+type RefusalError struct {
 	Cause   string
 	Setting string // that decides it
 }
 
-func (r *Refusal) Error() string { return r.Cause }
+func (r *RefusalError) Error() string { return r.Cause }
 
 // The refusals.
 var (
-	ErrNoPort = &Refusal{"no client port listens on this address, so the web page does not show the tree here; " +
+	ErrNoPort = &RefusalError{"no client port listens on this address, so the web page does not show the tree here; " +
 		"open it on the server's machine, or start the server with --admin", "clientPortAddress"}
-	ErrPlain         = &Refusal{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
-	ErrNoCertificate = &Refusal{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
-	ErrNoLogin       = &Refusal{"this server serves only clients that have logged in", "enforce_auth"}
-	ErrRouted        = &Refusal{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
-	ErrAddress       = &Refusal{"the client's address is not in operators", "operators"}
-	ErrOtherUser     = &Refusal{"on the server's machine, only root and the server's own user may do that", "operators"}
-	ErrForwarder     = &Refusal{"the connection may come from a forwarder; connect directly, with zabkeeper 0.4.0 or later", "operator_proof"}
-	ErrNotOwner      = &Refusal{"only the super user and operators may do that, or a login that the root znode's access list names " +
+	ErrPlain         = &RefusalError{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
+	ErrNoCertificate = &RefusalError{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
+	ErrNoLogin       = &RefusalError{"this server serves only clients that have logged in", "enforce_auth"}
+	ErrRouted        = &RefusalError{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
+	ErrAddress       = &RefusalError{"the client's address is not in operators", "operators"}
+	ErrOtherUser     = &RefusalError{"on the server's machine, only root and the server's own user may do that", "operators"}
+	ErrForwarder     = &RefusalError{"the connection may come from a forwarder; connect directly, with zabkeeper 0.4.0 or later", "operator_proof"}
+	ErrNotOwner      = &RefusalError{"only the super user and operators may do that, or a login that the root znode's access list names " +
 		"and that no other access list keeps out", "super_digest"}
 )
 
@@ -53,7 +53,7 @@ type Port struct {
 }
 
 // Admit returns why a client with these identities may not do something, or nil if it may.
-func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *Refusal {
+func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError {
 	if c.Internal {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *Refusal {
 }
 
 // meetsPorts checks that a client port would have accepted a connection to an HTTP port.
-func (c *Connection) meetsPorts() *Refusal {
+func (c *Connection) meetsPorts() *RefusalError {
 	if !c.HTTP {
 		return nil // the port has checked it
 	}

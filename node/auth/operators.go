@@ -11,7 +11,7 @@ import (
 // machine. Its clients must also run as root or as the server's user, and vouch for their connection.
 type Operators []netip.Prefix
 
-func (o Operators) refuse(c *Connection) *Refusal {
+func (o Operators) refuse(c *Connection) *RefusalError {
 	a, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
 		return ErrRouted

@@ -12,12 +12,12 @@ import (
 func (s *Service) gate() auth.Gate { return auth.Gate{Logins: s.opt.Auth, Operators: s.opt.Operators} }
 
 // Admit asks the gate about a client without a login, and logs a refusal.
-func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.Refusal {
+func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
 	return s.logRefusal(s.gate().Admit(need, from, nil), remote)
 }
 
 // logRefusal logs and returns r, which may be nil.
-func (s *Service) logRefusal(r *auth.Refusal, remote string) *auth.Refusal {
+func (s *Service) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalError {
 	if r != nil {
 		s.refused("a client was refused: "+r.Cause, refusal{client: remote, setting: r.Setting})
 	}
@@ -28,7 +28,7 @@ func (s *Service) logRefusal(r *auth.Refusal, remote string) *auth.Refusal {
 func (c *Conn) may(need auth.Need) bool { return c.s.gate().Admit(need, &c.from, c.idList) == nil }
 
 // demand is may for a request that fails otherwise. It logs and returns the refusal. mu is held.
-func (c *Conn) demand(need auth.Need) *auth.Refusal {
+func (c *Conn) demand(need auth.Need) *auth.RefusalError {
 	return c.s.logRefusal(c.s.gate().Admit(need, &c.from, c.idList), c.remote)
 }
 

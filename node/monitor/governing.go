@@ -56,7 +56,7 @@ func (m *Monitor) authorize(c *governingCommand, from *auth.Connection, r *http.
 		return nil
 	case scheme == "":
 		return &commandError{http.StatusUnauthorized, "Auth info is missing for the command"}
-	case !errors.As(err, new(*auth.Refusal)):
+	case !errors.As(err, new(*auth.RefusalError)):
 		return &commandError{http.StatusUnauthorized, "Not authenticated"}
 	}
 	return &commandError{http.StatusForbidden, "Not authorized: " + err.Error()}

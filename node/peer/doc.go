@@ -48,5 +48,5 @@
 //
 // No call of a Transport blocks. A link is closed if its queue exceeds 64 MiB. A full election
 // queue drops its oldest heartbeat. A snapshot is at most 2 MiB ahead of the receiver's disk.
-// Dials to different peers never wait for each other, and resolve names every time.
+// Dials to different peers never wait for each other.
 package peer

@@ -166,7 +166,7 @@ func refuse(w http.ResponseWriter, err error) {
 			status = known.status
 		}
 	}
-	if errors.As(err, new(*auth.Refusal)) {
+	if errors.As(err, new(*auth.RefusalError)) {
 		status = http.StatusForbidden
 	}
 	text := client.Describe(err)

@@ -127,6 +127,9 @@ func (s *Namespaces) add(id int) {
 	s.run("ip", "-n", ns, "link", "set", "inside", "address", hardware(id), "up")
 	s.run("ip", "-n", ns, "link", "set", "lo", "up")
 	s.run("ip", "-n", ns, "addr", "add", s.host(id)+"/24", "dev", "inside")
+	if s.frames != nil { // so that results do not depend on the machine's default
+		s.run("ip", "-n", ns, "route", "change", s.subnet+".0/24", "dev", "inside", "congctl", "cubic")
+	}
 	for other := 0; other <= s.n; other++ {
 		if other != id {
 			s.run("ip", "-n", ns, "neigh", "replace", s.host(other), "lladdr", hardware(other), "nud", "permanent",

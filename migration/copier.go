@@ -37,6 +37,7 @@ type Copier struct {
 	inFlight chan error
 
 	sessions, nodes, applied atomic.Int64
+	own                      atomic.Int64 // the session of client
 }
 
 // NewCopier returns a Copier for the cluster that dial connects to. ctx ends its requests.
@@ -79,6 +80,7 @@ func (c *Copier) do(req *wire.MirrorRequest) (res wire.MirrorResponse, err error
 			if c.client, err = c.dial(c.ctx); err != nil {
 				return res, err
 			}
+			c.own.Store(c.client.SessionID())
 		}
 		res, err = c.client.Mirror(c.ctx, req)
 		switch {
@@ -259,6 +261,15 @@ func (c *Copier) Flush() error {
 
 // Session implements zookeeper.Receiver.
 func (c *Copier) Session(s *wire.MirrorSession) error {
+	if int64(s.ID) == c.own.Load() { // ids are zxids, and a new cluster repeats those of the lost one
+		if err := c.Flush(); err != nil {
+			return err
+		}
+		c.disconnect()
+		if _, err := c.Status(); err != nil { // with a higher id
+			return err
+		}
+	}
 	c.sessions.Add(1)
 	return c.add(wire.MirrorSessions, s.Append)
 }

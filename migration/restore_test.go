@@ -57,6 +57,31 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 	}
 }
 
+// TestRestoreKeepsASessionWithTheIDOfItsOwn: the end of the command must not end that session.
+func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
+	ctx, servers := t.Context(), []string{embedded.Start(t)}
+	dial := func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: servers, ReadOnly: true})
+	}
+	c := NewCopier(ctx, dial)
+	err := c.Restore(&Restoration{Fill: func(to zookeeper.Receiver) error {
+		id := uint64(c.client.SessionID())
+		return errors.Join(to.Session(&wire.MirrorSession{ID: id, TimeoutMs: 600_000}),
+			to.Node(&wire.MirrorNode{Path: []byte("/lock"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Kind: wire.NodeEphemeral, Owner: id}))
+	}})
+	if c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	k, err := dial(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close(ctx)
+	if _, found, err := k.Exists(ctx, "/lock"); !found {
+		t.Errorf("the session has lost its znode: %v", err)
+	}
+}
+
 func TestFloorOfARestore(t *testing.T) {
 	at := time.Now()
 	r, before := Restoration{Zxid: int64(zxid.New(5, 9)), At: at}, zxid.New(1000, 0)

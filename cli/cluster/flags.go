@@ -101,13 +101,19 @@ func (f *Flags) Encrypted() bool { return f.encrypted }
 // AddTo adds all flags to c.
 func (f *Flags) AddTo(c *cobra.Command) {
 	f.AddNames(c)
+	c.Flags().BoolVar(&f.tls, "tls", false, "encrypt; --ca and --cert imply it")
+	annotate(c.Flags(), "tls")
+	f.AddCertificates(c)
+}
+
+// AddCertificates adds the flags that name certificates to c.
+func (f *Flags) AddCertificates(c *cobra.Command) {
 	s := c.Flags()
-	s.BoolVar(&f.tls, "tls", false, "encrypt; --ca and --cert imply it")
 	s.StringVar(&f.ca, "ca", "",
 		"certificate authorities to trust: a PEM, PKCS12 or JKS file (default $ZABKEEPER_CA, or the system's)")
 	s.StringVar(&f.cert, "cert", "", "certificate to log in with, and its key (default $ZABKEEPER_CERT)")
 	s.StringVar(&f.key, "key", "", "key in PEM, if it is not in --cert (default $ZABKEEPER_KEY)")
-	annotate(s, "tls", "ca", "cert", "key")
+	annotate(s, "ca", "cert", "key")
 }
 
 func annotate(s *pflag.FlagSet, names ...string) {

@@ -36,7 +36,7 @@ const (
 
 func newBackupCreateCommand(env *cluster.Environment) *cobra.Command {
 	m := backupMaker{env: env}
-	continuous := false
+	continuous, zooCfg, settings := false, "", ""
 	c := &cobra.Command{
 		Use:   "create FOLDER [HOST:PORT[,HOST:PORT...]]",
 		Short: "Add a backup to a folder, once, on a schedule or continuously",
@@ -67,6 +67,11 @@ other machine can follow it. For a server that does not run, name its data direc
 			if m.source, err = cluster.WholeCluster(env, args[1:]); err != nil {
 				return err
 			}
+			if zooCfg != "" || settings != "" {
+				if err := m.join.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
+					return console.Failed(err)
+				}
+			}
 			if m.folder, err = backup.Open(args[0], sayBackup(env)); err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
@@ -82,12 +87,16 @@ other machine can follow it. For a server that does not run, name its data direc
 	}
 	c.Flags().StringVar(&m.data, "data", "", "take it from this data directory, and not from a cluster")
 	c.Flags().StringVar(&m.join.TLS, "tls", "", "the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, for a cluster whose servers encrypt")
+	c.Flags().StringVar(&zooCfg, "zoocfg", "", "encrypt with the key stores in the zoo.cfg of this machine's server")
+	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in the TOML settings of this machine's server")
+	c.MarkFlagsMutuallyExclusive("tls", "zoocfg", "config")
 	c.Flags().StringVar(&m.join.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
 	c.Flags().DurationVar(&m.every, "every", 0, "keep running, and add a backup this often (default with --continuous: 24h)")
 	c.Flags().IntVar(&m.keep, "keep", 0, "delete all but this many of the newest backups (default: keep all)")
 	c.Flags().BoolVar(&continuous, "continuous", false, "keep running, and also archive every transaction")
 	c.MarkFlagsMutuallyExclusive("continuous", "data")
 	env.Cluster.AddNames(c)
+	env.Cluster.AddCertificates(c)
 	return c
 }
 

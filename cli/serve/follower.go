@@ -33,7 +33,7 @@ func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *clust
 	if err != nil {
 		return nil, err
 	}
-	f.token = v.token
+	f.token, f.id = v.token, newHelperNumber()
 	n, o, err := f.openFollower(ctx, env)
 	if err != nil {
 		v.end()
@@ -59,6 +59,9 @@ func (f Flags) openFollower(ctx context.Context, env *cluster.Environment) (*nod
 	c, t, _, err := settings(ctx, f)
 	if err != nil {
 		return nil, nil, err
+	}
+	if f.serverTLS != nil {
+		c.ServerTLS = *f.serverTLS
 	}
 	log := zerolog.New(zerolog.ConsoleWriter{Out: env.Stderr, NoColor: true}).Level(zerolog.ErrorLevel)
 	t.Row(c.ID).ClientPort = 0 // the others must not send clients here

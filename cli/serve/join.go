@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -182,7 +183,9 @@ func freeNumber(ctx context.Context, self *cluster.ServerSelf) uint32 {
 		}
 	}
 	for _, f := range self.Followers {
-		highest = max(highest, f.Number)
+		if f.Number < replica.HelperNumbers {
+			highest = max(highest, f.Number)
+		}
 	}
 	return highest + 1
 }
@@ -204,6 +207,8 @@ func (f Flags) place(address string, servers []wire.EnsembleServer, self *cluste
 	ports := f.ports
 	if len(ports) == 0 {
 		ports = []int{0, 0, 0}
+	}
+	if len(f.ports) == 0 && (!f.helper || !besideMember(servers)) { // firewalls know the usual ports
 		for _, s := range servers {
 			if s.Number == self.Number {
 				ports = []int{int(s.ElectionPort), int(s.QuorumPort), int(s.ClientPort)}

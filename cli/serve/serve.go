@@ -30,8 +30,9 @@ type Flags struct {
 	TLS    string
 	// token and tokenFile say that this server may join.
 	token, tokenFile string
-	memory           bool // --ephemeral
-	helper           bool // the server is a part of a command, and serves no clients
+	memory           bool              // --ephemeral
+	helper           bool              // the server is a part of a command, and serves no clients
+	serverTLS        *config.ServerTLS // of a helper; see UseKeysOf
 	oneByOne         bool
 	container        *config.Container
 }

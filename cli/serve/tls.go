@@ -32,6 +32,9 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) error {
 	}
 	useDirectory(c, t, f.TLS, f.Join != "")
 	if _, err := os.Stat(c.TLS.Certificate); errors.Is(err, fs.ErrNotExist) {
+		if f.helper {
+			return fmt.Errorf("%s has no server's certificate for %s: run this on a server's machine, or run 'zabkeeper cert' with a node table that has this machine", f.TLS, t.Row(c.ID).Host)
+		}
 		return fmt.Errorf("%s does not exist: run 'zabkeeper cert' where the authority is, with a node table that has this server, and copy the file",
 			c.TLS.Certificate)
 	}

@@ -69,7 +69,9 @@ func admit(ctx context.Context, to *cluster.Cluster, token replica.Token) (*clie
 	}
 	ctx, cancel := context.WithTimeout(ctx, inviteTime)
 	defer cancel()
-	if err := createInvitation(ctx, k, token.Invitation(), client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	// No number is reserved, because a visitor takes none of the members'.
+	_, err = k.Create(ctx, token.Invitation(), nil, client.CreateOptions{Mode: client.ModeEphemeral, ACL: append(client.ReadACL(), replica.ServersOnly())})
+	if err != nil { // also if an earlier session still has it: it would end with that one
 		cluster.Close(k)
 		return nil, err
 	}

@@ -34,6 +34,9 @@ type Greeter struct {
 	moved     map[zxid.ServerID]string // addresses that only those tables have
 }
 
+// HelperNumbers is the first number of followers that are a part of a command, such as a backup. It is far from those of members.
+const HelperNumbers = 2_000_000_000
+
 // guestsMax limits the servers that follow without being members.
 const guestsMax = 64
 
@@ -166,6 +169,8 @@ func (g *Greeter) checkCluster(in *Introduction) error {
 	case in.Dialled || g.Joins || len(g.inForce) > 0:
 		g.kin = in.Cluster
 		return nil
+	case in.Server >= HelperNumbers:
+		return fmt.Errorf("a command such as 'backup create' still follows cluster %x, which had this address", in.Cluster)
 	case len(g.Table) == 1:
 		return &MisconfiguredError{fmt.Errorf("server %d of cluster %x lists this server as a member, but its data directory is empty: "+
 			"start it with --join to take a new copy from the cluster, or give a new cluster another address",

@@ -60,6 +60,7 @@ func TestGreet(t *testing.T) {
 		{"the others' cluster", blank, Introduction{Server: 2, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"the rest of it", blank, Introduction{Server: 3, Cluster: ours}, "", Verdict{}},
 		{"a later member of it", blank, Introduction{Server: 4, Row: row, Cluster: ours}, "", Verdict{NewGuest: true}},
+		{"the backup of a lost cluster", lone, Introduction{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
 		{"a cluster to join", joining, Introduction{Server: 3, Cluster: ours}, "", Verdict{}},
 	} {
 		v, err := c.g.Greet(&c.in)

@@ -33,6 +33,11 @@ func TestBackupArguments(t *testing.T) {
 		"restore localhost:2181 backups":           "is a server; name a backup first",
 		"restore zk1 2026-01-31T04-00-00Z":         "is a folder, not a server",
 		"restore --at yesterday backups localhost": `"yesterday" is not a time`,
+		"restore --replace --path= backups":        "is not the path of a znode",
+		"restore --path app backups":               "is not the path of a znode",
+		"restore --path /app --at= backups":        "--at is empty",
+		"restore --path /app --sessions backups":   "cannot be combined with --path",
+		"list --max-age 0 backups":                 "--max-age must be positive",
 		"zookeeper backups":                        "name a directory",
 	} {
 		code, _, errors := run("", append([]string{"backup"}, strings.Fields(line)...)...)

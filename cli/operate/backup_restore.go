@@ -12,13 +12,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 type restorer struct {
 	env               *cluster.Environment
 	target            *cluster.Cluster
-	at                string
+	at, path          string
+	dry               bool
 	sessions, replace bool
 	above             int64
 	wait              time.Duration
@@ -39,16 +41,21 @@ Times in the names of backups and in messages are in UTC.
 
 Clients are not served while this runs. Their sessions end, and their ephemeral znodes
 with them. The cluster goes on with much higher zxids, so fencing tokens only rise. If its
-log still says that clients have seen a later zxid, restore again with --above.`,
+log still says that clients have seen a later zxid, restore again with --above.
+
+With --path, only that subtree becomes what it was, while the cluster serves: znodes are
+created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
+what it would do with --dry-run.`,
 		Example: `  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181
-  zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181`,
+  zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181
+  zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
 		Args: expect(backupArgument, serversArgument),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if r.target, err = cluster.WholeCluster(env, args[1:]); err != nil {
 				return err
 			}
-			if r.wait < 0 || r.above < 0 {
-				return errors.New("--wait and --above cannot be negative")
+			if err := r.checkFlags(c.Flags().Changed); err != nil {
+				return err
 			}
 			until, err := parseTime(r.at, time.Now())
 			if err != nil {
@@ -61,11 +68,16 @@ log still says that clients have seen a later zxid, restore again with --above.`
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
+			if r.path != "" {
+				return console.Failed(r.part(c.Context(), state))
+			}
 			return console.Failed(r.whole(c.Context(), state))
 		},
 	}
 	f := c.Flags()
 	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
+	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
+	f.BoolVar(&r.dry, "dry-run", false, "print what would be done, but do nothing")
 	f.BoolVar(&r.sessions, "sessions", false, "keep the backup's sessions and ephemeral znodes; only safe if clients have done nothing since")
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
 	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
@@ -74,12 +86,29 @@ log still says that clients have seen a later zxid, restore again with --above.`
 	return c
 }
 
+// checkFlags also refuses empty values, which come from unset variables: the command would do much more than was meant.
+func (r *restorer) checkFlags(given func(name string) bool) error {
+	switch {
+	case r.wait < 0 || r.above < 0:
+		return errors.New("--wait and --above cannot be negative")
+	case given("at") && r.at == "":
+		return errors.New("--at is empty; name a time, or omit it for the newest state")
+	case !given("path"):
+		return nil
+	case wire.CheckPath(r.path) != wire.OK:
+		return fmt.Errorf("--path %q is not the path of a znode, such as /app", r.path)
+	case r.sessions || given("above") || given("wait"):
+		return errors.New("--sessions, --above and --wait are for whole clusters, and cannot be combined with --path")
+	}
+	return nil
+}
+
 // whole replaces the cluster's tree.
 func (r *restorer) whole(ctx context.Context, state backup.Loaded) error {
 	to := migration.NewCopier(ctx, cluster.DialOperator(r.target))
 	to.Replace = r.replace
 	defer to.Close()
-	how := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: r.above, Wait: r.wait, Say: sayBackup(r.env)}
+	how := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: max(r.above, int64(state.Highest)), Wait: r.wait, Say: sayBackup(r.env)}
 	how.Fill = func(into zookeeper.Receiver) error {
 		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(to.Progress().Counts()) })()
 		return backup.Fill(state.Tree, r.sessions, into)
@@ -87,11 +116,22 @@ func (r *restorer) whole(ctx context.Context, state backup.Loaded) error {
 	if !r.sessions {
 		how.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
 	}
-	err := to.Restore(&how)
+	var status wire.MirrorResponse
+	var err error
+	if r.dry {
+		status, err = to.CheckEmpty()
+	} else {
+		err = to.Restore(&how)
+	}
 	if errors.Is(err, migration.ErrInUse) {
 		return errors.New("the cluster is not empty; --replace deletes what it has")
 	}
 	if err != nil {
+		return err
+	}
+	if r.dry {
+		_, err = fmt.Fprintf(r.env.Stdout, "would end the cluster's sessions, and replace its %s by the state as of %s, which has %d\n",
+			console.Plural(int(status.Nodes), "node"), backup.FormatTime(state.At), state.Tree.NodeCount())
 		return err
 	}
 	if r.sessions {

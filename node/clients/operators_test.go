@@ -58,3 +58,17 @@ func TestLocalSessionsBeganHere(t *testing.T) {
 		t.Error("a session of this cluster counts as one of the original")
 	}
 }
+
+// TestOnlyOperatorsBecomeSuper: the scheme has no credentials.
+func TestOnlyOperatorsBecomeSuper(t *testing.T) {
+	v := newServer(t)
+	p := v.dial()
+	p.in = wire.EndFrame((&wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, Operator: true}).Append(wire.BeginFrame(p.in)), 0)
+	v.settle()
+	p.welcome()
+	p.write(wire.XidAuth, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte(wire.SchemeOperator)}).Append(nil))
+	v.settle()
+	if got := strings.Join(p.replies(), " "); got != "-4:-115" {
+		t.Errorf("a client that is no operator got %s", got)
+	}
+}

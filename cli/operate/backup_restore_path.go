@@ -1,0 +1,54 @@
+package operate
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// part restores one subtree while the cluster serves.
+func (r *restorer) part(ctx context.Context, state backup.Loaded) error {
+	asOf := backup.FormatTime(state.At)
+	saved, err := subtree.Save(state.Tree.MirrorNodes, r.path)
+	if err != nil {
+		return fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", asOf, err)
+	}
+	k, err := cluster.DialOperator(r.target)(ctx)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close(k)
+	if err := k.AddAuth(ctx, wire.SchemeOperator, nil); errors.Is(err, client.ErrAuthFailed) {
+		return fmt.Errorf("--path needs servers of version 0.4.0 or later: %w", err)
+	} else if err != nil {
+		return err
+	}
+	out, count := bufio.NewWriter(r.env.Stdout), map[subtree.Action]int{}
+	err = saved.Restore(ctx, k, r.dry, func(a subtree.Action, path string) {
+		if count[a]++; a == subtree.CounterLow {
+			sayBackup(r.env)(fmt.Sprintf("warning: the counter of %s was too high to restore; its next sequential children get numbers that were used before",
+				printable.Line(path)))
+		} else if r.dry || a != subtree.Created { // the usual case is only counted
+			_, _ = fmt.Fprintln(out, a, printable.Line(path))
+		}
+	})
+	summary := "%s as of %s: %d created, %d set, %s set, %d deleted, %d in use and kept\n"
+	if r.dry {
+		summary = "%s as of %s: would create %d, set %d, set %s, delete %d, and keep %d that are in use\n"
+	}
+	_, _ = fmt.Fprintf(out, summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
+		count[subtree.Deleted], count[subtree.Kept])
+	if err != nil && !r.dry {
+		err = fmt.Errorf("%s is not fully restored; run this again to do the rest: %w", r.path, err)
+	}
+	return errors.Join(err, out.Flush())
+}

@@ -1,0 +1,157 @@
+package operating
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// background runs the program until the test ends.
+func background(t *testing.T, args ...string) (log func() string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "log")
+	p, err := process.Start(exec.Command(processes.Binary, args...), file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log = func() string {
+		all, _ := os.ReadFile(file) // it may not exist yet
+		return string(all)
+	}
+	t.Cleanup(func() {
+		if p.Kill(); t.Failed() {
+			t.Logf("%s:\n%s", args[0], p.LogTail())
+		}
+	})
+	return log
+}
+
+// TestBackupTakesNoMembersPlace: a server that is down gets its ports back, and the next one its number.
+func TestBackupTakesNoMembersPlace(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3)
+	s.Servers[0].Kill()
+	s.AwaitLeader()
+	log := background(t, "backup", "create", "--continuous", s.backups, strings.Join(s.Addresses(), ","))
+	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(log(), "up to") })
+	s.StartAll()
+	log = background(t, "serve", "--join", s.Addresses()[1], "--data", filepath.Join(s.dir, "joined"))
+	processes.Eventually(t, "the new server serves", func() bool { return strings.Contains(log(), "serving clients") })
+	if !strings.Contains(log(), `"id":4,`) {
+		t.Error("the new server is not number 4")
+	}
+}
+
+// TestBackupWithKeyStores: the servers of a zoo.cfg accept only TLS, with certificates.
+func TestBackupWithKeyStores(t *testing.T) {
+	t.Parallel()
+	dir, ports := t.TempDir(), processes.FreePorts(t, 9)
+	write := func(name, text string) string {
+		processes.Must(t, "mkdir", "-p", filepath.Dir(filepath.Join(dir, name)))
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return filepath.Join(dir, name)
+	}
+	processes.Must(t, processes.Binary, "cert", "--nodes", write("nodes", "1 127.0.0.1 3888 2888 2181\n"), "--dir", dir+"/tls")
+	processes.Must(t, processes.NeedProgram(t, "openssl"), "pkcs12", "-export", "-in", dir+"/tls/server-1.pem", "-out", dir+"/own.p12", "-passout", "pass:changeit")
+	text := "tickTime=2000\ninitLimit=10\nsyncLimit=5\nsslQuorum=true\nssl.clientAuth=need\n" +
+		"serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
+	for _, use := range []string{"ssl", "ssl.quorum"} {
+		text += fmt.Sprintf("%[1]s.keyStore.location=%[2]s/own.p12\n%[1]s.keyStore.password=changeit\n%[1]s.trustStore.location=%[2]s/tls/ca.pem\n", use, dir)
+	}
+	for id := 1; id <= 3; id++ {
+		text += fmt.Sprintf("server.%d=127.0.0.1:%d:%d\n", id, ports[2+id], ports[5+id])
+	}
+	for id := 1; id <= 3; id++ {
+		write(fmt.Sprintf("%d/myid", id), fmt.Sprint(id))
+		background(t, "serve", "--zoocfg", write(fmt.Sprintf("%d.cfg", id), fmt.Sprintf("%sdataDir=%s/%d\nsecureClientPort=%d\n", text, dir, id, ports[id-1])))
+	}
+	address, keys := fmt.Sprint("127.0.0.1:", ports[0]), []string{"--ca", dir + "/tls/ca.pem", "--cert", dir + "/tls/client.pem"}
+	processes.Eventually(t, "the cluster serves", func() bool {
+		_, err := processes.Run(append(keys, "--server", address, "ls", "/")...)
+		return err == nil
+	})
+	create := []string{processes.Binary, "backup", "create", "--zoocfg", dir + "/1.cfg", dir + "/backups", address}
+	processes.Must(t, create...)
+	processes.Must(t, append(create, keys...)...)
+}
+
+// TestBackupOutlivesItsCluster: the cluster of a continuous backup is lost, and an empty one answers at its addresses.
+func TestBackupOutlivesItsCluster(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.here("create", "/kept")
+	log := background(t, "backup", "create", "--continuous", "--every", "2s", "--keep", "2", s.backups, s.Addresses()[0])
+	// said waits for a message, and returns the names of the backups.
+	said := func(text string) (names []string) {
+		t.Helper()
+		processes.Within(t, 2*time.Minute, "the backup says "+text, func() bool { return strings.Contains(log(), text) })
+		names, _ = filepath.Glob(s.backups + "/2*")
+		return names
+	}
+	said("up to")
+	s.run("backup", "list", "--max-age", "1h", s.backups)
+	s.lose(s.Servers...)
+	good := said("not current")
+	if out, err := processes.Run("backup", "list", "--max-age", "1s", s.backups); err == nil {
+		t.Errorf("a backup is current without its cluster: %s", out)
+	}
+	s.StartAll()
+	if names := said("another cluster"); !slices.Contains(names, good[len(good)-1]) || strings.Count(s.run("backup", "show", s.backups), "/kept") != 1 {
+		t.Fatalf("the backups were %v, and are %v", good, names)
+	}
+	if out, err := processes.Run("backup", "restore", "--at", now(), s.backups, s.Addresses()[0]); err == nil {
+		t.Errorf("there is a state of the time without a cluster: %s", out)
+	}
+	s.here("backup", "restore", s.backups)
+	s.here("create", "/later")
+	processes.Eventually(t, "the restored cluster has a backup", func() bool {
+		out, _ := processes.Run("backup", "show", s.backups)
+		return strings.Contains(out, "/kept") && strings.Contains(out, "/later")
+	})
+}
+
+// TestPathIsRestoredWhateverItsACLs: the operator does not know the application's password.
+func TestPathIsRestoredWhateverItsACLs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	k := s.Connect(t)
+	if err := k.AddAuth(t.Context(), "digest", []byte("app:secret")); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"/app", "/app/key"} {
+		if _, err := k.Create(t.Context(), path, []byte("good"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := now()
+	if err := k.Delete(t.Context(), "/app/key", client.AnyVersion); err != nil {
+		t.Fatal(err)
+	}
+	restore := []string{"backup", "restore", "--path", "/app", "--at", before, s.Servers[0].Data}
+	for _, flag := range []string{"--dry-run", "--dry-run=false"} {
+		if _, found, err := k.Exists(t.Context(), "/app/key"); found || err != nil {
+			t.Fatalf("before a restore with %s: %v, %v", flag, found, err)
+		}
+		if out := s.here(append(restore, flag)...); !strings.Contains(out, "create 1") && !strings.Contains(out, "1 created") {
+			t.Errorf("%s: %s", flag, out)
+		}
+	}
+	if data, _, err := k.Get(t.Context(), "/app/key"); string(data) != "good" {
+		t.Errorf("the application reads %q, %v", data, err)
+	}
+	if _, _, err := s.Connect(t).Get(t.Context(), "/app/key"); !errors.Is(err, client.ErrNoAuth) {
+		t.Errorf("another client: %v", err)
+	}
+}

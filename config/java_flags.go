@@ -69,23 +69,9 @@ func shownCommand(text string) string {
 	return text
 }
 
-// evaluate returns the options and the first command that was not run, or why the settings are in doubt. Unless unsetIsEmpty,
-// a variable that is not in the environment can have any value.
+// evaluate returns the options and the first command that was not run, or why the settings are in doubt.
 func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *shellscript.Place, doubt *shellscript.Error) {
-	dir, _ := e.lookUp("ZOOCFGDIR")
-	dir, _ = filepath.Abs(cmp.Or(dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
-	var files []string
-	for _, name := range shellFiles {
-		files = append(files, filepath.Join(dir, name))
-	}
-	variable := func(name string) (value string, set, known bool) {
-		if name == "ZOOCFGDIR" {
-			return dir, true, true
-		}
-		value, set = e.lookUp(name)
-		return value, set, slices.Contains(flagVariables(e.zoocfg), name) || unsetIsEmpty && !slices.Contains(startScriptVariables, name)
-	}
-	outcomes, err := shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.script, Stat: os.Stat}, files...)
+	outcomes, err := e.outcomes(unsetIsEmpty)
 	if failed, is := errors.AsType[*shellscript.Error](err); is {
 		return nil, nil, failed
 	}
@@ -105,6 +91,44 @@ func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *
 		}
 	}
 	return all, skipped, nil
+}
+
+// outcomes evaluates the files. Unless unsetIsEmpty, a variable that is not in the environment can have any value.
+func (e *javaEnvironment) outcomes(unsetIsEmpty bool) ([]*shellscript.Outcome, error) {
+	dir, _ := e.lookUp("ZOOCFGDIR")
+	dir, _ = filepath.Abs(cmp.Or(dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
+	var files []string
+	for _, name := range shellFiles {
+		files = append(files, filepath.Join(dir, name))
+	}
+	variable := func(name string) (value string, set, known bool) {
+		if name == "ZOOCFGDIR" {
+			return dir, true, true
+		}
+		value, set = e.lookUp(name)
+		return value, set, slices.Contains(flagVariables(e.zoocfg), name) || unsetIsEmpty && !slices.Contains(startScriptVariables, name)
+	}
+	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.script, Stat: os.Stat}, files...)
+}
+
+// StartScriptVariable returns a variable as ZooKeeper's start script has it after reading the files beside a zoo.cfg, such as
+// zookeeper-env.sh. It returns an error if only running them would show the value.
+func StartScriptVariable(zoocfg, name string) (string, error) {
+	outcomes, err := (&javaEnvironment{zoocfg: zoocfg, read: readFile, lookUp: os.LookupEnv}).outcomes(true)
+	if err != nil {
+		return "", err
+	}
+	value := outcomes[0].Value(name)
+	for _, o := range outcomes {
+		own, cause := o.Unknown(o.Value(name))
+		if cause == nil && own != value {
+			cause = o.PartsFrom(outcomes[0])
+		}
+		if cause != nil {
+			return "", &shellscript.Error{Place: *cause, Why: name + " depends on this line, and this server cannot evaluate it"}
+		}
+	}
+	return value, nil
 }
 
 // script reads a file, and keeps it to find the lines of options.

@@ -84,3 +84,17 @@ func TestUnreadableJavaEnv(t *testing.T) {
 		t.Errorf("got %q", mistakes)
 	}
 }
+
+func TestStartScriptVariable(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("ZOOCFGDIR", dir)
+	if err := os.WriteFile(filepath.Join(dir, "zookeeper-env.sh"), []byte("A=/run\nexport ZOOPIDFILE=$A/pid\nZOO_LOG_DIR=$(pwd)"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if value, err := StartScriptVariable("zoo.cfg", "ZOOPIDFILE"); value != "/run/pid" || err != nil {
+		t.Errorf("got %q, %v", value, err)
+	}
+	if value, err := StartScriptVariable("zoo.cfg", "ZOO_LOG_DIR"); err == nil {
+		t.Errorf("got %q for the output of a command", value)
+	}
+}

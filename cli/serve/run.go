@@ -205,7 +205,7 @@ func (f Flags) accompany(n *node.Node, o *node.Options, c *config.Config, t *con
 	if o.Joining.ID != 0 {
 		go warnOfOtherEncryption(o, n, log)
 	}
-	if c.DynamicFile != "" && len(t.Rows) > 1 {
+	if c.DynamicFile != "" && t.Rows[0].ServerPort != 0 {
 		go updateDynamicFile(n, c, log)
 	}
 	return nil

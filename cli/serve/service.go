@@ -79,11 +79,16 @@ func (r *reloader) reload(ctx context.Context) {
 		}
 	}
 	f := r.flags
-	f.Join = "" // the cluster need not be asked
+	if f.Join != "" { // the cluster need not be asked
+		f.Join, f.id, f.data = "", 0, r.settings.Data
+	}
 	c, _, _, err := settings(ctx, f)
 	if err != nil {
 		r.log.Error().Err(err).Msg("the settings have mistakes and were not reloaded")
 		return
+	}
+	if r.flags.Join != "" {
+		c.ID = r.settings.ID
 	}
 	level, err := zerolog.ParseLevel(c.Log.Level)
 	if err == nil {

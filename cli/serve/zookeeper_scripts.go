@@ -27,7 +27,8 @@ func newServerScriptCommand(env *cluster.Environment) *cobra.Command {
 		Short:  "Run a server with the command line of ZooKeeper's script",
 		Hidden: true,
 		Long: `This is what a link with the name zkServer.sh runs. It understands ZooKeeper's command
-line, and finds the zoo.cfg as ZooKeeper does: in --config, $ZOOCFGDIR or /etc/zookeeper.
+line, and finds the zoo.cfg as ZooKeeper does: in --config, $ZOOCFGDIR, ../conf beside the
+link, or /etc/zookeeper.
 In a container it uses the variables of ZooKeeper's images.`,
 		DisableFlagParsing: true,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -56,7 +57,8 @@ func findZooCfg(dir string, file []string) string {
 	if dir != "" {
 		return filepath.Join(dir, name)
 	}
-	for _, dir := range []string{"conf", "/etc/zookeeper/conf", "/etc/zookeeper"} {
+	link, _ := exec.LookPath(os.Args[0])
+	for _, dir := range []string{"conf", filepath.Join(link, "..", "..", "conf"), "/etc/zookeeper/conf", "/etc/zookeeper"} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			return filepath.Join(dir, name)
 		}
@@ -98,7 +100,23 @@ func (s *serverScript) pidFile() (file, logs string, err error) {
 	if err != nil {
 		return "", "", console.Exit(console.StatusUsage, err)
 	}
-	return cmp.Or(os.Getenv("ZOOPIDFILE"), filepath.Join(c.Data, "zookeeper_server.pid")), cmp.Or(os.Getenv("ZOO_LOG_DIR"), c.Data), nil
+	file = cmp.Or(os.Getenv("ZOOPIDFILE"), filepath.Join(c.Data, "zookeeper_server.pid"))
+	if running(file) == nil { // up to 0.3.0, start did not read the files
+		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
+	}
+	if logs = s.variable("ZOO_LOG_DIR"); logs == "" || writable(logs) != nil {
+		logs = cmp.Or(os.Getenv("ZOO_LOG_DIR"), c.Data)
+	}
+	return file, logs, nil
+}
+
+// variable returns what the environment or zookeeper-env.sh sets, or "".
+func (s *serverScript) variable(name string) string {
+	value, err := config.StartScriptVariable(s.zoocfg, name)
+	if err != nil {
+		_, _ = fmt.Fprintf(s.env.Stderr, "warning: %v; using the default\n", err)
+	}
+	return value
 }
 
 // startTime is how long start waits to see whether the server ends at once.

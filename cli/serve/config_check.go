@@ -115,6 +115,14 @@ func (f Flags) check(ctx context.Context, textOnly bool) (t *config.Table, data 
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "ZooKeeper's data cannot be used: " + err.Error()})
 	}
+	if err == nil && found != nil {
+		wrong, doubtful := afterReplacement(c, found)
+		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
+	}
+	if err == nil && found != nil && len(t.Rows) > 1 {
+		wrong, doubtful := duringReplacement(ctx, c, &o, found)
+		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
+	}
 	if len(mistakes) > 0 {
 		return t, "", append(warnings, more...), mistakes
 	}

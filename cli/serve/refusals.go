@@ -10,8 +10,9 @@ import (
 
 // refusals are the clients that a server could not pass on to a ZooKeeper. Each kind is logged once a minute.
 type refusals struct {
-	count                        atomic.Uint64
-	tooMany, unreachable, hungUp refusal
+	count                          atomic.Uint64
+	tooMany, unreachable, hungUp   refusal
+	notLeader, otherRights, ticket refusal
 }
 
 type refusal struct {
@@ -19,6 +20,8 @@ type refusal struct {
 	log     zerolog.Logger
 	message string
 }
+
+const addClientAddresses = "end every server line with that server's address for clients, as in server.1=HOST:2888:3888;HOST:2181"
 
 func newRefusals(log zerolog.Logger) *refusals {
 	r := &refusals{}
@@ -30,6 +33,11 @@ func newRefusals(log zerolog.Logger) *refusals {
 	r.unreachable = kind(log, "a client was refused, because the ZooKeeper that leads cannot be reached at its address for clients")
 	r.hungUp = kind(log.With().Str("setting", "maxClientCnxns").Logger(), "a client was refused by the ZooKeeper that leads; if it logs too many "+
 		"connections, it counts all clients of this server as one: raise its limit, or let clients connect to it")
+	r.notLeader = kind(log, "a client was refused; "+addClientAddresses)
+	r.otherRights = kind(log, "a client was turned away, so that it connects to a ZooKeeper: the one that leads would give it the rights "+
+		"of this server's address")
+	r.ticket = kind(log, "a client was turned away, so that it connects to a ZooKeeper: its Kerberos ticket is for this server's principal, "+
+		"and the one that leads has another")
 	return r
 }
 

@@ -64,7 +64,7 @@ func (f Flags) replaceZooKeeper(ctx context.Context, c *config.Config, t *config
 		Table:           o.TableHash,
 		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
 		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: c.PurgeInterval}
-	rooms, err := openWaitingRooms(o)
+	rooms, err := openWaitingRooms(c, o)
 	defer func() { rooms.close(o, err == nil) }()
 	if err != nil {
 		return err
@@ -86,9 +86,13 @@ func (f Flags) replaceZooKeeper(ctx context.Context, c *config.Config, t *config
 func (f Flags) replaceMember(ctx context.Context, c *config.Config, t *config.Table, o *node.Options, r *replace.Options, rooms waitingRooms) error {
 	for {
 		e := ensembleOf(o)
+		if c.ServerZero {
+			e.Zero = wire.NumberOfZero
+		}
+		e.Changed = rooms.changed
 		e.Waiting = func(why string) { rooms.say(why); tellSystemd(why) }
 		if f.oneByOne {
-			e.Leader = func(id zxid.ServerID) { rooms.passOn(o, id) }
+			e.Leader = func(id zxid.ServerID) { rooms.passOn(o, id, c.SASL.Principal) }
 		}
 		err := replaceEnsemble(ctx, o, r, e)
 		known, is := errors.AsType[*config.KnownAsError](err)

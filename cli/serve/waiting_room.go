@@ -1,22 +1,28 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -28,7 +34,10 @@ type waitingRoom struct {
 	ended    chan struct{} // no more clients are accepted
 	silent   bool          // clients use TLS here, so the server answers nothing itself
 	words    []string      // that may be answered; "*" for all
+	conf     []string      // the answer to that word
 	self     wire.ServerStatus
+	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
+	rights   addressRights
 	why      atomic.Pointer[string]
 	places   chan struct{}
 	onward   atomic.Pointer[onward] // nil if there is none
@@ -42,9 +51,38 @@ type waitingRoom struct {
 
 // onward is the ZooKeeper that serves clients.
 type onward struct {
-	address string
-	ctx     context.Context //nolint:containedctx // for the clients' connections
-	stop    context.CancelFunc
+	address   string
+	ctx       context.Context //nolint:containedctx // for the clients' connections
+	stop      context.CancelFunc
+	noTickets bool // it cannot decrypt Kerberos tickets for this server
+
+	verified chan struct{} // closed when wrong is final; nil if it is
+	wrong    atomic.Bool   // another server than the leader has the address
+}
+
+// verify asks the server at the address whether it leads: the address is a guess unless the server line has it. Silence proves
+// nothing, because a ZooKeeper does not answer above maxClientCnxns. own is this server's address.
+func (o *onward) verify(own string) {
+	defer close(o.verified)
+	ctx, cancel := context.WithTimeout(o.ctx, waitingBrief)
+	defer cancel()
+	answer, _ := client.FourLetterWord(ctx, o.address, "srvr")
+	mode := client.Line(answer, "Mode: ")
+	o.wrong.Store(o.address == own || mode != "" && mode != "leader")
+}
+
+// serves reports whether clients are passed on.
+func (w *waitingRoom) serves() bool {
+	to := w.onward.Load()
+	return to != nil && !to.wrong.Load()
+}
+
+// waitsFor returns what the server waits for.
+func (w *waitingRoom) waitsFor() string {
+	if to := w.onward.Load(); to != nil && to.wrong.Load() {
+		return "this server has no clients, because " + to.address + " is not the ZooKeeper that leads; " + addClientAddresses
+	}
+	return *w.why.Load()
 }
 
 func newOnward(address string) *onward {
@@ -79,14 +117,10 @@ func openWaitingRoom(address string, w *waitingRoom) (_ *waitingRoom, err error)
 // say sets what the server waits for.
 func (w *waitingRoom) say(why string) { w.why.Store(&why) }
 
-// passOn lets the ZooKeeper at an address serve the clients from now on; "" for none. As when a ZooKeeper loses its leader, the
+// passOnTo lets a ZooKeeper serve the clients from now on; nil for none. As when a ZooKeeper loses its leader, the
 // clients so far are disconnected, and can connect again at once. Then they wait a while for the next one, because many clients
 // pause for up to a second after a refusal.
-func (w *waitingRoom) passOn(address string) {
-	var next *onward
-	if address != "" {
-		next = newOnward(address)
-	}
+func (w *waitingRoom) passOnTo(next *onward) {
 	if before := w.onward.Swap(next); before != nil {
 		before.stop()
 	}
@@ -132,7 +166,7 @@ func (w *waitingRoom) place(c net.Conn) {
 func (w *waitingRoom) close(starts bool) *socket.Listener {
 	w.listener.Interrupt()
 	<-w.ended
-	w.passOn("")
+	w.passOnTo(nil)
 	w.mu.Lock()
 	kept := w.kept
 	w.kept, w.keepUntil = nil, time.Time{}
@@ -192,7 +226,7 @@ func (w *waitingRoom) answer(c net.Conn) bool {
 	switch known := slices.Contains(w.words, "*") || slices.Contains(w.words, string(word)); {
 	case string(word) == "self":
 		self := w.self
-		if self.Why = *w.why.Load(); w.onward.Load() != nil {
+		if self.Why = w.waitsFor(); w.serves() {
 			self.Mode = w.mode()
 		}
 		text, _ := json.Marshal(self) // never fails
@@ -213,28 +247,42 @@ func (w *waitingRoom) mode() string {
 }
 
 func (w *waitingRoom) word(word string) string {
-	passesOn := w.onward.Load() != nil
+	passesOn, tree := w.serves(), cmp.Or(w.tree.Load(), &replace.Summary{})
 	switch {
 	case word == "ruok":
 		return "imok"
+	case word == "envi":
+		return monitor.Environment(w.self.Version)
+	case passesOn && word == "conf":
+		return strings.Join(w.conf, "\n") + "\n"
+	case passesOn && word == "wchs": // the leader has them
+		return "0 connections watching 0 paths\nTotal watches:0\n"
 	case word == "isro" && passesOn:
 		return "rw"
 	case word == "isro":
 		return "null"
 	case passesOn && (word == "srvr" || word == "stat"):
-		return fmt.Sprintf("Zookeeper version: %s\nWaiting: %s\nConnections: %d\nMode: %s\n", w.self.Version, *w.why.Load(), w.clients.Load(), w.mode())
+		return fmt.Sprintf("Zookeeper version: %s\nWaiting: %s\nConnections: %d\nZxid: 0x%x\nMode: %s\nNode count: %d\n",
+			w.self.Version, w.waitsFor(), w.clients.Load(), uint64(tree.Last), w.mode(), tree.Znodes)
 	case passesOn && word == "mntr":
-		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_num_alive_connections\t%d\nzk_connection_rejected\t%d\n",
-			w.self.Version, w.mode(), w.clients.Load(), w.refusals.count.Load())
+		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_num_alive_connections\t%d\nzk_connection_rejected\t%d\nzk_znode_count\t%d\n",
+			w.self.Version, w.mode(), w.clients.Load(), w.refusals.count.Load(), tree.Znodes)
 	}
 	return "This ZooKeeper instance is not currently serving requests\n"
 }
 
 // relay connects a client to the ZooKeeper until one of them hangs up, or another ZooKeeper serves the clients.
-func (w *waitingRoom) relay(client net.Conn, to *onward) {
+func (w *waitingRoom) relay(c net.Conn, to *onward) {
 	defer w.clients.Add(-1)
 	if w.clients.Add(1) > passedOnMax {
-		w.refusals.tooMany.note(client, nil)
+		w.refusals.tooMany.note(c, nil)
+		return
+	}
+	if to.verified != nil {
+		<-to.verified
+	}
+	if to.wrong.Load() {
+		w.refusals.notLeader.note(c, fmt.Errorf("%s is not the ZooKeeper that leads", to.address))
 		return
 	}
 	server, err := names.DialWithin(to.ctx, forwardTime, to.address)
@@ -242,12 +290,10 @@ func (w *waitingRoom) relay(client net.Conn, to *onward) {
 		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()
 	}
-	answered := &answered{Conn: client}
-	if err == nil {
-		socket.Relay(answered, server, func() {})
-	}
-	_ = client.Close()
-	if err == nil && answered.is {
+	answered := &answered{Conn: c}
+	turnedAway := err == nil && !w.guard(answered, server, to)
+	_ = c.Close()
+	if turnedAway || err == nil && answered.is {
 		return
 	}
 	select {
@@ -256,10 +302,32 @@ func (w *waitingRoom) relay(client net.Conn, to *onward) {
 	case <-time.After(noticeWithin):
 	}
 	if err != nil {
-		w.refusals.unreachable.note(client, err)
+		w.refusals.unreachable.note(c, err)
 	} else {
-		w.refusals.hungUp.note(client, nil)
+		w.refusals.hungUp.note(c, nil)
 	}
+}
+
+// guard relays as long as the ZooKeeper treats the client as if it had connected itself. It returns false if that has ended it.
+func (w *waitingRoom) guard(c, server net.Conn, to *onward) bool {
+	var turnedAway atomic.Bool
+	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
+		turnedAway.Store(true)
+		_ = server.Close()
+		w.refusals.otherRights.note(c, fmt.Errorf("an access list has ip:%s", network))
+	}}
+	defer w.rights.remove(r)
+	from := c
+	if to.noTickets && !w.silent {
+		from = &ticketFilter{Conn: c, found: func() {
+			turnedAway.Store(true)
+			w.refusals.ticket.note(c, nil)
+		}}
+	}
+	if w.rights.add(r) {
+		socket.Relay(from, server, func() {})
+	}
+	return !turnedAway.Load()
 }
 
 // answered notes whether a client has got an answer.

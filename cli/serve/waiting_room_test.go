@@ -46,7 +46,7 @@ func TestPassOn(t *testing.T) {
 	}
 	defer w.close(false)
 	address := w.listener.Addr().String()
-	w.passOn(first)
+	w.passOnTo(newOnward(first))
 	k, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestPassOn(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
-	w.passOn(second) // another leader: the clients connect again
+	w.passOnTo(newOnward(second)) // another leader: the clients connect again
 	other, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestPassOn(t *testing.T) {
 	if _, exists, err := other.Exists(t.Context(), "/a"); exists || err != nil {
 		t.Errorf("the first server still serves new clients: %t, %v", exists, err)
 	}
-	w.passOn("")
+	w.passOnTo(nil)
 	ended := make(chan error)
 	go func() {
 		_, _, err := other.Exists(t.Context(), "/a")
@@ -81,7 +81,7 @@ func TestPassOn(t *testing.T) {
 	if got, _ := client.FourLetterWord(t.Context(), address, "srvr"); strings.Contains(got, "Mode") {
 		t.Errorf("without a leader: %q", got)
 	}
-	w.passOn(second)
+	w.passOnTo(newOnward(second))
 	if err := <-ended; err != nil {
 		t.Errorf("a client has not continued with the next leader: %v", err)
 	}
@@ -93,7 +93,7 @@ func TestClientsWaitForServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.passOn("")
+	w.passOnTo(nil)
 	client, err := net.Dial("tcp", w.listener.Addr().String())
 	if err == nil {
 		_, err = client.Write([]byte{0, 0, 0, 45})
@@ -199,7 +199,7 @@ func TestWaitingHTTP(t *testing.T) {
 		t.Errorf("without a leader: %d %s", status, text)
 	}
 	w.refusals.count.Store(7)
-	w.passOn("127.0.0.1:1")
+	w.passOnTo(newOnward("127.0.0.1:1"))
 	for path, want := range map[string]string{"/readyz": "ok", "/livez": "ok", "/healthz": "ok", "/metrics": "\nconnection_rejected_total 7\n"} {
 		if status, text := get(path); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: %d %s", path, status, text)

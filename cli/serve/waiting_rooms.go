@@ -3,7 +3,9 @@ package serve
 import (
 	"net"
 
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -11,37 +13,67 @@ import (
 
 // waitingRooms are those at a server's ports for clients, the usual one and one for TLS.
 type waitingRooms struct {
-	open, encrypted *waitingRoom
-	endHTTP         func()
+	open, encrypted   *waitingRoom
+	endHTTP, endAdmin func()
 }
 
 // openWaitingRooms opens the ports. Even with an error, some may be open.
-func openWaitingRooms(o *node.Options) (r waitingRooms, err error) {
+func openWaitingRooms(c *config.Config, o *node.Options) (r waitingRooms, err error) {
 	refusals := newRefusals(o.Log)
-	r.open, err = openWaitingRoom(o.ClientAddress, &waitingRoom{words: o.FourLetterWords, self: statusOf(o), silent: o.TLS.Required, refusals: refusals})
+	r.open, err = openWaitingRoom(o.ClientAddress, &waitingRoom{words: o.FourLetterWords, conf: o.Conf, self: statusOf(o),
+		silent: o.TLS.Required, refusals: refusals})
 	if err == nil && o.TLS.Config != nil && o.TLS.Address != "" {
 		r.encrypted, err = openWaitingRoom(o.TLS.Address, &waitingRoom{silent: true, refusals: refusals})
 	}
 	if err == nil {
 		r.endHTTP, err = r.open.serveHTTP(o)
 	}
+	if err == nil {
+		r.endAdmin = serveWaitingAdmin(c, o.Log)
+	}
 	return r, err
+}
+
+// changed takes note of ZooKeeper's tree.
+func (r waitingRooms) changed(s replace.Summary) {
+	r.open.tree.Store(&s)
+	r.open.rights.set(s.Networks)
+	if r.encrypted != nil {
+		r.encrypted.rights.set(s.Networks)
+	}
 }
 
 func (r waitingRooms) say(why string) { r.open.say(why) }
 
-// passOn lets another server serve the clients; 0 for none.
-func (r waitingRooms) passOn(o *node.Options, id zxid.ServerID) {
-	plain, encrypted := "", ""
+// passOn lets another server serve the clients; 0 for none. principal is this server's for Kerberos.
+func (r waitingRooms) passOn(o *node.Options, id zxid.ServerID, principal string) {
+	var open, secured *onward
 	for _, m := range o.Members {
-		if m.ID == id {
-			plain, encrypted = clientAddresses(o, m.Row, m.ServerAddress)
+		if m.ID != id {
+			continue
+		}
+		plain, encrypted := clientAddresses(o, m.Row, m.ServerAddress)
+		open = newOnward(plain)
+		if r.encrypted != nil {
+			secured = newOnward(encrypted)
+		}
+		open.noTickets = isOwnPrincipal(principal, rowHost(ownMember(o).Row), rowHost(m.Row))
+		if !r.open.silent {
+			own, _ := clientAddresses(o, ownMember(o).Row, ownMember(o).ServerAddress)
+			open.verified = make(chan struct{})
+			defer func() { go open.verify(own) }() // when this server answers as a follower, because it may ask itself
 		}
 	}
-	r.open.passOn(plain)
+	r.open.passOnTo(open)
 	if r.encrypted != nil {
-		r.encrypted.passOn(encrypted)
+		r.encrypted.passOnTo(secured)
 	}
+}
+
+// rowHost returns the host of a server line.
+func rowHost(row string) string {
+	at, _ := wire.ParseEnsembleServer("server.1=" + row) // it was made from valid settings
+	return at.Host
 }
 
 // clientAddresses returns where clients connect to another server. If its row does not say so, zoo.cfg has the port for
@@ -68,7 +100,9 @@ func (r waitingRooms) close(o *node.Options, starts bool) {
 			o.Opened[w.address] = l
 		}
 	}
-	if r.endHTTP != nil {
-		r.endHTTP()
+	for _, end := range []func(){r.endHTTP, r.endAdmin} {
+		if end != nil {
+			end()
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,7 @@ import (
 // Ensemble describes the ensemble whose place the servers take together.
 type Ensemble struct {
 	Members []zab.Member
+	standin.Numbering
 	// Network has the ports and addresses, the peers, and the server's node table. The rest is set here.
 	Network peer.Options
 	// TableDiffers returns an error if another server has other members in its zoo.cfg. With a replica.MisconfiguredError, that one
@@ -33,6 +35,10 @@ type Ensemble struct {
 	// Waiting is called every second with what the server waits for.
 	Waiting func(string)
 	Tick    time.Duration // the ensemble's tickTime
+	// InitLimit and SyncLimit are how long a leader may be silent, before and after this server is up to date; 0 for the usual ones.
+	InitLimit, SyncLimit time.Duration
+	// Changed, if it is set, is called with each new state of ZooKeeper's tree, before this server acknowledges that.
+	Changed func(Summary)
 	// Leader is called with the ZooKeeper that can serve this server's clients, or 0 if there is none yet. If it is nil, this server
 	// takes no part in an ensemble that continues, and waits for a majority. It then only asks for votes to find out who runs ZooKeeper.
 	Leader func(zxid.ServerID)
@@ -66,9 +72,10 @@ type server struct {
 	began time.Time
 
 	// ZooKeeper's history, with which at most one goroutine works; reading protects it from another one that sends it.
-	reading sync.RWMutex
-	state   *replica.State // has ZooKeeper's tree
-	last    zxid.Zxid
+	reading  sync.RWMutex
+	state    *replica.State // has ZooKeeper's tree
+	last     zxid.Zxid
+	networks []netip.Prefix // see Summary
 	// doubtful says that the files may differ from that, because the last disk work has failed.
 	doubtful bool
 	log      files.Log
@@ -119,7 +126,7 @@ func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
 	if err != nil {
 		return err
 	}
-	so := standin.Options{Self: o.Disk.Server, Members: e.Members, Table: e.Network.TableHash, Settle: settle, Patience: patience}
+	so := standin.Options{Self: o.Disk.Server, Members: e.Members, Numbering: e.Numbering, Table: e.Network.TableHash, Settle: settle, Patience: patience}
 	_, _ = rand.Read(so.Incarnation[:]) // never fails
 	_, _ = rand.Read(so.Cluster[:])
 	s.core = standin.New(so, d)
@@ -205,7 +212,7 @@ func (s *server) read() (d standin.Disk, err error) {
 		}
 		h = &history{state, zxid.Zxid(found.Zxid)}
 	}
-	s.state, s.last = h.state, h.last
+	s.replaceState(h.state, h.last)
 	s.log = files.Log{FS: s.beside(s.logs()), Folder: s.logs()}
 	d.Last, d.Digest = s.last, s.state.Tree.Digest()
 	text, err := s.readEpochFile(currentEpochFile, d.Last.Epoch())

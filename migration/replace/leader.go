@@ -1,6 +1,7 @@
 package replace
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -23,11 +24,16 @@ const (
 	packetsAtOnce  = 500      // that are read
 	backlogMax     = 64 << 20 // bytes of transactions that are not on the disk
 
-	// How long a leader may be silent, before and after this server is up to date: as in most zoo.cfg, and never very short.
+	// How long a leader may be silent, before and after this server is up to date, if zoo.cfg does not say so; and at least.
 	initTicks  = 10
 	syncTicks  = 5
 	silenceMin = 3 * time.Second
 )
+
+// silence returns how long another server may be silent.
+func (e *Ensemble) silence(limit, ticks time.Duration) time.Duration {
+	return max(cmp.Or(limit, ticks*e.Tick), silenceMin)
+}
 
 // followLeader keeps the connection that the core wants.
 func (s *server) followLeader() {
@@ -63,7 +69,7 @@ func (s *server) connect(target standin.Target) *following {
 	f := &following{target: target, packets: make(chan []standin.Packet, packetsWaiting), more: make(chan struct{}, 1)}
 	var ctx context.Context
 	ctx, f.stop = context.WithCancel(s.ctx)
-	l := learner.Learner{Dialer: s.polls.dialer, Timeout: max(initTicks*s.e.Tick, silenceMin)}
+	l := learner.Learner{Dialer: s.polls.dialer, Timeout: s.e.silence(s.e.InitLimit, initTicks)}
 	s.background.Go(func() {
 		for _, place := range s.e.places(target.Server) {
 			if c, err := l.Converse(ctx, place.LeaderAddress); err == nil {
@@ -130,7 +136,7 @@ func (f *following) receive(c *learner.Conversation, s *server) (all []standin.P
 				return nil, err
 			}
 		case standin.UpToDate:
-			c.SetSilence(max(syncTicks*s.e.Tick, silenceMin))
+			c.SetSilence(s.e.silence(s.e.SyncLimit, syncTicks))
 		default:
 		}
 		all = append(all, p)

@@ -87,7 +87,7 @@ func (z *zooKeeper) vote(standIn zxid.ServerID) {
 				break
 			}
 			r := wire.NewReader(vote)
-			v := standin.Vote{State: standin.VoteState(r.Int()), Leader: serverID(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
+			v := standin.Vote{State: standin.VoteState(r.Int()), Leader: standin.Numbering{}.Ours(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
 			if first {
 				z.called <- v
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -27,7 +28,7 @@ func haveChanged(text string) bool {
 
 // checkMembers returns an error if the ensemble has changed its members to others than these: a majority of outdated members could
 // found a cluster beside the ensemble. text is the content of membersPath.
-func checkMembers(text string, members []zab.Member) error {
+func checkMembers(text string, members []zab.Member, n standin.Numbering) error {
 	if !haveChanged(text) {
 		return nil
 	}
@@ -42,7 +43,7 @@ func checkMembers(text string, members []zab.Member) error {
 		voters[m.ID] = m.Voter
 	}
 	for _, s := range now {
-		if voter, is := voters[zxid.ServerID(s.Number)]; !is || voter == s.Observer {
+		if voter, is := voters[n.Ours(int64(s.Number))]; !is || voter == s.Observer {
 			return changed
 		}
 	}
@@ -63,7 +64,7 @@ func (s *server) checkCurrent() error {
 	if s.e.Leader == nil {
 		return nil
 	}
-	return checkMembers(s.current, s.e.Members)
+	return checkMembers(s.current, s.e.Members, s.e.Numbering)
 }
 
 // membersIn returns the members that a transaction sets, or "".

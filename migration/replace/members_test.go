@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -20,7 +21,7 @@ func TestChangedMembers(t *testing.T) {
 		two + "server.4=c:1:2:observer\nversion=100000003":                             true,
 		two + "server.3=c:1:2:observer\nserver.4=c:1:2:participant\nversion=100000003": true,
 	} {
-		err := checkMembers(text, members)
+		err := checkMembers(text, members, standin.Numbering{})
 		if errors.Is(err, errMembers) != wrong || wrong && !strings.Contains(err.Error(), " server.1=a:1:2:participant;0.0.0.0:3, server.2=") {
 			t.Errorf("%s: got %v", text, err)
 		}

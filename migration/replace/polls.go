@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 	"sync"
 	"time"
@@ -35,6 +34,7 @@ type polls struct {
 
 // poll is a connection to one server.
 type poll struct {
+	standin.Numbering
 	conn  net.Conn
 	votes chan standin.Vote // the newest one that was not sent yet
 	ended chan struct{}
@@ -94,7 +94,7 @@ func (p *polls) dialOne(id zxid.ServerID) {
 		defer p.links.post(func(*server) { delete(p.dialling, id) })
 		for _, place := range p.e.places(id) {
 			conn, err := p.introduce(place.ServerAddress)
-			if err == nil && id < p.Disk.Server {
+			if err == nil && p.e.Theirs(id) < p.e.Theirs(p.Disk.Server) {
 				p.exchange(conn, id)
 			} else if err == nil {
 				_, _ = conn.Read(make([]byte, 1)) // it hangs up, and connects itself
@@ -118,7 +118,7 @@ func (p *polls) introduce(address string) (net.Conn, error) {
 	}
 	err = conn.SetDeadline(time.Now().Add(pollTime))
 	if err == nil {
-		_, err = conn.Write(wire.AppendLong(nil, int64(p.Disk.Server)))
+		_, err = conn.Write(wire.AppendLong(nil, p.e.Theirs(p.Disk.Server)))
 	}
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -129,8 +129,9 @@ func (p *polls) introduce(address string) (net.Conn, error) {
 // accept takes the connection that a ZooKeeper has opened.
 func (p *polls) accept(conn net.Conn) {
 	p.background.Go(func() {
-		id, err := readIntroduction(conn)
-		if err == nil && id > p.Disk.Server && len(p.e.places(id)) > 0 {
+		number, err := readIntroduction(conn)
+		id := p.e.Ours(number)
+		if err == nil && p.e.Theirs(id) > p.e.Theirs(p.Disk.Server) && len(p.e.places(id)) > 0 {
 			p.exchange(conn, id)
 			return
 		}
@@ -141,7 +142,7 @@ func (p *polls) accept(conn net.Conn) {
 	})
 }
 
-func readIntroduction(conn net.Conn) (zxid.ServerID, error) {
+func readIntroduction(conn net.Conn) (int64, error) {
 	var number [8]byte
 	_, err := io.ReadFull(conn, number[:])
 	id := int64(binary.BigEndian.Uint64(number[:]))
@@ -153,15 +154,7 @@ func readIntroduction(conn net.Conn) (zxid.ServerID, error) {
 			_, err = io.CopyN(io.Discard, conn, int64(size))
 		}
 	}
-	return serverID(id), err
-}
-
-// serverID returns 0 for numbers that no member has. Observers vote for such a one.
-func serverID(number int64) zxid.ServerID {
-	if number < 0 || number > math.MaxUint32 {
-		return 0
-	}
-	return zxid.ServerID(number)
+	return id, err
 }
 
 // exchange votes with a server until the connection ends.
@@ -172,7 +165,7 @@ func (p *polls) exchange(conn net.Conn, id zxid.ServerID) {
 		return
 	}
 	question := standin.Question(p.Disk.Server)
-	k := &poll{conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
+	k := &poll{Numbering: p.e.Numbering, conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
 	p.links.post(func(s *server) {
 		if before := p.open[id]; before != nil {
 			_ = before.conn.Close()
@@ -240,7 +233,7 @@ func (k *poll) tell(v standin.Vote) {
 func (k *poll) write(v standin.Vote) {
 	for {
 		b := wire.AppendInt(wire.AppendInt(nil, voteBytes+4+int32(len(standInMark))), int32(v.State))
-		for _, n := range []int64{int64(v.Leader), v.Zxid, v.Round, v.Epoch} {
+		for _, n := range []int64{k.Theirs(v.Leader), v.Zxid, v.Round, v.Epoch} {
 			b = wire.AppendLong(b, n)
 		}
 		b = append(wire.AppendInt(b, voteVersion), standInMark...)
@@ -269,6 +262,6 @@ func (k *poll) read() (v standin.Vote, isStandIn bool, err error) {
 		return v, false, err
 	}
 	r := wire.NewReader(b)
-	v = standin.Vote{State: standin.VoteState(r.Int()), Leader: serverID(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
+	v = standin.Vote{State: standin.VoteState(r.Int()), Leader: k.Ours(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
 	return v, bytes.HasSuffix(b, []byte(standInMark)), nil
 }

@@ -18,7 +18,7 @@ func (s *server) reportSituation() {
 	now := s.core.Situation()
 	text := now.Next
 	if now.Leader != 0 {
-		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble, and serves the clients of this server; next: %s", now.Leader, text)
+		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble, and serves the clients of this server; next: %s", s.e.Theirs(now.Leader), text)
 	}
 	if s.e.Leader == nil && len(now.Missing) > 0 {
 		text = fmt.Sprintf("a majority of the servers must run zabkeeper instead of ZooKeeper; missing: %v", now.Missing)

@@ -242,7 +242,7 @@ func TestReadsOnce(t *testing.T) {
 	if err := os.RemoveAll(folder(o.Data)); err != nil {
 		t.Fatal(err)
 	}
-	again := &server{Options: o}
+	again := &server{Options: o, e: &Ensemble{}}
 	if d, err := again.read(); err != nil || d.Last != zxid.Zxid(found.Zxid) || d.Digest == 0 {
 		t.Errorf("it reads ZooKeeper's files again: %+v, %v", d, err)
 	}

@@ -14,8 +14,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -123,5 +125,23 @@ func TestLogsInData(t *testing.T) {
 	}
 	if kept, _ := filepath.Glob(folder(o.Data) + "/snapshot.*"); len(kept) != 3 || err != nil {
 		t.Errorf("kept %v, %v", kept, err)
+	}
+}
+
+// TestNetworksAreAnnounced: the server must stop passing clients on before it acknowledges an access list that concerns them.
+func TestNetworksAreAnnounced(t *testing.T) {
+	s := idle(t)
+	var got Summary
+	s.e.Changed = func(now Summary) { got = now }
+	s.log = files.Log{FS: vfs.OS{}, Folder: t.TempDir()}
+	s.replaceState(newState(tree.New()), 0)
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), Created: 1,
+		ACL: wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "ip", ID: "10.0.0.0/8"}})}
+	entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 1}, []zookeeper.Change{create})
+	if err := s.append([]standin.Transaction{{Zxid: 1, Data: entry}}, 0); err != nil {
+		t.Fatal(err)
+	}
+	if got.Last != 1 || len(got.Networks) != 1 || got.Networks[0].String() != "10.0.0.0/8" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -1,11 +1,14 @@
 package replace
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
@@ -14,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -61,6 +65,7 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 		s.logged.add(t.Data)
 	}
 	l.Tree()
+	s.announce(slices.ContainsFunc(all, func(t standin.Transaction) bool { return bytes.Contains(t.Data, schemeIP) }))
 	if err := s.log.Sync(); err != nil {
 		return err
 	}
@@ -157,4 +162,27 @@ func (s *server) replaceState(state *replica.State, last zxid.Zxid) {
 	s.reading.Lock()
 	defer s.reading.Unlock()
 	s.state, s.last = state, last
+	s.announce(true)
+}
+
+// Summary is what a server's clients and probes need of ZooKeeper's tree.
+type Summary struct {
+	Last   zxid.Zxid
+	Znodes int
+	// Networks has at least all addresses and networks in access lists. It is never changed.
+	Networks []netip.Prefix
+}
+
+// schemeIP is how a transaction spells that scheme.
+var schemeIP = wire.AppendString(nil, "ip")
+
+// announce calls Changed. A tree can have many access lists, so it only visits them if there may be other networks. reading is held.
+func (s *server) announce(otherNetworks bool) {
+	if s.e.Changed == nil {
+		return
+	}
+	if otherNetworks {
+		s.networks = slices.Compact(slices.SortedFunc(s.state.Tree.Networks, netip.Prefix.Compare))
+	}
+	s.e.Changed(Summary{s.last, s.state.Tree.NodeCount(), s.networks})
 }

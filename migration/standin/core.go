@@ -15,6 +15,7 @@ type Options struct {
 	// Members are those of the ensemble, from the node table with the hash Table.
 	Members []zab.Member
 	Table   uint64
+	Numbering
 	// Incarnation is that of the data directory that this server will have in the new cluster.
 	Incarnation zab.Incarnation
 	Cluster     [16]byte // the id of the new cluster, if this server founds it

@@ -112,7 +112,7 @@ func (c *Core) Connected(attempt uint64) {
 	if c.current(attempt) == nil {
 		return
 	}
-	hello := binary.BigEndian.AppendUint64(nil, uint64(c.opt.Self))
+	hello := binary.BigEndian.AppendUint64(nil, uint64(c.opt.Theirs(c.opt.Self)))
 	hello = binary.BigEndian.AppendUint32(hello, protocolVersion)
 	hello = binary.BigEndian.AppendUint64(hello, 0) // the version of the configuration: not newer than the leader's
 	c.send(Packet{FollowerInfo, int64(zxid.New(c.self.Disk.Accepted, 0)), hello})

@@ -91,7 +91,7 @@ func (c *Core) borrow(link uint64, p *Packet) bool {
 		if p.Kind != FollowerInfo || len(p.Data) < 8 {
 			return false
 		}
-		b := &borrower{link: link, id: zxid.ServerID(binary.BigEndian.Uint64(p.Data)), accepted: zxid.Zxid(p.Zxid).Epoch()}
+		b := &borrower{link: link, id: c.opt.Ours(int64(binary.BigEndian.Uint64(p.Data))), accepted: zxid.Zxid(p.Zxid).Epoch()}
 		l.borrowers = append(l.borrowers, b)
 		return b.id != c.opt.Self && c.isVoter(b.id)
 	}

@@ -37,17 +37,17 @@ func (c *Core) Situation() (s Situation) {
 	s.Tolerates = s.Leader != 0 && c.tolerates()
 	switch waits := c.waitsFor(); {
 	case waits != 0:
-		s.Next = fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble", waits)
+		s.Next = fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble", c.opt.Theirs(waits))
 	case s.Leader == 0 && len(s.Missing) > 0:
-		s.Next = fmt.Sprintf("the servers have no leader; start server %d", s.Missing[0])
+		s.Next = fmt.Sprintf("the servers have no leader; start server %d", c.opt.Theirs(s.Missing[0]))
 	case s.Leader == 0:
 		s.Next = "wait: the servers are looking for a leader"
 	case !s.Tolerates && len(s.Missing) > 0:
-		s.Next = fmt.Sprintf("start server %d before you stop another one", s.Missing[0])
+		s.Next = fmt.Sprintf("start server %d before you stop another one", c.opt.Theirs(s.Missing[0]))
 	case next != 0:
-		s.Next = fmt.Sprintf("replace ZooKeeper on server %d", next)
+		s.Next = fmt.Sprintf("replace ZooKeeper on server %d", c.opt.Theirs(next))
 	default:
-		s.Next = fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper", s.Leader)
+		s.Next = fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper", c.opt.Theirs(s.Leader))
 	}
 	return s
 }

@@ -132,7 +132,7 @@ func (c *Core) elect() (best Vote) {
 		if c.peers[v.Leader] != nil || v.Leader == c.opt.Self {
 			continue
 		}
-		if (v.Epoch > own.Epoch || v.Epoch == own.Epoch && v.Zxid >= own.Zxid) && (best.Leader == 0 || v.compare(&best) > 0) {
+		if (v.Epoch > own.Epoch || v.Epoch == own.Epoch && v.Zxid >= own.Zxid) && (best.Leader == 0 || v.compare(&best, c.opt.Numbering) > 0) {
 			best = v.Vote
 		}
 	}
@@ -145,7 +145,7 @@ func (c *Core) elect() (best Vote) {
 	}
 	for _, m := range c.opt.Members {
 		if s := c.peers[m.ID]; s != nil && m.Voter && s.Role == Looking && s.Disk.Founding == nil {
-			if v := c.candidacy(m.ID, s); best.Leader == 0 || v.compare(&best) > 0 {
+			if v := c.candidacy(m.ID, s); best.Leader == 0 || v.compare(&best, c.opt.Numbering) > 0 {
 				best = v
 			}
 		}
@@ -187,6 +187,7 @@ func (c *Core) offerHistory() {
 func looks(_ zxid.ServerID, s *Status) bool { return s != nil && s.Role == Looking }
 
 // compare orders votes as ZooKeeper does, and then by their rounds.
-func (v *Vote) compare(o *Vote) int {
-	return cmp.Or(cmp.Compare(v.Epoch, o.Epoch), cmp.Compare(v.Zxid, o.Zxid), cmp.Compare(v.Leader, o.Leader), cmp.Compare(v.Round, o.Round))
+func (v *Vote) compare(o *Vote, n Numbering) int {
+	return cmp.Or(cmp.Compare(v.Epoch, o.Epoch), cmp.Compare(v.Zxid, o.Zxid), cmp.Compare(n.Theirs(v.Leader), n.Theirs(o.Leader)),
+		cmp.Compare(v.Round, o.Round))
 }

@@ -146,11 +146,11 @@ func (z *zookeeper) hear(from int, v Vote) {
 	case v.Round > z.vote.Round:
 		clear(z.received)
 		z.vote = Vote{Leader: own.Leader, Epoch: own.Epoch, Zxid: own.Zxid, Round: v.Round}
-		if v.compare(&own) > 0 {
+		if v.compare(&own, Numbering{}) > 0 {
 			z.vote = v
 		}
 		z.announce()
-	case v.compare(&z.vote) > 0:
+	case v.compare(&z.vote, Numbering{}) > 0:
 		z.vote = v
 		z.announce()
 	}

@@ -51,7 +51,7 @@ func (m *Monitor) commandMonitor(*http.Request) (o object, _ error) {
 }
 
 func (m *Monitor) commandEnvironment(*http.Request) (o object, _ error) {
-	for line := range strings.Lines(m.wordEnvi()) {
+	for line := range strings.Lines(Environment(m.opt.Version)) {
 		if key, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "="); ok {
 			o = append(o, field{key, value})
 		}

@@ -39,7 +39,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "gtmk":
 		return strconv.FormatInt(m.traceMask.Load(), 10)
 	case "envi":
-		return m.wordEnvi()
+		return Environment(m.opt.Version)
 	case "self":
 		return m.wordSelf()
 	}
@@ -161,14 +161,15 @@ func decimal(v float64) string {
 	return s
 }
 
-func (m *Monitor) wordEnvi() string {
+// Environment returns the answer to the word envi.
+func Environment(version string) string {
 	host, _ := os.Hostname()
 	var b strings.Builder
 	b.WriteString("Environment:\n")
 	home, _ := os.UserHomeDir()
 	dir, _ := os.Getwd()
 	fmt.Fprintf(&b, "zookeeper.version=%s\nhost.name=%s\njava.version=none\ngo.version=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n"+
-		"user.name=%s\nuser.home=%s\nuser.dir=%s\n", m.opt.Version, host, runtime.Version(), runtime.GOOS, runtime.GOARCH,
+		"user.name=%s\nuser.home=%s\nuser.dir=%s\n", version, host, runtime.Version(), runtime.GOOS, runtime.GOARCH,
 		kernel(), audit.UserName(), home, dir)
 	return b.String()
 }

@@ -40,6 +40,7 @@ type series struct {
 	r       *rand.Rand
 	version string // of ZooKeeper
 	servers int
+	first   int  // the lowest number of a server
 	kill    bool // programs with kill -9, also those that are not replaced at the time
 	swaps   int
 }
@@ -52,6 +53,9 @@ func newSeries(seed uint64) *series {
 	if seed/4%2 == 1 {
 		s.servers = 5
 	}
+	if seed/16%2 == 0 {
+		s.first = 1
+	}
 	if seed%3 == 1 {
 		s.swaps = *swaps
 	}
@@ -61,7 +65,7 @@ func newSeries(seed uint64) *series {
 func (s *series) run(t *testing.T) {
 	c := compatibility.Configuration{Jars: jars(t, s.version), Lines: fmt.Sprintf("snapCount=%d\n", *nodes)}
 	for i := range s.servers {
-		c.Numbers = append(c.Numbers, i+1)
+		c.Numbers = append(c.Numbers, i+s.first)
 	}
 	if *machines {
 		network.Need(t)

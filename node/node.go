@@ -62,6 +62,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	nameLockedNodes(n.state.Current().Tree, n.log)
 	if err := n.listen(&rec); err != nil {
 		n.closeFiles()
 		return nil, err

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+)
+
+func TestLockedNodesAreNamed(t *testing.T) {
+	l := tree.NewLoader()
+	for path, list := range map[string]wire.ACLs{"/lost": zookeeper.PlaceholderACL(), "/open": wire.NewACLs(wire.WorldAnyone(wire.PermAll))} {
+		if err := l.Node(&wire.MirrorNode{Path: []byte(path), ACL: list}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var log bytes.Buffer
+	if nameLockedNodes(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {
+		t.Errorf("got %s", &log)
+	}
+}

@@ -110,6 +110,9 @@ type Timing struct {
 	PeerTimeout      time.Duration `toml:"peer_timeout" range:"1ms,1h"`
 	EstablishTimeout time.Duration `toml:"establish_timeout" range:"1ms,1h"`
 	ProgressTimeout  time.Duration `toml:"progress_timeout" range:"1ms,1h"`
+	DiskTimeout      time.Duration `toml:"disk_timeout" range:"1ms,1h"`
+	SyncLimit        time.Duration `toml:"sync_limit" range:"1ms,1h"`
+	InitLimit        time.Duration `toml:"init_limit" range:"1ms,1h"`
 }
 
 // Defaults that other packages use.

@@ -16,6 +16,7 @@ import (
 const (
 	ServerNumberMax = 1<<31 - 1
 	RowsMax         = 1000
+	PriorityMax     = 100
 	TableBytesMax   = 64 << 10 // servers send the table in every handshake
 )
 
@@ -30,6 +31,7 @@ type Row struct {
 	Observer   bool
 	Weight     int // 1 by default
 	Group      int // 0 for none
+	Priority   int // 0 by default; not in Text, because a server uses only its own
 	Line       int // in the file
 
 	valid bool // no problem so far
@@ -207,6 +209,9 @@ func parseRow(name string, line int, fields []string, p *Problems) Row {
 		seen[key] = true
 		r.parseWord(name, line, word, p)
 	}
+	if r.Observer && r.Priority > 0 {
+		p.add(name, line, fmt.Sprintf("priority=%d", r.Priority), "an observer never leads", "remove it")
+	}
 	r.valid = len(*p) == before
 	return r
 }
@@ -257,12 +262,14 @@ func (r *Row) parseWord(name string, line int, word string, p *Problems) {
 		r.Weight = number(1, 1000)
 	case "group":
 		r.Group = number(1, 1000)
+	case "priority":
+		r.Priority = number(0, PriorityMax)
 	default:
-		fix := "write role=, admin=, weight= or group="
+		fix := "write role=, admin=, weight=, group= or priority="
 		if key == "observer" || key == "voter" {
 			fix = "write role=" + key
 		}
-		if n := spelling.Nearest(key, []string{"role", "admin", "weight", "group"}); n != "" {
+		if n := spelling.Nearest(key, []string{"role", "admin", "weight", "group", "priority"}); n != "" {
 			fix = "did you mean " + n + "=?"
 		}
 		p.add(name, line, word, "unknown word", fix)

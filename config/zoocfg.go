@@ -65,6 +65,8 @@ func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []p
 	z.finishAdmin()
 	z.clientAddress()
 	z.finishTable()
+	z.applyPriorities()
+	z.applyTiming()
 	z.problems = append(z.problems, z.c.Validate(nil)...)
 	for i := range z.problems {
 		if z.problems[i].File == "" {

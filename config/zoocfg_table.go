@@ -43,6 +43,7 @@ type effect struct {
 	// instead is in our unit.
 	instead int64
 	fix     string // with refused or lost
+	ignored bool   // with by: an unreadable value is ignored, because earlier versions did not read it
 }
 
 func sets(ours string) effect                 { return effect{sets: ours, unit: 1} }
@@ -52,11 +53,14 @@ func needless(why string) effect              { return effect{needless: why} }
 func lost(what, fix string) effect            { return effect{lost: what, fix: fix} }
 func refused(what, fix string) effect         { return effect{refused: what, fix: fix} }
 func (e effect) below(least, to int64) effect { e.least, e.instead = least, to; return e }
+func (e effect) orIgnored() effect            { e.ignored = true; return e }
 func (e effect) except(but string) effect     { e.but = but; return e }
 
 // zooTable has every setting of ZooKeeper 3.4 to 3.10, and two that only this server has. docs/zookeeper-settings.md is made from it.
 var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zooNetwork, zooAuthentication, zooAdminKeys,
 	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, []zooKey{
+		{"priority.", ownKey, inBoth, textRule, "0", "not in ZooKeeper", by("`priority=` in the node table")},
+		{"timing.", ownKey, inBoth, textRule, "", "not in ZooKeeper", by("the same key in `[timing]`")},
 		{"operators", ownKey, inBoth, textRule, "this machine", "not in ZooKeeper", by("`operators`")},
 		{"operatorProof", ownKey, inBoth, flagRule, "true", "not in ZooKeeper", by("`operator_proof`")},
 	})
@@ -125,7 +129,7 @@ const (
 	noThreads   = "there are no pools of threads"
 	noCaches    = "all reads come from memory"
 	alwaysSyncs = "every write is synced, in batches"
-	ownElection = "timeouts are shorter"
+	ownElection = "timeouts adapt to the network"
 	forTests    = "only for ZooKeeper's tests"
 	forClients  = "only for clients"
 	ownFormat   = "other file format"
@@ -175,8 +179,8 @@ var zooMembers = []zooKey{
 	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", by("`voters_min`: 2, or 1 with `false`")},
 	{"reconfigEnabled", "3.5", inFile, flagRule, "false", "", sets("reconfig_enabled")},
 	{"quorumListenOnAllIPs", "3.4", inFile, flagRule, "false", "", sets("listen_on_all")},
-	{"initLimit", "3.4", inFile, numberRule, "", "", needless(ownElection)},
-	{"syncLimit", "3.4", inFile, numberRule, "", "", needless(ownElection)},
+	{"initLimit", "3.4", inFile, numberRule, "", "", by("`timing.init_limit`, an upper bound").orIgnored()},
+	{"syncLimit", "3.4", inFile, numberRule, "", "", by("`timing.sync_limit`, an upper bound").orIgnored()},
 	{"connectToLearnerMasterLimit", "3.6", inFile, numberRule, "`initLimit`", "", needless(ownElection)},
 	{"electionAlg", "3.4", inFile, numberRule, "3", "", needless("there is one algorithm")},
 	{"leaderServes", "3.4", inBoth, notNoRule, "yes", "Leader.lead", lost("the leader serves clients as well", "")},

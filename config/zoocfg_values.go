@@ -93,7 +93,7 @@ func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
 	odd, fix := notPlain(p.value)
 	switch {
 	case v.read == nil && key.here.needless != "" && key.place != inFile: // ZooKeeper may not read it either
-	case v.read == nil && key.here.needless+key.here.lost != "" && key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
+	case v.read == nil && (key.here.needless+key.here.lost != "" || key.here.ignored) && key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
 		z.warn(p, "ignored: not "+key.rule.what+", so ZooKeeper does not start with it", key.rule.want)
 	case odd != "" && v.read == nil && key.rule.strict:
 		z.problem(p, odd, fix)

@@ -99,7 +99,9 @@ type Options struct {
 
 	Timing         zab.Timing
 	ElectionTiming election.Timing
-	CounterLimit   uint32
+	// Priority makes a leader with a lower one hand over to this server.
+	Priority     uint8
+	CounterLimit uint32
 
 	// Standalone makes the server call itself standalone while it is the only member, as one without a node table does.
 	Standalone bool

@@ -51,6 +51,9 @@ func nodeOptions(c *config.Config, t *config.Table, log zerolog.Logger) node.Opt
 		Reconfig: replica.Reconfig{Enabled: c.ReconfigEnabled, VotersMin: c.VotersMin}, ServerZero: c.ServerZero, JoinWithoutToken: c.JoinWithoutToken,
 		Version: announcedVersion(), Program: console.Version, Log: log}
 	o.Timing, o.ElectionTiming = timing(&c.Timing)
+	if own := t.Row(c.ID); own != nil {
+		o.Priority = uint8(own.Priority)
+	}
 	for i := range t.Rows {
 		r := &t.Rows[i]
 		m := engine.Member{ID: zxid.ServerID(r.ID), Voter: !r.Observer, Vote: quorum.Vote{Weight: uint16(r.Weight), Group: uint16(r.Group)}}
@@ -139,7 +142,8 @@ func authOptions(c *config.Config) (auth.Options, error) {
 func timing(t *config.Timing) (zab.Timing, election.Timing) {
 	ms := func(d time.Duration) clock.Millis { return clock.Millis(d / time.Millisecond) }
 	return zab.Timing{Ping: ms(t.Ping), Follow: ms(t.FollowTimeout), Quorum: ms(t.QuorumTimeout),
-			Peer: ms(t.PeerTimeout), Establish: ms(t.EstablishTimeout), Progress: ms(t.ProgressTimeout)},
+			Peer: ms(t.PeerTimeout), Establish: ms(t.EstablishTimeout), Progress: ms(t.ProgressTimeout),
+			Disk: ms(t.DiskTimeout), SyncLimit: ms(t.SyncLimit), InitLimit: ms(t.InitLimit)},
 		election.Timing{Heartbeat: ms(t.Heartbeat), LinkTimeout: ms(t.LinkTimeout), Settle: ms(t.Settle),
 			Standby: ms(t.Standby), PenaltyMin: ms(t.PenaltyMin), PenaltyMax: ms(t.PenaltyMax), BackoffMax: ms(t.BackoffMax)}
 }
@@ -178,8 +182,8 @@ func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
 		peerType = 1
 	}
 	ticks := func(d time.Duration) int { return int((d + c.TickTime - 1) / c.TickTime) }
-	return append(lines, fmt.Sprintf("initLimit=%d", ticks(c.Timing.EstablishTimeout)),
-		fmt.Sprintf("syncLimit=%d", ticks(c.Timing.FollowTimeout)), "electionAlg=3",
+	return append(lines, fmt.Sprintf("initLimit=%d", ticks(c.Timing.InitLimit)),
+		fmt.Sprintf("syncLimit=%d", ticks(c.Timing.SyncLimit)), "electionAlg=3",
 		fmt.Sprintf("electionPort=%d", own.ServerPort), fmt.Sprintf("quorumPort=%d", own.LeaderPort),
 		fmt.Sprintf("peerType=%d", peerType))
 }

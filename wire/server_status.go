@@ -20,7 +20,10 @@ type ServerStatus struct {
 	Config    string           `json:"config,omitempty"` // version of the configuration, in hexadecimal
 	Members   []string         `json:"members,omitempty"`
 	Followers []FollowerStatus `json:"followers,omitempty"` // only on a leader
-	Clients   ClientRules      `json:"clients,omitzero"`
+
+	Trouble    string      `json:"trouble,omitempty"`     // such as a stuck disk
+	WritesWait bool        `json:"writes_wait,omitempty"` // it leads, but has committed nothing for a while
+	Clients    ClientRules `json:"clients,omitzero"`
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not tell.
@@ -39,6 +42,9 @@ type FollowerStatus struct {
 	Zxid     string `json:"zxid"`
 	InFlight int    `json:"in_flight_bytes"`
 	Row      string `json:"row,omitempty"` // of a guest
+
+	LagMs       int64   `json:"lag_ms"`                  // how long it takes to acknowledge a record
+	RoundTripMs float64 `json:"round_trip_ms,omitempty"` // 0 if unknown
 }
 
 // Ensemble returns the members with their addresses; nil if there are none, or if their lines come from a

@@ -46,6 +46,10 @@ type ServerStatus struct {
 	Connections int    `json:"connections"`
 	Version     string `json:"version,omitempty"`
 	Problem     string `json:"problem,omitempty"`
+
+	// As the leader sees this server; nil if it does not.
+	RoundTripMs *float64 `json:"round_trip_ms,omitempty"`
+	LagMs       *int64   `json:"lag_ms,omitempty"`
 }
 
 // Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
@@ -85,7 +89,7 @@ func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Durati
 				return
 			}
 			if self, err := AskSelfWithin(ctx, s.Address, timeout); err == nil {
-				s.Problem, s.Version = cmp.Or(self.Why, s.Problem), self.Version
+				s.Problem, s.Version = cmp.Or(self.Trouble, self.Why, s.Problem), self.Version
 			}
 		})
 	}

@@ -33,6 +33,9 @@ func newStatusCommand(env *cluster.Environment) *cobra.Command {
 servers of a cluster, the command finds the others. With --nodes it asks those of the
 node table.
 
+ROUND TRIP is the distance to the leader. LAG is how long a follower takes to get a write on
+its disk.
+
 --watch keeps running. On a terminal it shows a table that stays up to date until you
 press q; elsewhere it prints a line for every change: which server looks for a leader,
 follows or leads, in which epoch, and why.
@@ -40,8 +43,8 @@ follows or leads, in which epoch, and why.
 --local asks only one server whether it serves clients. That is a health check for
 containers, which needs no shell.
 
-Exit status: 0 if a server leads, 1 if none does, 3 if no server answers. With --local:
-0 if the server serves clients, 1 if not.`,
+Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
+answers. With --local: 0 if the server serves clients, 1 if not.`,
 		Example: `  zabkeeper status 10.0.0.1:2181
   zabkeeper status --nodes nodes.txt
   zabkeeper status --nodes nodes.txt --watch`,
@@ -62,21 +65,16 @@ Exit status: 0 if a server leads, 1 if none does, 3 if no server answers. With -
 			}
 			cluster.AskServers(cmd.Context(), servers, timeout)
 			leader := leaderOf(servers)
+			writesWait := askLeader(cmd.Context(), servers, leader)
 			if output != console.Text {
 				err = output.Write(env.Stdout, map[string]any{"servers": servers, "leader": leader})
 			} else {
 				err = printStatus(env, servers, leader)
 			}
-			if err == nil && !slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return s.Role != cluster.RoleDown }) {
-				return console.Exit(console.StatusNoServers, errors.New("no server answers"))
+			if err != nil {
+				return err
 			}
-			if err == nil && leader == nil && !slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return !hasLeader(s) }) {
-				return console.Exit(console.StatusFailed, errors.New("a ZooKeeper here follows a server that is not in this list; name all servers of its ensemble"))
-			}
-			if err == nil && leader == nil {
-				return console.Exit(console.StatusFailed, errors.New("no server leads; more than half of the voters must be up and reach each other"))
-			}
-			return err
+			return statusVerdict(servers, leader, writesWait)
 		},
 	}
 	cmd.Flags().StringVar(&nodes, "nodes", "", "node table with the servers to ask")
@@ -87,6 +85,21 @@ Exit status: 0 if a server leads, 1 if none does, 3 if no server answers. With -
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "how long to wait for answers")
 	cmd.MarkFlagsMutuallyExclusive("local", "nodes")
 	return cmd
+}
+
+// statusVerdict returns why the cluster does not work, or nil.
+func statusVerdict(servers []cluster.ServerStatus, leader *cluster.ServerStatus, writesWait bool) error {
+	switch {
+	case !slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return s.Role != cluster.RoleDown }):
+		return console.Exit(console.StatusNoServers, errors.New("no server answers"))
+	case writesWait:
+		return console.Exit(console.StatusFailed, errors.New("the leader cannot commit; check the disks and networks of the servers that lag"))
+	case leader != nil:
+		return nil
+	case !slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return !hasLeader(s) }):
+		return console.Exit(console.StatusFailed, errors.New("a ZooKeeper here follows a server that is not in this list; name all servers of its ensemble"))
+	}
+	return console.Exit(console.StatusFailed, errors.New("no server leads; more than half of the voters must be up and reach each other"))
 }
 
 func statusServers(env *cluster.Environment, args []string, nodes string) ([]cluster.ServerStatus, error) {
@@ -180,6 +193,31 @@ func leaderOf(servers []cluster.ServerStatus) *cluster.ServerStatus {
 	return leader
 }
 
+// askLeader adds what the leader knows about its followers, and reports whether its writes wait.
+func askLeader(ctx context.Context, servers []cluster.ServerStatus, leader *cluster.ServerStatus) (writesWait bool) {
+	if leader == nil || strings.HasPrefix(leader.Release(), "ZooKeeper ") {
+		return false
+	}
+	self, err := cluster.AskSelf(ctx, leader.Address)
+	if err != nil {
+		return false // the table says what srvr has answered
+	}
+	for _, f := range self.Followers {
+		i := slices.IndexFunc(servers, func(s cluster.ServerStatus) bool { return s.Number == f.Number })
+		if i < 0 {
+			continue
+		}
+		s := &servers[i]
+		if f.RoundTripMs > 0 { // earlier releases measure nothing
+			s.RoundTripMs, s.LagMs = &f.RoundTripMs, &f.LagMs
+		}
+		if !f.UpToDate {
+			s.Problem = cmp.Or(s.Problem, "not in sync with the leader")
+		}
+	}
+	return self.WritesWait
+}
+
 // hasLeader reports whether a server is a ZooKeeper that follows another one. It does not say which.
 func hasLeader(s cluster.ServerStatus) bool {
 	return s.Role == "follower" && strings.HasPrefix(s.Release(), "ZooKeeper ")
@@ -187,6 +225,10 @@ func hasLeader(s cluster.ServerStatus) bool {
 
 func printStatus(env *cluster.Environment, servers []cluster.ServerStatus, leader *cluster.ServerStatus) error {
 	rows := []string{"SERVER\tROLE\tEPOCH\tLAST ZXID\tCONNECTIONS\tVERSION\t"}
+	measured := slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return s.LagMs != nil })
+	if measured {
+		rows[0] += "ROUND TRIP\tLAG\t"
+	}
 	for _, s := range servers {
 		name := s.Address
 		if s.Number != 0 {
@@ -196,7 +238,13 @@ func printStatus(env *cluster.Environment, servers []cluster.ServerStatus, leade
 		if s.Zxid == "" {
 			row = fmt.Sprintf("%s\t%s\t-\t-\t-", name, s.Role)
 		}
-		rows = append(rows, row+"\t"+cmp.Or(s.Release(), "-")+"\t"+s.Problem)
+		row += "\t" + cmp.Or(s.Release(), "-")
+		if s.LagMs != nil {
+			row += fmt.Sprintf("\t%.1fms\t%dms", *s.RoundTripMs, *s.LagMs)
+		} else if measured {
+			row += "\t-\t-"
+		}
+		rows = append(rows, row+"\t"+s.Problem)
 	}
 	lines, colours := console.Table(rows), console.ColoursFor(env.Stdout)
 	for i := range servers {

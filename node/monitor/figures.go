@@ -195,6 +195,7 @@ func (m *Monitor) countClients(f *figures) {
 	f.numbers("node_children_watch_count", c.Watchers[wire.EventNodeChildrenChanged].Get())
 	f.counter("large_replies_refused", c.ReplyRefused.Load())
 	f.counter("slow_connections_closed", c.SlowClosed.Load())
+	f.counter("unconfirmed_sessions_closed", c.Unconfirmed.Load())
 	f.counter("long_requests_refused", c.TooLong.Load())
 	f.counter("clients_ahead_refused", c.Ahead.Load())
 	f.counter("quota_exceeded", c.QuotaExceeded.Load())

@@ -15,7 +15,7 @@ import (
 )
 
 // Handler serves /metrics for Prometheus with ZooKeeper's names; /livez, which checks that the server
-// responds; /readyz, which checks that it serves clients; and /healthz, which checks both.
+// responds; /readyz, which checks that it serves clients and that its disk works; and /healthz, which checks both.
 func (m *Monitor) Handler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(metrics{m}, collectors.NewGoCollector(),
@@ -99,7 +99,7 @@ func (m *Monitor) waits() string {
 func (m *Monitor) ready() (problem string) {
 	switch m.state.Mode() {
 	case state.ReadWrite:
-		return ""
+		return m.engine.Trouble()
 	case state.ReadOnly:
 		return "read-only: there is no quorum"
 	case state.Hidden, state.Mirrored:

@@ -108,7 +108,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	own := m.opt.Self
 	d := wire.ServerStatus{Number: uint32(own.ID), Mode: role.Mode, Phase: role.Phase, Leader: uint32(role.Leader),
 		Epoch: uint32(role.Epoch), Zxid: m.state.Applied().String(), Serving: m.state.Mode() == state.ReadWrite,
-		Version: m.opt.Version, Clients: m.opt.ClientRules, Why: m.engine.Why()}
+		Version: m.opt.Version, Clients: m.opt.ClientRules, Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait()}
 	if own.Row != "" {
 		d.Row = fmt.Sprintf("server.%d=%s", own.ID, own.Row)
 	}
@@ -126,7 +126,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	if core.IsLeader() {
 		for _, f := range core.Followers() {
 			s := wire.FollowerStatus{Number: uint32(f.Server), Member: f.Member, Voter: f.Voter, UpToDate: f.UpToDate,
-				Zxid: f.Matched.String(), InFlight: f.InFlight}
+				Zxid: f.Matched.String(), InFlight: f.InFlight, LagMs: int64(f.Lag), RoundTripMs: m.engine.RoundTrip(f.Server).Seconds() * 1000}
 			if !f.Member {
 				s.Row = m.engine.GuestRow(f.Server)
 			}

@@ -139,6 +139,9 @@ func (m *Monitor) wordServer() string {
 	if why := cmp.Or(m.waits(), m.engine.TableWaits()); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
+	if why := m.engine.Trouble(); why != "" {
+		s += "Warning: " + why + "\n"
+	}
 	for _, c := range m.certificates() {
 		if c.Due {
 			s += "Warning: " + c.String() + "\n"

@@ -39,6 +39,12 @@ groups:
         annotations:
           summary: "The members differ from the list of servers with which {{ $labels.instance }} was started"
           description: "Servers in the list may have no vote. 'zabkeeper status' shows what is missing."
+      - alert: ZabkeeperDiskStuck
+        expr: disk_stuck_seconds{job="zabkeeper"} > 5
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}'s disk has completed no write for {{ $value | humanizeDuration }}"
+          description: "The server does not count toward the majority. Check its disk, and stop no other server until it works."
       - alert: ZabkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(fsync_duration_seconds_bucket{job="zabkeeper"}[5m])) > 0.25
         for: 5m

@@ -59,6 +59,13 @@ tests:
         exp_samples: [{value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'disk_stuck_seconds{job="zabkeeper",instance="a"}', values: '0 3 63'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZabkeeperDiskStuck", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'members_differ{job="zabkeeper",instance="a"}', values: '1x30'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="ZabkeeperMembersDiffer", alertstate="firing"})

@@ -241,7 +241,9 @@ func (s *setting) assign(v any) string {
 		*place = d
 	default:
 		n, ok := v.(int64)
-		if !ok {
+		if _, quoted := v.(string); quoted {
+			return "not a whole number, but text in quotation marks"
+		} else if !ok {
 			return "not a whole number"
 		}
 		return s.assignNumber(n)

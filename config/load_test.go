@@ -125,7 +125,7 @@ func TestLoadMistakes(t *testing.T) {
 		{"tick_time = \"2000\"", "not a duration"},
 		{"tick_time = \"0s\"", "out of range"},
 		{"id = 0", "out of range; write a number from 1 to 2147483647"},
-		{"id = \"1\"", "not a whole number"},
+		{"id = \"1\"", "not a whole number, but text in quotation marks"},
 		{"id = 1.5", "not a whole number"},
 		{"skip_acl = \"yes\"", "not true or false"},
 		{"data = 5", "not a string"},

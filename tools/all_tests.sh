@@ -24,6 +24,7 @@ go test -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./internal/sim -mutan
 
 step "other systems"
 GOOS=darwin GOARCH=arm64 go vet ./node/...
+for system in windows freebsd; do GOOS=$system go build . ./embedded ./client/... ./examples/...; done
 
 step "the load generator for etcd, and the Kubernetes manifests (separate modules)"
 for module in tools/etcdload tools/manifests; do (cd $module && go vet ./... && go test -count=1 ./...); done

@@ -197,7 +197,7 @@ func TestHelloRoundTrip(t *testing.T) {
 	}
 }
 
-// TestHelloOfFormat1 has the bytes that version 38abd04 sent. Its servers are refused with the reason.
+// TestHelloOfFormat1 has the bytes that version 0.1.0 sent. Its servers are refused with the reason.
 func TestHelloOfFormat1(t *testing.T) {
 	b, err := hex.DecodeString("9bce5a41424b01c4100102000000000000000000000000000002c410040000000000000000000000000000000507c40b32203132372e302e302e3102" +
 		"c400c4227365727665722e323d3132372e302e302e313a313a323a7061727469636970616e74")
@@ -208,7 +208,7 @@ func TestHelloOfFormat1(t *testing.T) {
 	if err != nil || h.Server != 2 {
 		t.Fatalf("got %+v, %v", h, err)
 	}
-	if _, err := (&Transport{}).judge(&h, portLeader, 0); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), "server 2 runs version 38abd04") {
+	if _, err := (&Transport{}).judge(&h, portLeader, 0); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), "server 2 runs version 0.1.0") {
 		t.Errorf("got %v", err)
 	}
 }

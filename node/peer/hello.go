@@ -150,7 +150,7 @@ func (t *Transport) judge(h *Hello, p port, want zxid.ServerID) (replace bool, e
 	h.Dialled = want != 0
 	switch {
 	case h.format1:
-		return false, fmt.Errorf("%w: %w: server %d runs version 38abd04; stop all servers, and then start all of them "+
+		return false, fmt.Errorf("%w: %w: server %d runs version 0.1.0; stop all servers, and then start all of them "+
 			"with the new version", ErrHello, ErrVersion, h.Server)
 	case h.refusal != "":
 		return false, fmt.Errorf("%w by server %d: %s", ErrHello, h.Server, h.refusal)

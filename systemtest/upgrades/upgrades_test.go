@@ -70,7 +70,7 @@ func TestUpgradeAtOnce(t *testing.T) {
 	c.Program = processes.Binary
 	c.Start(early)
 	processes.Eventually(t, "the new server says why it does not join", func() bool {
-		return strings.Contains(early.ReadLog(), "runs version 38abd04; stop all servers")
+		return strings.Contains(early.ReadLog(), "runs version 0.1.0; stop all servers")
 	})
 	l.progress("while a new server waits")
 	replace(t, c, early, old)

@@ -50,27 +50,35 @@ func TestFaults(t *testing.T) {
 	}
 	rival := dialRenewing(t, client.Options{Servers: servers, SessionTimeout: 40 * time.Second})
 	for n, story := range stories {
-		random := rand.New(rand.NewPCG(*faultSeed, uint64(n)))
-		try := func(f fault, at int32, after bool) (requests int32) {
-			r := &trial{t: t, cluster: cluster, servers: servers, rival: rival, fault: f, at: at, after: after,
-				long: random.IntN(2) == 0, path: fmt.Sprintf("/faults/%s/%x", story.name, random.Uint64())}
-			if r.run(story.tell); t.Failed() {
-				t.Fatalf("%s: %q at request %d, after it: %v, -seed %d", story.name, f, at, after, *faultSeed)
+		t.Run(story.name, func(t *testing.T) {
+			cases := 0
+			random := rand.New(rand.NewPCG(*faultSeed, uint64(n)))
+			try := func(f fault, at int32, after bool) (requests int32) {
+				r := &trial{t: t, cluster: cluster, servers: servers, rival: rival, fault: f, at: at, after: after,
+					long: random.IntN(2) == 0, path: fmt.Sprintf("/faults/%s/%x", story.name, random.Uint64())}
+				if r.run(story.tell); t.Failed() {
+					t.Fatalf("%s: %q at request %d, after it: %v, -seed %d", story.name, f, at, after, *faultSeed)
+				}
+				return r.requests.Load()
 			}
-			return r.requests.Load()
-		}
-		requests := try("", 0, false)
-		for _, f := range faults {
-			points := random.Perm(2 * int(requests))
-			if !*allFaults && f == noMajority {
-				points = points[:random.IntN(3)/2]
-			} else if !*allFaults && f != cancelCall {
-				points = points[:min(len(points), 4)]
+			requests := try("", 0, false)
+			for _, f := range faults {
+				points := random.Perm(2 * int(requests))
+				if !*allFaults && f == noMajority {
+					points = points[:random.IntN(3)/2]
+				} else if !*allFaults && f != cancelCall {
+					points = points[:min(len(points), 4)]
+				}
+				for _, point := range points {
+					try(f, int32(point/2+1), point%2 == 1)
+					cases++
+				}
 			}
-			for _, point := range points {
-				try(f, int32(point/2+1), point%2 == 1)
-			}
-		}
+			t.Logf("%d faults at %d requests", cases, requests)
+		})
+	}
+	if *otherServers != "" { // they may take minutes
+		return
 	}
 	eventually(t, "the servers have deleted all containers", func() bool {
 		_, exists, err := rival.Exists(t.Context(), "/faults")

@@ -100,7 +100,8 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 	var err error
 	if g.watching() {
 		names, err = children(ctx, g.c, g.path)
-	} else {
+	}
+	if err == nil && !g.watching() { // asked again, because the event comes before a reply that shows the change
 		names, g.changed, err = childrenW(ctx, g.c, g.path)
 	}
 	if err != nil {

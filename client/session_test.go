@@ -48,6 +48,14 @@ func TestRenewedSession(t *testing.T) {
 		w.expect(lasting.Events(), client.EventResync, "/")
 		w.create("/new", "")
 		w.expect(lasting.Events(), client.EventCreated, "/new")
+		var removed atomic.Bool
+		w.server.Decide(func(r clienttest.Request) clienttest.Action {
+			removed.CompareAndSwap(false, r.Op == wire.OpRemoveWatches)
+			return clienttest.Answer
+		})
+		if w.must(lasting.Close(pinned)); !removed.Load() {
+			t.Error("a closed watch stays on the server")
+		}
 		ids, err := c.WhoAmI(ctx)
 		if err != nil || !slices.Contains(ids, client.ID{Scheme: "digest", ID: "anna"}) || c.SessionID() == old {
 			t.Errorf("got %v, %v in session %x after %x", ids, err, c.SessionID(), old)

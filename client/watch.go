@@ -140,6 +140,7 @@ func (c *Client) enterWatchGate(ctx context.Context) error {
 // is removed on the server if it was the last one of its kind on the path.
 func (w *Watch) Close(ctx context.Context) error {
 	c, i := w.c, &w.intent
+	ctx = context.WithValue(ctx, pin{c}, 0) // the watch has moved on to the current session
 	if err := c.enterWatchGate(ctx); err != nil {
 		return &OpError{"removeWatches", i.sink.path, err}
 	}

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -21,7 +22,8 @@ type Cluster struct {
 	options []node.Options
 
 	mu    sync.Mutex
-	nodes []*node.Node // nil while stopped
+	nodes []*node.Node     // nil while stopped
+	held  [][]net.Listener // the ports of stopped servers
 }
 
 // sizeMax is the size of the largest Cluster.
@@ -43,7 +45,7 @@ func StartCluster(t TB, size int) *Cluster {
 		members[i] = engine.Member{ID: zxid.ServerID(i + 1), Voter: true, ServerAddress: address(3 * i), LeaderAddress: address(3*i + 1),
 			Row: fmt.Sprintf("%s:%d:participant;%s", address(3*i+1), ports[3*i], address(3*i+2))}
 	}
-	c := &Cluster{t: t, nodes: make([]*node.Node, size)}
+	c := &Cluster{t: t, nodes: make([]*node.Node, size), held: make([][]net.Listener, size)}
 	for i, m := range members {
 		o := nodeOptions(vfs.NewMemory(), "/data", address(3*i+2))
 		o.ID, o.Members, o.TableHash = m.ID, members, uint64(ports[0])
@@ -52,6 +54,7 @@ func StartCluster(t TB, size int) *Cluster {
 	t.Cleanup(func() {
 		for i := range size {
 			c.Stop(i)
+			c.releasePorts(i)
 		}
 	})
 	for i := range size {
@@ -81,7 +84,32 @@ func (c *Cluster) Stop(server int) {
 		if err := n.Close(); err != nil {
 			c.t.Fatal(fmt.Errorf("server %d: %w", server, err))
 		}
+		c.holdPorts(server)
 	}
+}
+
+// holdPorts keeps tests that run in parallel from taking the ports of a stopped server. It hangs up on all who connect.
+func (c *Cluster) holdPorts(server int) {
+	o := &c.options[server]
+	for _, address := range []string{o.ClientAddress, o.Members[server].ServerAddress, o.Members[server].LeaderAddress} {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			continue // Start reports it, if the port stays taken
+		}
+		c.held[server] = append(c.held[server], l)
+		go func() {
+			for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
+				_ = nc.Close()
+			}
+		}()
+	}
+}
+
+func (c *Cluster) releasePorts(server int) {
+	for _, l := range c.held[server] {
+		_ = l.Close()
+	}
+	c.held[server] = nil
 }
 
 // Start starts a server again, unless it runs. It does not wait for a leader.
@@ -91,6 +119,7 @@ func (c *Cluster) Start(server int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.nodes[server] == nil {
+		c.releasePorts(server)
 		var err error
 		if c.nodes[server], err = node.Open(c.options[server]); err != nil {
 			c.t.Fatal(fmt.Errorf("server %d: %w", server, err))

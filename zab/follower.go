@@ -186,7 +186,11 @@ func (c *Core) onProposal(l *link, m *Message) {
 		c.enter(Synchronization)
 	}
 	if !c.appendProposal(m, zxid.New(c.epoch, zxid.CounterMax)) {
-		c.distrust(l, fmt.Sprintf("sent records after %s, but the log ends at %s", m.Prev, c.last))
+		what := fmt.Sprintf("sent records after %s, but the log ends at %s", m.Prev, c.last)
+		if m.Prev == c.last { // the chains differ
+			what = fmt.Sprintf("lacks transactions that were committed, and has others with their zxids up to %s, %s", c.last, copyAdvice)
+		}
+		c.distrust(l, what)
 		return
 	}
 	if !c.follow.aligned {
@@ -263,9 +267,11 @@ func (c *Core) acknowledge() {
 // lacksCommitted describes a server that would have this one remove committed transactions. This happens only if disks were
 // restored from copies of different times.
 func lacksCommitted(after zxid.Zxid) string {
-	return fmt.Sprintf("lacks transactions after %s that were committed, so an older copy of its data was restored; to keep them, "+
-		"give this server's data directory to 'zabkeeper backup restore', otherwise empty it", after)
+	return fmt.Sprintf("lacks transactions after %s that were committed, %s", after, copyAdvice)
 }
+
+const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
+	"'zabkeeper backup restore', otherwise empty it"
 
 // distrust abandons a leader that sent an invalid message. The election tries other servers first.
 func (c *Core) distrust(l *link, what string) {

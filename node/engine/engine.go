@@ -129,7 +129,7 @@ type Counters struct {
 	Learned                 atomic.Uint64   // records that were applied while another server led
 	Batches                 latency.Numbers // records that one sync covered
 	Expired                 atomic.Uint64   // sessions that this server expired
-	Scrubs, Damage          atomic.Uint64   // readings of all stored files, and findings of damage
+	Scrubs                  atomic.Uint64   // readings of all stored files
 	Proposals               Proposals
 	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
 	ObserverSync            latency.Meter // the same, as an observer
@@ -173,6 +173,7 @@ type Engine struct {
 	why           string          // reason for the current role, in words
 	missing       []zxid.ServerID // servers that a new cluster waits for
 	missingLogged bool
+	setback       setback
 	linked        map[zab.LinkID]zxid.ServerID // the server at the other end
 	receivedAt    uint64                       // Counters.Received when this server chose its leader
 	send          map[zab.LinkID][]zab.Message

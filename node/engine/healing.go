@@ -55,7 +55,6 @@ func (e *Engine) heal() {
 	}
 	if text := damage.Err.Error(); text != h.logged {
 		h.logged = text
-		e.Counters.Damage.Add(1)
 		e.opt.Log.Error().Err(damage.Err).Msg("stored data is damaged; this server replaces it from memory and must keep running " +
 			"until it has; check its disk")
 	}

@@ -222,3 +222,16 @@ func TestStartWithDamageThatIsCovered(t *testing.T) {
 		})
 	}
 }
+
+func TestLastingFailureToFollowIsLoggedRarely(t *testing.T) {
+	var log bytes.Buffer
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2))
+	for range 1000 {
+		m.e.logEvent(&zab.Event{Kind: zab.BecameFollowing, Server: 2})
+		m.e.logEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "it lacks transactions"})
+	}
+	m.e.logEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "another reason"})
+	if lines := strings.Count(log.String(), "\n"); lines > 25 || !strings.Contains(log.String(), "another reason") {
+		t.Errorf("%d lines, and the last ones:\n%s", lines, log.Bytes()[log.Len()-300:])
+	}
+}

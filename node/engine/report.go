@@ -53,6 +53,9 @@ func (e *Engine) logEvent(ev *zab.Event) {
 	if ev.Kind == zab.ServingStarted && e.members.removed {
 		how.text = "up to date, without a vote and without clients"
 	}
+	if e.setback.repeats(ev) {
+		how.level = zerolog.DebugLevel
+	}
 	if how.text == "" {
 		return
 	}
@@ -76,6 +79,29 @@ func (e *Engine) logEvent(ev *zab.Event) {
 		l = l.Uint64("downloaded_records", e.Counters.Received.Load()-e.receivedAt)
 	}
 	l.Msg(how.text)
+}
+
+// setback is why this server has last lost a leader, and how often in a row without serving clients in between.
+type setback struct {
+	why string
+	retry
+}
+
+// repeats reports whether an event only repeats an attempt that keeps failing for the same reason. Ever fewer of them are logged.
+func (s *setback) repeats(ev *zab.Event) bool {
+	switch {
+	case ev.Kind == zab.ServingStarted:
+		*s = setback{}
+	case ev.Kind == zab.BecameFollowing:
+		return !s.worthLogging()
+	case ev.Kind == zab.BecameLooking:
+		if ev.Detail != s.why {
+			*s = setback{why: ev.Detail}
+		}
+		s.failures++
+		return !s.worthLogging()
+	}
+	return false
 }
 
 // snapshotSync is ZooKeeper's word for synchronizing a follower with a snapshot.

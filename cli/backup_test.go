@@ -37,6 +37,7 @@ func TestBackupArguments(t *testing.T) {
 		"restore --path app backups":               "is not the path of a znode",
 		"restore --path /app --at= backups":        "--at is empty",
 		"restore --path /app --sessions backups":   "cannot be combined with --path",
+		"restore --salvage --sessions data":        "cannot be combined with --at or --sessions",
 		"list --max-age 0 backups":                 "--max-age must be positive",
 		"zookeeper backups":                        "name a directory",
 	} {

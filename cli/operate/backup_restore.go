@@ -20,7 +20,7 @@ type restorer struct {
 	env               *cluster.Environment
 	target            *cluster.Cluster
 	at, path          string
-	dry               bool
+	dry, salvage      bool
 	sessions, replace bool
 	above             int64
 	wait              time.Duration
@@ -45,7 +45,10 @@ log still says that clients have seen a later zxid, restore again with --above.
 
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
 created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
-what it would do with --dry-run.`,
+what it would do with --dry-run.
+
+With --salvage, BACKUP is a damaged data directory. The command restores everything before
+the damage, and says what is lost. It does not change the directory.`,
 		Example: `  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181
   zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181
   zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
@@ -61,7 +64,7 @@ what it would do with --dry-run.`,
 			if err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
 			}
-			state, err := backup.Read(c.Context(), args[0], until, sayBackup(env))
+			state, err := r.read(c.Context(), args[0], until)
 			if err == nil {
 				err = state.Complete()
 			}
@@ -78,6 +81,7 @@ what it would do with --dry-run.`,
 	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
 	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
 	f.BoolVar(&r.dry, "dry-run", false, "print what would be done, but do nothing")
+	f.BoolVar(&r.salvage, "salvage", false, "restore what a damaged data directory has before the damage")
 	f.BoolVar(&r.sessions, "sessions", false, "keep the backup's sessions and ephemeral znodes; only safe if clients have done nothing since")
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
 	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
@@ -93,6 +97,8 @@ func (r *restorer) checkFlags(given func(name string) bool) error {
 		return errors.New("--wait and --above cannot be negative")
 	case given("at") && r.at == "":
 		return errors.New("--at is empty; name a time, or omit it for the newest state")
+	case r.salvage && (given("at") || r.sessions):
+		return errors.New("--salvage restores an earlier state than clients have seen, up to the damage; it cannot be combined with --at or --sessions")
 	case !given("path"):
 		return nil
 	case wire.CheckPath(r.path) != wire.OK:
@@ -101,6 +107,22 @@ func (r *restorer) checkFlags(given func(name string) bool) error {
 		return errors.New("--sessions, --above and --wait are for whole clusters, and cannot be combined with --path")
 	}
 	return nil
+}
+
+// read returns the state to restore.
+func (r *restorer) read(ctx context.Context, from string, until time.Time) (backup.Loaded, error) {
+	if !r.salvage {
+		state, err := backup.Read(ctx, from, until, sayBackup(r.env))
+		if backup.IsDamaged(err) && backup.IsState(from) {
+			err = fmt.Errorf("%w; --salvage restores everything before the damage", err)
+		}
+		return state, err
+	}
+	state, loss, err := backup.Salvage(from)
+	if err == nil {
+		_, err = fmt.Fprintln(r.env.Stdout, loss)
+	}
+	return state, err
 }
 
 // whole replaces the cluster's tree.

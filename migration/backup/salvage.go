@@ -63,7 +63,7 @@ func (l *Loss) String() string {
 	return b.String()
 }
 
-// Salvage reads the newest state that a damaged data directory or backup still has: the newest good snapshot, and the log after it up
+// Salvage reads the newest state that a damaged data directory still has: the newest good snapshot, and the log after it up
 // to the first gap. Later transactions may depend on the missing ones, so they are lost too. It changes no file.
 func Salvage(dir string) (Loaded, *Loss, error) {
 	loss := &Loss{}
@@ -98,7 +98,7 @@ func salvageSnapshot(dir string, loss *Loss) (Loaded, error) {
 	folder := filepath.Join(dir, snapshots)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {
-		return Loaded{}, fmt.Errorf("%s is neither the data directory of a server nor one backup: %w", dir, err)
+		return Loaded{}, fmt.Errorf("%s is not the data directory of a server: %w", dir, err)
 	}
 	for _, info := range list {
 		s, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)

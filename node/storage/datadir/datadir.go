@@ -152,7 +152,8 @@ func identityLost(file, reason string) error {
 // StartAgain says what to do with a directory whose server cannot continue. Emptying it is safe only if the others are a majority.
 func StartAgain(dir string) string {
 	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
-		"with the empty directory: it gets a new copy; otherwise keep the content, which 'zabkeeper backup restore' can read", dir)
+		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
+		"'zabkeeper backup restore --salvage'", dir)
 }
 
 func (d *Dir) metaLost(reason string) error {

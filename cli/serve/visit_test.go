@@ -27,7 +27,7 @@ func TestVisit(t *testing.T) {
 		return len(names)
 	}
 	v, err := Flags{}.startVisit(t.Context(), c)
-	if n := invitations(); err != nil || v.token == "" || n != 2 { // and the reserved number
+	if n := invitations(); err != nil || v.token == "" || n != 1 { // and no reserved number
 		t.Errorf("there are %d znodes for the token %q, %v", n, v.token, err)
 	}
 	if v.end(); invitations() != 0 {

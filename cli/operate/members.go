@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -319,7 +320,9 @@ func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]
 			continue
 		}
 		r := memberRow{Number: g.Number, Member: "no", Role: "catching up", Zxid: g.Zxid}
-		if g.UpToDate {
+		if g.Number >= replica.HelperNumbers {
+			r.Role = "backup or other command"
+		} else if g.UpToDate {
 			r.Role = "waits to be added"
 		}
 		if at, err := wire.ParseEnsembleServer(g.Row); err == nil {

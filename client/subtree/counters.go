@@ -2,7 +2,6 @@ package subtree
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -34,23 +33,35 @@ const filler = ".counter"
 // raise makes a node's counter of sequential children at least next. No request sets it, but every create adds one, so raise creates
 // and deletes a child in one transaction. Only watches notice that.
 func raise(ctx context.Context, k *client.Client, parent string, next int64) error {
-	const bytesOfPair = 80 // without the paths
+	const (
+		bytesOfPair = 80 // without the paths
+		inFlight    = 8  // transactions, so that one sync covers several
+	)
 	child := path.Join(parent, filler)
-	for lost := 0; ; {
-		stat, found, err := k.Exists(ctx, parent)
-		if err == nil && (!found || counterOf(&stat) >= next) {
-			return nil
+	pairsMax := 1 + batchBytesMax/int64(bytesOfPair+2*len(child))
+	for {
+		var stat client.Stat
+		var found bool
+		err := insist(func() (err error) {
+			stat, found, err = k.Exists(ctx, parent)
+			return err
+		})
+		left := next - counterOf(&stat)
+		if err != nil || !found || left <= 0 {
+			return err
 		}
-		if err == nil {
+		var batches []int64
+		for ; left > 0 && len(batches) < inFlight; left -= pairsMax {
+			batches = append(batches, min(left, pairsMax))
+		}
+		if err := each(batches, func(pairs int64) error { // one that is repeated only leaves a gap
 			var ops client.Ops
-			for range min(next-counterOf(&stat), 1+batchBytesMax/int64(bytesOfPair+2*len(child))) {
+			for range pairs {
 				ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
 			}
-			_, err = k.Multi(ctx, &ops)
-		}
-		if lost++; err == nil {
-			lost = 0
-		} else if !errors.Is(err, client.ErrConnectionLoss) || lost == lostMax {
+			_, err := k.Multi(ctx, &ops)
+			return err
+		}); err != nil {
 			return err
 		}
 	}

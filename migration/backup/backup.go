@@ -105,14 +105,14 @@ func (l *Loaded) Complete() error {
 }
 
 // load is Load, but accepts a time after the last transaction.
-func (from source) load(until time.Time) (l Loaded, times timeline, err error) {
-	dir := from.dir
+func (s source) load(until time.Time) (l Loaded, times timeline, err error) {
+	dir := s.dir
 	folder := filepath.Join(dir, snapshots)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {
 		return l, times, fmt.Errorf("%s is neither a backup nor the data directory of a server: %w", dir, err)
 	}
-	if times, err = readTimes(from, list); err != nil && (until.IsZero() || !until.Before(times.whole)) {
+	if times, err = readTimes(s, list); err != nil && (until.IsZero() || !until.Before(times.whole)) {
 		if !times.whole.IsZero() {
 			err = fmt.Errorf("%w; there is a state as of any time before %s", err, FormatTime(times.whole))
 		}
@@ -126,7 +126,7 @@ func (from source) load(until time.Time) (l Loaded, times timeline, err error) {
 		if !until.IsZero() && times.snapshots[i].After(until) {
 			continue
 		}
-		s, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)
+		state, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)
 		if formats.IsUnknown(err) {
 			return l, times, err
 		}
@@ -134,15 +134,15 @@ func (from source) load(until time.Time) (l Loaded, times timeline, err error) {
 			damage = append(damage, err)
 			continue
 		}
-		l = Loaded{State: s, At: times.snapshots[i]}
-		return l, times, l.replay(from, until)
+		l = Loaded{State: state, At: times.snapshots[i]}
+		return l, times, l.replay(s, until)
 	}
 	if len(damage) > 0 {
 		return l, times, fmt.Errorf("no snapshot in %s is readable: %w", folder, errors.Join(damage...))
 	}
 	// A server that is young has all of its history in its log.
 	l = Loaded{State: replica.NewState()}
-	if err = l.replay(from, until); err == nil && l.Zxid == 0 {
+	if err = l.replay(s, until); err == nil && l.Zxid == 0 {
 		err = fmt.Errorf("%s holds no state of a cluster: %w", dir, fs.ErrNotExist)
 	}
 	return l, times, err

@@ -39,6 +39,9 @@ func (n *Node) recover() (zab.Recovered, error) {
 		n.log.Error().Err(found.Damaged).Str("instead", found.Instead).
 			Msg("a snapshot is damaged; using an older one and the log")
 	}
+	if found.Dropped != nil {
+		n.log.Error().Err(found.Dropped).Msg("an old part of the log is damaged; removed it, because a snapshot has its transactions")
+	}
 	if t := found.Torn; t != nil {
 		n.log.Warn().Str("file", t.File).Int64("offset", t.Offset).Stringer("after", t.After).Str("why", t.Reason).
 			Bool("doubtful", t.Doubtful).Msg("a crash left an incomplete write at the end of the log; removed it")

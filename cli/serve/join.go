@@ -19,9 +19,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// joinFile is where a joined server stores its node table, next to its data directory.
-func joinFile(data string) string { return filepath.Clean(data) + ".nodes" }
-
 // join asks the cluster at one of the addresses in f.join for its members, and creates a node table from them
 // and a row for this server. It stores the table for the next start.
 func join(ctx context.Context, f Flags, c *config.Config) (*config.Table, error) {
@@ -29,8 +26,9 @@ func join(ctx context.Context, f Flags, c *config.Config) (*config.Table, error)
 		return nil, errors.New("--join cannot be combined with a node table, because the cluster provides the list of members")
 	}
 	if c.Data != "" {
-		t, err := config.LoadTable(joinFile(c.Data))
+		t, err := config.LoadTable(joinedTable.find(c.Data))
 		if err == nil {
+			joinedTable.copyInside(c.Data)
 			return ownRow(t, f, c)
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -58,7 +56,7 @@ func join(ctx context.Context, f Flags, c *config.Config) (*config.Table, error)
 	f.id = cmp.Or(f.id, number)
 	t, err := f.makeTable(ctx, self.Address, self, c)
 	if err == nil && token != "" {
-		err = os.WriteFile(tokenFile(c.Data), []byte(token), 0o600)
+		err = joinedToken.write(c.Data, []byte(token))
 	}
 	return t, err
 }
@@ -150,13 +148,10 @@ func (f Flags) makeTable(ctx context.Context, address string, self *cluster.Serv
 	}
 	b.WriteString("# Written when this server joined its cluster. The first row is its own.\n" +
 		"# Once it is a member, the configuration in the log applies instead.\n")
-	if err := ensureParent(c.Data); err != nil {
+	if err := joinedTable.write(c.Data, b.Bytes()); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(joinFile(c.Data), b.Bytes(), 0o644); err != nil {
-		return nil, err
-	}
-	return config.ParseTable(joinFile(c.Data), b.Bytes())
+	return config.ParseTable(joinedTable.find(c.Data), b.Bytes())
 }
 
 func writeRow(b *bytes.Buffer, s *wire.EnsembleServer) {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -109,10 +108,6 @@ func reservedNumber(ctx context.Context, k *client.Client, invitation string) ui
 // TokenVariable passes a token to a server without showing it in process lists.
 const TokenVariable = "ZABKEEPER_TOKEN"
 
-// tokenFile is where a server stores its token, next to its data directory, in case it stops before
-// the cluster has accepted it.
-func tokenFile(data string) string { return filepath.Clean(data) + ".token" }
-
 func readToken(file string) (string, error) {
 	b, err := textfile.Read(file)
 	if err != nil {
@@ -147,7 +142,7 @@ func (f Flags) asJoining(o *node.Options) error {
 	leaveTable(o)
 	given, err := f.givenToken()
 	if err == nil && given == "" {
-		if given, err = readToken(tokenFile(o.DataDir)); errors.Is(err, fs.ErrNotExist) {
+		if given, err = readToken(joinedToken.find(o.DataDir)); errors.Is(err, fs.ErrNotExist) {
 			return nil // if the server still needs one, the cluster refuses it with a message
 		}
 	}

@@ -21,6 +21,9 @@ type Admin struct {
 // uses the servers' certificates, as in ZooKeeper.
 func (z *zooCfg) finishAdmin() {
 	a, h := &z.c.Admin, &z.c.AdminTLS
+	if port := z.values["admin.serverPort"]; port.key != nil && z.values["admin.enableServer"].key == nil {
+		z.warn(port.property, "no effect, because the admin server is off by default, as in ZooKeeper 3.10", "write admin.enableServer=true")
+	}
 	if !z.has("admin.enableServer") || !z.is("admin.enableServer") {
 		return
 	}

@@ -30,6 +30,7 @@ func TestReleasedLines(t *testing.T) {
 		{"zookeeper.ssl.clientAuth=none\nssl.keyStore.location=/k", clients, "need", "more access"},
 		{"zookeeper.ssl.clientAuth=none\nzookeeper.ssl.keyStore.location=/k", clients, "none", "obeys it"},
 		{"zookeeper.admin.enableServer=true", admin, "", "more access"},
+		{"admin.serverPort=8081", admin, "", "write admin.enableServer=true"},
 		{"admin.enableServer=0", admin, "", "but ZooKeeper as on"},
 		{"admin.enableServer=FALSE", admin, "", "but ZooKeeper as on"},
 		{"admin.enableServer=TRUE", admin, ":8080", ""},

@@ -229,7 +229,6 @@ func TestZooCfgOfProduction(t *testing.T) {
 func TestAdminServerInZooCfg(t *testing.T) {
 	for lines, want := range map[string]Admin{
 		"":                          {Commands: "/commands"},
-		"admin.serverPort=8081\n":   {Commands: "/commands"},
 		"admin.enableServer=true\n": {Address: ":8080", Commands: "/commands", Snapshot: true, Restore: true},
 		"admin.enableServer=true\nadmin.restore.enabled=false\nadmin.serverPort=8081\nadmin.serverAddress=127.0.0.1\n" +
 			"admin.commandURL=/zk\n": {Address: "127.0.0.1:8081", Commands: "/zk", Snapshot: true},

@@ -89,7 +89,7 @@ func (f Flags) replaceMember(ctx context.Context, c *config.Config, t *config.Ta
 		if c.ServerZero {
 			e.Zero = wire.NumberOfZero
 		}
-		e.Changed = rooms.changed
+		e.InitLimit, e.SyncLimit, e.Changed = c.Timing.InitLimit, c.Timing.SyncLimit, rooms.changed
 		e.Waiting = func(why string) { rooms.say(why); tellSystemd(why) }
 		if f.oneByOne {
 			e.Leader = func(id zxid.ServerID) { rooms.passOn(o, id, c.SASL.Principal) }

@@ -247,3 +247,13 @@ func TestReadsOnce(t *testing.T) {
 		t.Errorf("it reads ZooKeeper's files again: %+v, %v", d, err)
 	}
 }
+
+// TestSilence: a server that leaves a leader earlier than ZooKeeper would can end the way back.
+func TestSilence(t *testing.T) {
+	e := Ensemble{Tick: 2 * time.Second}
+	for limit, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Minute: time.Minute, time.Second: silenceMin} {
+		if got := e.silence(limit, syncTicks); got != want {
+			t.Errorf("with the limit %v: got %v, want %v", limit, got, want)
+		}
+	}
+}

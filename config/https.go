@@ -37,6 +37,19 @@ func (c *Config) validateHTTPS(p *Problems) {
 
 const prometheusClass = "write metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 
+// portWithoutProvider returns a port that ZooKeeper ignores, or "" if it cannot be used. That must not keep the server from starting.
+func (z *zooCfg) portWithoutProvider(key string, usable bool) string {
+	switch v := z.values[key]; {
+	case v.value == "":
+	case usable && portNumber(v.value, 0):
+		z.warn(v.property, "this server obeys it, but ZooKeeper only with the Prometheus provider", prometheusClass)
+		return v.value
+	default:
+		z.warn(v.property, "no effect without the Prometheus provider", prometheusClass)
+	}
+	return ""
+}
+
 // finishMetrics handles the keys of ZooKeeper's Prometheus provider.
 func (z *zooCfg) finishMetrics() {
 	const ssl = "metricsProvider.ssl."
@@ -49,14 +62,15 @@ func (z *zooCfg) finishMetrics() {
 		!strings.HasSuffix(class.value, "NullMetricsProvider") {
 		z.warn(class.property, "unsupported class: it gets no metrics", prometheusClass)
 	}
-	if !prometheus && port == "" && https == "" {
-		return
-	}
 	if !prometheus {
-		z.warn(z.below("metricsProvider.http")[0].property, "this server obeys it, but ZooKeeper only with the Prometheus provider", prometheusClass)
+		certified := z.text(ssl+"keyStore.location") != "" || z.c.TLS.Certificate != ""
+		port, https = z.portWithoutProvider("metricsProvider.httpPort", true), z.portWithoutProvider("metricsProvider.httpsPort", certified)
+		if port == "" && https == "" {
+			return
+		}
 	}
 	for _, key := range []string{"metricsProvider.httpPort", "metricsProvider.httpsPort"} {
-		if v := z.values[key]; v.value != "" && !portNumber(v.value, 0) {
+		if v := z.values[key]; prometheus && v.value != "" && !portNumber(v.value, 0) {
 			z.problem(v.property, "not a port", "write a number from 1 to 65535")
 			return
 		}

@@ -31,6 +31,7 @@ func TestReleasedLines(t *testing.T) {
 		{"zookeeper.ssl.clientAuth=none\nzookeeper.ssl.keyStore.location=/k", clients, "none", "obeys it"},
 		{"zookeeper.admin.enableServer=true", admin, "", "more access"},
 		{"admin.serverPort=8081", admin, "", "write admin.enableServer=true"},
+		{"metricsProvider.httpPort=x\nmetricsProvider.httpsPort=7443", func(c *Config) any { return c.HTTPAddress + c.HTTPTLS.Address }, "", "no effect"},
 		{"admin.enableServer=0", admin, "", "but ZooKeeper as on"},
 		{"admin.enableServer=FALSE", admin, "", "but ZooKeeper as on"},
 		{"admin.enableServer=TRUE", admin, ":8080", ""},

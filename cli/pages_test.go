@@ -14,6 +14,18 @@ var mentioned = regexp.MustCompile("`zabkeeper ([^`]+)`")
 // passes matches commands that pass all arguments on.
 var passes = regexp.MustCompile(`^(cli|container) `)
 
+// commented matches a command with a comment behind it.
+var commented = regexp.MustCompile(`(?m)^(    |\$ )?(\. |\./|make |zabkeeper |bin/|export |sudo ).* # .*`)
+
+// TestFirstPagesCanBePastedIntoZsh matters because an interactive zsh passes # and the words after it to the command.
+func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
+	for _, page := range []string{"../README.md", "../docs/walkthrough.md", "../docs/break-it.md"} {
+		for _, line := range commented.FindAllString(content(t, page), -1) {
+			t.Errorf("%s: move the comment into the text: %s", page, line)
+		}
+	}
+}
+
 // TestPagesMentionCommandsThatExist checks commands and flags in the pages' sentences. systemtest/installing runs those in
 // blocks.
 func TestPagesMentionCommandsThatExist(t *testing.T) {

@@ -15,8 +15,8 @@ var update = flag.Bool("update", false, "write docs/zookeeper-settings.md again"
 const pageBegin = `# ZooKeeper's settings
 
 An unchanged ` + "`zoo.cfg`, `java.env`" + ` or container means what it meant in ZooKeeper. These are the exceptions;
-[all keys](#all-keys) follow in alphabetical order. For your files, this command names each line that has no effect here, or
-another one than its words say, and finds out whether the server would start:
+[all keys](#all-keys) follow in alphabetical order. For your files, this command names each line that zabkeeper ignores or
+treats differently, and checks whether the server would start:
 
     zabkeeper config check --zoocfg zoo.cfg
 

@@ -17,7 +17,7 @@ func TestCertRenews(t *testing.T) {
 		t.Fatal(err)
 	}
 	status, _, stderr := run("", "cert", "--dir", dir, "--nodes", nodes, "--host", "balancer", "--client", "anna")
-	if status != 0 || !strings.Contains(stderr, "a new authority") {
+	if status != 0 || !strings.Contains(stderr, "a new certificate authority") {
 		t.Fatalf("got %d, %s", status, stderr)
 	}
 	names := func() map[string]string {

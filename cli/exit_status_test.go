@@ -17,7 +17,9 @@ import (
 
 type fullDisk struct{}
 
-func (fullDisk) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+func (fullDisk) Write([]byte) (int, error) {
+	return 0, &os.PathError{Op: "write", Path: "/dev/stdout", Err: syscall.ENOSPC}
+}
 
 func TestLostOutputIsAFailure(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
@@ -26,7 +28,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 		"word srvr", "version", "--version", "help", "get --help", "completion bash", "clusters"} {
 		var stderr bytes.Buffer
 		status := Execute(strings.Fields(line), strings.NewReader("get /a\n"), fullDisk{}, &stderr)
-		if status != 1 || !strings.Contains(stderr.String(), "the output is incomplete: "+syscall.ENOSPC.Error()) {
+		if status != 1 || !strings.Contains(stderr.String(), "the output is incomplete: write /dev/stdout: "+syscall.ENOSPC.Error()) {
 			t.Errorf("%s: exit status %d, %q", line, status, &stderr)
 		}
 	}
@@ -70,6 +72,26 @@ func TestMistypedFilesAreRefused(t *testing.T) {
 		"cli 127.0.0.1 2181 ./input.txt": "write < ./input.txt",
 	} {
 		if status, _, stderr := run("", strings.Fields(line)...); status == 0 || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit status %d, %q", line, status, stderr)
+		}
+	}
+}
+
+func TestMistakesThatLookLikeSuccess(t *testing.T) {
+	server := embedded.Start(t)
+	for line, want := range map[string]string{
+		"stauts --help":                            "did you mean status?",
+		"node lst --help":                          "did you mean list?",
+		"--version x":                              `unknown command "x"`,
+		"simulate --seeds 1 --minutes -1":          "cannot be negative",
+		"diff " + server + "/ap " + server + "/ap": "nothing to compare",
+	} {
+		if status, _, stderr := run("", strings.Fields(line)...); status == 0 || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit status %d, %q", line, status, stderr)
+		}
+	}
+	for _, line := range []string{"--help get", "node --help", "node add 4 --help", "diff " + server + " " + server} {
+		if status, _, stderr := run("", strings.Fields(line)...); status != 0 {
 			t.Errorf("%s: exit status %d, %q", line, status, stderr)
 		}
 	}

@@ -48,8 +48,10 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if lost := output.Lost(); lost != nil {
 		err = withLostOutput(err, lost)
 	}
-	if rest := ran.Flags().Args(); err == nil && !ran.Runnable() { // a topic of the help
-		err = unknownCommand(ran, rest)
+	if err == nil && (!ran.Runnable() || ran.HasSubCommands()) { // cobra checks no arguments beside --help and --version
+		if rest := ran.Flags().Args(); len(rest) > 0 && !hasCommand(ran, rest[0]) {
+			err = unknownCommand(ran, rest)
+		}
 	}
 	var failed *console.ExitError
 	switch {
@@ -72,6 +74,10 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", console.PlainWords(failed.Cause))
 	}
 	return failed.Status
+}
+
+func hasCommand(c *cobra.Command, name string) bool {
+	return slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool { return sub.Name() == name || sub.HasAlias(name) })
 }
 
 // withLostOutput returns the result of a command that ended with err after a write to its output had failed.

@@ -144,6 +144,8 @@ func PlainWords(err error) string {
 // explainFile explains errors of the system about a file, or returns "".
 func explainFile(err error, file *fs.PathError) string {
 	switch {
+	case file.Path == "/dev/stdout": // Go's name for it, wherever the output goes
+		return ""
 	case errors.Is(err, syscall.ENOSPC) && file.Op == "preallocate":
 		return fmt.Sprintf("the disk of %s has no room for the next part of the log, which takes segment_bytes (64 MiB by default); "+
 			"free some space and try again", filepath.Dir(file.Path))

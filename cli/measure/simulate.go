@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -52,6 +53,9 @@ Modes:
 			modes, err := s.parseModes()
 			if err != nil {
 				return console.Exit(console.StatusUsage, err)
+			}
+			if s.seeds < 0 || s.minutes < 0 {
+				return console.Exit(console.StatusUsage, errors.New("--seeds and --minutes cannot be negative"))
 			}
 			if c.Flags().Changed("seed") {
 				return s.replay(env, modes[0], c.Flags().Changed("keep"))

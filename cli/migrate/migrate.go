@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -272,6 +273,9 @@ is reported. The exit status is 1 if there are differences.`,
 				return console.Exit(console.StatusFailed, err)
 			case different > 0:
 				return console.Exit(console.StatusFailed, fmt.Errorf("%d of %d nodes differ", different, nodes.Load()))
+			}
+			if _, exists, err := a.Exists(c.Context(), "/"); err != nil || !exists {
+				return console.Failed(cmp.Or(err, fmt.Errorf("nothing to compare: neither %s nor %s exists", args[0], args[1])))
 			}
 			_, _ = fmt.Fprintf(env.Stderr, "%d nodes compared, no differences\n", nodes.Load())
 			return nil

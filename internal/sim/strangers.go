@@ -33,8 +33,17 @@ func (w *World) startStrangers(leftOver *server, r *rand.Rand) {
 		w.trace("a stranger with the number %d starts", s.id)
 		s.table = copied
 		s.start()
+		s.insist(leftOver.id)
 		w.sched.after(2_000_000+r.Int64N(20_000_000), func() { w.stopStranger(s) })
 	}
+}
+
+// insist makes a stranger try to follow a server every second, even if no member tells it who leads.
+func (s *server) insist(on zxid.ServerID) {
+	s.later(1_000_000, func() {
+		s.advised(false, on)
+		s.insist(on)
+	})
 }
 
 func (w *World) stopStranger(s *server) {

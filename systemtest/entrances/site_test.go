@@ -79,7 +79,7 @@ func (s *site) startHelpers(plain bool) {
 		"--ports", strings.Join(s.serverPorts(), ","))
 	s.start("backup", "up to", "backup", "create", "--continuous", s.path("backups"), server)
 	at := s.open("lead --at") + ":" + port(s.open("lead --at"))
-	s.write("ensemble", "server.1=192.0.2.1:2888:3888;2181\n") // lead never connects to them before a hand-over
+	s.write("ensemble", "server.1=203.0.113.1:2888:3888;2181\n") // lead never connects to them before a hand-over
 	s.start("lead", "Put these lines", "lead", "--at", at, s.path("ensemble"), server)
 	if plain {
 		s.start("balance", "", "balance", "--listen", s.open("balance --listen"), "--status", s.open("balance --status"), "--nodes", s.path("nodes"))

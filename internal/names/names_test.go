@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -96,8 +95,8 @@ func TestALookupOutlivesItsCallers(t *testing.T) {
 func TestTheLastGoodAddressIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(service{0, []string{"192.0.2.1"}})
-		var reports []bool
-		w.report = func(_ string, err error) { reports = append(reports, err == nil) }
+		reports := make(chan bool, 10)
+		w.report = func(_ string, err error) { reports <- err == nil }
 		w.reaches(t, "192.0.2.1")
 		for _, trouble := range []service{{0, nil}, {30 * time.Second, nil}, {5 * time.Second, []string{"192.0.2.2"}}} {
 			w.service.Store(&trouble)
@@ -112,8 +111,8 @@ func TestTheLastGoodAddressIsKept(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.service.Store(&service{time.Millisecond, []string{"192.0.2.3"}})
 		w.reaches(t, "192.0.2.3") // a prompt answer counts at once
-		if synctest.Wait(); !slices.Equal(reports, []bool{false, true}) {
-			t.Errorf("reports: %v", reports)
+		if synctest.Wait(); len(reports) != 2 || <-reports || !<-reports {
+			t.Error("want one report of the trouble, and one of its end")
 		}
 	})
 }

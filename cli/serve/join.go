@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -94,7 +95,7 @@ func reachable(ctx context.Context, self *cluster.ServerSelf) error {
 	case len(self.Members) > 0:
 		return nil
 	}
-	conn, err := (&net.Dialer{Timeout: cluster.AskTime}).DialContext(ctx, "tcp", servers[0].ElectionAddress())
+	conn, err := names.DialWithin(ctx, cluster.AskTime, servers[0].ElectionAddress())
 	if err != nil {
 		return fmt.Errorf("%s was started without a node table, so that only programs on its machine can follow it: "+
 			"run this command there, or start the server with a node table", self.Address)
@@ -191,7 +192,7 @@ func (f Flags) place(address string, servers []wire.EnsembleServer, self *cluste
 	own *wire.EnsembleServer) error {
 	own.Host = f.Host
 	if own.Host == "" {
-		conn, err := net.DialTimeout("tcp", address, cluster.AskTime)
+		conn, err := names.DialWithin(context.Background(), cluster.AskTime, address)
 		if err != nil {
 			return err
 		}

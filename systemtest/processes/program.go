@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -153,12 +154,20 @@ func Within(t testing.TB, limit time.Duration, what string, holds func() bool) {
 	}
 }
 
-// FreePorts returns n free ports of loopback. No other test of this process gets them.
+// FreePorts returns n free ports of loopback. No other test gets them while this one runs, even if its servers are down: it holds
+// the UDP port of the same number, which the tests in other processes see.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
-	ports, err := process.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
+	var ports []int
+	for len(ports) < n {
+		free, err := process.FreePorts(1) // fails when it has tried all
+		if err != nil {
+			t.Fatal(err)
+		}
+		if held, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", free[0])); err == nil {
+			t.Cleanup(func() { _ = held.Close() })
+			ports = append(ports, free[0])
+		}
 	}
 	return ports
 }

@@ -82,6 +82,27 @@ func TestPriority(t *testing.T) {
 	}
 }
 
+// While all disks hang, no other server could lead better. A session that is being attached waits for them, and does not expire.
+func TestAllDisksHang(t *testing.T) {
+	w := apart(t, 4, 2_000)
+	w.beginLasting()
+	leader, established, session := w.leader(), w.check.established, w.holder.session
+	for _, s := range w.servers {
+		s.frozen = true
+	}
+	w.holder.leave()
+	w.run(15_000_000)
+	if w.leader() != leader || leader.engine.Trouble() == "" || !leader.engine.WritesWait() {
+		t.Errorf("the leader has gone, or does not report its disk: %q", leader.engine.Trouble())
+	}
+	w.heal()
+	w.run(3_000_000)
+	report(t, Result{Err: w.err, Trace: w.lines})
+	if w.holder.session != session || w.check.established != established || leader.engine.Trouble() != "" {
+		t.Errorf("session %x, was %x; %d new leaders; %q", w.holder.session, session, w.check.established-established, leader.engine.Trouble())
+	}
+}
+
 // A follower is cut off from the leader's port only, so it waits long for its leader. Its client must not.
 func TestToldBeforeExpiry(t *testing.T) {
 	for seed := range uint64(4) {

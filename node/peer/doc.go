@@ -17,6 +17,7 @@
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [heard...]]
+//	heartbeat    the same, and since 0.4.0: sent, echo, priority
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]
 //
 // In replication messages, bytes holds a proposal's records, an ack_epoch's configuration, or
@@ -41,7 +42,8 @@
 //
 // Messages of one link arrive in order, except that pings and pongs overtake all others (rule
 // pings-overtake). A snapshot keeps its place: later messages are delivered after its sink has
-// finished. Undelivered messages are lost when their link ends. Election messages of one sender
+// finished. While a long message or a snapshot comes in, the handler gets zab.Arriving (rule
+// bytes-are-life). Undelivered messages are lost when their link ends. Election messages of one sender
 // arrive in order or not at all, and never late: messages for an unreachable peer are dropped.
 //
 // # Limits

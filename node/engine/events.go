@@ -31,6 +31,7 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 		e.followsSince, e.receivedAt = e.host.Now(), e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.noteSynchronized()
+		e.refreshPeers() // synchronization may have removed a configuration from the log
 		if e.looksSince > 0 {
 			took := e.host.Now() - e.looksSince
 			e.Counters.Looking.Observe(took)

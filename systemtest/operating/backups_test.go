@@ -111,7 +111,7 @@ func TestBackupOutlivesItsCluster(t *testing.T) {
 	if names := said("another cluster"); !slices.Contains(names, good[len(good)-1]) || strings.Count(s.run("backup", "show", s.backups), "/kept") != 1 {
 		t.Fatalf("the backups were %v, and are %v", good, names)
 	}
-	if out, err := processes.Run("backup", "restore", "--at", now(), s.backups, s.Addresses()[0]); err == nil {
+	if out, err := processes.Run("backup", "restore", "--at", time.Now().Format(time.RFC3339), s.backups, s.Addresses()[0]); err == nil {
 		t.Errorf("there is a state of the time without a cluster: %s", out)
 	}
 	s.here("backup", "restore", s.backups)
@@ -135,7 +135,7 @@ func TestPathIsRestoredWhateverItsACLs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	before := now()
+	before := s.now()
 	if err := k.Delete(t.Context(), "/app/key", client.AnyVersion); err != nil {
 		t.Fatal(err)
 	}

@@ -105,9 +105,14 @@ func (s *site) set(value string) {
 }
 
 // now returns a time after all transactions so far, and before all later ones.
-func now() string {
-	at := time.Now().Truncate(time.Millisecond)
-	time.Sleep(2 * time.Millisecond) // the times of transactions are in ms
+func (s *site) now() string {
+	s.t.Helper()
+	at, k := time.Now().Truncate(time.Millisecond), s.Connect(s.t)
+	defer k.Close(s.t.Context())
+	processes.Eventually(s.t, "the leader's clock has passed", func() bool { // it reads its clock only once a tick
+		stat, err := k.Set(s.t.Context(), "/", nil, client.AnyVersion)
+		return err == nil && stat.Mtime > at.UnixMilli()
+	})
 	return at.Format(time.RFC3339Nano)
 }
 
@@ -161,7 +166,7 @@ var disasters = []struct {
 		s.rebuild(s.backups)
 	}},
 	{"a subtree was deleted", func(s *site) {
-		before := now()
+		before := s.now()
 		for _, a := range s.apps {
 			s.here("deleteall", a.root+"/data")
 			a.awaitValue("nothing")
@@ -169,7 +174,7 @@ var disasters = []struct {
 		s.here("backup", "restore", "--path", "/app", "--at", before, s.AwaitLeader().Data)
 	}},
 	{"everything must go back", func(s *site) {
-		before := now()
+		before := s.now()
 		s.set("bad")
 		s.here("backup", "restore", "--replace", "--at", before, s.AwaitLeader().Data)
 	}},

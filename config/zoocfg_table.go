@@ -96,7 +96,7 @@ type ZooKeeperSetting struct {
 	Option   bool     // ZooKeeper only reads it on Java's command line
 	Values   []string // several spellings, valid and invalid; empty for any text
 	Differs  bool     // the documentation names a difference
-	NeedsNot bool     // it has no effect here, because nothing is lost without it
+	NeedsNot bool     // nothing is lost without it, so a value that ZooKeeper refuses is ignored
 	rule     rule
 }
 
@@ -118,7 +118,7 @@ func ZooKeeperSettings() (all []ZooKeeperSetting) {
 			continue
 		}
 		all = append(all, ZooKeeperSetting{k.name, k.place == asFlag, k.rule.values, k.here.lost+k.here.refused+k.here.but != "",
-			k.here.needless != "", k.rule})
+			k.here.needless != "" || k.here.ignored, k.rule})
 	}
 	return all
 }

@@ -26,11 +26,13 @@ type preferred struct {
 	offeredAt clock.Millis
 }
 
+// doublingsMax is how often fitFor doubles at most.
+const doublingsMax = 6
+
 const (
 	// fitFor is how long a preferred server must be fit before it gets the leadership. The time doubles with each hand-over,
-	// doublingsMax times at most, so that a server that keeps failing disturbs the cluster ever more rarely.
-	fitFor       clock.Millis = 10_000
-	doublingsMax              = 6
+	// so that a server that keeps failing disturbs the cluster ever more rarely.
+	fitFor clock.Millis = 10_000
 	// offersCount is how long a hand-over counts.
 	offersCount clock.Millis = 30 * 60_000
 	// fitGapMax is the longest time between two heartbeats of a server that stays fit.

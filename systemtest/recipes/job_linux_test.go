@@ -73,6 +73,29 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 	}
 }
 
+// TestLockEndsProgramsBelowTimeout: timeout(1) starts a process group of its own, but is no daemon.
+func TestLockEndsProgramsBelowTimeout(t *testing.T) {
+	c := processes.New(t, 1)
+	for _, onTerminal := range []bool{false, true} {
+		cmd := exec.Command(processes.Binary, "lock", "--server", c.Addresses()[0], "--grace", "100ms", "/l",
+			"sh", "-c", `timeout 600 sh -c 'trap "" TERM; echo $$ >child; exec sleep 600'; exit`)
+		if cmd.Dir = t.TempDir(); onTerminal {
+			cmd.Stdin = openTerminal(t)
+		}
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		pid := awaitNumber(t, filepath.Join(cmd.Dir, "child"))
+		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		if _ = cmd.Wait(); runs(pid) {
+			t.Errorf("the program runs after the release; on a terminal: %v", onTerminal)
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+		}
+	}
+}
+
 // TestKillComesBeforeTheNextHolder: a command that ignores TERM is gone when the next one starts, whatever --grace says.
 func TestKillComesBeforeTheNextHolder(t *testing.T) {
 	c, dir := processes.New(t, 1), t.TempDir()

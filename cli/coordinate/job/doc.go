@@ -1,7 +1,8 @@
 // Package job starts a command so that it can be ended together with all that it has started.
 //
-// Contract: a job is the command's process group, or a job object on Windows. It also ends if this process is killed. A program that
-// leaves the group on purpose, as a daemon does, is no part of it.
+// Contract: a job is the command's process group, or a job object on Windows. It also ends if this process is killed. On Linux, Signal
+// also finds descendants in groups of their own, such as timeout(1), if their parents still run. A program that leaves the session, as a
+// daemon does, is no part of the job.
 //
 // A command on a terminal stays in the group of this process, or it could not read from the terminal. On Linux, its job is then found
 // by parentage and by Options.Mark; on other Unix systems it is only the command. If this process is killed, Linux ends only the command.

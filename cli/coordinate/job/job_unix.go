@@ -17,7 +17,7 @@ import (
 type Job struct {
 	o        Options
 	first    *os.Process
-	known    map[int]bool // the processes that were found last, on a terminal
+	known    map[int]uint64 // when the processes that were found last have started
 	watchdog *watchdog
 	suspend  chan os.Signal
 }
@@ -35,29 +35,29 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 		j.Close()
 		return nil, err
 	}
-	j.first, j.known = cmd.Process, map[int]bool{cmd.Process.Pid: true}
+	j.first, j.known = cmd.Process, map[int]uint64{}
 	j.watchdog.tell(cmd.Process.Pid)
 	return j, nil
 }
 
 // Signal sends a signal to all processes of the job.
 func (j *Job) Signal(s syscall.Signal) {
+	pids, listed := j.processes() // first, because the end of a parent hides its children
 	if !j.o.OnTerminal {
 		_ = syscall.Kill(-j.first.Pid, s) // they may have ended
-		return
-	}
-	pids, listed := j.processes()
-	if !listed {
+	} else if !listed {
 		_ = j.first.Signal(s)
 	}
 	for _, pid := range pids {
-		_ = syscall.Kill(pid, s)
+		if group, _ := syscall.Getpgid(pid); j.o.OnTerminal || group != j.first.Pid {
+			_ = syscall.Kill(pid, s)
+		}
 	}
 }
 
 // Running reports whether any process of the job runs.
 func (j *Job) Running() bool {
-	if !j.o.OnTerminal && syscall.Kill(-j.first.Pid, 0) == syscall.ESRCH {
+	if !j.o.OnTerminal && len(j.known) == 0 && syscall.Kill(-j.first.Pid, 0) == syscall.ESRCH {
 		return false
 	}
 	if pids, listed := j.processes(); listed { // without zombies, which stay for ever in a container without an init

@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
 // processes returns the processes of the job that have not ended, if /proc lists them.
@@ -18,19 +19,22 @@ func (j *Job) processes() (pids []int, listed bool) {
 	if j.o.OnTerminal {
 		group = syscall.Getpgrp()
 	}
-	parents := map[int]int{}
+	session, _ := unix.Getsid(0) // it cannot fail for this process
+	parents, started := map[int]int{}, map[int]uint64{}
 	for _, p := range all {
 		stat, err := p.Stat()
-		if err != nil || stat.PGRP != group || stat.State == "Z" && stat.NumThreads <= 1 || p.PID == os.Getpid() {
+		if err != nil || stat.Session != session || stat.State == "Z" && stat.NumThreads <= 1 || p.PID == os.Getpid() {
 			continue
 		}
-		if !j.o.OnTerminal || j.known[p.PID] || j.marked(p) {
+		started[p.PID] = stat.Starttime
+		since, known := j.known[p.PID]
+		if known && since == stat.Starttime || stat.PGRP == group && (!j.o.OnTerminal || p.PID == j.first.Pid || j.marked(p)) {
 			pids = append(pids, p.PID)
 		} else {
 			parents[p.PID] = stat.PPID
 		}
 	}
-	for i := 0; i < len(pids); i++ { // descendants with an environment of their own
+	for i := 0; i < len(pids); i++ { // descendants with an environment or a group of their own
 		for pid, parent := range parents {
 			if parent == pids[i] {
 				pids = append(pids, pid)
@@ -40,7 +44,7 @@ func (j *Job) processes() (pids []int, listed bool) {
 	}
 	clear(j.known)
 	for _, pid := range pids {
-		j.known[pid] = true
+		j.known[pid] = started[pid]
 	}
 	return pids, true
 }

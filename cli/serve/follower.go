@@ -33,6 +33,12 @@ func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *clust
 	if err != nil {
 		return nil, err
 	}
+	if v.denied != nil { // the cluster may admit the follower without an invitation
+		hint := time.AfterFunc(searchTime, func() {
+			env.SayTime("still waiting for the cluster's data; this command could not invite its follower: %v", v.denied)
+		})
+		defer hint.Stop()
+	}
 	f.token, f.id = v.token, newHelperNumber()
 	n, o, err := f.openFollower(ctx, env)
 	if err != nil {

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -14,6 +15,7 @@ import (
 // leaves nothing in the tree, even if this process is killed.
 type visit struct {
 	token  string // empty if the cluster does not allow visits to this user
+	denied error  // why there is no token
 	cancel context.CancelFunc
 	ended  chan struct{}
 }
@@ -36,6 +38,9 @@ func (f Flags) startVisit(ctx context.Context, to *cluster.Cluster) (*visit, err
 	_, _ = rand.Read(token[:]) // never fails
 	k, err := admit(ctx, to, token)
 	if err != nil {
+		if v.denied = err; errors.Is(err, client.ErrNoAuth) {
+			v.denied = cluster.NotOperator(err)
+		}
 		close(v.ended)
 		return v, nil //nolint:nilerr // see above
 	}

@@ -16,7 +16,7 @@ func (r *run) call(c *syntax.CallExpr) status {
 	if len(c.Args) == 0 {
 		marks := len(r.unknown)
 		for _, a := range c.Assigns {
-			r.assign(a)
+			r.assignment(a)()
 		}
 		if len(r.unknown) > marks { // it ends as the command in the value does
 			return status{unknown: &at}
@@ -61,7 +61,11 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 		return r.source(args[0], at)
 	case "unset":
 		for _, variable := range args {
-			r.variables[variable] = nil
+			if args[0] == "-f" {
+				delete(r.functions, variable)
+			} else if r.mayChange(variable, at) {
+				r.variables[variable] = nil
+			}
 		}
 		return succeeded
 	case "return":
@@ -82,12 +86,23 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 	return r.skip(c)
 }
 
-// declare evaluates export, readonly and the like.
+// declare evaluates export, readonly and the like. As for any command, all arguments are expanded before the first takes effect.
 func (r *run) declare(c *syntax.DeclClause) {
+	if c.Variant.Value == "local" {
+		r.fail(r.place(c), "local has no effect outside a function")
+	}
+	var effects []func()
+	readOnly := c.Variant.Value == "readonly"
 	for _, a := range c.Args {
+		variable := ""
+		if a.Name != nil {
+			variable = a.Name.Value
+		} else if a.Value != nil && slices.Contains([]string{"-r", "-rx", "-xr"}, a.Value.Lit()) {
+			readOnly = true
+		}
 		switch {
 		case a.Name != nil && !a.Naked:
-			r.assign(a)
+			effects = append(effects, r.assignment(a))
 		case a.Name != nil, a.Value != nil && slices.Contains([]string{"-x", "-r", "-g", "-rx", "-xr", "-gx", "--"}, a.Value.Lit()):
 		default:
 			word := r.value(a.Value)
@@ -95,23 +110,44 @@ func (r *run) declare(c *syntax.DeclClause) {
 			if !syntax.ValidName(name) || len(r.fields([]*syntax.Word{a.Value})) != 1 {
 				r.fail(r.place(c), "this command can set any variable")
 			} else if assigns {
-				r.set(name, value, r.place(a))
+				effects = append(effects, func() { r.set(name, value, r.place(a)) })
 			}
+			variable = name
 		}
+		if readOnly {
+			effects = append(effects, func() { r.readOnly = append(r.readOnly, variable) })
+		}
+	}
+	for _, effect := range effects {
+		effect()
 	}
 }
 
-func (r *run) assign(a *syntax.Assign) {
-	at, value := r.place(a), ""
-	if a.Append {
-		value, _ = r.lookUp(a.Name.Value, at)
+// mayChange fails for a variable that is read-only, because shells differ in how they go on.
+func (r *run) mayChange(name string, at Place) bool {
+	if slices.Contains(r.readOnly, name) {
+		r.fail(at, name+" is read-only")
 	}
+	return r.err == nil
+}
+
+// assignment expands the value, and returns what assigns it.
+func (r *run) assignment(a *syntax.Assign) func() {
+	at, value := r.place(a), ""
 	if a.Array != nil || a.Index != nil {
 		value = r.mark(at)
 	} else {
-		value += r.value(a.Value)
+		value = r.value(a.Value)
 	}
-	r.set(a.Name.Value, value, at)
+	return func() {
+		before := ""
+		if a.Append {
+			before, _ = r.lookUp(a.Name.Value, at)
+		}
+		if r.mayChange(a.Name.Value, at) {
+			r.set(a.Name.Value, before+value, at)
+		}
+	}
 }
 
 // forget makes every variable unknown that a loop or a function can assign. called has the functions that it has visited.

@@ -121,6 +121,7 @@ type run struct {
 	*Outcome
 	plan      []choice // the first choices; later conditions hold
 	functions map[string]*syntax.Stmt
+	readOnly  []string
 
 	file, text   string // being evaluated
 	depth, steps int

@@ -128,10 +128,10 @@ func (idler) begin() {}
 func (idler) next()  {}
 
 // toldBeforeExpiry checks a committed record. If it ends the holder's session, the holder's server must have closed its
-// connection by now (rule leave-before-expiry). A paused server cannot.
+// connection by now (rule leave-before-expiry). A paused server cannot, and a client that has stopped is silent.
 func (k *checker) toldBeforeExpiry(z zxid.Zxid) {
 	c := k.w.holder
-	if c == nil || c.conn == nil || !c.welcomed || k.expiries[z] != uint64(c.session) {
+	if c == nil || c.stopped || c.conn == nil || !c.welcomed || k.expiries[z] != uint64(c.session) {
 		return
 	}
 	if s := c.conn.s; !c.conn.closed && !s.paused() && k.w.sched.now-s.resumedAt > 100_000 {

@@ -6,6 +6,10 @@
 // layer (none, as nothing is signed or encrypted), and the client's choice. The server
 // refuses a ticket that it has seen before. It remembers tickets for as long as clocks may
 // differ, so the memory for them is limited by the tickets that the KDC issues in that time.
+//
+// The library gokrb5 has had no release since 2023, so this package adds the checks of realms and key types that it
+// lacks. The fork oiweiwei/gokrb5.fork is maintained, but it is made for clients, and adds single DES. The forks of go-krb5
+// and grafana have not been tried.
 package kerberos
 
 import (

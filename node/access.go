@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -69,6 +70,12 @@ func (n *Node) TableWaits() string { return n.engine.TableWaits() }
 
 // Alive reports whether the event loop responds.
 func (n *Node) Alive() bool { return n.monitor.Alive() == "" }
+
+// Admitted reports whether this server leads, or a leader has accepted it and sends it the cluster's data.
+func (n *Node) Admitted() bool {
+	phase := n.engine.Role().Phase
+	return phase == zab.Synchronization.String() || phase == zab.Broadcast.String()
+}
 
 // Role returns this server's role in words.
 func (n *Node) Role() string { return n.monitor.Role() }

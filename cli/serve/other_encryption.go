@@ -91,10 +91,10 @@ func hasLeader(ctx context.Context, servers []string) bool {
 	return answers == 0
 }
 
-// awaitLeader waits until the follower has found the cluster's leader.
+// awaitLeader waits until the follower has found the cluster's leader, and is admitted.
 func (f *Follower) awaitLeader(ctx context.Context) error {
 	compared := false
-	for began := time.Now(); !follows(f.Node); time.Sleep(invitePause) {
+	for began := time.Now(); !f.Admitted(); time.Sleep(invitePause) {
 		waited := time.Since(began)
 		if !compared && waited > searchTime {
 			compared = true

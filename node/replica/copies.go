@@ -91,7 +91,8 @@ func (g *Greeter) noteRun(in *Introduction) {
 	if addresses := g.addresses(in.Server); in.Dialled && (len(addresses) == 0 || slices.Contains(addresses, in.Address)) {
 		w.latest = in.Run
 	}
-	w.progress = max(w.progress, in.Progress)
+	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
+	w.progress = max(w.progress, Progress(in.Progress.Epoch(), 0))
 }
 
 // Witness notes what a server has reported as durable. inc is zero for the data directory that was accepted last.

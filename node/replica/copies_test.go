@@ -33,9 +33,10 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 		{"a copy from that run", 2, Progress(3, zxid.New(3, 9)), true},
 		{"the copy after many restarts", 50, Progress(3, zxid.New(3, 9)), true},
 		{"an earlier version", 2, 0, false},
-		{"the right directory", 3, Progress(3, zxid.New(3, 10)), false},
-		{"a later leader has removed records", 4, Progress(4, zxid.New(3, 7)), false},
-		{"a copy that has forgotten the promise", 5, Progress(3, zxid.New(3, 10)), true},
+		{"the right directory, with a torn write", 3, Progress(3, zxid.New(3, 10)) + 2, false},
+		{"the same after the torn write was cut", 4, Progress(3, zxid.New(3, 10)), false},
+		{"a later leader has removed records", 5, Progress(4, zxid.New(3, 7)), false},
+		{"a copy that has forgotten the promise", 6, Progress(3, zxid.New(3, 10)), true},
 	} {
 		if got := refused(step.boot, step.progress); got != step.want {
 			t.Errorf("%s: refused is %v", step.what, got)

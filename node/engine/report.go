@@ -89,12 +89,12 @@ type setback struct {
 
 // repeats reports whether an event only repeats an attempt that keeps failing for the same reason. Ever fewer of them are logged.
 func (s *setback) repeats(ev *zab.Event) bool {
-	switch {
-	case ev.Kind == zab.ServingStarted:
+	switch ev.Kind { //nolint:exhaustive // other events repeat nothing
+	case zab.ServingStarted:
 		*s = setback{}
-	case ev.Kind == zab.BecameFollowing:
+	case zab.BecameFollowing:
 		return !s.worthLogging()
-	case ev.Kind == zab.BecameLooking:
+	case zab.BecameLooking:
 		if ev.Detail != s.why {
 			*s = setback{why: ev.Detail}
 		}

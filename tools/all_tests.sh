@@ -36,7 +36,8 @@ step "the README's lines in zsh"
 ./test_scripts/ordered_test.sh
 
 step "real processes and other clients"
-go test -vet=off -count=1 -timeout 15m -p 3 $(go list ./systemtest/... ./tools/... | grep -v 'systemtest/faults$') # servers mostly wait
+# 'make test' has run all of members and released. Servers mostly wait, so three packages run at a time.
+go test -vet=off -count=1 -timeout 15m -p 3 $(go list ./systemtest/... ./tools/... | grep -vE 'systemtest/(faults|members|released)$')
 
 step "some of the own tests of ZooKeeper's client and of go-zookeeper"
 make --no-print-directory upstream ONLY=zookeeper,go-zookeeper \

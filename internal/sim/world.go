@@ -119,7 +119,9 @@ func (w *World) build() {
 		founders[0].Address = "" // a standalone server
 	}
 	for i, s := range w.servers {
-		s.table, s.joins = founders, i >= w.par.servers
+		if s.table, s.joins = founders, i >= w.par.servers; s.joins {
+			s.table = w.tableOf(w.servers[:w.par.servers]) // with the addresses at which it reaches them
+		}
 		s.start()
 	}
 	for i := range w.par.clients {

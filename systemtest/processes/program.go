@@ -155,7 +155,7 @@ func Within(t testing.TB, limit time.Duration, what string, holds func() bool) {
 }
 
 // FreePorts returns n free ports of loopback. No other test gets them while this one runs, even if its servers are down: it holds
-// the UDP port of the same number, which the tests in other processes see.
+// a UDP port for each, which the tests in other processes see. That has another number, because Kerberos needs both kinds.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ports []int
@@ -164,7 +164,7 @@ func FreePorts(t testing.TB, n int) []int {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if held, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", free[0])); err == nil {
+		if held, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", free[0]+30_000)); err == nil {
 			t.Cleanup(func() { _ = held.Close() })
 			ports = append(ports, free[0])
 		}

@@ -57,7 +57,7 @@ func offer[T any](c chan T, v T) {
 	}
 }
 
-func (h *inbox) ElectionMessage(m *election.Message) { h.election <- *m }
+func (h *inbox) ElectionMessage(m *election.Message) { offer(h.election, *m) }
 func (h *inbox) Refused(id zxid.ServerID)            { offer(h.refused, id) }
 func (h *inbox) PeerHello(hello Hello)               { offer(h.hellos, hello) }
 func (h *inbox) LinkDown(id zab.LinkID, why error)   { h.downs <- down{id, why} }

@@ -151,7 +151,7 @@ upstream: build ## run the own tests of ZooKeeper's clients, Curator, kazoo and 
 	go run ./tools/upstream -only "$(ONLY)" -group '$(GROUP)'
 
 mutants: ## mutation testing: break one rule at a time, which the tests or the simulator must notice
-	set -o pipefail; go test -count=1 -timeout 0 -v -run 'TestMutants$$' ./internal/sim $(QUIETLY)
+	set -o pipefail; go test -count=1 -timeout 0 -v -run 'TestMutants$$' ./node/sim $(QUIETLY)
 
 faults: ## as root, run the fault scenarios for DURATION (60s) each, PARALLEL (2) at a time, ROUNDS (1) times; SCENARIO=07 for one
 	$(TIER2) -run 'Scenario/$(SCENARIO)' -duration $(DURATION) -parallel $(PARALLEL) $(QUIETLY)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/sim"
+	"github.com/zabkeeper/zabkeeper/node/sim"
 )
 
 type simulation struct {

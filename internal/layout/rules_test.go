@@ -90,14 +90,14 @@ func TestRulesNameTheirGuards(t *testing.T) {
 			case *ast.FuncDecl:
 				tests = append(tests, n.Name.Name)
 			case *ast.BasicLit:
-				if _, end, ok := strings.Cut(n.Value, " ("); ok && s.dir == "internal/sim" {
+				if _, end, ok := strings.Cut(n.Value, " ("); ok && s.dir == "node/sim" {
 					simulator[strings.TrimSuffix(end, `)"`)] = true
 				}
 			}
 			return true
 		})
 	}
-	mutants, err := os.ReadFile(root + "/internal/sim/mutants.txt")
+	mutants, err := os.ReadFile(root + "/node/sim/mutants.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -124,7 +124,7 @@ func TestMutantsApply(t *testing.T) {
 // test must notice it. The source files stay untouched: go builds changed copies with an overlay.
 func TestMutants(t *testing.T) {
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), "Mutants") {
-		t.Skip("this takes hours; name the mutants: go test ./internal/sim -v -run Mutants/M5")
+		t.Skip("this takes hours; name the mutants: go test ./node/sim -v -run Mutants/M5")
 	}
 	for _, m := range readMutants(t) {
 		t.Run(m.name, func(t *testing.T) {
@@ -185,7 +185,7 @@ func (m *mutant) notice(t *testing.T) string {
 	for _, stage := range [][]string{
 		{"the random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},
 		{"a test of a rule", "./zab", "./election", "./node/replica", "./node/peer", "-skip=RandomWalk"},
-		{"two runs of a seed", "./internal/sim", "-run=Determinism"},
+		{"two runs of a seed", "./node/sim", "-run=Determinism"},
 		{"a test of storage", "./node/storage/...", "./node/disk"},
 		append([]string{"a test"}, touched...),
 	} {

@@ -34,7 +34,9 @@ type connection struct {
 	secure atomic.Pointer[tls.Conn]
 	conn   *clients.Conn
 	woken  chan struct{}
-	try    func(uintptr) bool
+
+	forwardTimes *socket.Timeouts[string] // of the node
+	try          func(uintptr) bool
 
 	onward func()                             // forwards the client instead of reading from it; usually nil
 	recall atomic.Pointer[context.CancelFunc] // ends onward
@@ -71,7 +73,7 @@ func (n *Node) serveProxy(nc net.Conn, how encryption, from auth.Connection) {
 
 // serveClient serves a connection, or closes it if a limit is reached.
 func (n *Node) serveClient(nc net.Conn, how encryption, from auth.Connection, remote string) {
-	k := &connection{nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
+	k := &connection{forwardTimes: &n.forwardTimes, nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
 	k.try = k.readOnce
 	k.conn = n.clients.Open(k, from, remote)
 	if k.conn == nil {
@@ -183,7 +185,7 @@ func (k *connection) Close() {
 }
 
 const (
-	// forwardDialTime is how long a server may take to accept a forwarded client.
+	// forwardDialTime is how long a server may take to accept a forwarded client, at first.
 	forwardDialTime = time.Second
 	// forwardPause is the time between attempts to find a server for a client.
 	forwardPause = 20 * time.Millisecond
@@ -218,7 +220,9 @@ func (k *connection) Forward(received []byte, servers []string) {
 // forwardTo lets a server of another cluster serve the client. It returns false if the server does not answer the bytes
 // that the client has sent.
 func (k *connection) forwardTo(ctx context.Context, address string, client net.Conn, received []byte) bool {
-	server, err := names.DialWithin(ctx, forwardDialTime, address)
+	began := time.Now()
+	server, err := names.DialWithin(ctx, k.forwardTimes.Next(address), address)
+	k.forwardTimes.Note(address, time.Since(began), err)
 	if err != nil {
 		return false
 	}

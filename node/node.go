@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -40,6 +41,8 @@ type Node struct {
 	http      net.Addr
 	recovery  monitor.Recovery
 
+	forwardTimes socket.Timeouts[string] // for dialling the servers of another cluster
+
 	stop     chan struct{}
 	stopOnce sync.Once
 	failure  atomic.Pointer[error]
@@ -57,6 +60,7 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{opt: o, log: o.Log, host: &host{started: time.Now()}, stop: make(chan struct{})}
+	n.forwardTimes.First = forwardDialTime
 	n.limit()
 	rec, err := n.recover()
 	if err != nil {

@@ -145,6 +145,9 @@ func (s *snapshotSink) Finish() error {
 	return nil
 }
 
+// Resume implements peer.ResumableSink.
+func (s *snapshotSink) Resume(id zab.LinkID) { s.id = id }
+
 func (s *snapshotSink) Abort() { _ = s.r.Abort() }
 
 // install replaces the state in memory by a received snapshot, after the log was emptied for it.

@@ -18,6 +18,8 @@ const (
 	snapshotChunk       zab.Kind = 49 // Payload, Seq: offset
 	snapshotEnd         zab.Kind = 50 // Seq: CRC-32C of all bytes
 	snapshotAcknowledge zab.Kind = 51 // Seq: bytes written, Vote: the sink has finished
+	snapshotOffer       zab.Kind = 52 // Zxid, Seq: bytes that the receiver has from an earlier link
+	snapshotResume      zab.Kind = 53 // in place of snapshotBegin, after an offer
 )
 
 // field identifies an element after the first six of a message.
@@ -77,6 +79,8 @@ var layouts = [zab.PassThrough]layout{
 	snapshotChunk:       {true, payload, []field{fieldSeq}},
 	snapshotEnd:         {true, nothing, []field{fieldSeq}},
 	snapshotAcknowledge: {true, nothing, []field{fieldSeq, fieldVote}},
+	snapshotOffer:       {true, nothing, []field{fieldSeq}},
+	snapshotResume:      {true, nothing, []field{fieldSeq}},
 }
 
 var passThrough = layout{true, payload, []field{fieldSeq}}

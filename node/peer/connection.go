@@ -32,11 +32,11 @@ func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
 // connect dials a port of server to and exchanges hellos.
 func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connection, Hello, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimes.timeout(to))
+	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimes.Next(to))
 	defer cancel()
 	started := time.Now()
 	raw, err := t.opt.Dial(ctx, "tcp", address)
-	t.dialTimes.note(to, time.Since(started), err)
+	t.dialTimes.Note(to, time.Since(started), err)
 	if err != nil {
 		t.opt.Lack(err)
 		err = notEncrypted(nil, err)
@@ -48,7 +48,9 @@ func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connecti
 	}
 	defer t.closeWithTransport(raw)()
 	c := &connection{Conn: raw, frames: newFrameReader(socket.NewReceiver(raw), HelloFrameBytesMax)}
+	started = time.Now()
 	h, err := t.introduce(c, to, address, p)
+	t.helloTimes.Note(to, time.Since(started), err)
 	if err != nil {
 		return nil, h, errors.Join(err, raw.Close())
 	}
@@ -63,7 +65,7 @@ func (t *Transport) closeWithTransport(conn net.Conn) (undo func()) {
 }
 
 func (t *Transport) introduce(c *connection, to zxid.ServerID, address string, p port) (Hello, error) {
-	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(t.helloTimes.Next(to))); err != nil {
 		return Hello{}, err
 	}
 	if err := c.writeHello(t.hello(p, nil)); err != nil {
@@ -86,9 +88,9 @@ func (t *Transport) introduce(c *connection, to zxid.ServerID, address string, p
 }
 
 // welcome is introduce for the accepting side. It sends its own hello even if it refuses, so that the other
-// side can log the reason.
+// side can log the reason. It waits as long as any dialling side does.
 func (t *Transport) welcome(c *connection, p port) (Hello, error) {
-	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(t.helloTimes.Longest())); err != nil {
 		return Hello{}, err
 	}
 	h, err := c.readHello()

@@ -35,6 +35,7 @@
 //	pass_through          seq (epoch is the leader's, counter 0)
 //	snapshot begin 48     size          chunk 49  offset
 //	snapshot end 50       crc32c        acknowledge 51  bytes written, finished
+//	snapshot offer 52     bytes kept    resume 53  size (both since 0.4.0)
 //
 // Additional elements at the end are ignored. Messages of unknown types are dropped and counted.
 //

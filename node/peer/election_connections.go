@@ -95,7 +95,7 @@ func (s *electionSender) run() {
 // only when the connection has ended.
 func (s *electionSender) serve(c *connection) {
 	defer context.AfterFunc(s.ctx, func() { _ = c.Close() })()
-	patience := electionTimeout + s.t.dialTimes.allowance(s.peer.ID)
+	patience := electionTimeout + s.t.dialTimes.Allowance(s.peer.ID)
 	limitUnacknowledged(c.Conn, patience)
 	ended := make(chan struct{})
 	var wg sync.WaitGroup

@@ -25,6 +25,7 @@ type link struct {
 	wake    chan struct{}  // wakes the writer
 	out     output         // used by the goroutine that has set writing
 	arrived time.Time      // when the reader last delivered zab.Arriving
+	kept    int64          // the bytes of a snapshot that this server has offered to keep
 	// ended is closed when the link has failed. No goroutine of the link waits longer.
 	ended chan struct{}
 
@@ -40,6 +41,7 @@ type link struct {
 	outgoing   *outgoing // the snapshot being sent; the queue waits for it
 	incoming   *incoming // the snapshot being received
 	ack        *zab.Message
+	offered    *zab.Message // the part of a snapshot that the other server has
 }
 
 // queued is a message or a snapshot in the queue.
@@ -78,6 +80,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	if old != nil {
 		old.fail(fmt.Errorf("%w: link %d replaces %d of server %d", ErrReplaced, l.id, old.id, l.peer))
 	}
+	t.partials.offer(l)
 	t.opt.Handler.LinkUp(l.id, l.peer, l.inc)
 	l.work.Go(l.write)
 	l.fail(l.read())
@@ -115,7 +118,7 @@ func (l *link) fail(why error) {
 	_ = l.conn.Close()
 }
 
-// drain closes the link once the queue is empty, and at the latest after closeTimeout.
+// drain closes the link once the queue is empty, and at the latest after closeTimeout and two round trips.
 func (l *link) drain(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +126,7 @@ func (l *link) drain(why error) {
 		return
 	}
 	l.draining = why
-	l.patience = time.AfterFunc(closeTimeout, func() { l.fail(why) })
+	l.patience = time.AfterFunc(closeTimeout+l.t.dialTimes.Allowance(l.peer), func() { l.fail(why) })
 	l.signal()
 }
 

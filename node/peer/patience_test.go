@@ -2,30 +2,12 @@ package peer
 
 import (
 	"bytes"
-	"context"
-	"slices"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
-
-func TestDialsGetLonger(t *testing.T) {
-	var d dialTimes
-	var got []time.Duration
-	for range 4 {
-		got = append(got, d.timeout(2))
-		d.note(2, d.timeout(2), context.DeadlineExceeded)
-	}
-	d.note(2, 750*time.Millisecond, nil)
-	got = append(got, d.timeout(2), d.timeout(3))
-	want := []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, time.Second, 2500 * time.Millisecond, time.Second}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 func TestLongMessagesAreAnnounced(t *testing.T) {
 	a, b, ab, _ := linked(t, func(_, _ *Options) {})

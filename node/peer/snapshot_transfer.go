@@ -63,11 +63,20 @@ func (l *link) startSnapshot(o *outgoing) {
 // feed reads the snapshot and passes it to the writer piece by piece.
 func (l *link) feed(o *outgoing) error {
 	begin := zab.Message{Kind: snapshotBegin, Zxid: o.zxid, Seq: uint64(o.size)}
+	off, kept := l.resumeAt(o), crc32.New(castagnoli)
+	if off > 0 {
+		begin.Kind = snapshotResume
+		if _, err := io.CopyN(kept, io.NewSectionReader(o.r, 0, off), off); err != nil {
+			return fmt.Errorf("peer: snapshot %v: read the first %d bytes: %w", o.zxid, off, err)
+		}
+		l.t.opt.Log.Info().Uint32("server", uint32(l.peer)).Int64("at_byte", off).Int64("bytes", o.size).
+			Msg("resuming the transfer of a snapshot")
+	}
 	if err := l.piece(o, begin); err != nil {
 		return err
 	}
-	sum := uint32(0)
-	for off := int64(0); off < o.size; {
+	sum := kept.Sum32()
+	for off < o.size {
 		p := make([]byte, min(SnapshotChunkBytes, o.size-off))
 		if n, err := o.r.ReadAt(p, off); n < len(p) {
 			return fmt.Errorf("peer: snapshot %v: read %d bytes at %d of %d: %w", o.zxid, len(p), off, o.size, err)
@@ -124,6 +133,7 @@ func (l *link) stopped(o *outgoing) error {
 type incoming struct {
 	zxid   zxid.Zxid
 	size   int64
+	from   int64 // where it resumes; 0 if it begins
 	off    int64 // the reader's
 	ended  bool  // the reader's
 	pieces chan *zab.Message
@@ -136,7 +146,12 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (own bool, err er
 	in := l.incoming
 	l.mu.Unlock()
 	switch m.Kind { //nolint:exhaustive // everything else is none of its own
-	case snapshotBegin:
+	case snapshotOffer:
+		l.mu.Lock()
+		l.offered = m
+		l.mu.Unlock()
+		return true, nil
+	case snapshotBegin, snapshotResume:
 		if in != nil || m.Seq > 1<<62 {
 			return true, fmt.Errorf("%w: snapshot %v of %d bytes begins inside another or is too long",
 				ErrProtocol, m.Zxid, m.Seq)
@@ -164,6 +179,9 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (own bool, err er
 
 func (l *link) startReceiving(m *zab.Message) {
 	in := &incoming{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksHeld)}
+	if m.Kind == snapshotResume {
+		in.from, in.off = l.kept, l.kept
+	}
 	l.mu.Lock()
 	l.incoming = in
 	l.mu.Unlock()
@@ -199,38 +217,37 @@ func (in *incoming) take(m *zab.Message) error {
 
 // receive writes a snapshot to the handler's sink.
 func (l *link) receive(in *incoming) error {
-	sink, err := l.t.opt.Handler.SnapshotBegin(l.id, in.zxid, in.size)
+	p, err := l.t.partials.open(l, in)
 	if err != nil {
 		return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 	}
-	var written int64
-	sum := uint32(0)
+	sink := p.sink
 	for {
 		var m *zab.Message
 		select {
 		case m = <-in.pieces:
 		case <-l.ended:
-			sink.Abort()
+			l.t.partials.keep(p, l.why)
 			return l.why
 		}
 		if m.Kind == snapshotEnd {
-			if m.Seq != uint64(sum) {
+			if m.Seq != uint64(p.sum) {
 				sink.Abort()
-				return fmt.Errorf("%w: snapshot %v has %08x, want %08x", ErrChecksum, in.zxid, sum, m.Seq)
+				return fmt.Errorf("%w: snapshot %v has %08x, want %08x", ErrChecksum, in.zxid, p.sum, m.Seq)
 			}
 			if err := sink.Finish(); err != nil {
 				return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 			}
-			l.confirm(written, true)
+			l.confirm(p.written, true)
 			return nil
 		}
 		if _, err := sink.Write(m.Payload); err != nil {
 			sink.Abort()
 			return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 		}
-		sum = crc32.Update(sum, castagnoli, m.Payload)
-		written += int64(len(m.Payload))
-		l.confirm(written, false)
+		p.sum = crc32.Update(p.sum, castagnoli, m.Payload)
+		p.written += int64(len(m.Payload))
+		l.confirm(p.written, false)
 	}
 }
 

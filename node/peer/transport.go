@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -36,9 +37,9 @@ const (
 	handshakesMax      = 64                    // accepted connections without a hello
 	dialTimeout        = time.Second           // at first
 	arrivingEvery      = 50 * time.Millisecond // between two reports of a long message
-	handshakeTimeout   = 5 * time.Second
-	electionTimeout    = 2 * time.Second  // an election connection without progress is dialled again
-	silenceMax         = 10 * time.Second // of an election connection, which has many heartbeats a second
+	handshakeTimeout   = 5 * time.Second       // at first
+	electionTimeout    = 2 * time.Second       // an election connection without progress is dialled again
+	silenceMax         = 10 * time.Second      // of an election connection, which has many heartbeats a second
 	closeTimeout       = 100 * time.Millisecond
 	acceptRetryDelay   = 50 * time.Millisecond
 	backoffMin         = 20 * time.Millisecond
@@ -130,7 +131,7 @@ type Handler interface {
 }
 
 // SnapshotSink receives the bytes of a snapshot. Either Finish or Abort is called exactly once, before the
-// link's LinkDown. An error of Write or Finish closes the link.
+// link's LinkDown unless it is a ResumableSink. An error of Write or Finish closes the link.
 type SnapshotSink interface {
 	Write(p []byte) (int, error)
 	// Finish is called after the last byte and verifies the snapshot.
@@ -148,17 +149,19 @@ type Counters struct {
 
 // Transport holds the connections to all other servers.
 type Transport struct {
-	opt       Options
-	roster    atomic.Pointer[roster]
-	server    net.Listener
-	leader    net.Listener
-	ctx       context.Context
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
-	greeting  handshakes
-	dialTimes dialTimes
-	Counters  Counters
-	lastID    atomic.Uint64
+	opt        Options
+	roster     atomic.Pointer[roster]
+	server     net.Listener
+	leader     net.Listener
+	ctx        context.Context
+	cancel     context.CancelFunc
+	wg         sync.WaitGroup
+	greeting   handshakes
+	dialTimes  socket.Timeouts[zxid.ServerID]
+	helloTimes socket.Timeouts[zxid.ServerID]
+	partials   partials
+	Counters   Counters
+	lastID     atomic.Uint64
 
 	mu       sync.Mutex
 	closed   bool
@@ -184,6 +187,7 @@ func Start(o Options) (*Transport, error) {
 		server: o.ServerListener, leader: o.LeaderListener,
 		links: map[zab.LinkID]*link{}, accepted: map[zxid.ServerID]*link{}, hearing: map[zxid.ServerID]*connection{},
 		dialling: map[zxid.ServerID]bool{}}
+	t.dialTimes.First, t.helloTimes.First = dialTimeout, handshakeTimeout
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.roster.Store(&roster{})
 	var err error
@@ -283,14 +287,14 @@ func (t *Transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, r io.ReaderAt, size
 	}
 }
 
-// CloseLink closes a link after its queue is sent, or after 100 ms.
+// CloseLink closes a link after its queue is sent, or after 100 ms and two round trips.
 func (t *Transport) CloseLink(id zab.LinkID) {
 	if l := t.link(id); l != nil {
 		l.drain(ErrLinkEnded)
 	}
 }
 
-// Close closes all connections, which takes little more than 100 ms, and waits for all goroutines. Until it
+// Close closes all connections, which takes little longer than CloseLink, and waits for all goroutines. Until it
 // returns, they may still call the handler.
 func (t *Transport) Close() error {
 	t.mu.Lock()
@@ -310,6 +314,7 @@ func (t *Transport) Close() error {
 		}
 	}
 	t.wg.Wait()
+	t.partials.discard()
 	return err
 }
 

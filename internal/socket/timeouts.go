@@ -1,0 +1,56 @@
+package socket
+
+import (
+	"sync"
+	"time"
+)
+
+// Timeouts decides how long an attempt to reach each of a few destinations may take. The time follows the last success, and
+// doubles after an attempt that ran out of it (rule retries-wait-longer). Any goroutine may use it.
+type Timeouts[K comparable] struct {
+	First time.Duration // for a destination that was never tried
+
+	mu sync.Mutex
+	to map[K]attempts
+}
+
+type attempts struct {
+	took     time.Duration // the last one that succeeded
+	timeouts int           // since then
+}
+
+// doublings is how often a timeout doubles before it starts over. It does not stay long, because an attempt that began
+// during a partition may notice the end of the partition only seconds later.
+const doublings = 2
+
+// Allowance returns what the distance to a destination adds to a timeout.
+func (t *Timeouts[K]) Allowance(to K) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return 2 * min(t.to[to].took, t.First)
+}
+
+// Next returns the timeout for the next attempt.
+func (t *Timeouts[K]) Next(to K) time.Duration {
+	allowance := t.Allowance(to)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.First<<(t.to[to].timeouts%(doublings+1)) + allowance
+}
+
+// Longest returns the most that Next can return.
+func (t *Timeouts[K]) Longest() time.Duration { return t.First<<doublings + 2*t.First }
+
+// Note records how long an attempt took, and whether it succeeded.
+func (t *Timeouts[K]) Note(to K, took time.Duration, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.to == nil {
+		t.to = make(map[K]attempts)
+	}
+	if last := t.to[to]; err == nil {
+		t.to[to] = attempts{took: took}
+	} else if took >= t.First {
+		t.to[to] = attempts{took: last.took, timeouts: last.timeouts + 1}
+	}
+}

@@ -1,0 +1,117 @@
+package peer
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// If a link breaks during a snapshot, the receiver keeps what it has written, and says so first on its next link to the same
+// server. If that server is to send the same snapshot again, it resumes there. The checksum at the end covers the whole file.
+// Releases before 0.4.0 skip the offer as a message of an unknown type, and start over.
+
+// partialKept is how long the receiver keeps a part of a snapshot, which occupies the disk space of the whole.
+const partialKept = 5 * time.Minute
+
+// ResumableSink is a SnapshotSink that may outlive its link.
+type ResumableSink interface {
+	SnapshotSink
+	// Resume says on which link the rest of the snapshot arrives.
+	Resume(id zab.LinkID)
+}
+
+// partial is a snapshot as far as it was written.
+type partial struct {
+	sink    SnapshotSink
+	from    zxid.ServerID
+	zxid    zxid.Zxid
+	size    int64
+	written int64
+	sum     uint32
+}
+
+// partials keeps the last snapshot that began, if its link broke. Sinks are aborted under the lock, so that the next sink may use
+// the same file.
+type partials struct {
+	mu     sync.Mutex
+	latest *partial
+	expiry *time.Timer // not nil while latest is kept
+}
+
+// open returns where to write a snapshot that begins or resumes.
+func (s *partials) open(l *link, in *incoming) (*partial, error) {
+	s.mu.Lock()
+	p := s.release()
+	if p != nil && in.from == p.written && p.from == l.peer && p.zxid == in.zxid && p.size == in.size {
+		s.mu.Unlock()
+		p.sink.(ResumableSink).Resume(l.id) //nolint:forcetypeassert // keep has checked it
+		return p, nil
+	}
+	if p != nil {
+		p.sink.Abort()
+	}
+	p = &partial{from: l.peer, zxid: in.zxid, size: in.size}
+	s.latest = p
+	s.mu.Unlock()
+	if in.from > 0 {
+		return nil, fmt.Errorf("%w: it resumes, but this server no longer has its beginning", ErrProtocol)
+	}
+	var err error
+	p.sink, err = l.t.opt.Handler.SnapshotBegin(l.id, in.zxid, in.size)
+	return p, err
+}
+
+// release returns the snapshot that was kept, or nil. s.mu is held.
+func (s *partials) release() *partial {
+	if s.expiry == nil {
+		return nil
+	}
+	s.expiry.Stop()
+	s.expiry = nil
+	return s.latest
+}
+
+// keep keeps a snapshot whose link has ended, or aborts it if it cannot be resumed.
+func (s *partials) keep(p *partial, why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, can := p.sink.(ResumableSink); !can || p != s.latest || p.written == 0 || isBad(why) {
+		p.sink.Abort()
+		return
+	}
+	s.expiry = time.AfterFunc(partialKept, s.discard)
+}
+
+func (s *partials) discard() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.release(); p != nil {
+		p.sink.Abort()
+	}
+}
+
+// offer tells the server at the other end of a new link what is kept of its snapshot.
+func (s *partials) offer(l *link) {
+	if !s.mu.TryLock() { // the link must not wait for a disk
+		return
+	}
+	defer s.mu.Unlock()
+	if p := s.latest; s.expiry != nil && p.from == l.peer {
+		l.kept = p.written
+		l.send([]zab.Message{{Kind: snapshotOffer, Zxid: p.zxid, Seq: uint64(p.written)}})
+	}
+}
+
+// resumeAt returns how much of a snapshot the receiver has offered to keep. An offer counts once.
+func (l *link) resumeAt(o *outgoing) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if m := l.offered; m != nil && m.Zxid == o.zxid && m.Seq <= uint64(o.size) {
+		o.acked = int64(m.Seq)
+	}
+	l.offered = nil
+	return o.acked
+}

@@ -23,6 +23,7 @@ type ServerStatus struct {
 
 	Trouble    string      `json:"trouble,omitempty"`     // such as a stuck disk
 	WritesWait bool        `json:"writes_wait,omitempty"` // it leads, but has committed nothing for a while
+	LagMs      int64       `json:"lag_ms,omitempty"`      // how long a follower takes to apply what is committed
 	Clients    ClientRules `json:"clients,omitzero"`
 }
 

@@ -113,6 +113,14 @@ func (c *Core) checkLag() {
 	}
 }
 
+// Lag returns how long this follower takes to deliver what its leader has committed; 0 on other servers.
+func (c *Core) Lag() clock.Millis {
+	if c.role != Following {
+		return 0
+	}
+	return c.follow.lag.at(c.now)
+}
+
 // Lagging reports whether this follower is too far behind its leader to serve clients.
 func (c *Core) Lagging() bool { return c.follow.lagging }
 

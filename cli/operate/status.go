@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -38,13 +39,14 @@ its disk.
 
 --watch keeps running. On a terminal it shows a table that stays up to date until you
 press q; elsewhere it prints a line for every change: which server looks for a leader,
-follows or leads, in which epoch, and why.
+follows or leads, in which epoch, and why; which one lags or has a stuck disk.
 
 --local asks only one server whether it serves clients. That is a health check for
-containers, which needs no shell.
+containers, which needs no shell. It warns of lag and of a stuck disk.
 
 Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
-answers. With --local: 0 if the server serves clients, 1 if not.`,
+answers. With --local: 0 if the server serves clients, 1 if it does not, cannot commit,
+or its disk is stuck.`,
 		Example: `  zabkeeper status 10.0.0.1:2181
   zabkeeper status --nodes nodes.txt
   zabkeeper status --nodes nodes.txt --watch`,
@@ -54,7 +56,7 @@ answers. With --local: 0 if the server serves clients, 1 if not.`,
 				return err
 			}
 			if local {
-				return cluster.Probe(cmd.Context(), servers[0].Address, env)
+				return checkLocal(cmd.Context(), env, servers[0].Address, timeout)
 			}
 			if nodes == "" {
 				servers = append(servers, otherMembers(cmd.Context(), servers, timeout)...)
@@ -85,6 +87,36 @@ answers. With --local: 0 if the server serves clients, 1 if not.`,
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "how long to wait for answers")
 	cmd.MarkFlagsMutuallyExclusive("local", "nodes")
 	return cmd
+}
+
+const (
+	notInSync = "not in sync with the leader"
+	// lagNoticed is the lag, in milliseconds, from which --local and --watch warn.
+	lagNoticed = 1000
+)
+
+// checkLocal returns an error unless one server is ready, in the sense of /readyz.
+func checkLocal(ctx context.Context, env *cluster.Environment, address string, timeout time.Duration) error {
+	if err := cluster.Probe(ctx, address, env); err != nil {
+		return err
+	}
+	self, err := cluster.AskSelfWithin(ctx, address, timeout)
+	if err != nil {
+		return nil //nolint:nilerr // ZooKeeper does not know this word
+	}
+	var warnings strings.Builder
+	if self.LagMs >= lagNoticed {
+		fmt.Fprintf(&warnings, "Warning: this server is %dms behind its leader\n", self.LagMs)
+	}
+	for _, f := range self.Followers {
+		if f.LagMs >= lagNoticed {
+			fmt.Fprintf(&warnings, "Warning: server %d lags by %dms\n", f.Number, f.LagMs)
+		}
+	}
+	if _, err = io.WriteString(env.Stdout, warnings.String()); err == nil && self.Trouble != "" {
+		err = console.Exit(console.StatusFailed, errors.New(self.Trouble))
+	}
+	return err
 }
 
 // statusVerdict returns why the cluster does not work, or nil.
@@ -212,7 +244,7 @@ func askLeader(ctx context.Context, servers []cluster.ServerStatus, leader *clus
 			s.RoundTripMs, s.LagMs = &f.RoundTripMs, &f.LagMs
 		}
 		if !f.UpToDate {
-			s.Problem = cmp.Or(s.Problem, "not in sync with the leader")
+			s.Problem = cmp.Or(s.Problem, notInSync)
 		}
 	}
 	return self.WritesWait

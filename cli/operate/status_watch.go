@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // changesShown is how many changes are shown below the table on a terminal.
@@ -27,9 +29,10 @@ type statusWatch struct {
 	timeout  time.Duration
 	interval time.Duration
 
-	seen    []cluster.ServerSelf // the last answers, by server
-	changes []string
-	leader  string // the last result of whoLeads
+	seen     []cluster.ServerSelf // the last answers, by server
+	troubled []bool               // by server: a problem was reported, and its end was not
+	changes  []string
+	leader   string // the last result of whoLeads
 }
 
 // run shows changes until a signal or a key ends it.
@@ -41,6 +44,7 @@ func (w *statusWatch) run(ctx context.Context) error {
 		defer w.endByKey(cancel)()
 	}
 	w.seen = make([]cluster.ServerSelf, len(w.servers))
+	w.troubled = make([]bool, len(w.servers))
 	for {
 		lines := w.poll(ctx)
 		if ctx.Err() != nil {
@@ -108,6 +112,13 @@ func (w *statusWatch) poll(ctx context.Context) []string {
 		}
 	}
 	w.seen = now
+	for i := range now {
+		problem := w.problem(&now[i])
+		if had := w.troubled[i]; !had && problem != "" || had && problem == "" && now[i].Serving {
+			lines = append(lines, fmt.Sprintf("%s %s: %s\n", at, now[i].Name(), cmp.Or(problem, "healthy again")))
+			w.troubled[i] = !had
+		}
+	}
 	if leader := w.whoLeads(); leader != w.leader {
 		w.leader = leader
 		lines = append(lines, at+" "+leader+"\n")
@@ -139,9 +150,26 @@ func inWords(s *cluster.ServerSelf) string {
 	return text
 }
 
-// whoLeads returns a sentence about which server leads.
-func (w *statusWatch) whoLeads() string {
-	var leader *cluster.ServerSelf
+// asFollower returns what the leader knows about a server, or nil.
+func (w *statusWatch) asFollower(s *cluster.ServerSelf) *wire.FollowerStatus {
+	if leader := w.leading(); leader != nil && s.Mode != cluster.RoleDown {
+		if i := slices.IndexFunc(leader.Followers, func(f wire.FollowerStatus) bool { return f.Number == s.Number }); i >= 0 {
+			return &leader.Followers[i]
+		}
+	}
+	return nil
+}
+
+// problem says what is wrong with a server that runs; "" if nothing is.
+func (w *statusWatch) problem(s *cluster.ServerSelf) string {
+	if f := w.asFollower(s); s.Trouble == "" && f != nil && !f.UpToDate && f.LagMs >= lagNoticed {
+		return notInSync
+	}
+	return s.Trouble
+}
+
+// leading returns the server that leads, or nil.
+func (w *statusWatch) leading() (leader *cluster.ServerSelf) {
 	for i := range w.seen {
 		s := &w.seen[i]
 		leads := (s.Mode == "leader" || s.Mode == "standalone") && s.Serving
@@ -149,6 +177,12 @@ func (w *statusWatch) whoLeads() string {
 			leader = s
 		}
 	}
+	return leader
+}
+
+// whoLeads returns a sentence about which server leads.
+func (w *statusWatch) whoLeads() string {
+	leader := w.leading()
 	if leader == nil {
 		return "no server leads, so no clients are served"
 	}
@@ -156,13 +190,16 @@ func (w *statusWatch) whoLeads() string {
 }
 
 func (w *statusWatch) table() string {
-	rows := []string{"SERVER\tADDRESS\tROLE\tLEADER\tEPOCH\tLAST ZXID\tWHY"}
+	rows := []string{"SERVER\tADDRESS\tROLE\tLEADER\tEPOCH\tLAST ZXID\tROUND TRIP\tLAG\tWHY"}
 	seen := slices.Clone(w.seen)
 	slices.SortStableFunc(seen, func(a, b cluster.ServerSelf) int { return int(a.Number) - int(b.Number) })
 	for _, s := range seen {
-		state := "-\t-\t-\t"
+		state, distance := "-\t-\t-\t-\t-\t", "-\t-"
+		if f := w.asFollower(&s); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
+			distance = fmt.Sprintf("%.1fms\t%dms", f.RoundTripMs, f.LagMs)
+		}
 		if s.Mode != cluster.RoleDown {
-			state = fmt.Sprintf("%d\t%d\t%s\t%s", s.Leader, s.Epoch, s.Zxid, s.Why)
+			state = fmt.Sprintf("%d\t%d\t%s\t%s\t%s", s.Leader, s.Epoch, s.Zxid, distance, cmp.Or(w.problem(&s), s.Why))
 		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, s.Address, s.Mode, state))
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -64,7 +64,7 @@ func TestCheckTriesToStart(t *testing.T) {
 func TestOwnNameMayAppearLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
-		serve.AwaitOwnName(t.Context(), "zk1", func(context.Context, string) ([]string, error) {
+		server.AwaitOwnName(t.Context(), "zk1", func(context.Context, string) ([]string, error) {
 			if asked++; asked < 5 {
 				return nil, errors.New("no such host")
 			}

@@ -26,16 +26,20 @@ func Dial(ctx context.Context, env *Environment, args []string) (*client.Client,
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := c.Connecting(ctx)
-	defer cancel()
-	return c.Dial(ctx, client.Options{})
+	return c.Connect(ctx, client.Options{})
 }
 
-// Close ends a session, and does not wait long for that.
-func Close(k *client.Client) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+// Addresses returns c.Servers.
+func (c *Cluster) Addresses() []string { return c.Servers }
+
+// Connect is Dial within ConnectTime. For an operator, it chooses servers as AsOperator does.
+func (c *Cluster) Connect(ctx context.Context, o client.Options) (*client.Client, error) {
+	ctx, cancel := c.Connecting(ctx)
 	defer cancel()
-	_ = k.Close(ctx) // if this fails, the session expires
+	if o.Operator {
+		c = AsOperator(ctx, c, c.Servers)
+	}
+	return c.Dial(ctx, o)
 }
 
 // WholeCluster returns the cluster that args or the flags name. The address must not have a path.
@@ -53,9 +57,7 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 // DialOperator returns a function that connects to a zabkeeper cluster, for operators' commands.
 func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 	return func(ctx context.Context) (*client.Client, error) {
-		ctx, cancel := c.Connecting(ctx)
-		defer cancel()
-		k, err := AsOperator(ctx, c, c.Servers).Dial(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
+		k, err := c.Connect(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
 		if err != nil {
 			return nil, err
 		}
@@ -65,14 +67,6 @@ func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 		}
 		return k, nil // the copier repeats requests that failed for other reasons
 	}
-}
-
-// OperatorFrameBytesMax is high, so that only the servers limit the length of requests.
-const OperatorFrameBytesMax = 1 << 30
-
-// NotOperator adds to a refusal who may manage a cluster.
-func NotOperator(refusal error) error {
-	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and without a forwarder, log in as the super user with --auth, or add this machine's address to operators", refusal)
 }
 
 // AsOperator prefers servers on this machine, because they accept this user as an operator. With a

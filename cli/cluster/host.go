@@ -4,25 +4,10 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/names"
 )
-
-// ThisHost returns the name and the addresses of this machine, except loopback.
-func ThisHost() (hosts []string) {
-	if name, err := os.Hostname(); err == nil {
-		hosts = append(hosts, name)
-	}
-	addresses, _ := net.InterfaceAddrs() // the name may be enough
-	for _, a := range addresses {
-		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLoopback() {
-			hosts = append(hosts, n.IP.String())
-		}
-	}
-	return hosts
-}
 
 // onThisHost returns the servers that run on this machine.
 func onThisHost(ctx context.Context, servers []string) (here []string) {

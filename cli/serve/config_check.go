@@ -1,16 +1,15 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
-	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/server"
 )
 
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
@@ -32,10 +31,10 @@ Exit status: 0 if a server would start with this configuration, 2 if not.
   zabkeeper config check --zoocfg zoo.cfg
   zabkeeper config check --nodes nodes.txt --server 10.0.0.1:2181   also what it changes in this cluster`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 || f.nodes == "" && f.config == "" && f.zoocfg == "" {
+			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
-			t, found, warnings, err := f.check(cmd.Context(), textOnly)
+			t, found, warnings, err := server.Check(cmd.Context(), f.complete(), textOnly)
 			if running != "" && err == nil {
 				self, unknown := cluster.AskSelf(cmd.Context(), running)
 				if unknown != nil {
@@ -61,10 +60,10 @@ Exit status: 0 if a server would start with this configuration, 2 if not.
 			return err
 		},
 	}
-	check.Flags().Uint32Var(&f.id, "id", 0, "number of the server to check")
-	check.Flags().StringVar(&f.nodes, "nodes", "", "node table")
-	check.Flags().StringVar(&f.config, "config", "", "settings in TOML")
-	check.Flags().StringVar(&f.zoocfg, "zoocfg", "", "ZooKeeper configuration")
+	check.Flags().Uint32Var(&f.ID, "id", 0, "number of the server to check")
+	check.Flags().StringVar(&f.Nodes, "nodes", "", "node table")
+	check.Flags().StringVar(&f.Settings, "config", "", "settings in TOML")
+	check.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "ZooKeeper configuration")
 	check.Flags().BoolVar(&textOnly, "text-only", false, "only check the text of the files, for a server on another machine")
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")
 	output.AddTo(check)
@@ -74,7 +73,7 @@ Exit status: 0 if a server would start with this configuration, 2 if not.
 
 func printChecked(env *cluster.Environment, output console.Format, t *config.Table, warnings config.Problems, err error) error {
 	checked := map[string]any{"ok": err == nil, "warnings": append(config.Problems{}, warnings...),
-		"mistakes": append(config.Problems{}, problemsIn(err)...)}
+		"mistakes": append(config.Problems{}, server.ProblemsIn(err)...)}
 	if err == nil {
 		checked["servers"] = len(t.Rows)
 	}
@@ -82,60 +81,4 @@ func printChecked(env *cluster.Environment, output console.Format, t *config.Tab
 		return failed
 	}
 	return console.Exit(console.StatusUsage, nil)
-}
-
-// check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on
-// this machine. It also describes the data of a ZooKeeper whose place the server can take. A node table can be checked
-// without --id.
-func (f Flags) check(ctx context.Context, textOnly bool) (t *config.Table, data string, warnings []config.Problem, err error) {
-	if f.nodes != "" && f.id == 0 && f.config == "" {
-		t, err := config.LoadTable(f.nodes)
-		if err != nil {
-			return nil, "", nil, err
-		}
-		return t, "", t.Warnings, nil
-	}
-	if f.nodes != "" && f.config != "" { // settings stops at the first of these
-		_, wrong := config.Load(f.config)
-		_, also := config.LoadTable(f.nodes)
-		if wrong != nil && also != nil {
-			return nil, "", nil, append(problemsIn(wrong), problemsIn(also)...)
-		}
-	}
-	c, t, warnings, err := settings(ctx, f)
-	if err != nil || textOnly {
-		return t, "", warnings, err
-	}
-	found, err := replaceable(c)
-	mistakes, more := notStartable(ctx, c, t, found != nil || err != nil)
-	o := nodeOptions(c, t, zerolog.Nop())
-	if err := f.amongZooKeepers(ctx, c, &o); err != nil {
-		mistakes = append(mistakes, config.Problem{What: err.Error()})
-	}
-	if err != nil {
-		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "ZooKeeper's data cannot be used: " + err.Error()})
-	}
-	if err == nil && found != nil {
-		wrong, doubtful := afterReplacement(c, found)
-		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
-	}
-	if err == nil && found != nil && len(t.Rows) > 1 {
-		wrong, doubtful := duringReplacement(ctx, c, &o, found)
-		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
-	}
-	if len(mistakes) > 0 {
-		return t, "", append(warnings, more...), mistakes
-	}
-	if found != nil {
-		data = f.describeReplacement(c, t, found)
-	}
-	return t, data, append(warnings, more...), nil
-}
-
-func problemsIn(err error) config.Problems {
-	problems, ok := errors.AsType[config.Problems](err)
-	if !ok && err != nil {
-		problems = config.Problems{{What: err.Error()}}
-	}
-	return problems
 }

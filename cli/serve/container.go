@@ -3,17 +3,14 @@ package serve
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -21,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/server"
 )
 
 func newContainerCommand(env *cluster.Environment) *cobra.Command {
@@ -92,7 +90,7 @@ func serveContainer(ctx context.Context, c *config.Container, env *cluster.Envir
 		return console.Exit(console.StatusFailed, err)
 	}
 	f := withZooCfg(file)
-	f.level, f.container = c.LogLevel, c
+	f.LogLevel, f.Container = c.LogLevel, c
 	return serve(ctx, f, env.Stdout)
 }
 
@@ -166,24 +164,18 @@ func writeContainerConfig(c *config.Container) (string, error) {
 // probeConfigured asks the server of a zoo.cfg on this machine whether it serves clients, with TLS if it accepts
 // nothing else.
 func probeConfigured(ctx context.Context, zoocfg string, env *cluster.Environment) error {
-	c, t, _, err := config.LoadZooCfg(zoocfg, cluster.ThisHost()...)
+	p, err := server.Resolve(server.Flags{ZooCfg: zoocfg})
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	if !c.TLS.Required {
-		return cluster.Probe(ctx, nodeOptions(c, t, zerolog.Nop()).ClientAddress, env)
-	}
-	files := &encryption{c: c, log: zerolog.Nop()}
-	k, err := files.forClients(&c.TLS.Certificates)
+	address, encrypted, err := p.ProbeTarget()
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	client.DefaultDialer = func(ctx context.Context, network, address string) (net.Conn, error) {
-		settings := k.Client("localhost")
-		settings.VerifyConnection = nil // the other end is on this machine, and gets no secrets
-		return (&tls.Dialer{Config: settings}).DialContext(ctx, network, address)
+	if encrypted != nil {
+		client.DefaultDialer = encrypted
 	}
-	err = cluster.Probe(ctx, c.ClientAddress, env)
+	err = cluster.Probe(ctx, address, env)
 	if err != nil && strings.Contains(err.Error(), "remote error: tls") {
 		_, err = fmt.Fprintln(env.Stdout, "running; it does not accept its own certificate from a client, so it cannot say more")
 	}

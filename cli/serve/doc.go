@@ -1,5 +1,5 @@
 // Package serve has the commands that run servers, and those that check settings and make certificates for them.
-// It turns files and flags into the options of package node.
+// It has only commands and flags; package server does the work.
 package serve
 
 import (

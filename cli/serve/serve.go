@@ -1,47 +1,49 @@
 package serve
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/server"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// Flags are the flags of the command serve.
-type Flags struct {
-	id     uint32
-	nodes  string
-	data   string
-	config string
-	zoocfg string
-	listen string
-	admin  string
-	level  string
-	Join   string
-	Host   string
-	ports  []int
-	faults string
-	mode   string
-	pprof  string
-	TLS    string
-	// token and tokenFile say that this server may join.
-	token, tokenFile string
-	memory           bool              // --ephemeral
-	helper           bool              // the server is a part of a command, and serves no clients
-	serverTLS        *config.ServerTLS // of a helper; see UseKeysOf
-	oneByOne         bool
-	container        *config.Container
+// Flags are the flags of the command serve. Commands that run a follower have some of them.
+type Flags server.Flags
+
+// complete adds what a server needs to know of this program.
+func (f Flags) complete() server.Flags {
+	f.Version, f.Built = console.Version, console.Built()
+	f.Find = func(addresses string) (remote.Cluster, error) { return new(cluster.Flags).Find(addresses) }
+	return server.Flags(f)
+}
+
+// Follow starts a follower, and waits until it has everything that was acknowledged before the call.
+func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, data string) (*Follower, error) {
+	return f.complete().Follow(ctx, from, data, env.Stderr)
+}
+
+// UseKeysOf makes a follower encrypt like the server with these settings, one of which is empty.
+func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, to *cluster.Cluster) error {
+	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, to.Servers, env.Cluster.Encrypted())
 }
 
 // withZooCfg returns the flags of 'serve --zoocfg'.
-func withZooCfg(file string) Flags { return Flags{zoocfg: file, oneByOne: true} }
+func withZooCfg(file string) Flags { return Flags{ZooCfg: file, OneByOne: true} }
 
 func newServeCommand(env *cluster.Environment) *cobra.Command {
 	var f Flags
+	var ephemeral bool
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server",
@@ -60,48 +62,82 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 			return nil
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
-			if f.Join == "" && (f.Host != "" || len(f.ports) > 0 || f.token != "" || f.tokenFile != "") {
+			if f.Join == "" && (f.Host != "" || len(f.Ports) > 0 || f.Token != "" || f.TokenFile != "") {
 				return errors.New("--host, --ports and --token can only be used with --join")
 			}
-			if f.memory {
-				return serveEphemeral(c.Context(), env, f.listen)
+			if ephemeral {
+				return serveEphemeral(c.Context(), env, f.ClientAddress)
 			}
 			return serve(c.Context(), f, env.Stdout)
 		},
 	}
-	c.Flags().Uint32Var(&f.id, "id", 0,
+	c.Flags().Uint32Var(&f.ID, "id", 0,
 		"this server's number in the node table (default: the row with this machine's name or address)")
-	c.Flags().StringVar(&f.nodes, "nodes", "", "node table")
-	c.Flags().StringVar(&f.data, "data", "",
+	c.Flags().StringVar(&f.Nodes, "nodes", "", "node table")
+	c.Flags().StringVar(&f.Data, "data", "",
 		"data directory (default ~/.zabkeeper, or /var/lib/zabkeeper/ID with a node table)")
-	c.Flags().StringVar(&f.config, "config", "", "settings in TOML")
-	c.Flags().StringVar(&f.zoocfg, "zoocfg", "", "zoo.cfg to use instead of a node table and settings")
-	c.Flags().StringVar(&f.listen, "client-address", "", "address for clients, HOST:PORT (default: from the node table)")
-	c.Flags().StringVar(&f.admin, "admin", "",
+	c.Flags().StringVar(&f.Settings, "config", "", "settings in TOML")
+	c.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "zoo.cfg to use instead of a node table and settings")
+	c.Flags().StringVar(&f.ClientAddress, "client-address", "", "address for clients, HOST:PORT (default: from the node table)")
+	c.Flags().StringVar(&f.Admin, "admin", "",
 		"address for the web page and admin commands, such as localhost:8080 (default: admin=PORT in the node table)")
 	c.Flags().StringVar(&f.Join, "join", "",
 		"follow the cluster of these servers, HOST:PORT[,HOST:PORT...]; 'zabkeeper node add' then makes this one a member")
-	c.Flags().StringVar(&f.token, "token", "", "with --join: the token that 'zabkeeper node invite' printed ($"+TokenVariable+")")
-	c.Flags().StringVar(&f.tokenFile, "token-file", "", "with --join: a file with the token")
+	c.Flags().StringVar(&f.Token, "token", "", "with --join: the token that 'zabkeeper node invite' printed ($"+TokenVariable+")")
+	c.Flags().StringVar(&f.TokenFile, "token-file", "", "with --join: a file with the token")
 	c.MarkFlagsMutuallyExclusive("token", "token-file")
 	c.Flags().StringVar(&f.Host, "host", "",
 		"with --join: this server's address for the others (default: the one that reaches the cluster)")
-	c.Flags().IntSliceVar(&f.ports, "ports", nil,
+	c.Flags().IntSliceVar(&f.Ports, "ports", nil,
 		"with --join: server_port,leader_port,client_port (default: the cluster's, or free ones)")
-	c.Flags().StringVar(&f.faults, "faults", "",
+	c.Flags().StringVar(&f.Faults, "faults", "",
 		"fail on purpose, for tests: none, drop, or propose:10s,acknowledge:20s,commit:30s; see 'zabkeeper fault'")
-	c.Flags().StringVar(&f.mode, "mode", "", "short form of --faults: p:10::a:20::c:30 in seconds, or d:0")
+	c.Flags().StringVar(&f.Faults, "mode", "", "short form of --faults: p:10::a:20::c:30 in seconds, or d:0")
 	c.MarkFlagsMutuallyExclusive("faults", "mode")
-	c.Flags().StringVar(&f.level, "log-level", "", "trace, debug, info, warn or error")
+	c.Flags().StringVar(&f.LogLevel, "log-level", "", "trace, debug, info, warn or error")
 	console.Complete(c, "log-level", "trace", "debug", "info", "warn", "error")
 	c.Flags().StringVar(&f.TLS, "tls", "", "encrypt with the files that 'zabkeeper cert' wrote to this directory, or between servers with the secret in this file")
-	c.Flags().BoolVar(&f.memory, "ephemeral", false,
+	c.Flags().BoolVar(&ephemeral, "ephemeral", false,
 		"keep everything in memory, use a free port, and print the address as JSON when the server is ready")
-	c.Flags().StringVar(&f.pprof, "pprof", "", "serve profiles of this process at HOST:PORT, for 'go tool pprof'")
-	c.Flags().BoolVar(&f.oneByOne, "one-by-one", true,
+	c.Flags().StringVar(&f.Pprof, "pprof", "", "serve profiles of this process at HOST:PORT, for 'go tool pprof'")
+	c.Flags().BoolVar(&f.OneByOne, "one-by-one", true,
 		"with --zoocfg: take the place of one ZooKeeper while the others of its ensemble continue; otherwise wait for a majority")
 	for _, other := range []string{"nodes", "data", "config", "zoocfg", "join", "tls"} {
 		c.MarkFlagsMutuallyExclusive("ephemeral", other)
 	}
 	return c
+}
+
+// serve runs a server until it ends.
+func serve(ctx context.Context, f Flags, stdout io.Writer) error {
+	_, terminal := console.Terminal(stdout)
+	err := server.Serve(ctx, f.complete(), stdout, terminal)
+	stopped, ok := errors.AsType[*server.Error](err)
+	if !ok {
+		return console.Failed(err)
+	}
+	if stopped.Logged {
+		err = nil
+	}
+	if stopped.Misconfigured {
+		return console.Exit(console.StatusUsage, err)
+	}
+	return console.Exit(console.StatusFailed, err)
+}
+
+// serveEphemeral runs a server in memory until a signal ends it. It prints one line, with its
+// address, when it serves clients.
+func serveEphemeral(ctx context.Context, env *cluster.Environment, address string) error {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	s, err := embedded.New(embedded.Options{Address: address})
+	if err != nil {
+		return console.Exit(console.StatusFailed, err)
+	}
+	if err := json.NewEncoder(env.Stdout).Encode(map[string]string{"address": s.Address()}); err != nil {
+		_ = s.Close() // err says more
+		return console.Exit(console.StatusFailed, err)
+	}
+	<-ctx.Done()
+	return console.Failed(s.Close())
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/server"
 )
 
 func newServerScriptCommand(env *cluster.Environment) *cobra.Command {
@@ -96,16 +97,16 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 
 // pidFile returns the file with the server's process number, and the directory for its log.
 func (s *serverScript) pidFile() (file, logs string, err error) {
-	c, _, _, err := config.LoadZooCfg(s.zoocfg, cluster.ThisHost()...)
+	p, err := server.Resolve(server.Flags{ZooCfg: s.zoocfg})
 	if err != nil {
 		return "", "", console.Exit(console.StatusUsage, err)
 	}
-	file = cmp.Or(os.Getenv("ZOOPIDFILE"), filepath.Join(c.Data, "zookeeper_server.pid"))
+	file = cmp.Or(os.Getenv("ZOOPIDFILE"), filepath.Join(p.Config.Data, "zookeeper_server.pid"))
 	if running(file) == nil { // up to 0.3.0, start did not read the files
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
-	if logs = s.variable("ZOO_LOG_DIR"); logs == "" || writable(logs) != nil {
-		logs = cmp.Or(os.Getenv("ZOO_LOG_DIR"), c.Data)
+	if logs = s.variable("ZOO_LOG_DIR"); logs == "" || server.Writable(logs) != nil {
+		logs = cmp.Or(os.Getenv("ZOO_LOG_DIR"), p.Config.Data)
 	}
 	return file, logs, nil
 }
@@ -143,20 +144,20 @@ func (s *serverScript) start() error {
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	server := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
-	server.Args[0] = "zabkeeper" // not the name of a script
-	server.Stdout, server.Stderr, server.SysProcAttr = log, log, detached()
-	if err := server.Start(); err != nil {
+	child := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
+	child.Args[0] = "zabkeeper" // not the name of a script
+	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detached()
+	if err := child.Start(); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- server.Wait() }()
+	go func() { ended <- child.Wait() }()
 	select {
 	case err := <-ended:
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server did not start: %w; see %s", err, name))
 	case <-time.After(startTime):
 	}
-	if err := os.WriteFile(file, []byte(strconv.Itoa(server.Process.Pid)), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(strconv.Itoa(child.Process.Pid)), 0o644); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
 	_, err = fmt.Fprintf(s.env.Stdout, "STARTED; the log is in %s\n", name)

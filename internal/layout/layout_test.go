@@ -142,9 +142,6 @@ func TestImportsPointDownTheRings(t *testing.T) {
 			if isOwn && protected && !allowed(ring, own) {
 				t.Errorf("%s imports %s, which is not below it", s.name, own)
 			}
-			if strings.HasPrefix(own, "cli/") && !strings.HasPrefix(s.dir+"/", "cli/") && !strings.HasPrefix(s.dir, "tools/") {
-				t.Errorf("%s imports %s; only the command line does", s.name, own)
-			}
 			if slices.Contains(pure, s.dir) && slices.Contains(impure, imported) {
 				t.Errorf("%s imports %s; a pure package takes time, randomness and I/O as inputs", s.name, imported)
 			}
@@ -153,6 +150,32 @@ func TestImportsPointDownTheRings(t *testing.T) {
 	for _, dir := range slices.Concat(slices.Collect(maps.Keys(rings)), pure, stepped) {
 		if !found[dir] {
 			t.Errorf("there is no package %s to protect", dir)
+		}
+	}
+}
+
+// floors are the top folders from the bottom up; "" is the main package. docs/architecture.md draws them.
+var floors = []string{"wire", "internal", "zab", "election", "tree", "config", "client", "node", "migration", "embedded", "server", "cli", "",
+	"examples", "systemtest", "tools"}
+
+func TestNoImportRunsUpward(t *testing.T) {
+	top := func(dir string) string { return strings.Split(dir, "/")[0] }
+	for _, s := range sources() {
+		if s.test {
+			continue
+		}
+		floor := slices.Index(floors, top(s.dir))
+		if floor < 0 {
+			t.Fatalf("%s: add its top folder to floors", s.name)
+		}
+		for _, spec := range s.file.Imports {
+			own, isOwn := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), module)
+			if isOwn && slices.Index(floors, top(own)) > floor {
+				t.Errorf("%s imports %s, which is above it", s.name, own)
+			}
+			if isOwn && strings.HasPrefix(s.dir, "cli/serve") && (top(own) == "node" || top(own) == "migration") {
+				t.Errorf("%s imports %s; it has only commands and flags, and package server does the work", s.name, own)
+			}
 		}
 	}
 }

@@ -1,0 +1,49 @@
+package server
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/rs/zerolog"
+)
+
+// TestLocalOnly: a site whose name leads to this machine gets nothing, even with a login.
+func TestLocalOnly(t *testing.T) {
+	h := localOnly(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), zerolog.Nop())
+	for host, want := range map[string]int{"localhost:8080": 200, "localhost": 200, "127.0.0.1:8080": 200, "[::1]:8080": 200, "rebound.example:8080": 403, "rebound.example": 403, "": 403} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+		r.Host = host
+		r.Header.Set("Authorization", "digest any:thing")
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("host %q: status %d, want %d", host, w.Code, want)
+		}
+	}
+}
+
+// TestAddressOfTheWebPage: a flag comes before the settings, and these before the node table.
+func TestAddressOfTheWebPage(t *testing.T) {
+	dir := t.TempDir()
+	nodes, settings := filepath.Join(dir, "nodes.txt"), filepath.Join(dir, "server.toml")
+	for file, text := range map[string]string{nodes: "1 127.0.0.1 1 2 3 admin=8081\n", settings: "[admin]\naddress = \":8082\"\n"} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for want, f := range map[string]Flags{
+		"localhost:8081": {Nodes: nodes},
+		":8082":          {Nodes: nodes, Settings: settings},
+		":8083":          {Nodes: nodes, Settings: settings, Admin: ":8083"},
+		"":               {},
+	} {
+		f.ID, f.Data = 1, dir
+		p, err := Resolve(f)
+		if err != nil || p.Config.Admin.Address != want {
+			t.Errorf("%+v: got %v, want %s", f, err, want)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package server
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/migration"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// adminTrees returns the admin commands snapshot and restore, if the settings enable them.
+func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
+	if c.Admin.Snapshot {
+		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return copyTree(ctx, c.Data, n) }
+	}
+	if c.Admin.Restore {
+		t.Restore = func(ctx context.Context, r io.Reader) (int64, error) { return restoreTree(ctx, c.Data, r, n) }
+	}
+	return t
+}
+
+// freshTime limits the wait until the log marks the last transactions as committed.
+const freshTime = 30 * time.Second
+
+// LoadRunning reads the state of a running server from its files, with everything that it had applied.
+func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Loaded, error) {
+	ctx, cancel := context.WithTimeout(ctx, freshTime)
+	defer cancel()
+	state, err := backup.LoadCommitted(data)
+	for err != nil || state.Zxid < applied {
+		select {
+		case <-time.After(50 * time.Millisecond):
+		case <-ctx.Done():
+			return state, errors.Join(fmt.Errorf("the log does not mark everything up to %s as committed yet; try again", applied), err)
+		}
+		state, err = backup.LoadCommitted(data) // the server may have deleted a file in the meantime
+	}
+	return state, nil
+}
+
+// copyTree loads a second tree from the server's own files, so it does not delay writes or reads.
+func copyTree(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy, error) {
+	state, err := LoadRunning(ctx, data, n.Applied())
+	if err != nil {
+		return nil, err
+	}
+	f, err := unnamed(data)
+	if err != nil {
+		return nil, err
+	}
+	size := int64(0)
+	if err = backup.Snapshot(f, state.State); err == nil {
+		size, err = f.Seek(0, io.SeekCurrent)
+	}
+	if err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &monitor.TreeCopy{ReadCloser: f, Zxid: int64(state.Zxid), Size: size}, nil
+}
+
+// unnamed creates a file in dir that the system deletes when it is closed.
+func unnamed(dir string) (*os.File, error) {
+	f, err := os.CreateTemp(dir, "admin-")
+	if err != nil {
+		return nil, err
+	}
+	return f, os.Remove(f.Name())
+}
+
+// restoreTree replaces the content of the whole cluster by a snapshot. Before it changes anything, it
+// reads the whole snapshot and verifies its checksums.
+func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (int64, error) {
+	f, err := unnamed(data)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close() //nolint:errcheck // the file is deleted anyway
+	free, err := (vfs.OS{}).Free(data)
+	if err != nil {
+		return 0, err
+	}
+	// Leave room for the log.
+	if n, err := io.Copy(f, io.LimitReader(r, free/2)); err != nil || n == free/2 {
+		return 0, errors.Join(errors.New("the snapshot is incomplete, or larger than half of the free disk space"), err)
+	}
+	zxid, err := readAgain(f, files.Discard{})
+	if err != nil {
+		return 0, err
+	}
+	dial := func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: []string{"127.0.0.1:1"}, FrameBytesMax: remote.OperatorFrameBytesMax,
+			ReadOnly: true, OnState: func(client.StateChange) {}, Dialer: func(context.Context, string, string) (net.Conn, error) { return n.ConnectInternal(), nil }})
+	}
+	to := migration.NewCopier(ctx, dial)
+	to.Replace = true
+	defer to.Close()
+	err = to.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
+		_, err := readAgain(f, into)
+		return err
+	}})
+	if err != nil {
+		return 0, err
+	}
+	return zxid, nil
+}
+
+func readAgain(f *os.File, to zookeeper.Receiver) (zxid int64, err error) {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return 0, err
+	}
+	return files.ReadSnapshot(bufio.NewReaderSize(f, 1<<18), to)
+}

@@ -1,0 +1,108 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// The node table has the pods of the day when the chart was installed. Pods that came later may have the cluster's data, so a pod
+// with an empty volume founds a cluster only together with all pods (decision 14).
+
+// errScaled makes a server start again, with a row for each pod that there is now.
+var errScaled = errors.New("the number of pods has changed")
+
+// inCluster reports whether a data directory belongs to a cluster. If it cannot be read, the server will say why.
+func inCluster(dir string) bool {
+	bound, err := datadir.Bound(vfs.OS{}, dir)
+	return bound || err != nil
+}
+
+// pods returns how many pods may have data: those that there should be, or those that still run.
+func (s *statefulSet) pods(ctx context.Context) (int, error) {
+	wanted, running, err := s.scale(ctx)
+	if err == nil && wanted == 0 {
+		err = errors.New("the StatefulSet has 0 replicas")
+	}
+	return max(wanted, running), err
+}
+
+// founders returns the node table with which a server starts. If its data directory is empty, it waits until Kubernetes says how
+// many pods there are.
+func (s *statefulSet) founders(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
+	if s == nil || inCluster(c.Data) {
+		return t, nil
+	}
+	for said := (time.Time{}); ; {
+		pods, err := s.pods(ctx)
+		if err == nil {
+			s.founding = pods
+			return withPods(t, c.StatefulSet, pods), nil
+		}
+		if time.Since(said) > time.Minute && ctx.Err() == nil {
+			said = time.Now()
+			s.log.Warn().Err(err).Msg("the data directory is empty, and other pods may have the cluster's data: " +
+				"waiting until Kubernetes says how many there are")
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(replicasEvery):
+		}
+	}
+}
+
+// withPods returns a table with a row for each of so many pods, as if its file had them.
+func withPods(t *config.Table, set string, pods int) *config.Table {
+	listed := slices.DeleteFunc(slices.Clone(t.Rows), func(r config.Row) bool { return r.Line == 0 }) // see addPod
+	if len(listed) == 0 {
+		return t
+	}
+	whole, last := *t, listed[len(listed)-1]
+	whole.Rows = listed
+	for id := last.ID + 1; int(id) <= min(pods, podsMax); id++ {
+		row := podRow(&last, set, id)
+		row.Line = last.Line
+		whole.Rows = append(whole.Rows, row)
+	}
+	if own := t.Rows[len(t.Rows)-1]; whole.Row(own.ID) == nil { // a pod that is about to end
+		whole.Rows = append(whole.Rows, own)
+	}
+	return &whole
+}
+
+// podsMax is the number of rows that a node table can have.
+const podsMax = 1000
+
+// scaled returns a channel that is closed if the number of pods changes before the server belongs to a cluster. Otherwise the server
+// could wait for pods that no longer exist.
+func (s *statefulSet) scaled(ended <-chan struct{}, dir string) <-chan struct{} {
+	if s == nil || s.founding == 0 {
+		return nil
+	}
+	changed := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-ended:
+				return
+			case <-time.After(replicasEvery):
+			}
+			now, err := s.pods(context.Background())
+			if inCluster(dir) {
+				return
+			}
+			if err == nil && now != s.founding {
+				s.log.Info().Int("pods", now).Msg("the number of pods has changed before the cluster was founded; starting again")
+				close(changed)
+				return
+			}
+		}
+	}()
+	return changed
+}

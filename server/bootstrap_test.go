@@ -1,0 +1,100 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// installedAlone returns the settings of a pod whose chart was installed with one replica. api answers for Kubernetes.
+func installedAlone(t *testing.T, pod string, api http.HandlerFunc) (*statefulSet, *config.Config, *config.Table) {
+	t.Helper()
+	server := httptest.NewServer(api)
+	t.Cleanup(server.Close)
+	s := &statefulSet{url: server.URL, tokenFile: filepath.Join(t.TempDir(), "token"), log: zerolog.Nop()}
+	table, err := config.ParseTable("nodes.txt", []byte("1 zk-0.zk-servers 3888 2888 2181\n"))
+	if err = errors.Join(err, os.WriteFile(s.tokenFile, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c := config.Defaults()
+	c.ID, c.Data, c.StatefulSet = max(1, addPod(table, "zk", []string{pod})), t.TempDir(), "zk"
+	return s, c, table
+}
+
+func scaleOf(wanted, running int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `{"spec":{"replicas":%d},"status":{"replicas":%d}}`, wanted, running)
+	}
+}
+
+func TestEmptyPodFoundsWithAllPods(t *testing.T) {
+	for _, test := range []struct {
+		pod                       string
+		wanted, running, founders int
+		joins                     bool
+	}{
+		{"zk-0", 1, 1, 1, false},
+		{"zk-0", 3, 1, 3, false},
+		{"zk-1", 3, 3, 3, false}, // if all volumes are empty, it helps to found the cluster
+		{"zk-0", 1, 3, 3, false}, // pods that are about to end may have the only data
+		{"zk-4", 3, 3, 3, true},
+	} {
+		s, c, table := installedAlone(t, test.pod, scaleOf(test.wanted, test.running))
+		table, err := s.founders(t.Context(), c, table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop())
+		last := fmt.Sprintf("zk-%d.zk-servers:3888", test.founders-1)
+		if len(o.Members) != test.founders || o.Members[len(o.Members)-1].ServerAddress != last || (o.Joining.ID != 0) != test.joins {
+			t.Errorf("%+v: the founders are %+v, and %+v joins", test, o.Members, o.Joining)
+		}
+	}
+}
+
+func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
+	for name, api := range map[string]http.HandlerFunc{"no answer": http.NotFound, "paused": scaleOf(0, 1)} {
+		s, c, table := installedAlone(t, "zk-0", api)
+		ctx, cancel := context.WithCancel(t.Context())
+		var log strings.Builder
+		s.log = zerolog.New(&log).Hook(zerolog.HookFunc(func(*zerolog.Event, zerolog.Level, string) { cancel() }))
+		dir, err := datadir.Open(vfs.OS{}, c.Data, datadir.Options{ServerID: 1}) // it has started before, but found no cluster
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.founders(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
+			t.Errorf("%s: an empty pod: %v; its log: %s", name, err, &log)
+		}
+		if err := errors.Join(dir.BindCluster([16]byte{1}), dir.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.founders(ctx, c, table); got != table || err != nil {
+			t.Errorf("%s: a pod with data: %v", name, err)
+		}
+		cancel()
+	}
+}
+
+func TestEmptyPodNoticesFewerPods(t *testing.T) {
+	t.Parallel()
+	s, c, _ := installedAlone(t, "zk-0", scaleOf(1, 1))
+	s.founding = 3
+	select {
+	case <-s.scaled(t.Context().Done(), c.Data):
+	case <-time.After(time.Minute):
+		t.Error("it still waits for three pods")
+	}
+}

@@ -1,0 +1,89 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
+)
+
+// Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on
+// this machine. It also describes the data of a ZooKeeper whose place the server can take. A node table can be checked
+// without --id.
+func Check(ctx context.Context, f Flags, textOnly bool) (t *config.Table, data string, warnings []config.Problem, err error) {
+	if f.Nodes != "" && f.ID == 0 && f.Settings == "" {
+		t, err := config.LoadTable(f.Nodes)
+		if err != nil {
+			return nil, "", nil, err
+		}
+		return t, "", t.Warnings, nil
+	}
+	if f.Nodes != "" && f.Settings != "" { // Resolve stops at the first of these
+		_, wrong := config.Load(f.Settings)
+		_, also := config.LoadTable(f.Nodes)
+		if wrong != nil && also != nil {
+			return nil, "", nil, append(ProblemsIn(wrong), ProblemsIn(also)...)
+		}
+	}
+	p, err := Resolve(f)
+	if err == nil {
+		err = p.refuseZooKeeperData()
+	}
+	c, t, warnings := p.Config, p.Table, p.Warnings
+	if err != nil || textOnly {
+		return t, "", warnings, err
+	}
+	found, err := replaceable(c)
+	mistakes, more := p.notStartable(ctx, found != nil || err != nil)
+	o := p.nodeOptions(zerolog.Nop())
+	if err := p.amongZooKeepers(ctx, &o); err != nil {
+		mistakes = append(mistakes, config.Problem{What: err.Error()})
+	}
+	if err != nil {
+		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "ZooKeeper's data cannot be used: " + err.Error()})
+	}
+	if err == nil && found != nil {
+		wrong, doubtful := afterReplacement(c, found)
+		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
+	}
+	if err == nil && found != nil && len(t.Rows) > 1 {
+		wrong, doubtful := duringReplacement(ctx, c, &o, found)
+		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
+	}
+	if len(mistakes) > 0 {
+		return t, "", append(warnings, more...), mistakes
+	}
+	if found != nil {
+		data = p.describeReplacement(found)
+	}
+	return t, data, append(warnings, more...), nil
+}
+
+// ProblemsIn returns the mistakes that an error of Check reports.
+func ProblemsIn(err error) config.Problems {
+	problems, ok := errors.AsType[config.Problems](err)
+	if !ok && err != nil {
+		problems = config.Problems{{What: err.Error()}}
+	}
+	return problems
+}
+
+// ProbeTarget returns the address at which a health check on this machine asks the server. The dialer is nil unless that port
+// accepts only TLS.
+func (p *Plan) ProbeTarget() (string, client.Dialer, error) {
+	address := p.nodeOptions(zerolog.Nop()).ClientAddress
+	if !p.Config.TLS.Required {
+		return address, nil, nil
+	}
+	k, err := (&encryption{c: p.Config, log: zerolog.Nop()}).forClients(&p.Config.TLS.Certificates)
+	return address, func(ctx context.Context, network, address string) (net.Conn, error) {
+		settings := k.Client("localhost")
+		settings.VerifyConnection = nil // the other end is on this machine, and gets no secrets
+		return (&tls.Dialer{Config: settings}).DialContext(ctx, network, address)
+	}, err
+}

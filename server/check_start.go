@@ -1,0 +1,164 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+)
+
+// notStartable returns what keeps a server on this machine from starting, or its clients from connecting, although
+// its settings are valid. It also returns warnings about what may change until the server starts. If it takes ZooKeeper's place, that
+// one may still have the ports.
+func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warnings config.Problems) {
+	c, t := p.Config, p.Table
+	note := func(all *config.Problems, place string, err error, fix string) {
+		*all = append(*all, config.Problem{Value: place, What: err.Error(), Fix: fix})
+	}
+	if _, err := authOptions(c); err != nil {
+		note(&mistakes, "", err, "")
+	}
+	o := p.nodeOptions(zerolog.Nop())
+	files := &encryption{c: c, log: zerolog.Nop(), strict: true}
+	if err := files.apply(&o, t); err != nil {
+		note(&mistakes, "", err, "")
+	}
+	if _, err := files.https(&c.AdminTLS); err != nil {
+		note(&mistakes, "", err, "")
+	}
+	dirs := []string{c.Data, c.DataLogDir}
+	log, err := findLog(c)
+	if err != nil {
+		note(&mistakes, "", err, "")
+	}
+	warnings = append(warnings, sharedLog(c)...)
+	for _, dir := range append(placeOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
+		if info, err := os.Stat(dir); dir != "." && err == nil && info.IsDir() && !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	for _, file := range []string{c.AuditLog, c.Log.File} {
+		if dir := filepath.Dir(file); file != "" && dir != filepath.Clean(c.Data) {
+			dirs = append(dirs, dir)
+		}
+	}
+	for _, dir := range dirs {
+		if dir == "" {
+			continue
+		}
+		_, missing := os.Stat(dir)
+		switch err := Writable(dir); {
+		case err == nil:
+		case errors.Is(missing, fs.ErrNotExist):
+			note(&warnings, dir, errors.New("this user cannot create the directory"), "create it, unless systemd does")
+		default:
+			note(&mistakes, dir, err, "make it writable for the server's user")
+		}
+	}
+	own := ownMember(&o)
+	if host := listensOn(own); host != "" {
+		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+			note(&warnings, host, err, "the server waits until its own name has an address")
+			own = engine.Member{}
+		}
+	}
+	for _, address := range []string{own.ServerAddress, own.LeaderAddress, o.ClientAddress, o.TLS.Address, o.HTTPAddress,
+		o.HTTPS.Address, c.Admin.Address, c.AdminTLS.Address} {
+		if address == "" {
+			continue
+		}
+		switch err := portIsFree(ctx, address); {
+		case err == nil, replaces && errors.Is(err, syscall.EADDRINUSE):
+		case errors.Is(err, syscall.EADDRINUSE):
+			note(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
+		default:
+			note(&mistakes, address, errors.New(wording.Explain(err)), "")
+		}
+	}
+	return mistakes, warnings
+}
+
+// portIsFree returns an error if this process cannot listen at an address.
+func portIsFree(ctx context.Context, address string) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}
+
+// Writable returns an error if a server cannot create files in a directory, or the directory itself.
+func Writable(dir string) error {
+	for {
+		f, err := os.CreateTemp(dir, ".check-*")
+		if err == nil {
+			return errors.Join(f.Close(), os.Remove(f.Name()))
+		}
+		parent := filepath.Dir(dir)
+		if _, missing := os.Stat(dir); !errors.Is(missing, fs.ErrNotExist) || parent == dir {
+			return errors.Unwrap(err)
+		}
+		dir = parent
+	}
+}
+
+// ownMember returns this server's row.
+func ownMember(o *node.Options) engine.Member {
+	for _, m := range o.Members {
+		if m.ID == o.ID {
+			return m
+		}
+	}
+	return engine.Member{}
+}
+
+// listensOn returns the host name or address at which a server expects others, or "" for all addresses.
+func listensOn(m engine.Member) string {
+	host, _, _ := net.SplitHostPort(m.ServerAddress)
+	return host
+}
+
+// nameRetry is how often a server looks up its own name.
+const nameRetry = time.Second
+
+// AwaitOwnName waits until this server's own name has an address. In containers, names can appear after the programs.
+func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context, string) ([]string, error), log zerolog.Logger) {
+	for attempt := 0; host != "" && ctx.Err() == nil; attempt++ {
+		addresses, err := lookup(ctx, host)
+		if err == nil {
+			if attempt == 0 && net.ParseIP(host) == nil && host != "localhost" && allLoopback(addresses) {
+				log.Warn().Str("host", host).Strs("addresses", addresses).Msg("this server's own name is a loopback address, at " +
+					"which other machines cannot reach it: correct /etc/hosts, or set " + wording.ListenOnAll)
+			}
+			return
+		}
+		if attempt == 0 {
+			log.Warn().Err(err).Msg("waiting until this server's own name has an address")
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(nameRetry):
+		}
+	}
+}
+
+func allLoopback(addresses []string) bool {
+	for _, a := range addresses {
+		if !net.ParseIP(a).IsLoopback() {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// clientRules returns what a server demands of clients from other machines.
+func clientRules(c *config.Config) wire.ClientRules {
+	host, _, _ := net.SplitHostPort(c.ClientAddress)
+	onlyTLS := c.TLS.Required || c.TLS.Address != "" && (host == "localhost" || net.ParseIP(host).IsLoopback())
+	return wire.ClientRules{TLS: onlyTLS, Certificate: onlyTLS && c.TLS.Clients == "need", Logins: c.EnforceAuth}
+}
+
+// checkClientRules returns an error if a server that joins would serve clients that a server of the cluster refuses. Each
+// server enforces these rules from its own settings.
+func (f Flags) checkClientRules(c config.Config, other *remote.Self) error {
+	if info, err := os.Stat(f.TLS); err == nil && info.IsDir() {
+		c.TLS.Clients = clientsWithDirectory(&c.TLS)
+	}
+	own, theirs := clientRules(&c), other.Clients
+	var missing []string
+	if len(theirs.Logins) > 0 && (len(own.Logins) == 0 || slices.ContainsFunc(own.Logins, func(s string) bool { return !slices.Contains(theirs.Logins, s) })) {
+		missing = append(missing, fmt.Sprintf(`enforce_auth = ["%s"]`, strings.Join(theirs.Logins, `", "`)))
+	}
+	if theirs.TLS && !own.TLS {
+		missing = append(missing, "tls.required = true")
+	}
+	if theirs.Certificate && !own.Certificate {
+		missing = append(missing, `tls.clients = "need"`)
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("this server would serve clients that %s refuses; name a file with --config that sets %s",
+		other.Name(), strings.Join(missing, " and "))
+}
+
+// clientsWithDirectory returns tls.clients of a server with --tls DIRECTORY. Certificates are optional then, unless the file
+// demands them for a port that accepts only TLS.
+func clientsWithDirectory(t *config.TLS) string {
+	if t.ClientsSet && t.Clients == "need" && (t.Required || t.Address != "") {
+		return "need"
+	}
+	return "want"
+}

@@ -1,0 +1,45 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestJoiningServersKeepTheClustersRules(t *testing.T) {
+	dir := t.TempDir()
+	logins, certificates := wire.ClientRules{Logins: []string{"sasl", "x509"}}, wire.ClientRules{TLS: true, Certificate: true}
+	for _, c := range []struct {
+		theirs             wire.ClientRules
+		own, flag, missing string
+	}{
+		{wire.ClientRules{}, "", "", ""},
+		{logins, "", "", `enforce_auth = ["sasl", "x509"]`},
+		{logins, "enforce_auth = [\"x509\"]\n[x509]\nenabled = true", "", ""},
+		{logins, `enforce_auth = ["digest"]`, "", "enforce_auth"},
+		{certificates, "[tls]\nrequired = true", "", ""},
+		{certificates, "[tls]\naddress = \":2281\"", "", "tls.required"},
+		{certificates, "client_address = \"localhost:2181\"\n[tls]\naddress = \":2281\"", "", ""},
+		{certificates, "[tls]\nrequired = true", dir, "tls.clients"}, // --tls makes certificates optional
+		{certificates, "[tls]\nrequired = true\nclients = \"need\"", dir, ""},
+	} {
+		file := filepath.Join(dir, "server.toml")
+		if err := os.WriteFile(file, []byte(c.own+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		own, err := config.Load(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = Flags{TLS: c.flag}.checkClientRules(*own, &remote.Self{ServerStatus: wire.ServerStatus{Clients: c.theirs}})
+		if (err == nil) != (c.missing == "") || !strings.Contains(fmt.Sprint(err), c.missing) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

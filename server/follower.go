@@ -1,0 +1,120 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// Follower is a server in this process that follows a cluster without a vote. It serves no clients.
+type Follower struct {
+	*node.Node
+	lease   *lease
+	options *node.Options
+}
+
+// Follow starts a follower, and waits until it has everything that was acknowledged before the call.
+func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, stderr io.Writer) (*Follower, error) {
+	f.Join, f.Data, f.helper = strings.Join(from.Addresses(), ","), data, true
+	f.Find = func(string) (remote.Cluster, error) { return from, nil }
+	for began := time.Now(); !hasLeader(ctx, from.Addresses()); time.Sleep(invitePause) {
+		if time.Since(began) > searchTime || ctx.Err() != nil { // not only an election
+			return nil, errors.New("the cluster has no leader; see 'zabkeeper status'")
+		}
+	}
+	v, err := f.startLease(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	if v.denied != nil { // the cluster may admit the follower without an invitation
+		hint := time.AfterFunc(searchTime, func() {
+			_, _ = fmt.Fprintf(stderr, "%s still waiting for the cluster's data; this command could not invite its follower: %v\n",
+				time.Now().Format(time.TimeOnly), v.denied)
+		})
+		defer hint.Stop()
+	}
+	f.Token, f.ID = v.token, newHelperNumber()
+	n, o, err := f.openFollower(ctx, stderr)
+	if err != nil {
+		v.end()
+		return nil, err
+	}
+	opened := &Follower{n, v, o}
+	if err = opened.awaitLeader(ctx); err == nil {
+		err = opened.AwaitEverything(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, opened.Close())
+	}
+	return opened, nil
+}
+
+// Close stops the follower, and ends its permission to follow.
+func (f *Follower) Close() error {
+	defer f.lease.end()
+	return f.Node.Close()
+}
+
+func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, *node.Options, error) {
+	p, err := resolveToStart(ctx, f)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, t := p.Config, p.Table
+	if f.ServerTLS != nil {
+		c.ServerTLS = *f.ServerTLS
+	}
+	log := zerolog.New(zerolog.ConsoleWriter{Out: stderr, NoColor: true}).Level(zerolog.ErrorLevel)
+	t.Row(c.ID).ClientPort = 0 // the others must not send clients here
+	o := p.nodeOptions(log)
+	o.Helper = true
+	if err := f.asJoining(&o); err != nil {
+		return nil, nil, err
+	}
+	if err := (&encryption{c: c, log: log}).apply(&o, t); err != nil {
+		return nil, nil, err
+	}
+	n, err := node.Open(o)
+	return n, &o, err
+}
+
+// thisProcess stands for the address of a server whose dialer needs none.
+const thisProcess = "127.0.0.1:1"
+
+// followTime bounds how long a server may take to get what the cluster has.
+const followTime = 30 * time.Minute
+
+// AwaitEverything waits until the follower has what was acknowledged before the call.
+func (f *Follower) AwaitEverything(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, followTime)
+	defer cancel()
+	ctx, stop := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-f.Done():
+			stop(errors.New("the follower ended"))
+		case <-ctx.Done():
+		}
+	}()
+	k, err := client.Dial(ctx, client.Options{Servers: []string{thisProcess}, Dialer: f.DialInternal, ReadOnly: true,
+		OnState: func(client.StateChange) {}})
+	if err != nil {
+		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))
+	}
+	defer remote.Close(k)
+	for {
+		err := k.Sync(ctx, "/")
+		if !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
+			return err // otherwise the follower has only lost its leader for a moment
+		}
+	}
+}

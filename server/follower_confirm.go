@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// Confirm is AwaitEverything, and returns what that proves.
+func (f *Follower) Confirm(ctx context.Context) (backup.Proof, error) {
+	asked := time.Now()
+	if err := f.AwaitEverything(ctx); err != nil {
+		return backup.Proof{}, fmt.Errorf("no quorum has confirmed that the backup is current: %w", err)
+	}
+	return backup.Proof{Zxid: f.Applied(), At: asked}, nil
+}
+
+// confirmEvery is the pause between two confirmations.
+const confirmEvery = time.Second
+
+// KeepConfirming calls confirmed about once a second while a quorum answers, until ctx ends. It keeps its session, so an idle cluster
+// gets no transactions.
+func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Proof)) {
+	pause := func() bool {
+		select {
+		case <-time.After(confirmEvery):
+		case <-ctx.Done():
+		}
+		return ctx.Err() == nil
+	}
+	for again := true; again; again = pause() {
+		k, err := client.Dial(ctx, client.Options{Servers: []string{thisProcess}, Dialer: f.DialInternal, ReadOnly: true,
+			OnState: func(client.StateChange) {}})
+		if err != nil {
+			continue
+		}
+		for asked := time.Now(); k.Sync(ctx, "/") == nil; asked = time.Now() {
+			confirmed(backup.Proof{Zxid: f.Applied(), At: asked})
+			pause()
+		}
+		remote.Close(k)
+	}
+}
+
+// Stranded reports whether one of these servers serves clients, while the follower has no leader.
+func (f *Follower) Stranded(ctx context.Context, servers []string) bool {
+	return !follows(f.Node) && slices.ContainsFunc(servers, func(s string) bool {
+		self, err := remote.AskSelf(ctx, s)
+		return err == nil && self.Serving
+	})
+}

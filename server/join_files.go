@@ -1,0 +1,56 @@
+package server
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// joinedFile is what a joined server needs for its next start. It is in the data directory, which may be all that a container keeps.
+// A copy next to that lets the server return with its number after the directory was emptied, and is where 0.3.0 looks.
+type joinedFile struct {
+	ending string
+	mode   fs.FileMode
+}
+
+var (
+	joinedTable = joinedFile{".nodes", 0o644}
+	joinedToken = joinedFile{".token", 0o600} // in case the server stops before the cluster has accepted it
+)
+
+func (j joinedFile) inside(data string) string { return filepath.Join(data, "joined"+j.ending) }
+func (j joinedFile) beside(data string) string { return filepath.Clean(data) + j.ending }
+
+// find returns the name of the copy to read.
+func (j joinedFile) find(data string) string {
+	if _, err := os.Stat(j.beside(data)); err == nil {
+		return j.beside(data)
+	}
+	return j.inside(data)
+}
+
+func (j joinedFile) write(data string, text []byte) error {
+	if err := ensureParent(data); err != nil {
+		return err
+	}
+	err := os.MkdirAll(data, 0o700)
+	if err == nil {
+		err = os.WriteFile(j.inside(data), text, j.mode)
+	}
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	_ = os.WriteFile(j.beside(data), text, j.mode) // the parent of a volume need not be writable
+	return nil
+}
+
+// copyInside adds the copy that a server of an earlier version, or with an emptied directory, lacks.
+func (j joinedFile) copyInside(data string) {
+	if _, err := os.Stat(j.inside(data)); err == nil {
+		return
+	}
+	if text, err := os.ReadFile(j.beside(data)); err == nil && os.MkdirAll(data, 0o700) == nil {
+		_ = os.WriteFile(j.inside(data), text, j.mode) // the server reports a directory that it cannot use
+	}
+}

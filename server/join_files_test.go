@@ -1,0 +1,37 @@
+package server
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+)
+
+// TestJoinedServerStartsAgain: it needs only one copy of its table, and asks no other server, also at a reload.
+func TestJoinedServerStartsAgain(t *testing.T) {
+	f := Flags{Join: "unused", ID: 2, Data: filepath.Join(t.TempDir(), "data")}
+	if err := joinedTable.write(f.Data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")); err != nil {
+		t.Fatal(err)
+	}
+	for _, lost := range []string{f.Data, joinedTable.beside(f.Data)} {
+		if err := os.RemoveAll(lost); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(joinedTable.find(f.Data)); err != nil {
+			t.Fatalf("without %s: %v", lost, err)
+		}
+		p, err := Resolve(f)
+		if err != nil || p.Config.ID != 2 {
+			t.Fatalf("without %s: %+v, %v", lost, p, err)
+		}
+		joinedTable.copyInside(f.Data)
+		var log bytes.Buffer
+		(&reloader{plan: p, log: zerolog.New(&log)}).reload()
+		if !strings.Contains(log.String(), "settings reloaded") || strings.Contains(log.String(), "restart") {
+			t.Errorf("a reload logs %s", &log)
+		}
+	}
+}

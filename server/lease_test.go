@@ -1,0 +1,33 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// TestLease checks that the permission to follow ends with the program that needs it.
+func TestLease(t *testing.T) {
+	c := clusterAt{embedded.Start(t)}
+	k, err := c.Connect(t.Context(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer remote.Close(k)
+	invitations := func() int {
+		names, err := k.Children(t.Context(), "/zookeeper/config")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(names)
+	}
+	v, err := Flags{}.startLease(t.Context(), c)
+	if n := invitations(); err != nil || v.token == "" || n != 1 { // and no reserved number
+		t.Errorf("there are %d znodes for the token %q, %v", n, v.token, err)
+	}
+	if v.end(); invitations() != 0 {
+		t.Error("the permission has stayed")
+	}
+}

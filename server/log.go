@@ -1,0 +1,80 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/rs/zerolog/diode"
+
+	"github.com/zabkeeper/zabkeeper/config"
+)
+
+// logLinesMax is how many log lines may wait for a slow disk or terminal.
+const logLinesMax = 4096
+
+// NewLogQueue returns a writer that passes log lines to out in the background, because a
+// server's event loop must not wait for the disk with the log file. If too many lines wait, it
+// drops the oldest.
+func NewLogQueue(out io.Writer) diode.Writer {
+	return diode.NewWriter(struct{ io.Writer }{out}, logLinesMax, 0, func(missed int) {
+		_, _ = fmt.Fprintf(out, `{"level":"warn","message":"%d log lines were dropped"}`+"\n", missed)
+	})
+}
+
+// NewLogger returns a logger that writes to out. Unless the settings name a format, it writes text for a
+// terminal, and JSON otherwise. The log level is that of the process, so that a reload can change it.
+func NewLogger(l *config.Log, terminal bool, out io.Writer) (zerolog.Logger, error) {
+	level, err := zerolog.ParseLevel(l.Level)
+	if err != nil {
+		return zerolog.Logger{}, fmt.Errorf("log level %q: use trace, debug, info, warn or error", l.Level)
+	}
+	zerolog.SetGlobalLevel(level)
+	if !logsJSON(l, terminal) {
+		out = zerolog.ConsoleWriter{Out: out, TimeFormat: time.TimeOnly}
+	}
+	zerolog.TimeFieldFormat = time.RFC3339Nano
+	return zerolog.New(out).With().Timestamp().Logger(), nil
+}
+
+func logsJSON(l *config.Log, terminal bool) bool {
+	return l.Format == "json" || l.Format == "auto" && !terminal
+}
+
+// logFile is a log file that another program may rotate.
+type logFile struct {
+	path string
+	mu   sync.Mutex
+	f    *os.File
+}
+
+// Reopen opens the file for the first time, or again after it was moved away. If that fails,
+// the old file stays in use.
+func (l *logFile) Reopen() error {
+	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("log.file: the directory %s does not exist; create it, owned by the server's user", filepath.Dir(l.path))
+	}
+	if err != nil {
+		return fmt.Errorf("log.file: %w", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.f != nil {
+		_ = l.f.Close()
+	}
+	l.f = f
+	return nil
+}
+
+func (l *logFile) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.f.Write(b)
+}

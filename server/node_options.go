@@ -1,0 +1,226 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/faults"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// options returns the node's options with the keys, passwords and token that the plan names.
+func (p *Plan) options(log zerolog.Logger) (o node.Options, err error) {
+	o = p.nodeOptions(log)
+	if p.Join != "" {
+		if err := p.asJoining(&o); err != nil {
+			return o, err
+		}
+	}
+	if p.Faults != "" {
+		wrong, err := faults.Parse(p.Faults)
+		if err != nil {
+			return o, err
+		}
+		o.Faults = &wrong
+	}
+	if o.Auth, err = authOptions(p.Config); err != nil {
+		return o, err
+	}
+	return o, (&encryption{c: p.Config, log: log}).apply(&o, p.Table)
+}
+
+// nodeOptions returns the options that need no other files.
+func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
+	c, t := p.Config, p.Table
+	minSession, maxSession := c.SessionTimeouts()
+	ms := func(d time.Duration) int32 { return int32(d / time.Millisecond) }
+	o := node.Options{ID: zxid.ServerID(c.ID), DataDir: c.Data,
+		ClientAddress: c.ClientAddress, HTTPAddress: c.HTTPAddress,
+		Settings: treeSettings(c), TickMs: ms(c.TickTime),
+		Limits: clients.Limits{MinSessionMs: ms(minSession), MaxSessionMs: ms(maxSession),
+			HandshakeTimeout: c.HandshakeTimeout, FrameBytesMax: c.FrameBytesMax, ReplyBytesMax: c.ReplyBytesMax,
+			ClientsPerHost: c.MaxClientConnections, ClientsMax: c.MaxConnections,
+			RequestsPerClient: c.MaxRequestsPerConnection, OutstandingMax: c.GlobalOutstandingLimit,
+			Throttle: clients.Throttle(c.Throttle), ConnectionThrottle: clients.ConnectionThrottle(c.ConnectionThrottle)},
+		Reaping: replica.Reaping{Interval: clock.Millis(c.ReapInterval / time.Millisecond), PerMinute: c.ReapMax,
+			NeverUsedMs: c.NeverUsedInterval.Milliseconds()},
+		LocalSessions: clients.LocalSessions(c.LocalSessions), ReadOnly: c.ReadOnlyMode,
+		SnapshotRecords: c.SnapshotCount, SnapshotBytes: c.SnapshotBytes, SnapshotsKept: c.SnapshotsKept,
+		SegmentBytes: c.SegmentBytes, FourLetterWords: c.FourLetterWords,
+		Standalone: len(t.Rows) == 1 && c.VotersMin > 1, // ZooKeeper's standaloneEnabled
+		Operators:  config.Networks(c.Operators), NoOperatorProof: !c.OperatorProof, Proxies: config.Networks(c.Proxies),
+		Reconfig: replica.Reconfig{Enabled: c.ReconfigEnabled, VotersMin: c.VotersMin}, ServerZero: c.ServerZero, JoinWithoutToken: c.JoinWithoutToken,
+		Version: p.announcedVersion(), Program: p.Version, Log: log}
+	o.Timing, o.ElectionTiming = timing(&c.Timing)
+	if own := t.Row(c.ID); own != nil {
+		o.Priority = uint8(own.Priority)
+	}
+	for i := range t.Rows {
+		r := &t.Rows[i]
+		m := engine.Member{ID: zxid.ServerID(r.ID), Voter: !r.Observer, Vote: quorum.Vote{Weight: uint16(r.Weight), Group: uint16(r.Group)}}
+		if r.ServerPort != 0 && r.LeaderPort != 0 {
+			m.ServerAddress, m.LeaderAddress, m.Row = r.ServerAddress(), r.LeaderAddress(), zooRow(r)
+		}
+		if c.ListenOnAll && r.ID == c.ID && m.ServerAddress != "" {
+			m.ServerAddress = net.JoinHostPort("", strconv.Itoa(int(r.ServerPort)))
+			m.LeaderAddress = net.JoinHostPort("", strconv.Itoa(int(r.LeaderPort)))
+		}
+		if r.ID == c.ID && m.ServerAddress != "" {
+			m.ServerAddress, m.LeaderAddress = cmp.Or(c.ServerAddress, m.ServerAddress), cmp.Or(c.LeaderAddress, m.LeaderAddress)
+		}
+		o.Members = append(o.Members, m)
+		if r.ID == c.ID && o.ClientAddress == "" {
+			o.ClientAddress = r.ClientAddress()
+		}
+	}
+	// Without a table, or if the members follow a StatefulSet, there is nothing that servers could compare.
+	if ownMember(&o).ServerAddress != "" && c.StatefulSet == "" {
+		o.TableHash, o.TableText = t.Hash(), t.Text()
+		o.TableRewritten = c.DynamicFile != ""
+		o.TableDiffers = func(server zxid.ServerID, text string) error {
+			err := t.Compare(c.ID, uint32(server), text)
+			if known, ok := errors.AsType[*config.KnownAsError](err); ok {
+				return &replica.MisconfiguredError{Err: known}
+			}
+			return err
+		}
+	}
+	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
+	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod
+		leaveTable(&o)
+	}
+	return o
+}
+
+// leaveTable removes this server from the members: it follows the cluster, but
+// has no vote until it is added.
+func leaveTable(o *node.Options) {
+	o.TableHash, o.TableText, o.TableDiffers = 0, "", nil
+	o.Members = slices.DeleteFunc(o.Members, func(m engine.Member) bool {
+		if m.ID == o.ID {
+			o.Joining = m
+		}
+		return m.ID == o.ID
+	})
+}
+
+func treeSettings(c *config.Config) (all tree.Settings) {
+	for setting, is := range map[tree.Settings]bool{
+		tree.SettingExtendedTypes: c.ExtendedTypes,
+		tree.SettingSkipACL:       c.SkipACL,
+		tree.SettingSASL:          c.SASL.Known(),
+		tree.SettingX509:          c.X509.Enabled,
+		tree.SettingEnforceQuota:  c.EnforceQuota,
+	} {
+		if is {
+			all |= setting
+		}
+	}
+	return all
+}
+
+// authOptions returns how clients can log in.
+func authOptions(c *config.Config) (auth.Options, error) {
+	o := auth.Options{NoDigest: !c.DigestEnabled, DigestAlgorithm: c.DigestAlgorithm, SuperDigest: c.SuperDigest,
+		Ensemble: c.EnsembleNames, Enforce: c.EnforceAuth,
+		SASL: c.SASL.Known(), SASLSuperUsers: c.SASL.SuperUsers, SASLAnyUser: c.SASL.AnyUser, KeepRefused: c.SASL.AllowFailed,
+		X509: c.X509.Enabled, X509Super: c.X509.SuperUser}
+	if s := &c.SASL; s.Keytab != "" {
+		// Kerberos comes first: it recognizes its own tokens, while DIGEST-MD5 accepts any.
+		m, err := kerberos.New(kerberos.Options{Keytab: s.Keytab, Principal: s.Principal,
+			RemoveHost: s.RemoveHost, RemoveRealm: s.RemoveRealm})
+		if err != nil {
+			return o, err
+		}
+		o.Mechanisms = append(o.Mechanisms, m)
+	}
+	if users := c.SASL.Passwords(); len(users) > 0 {
+		o.Mechanisms = append(o.Mechanisms, sasl.NewDigestMD5(users))
+	}
+	return o, nil
+}
+
+func timing(t *config.Timing) (zab.Timing, election.Timing) {
+	ms := func(d time.Duration) clock.Millis { return clock.Millis(d / time.Millisecond) }
+	return zab.Timing{Ping: ms(t.Ping), Follow: ms(t.FollowTimeout), Quorum: ms(t.QuorumTimeout),
+			Peer: ms(t.PeerTimeout), Establish: ms(t.EstablishTimeout), Progress: ms(t.ProgressTimeout),
+			Disk: ms(t.DiskTimeout), SyncLimit: ms(t.SyncLimit), InitLimit: ms(t.InitLimit)},
+		election.Timing{Heartbeat: ms(t.Heartbeat), LinkTimeout: ms(t.LinkTimeout), Settle: ms(t.Settle),
+			Standby: ms(t.Standby), PenaltyMin: ms(t.PenaltyMin), PenaltyMax: ms(t.PenaltyMax), BackoffMax: ms(t.BackoffMax)}
+}
+
+// zooRow formats a server as in ZooKeeper's server.N lines and /zookeeper/config.
+func zooRow(r *config.Row) string {
+	s := wire.EnsembleServer{Number: r.ID, Host: r.Host,
+		QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
+	if r.ClientPort != 0 {
+		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
+	}
+	return s.String()
+}
+
+// confLines returns the answer to the four-letter word conf.
+func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
+	_, port, _ := net.SplitHostPort(o.ClientAddress)
+	_, securePort, err := net.SplitHostPort(c.TLS.Address)
+	if err != nil {
+		securePort = "-1"
+	}
+	number := c.ID
+	if len(t.Rows) < 2 {
+		number = 0 // as ZooKeeper
+	}
+	lines := []string{"clientPort=" + port, "secureClientPort=" + securePort,
+		"dataDir=" + absolute(o.DataDir), "dataLogDir=" + absolute(cmp.Or(c.DataLogDir, o.DataDir)),
+		fmt.Sprintf("tickTime=%d", o.TickMs), fmt.Sprintf("maxClientCnxns=%d", o.ClientsPerHost),
+		fmt.Sprintf("minSessionTimeout=%d", o.MinSessionMs), fmt.Sprintf("maxSessionTimeout=%d", o.MaxSessionMs),
+		"clientPortListenBacklog=-1", fmt.Sprintf("serverId=%d", number)}
+	if len(t.Rows) < 2 {
+		return lines
+	}
+	own, peerType := t.Row(c.ID), 0
+	if own.Observer {
+		peerType = 1
+	}
+	ticks := func(d time.Duration) int { return int((d + c.TickTime - 1) / c.TickTime) }
+	return append(lines, fmt.Sprintf("initLimit=%d", ticks(c.Timing.InitLimit)),
+		fmt.Sprintf("syncLimit=%d", ticks(c.Timing.SyncLimit)), "electionAlg=3",
+		fmt.Sprintf("electionPort=%d", own.ServerPort), fmt.Sprintf("quorumPort=%d", own.LeaderPort),
+		fmt.Sprintf("peerType=%d", peerType))
+}
+
+func absolute(dir string) string {
+	if whole, err := filepath.Abs(dir); err == nil {
+		return whole
+	}
+	return dir
+}
+
+// announcedVersion starts with the version of ZooKeeper whose protocol this server speaks,
+// because clients read it from the four-letter words. The rest tells a balancer that this is
+// zabkeeper.
+func (f Flags) announcedVersion() string {
+	return "3.9.4-zabkeeper-" + f.Version + ", built on " + f.Built
+}

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+)
+
+func TestDigestLoginsCanBeDisabled(t *testing.T) {
+	for _, enabled := range []bool{true, false} {
+		c := config.Defaults()
+		c.DigestEnabled = enabled
+		o, err := authOptions(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		providers, err := auth.New(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = providers.Identify("digest", []byte("bob:pw"), &auth.Connection{})
+		if errors.Is(err, auth.ErrRefused) == enabled {
+			t.Errorf("digest_enabled = %v: got %v", enabled, err)
+		}
+	}
+}
+
+// TestDefaultsAgree: a server inside a program behaves like one that is started without settings.
+func TestDefaultsAgree(t *testing.T) {
+	c := config.Defaults()
+	started := reflect.ValueOf((&Plan{Config: c, Table: config.Standalone(1)}).nodeOptions(zerolog.Nop()).WithDefaults())
+	inside := reflect.ValueOf(node.Options{}.WithDefaults())
+	for _, f := range reflect.VisibleFields(inside.Type()) {
+		if f.Anonymous || !f.IsExported() || !f.Type.Comparable() || inside.FieldByIndex(f.Index).IsZero() {
+			continue
+		}
+		if a, b := started.FieldByIndex(f.Index).Interface(), inside.FieldByIndex(f.Index).Interface(); a != b {
+			t.Errorf("%s is %v with config/sample.toml, and %v in package node", f.Name, a, b)
+		}
+	}
+}
+
+// TestClientHosts: a server line can name another host for clients than for servers.
+func TestClientHosts(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "zoo.cfg")
+	text := "dataDir=" + filepath.Dir(file) + "\nserver.1=a:2888:3888;0.0.0.0:2181\nserver.2=b:2888:3888;clients.b:2182\nserver.3=c:2888:3888;2183\n"
+	if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Dir(file)+"/myid", []byte("1"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c, table, _, err := config.LoadZooCfg(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop())
+	for i, want := range []string{"a:2181", "clients.b:2182", "c:2183"} {
+		if got, _ := clientAddresses(&o, o.Members[i].Row, o.Members[i].ServerAddress); got != want {
+			t.Errorf("the clients of server %d are passed on to %s, not %s", i+1, got, want)
+		}
+	}
+}

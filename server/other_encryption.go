@@ -1,0 +1,117 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// otherEncryption returns an error if only this server or only another one encrypts its connections, which neither can
+// see from a connection that fails.
+func otherEncryption(ctx context.Context, o *node.Options) error {
+	for _, m := range o.Members {
+		if m.ID == o.ID || m.LeaderAddress == "" {
+			continue
+		}
+		encrypts, err := speaksTLS(ctx, m.LeaderAddress)
+		switch {
+		case err != nil: // it is down
+			continue
+		case encrypts && o.DialPeer == nil:
+			return fmt.Errorf("server %d encrypts its connections, and this one does not: add --tls with the directory of its certificates or the file with the secret, or server_tls to the settings", m.ID)
+		case !encrypts && o.DialPeer != nil:
+			return fmt.Errorf("this server encrypts its connections, and server %d does not: use the same on all, with --tls or server_tls", m.ID)
+		}
+	}
+	return nil
+}
+
+// speaksTLS reports whether a port answers a TLS handshake. The error is nil if the port is open.
+func speaksTLS(ctx context.Context, address string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
+	defer cancel()
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return false, err
+	}
+	defer nc.Close()                                                                  //nolint:errcheck // nothing was written
+	err = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
+	op, isOp := errors.AsType[*net.OpError](err)
+	return err == nil || isOp && op.Op == "remote error", nil
+}
+
+// searchTime is how long an election may take, and how long a server may look for the others before it compares their
+// encryption with its own.
+const searchTime = 5 * time.Second
+
+// warnOfOtherEncryption logs why a server that joins finds no leader. Members need no such warning: their connections come
+// from both sides, and one of the two notices.
+func warnOfOtherEncryption(o *node.Options, n *node.Node, log zerolog.Logger) {
+	select {
+	case <-n.Done():
+		return
+	case <-time.After(searchTime):
+	}
+	if follows(n) {
+		return
+	}
+	if err := otherEncryption(context.Background(), o); err != nil {
+		log.Warn().Err(err).Msg("cannot connect to the other servers")
+	}
+}
+
+// follows reports whether a server has found the leader.
+func follows(n *node.Node) bool { return strings.Contains(n.Role(), " of server ") }
+
+// leaderTime is how long a follower may look for the leader before its user gets to know why it finds none.
+const leaderTime = time.Minute
+
+// hasLeader reports whether one of the servers leads or knows who does. Those that do not answer may know.
+func hasLeader(ctx context.Context, servers []string) bool {
+	answers := 0
+	for _, s := range servers {
+		self, err := remote.AskSelf(ctx, s)
+		if err == nil && (self.Leader != 0 || self.Serving) {
+			return true
+		}
+		if err == nil {
+			answers++
+		}
+	}
+	return answers == 0
+}
+
+// awaitLeader waits until the follower has found the cluster's leader, and is admitted.
+func (f *Follower) awaitLeader(ctx context.Context) error {
+	compared := false
+	for began := time.Now(); !f.Admitted(); time.Sleep(invitePause) {
+		waited := time.Since(began)
+		if !compared && waited > searchTime {
+			compared = true
+			if err := otherEncryption(ctx, f.options); err != nil {
+				return err
+			}
+		}
+		if waited < leaderTime && ctx.Err() == nil {
+			continue
+		}
+		why := "it does not answer"
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
+		if self, err := client.Status(asking, f.DialInternal, thisProcess); err == nil {
+			why = self.Why
+		}
+		cancel()
+		return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+)
+
+// TestOtherEncryption: the reason why servers do not find each other must name the one that differs.
+func TestOtherEncryption(t *testing.T) {
+	dir := t.TempDir()
+	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
+		t.Fatal(err)
+	}
+	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
+		ClientAuth: tls.RequireAndVerifyClientCert})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, encrypts := range []bool{true, false} {
+		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		if encrypts {
+			l = k.Listener(l, false)
+		}
+		go func() {
+			for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
+				_, _ = nc.Read(make([]byte, 1))
+				_ = nc.Close()
+			}
+		}()
+		o := node.Options{ID: 1, Members: []engine.Member{{ID: 1, LeaderAddress: "127.0.0.1:1"}, {ID: 2, LeaderAddress: "127.0.0.1:1"},
+			{ID: 3, LeaderAddress: l.Addr().String()}}}
+		plain := otherEncryption(t.Context(), &o)
+		o.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+		secure := otherEncryption(t.Context(), &o)
+		wrong, right := plain, secure
+		if !encrypts {
+			wrong, right = secure, plain
+		}
+		if right != nil || wrong == nil || !strings.Contains(wrong.Error(), "server 3 ") {
+			t.Errorf("the other server encrypts: %t; got %v if this one does not, and %v if it does", encrypts, plain, secure)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"testing"
+
+	"github.com/rs/zerolog"
+)
+
+func TestPprofIsServedUntilTheServerEnds(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var log bytes.Buffer
+	if err := servePprof(ctx, "127.0.0.1:0", zerolog.New(&log)); err != nil {
+		t.Fatal(err)
+	}
+	var line struct{ URL string }
+	if err := json.Unmarshal(log.Bytes(), &line); err != nil {
+		t.Fatal(err)
+	}
+	get := func() (string, error) {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, line.URL+"goroutine?debug=1", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return "", err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		body, err := io.ReadAll(resp.Body)
+		return string(body), err
+	}
+	if body, err := get(); err != nil || !bytes.Contains([]byte(body), []byte("goroutine profile")) {
+		t.Errorf("%s answers %.50q, %v; want a profile", line.URL, body, err)
+	}
+	cancel()
+	for t.Context().Err() == nil {
+		if _, err := get(); err != nil {
+			return
+		}
+	}
+}
+
+func TestPprofRefusesABadAddress(t *testing.T) {
+	if err := servePprof(t.Context(), "256.0.0.1:1", zerolog.Nop()); err == nil {
+		t.Error("servePprof accepted an invalid address")
+	}
+}

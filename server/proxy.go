@@ -1,0 +1,342 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// proxy has the port for clients until the server can serve them. It answers four-letter words, so that health checks
+// and 'zabkeeper status' know what the server waits for. It passes clients on to a ZooKeeper, lets them wait, or turns them away.
+type proxy struct {
+	address  string
+	listener *socket.Listener
+	ended    chan struct{} // no more clients are accepted
+	silent   bool          // clients use TLS here, so the server answers nothing itself
+	words    []string      // that may be answered; "*" for all
+	conf     []string      // the answer to that word
+	self     wire.ServerStatus
+	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
+	rights   addressRights
+	why      atomic.Pointer[string]
+	slots    chan struct{}
+	upstream atomic.Pointer[upstream] // nil if there is none
+	clients  atomic.Int64             // that were passed on
+	refusals *refusals
+
+	mu        sync.Mutex
+	kept      []net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
+	keepUntil time.Time
+}
+
+// upstream is the ZooKeeper that serves clients.
+type upstream struct {
+	address   string
+	ctx       context.Context //nolint:containedctx // for the clients' connections
+	stop      context.CancelFunc
+	noTickets bool // it cannot decrypt Kerberos tickets for this server
+
+	verified chan struct{} // closed when wrong is final; nil if it is
+	wrong    atomic.Bool   // another server than the leader has the address
+}
+
+// verify asks the server at the address whether it leads: the address is a guess unless the server line has it. Silence proves
+// nothing, because a ZooKeeper does not answer above maxClientCnxns. own is this server's address.
+func (o *upstream) verify(own string) {
+	defer close(o.verified)
+	ctx, cancel := context.WithTimeout(o.ctx, waitingBrief)
+	defer cancel()
+	answer, _ := client.FourLetterWord(ctx, o.address, "srvr")
+	mode := client.Line(answer, "Mode: ")
+	o.wrong.Store(o.address == own || mode != "" && mode != "leader")
+}
+
+// serves reports whether clients are passed on.
+func (w *proxy) serves() bool {
+	to := w.upstream.Load()
+	return to != nil && !to.wrong.Load()
+}
+
+// waitsFor returns what the server waits for.
+func (w *proxy) waitsFor() string {
+	if to := w.upstream.Load(); to != nil && to.wrong.Load() {
+		return "this server has no clients, because " + to.address + " is not the ZooKeeper that leads; " + addClientAddresses
+	}
+	return *w.why.Load()
+}
+
+func newUpstream(address string) *upstream {
+	o := &upstream{address: address}
+	o.ctx, o.stop = context.WithCancel(context.Background())
+	return o
+}
+
+const (
+	waitingMax   = 100 // connections at a time
+	waitingBrief = time.Second
+	forwardTime  = 3 * time.Second        // for a ZooKeeper to accept a client, even if a packet is lost
+	passedOnMax  = 10_000                 // clients at a time
+	noticeWithin = 200 * time.Millisecond // that a ZooKeeper has stopped
+	leaderSoon   = 3 * time.Second        // after that, also if the servers found a cluster with a large tree
+)
+
+func openProxy(address string, w *proxy) (_ *proxy, err error) {
+	if w.listener, err = socket.Listen(address); err != nil {
+		return nil, err
+	}
+	w.address, w.ended = address, make(chan struct{})
+	w.slots = make(chan struct{}, waitingMax)
+	if w.refusals == nil {
+		w.refusals = newRefusals(zerolog.Nop())
+	}
+	w.say("reading ZooKeeper's data")
+	go w.run()
+	return w, nil
+}
+
+// say sets what the server waits for.
+func (w *proxy) say(why string) { w.why.Store(&why) }
+
+// passOnTo lets a ZooKeeper serve the clients from now on; nil for none. As when a ZooKeeper loses its leader, the
+// clients so far are disconnected, and can connect again at once. Then they wait a while for the next one, because many clients
+// pause for up to a second after a refusal.
+func (w *proxy) passOnTo(next *upstream) {
+	if before := w.upstream.Swap(next); before != nil {
+		before.stop()
+	}
+	if next == nil {
+		w.mu.Lock()
+		w.keepUntil = time.Now().Add(leaderSoon)
+		w.mu.Unlock()
+		time.AfterFunc(leaderSoon, w.dispatchAll)
+		return
+	}
+	w.dispatchAll()
+}
+
+// dispatchAll decides again about the clients that wait.
+func (w *proxy) dispatchAll() {
+	w.mu.Lock()
+	kept := w.kept
+	w.kept = nil
+	w.mu.Unlock()
+	for _, c := range kept {
+		go w.dispatch(c)
+	}
+}
+
+// dispatch passes a client on, lets it wait, or turns it away.
+func (w *proxy) dispatch(c net.Conn) {
+	w.mu.Lock()
+	to := w.upstream.Load()
+	waits := to == nil && time.Now().Before(w.keepUntil) && len(w.kept) < passedOnMax
+	if waits {
+		w.kept = append(w.kept, c)
+	}
+	w.mu.Unlock()
+	if to != nil {
+		w.relay(c, to)
+	}
+	if !waits {
+		_ = c.Close()
+	}
+}
+
+// close ends the proxy. If the server starts, it returns the port, which accepts the clients that wait once more.
+func (w *proxy) close(starts bool) *socket.Listener {
+	w.listener.Interrupt()
+	<-w.ended
+	w.passOnTo(nil)
+	w.mu.Lock()
+	kept := w.kept
+	w.kept, w.keepUntil = nil, time.Time{}
+	w.mu.Unlock()
+	if starts {
+		w.listener.Continue(kept)
+		return w.listener
+	}
+	for _, c := range kept {
+		_ = c.Close()
+	}
+	_ = w.listener.Close()
+	return nil
+}
+
+func (w *proxy) run() {
+	defer close(w.ended)
+	for {
+		c, err := w.listener.Accept()
+		if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			time.Sleep(waitingBrief / 10) // the machine lacks file descriptors
+			continue
+		}
+		select {
+		case w.slots <- struct{}{}:
+			go func() {
+				isClient := w.silent || !w.answer(c)
+				if <-w.slots; isClient {
+					w.dispatch(c)
+				} else {
+					_ = c.Close()
+				}
+			}()
+		default:
+			_ = c.Close()
+		}
+	}
+}
+
+// answer answers a four-letter word, or silence. It returns false, and reads nothing, if a client has sent a request.
+func (w *proxy) answer(c net.Conn) bool {
+	if c.SetDeadline(time.Now().Add(waitingBrief)) != nil {
+		return true
+	}
+	first, err := socket.Peek(c)
+	if err == nil && first < 'a' { // it begins the length of the request
+		return c.SetDeadline(time.Time{}) != nil
+	}
+	word := make([]byte, 4)
+	if _, err := io.ReadFull(c, word); err != nil {
+		return true
+	}
+	answer := ""
+	switch known := slices.Contains(w.words, "*") || slices.Contains(w.words, string(word)); {
+	case string(word) == "self":
+		self := w.self
+		if self.Why = w.waitsFor(); w.serves() {
+			self.Mode = w.mode()
+		}
+		text, _ := json.Marshal(self) // never fails
+		answer = string(text)
+	case known:
+		answer = w.word(string(word))
+	}
+	_, _ = io.WriteString(c, answer)
+	return true
+}
+
+// mode is that of a server that has a ZooKeeper's place.
+func (w *proxy) mode() string {
+	if w.self.Voter {
+		return "follower"
+	}
+	return "observer"
+}
+
+func (w *proxy) word(word string) string {
+	passesOn, tree := w.serves(), cmp.Or(w.tree.Load(), &replace.Summary{})
+	switch {
+	case word == "ruok":
+		return "imok"
+	case word == "envi":
+		return monitor.Environment(w.self.Version)
+	case passesOn && word == "conf":
+		return strings.Join(w.conf, "\n") + "\n"
+	case passesOn && word == "wchs": // the leader has them
+		return "0 connections watching 0 paths\nTotal watches:0\n"
+	case word == "isro" && passesOn:
+		return "rw"
+	case word == "isro":
+		return "null"
+	case passesOn && (word == "srvr" || word == "stat"):
+		return fmt.Sprintf("Zookeeper version: %s\nWaiting: %s\nConnections: %d\nZxid: 0x%x\nMode: %s\nNode count: %d\n",
+			w.self.Version, w.waitsFor(), w.clients.Load(), uint64(tree.Last), w.mode(), tree.Znodes)
+	case passesOn && word == "mntr":
+		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_num_alive_connections\t%d\nzk_connection_rejected\t%d\nzk_znode_count\t%d\n",
+			w.self.Version, w.mode(), w.clients.Load(), w.refusals.count.Load(), tree.Znodes)
+	}
+	return "This ZooKeeper instance is not currently serving requests\n"
+}
+
+// relay connects a client to the ZooKeeper until one of them hangs up, or another ZooKeeper serves the clients.
+func (w *proxy) relay(c net.Conn, to *upstream) {
+	defer w.clients.Add(-1)
+	if w.clients.Add(1) > passedOnMax {
+		w.refusals.tooMany.note(c, nil)
+		return
+	}
+	if to.verified != nil {
+		<-to.verified
+	}
+	if to.wrong.Load() {
+		w.refusals.notLeader.note(c, fmt.Errorf("%s is not the ZooKeeper that leads", to.address))
+		return
+	}
+	server, err := names.DialWithin(to.ctx, forwardTime, to.address)
+	if err == nil {
+		defer func() { _ = server.Close() }()
+		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()
+	}
+	answered := &answered{Conn: c}
+	turnedAway := err == nil && !w.guard(answered, server, to)
+	_ = c.Close()
+	if turnedAway || err == nil && answered.is {
+		return
+	}
+	select {
+	case <-to.ctx.Done(): // the ZooKeeper has just stopped
+		return
+	case <-time.After(noticeWithin):
+	}
+	if err != nil {
+		w.refusals.unreachable.note(c, err)
+	} else {
+		w.refusals.hungUp.note(c, nil)
+	}
+}
+
+// guard relays as long as the ZooKeeper treats the client as if it had connected itself. It returns false if that has ended it.
+func (w *proxy) guard(c, server net.Conn, to *upstream) bool {
+	var turnedAway atomic.Bool
+	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
+		turnedAway.Store(true)
+		_ = server.Close()
+		w.refusals.otherRights.note(c, fmt.Errorf("an access list has ip:%s", network))
+	}}
+	defer w.rights.remove(r)
+	from := c
+	if to.noTickets && !w.silent {
+		from = &ticketFilter{Conn: c, found: func() {
+			turnedAway.Store(true)
+			w.refusals.ticket.note(c, nil)
+		}}
+	}
+	if w.rights.add(r) {
+		socket.Relay(from, server, func() {})
+	}
+	return !turnedAway.Load()
+}
+
+// answered notes whether a client has got an answer.
+type answered struct {
+	net.Conn
+	is bool // only the goroutine that writes sets it
+}
+
+func (a *answered) Write(p []byte) (int, error) {
+	a.is = true
+	return a.Conn.Write(p)
+}

@@ -1,0 +1,48 @@
+package server
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+)
+
+// refusals are the clients that a server could not pass on to a ZooKeeper. Each kind is logged once a minute.
+type refusals struct {
+	count                          atomic.Uint64
+	tooMany, unreachable, hungUp   refusal
+	notLeader, otherRights, ticket refusal
+}
+
+type refusal struct {
+	count   *atomic.Uint64 // of all kinds
+	log     zerolog.Logger
+	message string
+}
+
+const addClientAddresses = "end every server line with that server's address for clients, as in server.1=HOST:2888:3888;HOST:2181"
+
+func newRefusals(log zerolog.Logger) *refusals {
+	r := &refusals{}
+	kind := func(log zerolog.Logger, message string) refusal {
+		return refusal{&r.count, log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute}), message}
+	}
+	r.tooMany = kind(log.With().Int("limit", passedOnMax).Logger(), "a client was refused, because this server passes on too many to the "+
+		"ZooKeeper that leads; replace the remaining ZooKeepers soon, or let clients connect to them")
+	r.unreachable = kind(log, "a client was refused, because the ZooKeeper that leads cannot be reached at its address for clients")
+	r.hungUp = kind(log.With().Str("setting", "maxClientCnxns").Logger(), "a client was refused by the ZooKeeper that leads; if it logs too many "+
+		"connections, it counts all clients of this server as one: raise its limit, or let clients connect to it")
+	r.notLeader = kind(log, "a client was refused; "+addClientAddresses)
+	r.otherRights = kind(log, "a client was turned away, so that it connects to a ZooKeeper: the one that leads would give it the rights "+
+		"of this server's address")
+	r.ticket = kind(log, "a client was turned away, so that it connects to a ZooKeeper: its Kerberos ticket is for this server's principal, "+
+		"and the one that leads has another")
+	return r
+}
+
+func (r *refusal) note(client net.Conn, err error) {
+	r.count.Add(1)
+	r.log.Warn().Err(err).Stringer("client", client.RemoteAddr()).Str("metric", "connection_rejected").
+		Msg(r.message + "; for a minute, further ones are only counted")
+}

@@ -1,0 +1,208 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestProxy(t *testing.T) {
+	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"srvr", "ruok"}, self: wire.ServerStatus{Number: 2, Mode: "looking"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.close(false)
+	address := w.listener.Addr().String()
+	w.say("waiting for server 1")
+	if s, err := client.Status(t.Context(), client.DefaultDialer, address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
+		t.Errorf("got %+v, %v", s, err)
+	}
+	for word, want := range map[string]string{"ruok": "imok", "srvr": "This ZooKeeper instance is not currently serving requests\n", "stat": ""} {
+		if got, _ := client.FourLetterWord(t.Context(), address, word); got != want {
+			t.Errorf("%s: got %q, want %q", word, got, want)
+		}
+	}
+}
+
+// TestPassOn: while a ZooKeeper leads, it serves the clients of a server that has replaced another one.
+func TestPassOn(t *testing.T) {
+	first, second := embedded.Start(t), embedded.Start(t)
+	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}, self: wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.close(false)
+	address := w.listener.Addr().String()
+	w.passOnTo(newUpstream(first))
+	k, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = k.Close(t.Context()) }) // the servers end with the test
+	if _, err := k.Create(t.Context(), "/a", nil, client.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for word, want := range map[string]string{"srvr": "\nMode: follower\n", "mntr": "zk_server_state\tfollower\n", "isro": "rw"} {
+		if got, _ := client.FourLetterWord(t.Context(), address, word); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", word, got, want)
+		}
+	}
+	w.passOnTo(newUpstream(second)) // another leader: the clients connect again
+	other, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = other.Close(t.Context()) }) // the servers end with the test
+	if _, exists, err := other.Exists(t.Context(), "/a"); exists || err != nil {
+		t.Errorf("the first server still serves new clients: %t, %v", exists, err)
+	}
+	w.passOnTo(nil)
+	ended := make(chan error)
+	go func() {
+		_, _, err := other.Exists(t.Context(), "/a")
+		for errors.Is(err, client.ErrConnectionLoss) {
+			_, _, err = other.Exists(t.Context(), "/a") // it waits for the next leader
+		}
+		ended <- err
+	}()
+	if got, _ := client.FourLetterWord(t.Context(), address, "srvr"); strings.Contains(got, "Mode") {
+		t.Errorf("without a leader: %q", got)
+	}
+	w.passOnTo(newUpstream(second))
+	if err := <-ended; err != nil {
+		t.Errorf("a client has not continued with the next leader: %v", err)
+	}
+}
+
+// TestClientsWaitForServer: a client that connects before the server can serve it is not sent away.
+func TestClientsWaitForServer(t *testing.T) {
+	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.passOnTo(nil)
+	client, err := net.Dial("tcp", w.listener.Addr().String())
+	if err == nil {
+		_, err = client.Write([]byte{0, 0, 0, 45})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	processes.Eventually(t, "the client waits", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return len(w.kept) == 1
+	})
+	port := w.close(true)
+	defer port.Close()
+	c, err := port.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if request := make([]byte, 4); c.RemoteAddr().String() != client.LocalAddr().String() {
+		t.Errorf("accepted %v, want %v", c.RemoteAddr(), client.LocalAddr())
+	} else if _, err := io.ReadFull(c, request); err != nil || request[3] != 45 {
+		t.Errorf("got %v, %v, want the client's request", request, err)
+	}
+}
+
+// TestRefusals: the log says why clients are refused, once a minute for each reason.
+func TestRefusals(t *testing.T) {
+	var log bytes.Buffer
+	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}, refusals: newRefusals(zerolog.New(&log))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.close(false)
+	closed, silent := listening(t), listening(t)
+	_ = closed.Close()
+	go func() {
+		for {
+			c, err := silent.Accept()
+			if err != nil {
+				return
+			}
+			_ = c.Close()
+		}
+	}()
+	for _, c := range []struct {
+		upstream net.Listener
+		passed   int64 // clients that are passed on already
+		want     []string
+	}{
+		{closed, 0, []string{"cannot be reached", "refused"}}, {silent, 0, []string{"maxClientCnxns"}}, {silent, passedOnMax, []string{"10000"}},
+	} {
+		w.clients.Store(c.passed)
+		before := w.refusals.count.Load()
+		for range 2 {
+			client, other := net.Pipe()
+			w.relay(client, newUpstream(c.upstream.Addr().String()))
+			_, _ = client.Close(), other.Close()
+		}
+		got := log.String()
+		if log.Reset(); strings.Count(got, "\n") != 1 || w.refusals.count.Load() != before+2 {
+			t.Errorf("%d refusals were counted, and logged as %s", w.refusals.count.Load()-before, got)
+		}
+		for _, word := range append(c.want, "connection_rejected", "client") {
+			if !strings.Contains(got, word) {
+				t.Errorf("%q does not contain %q", got, word)
+			}
+		}
+	}
+}
+
+func listening(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// TestWaitingHTTP: probes and metrics work while a ZooKeeper serves the clients.
+func TestWaitingHTTP(t *testing.T) {
+	o := &node.Options{HTTPAddress: "127.0.0.1:0", Log: zerolog.Nop()}
+	w, err := openProxy("127.0.0.1:0", &proxy{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.close(false)
+	w.say("no leader")
+	end, err := w.serveHTTP(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	end()
+	get := func(path string) (int, string) {
+		r := httptest.NewRecorder()
+		w.handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
+		return r.Code, r.Body.String()
+	}
+	if status, text := get("/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "no leader") {
+		t.Errorf("without a leader: %d %s", status, text)
+	}
+	w.refusals.count.Store(7)
+	w.passOnTo(newUpstream("127.0.0.1:1"))
+	for path, want := range map[string]string{"/readyz": "ok", "/livez": "ok", "/healthz": "ok", "/metrics": "\nconnection_rejected_total 7\n"} {
+		if status, text := get(path); status != http.StatusOK || !strings.Contains(text, want) {
+			t.Errorf("%s: %d %s", path, status, text)
+		}
+	}
+}

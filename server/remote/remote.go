@@ -1,0 +1,68 @@
+// Package remote talks to running servers, for commands and for a server that joins them. Every question has a time limit.
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Cluster is a running cluster, with the credentials to use it.
+type Cluster interface {
+	Addresses() []string
+	// Connect starts a session within a time limit. For an operator, it prefers servers that accept this user as one.
+	Connect(context.Context, client.Options) (*client.Client, error)
+}
+
+// Self is a server's answer to the four-letter word self.
+type Self struct {
+	wire.ServerStatus
+	Address string
+}
+
+// Ensemble returns the members with their addresses. A server that was started without a node table is the only one, and
+// its clients know it by the address at which it answered.
+func (s *Self) Ensemble() []wire.EnsembleServer {
+	own, err := wire.ParseEnsembleServer(s.Row)
+	if len(s.Members) > 0 || !s.Member || err != nil {
+		return s.ServerStatus.Ensemble()
+	}
+	if host, _, err := net.SplitHostPort(s.Address); err == nil {
+		own.ClientHost = host
+	}
+	return []wire.EnsembleServer{own}
+}
+
+// Name is for messages about the server.
+func (s *Self) Name() string {
+	if s.Number == 0 {
+		return s.Address
+	}
+	return fmt.Sprintf("server %d", s.Number)
+}
+
+// Mute reports whether a server accepted a connection and then did not answer, as a port that waits for TLS does.
+func Mute(err error) bool {
+	op, isOp := errors.AsType[*net.OpError](err)
+	return errors.Is(err, context.DeadlineExceeded) && (!isOp || op.Op != "dial")
+}
+
+// Close ends a session, and does not wait long for that.
+func Close(k *client.Client) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	_ = k.Close(ctx) // if this fails, the session expires
+}
+
+// OperatorFrameBytesMax is high, so that only the servers limit the length of requests.
+const OperatorFrameBytesMax = 1 << 30
+
+// NotOperator adds to a refusal who may manage a cluster.
+func NotOperator(refusal error) error {
+	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and without a forwarder, log in as the super user with --auth, or add this machine's address to operators", refusal)
+}

@@ -1,0 +1,213 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func placeOf(c *config.Config) replace.Place { return replace.Place{Data: c.Data, Logs: c.DataLogDir} }
+
+// refuseZooKeeperData returns an error if a directory contains ZooKeeper's data with which this server does not continue:
+// clients would find an empty tree instead of their znodes.
+func (p *Plan) refuseZooKeeperData() error {
+	c := p.Config
+	owner, err := placeOf(c).Owner()
+	if err != nil || owner != replace.ZooKeeper || p.ZooCfg != "" {
+		return err
+	}
+	found, err := placeOf(c).Folders()
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%s contains ZooKeeper's data, and clients would find an empty tree. To continue with the data, "+
+		"start the server with ZooKeeper's settings: zabkeeper serve --zoocfg zoo.cfg", found[0])
+}
+
+// replaceZooKeeper lets a new server continue with the data of a ZooKeeper, if its directory has some.
+func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options) (err error) {
+	c := p.Config
+	if err := p.amongZooKeepers(ctx, o); err != nil {
+		return err
+	}
+	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
+		return err
+	}
+	own := ownMember(o)
+	for _, address := range []string{o.ClientAddress, own.ServerAddress, own.LeaderAddress} {
+		if address == "" {
+			continue
+		}
+		if err := portIsFree(ctx, address); errors.Is(err, syscall.EADDRINUSE) {
+			return fmt.Errorf("ZooKeeper still runs, or another program uses the port of %s; stop it first. Nothing was changed", address)
+		} else if err != nil {
+			return err
+		}
+	}
+	r := replace.Options{Place: placeOf(c), Log: o.Log,
+		Disk: disk.Options{FS: vfs.OS{}, Dir: o.DataDir, Server: o.ID, Program: o.Program, SegmentBytes: o.SegmentBytes,
+			SnapshotsKept: o.SnapshotsKept},
+		Table:           o.TableHash,
+		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
+		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: c.PurgeInterval}
+	front, err := openProxies(c, o)
+	defer func() { front.close(o, err == nil) }()
+	if err != nil {
+		return err
+	}
+	if len(o.Members) == 1 {
+		err = r.Standalone()
+	} else {
+		err = p.replaceMember(ctx, o, &r, front)
+	}
+	if err != nil {
+		return fmt.Errorf("the server cannot take the place of ZooKeeper: %w", err)
+	}
+	o.State = r.State
+	return nil
+}
+
+// replaceMember takes the place of an ensemble's server. If the others know this one by another address than its zoo.cfg, it
+// continues with that one.
+func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Options, front proxies) error {
+	c := p.Config
+	for {
+		e := ensembleOf(o)
+		if c.ServerZero {
+			e.Zero = wire.NumberOfZero
+		}
+		e.InitLimit, e.SyncLimit, e.Changed = c.Timing.InitLimit, c.Timing.SyncLimit, front.changed
+		e.Waiting = func(why string) { front.say(why); tellSystemd(why) }
+		if p.OneByOne {
+			e.Leader = func(id zxid.ServerID) { front.passOn(o, id, c.SASL.Principal) }
+		}
+		err := replaceEnsemble(ctx, o, r, e)
+		known, is := errors.AsType[*config.KnownAsError](err)
+		if !is {
+			return err
+		}
+		p.useAddress(known, o.Log)
+		if *o, err = p.options(o.Log); err != nil {
+			return err
+		}
+	}
+}
+
+// askOthers is how long other servers have to say whether they run ZooKeeper.
+const askOthers = time.Second
+
+// amongZooKeepers returns an error if this server has no data, but others of its ensemble run ZooKeeper. Only a server that has
+// ZooKeeper's data can take the place of one.
+func (p *Plan) amongZooKeepers(ctx context.Context, o *node.Options) error {
+	c := p.Config
+	if owner, err := placeOf(c).Owner(); p.ZooCfg == "" || err != nil || owner != replace.NoOwner {
+		return nil //nolint:nilerr // others report it
+	}
+	found := make([]error, len(o.Members))
+	var asking sync.WaitGroup
+	for i, m := range o.Members {
+		if m.ID == o.ID {
+			continue
+		}
+		asking.Go(func() {
+			address, _ := clientAddresses(o, m.Row, m.ServerAddress)
+			answer, _ := remote.Word(ctx, address, "srvr", askOthers) // silence proves nothing
+			if version := client.Line(answer, "Zookeeper version: "); version != "" && !strings.Contains(version, "-zabkeeper-") {
+				found[i] = fmt.Errorf("%s runs ZooKeeper, but %s has no data with which this server could take the place of another one. Run ZooKeeper "+
+					"here until it has copied the data, or replace the other servers first: then this one copies it", address, c.Data)
+			}
+		})
+	}
+	asking.Wait()
+	return cmp.Or(found...)
+}
+
+// statusOf describes a server that does not run yet.
+func statusOf(o *node.Options) wire.ServerStatus {
+	own := ownMember(o)
+	s := wire.ServerStatus{Number: uint32(o.ID), Mode: "looking", Voter: own.Voter, Version: o.Version}
+	for _, m := range o.Members {
+		if m.Row == "" {
+			continue
+		}
+		line := fmt.Sprintf("server.%d=%s", m.ID, m.Row)
+		if at, err := wire.ParseEnsembleServer(line); err == nil && at.ClientPort == 0 {
+			plain, _ := clientAddresses(o, m.Row, m.ServerAddress) // so that 'zabkeeper status' finds it
+			line += ";" + plain
+		}
+		s.Members = append(s.Members, line)
+	}
+	return s
+}
+
+// ensembleOf describes the other servers.
+func ensembleOf(o *node.Options) *replace.Ensemble {
+	own := ownMember(o)
+	e := &replace.Ensemble{TableDiffers: o.TableDiffers, Tick: time.Duration(o.TickMs) * time.Millisecond}
+	for _, m := range o.Members {
+		e.Members = append(e.Members, zab.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, Address: m.Row})
+		if m.ID != o.ID {
+			e.Network.Peers = append(e.Network.Peers, peer.Peer{ID: m.ID, Places: []peer.Place{{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}}})
+		}
+	}
+	n := &e.Network
+	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, fmt.Sprintf("server.%d=%s", o.ID, own.Row)
+	n.Dial, n.Log = o.DialPeer, o.Log
+	n.ServerListen, n.LeaderListen = own.ServerAddress, own.LeaderAddress
+	return e
+}
+
+// replaceEnsemble takes the place of an ensemble's server.
+func replaceEnsemble(ctx context.Context, o *node.Options, r *replace.Options, e *replace.Ensemble) error {
+	if o.PeerListener != nil {
+		own := ownMember(o)
+		server, err := net.Listen("tcp", own.ServerAddress)
+		if err != nil {
+			return err
+		}
+		leader, err := net.Listen("tcp", own.LeaderAddress)
+		if err != nil {
+			return errors.Join(err, server.Close())
+		}
+		e.Network.ServerListener, e.Network.LeaderListener = o.PeerListener(server), o.PeerListener(leader)
+	}
+	return r.Ensemble(ctx, e)
+}
+
+// replaceable describes ZooKeeper's data with which a server would continue; nil if there is none.
+func replaceable(c *config.Config) (*replace.Survey, error) {
+	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
+		return nil, err
+	}
+	return placeOf(c).Survey()
+}
+
+// describeReplacement says what happens to ZooKeeper's data.
+func (p *Plan) describeReplacement(found *replace.Survey) string {
+	then := "ZooKeeper's files in %s stay, but are closed."
+	if len(p.Table.Rows) > 1 {
+		then = "When 'zabkeeper status' shows it as a follower, go to the next server,\n" +
+			"the leader last. ZooKeeper's files in %s stay, but are closed when the last ZooKeeper leader has stopped."
+	}
+	return fmt.Sprintf("This server can take the place of ZooKeeper, with %s, and all transactions up to 0x%x so far. Stop ZooKeeper,\n"+
+		"and run 'zabkeeper serve --zoocfg %s'. "+then+"\n", wording.Plural(found.Sessions, "session"), found.Zxid, p.ZooCfg, p.Config.Data)
+}

@@ -1,0 +1,158 @@
+package server
+
+import (
+	"cmp"
+	"crypto/fips140"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// Flags name the files of a server, and override their settings. Most are flags of 'zabkeeper serve', which messages refer to.
+type Flags struct {
+	ID                                                       uint32
+	Nodes, Settings, ZooCfg                                  string // files
+	Data, ClientAddress, Admin, LogLevel, TLS, Faults, Pprof string
+	OneByOne                                                 bool
+	Container                                                *config.Container // from whose variables ZooCfg was written
+
+	Join, Host       string
+	Ports            []int
+	Token, TokenFile string
+	// Find returns the cluster at the addresses in Join. Only a server's first start calls it.
+	Find func(addresses string) (remote.Cluster, error)
+
+	Version, Built string // of the program
+
+	ServerTLS *config.ServerTLS // of a Follower; see UseKeysOf
+	helper    bool              // the server is a Follower
+}
+
+// Plan is what a server would do with its files and flags.
+type Plan struct {
+	Flags
+	Config   *config.Config
+	Table    *config.Table // nil if the server has yet to join its cluster
+	Warnings config.Problems
+}
+
+// Resolve combines files and flags. It only reads: it opens no socket, and changes no file. With an error, the plan has only
+// Warnings, which may explain it.
+func Resolve(f Flags) (p *Plan, err error) {
+	p = &Plan{Flags: f}
+	if f.ZooCfg != "" {
+		err = p.readZooCfg()
+	} else {
+		err = p.readSettings()
+	}
+	if err == nil && p.Table != nil && f.TLS != "" {
+		err = f.useTLS(p.Config, p.Table)
+	}
+	if err == nil && p.Config.FIPSMode && !fips140.Enabled() {
+		p.Warnings = append(p.Warnings, config.Problem{Value: "fips_mode = true", What: "the validated cryptography is not in use",
+			Fix: "start the server with GODEBUG=fips140=on in its environment"})
+	}
+	return p, err
+}
+
+func (p *Plan) readZooCfg() (err error) {
+	if p.Nodes != "" || p.Settings != "" {
+		return errors.New("--zoocfg replaces --nodes and --config, and cannot be combined with them")
+	}
+	if p.Config, p.Table, p.Warnings, err = config.LoadZooCfg(p.ZooCfg, names.ThisHost()...); err == nil {
+		p.override(p.Config)
+	}
+	if p.Container != nil {
+		p.Warnings, err = p.Container.Explain(p.Warnings, err)
+	}
+	return err
+}
+
+func (p *Plan) readSettings() (err error) {
+	c := config.Defaults()
+	c.Data = ""
+	if p.Settings != "" {
+		if c, err = config.Load(p.Settings); err != nil {
+			return err
+		}
+	}
+	p.override(c)
+	p.Config = c
+	if p.Table, err = p.table(c); p.Table == nil {
+		return err
+	}
+	if own := p.Table.Row(c.ID); own != nil && own.AdminPort != 0 && c.Admin.Address == "" {
+		c.Admin.Address = fmt.Sprintf("localhost:%d", own.AdminPort)
+	}
+	if problems := c.Validate(p.Table); problems != nil {
+		return problems
+	}
+	if p.Join == "" { // otherwise the warnings are about members that may have changed
+		p.Warnings = p.Table.Warnings
+	}
+	return nil
+}
+
+// table returns the node table: that of a joined cluster, that in a file, or one for a standalone server. It completes the
+// settings with this server's number and data directory.
+func (f Flags) table(c *config.Config) (*config.Table, error) {
+	if f.Join != "" {
+		return f.joinedTable(c)
+	}
+	if c.Nodes == "" {
+		return standalone(c, f)
+	}
+	t, err := config.LoadTable(c.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	if f.ID == 0 && !c.Numbered {
+		if c.ID = t.NumberOf(names.ThisHost()); c.ID == 0 && c.StatefulSet != "" {
+			c.ID = addPod(t, c.StatefulSet, names.ThisHost())
+		}
+		if c.ID == 0 {
+			return nil, fmt.Errorf("--id is missing: which server of %s is this? "+
+				"There must be exactly one row with this machine's name or address, or --id", c.Nodes)
+		}
+	}
+	c.Data = cmp.Or(c.Data, filepath.Join(config.DefaultData, strconv.Itoa(int(c.ID))))
+	return t, nil
+}
+
+func (f Flags) override(c *config.Config) {
+	c.ID = cmp.Or(f.ID, c.ID)
+	c.Nodes = cmp.Or(f.Nodes, c.Nodes)
+	c.Data = cmp.Or(f.Data, c.Data)
+	c.ClientAddress = cmp.Or(f.ClientAddress, c.ClientAddress)
+	c.Admin.Address = cmp.Or(f.Admin, c.Admin.Address)
+	c.Log.Level = cmp.Or(f.LogLevel, c.Log.Level)
+}
+
+func standalone(c *config.Config, f Flags) (*config.Table, error) {
+	if f.ID > 1 {
+		return nil, fmt.Errorf("--id %d needs a node table: add --nodes FILE", f.ID)
+	}
+	if c.Data == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return nil, fmt.Errorf("--data is missing, and there is no home directory for the default: %w", err)
+		}
+		c.Data = filepath.Join(home, ".zabkeeper")
+	}
+	return config.Standalone(c.ID), nil
+}
+
+// ensureParent creates the parent of the data directory. The data directory
+// itself is created, and synced, when the server opens it.
+func ensureParent(dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return fmt.Errorf("data directory: %w; name another one with --data", err)
+	}
+	return nil
+}

@@ -1,0 +1,218 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/memory"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/audit"
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+)
+
+// Error is why a server did not start, or stopped.
+type Error struct {
+	Cause         error
+	Misconfigured bool // another start fails, too, until an operator corrects the settings
+	Logged        bool // the log has it, and text on standard error could confuse what reads the log
+}
+
+func (e *Error) Error() string { return e.Cause.Error() }
+func (e *Error) Unwrap() error { return e.Cause }
+
+func misconfigured(err error) error { return &Error{Cause: err, Misconfigured: true} }
+
+// Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, which may be a terminal, unless the
+// settings name a file.
+func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error {
+	p, err := resolveToStart(ctx, f)
+	if err != nil {
+		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
+			err = fmt.Errorf("%w\nwarning: %s", err, w.String())
+		}
+		return misconfigured(err)
+	}
+	c, r := p.Config, &reloader{plan: p}
+	if c.Log.File != "" {
+		r.file = &logFile{path: c.Log.File}
+		if err := r.file.Reopen(); err != nil {
+			return misconfigured(err)
+		}
+		stdout, terminal = r.file, false
+	}
+	out := NewLogQueue(stdout)
+	defer out.Close() //nolint:errcheck // there is nowhere to report it
+	log, err := NewLogger(&c.Log, terminal, out)
+	if err != nil {
+		return misconfigured(err)
+	}
+	log = log.With().Uint32("id", c.ID).Logger()
+	r.log = log
+	for _, w := range p.Warnings {
+		log.Warn().Msg(w.String())
+	}
+	names.Report(func(host string, err error) { logLookups(log, host, err) })
+	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer cancel()
+	go r.run(ctx)
+	if f.Pprof != "" {
+		if err := servePprof(ctx, f.Pprof, log); err != nil {
+			return err
+		}
+	}
+	for {
+		err := start(ctx, *p, log)
+		if err == nil || errors.Is(err, context.Canceled) { // while the server waited for others
+			return nil
+		}
+		if known, is := errors.AsType[*config.KnownAsError](err); is {
+			p.useAddress(known, log)
+		} else if !errors.Is(err, errScaled) {
+			if logsJSON(&c.Log, terminal) {
+				log.WithLevel(zerolog.FatalLevel).Str("error", wording.Explain(err)).Msg("the server stopped")
+			}
+			inner, _ := errors.AsType[*Error](err)
+			return &Error{Cause: err, Misconfigured: inner != nil && inner.Misconfigured, Logged: c.Log.Format == "json"}
+		}
+	}
+}
+
+func logLookups(log zerolog.Logger, host string, err error) {
+	if err != nil {
+		log.Warn().Str("host", host).Err(err).Msg("cannot look up a server's name; using its last known address")
+		return
+	}
+	log.Info().Str("host", host).Msg("a server's name can be looked up again")
+}
+
+// useAddress gives this server the address that the others have for it.
+func (p *Plan) useAddress(known *config.KnownAsError, log zerolog.Logger) {
+	log.Info().Str("host", known.Host).Msg("zoo.cfg has no address for this server; using the one that the other servers have")
+	p.Table.Row(p.Config.ID).Host, p.Config.ListenOnAll = known.Host, true
+}
+
+// start takes a resolved server through the other steps, once. The pods of a StatefulSet extend only its copy of the plan.
+func start(ctx context.Context, p Plan, log zerolog.Logger) error {
+	set, err := openStatefulSet(p.Config.StatefulSet, serviceAccount, log)
+	if err != nil {
+		return misconfigured(err)
+	}
+	if p.Join == "" {
+		if p.Table, err = set.founders(ctx, p.Config, p.Table); err != nil {
+			return err
+		}
+	}
+	o, err := p.options(log)
+	if err != nil {
+		return misconfigured(err)
+	}
+	log.Info().Str("version", p.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
+		Int("servers", len(o.Members)).Msg("starting")
+	memory.TightenCollector()
+	AwaitOwnName(ctx, listensOn(ownMember(&o)), net.DefaultResolver.LookupHost, log)
+	lock, err := p.prepareDirectory(ctx, &o)
+	if lock != nil {
+		defer lock.Close() //nolint:errcheck // the process ends, or locks it again
+	}
+	for _, l := range o.Opened {
+		defer l.Close() //nolint:errcheck // the node closes it, if it starts
+	}
+	if err != nil {
+		return err
+	}
+	return p.run(ctx, &o, set)
+}
+
+// run opens the node, and runs it until it or ctx ends.
+func (p *Plan) run(ctx context.Context, o *node.Options, set *statefulSet) error {
+	c, log := p.Config, o.Log
+	ended, err := openAuditLog(o, c)
+	if err != nil {
+		return err
+	}
+	defer ended()
+	n, err := node.Open(*o)
+	o.State = nil
+	if err != nil {
+		return fmt.Errorf("the server cannot start: %w", withOwner(err, o.DataDir))
+	}
+	if err := p.accompany(n, o); err != nil {
+		return errors.Join(err, n.Close())
+	}
+	go set.follow(n)
+	select {
+	case <-ctx.Done():
+		log.Info().Msg("shutting down")
+		set.leave(n, c.ID)
+	case <-set.scaled(n.Done(), c.Data):
+		return cmp.Or(n.Close(), errScaled)
+	case <-n.Done():
+	}
+	err = n.Close()
+	if _, is := errors.AsType[*replica.MisconfiguredError](err); is {
+		return misconfigured(err)
+	}
+	if err != nil {
+		return fmt.Errorf("the server stopped: %w", err)
+	}
+	return nil
+}
+
+// accompany starts what goes on beside the server until it ends: its web page, and reports to systemd, to operators and to
+// the files of a zoo.cfg.
+func (p *Plan) accompany(n *node.Node, o *node.Options) error {
+	c, t, log := p.Config, p.Table, o.Log
+	own := t.Row(c.ID)
+	inTable := own != nil && own.AdminPort != 0 // where earlier versions ignored it
+	if err := serveAdmin(c, n, p.ZooCfg != "" && p.Admin == "", log); err != nil && (len(t.Rows) > 1 || inTable) {
+		log.Error().Err(err).Msg("the server runs without its web page and admin commands, because clients need it")
+	} else if err != nil {
+		return err
+	}
+	go memory.PaceCollector(n.Done())
+	go reportToSystemd(n)
+	go warnOfExpiry(o.Certificates, n.Done(), log)
+	if o.Joining.ID != 0 {
+		go warnOfOtherEncryption(o, n, log)
+	}
+	if c.DynamicFile != "" && t.Rows[0].ServerPort != 0 {
+		go updateDynamicFile(n, c, log)
+	}
+	return nil
+}
+
+// openAuditLog opens the audit log if the settings name one. ended closes it.
+func openAuditLog(o *node.Options, c *config.Config) (ended func(), err error) {
+	if c.AuditLog == "" {
+		return func() {}, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(c.AuditLog), 0o700); err != nil { // a new server has no data directory yet
+		return nil, fmt.Errorf("audit log: %w", err)
+	}
+	log, err := audit.Open(c.AuditLog, c.AuditJSON, func(err error) {
+		o.Log.Error().Err(err).Msg("the audit log has a gap")
+	})
+	if err != nil {
+		return nil, err
+	}
+	o.Audit = log.Add
+	log.Add(audit.Own("serverStart", clients.Success))
+	return func() {
+		log.Add(audit.Own("serverStop", "invoked"))
+		_ = log.Close() // it has reported lines that it could not write
+	}, nil
+}

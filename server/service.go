@@ -1,0 +1,94 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node"
+)
+
+// watchdogReports is how many reports systemd gets in the time without one after which it kills the server. A loop that is
+// busy for a few seconds misses one or two.
+const watchdogReports = 6
+
+// reportToSystemd reports that the server is up, and then regularly its role while its event
+// loop responds. It does nothing if systemd has not started this process.
+func reportToSystemd(n *node.Node) {
+	if ready, _ := daemon.SdNotify(false, "READY=1\nSTATUS="+n.Role()); !ready {
+		return
+	}
+	every, _ := daemon.SdWatchdogEnabled(false) // 0 if it is off
+	tick := time.NewTicker(cmp.Or(every/watchdogReports, 10*time.Second))
+	defer tick.Stop()
+	for {
+		select {
+		case <-n.Done():
+			_, _ = daemon.SdNotify(false, daemon.SdNotifyStopping)
+			return
+		case <-tick.C:
+			if n.Alive() {
+				_, _ = daemon.SdNotify(false, "WATCHDOG=1\nSTATUS="+n.Role())
+			}
+		}
+	}
+}
+
+// tellSystemd reports what a server waits for that does not serve clients yet. It counts as started, because an operator
+// may start the others only then.
+func tellSystemd(waiting string) {
+	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS=waiting: "+waiting)
+}
+
+// reloader handles SIGHUP: it opens the log file again and applies the log level of the
+// settings. New certificates need no signal.
+type reloader struct {
+	plan *Plan    // in force
+	file *logFile // nil without one
+	log  zerolog.Logger
+}
+
+// run reloads at each signal until ctx ends.
+func (r *reloader) run(ctx context.Context) {
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP)
+	defer signal.Stop(hangup)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-hangup:
+			r.reload()
+		}
+	}
+}
+
+func (r *reloader) reload() {
+	if r.file != nil {
+		if err := r.file.Reopen(); err != nil {
+			r.log.Error().Err(err).Msg("could not open the log file again; the old one stays in use")
+		}
+	}
+	next, err := Resolve(r.plan.Flags)
+	if err != nil {
+		r.log.Error().Err(err).Msg("the settings have mistakes and were not reloaded")
+		return
+	}
+	c := next.Config
+	level, err := zerolog.ParseLevel(c.Log.Level)
+	if err == nil {
+		zerolog.SetGlobalLevel(level)
+	}
+	if changed := config.Changed(r.plan.Config, c, "log.level"); len(changed) > 0 {
+		r.log.Warn().Str("settings", strings.Join(changed, ", ")).Msg("restart the server to apply changed settings")
+	}
+	r.log.Info().Str("level", c.Log.Level).Msg("settings reloaded")
+}

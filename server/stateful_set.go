@@ -1,0 +1,215 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// serviceAccount is where Kubernetes mounts the credentials of a pod.
+const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+const (
+	// replicasEvery is how often the leader asks for the number of replicas.
+	replicasEvery = 2 * time.Second
+	// leaveTime is how long a pod may take to leave the cluster. The chart gives it more time before it is killed.
+	leaveTime = 40 * time.Second
+)
+
+// statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have (decision 14).
+type statefulSet struct {
+	url       string
+	client    http.Client
+	tokenFile string
+	log       zerolog.Logger
+	founding  int // the number of pods when the server started with an empty directory; 0 if it had data
+}
+
+// openStatefulSet reads a pod's credentials from the directory account. Without a name, it returns nil, which does nothing.
+func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, error) {
+	if name == "" {
+		return nil, nil
+	}
+	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
+	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
+	authority, unread := os.ReadFile(filepath.Join(account, "ca.crt"))
+	if err = errors.Join(err, unread); err != nil || host == "" {
+		return nil, errors.Join(errors.New("stateful_set: this server does not run in a pod with a service account"), err)
+	}
+	trusted := x509.NewCertPool()
+	if !trusted.AppendCertsFromPEM(authority) {
+		return nil, fmt.Errorf("stateful_set: %s/ca.crt contains no certificate", account)
+	}
+	return &statefulSet{log: log, tokenFile: filepath.Join(account, "token"),
+		url: fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s/scale", net.JoinHostPort(host, cmp.Or(port, "443")),
+			strings.TrimSpace(string(namespace)), name),
+		client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}}}}, nil
+}
+
+// scale returns the number of pods that there should be, and that there are.
+func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error) {
+	token, err := os.ReadFile(s.tokenFile) // Kubernetes replaces it every hour
+	if err != nil {
+		return 0, 0, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url, nil)
+	if err != nil {
+		return 0, 0, err
+	}
+	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	answer, err := s.client.Do(request)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer answer.Body.Close() //nolint:errcheck // read only
+	if answer.StatusCode != http.StatusOK {
+		return 0, 0, fmt.Errorf("%s: %s; the pod's service account needs permission to get statefulsets/scale", s.url, answer.Status)
+	}
+	var scale struct{ Spec, Status struct{ Replicas int } }
+	err = json.NewDecoder(http.MaxBytesReader(nil, answer.Body, 1<<20)).Decode(&scale)
+	return scale.Spec.Replicas, scale.Status.Replicas, err
+}
+
+// follow changes the members whenever this server leads and the number of replicas has changed, until the server ends.
+func (s *statefulSet) follow(n *node.Node) {
+	if s == nil {
+		return
+	}
+	tick := time.NewTicker(replicasEvery)
+	defer tick.Stop()
+	said := time.Time{}
+	for {
+		select {
+		case <-n.Done():
+			return
+		case <-tick.C:
+		}
+		if err := s.align(n); err != nil && time.Since(said) > time.Minute {
+			said = time.Now()
+			s.log.Warn().Err(err).Msg("the members do not follow the number of replicas at the moment; trying again")
+		}
+	}
+}
+
+func (s *statefulSet) align(n *node.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTime/2)
+	defer cancel()
+	dial := func(context.Context, string, string) (net.Conn, error) { return n.ConnectInternal(), nil }
+	self, err := client.Status(ctx, dial, "this server")
+	if err != nil || self.Mode != "leader" {
+		return err
+	}
+	replicas, _, err := s.scale(ctx)
+	if err != nil {
+		return err
+	}
+	change := membersFor(self, replicas)
+	if len(change.Joining)+len(change.Leaving) == 0 {
+		return nil
+	}
+	s.log.Info().Int("replicas", replicas).Strs("add", change.Joining).Strs("remove", change.Leaving).
+		Msg("changing the members, because the number of replicas has changed")
+	k, err := client.Dial(ctx, client.Options{Servers: []string{"localhost:1"}, Dialer: dial, Operator: true})
+	if err != nil {
+		return err
+	}
+	defer k.Close(ctx) //nolint:errcheck // the change is committed or refused
+	_, _, err = k.Reconfig(ctx, change)
+	return err
+}
+
+// membersFor returns the change after which the members are the pods that there should be, as far as they are up to date. Without
+// any replica, the cluster only pauses.
+func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) {
+	version, err := strconv.ParseInt(self.Config, 16, 64)
+	if change.IfConfig = version; err != nil || replicas == 0 {
+		return change
+	}
+	for _, m := range self.Ensemble() {
+		if int(m.Number) > replicas {
+			change.Leaving = append(change.Leaving, strconv.Itoa(int(m.Number)))
+		}
+	}
+	for _, f := range self.Followers {
+		if !f.Member && f.UpToDate && int(f.Number) <= replicas && f.Row != "" {
+			change.Joining = append(change.Joining, f.Row)
+		}
+	}
+	return change
+}
+
+// leave waits until the cluster has removed this server, if Kubernetes ends its pod for good. So the others never count a vote
+// that cannot come any more, not even if all but one pod end together.
+func (s *statefulSet) leave(n *node.Node, id uint32) {
+	if s == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
+	defer cancel()
+	replicas, _, err := s.scale(ctx)
+	if err != nil {
+		s.log.Warn().Err(err).Msg("cannot find out whether this pod ends for good; it stays a member")
+		return
+	}
+	if replicas == 0 || int(id) <= replicas {
+		return
+	}
+	s.log.Info().Int("replicas", replicas).Msg("this pod ends for good: waiting until it is no longer a member")
+	for isMember(n, id) {
+		select {
+		case <-ctx.Done():
+			s.log.Warn().Msg("this server is still a member; the others remove it when they can")
+			return
+		case <-n.Done():
+			return
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+func isMember(n *node.Node, id uint32) bool {
+	members, err := wire.ParseEnsemble(n.Members())
+	return err == nil && slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return m.Number == id })
+}
+
+// addPod adds the row of a pod that was created after the node table, and returns its number; 0 if no host is a pod of the
+// StatefulSet. Pod 0 is server 1.
+func addPod(t *config.Table, set string, hosts []string) uint32 {
+	last := t.Rows[len(t.Rows)-1]
+	for _, host := range hosts {
+		ordinal, ours := strings.CutPrefix(host, set+"-")
+		n, err := strconv.ParseUint(ordinal, 10, 16)
+		if !ours || err != nil || uint32(n) < last.ID {
+			continue
+		}
+		t.Rows = append(t.Rows, podRow(&last, set, uint32(n)+1))
+		return uint32(n) + 1
+	}
+	return 0
+}
+
+// podRow returns the row of the pod that is server id, with the domain and ports of another row.
+func podRow(like *config.Row, set string, id uint32) config.Row {
+	_, domain, _ := strings.Cut(like.Host, ".")
+	return config.Row{ID: id, Host: fmt.Sprintf("%s-%d.%s", set, id-1, domain), ServerPort: like.ServerPort,
+		LeaderPort: like.LeaderPort, ClientPort: like.ClientPort, Weight: 1}
+}

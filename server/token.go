@@ -1,0 +1,178 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Token admits one server to a cluster.
+type Token = replica.Token
+
+// Invite creates a token, and its invitation in the cluster. If a server fails just then, it tries again, because
+// a server that joined without a token would never be let in.
+func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token replica.Token, err error) {
+	k, err := c.Connect(ctx, client.Options{Operator: true})
+	if err != nil {
+		return token, err
+	}
+	defer remote.Close(k)
+	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer cancel()
+	_, _ = rand.Read(token[:]) // never fails
+	for {
+		var answer wire.ErrorCode
+		err = createInvitation(ctx, k, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
+		refused := errors.As(err, &answer) && answer != client.ErrConnectionLoss && answer != client.ErrNotReadOnly
+		if err == nil || ctx.Err() != nil || refused {
+			break
+		}
+		time.Sleep(invitePause)
+	}
+	if errors.Is(err, client.ErrUnimplemented) {
+		err = errors.New("invitations need znodes with a time to live; enable extended_types on the servers")
+	}
+	return token, err
+}
+
+// inviteTime limits the work on an invitation after connecting. It takes about ten round trips, and may meet an election.
+const inviteTime = 20 * time.Second
+
+// invitePause is the pause between attempts to create an invitation.
+const invitePause = 50 * time.Millisecond
+
+// createInvitation creates an invitation that lasts as long as o says.
+func createInvitation(ctx context.Context, k *client.Client, invitation string, o client.CreateOptions) error {
+	o.ACL = append(client.ReadACL(), replica.ServersOnly())
+	if err := reserveNumber(ctx, k, invitation, o); err != nil {
+		return err
+	}
+	_, err := k.Create(ctx, invitation, nil, o)
+	if errors.Is(err, client.ErrNodeExists) {
+		return nil // an earlier attempt whose answer was lost
+	}
+	return err
+}
+
+// numberPath begins the paths of znodes that reserve a number for the server with an invitation.
+const numberPath = tree.PathInvitations + "number-"
+
+// reserveNumber reserves a number for the server with an invitation, because servers that join at the same time
+// would choose the same one.
+func reserveNumber(ctx context.Context, k *client.Client, invitation string, o client.CreateOptions) error {
+	self, err := remote.AskSelf(ctx, k.Server())
+	if err != nil {
+		return err
+	}
+	for number := freeNumber(ctx, self); ; number++ {
+		_, err := k.Create(ctx, fmt.Sprintf("%s%d", numberPath, number), []byte(invitation), o)
+		if !errors.Is(err, client.ErrNodeExists) {
+			return err
+		}
+	}
+}
+
+// reservedNumber returns the number that is reserved for the server with an invitation, or 0.
+func reservedNumber(ctx context.Context, k *client.Client, invitation string) uint32 {
+	dir, prefix := path.Split(numberPath)
+	names, _ := k.Children(ctx, path.Clean(dir)) // if this fails, the server chooses a number
+	for _, name := range names {
+		text, reserves := strings.CutPrefix(name, prefix)
+		number, _ := strconv.ParseUint(text, 10, 31)
+		if data, _, err := k.Get(ctx, dir+name); reserves && err == nil && string(data) == invitation {
+			return uint32(number)
+		}
+	}
+	return 0
+}
+
+// TokenVariable passes a token to a server without showing it in process lists.
+const TokenVariable = "ZABKEEPER_TOKEN"
+
+func readToken(file string) (string, error) {
+	b, err := textfile.Read(file)
+	if err != nil {
+		return "", fmt.Errorf("token: %w", err)
+	}
+	return string(b), nil
+}
+
+// checkToken reports an invalid token early; the servers check it again. It returns the number that is reserved for
+// the server with the token, or 0.
+func checkToken(ctx context.Context, c remote.Cluster, token replica.Token) (number uint32, err error) {
+	k, err := c.Connect(ctx, client.Options{ReadOnly: true})
+	if err != nil {
+		return 0, nil //nolint:nilerr // clients may not be served at the moment
+	}
+	defer remote.Close(k)
+	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer cancel()
+	if err := k.Sync(ctx, "/"); err != nil {
+		return 0, nil //nolint:nilerr // the same
+	}
+	if _, valid, err := k.Exists(ctx, token.Invitation()); err == nil && !valid {
+		return 0, replica.ErrToken
+	}
+	return reservedNumber(ctx, k, token.Invitation()), nil
+}
+
+// asJoining makes this server a follower without a vote, and gives it its token.
+func (f Flags) asJoining(o *node.Options) error {
+	leaveTable(o)
+	given, err := f.givenToken()
+	if err == nil && given == "" {
+		if given, err = readToken(joinedToken.find(o.DataDir)); errors.Is(err, fs.ErrNotExist) {
+			return nil // if the server still needs one, the cluster refuses it with a message
+		}
+	}
+	if err != nil {
+		return err
+	}
+	token, err := replica.ParseToken(given)
+	o.Token = &token
+	return err
+}
+
+// givenToken returns the token from the command line or the environment, or "".
+func (f Flags) givenToken() (string, error) {
+	if f.TokenFile != "" {
+		return readToken(f.TokenFile)
+	}
+	return cmp.Or(f.Token, os.Getenv(TokenVariable)), nil
+}
+
+// firstToken returns the token of a server that joins for the first time, and the number that is reserved for it.
+// If no token was given, the server invites itself, which the cluster allows to operators. Otherwise the token is "".
+func (f Flags) firstToken(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
+	if given, err = f.givenToken(); err != nil {
+		return "", 0, err
+	}
+	if given == "" {
+		token, err := Invite(ctx, c, time.Hour)
+		if err != nil {
+			return "", 0, nil //nolint:nilerr // a cluster that needs a token refuses the server with a message
+		}
+		given = token.String()
+	}
+	token, err := replica.ParseToken(given)
+	if err == nil {
+		number, err = checkToken(ctx, c, token)
+	}
+	return given, number, err
+}

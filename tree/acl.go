@@ -38,9 +38,10 @@ type network struct {
 
 // aclTable holds the ACLs in use. An id is a position in byID, and free ids are reused.
 type aclTable struct {
-	byID  []*acl
-	byRaw map[string]*acl
-	free  []uint32
+	byID   []*acl
+	byRaw  map[string]*acl
+	free   []uint32
+	memory int64
 }
 
 func newACL(id uint32, raw []byte) *acl {
@@ -97,6 +98,7 @@ func (t *aclTable) use(raw []byte) *acl {
 		}
 		a = newACL(id, raw)
 		t.byID[id], t.byRaw[a.raw] = a, a
+		t.memory += aclMemory(len(raw))
 	}
 	a.refs++
 	return a
@@ -107,6 +109,7 @@ func (t *aclTable) release(id uint32) {
 	a.refs--
 	if a.refs == 0 {
 		delete(t.byRaw, a.raw)
+		t.memory -= aclMemory(len(a.raw))
 		t.byID[id] = nil
 		t.free = append(t.free, id)
 	}

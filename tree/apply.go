@@ -203,9 +203,21 @@ func (t *Tree) remove(c *change, n *znode) {
 // noteChildren updates a node after its list of children has changed.
 func (t *Tree) noteChildren(parent *znode, created int64, pzxid zxid.Zxid) {
 	t.open(parent)
-	family := parent.ensureFamily()
-	family.created, family.pzxid = created, pzxid
+	t.setCreated(parent, created)
+	parent.family().pzxid = pzxid
 	t.seal(parent)
+}
+
+// setCreated sets the number of children that a node of the tree ever had.
+func (t *Tree) setCreated(n *znode, created int64) {
+	family := n.ensureFamily()
+	if (created > 0) == (family.created > 0) {
+		family.created = created
+		return
+	}
+	before := n.memory()
+	family.created = created
+	t.resize(n, 0, 0, n.memory()-before)
 }
 
 func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {

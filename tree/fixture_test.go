@@ -187,15 +187,18 @@ func (f *fixture) takeEvents() []firedEvent {
 	return events
 }
 
-// fullDigest computes the digest from scratch. The incremental one must be equal.
+// fullDigest computes the digest from scratch. The incremental one must be equal. It checks the other totals, too.
 func fullDigest(t *Tree) uint64 {
 	var sum uint64
-	found := 0
+	found, memory, owned := 0, int64(0), map[uint64]int64{}
 	for i := range t.nodes.shards {
 		for _, e := range t.nodes.shards[i].entries {
 			if e.id != 0 {
 				n := t.nodes.at(e.id)
 				found++
+				if memory += n.memory(); n.kind == kindEphemeral {
+					owned[n.owner()] += n.memory()
+				}
 				sum += t.statTerm(n) + t.dataTerm(n)
 			}
 		}
@@ -204,6 +207,11 @@ func fullDigest(t *Tree) uint64 {
 	invariant.Hold(found == t.nodes.places(), "the tree has %d nodes, but %d are allocated", found, t.nodes.places())
 	for _, s := range t.sessions {
 		sum += s.term()
+		invariant.Hold(owned[s.ID] == t.EphemeralBytesOf(s.ID), "session %x owns %d bytes, but counts %d", s.ID, owned[s.ID], t.EphemeralBytesOf(s.ID))
 	}
+	for raw := range t.acls.byRaw {
+		memory += aclMemory(len(raw))
+	}
+	invariant.Hold(memory == t.Bytes(), "the tree takes %d bytes, but counts %d", memory, t.Bytes())
 	return sum
 }

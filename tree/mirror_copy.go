@@ -173,6 +173,7 @@ func (t *Tree) restoreNode(m *wire.MirrorNode) wire.ErrorCode {
 	default:
 		t.open(n)
 		t.acls.release(n.acl)
+		t.setCreated(n, m.Created)
 	}
 	n.czxid, n.ctime = zxid.Zxid(m.Czxid), m.Ctime
 	r := revision{zxid.Zxid(m.Mzxid), m.Mtime, m.Version}

@@ -29,8 +29,9 @@ type session struct {
 // ephemerals are the znodes that are removed when the session ends. cost is what that will cost,
 // without their data; it must fit into the budget of one transaction.
 type ephemerals struct {
-	nodes map[nodeID]struct{}
-	cost  int
+	nodes  map[nodeID]struct{}
+	cost   int
+	memory int64
 }
 
 // hasRoom reports whether the session may have one more ephemeral znode.
@@ -44,11 +45,13 @@ func (s *session) own(n *znode) {
 	}
 	s.ephemerals.nodes[n.id] = struct{}{}
 	s.ephemerals.cost += changeCost(n.pathLen(), 0)
+	s.ephemerals.memory += n.memory()
 }
 
 func (s *session) disown(n *znode) {
 	delete(s.ephemerals.nodes, n.id)
 	s.ephemerals.cost -= changeCost(n.pathLen(), 0)
+	s.ephemerals.memory -= n.memory()
 }
 
 func (s *session) term() uint64 {

@@ -135,7 +135,7 @@ func (t *Tree) link(n *znode) bool {
 		return false
 	}
 	n.limited = len(t.quotas) > 0 && t.quotas[n.path()] != nil
-	t.resize(n, 1, int64(n.dataBytes()))
+	t.resize(n, 1, int64(n.dataBytes()), n.memory())
 	n.mark = t.mark
 	t.dataBytes += int64(n.pathLen() + n.dataBytes())
 	switch n.kind {
@@ -155,7 +155,7 @@ func (t *Tree) detach(n *znode) {
 	invariant.Hold(n.childCount() == 0, "a node with children is removed")
 	t.imageTouch(n)
 	t.quotaDetached(n)
-	t.resize(n, -1, -int64(n.dataBytes()))
+	t.resize(n, -1, -int64(n.dataBytes()), -n.memory())
 	switch n.kind {
 	case kindEphemeral:
 		t.sessions[n.owner()].disown(n)
@@ -171,12 +171,13 @@ func (t *Tree) detach(n *znode) {
 }
 
 // resize updates the subtree totals of n's ancestors, and marks the quotas that cover n.
-func (t *Tree) resize(n *znode, count int32, bytes int64) {
+func (t *Tree) resize(n *znode, count int32, bytes, memory int64) {
 	for l := n.siblings(); l != nil; l = l.parent.siblings() {
 		l.below += uint32(count)
 		l.belowBytes += bytes
+		l.belowMemory += memory
 	}
-	if len(t.quotas) == 0 {
+	if len(t.quotas) == 0 || count == 0 && bytes == 0 {
 		return
 	}
 	for ; n != nil; n = n.parent() {
@@ -201,7 +202,11 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	t.digest += t.dataTerm(n)
 	if delta := int64(len(data) - old); delta != 0 {
 		t.dataBytes += delta
-		t.resize(n, 0, delta)
+		memory := textMemory(int(n.nameLen)+len(data)) - textMemory(int(n.nameLen)+old)
+		t.resize(n, 0, delta, memory)
+		if n.kind == kindEphemeral {
+			t.sessions[n.owner()].ephemerals.memory += memory
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ func liveBytes() int64 {
 }
 
 // TestMemoryOfWatches checks the figures in docs/limits.md: 132 bytes for a watch on its own
-// path, including 18 for the path, and 72 bytes for each further watcher of a path. The limits
+// path, including 18 for the path, and 88 bytes for each further watcher of a path. The limits
 // leave some room for other Go releases.
 func TestMemoryOfWatches(t *testing.T) {
 	const n = 100_000
@@ -30,7 +30,7 @@ func TestMemoryOfWatches(t *testing.T) {
 		}, 170},
 		{"watchers of one path", func(w *WatchRegistry, i int) {
 			w.Add(WatcherID(i+1), WatchData, []byte("/config"))
-		}, 100},
+		}, 115},
 	} {
 		before := liveBytes()
 		w := NewWatchRegistry()
@@ -42,6 +42,14 @@ func TestMemoryOfWatches(t *testing.T) {
 		if each > c.most {
 			t.Errorf("%s: %d bytes a watch, at most %d", c.name, each, c.most)
 		}
-		runtime.KeepAlive(w)
+		if counted := w.Bytes() / n; counted < each*3/4 || counted > each*5/4 {
+			t.Errorf("%s: %d bytes a watch are counted, but it takes %d", c.name, counted, each)
+		}
+		for i := range n {
+			w.RemoveWatcher(WatcherID(i + 1))
+		}
+		if w.Bytes() != 0 {
+			t.Errorf("%s: %d bytes are counted without a watch", c.name, w.Bytes())
+		}
 	}
 }

@@ -61,14 +61,17 @@ type watchTable struct {
 	watchers map[WatcherID]*watcherPaths
 	old      map[WatcherID][]*pathWatches // the former lists of watchers in the middle of a round
 	total    int
+	// pathMemory is what the paths take, without their entries.
+	pathMemory int64
 }
 
 // watcherPaths lists the paths that a client watches. Fired one-shot watches leave stale elements. Once they outnumber
 // the live ones, a round moves the live ones to a new list, a few with each new watch, because a client can have millions.
 type watcherPaths struct {
-	list  []*pathWatches // the paths of entries with this round's bit; watchTable.old has the others
-	live  int32
-	round uint8 // entryRound or 0
+	list   []*pathWatches // the paths of entries with this round's bit; watchTable.old has the others
+	memory int64
+	live   int32
+	round  uint8 // entryRound or 0
 }
 
 const (
@@ -88,6 +91,7 @@ func (t *watchTable) add(id WatcherID, path []byte, mode watchMode) watchMode {
 	if p == nil {
 		p = &pathWatches{path: string(path)}
 		t.paths[p.path] = p
+		t.pathMemory += watchedPathBytes + int64(len(path))
 	}
 	i, found := p.find(id)
 	if found {
@@ -105,6 +109,7 @@ func (t *watchTable) add(id WatcherID, path []byte, mode watchMode) watchMode {
 	t.total++
 	w.list = append(w.list, p)
 	w.live++
+	w.memory += WatchBytes(len(path))
 	return mode
 }
 
@@ -130,11 +135,12 @@ func (t *watchTable) sweep(id WatcherID, w *watcherPaths) {
 	}
 }
 
-// forget notes that one of a watcher's entries was removed.
-func (t *watchTable) forget(id WatcherID) {
+// forget notes that a watcher's entry was removed from p.
+func (t *watchTable) forget(id WatcherID, p *pathWatches) {
 	t.total--
 	w := t.watchers[id]
 	w.live--
+	w.memory -= WatchBytes(len(p.path))
 	if w.live == 0 {
 		delete(t.watchers, id)
 		delete(t.old, id)
@@ -151,7 +157,7 @@ func (t *watchTable) drop(id WatcherID, p *pathWatches, mode watchMode) watchMod
 	p.entries[i] &^= watchEntry(mode)
 	if p.entries[i].mode() == 0 {
 		p.entries = slices.Delete(p.entries, i, i+1)
-		t.forget(id)
+		t.forget(id, p)
 		t.dropEmpty(p)
 	}
 	return had
@@ -160,6 +166,8 @@ func (t *watchTable) drop(id WatcherID, p *pathWatches, mode watchMode) watchMod
 func (t *watchTable) dropEmpty(p *pathWatches) {
 	if len(p.entries) == 0 {
 		delete(t.paths, p.path)
+		t.pathMemory -= watchedPathBytes + int64(len(p.path))
+		*p = pathWatches{} // stale elements of watchers' lists must not keep its memory
 	}
 }
 
@@ -175,7 +183,7 @@ func (t *watchTable) take(path string, ids []WatcherID) []WatcherID {
 		if e &^= watchEntry(modeOneShot); e.mode() != 0 {
 			kept = append(kept, e)
 		} else {
-			t.forget(e.id())
+			t.forget(e.id(), p)
 		}
 	}
 	p.entries = kept
@@ -198,8 +206,8 @@ func (t *watchTable) remove(id WatcherID, most int) (recursive []string, more bo
 		last := len(w.list) - 1
 		p := w.list[last]
 		w.list = w.list[:last]
-		if t.drop(id, p, modeAll)&modeRecursive != 0 {
-			recursive = append(recursive, p.path)
+		if path := p.path; t.drop(id, p, modeAll)&modeRecursive != 0 {
+			recursive = append(recursive, path)
 		}
 	}
 	return recursive, false

@@ -1,0 +1,55 @@
+package tree
+
+// What things take in memory besides their texts; TestBytesFollowTheHeap compares the sums with the heap. The counts depend
+// only on the replicated state, so they are the same on every server and after a restart.
+const (
+	nodeBytes    = 48 + revisionBytes + 18 // with its place in the index and in its parent's list
+	ownerBytes   = 80                      // more for an ephemeral or TTL node
+	parentBytes  = 190                     // more for a node that has had children, and its path
+	ownTextBytes = 56                      // more for a long text, and a sixteenth, because the allocator rounds up
+	aclBytes     = 250                     // and thrice its length, because it is also kept decoded
+
+	// SessionBytes is what a session takes, with its deadline on the leader.
+	SessionBytes = 256
+)
+
+// textMemory returns what a node takes that has neither an owner nor children.
+func textMemory(nameAndData int) int64 {
+	if nameAndData > sharedTextMax {
+		nameAndData += ownTextBytes + nameAndData/16
+	}
+	return nodeBytes + int64(nameAndData)
+}
+
+func aclMemory(rawBytes int) int64 { return aclBytes + 3*int64(rawBytes) }
+
+// memory returns what n takes, without its ACL and its descendants.
+func (n *znode) memory() int64 {
+	bytes := textMemory(int(n.nameLen) + n.dataBytes())
+	if n.kind == kindEphemeral || n.kind == kindTTL {
+		bytes += ownerBytes
+	}
+	if n.created() > 0 {
+		bytes += parentBytes + int64(n.pathLen())
+	}
+	return bytes
+}
+
+// subtreeMemory returns what n and its descendants take.
+func (n *znode) subtreeMemory() int64 {
+	if l := n.children(); l != nil {
+		return n.memory() + l.belowMemory
+	}
+	return n.memory()
+}
+
+// Bytes estimates the memory of all znodes and their ACLs.
+func (t *Tree) Bytes() int64 { return t.root.subtreeMemory() + t.acls.memory }
+
+// EphemeralBytesOf estimates the memory of a session's ephemeral znodes.
+func (t *Tree) EphemeralBytesOf(id uint64) int64 {
+	if s := t.sessions[id]; s != nil && s.ephemerals != nil {
+		return s.ephemerals.memory
+	}
+	return 0
+}

@@ -1,0 +1,97 @@
+package tree
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestBytesFollowTheHeap(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		count int
+		add   func(f *fixture, path string)
+	}{
+		{"empty znodes", 30_000, func(f *fixture, path string) { f.mustCreate(path, "", 0) }},
+		{"changed znodes", 30_000, func(f *fixture, path string) {
+			f.mustCreate(path, "", 0)
+			f.set(path, strings.Repeat("x", 100), -1)
+		}},
+		{"long data", 1000, func(f *fixture, path string) { f.mustCreate(path, strings.Repeat("x", 5000), 0) }},
+		{"ephemerals", 30_000, func(f *fixture, path string) { f.mustCreate(path, "", wire.FlagEphemeral) }},
+		{"parents", 10_000, func(f *fixture, path string) {
+			f.mustCreate(path, "", 0)
+			f.mustCreate(path+"/child", "", 0)
+		}},
+		{"own ACLs", 10_000, func(f *fixture, path string) {
+			f.apply(OpCreate, createBody(path, "", 0, wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: path + ":x"}})))
+		}},
+	} {
+		f := newFixture(t)
+		heap, counted := liveBytes(), f.tree.Bytes()
+		for i := range c.count {
+			c.add(f, fmt.Sprintf("/node-%010d", i))
+		}
+		heap, counted = liveBytes()-heap, f.tree.Bytes()-counted
+		t.Logf("%s: %d bytes each, %d counted", c.name, heap/int64(c.count), counted/int64(c.count))
+		if counted < heap*2/3 || counted > heap*3/2 {
+			t.Errorf("%s take %d bytes, but %d are counted", c.name, heap, counted)
+		}
+		runtime.KeepAlive(f)
+	}
+}
+
+func TestLargestSubtrees(t *testing.T) {
+	f := newFixture(t)
+	fill := func(parent string, count, size int) {
+		if parent != "" {
+			f.mustCreate(parent, "", 0)
+		}
+		for range count {
+			f.mustCreate(parent+"/n-", strings.Repeat("x", size), wire.FlagPersistentSequential)
+		}
+	}
+	expect := func(most int, want ...string) {
+		t.Helper()
+		var got []string
+		for _, s := range f.tree.LargestSubtrees(most) {
+			if same, _ := f.tree.Subtree(s.Path); same != s {
+				t.Errorf("the search has %+v, but the subtree is %+v", s, same)
+			}
+			got = append(got, s.Path)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the %d largest subtrees are %q, want %q", most, got, want)
+		}
+	}
+	fill("/app", 0, 0)
+	fill("/app/jobs", 100, 1000)
+	fill("/app/locks", 10, 1000)
+	fill("/even", 3, 10_000)
+	expect(0)
+	expect(1, "/app/jobs")
+	expect(3, "/app/jobs", "/even", "/app/locks")
+	if s, _ := f.tree.Subtree("/app"); s.Nodes != 113 || s.Bytes < 110_000 {
+		t.Errorf("/app is %+v", s)
+	}
+	fill("", 2*searchChildrenMax, 0)
+	expect(2, "/", "/app/jobs")
+}
+
+func TestWatchesOfAConnection(t *testing.T) {
+	f := newFixture(t)
+	f.watch(1, wire.OpExists, "/missing")
+	f.watch(1, wire.OpGetChildren, "/zookeeper")
+	f.watch(2, wire.OpExists, "/missing")
+	if count, bytes := f.watches.Of(1); count != 2 || bytes != WatchBytes(8)+WatchBytes(10) {
+		t.Errorf("%d watches of %d bytes", count, bytes)
+	}
+	f.mustCreate("/missing", "", 0)
+	if count, bytes := f.watches.Of(1); count != 1 || bytes != WatchBytes(10) || f.watches.Bytes() != bytes {
+		t.Errorf("after one has fired: %d watches of %d bytes, %d in all", count, bytes, f.watches.Bytes())
+	}
+}

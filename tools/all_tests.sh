@@ -20,7 +20,7 @@ CGO_ENABLED=1 go test -vet=off -race -p 3 -timeout 15m $(unit_packages | grep -v
 
 step "more simulator seeds, and a few mutants that must be caught"
 bin/zabkeeper simulate --from 11 --seeds 40 # in each mode; 'simulate --minutes 5' tries new ones
-go test -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -mutant-seeds 15
+go test -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 
 step "other systems"
 GOOS=darwin GOARCH=arm64 go vet ./node/...

@@ -30,10 +30,20 @@ func (w *World) inviteOutsiders() {
 	}
 }
 
+// signed is what a proof is made from. Signing takes long, so each proof is made once.
+type signed struct {
+	token       replica.Token
+	incarnation zab.Incarnation
+}
+
 // proof returns what the server sends for its token.
 func (s *server) proof() []byte {
 	if s.token == (replica.Token{}) {
 		return nil
 	}
-	return s.token.Proof(zab.Incarnation(s.identity()))
+	of := signed{s.token, zab.Incarnation(s.identity())}
+	if s.w.proofs[of] == nil {
+		s.w.proofs[of] = of.token.Proof(of.incarnation)
+	}
+	return s.w.proofs[of]
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 )
 
+var simulatorFirst = flag.Bool("simulator-first", false, "try the simulator on a mutant before the tests of its package, which are quicker")
+
 var mutantSeeds = flag.Int("mutant-seeds", 120, "how many seeds in each mode try to notice a mutant")
 
 // mutant is a paragraph of mutants.txt: changes that break one promise.
@@ -162,18 +164,26 @@ func (m *mutant) notice(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, err := run(t, "go", "build", "-overlay", dir+"/overlay.json", "-o", dir+"/zabkeeper", "."); err != nil {
-		t.Fatalf("the mutant does not build: %s", out)
-	}
 	tested := func(name string, args ...string) string {
-		out, err := run(t, "go", append([]string{"test", "-overlay", dir + "/overlay.json", "-count=1", "-timeout=5m"}, args...)...)
+		out, err := run(t, "go", append([]string{"test", "-overlay", dir + "/overlay.json", "-count=1", "-vet=off", "-timeout=5m"}, args...)...)
 		if err == nil {
 			return ""
+		}
+		if strings.Contains(out, "[build failed]") {
+			t.Fatalf("the mutant does not build: %s", out)
 		}
 		return name + ": " + reason(out)
 	}
 	if regexp.MustCompile(`^\./(client|config|cli|migration)\b`).MatchString(touched[0]) { // the simulator does not run this code
 		return tested("a test", touched...)
+	}
+	if !*simulatorFirst {
+		if noticed := tested("a test", append(touched, "-failfast", "-skip=RandomWalk")...); noticed != "" {
+			return noticed
+		}
+	}
+	if out, err := run(t, "go", "build", "-overlay", dir+"/overlay.json", "-o", dir+"/zabkeeper", "."); err != nil {
+		t.Fatalf("the mutant does not build: %s", out)
 	}
 	seeds := strconv.Itoa(*mutantSeeds)
 	if out, err := run(t, dir+"/zabkeeper", "simulate", "--from", "1", "--seeds", seeds); err != nil {

@@ -19,7 +19,7 @@ type table []zab.Member
 
 func (t table) hash() uint64 {
 	h := fnv.New64a()
-	_, _ = fmt.Fprint(h, []zab.Member(t))
+	_, _ = h.Write(zab.AppendConfiguration(nil, &zab.Configuration{Members: t}))
 	return h.Sum64()
 }
 

@@ -34,6 +34,7 @@ type World struct {
 	strangersStarted int
 
 	conditions conditions
+	proofs     map[signed][]byte
 
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
@@ -69,7 +70,7 @@ func (w *World) split(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.
 
 // newWorld returns a cluster that does not exist yet.
 func newWorld(seed uint64, o Options) *World {
-	w := &World{seed: seed, mode: o.Mode, faults: make(map[string]int)}
+	w := &World{seed: seed, mode: o.Mode, faults: make(map[string]int), proofs: make(map[signed][]byte)}
 	if w.mode == "" {
 		w.mode = Safety
 	}

@@ -243,6 +243,7 @@ func (c *Core) afterDurable() {
 		}
 	case Following:
 		c.acknowledge()
+		c.commitInPair()
 	case Looking:
 	}
 	c.deliver()

@@ -36,6 +36,8 @@
 //     (rule cumulative-acknowledgements).
 //   - A new leader may lack records that its followers have. It copies them
 //     (rule adopt-longer-history).
+//   - A follower that is a quorum with its leader commits what both have on disk (rule a-pair-commits). So it may be
+//     ahead of its leader.
 //   - A quorum confirms each sync (ReadIndex).
 //
 // # Invariants

@@ -94,6 +94,8 @@ func (c *Core) stepFollower(l *link, m *Message) {
 		c.donate(l, m)
 	case Acknowledge:
 		l.acked(m.Zxid)
+		l.leaderHas = m.Zxid
+		c.commitInPair()
 	case Truncate:
 		if m.Epoch == c.epoch && c.epoch != 0 {
 			c.enter(Synchronization)

@@ -26,20 +26,21 @@ type leadership struct {
 	pingSeq  uint64
 	offers   uint64 // number of new_epoch messages sent
 
-	foundation  *Configuration // set while a cluster is being founded: the body of its first epoch record
-	promised    bool           // the leader's own promise is durable
-	established bool
-	answered    []zxid.ServerID // servers that have answered this epoch's new_epoch
-	donor       LinkID          // Pull: the link that the history comes from; 0 once it is closed
-	donorLast   zxid.Zxid
-	renewing    bool
-	above       zxid.Epoch   // the next epoch must be higher than this
-	serving     bool         // the epoch record is applied
-	leaving     bool         // the newest configuration does not count this leader (rule removed-leader-hands-over)
-	freeNext    clock.Millis // earliest time of the next renewal for a stuck follower
-	reads       []pendingRead
-	commitLag   lag
-	heard       map[Incarnation]clock.Millis // when each voter last answered, by data directory; outlives the link
+	foundation   *Configuration // set while a cluster is being founded: the body of its first epoch record
+	promised     bool           // the leader's own promise is durable
+	established  bool
+	answered     []zxid.ServerID // servers that have answered this epoch's new_epoch
+	donor        LinkID          // Pull: the link that the history comes from; 0 once it is closed
+	donorLast    zxid.Zxid
+	renewing     bool
+	above        zxid.Epoch   // the next epoch must be higher than this
+	serving      bool         // the epoch record is applied
+	leaving      bool         // the newest configuration does not count this leader (rule removed-leader-hands-over)
+	freeNext     clock.Millis // earliest time of the next renewal for a stuck follower
+	reads        []pendingRead
+	acknowledged zxid.Zxid // to any follower, which may have committed it
+	commitLag    lag
+	heard        map[Incarnation]clock.Millis // when each voter last answered, by data directory; outlives the link
 }
 
 func (ld *leadership) link(id LinkID) *link {

@@ -33,6 +33,8 @@ type link struct {
 	windowBytes int
 	windowCount int
 
+	leaderHas zxid.Zxid // what the leader has acknowledged on this link
+
 	heard   clock.Millis // when the last bytes arrived
 	lag     lag          // of its acknowledgements
 	pongSeq uint64
@@ -87,6 +89,7 @@ func (c *Core) pumpAll() {
 	for _, l := range c.lead.links {
 		if l.stage >= copying {
 			c.pump(l)
+			c.acknowledgeTo(l)
 		}
 		if l.stage >= streaming && l.commitSent < c.committed && l.sent > 0 {
 			l.commitSent = c.committed

@@ -20,7 +20,7 @@ const (
 	HistoryPull  Kind = 6  // L: Epoch, Zxid, Spans, Base; asks the donor for its history
 	Truncate     Kind = 7  // both: Zxid, the last common record
 	Proposal     Kind = 8  // both: Prev, Runs, Commit
-	Acknowledge  Kind = 9  // F: Zxid, cumulative
+	Acknowledge  Kind = 9  // both: Zxid, cumulative
 	Commit       Kind = 10 // L: Zxid, cumulative
 	UpToDate     Kind = 11 // L: Zxid, the record to apply before serving clients
 	Ping         Kind = 12 // L: Seq, Time, Commit

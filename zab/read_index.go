@@ -59,7 +59,7 @@ func (c *Core) sendReads() {
 	}
 	c.ping()
 	for i := n - 1; i >= 0 && c.lead.reads[i].seq == 0; i-- {
-		c.lead.reads[i].seq, c.lead.reads[i].at = c.lead.pingSeq, c.committed
+		c.lead.reads[i].seq, c.lead.reads[i].at = c.lead.pingSeq, max(c.committed, c.lead.acknowledged)
 	}
 	c.answerReads()
 }

@@ -122,6 +122,11 @@ func (w *walk) start(s *walkServer) {
 	}
 	s.core = New(Options{Self: s.id, Incarnation: s.inc, Table: w.table(), Timing: DefaultTiming(), Random: w.r,
 		HistoryBytes: 300, WindowBytes: 1000, WindowRecords: 5, CounterLimit: 20}, rec)
+	for _, o := range w.servers {
+		if !w.scripted && w.seed%5 > 0 {
+			s.core.SetRoundTrip(o.id, pairsFrom)
+		}
+	}
 	s.core.Tick(s.now)
 	w.pump(s)
 }

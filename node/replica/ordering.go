@@ -16,6 +16,8 @@ type ordering struct {
 	waiting  []byte    // framed transactions in order of arrival
 	newest   zxid.Zxid // the last record of the newest batch
 	inFlight zxid.Zxid // the same while transactions must wait for that batch, else 0
+	lastTick zxid.Zxid // newest at the last tick
+	far      bool      // a batch has taken a whole tick, and is not committed
 }
 
 // waitingBytesMax is the size at which waiting transactions no longer wait for the current batch.
@@ -26,6 +28,7 @@ func (o *ordering) tick(c *zab.Core) {
 	if o.inFlight <= c.Durable() {
 		o.inFlight = 0
 	}
+	o.far, o.lastTick = o.lastTick > c.Committed(), o.newest
 }
 
 // loneInFlight is the number of transactions in flight that do not make others wait. Without it, two clients
@@ -34,8 +37,9 @@ const loneInFlight = 1
 
 // mayOrder reports whether new transactions may be ordered now. They must never overtake waiting ones.
 func (o *ordering) mayOrder(c *zab.Core) bool {
+	done := o.inFlight <= c.Committed() || o.far && o.inFlight <= c.Durable()
 	return c.CanPropose() && !c.Congested() &&
-		(o.inFlight <= c.Committed() || c.Last()-c.Committed() <= loneInFlight || len(o.waiting) >= waitingBytesMax)
+		(done || c.Last()-c.Committed() <= loneInFlight || len(o.waiting) >= waitingBytesMax)
 }
 
 // propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped

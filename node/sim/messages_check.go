@@ -51,7 +51,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			return
 		}
 		for _, r := range recs {
-			l.underWay = append(l.underWay, underWay{r.Zxid, len(r.Raw)})
+			l.underWay = append(l.underWay, underWay{from, r.Zxid, len(r.Raw)})
 			l.bytes += len(r.Raw)
 		}
 	}
@@ -63,13 +63,14 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 
 // underWay is a record that was sent but not acknowledged.
 type underWay struct {
+	from  *server
 	zxid  zxid.Zxid
 	bytes int
 }
 
-func (l *simLink) acknowledged(z zxid.Zxid) {
+func (l *simLink) acknowledged(to *server, z zxid.Zxid) {
 	n := 0
-	for n < len(l.underWay) && l.underWay[n].zxid <= z {
+	for n < len(l.underWay) && l.underWay[n].from == to && l.underWay[n].zxid <= z {
 		l.bytes -= l.underWay[n].bytes
 		n++
 	}

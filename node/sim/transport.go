@@ -183,7 +183,7 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 		}
 		n.deliver(t.s, id, weight(&m), func(to *server, l *simLink) {
 			if m.Kind == zab.Acknowledge {
-				l.acknowledged(m.Zxid)
+				l.acknowledged(to, m.Zxid)
 			}
 			to.engine.Messages(id, []*zab.Message{&m})
 		})

@@ -1,0 +1,100 @@
+package zab
+
+import (
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// distantLeader leads servers 2 and 3, which are far away.
+func distantLeader(t *testing.T) *script {
+	t.Helper()
+	s := servingLeader(t)
+	for id := zxid.ServerID(2); id <= 5; id++ {
+		s.SetRoundTrip(id, 30)
+	}
+	return s
+}
+
+func (s *script) write() zxid.Zxid {
+	return s.Propose(func(b []byte) []byte { return append(b, "write"...) })
+}
+
+func TestLeaderAcknowledgesToPairsOnly(t *testing.T) {
+	for name, test := range map[string]struct {
+		prepare func(*script)
+		want    int
+	}{
+		"three voters":    {func(*script) {}, 2},
+		"a near follower": {func(s *script) { s.SetRoundTrip(2, pairsFrom-1) }, 1},
+		"an observer":     {func(s *script) { s.joins(4) }, 2},
+		"four voters":     {func(s *script) { s.joins(4); s.acks(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, 0},
+		"members change":  {func(s *script) { s.reconfigure(1, 2) }, 0},
+		"weights": {func(s *script) {
+			heavy := members(1, 2, 3)
+			heavy[0].Vote.Weight, heavy[1].Vote.Weight, heavy[2].Vote.Weight = 1, 3, 1
+			if err := s.Reconfigure(heavy, 0, 0); err != nil {
+				t.Fatal(err)
+			}
+			s.run()
+			s.acks(s.Last(), 2, 3)
+		}, 1},
+	} {
+		s := distantLeader(t)
+		test.prepare(s)
+		s.write()
+		rd := s.Ready()
+		if early := sent(rd, Acknowledge); len(early) != 0 {
+			t.Errorf("%s: acknowledged %v before the sync", name, early)
+		}
+		if got := sent(persisted(s.Core, rd), Acknowledge); len(got) != test.want {
+			t.Errorf("%s: %d followers got the leader's acknowledgement, want %d", name, len(got), test.want)
+		}
+	}
+}
+
+func TestFollowerCommitsWhatBothHave(t *testing.T) {
+	history := leaderWithHistory(t).tail.records
+	old, epoch := zxid.New(2, 1), zxid.New(3, 0)
+	for name, test := range map[string]struct {
+		leaderHas zxid.Zxid
+		synced    bool
+		want      zxid.Zxid
+	}{
+		"both":             {epoch, true, epoch},
+		"only the leader":  {epoch, false, 0},
+		"an earlier epoch": {old, true, 0},
+	} {
+		for _, leaderFirst := range []bool{true, false} {
+			f := followerOf(t, 3)
+			f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: runs(history, nil)})
+			rd, ack := f.Ready(), &Message{Kind: Acknowledge, Epoch: 3, Zxid: test.leaderHas}
+			if leaderFirst {
+				f.Step(1, ack)
+			}
+			if test.synced {
+				persisted(f, rd)
+			}
+			if !leaderFirst {
+				f.Step(1, ack)
+			}
+			if f.Committed() != test.want {
+				t.Errorf("%s, the leader first %v: committed %s, want %s", name, leaderFirst, f.Committed(), test.want)
+			}
+		}
+	}
+}
+
+// A follower may have answered a write that its leader has not committed yet. A later sync at any server must see it.
+func TestReadIndexCoversWhatFollowersMayCommit(t *testing.T) {
+	s := distantLeader(t)
+	z := s.write()
+	s.run()
+	s.ReadIndex(1)
+	for _, m := range sent(s.Ready(), Ping) {
+		s.Step(3, &Message{Kind: Pong, Seq: m.Seq, Time: m.Time})
+	}
+	if g := s.Ready().Grants; s.Committed() >= z || len(g) != 1 || g[0].Zxid != z {
+		t.Errorf("grants %v with %s committed, want one at %s", g, s.Committed(), z)
+	}
+}

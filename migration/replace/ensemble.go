@@ -76,6 +76,7 @@ type server struct {
 	state    *replica.State // has ZooKeeper's tree
 	last     zxid.Zxid
 	networks []netip.Prefix // see Summary
+	needs    atomic.Pointer[needs]
 	// doubtful says that the files may differ from that, because the last disk work has failed.
 	doubtful bool
 	log      files.Log
@@ -95,12 +96,16 @@ type server struct {
 	leader    zxid.ServerID // that serves clients
 	followed  bool          // a leader, since this server has started
 	current   string        // the content of membersPath in ZooKeeper's files
+	counted   string        // the members that the last leader counted; "" if it has not said so
 	misnamed  error         // another server knows this one by another address
 
 	// ctx ends with the stand-in, and background has what runs beside it.
 	ctx        context.Context //nolint:containedctx // for connections
 	stop       context.CancelFunc
 	background sync.WaitGroup
+
+	obstructed atomic.Bool // the last rehearsal has failed
+	rehearsed  atomic.Pointer[time.Time]
 
 	told     standin.Status
 	toldAt   time.Time
@@ -131,9 +136,12 @@ func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
 	_, _ = rand.Read(so.Cluster[:])
 	s.core = standin.New(so, d)
 	s.compareMembers(s.members)
+	s.removeScratch()
+	s.noteRehearsal(s.rehearse())
 	if err := s.open(); err != nil {
 		return err
 	}
+	s.background.Go(s.keepRehearsing)
 	if e.Leader != nil {
 		e.Leader(0)
 	}
@@ -214,16 +222,8 @@ func (s *server) read() (d standin.Disk, err error) {
 	}
 	s.replaceState(h.state, h.last)
 	s.log = files.Log{FS: s.beside(s.logs()), Folder: s.logs()}
-	d.Last, d.Digest = s.last, s.state.Tree.Digest()
-	text, err := s.readEpochFile(currentEpochFile, d.Last.Epoch())
-	if err != nil {
-		return d, err
-	}
-	if _, err := d.ReadCurrentEpoch(text); err != nil {
-		return d, fmt.Errorf("%s in %s: %w", currentEpochFile, folder(s.Data), err)
-	}
-	d.Accepted, err = s.acceptedEpoch()
-	d.Accepted = max(d.Accepted, d.Current)
+	d, err = s.epochs(s.last)
+	d.Digest = s.state.Tree.Digest()
 	s.Log.Info().Stringer("up_to", d.Last).Uint32("epoch", uint32(d.Current)).Int("znodes", s.state.Tree.NodeCount()).
 		Msg("this server has ZooKeeper's data, and looks for the others that run zabkeeper now")
 	return d, err
@@ -275,7 +275,11 @@ func (s *server) work() {
 			continue
 		}
 		s.busy = true
+		fences := s.fences(w)
 		s.background.Go(func() {
+			if fences && !s.mayFence() {
+				return
+			}
 			err := s.carryOut(w)
 			s.doubtful = err != nil
 			digest, members := s.state.Tree.Digest(), s.members

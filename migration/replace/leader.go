@@ -96,6 +96,10 @@ func (f *following) run(ctx context.Context, s *server, c *learner.Conversation)
 		}
 		s.links.post(func(s *server) {
 			for _, p := range all {
+				if p.Kind == standin.NewLeader && len(p.Data) > 0 { // ZooKeeper 3.4 and lenders send no members
+					s.counted = string(p.Data)
+					s.compareMembers(s.current)
+				}
 				s.core.Receive(f.target.Attempt, p)
 			}
 			f.waits = true

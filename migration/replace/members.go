@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
@@ -55,6 +56,9 @@ func checkMembers(text string, members []zab.Member, n standin.Numbering) error 
 
 // compareMembers takes note of the ensemble's members after each change of ZooKeeper's files.
 func (s *server) compareMembers(text string) {
+	if text != s.current && haveChanged(text) {
+		s.counted = "" // this is newer
+	}
 	s.current = text
 	s.core.Outdated(s.checkCurrent() != nil)
 }
@@ -64,7 +68,36 @@ func (s *server) checkCurrent() error {
 	if s.e.Leader == nil {
 		return nil
 	}
-	return checkMembers(s.current, s.e.Members, s.e.Numbering)
+	if err := checkMembers(s.current, s.e.Members, s.e.Numbering); err != nil {
+		return err
+	}
+	return checkVoters(s.counted, s.e.Members, s.e.Numbering)
+}
+
+// checkVoters returns an error if a leader counts other votes than those of the members. It accepts any server as a follower, so that
+// proves nothing. text has the leader's server lines.
+func checkVoters(text string, members []zab.Member, n standin.Numbering) error {
+	lines, err := wire.ParseEnsemble(text)
+	if err != nil || len(lines) == 0 {
+		return nil //nolint:nilerr // it has not said whom it counts
+	}
+	var theirs, ours []int64
+	for _, s := range lines {
+		if !s.Observer {
+			theirs = append(theirs, int64(s.Number))
+		}
+	}
+	for _, m := range members {
+		if m.Voter {
+			ours = append(ours, n.Theirs(m.ID))
+		}
+	}
+	slices.Sort(theirs)
+	if slices.Sort(ours); slices.Equal(theirs, ours) {
+		return nil
+	}
+	return fmt.Errorf("stop no ZooKeeper: the leader counts the votes of servers %v, but this server's zoo.cfg has the voters %v. "+
+		"Give all servers the same server lines, and start this one again", theirs, ours)
 }
 
 // membersIn returns the members that a transaction sets, or "".

@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -37,13 +38,17 @@ type Options struct {
 	SnapshotBytes   int64
 	PurgeInterval   time.Duration
 
+	// Startable, if it is set, returns an error if something else than its data would keep the server from starting, such as a keytab.
+	// It is called before ZooKeeper's files are fenced, from any goroutine.
+	Startable func() error
+
 	// State is set when the server can start: what its first snapshot contains. It is nil if the server copies that from others.
 	State *replica.State
 
 	kept    *history // what an earlier call of Ensemble has read
 	members string   // the content of membersPath in ZooKeeper's data
 	logged  logged
-	loaded  bool // ZooKeeper's files, at least once
+	survey  *surveyor // of the history; nil before ZooKeeper's files are loaded
 }
 
 // logged is how much ZooKeeper's log has after the newest snapshot.
@@ -67,6 +72,9 @@ func (o *Options) Standalone() error {
 	accepted, err := o.acceptedEpoch()
 	if err != nil {
 		return err
+	}
+	if err := o.startable(); err != nil && !exists(o.closing()) {
+		return fmt.Errorf("ZooKeeper's data was not changed: %w", err)
 	}
 	if err := o.discard(); err != nil {
 		return err
@@ -143,12 +151,13 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)
 	}
 	// Once the files are closed, or the ensemble counts on this server, it has to go on.
-	if err := survey.verdict(&found); err != nil && !o.loaded && !o.epochIsClosed() && !exists(o.closing()) {
+	if err := errors.Join(survey.verdict(), found.CheckACLs()); err != nil && o.survey == nil && !o.epochIsClosed() && !exists(o.closing()) {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed: %w", err)
 	} else if err != nil {
 		o.Log.Error().Err(err).Msg("clients cannot use all znodes")
 	}
-	o.members, o.logged, o.loaded = to.members, to.logged, true
+	survey.Receiver = nil // it would keep this tree alive
+	o.members, o.logged, o.survey = to.members, to.logged, survey
 	return newState(to.Tree()), found, nil
 }
 
@@ -182,6 +191,21 @@ func (r *reader) Transaction(z int64, entry []byte) error {
 	}
 	r.logged.add(entry)
 	return r.Loader.Transaction(z, entry)
+}
+
+// epochs returns the promises of a server whose history ends with last.
+func (o *Options) epochs(last zxid.Zxid) (d standin.Disk, err error) {
+	d.Last = last
+	text, err := o.readEpochFile(currentEpochFile, last.Epoch())
+	if err != nil {
+		return d, err
+	}
+	if _, err := d.ReadCurrentEpoch(text); err != nil {
+		return d, fmt.Errorf("%s in %s: %w", currentEpochFile, folder(o.Data), err)
+	}
+	d.Accepted, err = o.acceptedEpoch()
+	d.Accepted = max(d.Accepted, d.Current)
+	return d, err
 }
 
 // acceptedEpoch returns the highest epoch that ZooKeeper has promised; 0 if it has never been part of an ensemble.

@@ -36,7 +36,7 @@ func (p Place) Survey() (*Survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Survey{found, s.schemes}, s.verdict(&found)
+	return &Survey{found, s.schemes}, errors.Join(s.verdict(), found.CheckACLs())
 }
 
 // surveyor passes everything on, and notes what matters for a replacement.
@@ -63,15 +63,21 @@ func (s *surveyor) Node(n *wire.MirrorNode) error {
 
 // Transaction implements zookeeper.Receiver.
 func (s *surveyor) Transaction(zxid int64, entry []byte) error {
+	s.note(entry)
+	return s.Receiver.Transaction(zxid, entry)
+}
+
+func (s *surveyor) note(entry []byte) {
 	var txn zookeeper.Transaction
-	txn.Decode(entry) // package files has checked it
+	if !txn.Decode(entry) {
+		return // the Receiver reports it
+	}
 	for c := range txn.Changes {
 		if c.Op != wire.OpSetACL && c.Op != wire.OpCheck {
 			s.noteData(c.Path, c.Data)
 		}
 		s.noteACL(c.Path, c.ACL)
 	}
-	return s.Receiver.Transaction(zxid, entry)
 }
 
 func (s *surveyor) noteData(path, data []byte) {
@@ -92,7 +98,7 @@ func (s *surveyor) noteACL(path []byte, list wire.ACLs) {
 }
 
 // verdict returns an error that names the znodes that clients could not use.
-func (s *surveyor) verdict(found *files.Found) error {
+func (s *surveyor) verdict() error {
 	var large, long error
 	if len(s.large) > 0 {
 		large = fmt.Errorf("znodes have more than %d MiB of data, which clients could not read or write any more: %s; "+
@@ -101,5 +107,5 @@ func (s *surveyor) verdict(found *files.Found) error {
 	if s.longACL != "" {
 		long = fmt.Errorf("the access list of %s has more than %d entries; shorten it, and restart ZooKeeper", s.longACL, tree.ACLEntriesMax)
 	}
-	return errors.Join(large, long, found.CheckACLs())
+	return errors.Join(large, long)
 }

@@ -63,6 +63,9 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 			s.members = changed
 		}
 		s.logged.add(t.Data)
+		if s.survey != nil && (len(t.Data) > dataBytesMax || len(s.survey.large) > 0) {
+			s.survey.note(t.Data)
+		}
 	}
 	l.Tree()
 	s.announce(slices.ContainsFunc(all, func(t standin.Transaction) bool { return bytes.Contains(t.Data, schemeIP) }))
@@ -122,6 +125,7 @@ type received struct {
 	last  zxid.Zxid
 
 	members string // the content of membersPath
+	survey  *surveyor
 }
 
 // receiveTree stores a leader's tree beside ZooKeeper's snapshots, until the core takes it over.
@@ -131,14 +135,16 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 		return err
 	}
 	l := &reader{Loader: tree.NewLoader(), log: s.Log}
-	err = files.WriteTree(f, func(w io.Writer) error { return c.ReceiveTree(l, w) })
+	survey := newSurveyor(l)
+	err = files.WriteTree(f, func(w io.Writer) error { return c.ReceiveTree(survey, w) })
+	survey.Receiver = nil
 	if err == nil {
 		err = errors.Join(l.Copied(last), f.Sync())
 	}
 	if err != nil {
 		return errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
-	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members}
+	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members, survey}
 	s.links.post(func(s *server) {
 		if s.received != nil { // from a connection that has ended
 			_ = errors.Join(s.received.file.Close(), os.Remove(s.received.file.Name()))
@@ -153,6 +159,7 @@ func (s *server) takeOver(r *received) error {
 	if err := s.install(r.file, r.last); err != nil {
 		return err
 	}
+	s.survey = r.survey
 	s.replaceState(r.state, r.last)
 	s.members = r.members
 	return nil
@@ -176,9 +183,13 @@ type Summary struct {
 // schemeIP is how a transaction spells that scheme.
 var schemeIP = wire.AppendString(nil, "ip")
 
-// announce calls Changed. A tree can have many access lists, so it only visits them if there may be other networks. reading is held.
+// announce tells rehearsals and Changed about the tree. A tree can have many access lists, so it only visits them if there may be other networks. reading is held.
 func (s *server) announce(otherNetworks bool) {
-	if s.e.Changed == nil {
+	n := &needs{bytes: s.state.Tree.DataBytes() + nodeBytes*int64(s.state.Tree.NodeCount())}
+	if s.survey != nil {
+		n.unusable = s.survey.verdict()
+	}
+	if s.needs.Store(n); s.e.Changed == nil {
 		return
 	}
 	if otherNetworks {

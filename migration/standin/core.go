@@ -57,6 +57,10 @@ type Status struct {
 	Step        Step
 	Disk        Disk
 	Incarnation zab.Incarnation
+	// Behind says that it follows a ZooKeeper that does not count on it yet.
+	Behind bool `json:",omitempty"`
+	// Obstacle says why it could not start without ZooKeeper; "" if it could.
+	Obstacle string `json:",omitempty"`
 }
 
 // Work is one piece of disk work.
@@ -123,7 +127,7 @@ func New(o Options, d Disk) *Core {
 func (c *Core) Status() Status {
 	s := c.self
 	if s.Role == Following && c.link != nil { // the history grows with each write, and the others need it only when that ends
-		s.Disk.Last, s.Disk.Digest = 0, 0
+		s.Disk.Last, s.Disk.Digest, s.Behind = 0, 0, c.Leader() == 0
 	}
 	return s
 }
@@ -179,6 +183,7 @@ func (c *Core) Done(digest uint64) {
 	}
 	c.self.Disk, c.self.Disk.Digest = w.Disk, digest
 	c.self.Step = max(c.self.Step, w.step)
+	c.Obstacle(c.self.Obstacle)
 	if w.Joined {
 		c.joined, c.self.Role = true, Ended
 	}
@@ -194,7 +199,8 @@ func (c *Core) Missing() {
 	c.act()
 }
 
-// Failed reports that the history of another server could not be copied, and what this server has now: perhaps a part of that.
+// Failed reports that the history of another server could not be copied, and what this server has now: perhaps a part of that. It also
+// reports work that was not begun because of an Obstacle.
 func (c *Core) Failed(last zxid.Zxid, digest uint64) {
 	c.self.Disk.Last, c.self.Disk.Digest = last, digest
 	c.look()
@@ -287,21 +293,16 @@ func (c *Core) look() {
 func (c *Core) quorum(has func(zxid.ServerID, *Status) bool) bool {
 	var count quorum.Count
 	for _, m := range c.opt.Members {
-		if !m.Voter {
-			continue
+		if m.Voter {
+			count.Add(m.Vote, has(m.ID, c.statusOf(m.ID)))
 		}
-		s := c.peers[m.ID]
-		if m.ID == c.opt.Self {
-			s = &c.self
-		}
-		count.Add(m.Vote, has(m.ID, s))
 	}
 	return count.Quorum()
 }
 
 // promise follows a leader of an epoch that this server has not promised to any other one (rule keep-promises-of-zookeeper).
 func (c *Core) promise() bool {
-	if c.outdated {
+	if c.outdated || c.self.Obstacle != "" {
 		return false
 	}
 	for _, m := range c.opt.Members {
@@ -325,7 +326,7 @@ func (c *Core) stand() {
 	newest, highest := c.opt.Self, max(c.self.Disk.Accepted, c.self.Disk.Last.Epoch())
 	best := &c.self
 	majority := c.quorum(func(id zxid.ServerID, s *Status) bool {
-		if s == nil || s.Role != Looking {
+		if !looks(id, s) {
 			return false
 		}
 		highest = max(highest, s.Disk.Accepted, s.Disk.Last.Epoch())
@@ -341,7 +342,7 @@ func (c *Core) stand() {
 	if c.since == 0 {
 		c.since = c.now
 	}
-	if c.now-c.since < c.settle() || newest != c.opt.Self || !c.isVoter(c.opt.Self) || highest >= zxid.EpochMax {
+	if c.now-c.since < c.settle() || newest != c.opt.Self || !c.isVoter(c.opt.Self) || c.self.Obstacle != "" || highest >= zxid.EpochMax {
 		return
 	}
 	c.look()
@@ -466,10 +467,10 @@ func (c *Core) followers() (majority bool, behind int) {
 	return majority, behind
 }
 
-// lags reports whether a follower's history was newer than this server's when it promised.
+// lags reports whether a voter's history was newer than this server's when it promised. An observer can have an epoch that no voter has.
 func (c *Core) lags() bool {
-	for _, s := range c.peers {
-		if c.follows(s) && s.Step == Promised && s.Disk.newer(&c.self.Disk) {
+	for id, s := range c.peers {
+		if c.isVoter(id) && c.follows(s) && s.Step == Promised && s.Disk.newer(&c.self.Disk) {
 			return true
 		}
 	}

@@ -17,20 +17,24 @@ type Packet struct {
 // PacketKind has ZooKeeper's numbers.
 type PacketKind int32
 
-// The kinds that a follower needs.
+// The kinds that a follower or observer needs.
 const (
 	Proposal     PacketKind = 2
 	Acknowledge  PacketKind = 3
 	Commit       PacketKind = 4
 	Ping         PacketKind = 5
+	Inform       PacketKind = 8
 	NewLeader    PacketKind = 10
 	FollowerInfo PacketKind = 11
 	UpToDate     PacketKind = 12
 	Diff         PacketKind = 13
 	Truncate     PacketKind = 14
 	Snapshot     PacketKind = 15
+	ObserverInfo PacketKind = 16
 	LeaderInfo   PacketKind = 17
 	AckEpoch     PacketKind = 18
+	// InformAndActivate is Inform for a change of the members.
+	InformAndActivate PacketKind = 19
 )
 
 // protocolVersion is that of ZooKeeper 3.4 and later.
@@ -67,13 +71,8 @@ func (c *Core) Target() Target {
 	return c.link.Target
 }
 
-// Leader returns the ZooKeeper that can serve this server's clients, because it leads; 0 if there is none. A voter must follow it.
+// Leader returns the ZooKeeper that can serve this server's clients, because it leads; 0 if this server follows none.
 func (c *Core) Leader() zxid.ServerID {
-	if !c.isVoter(c.opt.Self) && c.self.Role == Looking {
-		if v := c.leads(); c.peers[v.Leader] == nil {
-			return v.Leader
-		}
-	}
 	if c.link == nil || !c.link.ready || c.link.ended != 0 || c.peers[c.link.Server] != nil {
 		return 0
 	}
@@ -115,7 +114,11 @@ func (c *Core) Connected(attempt uint64) {
 	hello := binary.BigEndian.AppendUint64(nil, uint64(c.opt.Theirs(c.opt.Self)))
 	hello = binary.BigEndian.AppendUint32(hello, protocolVersion)
 	hello = binary.BigEndian.AppendUint64(hello, 0) // the version of the configuration: not newer than the leader's
-	c.send(Packet{FollowerInfo, int64(zxid.New(c.self.Disk.Accepted, 0)), hello})
+	kind := FollowerInfo
+	if !c.isVoter(c.opt.Self) {
+		kind = ObserverInfo
+	}
+	c.send(Packet{kind, int64(zxid.New(c.self.Disk.Accepted, 0)), hello})
 }
 
 // Disconnected reports that the connection has ended, or could not be opened.
@@ -185,13 +188,21 @@ func (c *Core) handle(l *link, p *Packet) bool {
 		}
 	case Proposal:
 		return c.proposed(l, d, p)
+	case Inform, InformAndActivate: // what observers get instead of a proposal and its commit
+		if p.Kind == InformAndActivate {
+			p.Data = p.Data[min(8, len(p.Data)):] // the number of the next leader
+		}
+		c.committed = zxid.Zxid(p.Zxid)
+		return c.proposed(l, d, p)
 	case NewLeader: // the history is complete (rule history-before-epoch)
 		d.Current = l.epoch
 		c.reply(Work{Disk: d}, append([]Packet{answer}, l.open...)...)
 		l.joined, l.open = true, nil
 	case UpToDate:
 		l.ready = true
-		c.vote = Vote{State: VoteFollowing, Leader: l.Server, Zxid: l.vote.Zxid, Round: l.vote.Round, Epoch: int64(l.epoch)}
+		if c.isVoter(c.opt.Self) {
+			c.vote = Vote{State: VoteFollowing, Leader: l.Server, Zxid: l.vote.Zxid, Round: l.vote.Round, Epoch: int64(l.epoch)}
+		}
 		c.send(Packet{Acknowledge, int64(zxid.New(l.epoch, 0)), nil})
 	case Commit:
 		if len(l.open) > 0 && l.open[0].Zxid <= p.Zxid {
@@ -209,6 +220,9 @@ func (c *Core) handle(l *link, p *Packet) bool {
 func (c *Core) proposed(l *link, d Disk, p *Packet) bool {
 	z := zxid.Zxid(p.Zxid)
 	answers := []Packet{{Kind: Acknowledge, Zxid: p.Zxid}}
+	if !c.isVoter(c.opt.Self) {
+		answers = nil
+	}
 	if !l.joined { // the leader first expects the acknowledgement of the history
 		l.open, answers = append(l.open, answers...), nil
 	}

@@ -189,19 +189,6 @@ func TestRecordAndZooKeeper(t *testing.T) {
 	}
 }
 
-// TestObserverPassesClientsOn: it has no vote, and no leader of its own, but its clients can use the ensemble's.
-func TestObserverPassesClientsOn(t *testing.T) {
-	c := started(Disk{Accepted: 1, Current: 1})
-	c.opt.Members[1].Voter = false
-	c.HearVote(1, Vote{State: VoteLeading, Leader: 1})
-	if c.Leader() != 1 || c.Target().Server != 0 || c.Vote() != c.question() {
-		t.Errorf("leader %d, connected to %+v, votes for %+v", c.Leader(), c.Target(), c.Vote())
-	}
-	if c.Tick(voteLife + 1); c.Leader() != 0 {
-		t.Error("the leader has ended, or does not answer")
-	}
-}
-
 // TestOutdatedMembers: of two servers with the members of yesterday, none founds a cluster beside the ensemble or leads it, but both
 // follow its leader.
 func TestOutdatedMembers(t *testing.T) {
@@ -240,11 +227,57 @@ func TestSituation(t *testing.T) {
 	check(false, "start server 3 before you stop another one")
 	c.HearVote(3, Vote{State: VoteFollowing, Leader: 1})
 	check(true, "replace ZooKeeper on server 3")
-	c.Hear(3, &Status{Incarnation: zab.Incarnation{3}})
+	for _, s := range []Status{{}, {Role: Following, Leader: 1, Behind: true}} {
+		c.Hear(3, &s)
+		check(false, "wait until server 3 follows the leader")
+	}
+	c.Hear(3, &Status{Role: Following, Leader: 1, Obstacle: "no keytab"})
+	check(true, "stop no ZooKeeper, because server 3 could not continue without one: no keytab")
+	c.Hear(3, &Status{Role: Following, Leader: 1})
 	check(true, "replace ZooKeeper on server 1, the leader; the other servers then continue without ZooKeeper")
 	c.Disconnected(k)
 	if s := c.Situation(); s.Leader != 0 || s.Tolerates {
 		t.Errorf("without a leader: %+v", s)
+	}
+}
+
+// TestObserver: it has to know the tree, because access lists decide which clients it may proxy.
+func TestObserver(t *testing.T) {
+	c := started(Disk{Accepted: 1, Current: 1, Last: zxid.New(1, 1)})
+	c.opt.Members[1].Voter = false
+	c.HearVote(1, Vote{State: VoteLeading, Leader: 1})
+	k := c.Target().Attempt
+	if c.Connected(k); c.Leader() != 0 || c.Packets()[0].Kind != ObserverInfo {
+		t.Fatal("it serves clients before it has joined the leader as an observer")
+	}
+	for _, kind := range []PacketKind{LeaderInfo, Diff, NewLeader, UpToDate} {
+		c.Receive(k, Packet{Kind: kind, Zxid: epochOf(2)})
+	}
+	finish(c)
+	c.Packets()
+	c.Receive(k, Packet{Inform, epochOf(2) + 1, []byte("a")})
+	c.Receive(k, Packet{InformAndActivate, epochOf(2) + 2, []byte("12345678b")})
+	if w := c.Work(); w == nil || len(w.Append) != 2 || string(w.Append[1].Data) != "b" || w.Committed != w.Disk.Last {
+		t.Fatalf("it writes %+v", w)
+	}
+	if finish(c); len(c.Packets()) > 0 || c.Leader() != 1 || c.Vote() != c.question() {
+		t.Errorf("it acknowledges or votes (%+v), or has the leader %d", c.Vote(), c.Leader())
+	}
+}
+
+// TestObstacle: a server that could not start helps to found no cluster, and does not keep the others from voting with ZooKeepers.
+func TestObstacle(t *testing.T) {
+	c := started(Disk{Accepted: 4, Current: 4})
+	c.Obstacle("no keytab")
+	if c.Hear(3, &Status{Role: Leading, Epoch: 6, Step: Promised}); c.Work() != nil {
+		t.Error("it takes part in a founding")
+	}
+	c.Obstacle("")
+	c.Hear(3, &Status{Obstacle: "no keytab"})
+	c.Tick(1)
+	c.HearVote(1, Vote{Leader: 1, Epoch: 4, Round: 3})
+	if c.Tick(2000); c.Work() != nil || c.Vote().Leader != 1 {
+		t.Errorf("it counts on the other one: %+v, %+v", c.Status(), c.Vote())
 	}
 }
 

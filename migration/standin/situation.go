@@ -3,7 +3,6 @@ package standin
 import (
 	"fmt"
 
-	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -35,34 +34,58 @@ func (c *Core) Situation() (s Situation) {
 		}
 	}
 	s.Tolerates = s.Leader != 0 && c.tolerates()
+	s.Next = c.advice(&s, next)
+	return s
+}
+
+// advice names a ZooKeeper to replace only if this server's vote counts, and all that run zabkeeper could go on without ZooKeeper.
+func (c *Core) advice(s *Situation, next zxid.ServerID) string {
+	behind := zxid.ServerID(0)
+	for _, id := range s.Replaced {
+		if why := c.statusOf(id).Obstacle; why != "" {
+			return fmt.Sprintf("stop no ZooKeeper, because server %d could not continue without one: %s", c.opt.Theirs(id), why)
+		}
+		if behind == 0 && c.isVoter(id) && !c.counts(id) {
+			behind = id
+		}
+	}
 	switch waits := c.waitsFor(); {
 	case waits != 0:
-		s.Next = fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble", c.opt.Theirs(waits))
+		return fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble", c.opt.Theirs(waits))
 	case s.Leader == 0 && len(s.Missing) > 0:
-		s.Next = fmt.Sprintf("the servers have no leader; start server %d", c.opt.Theirs(s.Missing[0]))
+		return fmt.Sprintf("the servers have no leader; start server %d", c.opt.Theirs(s.Missing[0]))
 	case s.Leader == 0:
-		s.Next = "wait: the servers are looking for a leader"
+		return "wait: the servers are looking for a leader"
+	case behind != 0:
+		return fmt.Sprintf("wait until server %d follows the leader", c.opt.Theirs(behind))
 	case !s.Tolerates && len(s.Missing) > 0:
-		s.Next = fmt.Sprintf("start server %d before you stop another one", c.opt.Theirs(s.Missing[0]))
+		return fmt.Sprintf("start server %d before you stop another one", c.opt.Theirs(s.Missing[0]))
 	case next != 0:
-		s.Next = fmt.Sprintf("replace ZooKeeper on server %d", c.opt.Theirs(next))
-	default:
-		s.Next = fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper", c.opt.Theirs(s.Leader))
+		return fmt.Sprintf("replace ZooKeeper on server %d", c.opt.Theirs(next))
 	}
-	return s
+	return fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper", c.opt.Theirs(s.Leader))
+}
+
+// statusOf returns nil unless the server is this one, or a connected stand-in.
+func (c *Core) statusOf(id zxid.ServerID) *Status {
+	if id == c.opt.Self {
+		return &c.self
+	}
+	return c.peers[id]
+}
+
+// counts reports whether a server is the ZooKeeper that this one follows, or helps it to a majority.
+func (c *Core) counts(id zxid.ServerID) bool {
+	if s := c.statusOf(id); s != nil {
+		return s.Role == Following && s.Leader == c.Leader() && !s.Behind
+	}
+	return c.ran[id] || id == c.Leader()
 }
 
 // tolerates reports whether a majority remains if any one voter fails.
 func (c *Core) tolerates() bool {
 	for _, failed := range c.opt.Members {
-		var count quorum.Count
-		for _, m := range c.opt.Members {
-			if m.Voter {
-				up := m.ID == c.opt.Self || c.peers[m.ID] != nil || c.ran[m.ID] || c.link != nil && c.link.Server == m.ID
-				count.Add(m.Vote, up && m.ID != failed.ID)
-			}
-		}
-		if !count.Quorum() {
+		if !c.quorum(func(id zxid.ServerID, _ *Status) bool { return id != failed.ID && c.counts(id) }) {
 			return false
 		}
 	}
@@ -82,4 +105,12 @@ func (c *Core) waitsFor() zxid.ServerID {
 		}
 	}
 	return 0
+}
+
+// Obstacle says why this server could not start without ZooKeeper; "" if it could. It then takes no part in a founding, so that
+// ZooKeeper can still be put back. If its files are fenced already, it has to go on.
+func (c *Core) Obstacle(why string) {
+	if c.self.Obstacle = why; c.self.Disk.Founding != nil {
+		c.self.Obstacle = ""
+	}
 }

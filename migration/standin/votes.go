@@ -73,10 +73,11 @@ func (c *Core) LostVoter(from zxid.ServerID) {
 
 // seek looks for a ZooKeeper to follow, and reports whether this server has one, or may have one soon.
 func (c *Core) seek() bool {
-	if !c.isVoter(c.opt.Self) {
+	v := c.leads()
+	if !c.isVoter(c.opt.Self) && (v.Leader == 0 || c.peers[v.Leader] != nil) { // only voters borrow a history
+		c.link = nil
 		return false
 	}
-	v := c.leads()
 	if v.Leader != 0 {
 		c.vote = c.question()
 		c.connect(v)
@@ -184,7 +185,8 @@ func (c *Core) offerHistory() {
 	c.vote.State = VoteLeading
 }
 
-func looks(_ zxid.ServerID, s *Status) bool { return s != nil && s.Role == Looking }
+// looks reports whether a server is a stand-in that would help to found a cluster now.
+func looks(_ zxid.ServerID, s *Status) bool { return s != nil && s.Role == Looking && s.Obstacle == "" }
 
 // compare orders votes as ZooKeeper does, and then by their rounds.
 func (v *Vote) compare(o *Vote, n Numbering) int {

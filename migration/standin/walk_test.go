@@ -349,6 +349,10 @@ func (w *world) work(i int, crash bool) {
 	if todo == nil {
 		return
 	}
+	if s := m.core.self; s.Obstacle != "" && todo.Disk.Founding != nil {
+		m.core.Failed(s.Disk.Last, s.Disk.Digest)
+		return
+	}
 	if !w.history(m, todo, crash) || crash && w.r.IntN(2) == 0 {
 		return
 	}
@@ -438,6 +442,10 @@ func (w *world) step(chaos bool) {
 		w.cut(i, j)
 	case chaos && p < 9:
 		w.divide()
+	case chaos && p < 11 && m.runs == standIn:
+		m.core.Obstacle("a full disk")
+	case !chaos && p == 99 && m.runs == standIn:
+		m.core.Obstacle("")
 	case chaos && p < 15 && m.runs == nothing:
 		if _, _, ok := m.epochs(); ok {
 			w.startZooKeeper(i) // an operator puts it back

@@ -1,0 +1,220 @@
+package replace
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Once ZooKeeper's files are fenced, a server that cannot start leaves clients without any. So what follows the fence is rehearsed
+// before it.
+
+const (
+	// scratchPrefix begins the names of the directories in which a rehearsal writes.
+	scratchPrefix = "rehearsal-"
+	// A stand-in repeats its rehearsal this often, and more often while that fails.
+	rehearseEvery = 10 * time.Second
+	retryEvery    = time.Second
+	// nodeBytes is about what a znode needs in a snapshot, apart from its path and data.
+	nodeBytes = 64
+)
+
+// Rehearse does what a server does with ZooKeeper's data, but in a scratch directory: it builds the tree, writes its first snapshot,
+// and starts from that. ZooKeeper may still run. logs is the directory that the server's own log will be in, if that is a new link.
+//
+// It returns an error if the server could not start, or if clients could not use all znodes afterwards.
+func (o *Options) Rehearse(members []zab.Member, logs string) (*Survey, error) {
+	state, found, err := o.load()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := o.epochs(zxid.Zxid(found.Zxid)); err != nil {
+		return nil, err
+	}
+	return &Survey{found, o.survey.schemes}, o.tryCreate(state, zxid.Zxid(found.Zxid), members, logs)
+}
+
+// tryCreate creates a data directory with a state on the disks of the real one, opens it, and removes it.
+func (o *Options) tryCreate(state *replica.State, last zxid.Zxid, members []zab.Member, logs string) error {
+	if !o.reopened() { // otherwise, the server discards what is there
+		if err := datadir.CheckCreate(vfs.OS{}, o.Disk.Dir); err != nil {
+			return err
+		}
+	}
+	scratch, remove, err := o.scratch(logs)
+	defer remove()
+	if err != nil {
+		return err
+	}
+	d := o.Disk
+	d.FS, d.Dir, d.Incarnation = vfs.OS{}, scratch, [16]byte{1}
+	cfg := &zab.Configuration{Cluster: [16]byte{1}, Members: slices.Clone(members), Table: o.Table}
+	if own := cfg.Member(d.Server); own != nil {
+		own.Incarnation = d.Incarnation
+	}
+	config := zab.AppendConfiguration(nil, cfg)
+	if _, err := zab.DecodeConfiguration(config); err != nil {
+		return fmt.Errorf("the servers cannot form a cluster: %w", err)
+	}
+	state.Apply(record.View(record.Append(nil, 0, zxid.New(last.Epoch()+1, 0), record.Epoch, config)), nil)
+	want := state.Tree.Digest()
+	if err := disk.Create(d, &disk.Beginning{State: state, Ready: func() error { return nil }}); err != nil {
+		return fmt.Errorf("the server cannot write its own data to %s: %w", o.Disk.Dir, withoutPath(err))
+	}
+	opened, read, _, _, err := disk.Open(d)
+	if err != nil {
+		return fmt.Errorf("the server cannot read the data that it writes to %s: %w", o.Disk.Dir, err)
+	}
+	if err := opened.Close(false); err != nil || read.Tree.Digest() == want {
+		return err
+	}
+	return fmt.Errorf("the tree changes when the server writes it to %s and reads it again", o.Disk.Dir)
+}
+
+// scratch returns an empty data directory whose log and snapshots are on the same disks as those of the real one. It also proves that
+// ZooKeeper's folders are writable. The caller calls remove, also after an error.
+func (o *Options) scratch(logs string) (dir string, remove func(), err error) {
+	var made []string
+	remove = func() {
+		for _, dir := range made {
+			_ = os.RemoveAll(dir) // at the latest when the server starts again
+		}
+	}
+	for i, parent := range o.scratchParents(logs) {
+		if i > 0 && !exists(parent) {
+			continue
+		}
+		own, err := os.MkdirTemp(parent, scratchPrefix+"*")
+		if err != nil {
+			return "", remove, fmt.Errorf("the server cannot write to %s: %w", parent, withoutPath(err))
+		}
+		if made = append(made, own); i == 1 || i == 2 {
+			if own, err = filepath.Abs(own); err == nil {
+				err = os.Symlink(own, filepath.Join(made[0], []string{1: "log", 2: "snap"}[i]))
+			}
+		}
+		if err != nil && i == 1 && logs != "" { // otherwise, the server needs no link either
+			return "", remove, fmt.Errorf("the server cannot create a link to dataLogDir in %s: %w", o.Disk.Dir, withoutPath(err))
+		}
+	}
+	return made[0], remove, nil
+}
+
+// scratchParents returns the directories for the server's data, its log and its snapshots, and then ZooKeeper's.
+func (o *Options) scratchParents(logs string) []string {
+	return []string{o.Disk.Dir, cmp.Or(logs, filepath.Join(o.Disk.Dir, "log")), filepath.Join(o.Disk.Dir, "snap"), folder(o.Data), o.logs()}
+}
+
+// removeScratch removes what a crash during a rehearsal has left behind.
+func (o *Options) removeScratch() {
+	for _, parent := range o.scratchParents("") {
+		remains, _ := filepath.Glob(filepath.Join(parent, scratchPrefix+"[0-9]*"))
+		for _, dir := range remains {
+			_ = os.RemoveAll(dir)
+		}
+	}
+}
+
+// withoutPath leaves out the name of a scratch file, which changes with each attempt.
+func withoutPath(err error) error {
+	if file, is := errors.AsType[*fs.PathError](err); is {
+		return file.Err
+	}
+	return err
+}
+
+// needs is what a rehearsal has to know about a tree that keeps changing.
+type needs struct {
+	bytes    int64 // for a snapshot, at most
+	unusable error // names znodes that clients could not use
+}
+
+// rehearse is Rehearse for a stand-in. Clients may be waiting, so it only reckons with the size of the tree. Any goroutine may call it.
+func (s *server) rehearse() error {
+	if s.epochIsClosed() {
+		return nil // there is no way back
+	}
+	n := s.needs.Load()
+	if n.unusable != nil {
+		return n.unusable
+	}
+	snapshots := filepath.Join(s.Disk.Dir, "snap")
+	if !exists(snapshots) {
+		snapshots = s.Disk.Dir
+	}
+	if free, err := (vfs.OS{}).Free(snapshots); err == nil && free < n.bytes {
+		return fmt.Errorf("the disk of %s is too full for the first snapshot, which needs up to %d MiB", snapshots, n.bytes>>20+1)
+	}
+	if err := s.tryCreate(replica.NewState(), 0, s.e.Members, ""); err != nil {
+		return err
+	}
+	return s.startable()
+}
+
+func (o *Options) startable() error {
+	if o.Startable == nil {
+		return nil
+	}
+	return o.Startable()
+}
+
+// keepRehearsing lets the advice to operators follow what happens to directories, keys and znodes, until the stand-in ends.
+func (s *server) keepRehearsing() {
+	for {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-time.After(retryEvery):
+		}
+		if !s.obstructed.Load() && s.needs.Load().unusable == nil && time.Since(*s.rehearsed.Load()) < rehearseEvery {
+			continue
+		}
+		err := s.rehearse()
+		s.links.post(func(s *server) { s.noteRehearsal(err) })
+	}
+}
+
+// noteRehearsal tells the core the outcome.
+func (s *server) noteRehearsal(err error) {
+	s.rehearsed.Store(new(time.Now()))
+	if was := s.obstructed.Swap(err != nil); err == nil {
+		s.core.Obstacle("")
+		return
+	} else if !was {
+		s.Log.Error().Err(err).Msg("this server could not continue without ZooKeeper, so it leaves ZooKeeper's files open; " +
+			"correct this, or put ZooKeeper back")
+	}
+	s.core.Obstacle(err.Error())
+}
+
+// mayFence rehearses once more. If that fails, it ends the piece of work.
+func (s *server) mayFence() bool {
+	err := s.rehearse()
+	if err != nil {
+		s.links.post(func(s *server) {
+			s.noteRehearsal(err)
+			s.busy = false
+			s.core.Failed(s.last, s.state.Tree.Digest())
+		})
+	}
+	return err == nil
+}
+
+// fences reports whether a piece of work would fence ZooKeeper's files before a cluster exists.
+func (s *server) fences(w *standin.Work) bool {
+	return w.Disk.Founding != nil && s.core.Status().Disk.Founding == nil
+}

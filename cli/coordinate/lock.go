@@ -109,7 +109,7 @@ Exit status: the command's own (128+N if signal N ended it), or
 	f.add(cmd)
 	cmd.Flags().BoolVar(&f.try, "try", false, "give up at once if the lock is taken")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 0,
-		"give up if the lock is not free within this time (default: wait forever)")
+		"give up if the lock is not free within this time (default, 0 or less: wait forever)")
 	cmd.Flags().BoolVar(&f.read, "read", false, "share the lock with other readers")
 	cmd.Flags().IntVarP(&f.leases, "leases", "n", 1, "let this many hold it at a time, as a semaphore")
 	cmd.MarkFlagsMutuallyExclusive("try", "timeout")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -103,6 +104,8 @@ func (r *restorer) checkFlags(given func(name string) bool) error {
 		return nil
 	case wire.CheckPath(r.path) != wire.OK:
 		return fmt.Errorf("--path %q is not the path of a znode, such as /app", r.path)
+	case strings.HasPrefix(r.path+"/", "/zookeeper/"):
+		return fmt.Errorf("--path %s belongs to the servers, and cannot be restored; set quotas with setquota, and members with 'zabkeeper node'", r.path)
 	case r.sessions || given("above") || given("wait"):
 		return errors.New("--sessions, --above and --wait are for whole clusters, and cannot be combined with --path")
 	}

@@ -45,6 +45,7 @@ setting operators.`,
 	}
 	change := func(c *cobra.Command) {
 		c.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait")
+		console.RefuseNegative(c.Flag("timeout"))
 	}
 	add := &cobra.Command{
 		Use:   "add [flags] (HOST:PORT | NUMBER)...",

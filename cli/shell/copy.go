@@ -160,7 +160,7 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 
 // commit carries out all operations or none. Its error names the node that prevented it.
 func (sh *shell) commit(ctx context.Context, ops *client.Ops) error {
-	ctx, cancel := context.WithTimeout(ctx, sh.timeout)
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	_, err := sh.client.Multi(ctx, ops)
 	var op *client.OpError

@@ -57,7 +57,7 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	if bytes.Equal(before, after) {
 		return result{"Nothing was changed\n", map[string]any{"path": path, "version": stat.Version}}, nil
 	}
-	writing, cancel := context.WithTimeout(ctx, sh.timeout)
+	writing, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	now, err := sh.client.Set(writing, path, after, stat.Version)
 	if err == nil {

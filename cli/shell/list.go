@@ -57,7 +57,7 @@ func runList(ctx context.Context, sh *shell, in *input) (result, error) {
 	if in.paged() {
 		return listPages(ctx, sh, in)
 	}
-	ctx, cancel := context.WithTimeout(ctx, sh.timeout)
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	return listChildren(ctx, sh, in)
 }

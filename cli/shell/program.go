@@ -64,7 +64,7 @@ func Arguments(root *cobra.Command, args []string) []string {
 
 func (sh *shell) addTimeout(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&sh.timeout, "timeout", 10*time.Second,
-		"how long to wait for a connection, and for each answer")
+		"how long to wait for a connection, and for each answer; 0 or less for no limit")
 }
 
 func shellCommand(sh *shell) *cobra.Command {
@@ -107,6 +107,7 @@ command line, 3 if no server could be reached.`,
 	f.SetInterspersed(false) // flags after the command belong to it
 	f.BoolVar(&sh.strict, "strict", false, "stop at the first command that fails")
 	f.DurationVar(&sh.sessionTimeout, "session-timeout", client.DefaultSessionTimeout, "session timeout to request")
+	console.RefuseNegative(f.Lookup("session-timeout"))
 	f.BoolVarP(&sh.readOnly, "read-only", "r", false, "also accept a server without a leader, for reads")
 	f.Func("sasl", "USER:PASSWORD to log in with", func(user string) error { return f.Set("auth", "sasl:"+user) })
 	_ = f.MarkHidden("sasl") // the flag exists; --auth has replaced it

@@ -67,7 +67,7 @@ func checkRead(in *input) error {
 
 // retry repeats a read while connections are lost, for at most --timeout.
 func (sh *shell) retry(ctx context.Context, read func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, sh.timeout)
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	return sh.retryForever(ctx, func() error { return read(ctx) })
 }

@@ -104,6 +104,14 @@ func (sh *shell) single(ctx context.Context, c *command, do func() error) error 
 	return sh.withStatus(nil)
 }
 
+// withTimeout returns a context that ends after --timeout, if that sets a limit.
+func (sh *shell) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if sh.timeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, sh.timeout)
+}
+
 // interruptible runs f, and cancels its context on Ctrl-C or when the limit is
 // over (0: no limit).
 func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
@@ -146,7 +154,9 @@ func (sh *shell) disconnect() {
 	if sh.client == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(sh.timeout, 2*time.Second))
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	ctx, cancel = sh.withTimeout(ctx)
 	defer cancel()
 	if err := sh.client.Close(ctx); err != nil {
 		_, _ = fmt.Fprintf(sh.Stderr, "the servers did not confirm the end of the session; it expires in %v\n",

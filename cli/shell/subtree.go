@@ -19,7 +19,7 @@ import (
 func treeCommand() *command {
 	return &command{name: "tree", args: "[PATH]", short: "Show a node and everything below it as a tree",
 		maxArgs: 1, paths: 1, topLevel: true, noTimeout: true, run: runTree,
-		flags: func(f *pflag.FlagSet) { f.IntP("depth", "L", 0, "show at most this many levels") }}
+		flags: func(f *pflag.FlagSet) { f.IntP("depth", "L", 0, "show at most this many levels; 0 or less for all") }}
 }
 
 func runTree(ctx context.Context, sh *shell, in *input) (result, error) {

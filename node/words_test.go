@@ -86,3 +86,12 @@ func TestCertificatesThatExpire(t *testing.T) {
 		}
 	}
 }
+
+// TestOperatorGetsAnEmptyAnswer, and no refusal, for a word that has nothing to say yet.
+func TestOperatorGetsAnEmptyAnswer(t *testing.T) {
+	c := newCluster(t, 1, func(o *Options) { o.Operators = loopback })
+	c.awaitServing()
+	if answer, err := client.Operate(t.Context(), c.addresses()[0], "hash"); answer != "\n" || err != nil {
+		t.Errorf("got %q, %v", answer, err)
+	}
+}

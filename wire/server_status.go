@@ -25,6 +25,7 @@ type ServerStatus struct {
 	WritesWait bool        `json:"writes_wait,omitempty"` // it leads, but has committed nothing for a while
 	LagMs      int64       `json:"lag_ms,omitempty"`      // how long a follower takes to apply what is committed
 	Clients    ClientRules `json:"clients,omitzero"`
+	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves, since 0.4.0
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not tell.

@@ -1,10 +1,10 @@
 package wire
 
 // fourLetterWords are the commands that an operator can send instead of a connect request. As frame lengths
-// they would all exceed the limit, so the two cannot be confused. ZooKeeper does not have oper and self.
+// they would all exceed the limit, so the two cannot be confused. ZooKeeper does not have oper, roll and self.
 var fourLetterWords = [...]string{
 	"conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr",
-	"oper", "ruok", "self", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
+	"oper", "roll", "ruok", "self", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
 }
 
 // Routed is the first thing that a router sends on a connection that it opens for a client. The

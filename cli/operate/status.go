@@ -27,6 +27,7 @@ func newStatusCommand(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	var timeout, interval time.Duration
 	var watch, local bool
+	var mayStop []string
 	cmd := &cobra.Command{
 		Use:   "status [HOST:PORT[,HOST:PORT...]]...",
 		Short: "Show each server's role, epoch and last transaction, and who leads",
@@ -44,15 +45,19 @@ follows or leads, in which epoch, and why; which one lags or has a stuck disk.
 --local asks only one server whether it serves clients. That is a health check for
 containers, which needs no shell. It warns of lag and of a stuck disk.
 
+--may-stop asks the leader whether writes would go on without one server. The leader
+writes a test record, and counts the voters that store it, with their weights and groups.
+
 Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
 answers. With --local: 0 if the server serves clients, 1 if it does not, cannot commit,
-or its disk is stuck.`,
+or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can tell.`,
 		Example: `  zabkeeper status 10.0.0.1:2181
   zabkeeper status --nodes nodes.txt
-  zabkeeper status --nodes nodes.txt --watch`,
+  zabkeeper status --nodes nodes.txt --watch
+  until zabkeeper status --may-stop 2; do sleep 1; done`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			servers, err := statusServers(env, args, nodes)
-			if err != nil {
+			if err = cmp.Or(checkStopFlag(mayStop), err); err != nil {
 				return err
 			}
 			if local {
@@ -66,17 +71,10 @@ or its disk is stuck.`,
 				return w.run(cmd.Context())
 			}
 			cluster.AskServers(cmd.Context(), servers, timeout)
-			leader := leaderOf(servers)
-			writesWait := askLeader(cmd.Context(), servers, leader)
-			if output != console.Text {
-				err = output.Write(env.Stdout, map[string]any{"servers": servers, "leader": leader})
-			} else {
-				err = printStatus(env, servers, leader)
+			if len(mayStop) > 0 {
+				return (&stopQuestion{mayStop[0], servers, timeout}).answer(cmd.Context(), env, output)
 			}
-			if err != nil {
-				return err
-			}
-			return statusVerdict(servers, leader, writesWait)
+			return showStatus(cmd.Context(), env, servers, output)
 		},
 	}
 	cmd.Flags().StringVar(&nodes, "nodes", "", "node table with the servers to ask")
@@ -85,8 +83,23 @@ or its disk is stuck.`,
 	cmd.Flags().BoolVar(&local, "local", false, "ask only one server whether it serves clients")
 	cmd.Flags().DurationVar(&interval, "interval", 300*time.Millisecond, "with --watch: how often to ask the servers")
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "how long to wait for answers")
+	cmd.Flags().StringArrayVar(&mayStop, "may-stop", nil, "ask the leader whether this `server` may stop: its number or HOST:PORT")
+	console.RefuseNegative(cmd.Flag("timeout"))
 	cmd.MarkFlagsMutuallyExclusive("local", "nodes")
+	cmd.MarkFlagsMutuallyExclusive("local", "may-stop")
+	cmd.MarkFlagsMutuallyExclusive("watch", "may-stop")
 	return cmd
+}
+
+func showStatus(ctx context.Context, env *cluster.Environment, servers []cluster.ServerStatus, output console.Format) (err error) {
+	leader := leaderOf(servers)
+	self := askLeader(ctx, servers, leader)
+	if output != console.Text {
+		err = output.Write(env.Stdout, map[string]any{"servers": servers, "leader": leader, "margin": self.Margin})
+	} else {
+		err = printStatus(env, servers, leader, self.Margin)
+	}
+	return cmp.Or(err, statusVerdict(servers, leader, self.WritesWait))
 }
 
 const (
@@ -225,14 +238,14 @@ func leaderOf(servers []cluster.ServerStatus) *cluster.ServerStatus {
 	return leader
 }
 
-// askLeader adds what the leader knows about its followers, and reports whether its writes wait.
-func askLeader(ctx context.Context, servers []cluster.ServerStatus, leader *cluster.ServerStatus) (writesWait bool) {
-	if leader == nil || strings.HasPrefix(leader.Release(), "ZooKeeper ") {
-		return false
+// askLeader adds what the leader knows about its followers, and returns its answer, which is empty if there is none.
+func askLeader(ctx context.Context, servers []cluster.ServerStatus, leader *cluster.ServerStatus) wire.ServerStatus {
+	if leader == nil || isZooKeeper(leader) {
+		return wire.ServerStatus{}
 	}
 	self, err := cluster.AskSelf(ctx, leader.Address)
 	if err != nil {
-		return false // the table says what srvr has answered
+		return wire.ServerStatus{} // the table says what srvr has answered
 	}
 	for _, f := range self.Followers {
 		i := slices.IndexFunc(servers, func(s cluster.ServerStatus) bool { return s.Number == f.Number })
@@ -247,15 +260,22 @@ func askLeader(ctx context.Context, servers []cluster.ServerStatus, leader *clus
 			s.Problem = cmp.Or(s.Problem, notInSync)
 		}
 	}
-	return self.WritesWait
+	for i := range servers {
+		if v := self.Margin.Of(servers[i].Number); v != nil {
+			servers[i].Problem = cmp.Or(servers[i].Problem, v.Doubt)
+		}
+	}
+	return self.ServerStatus
 }
+
+func isZooKeeper(s *cluster.ServerStatus) bool { return strings.HasPrefix(s.Release(), "ZooKeeper ") }
 
 // hasLeader reports whether a server is a ZooKeeper that follows another one. It does not say which.
 func hasLeader(s cluster.ServerStatus) bool {
-	return s.Role == "follower" && strings.HasPrefix(s.Release(), "ZooKeeper ")
+	return s.Role == "follower" && isZooKeeper(&s)
 }
 
-func printStatus(env *cluster.Environment, servers []cluster.ServerStatus, leader *cluster.ServerStatus) error {
+func printStatus(env *cluster.Environment, servers []cluster.ServerStatus, leader *cluster.ServerStatus, margin *wire.Margin) error {
 	rows := []string{"SERVER\tROLE\tEPOCH\tLAST ZXID\tCONNECTIONS\tVERSION\t"}
 	measured := slices.ContainsFunc(servers, func(s cluster.ServerStatus) bool { return s.LagMs != nil })
 	if measured {
@@ -285,6 +305,9 @@ func printStatus(env *cluster.Environment, servers []cluster.ServerStatus, leade
 		} else if leader == &servers[i] {
 			lines[i+1] = colours.Green(lines[i+1])
 		}
+	}
+	if margin != nil && len(margin.Servers) > 1 {
+		lines = append(lines, margin.Summary)
 	}
 	if leader != nil {
 		lines = append(lines, fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch))

@@ -203,5 +203,9 @@ func (w *statusWatch) table() string {
 		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, s.Address, s.Mode, state))
 	}
-	return strings.Join(console.Table(rows), "\n") + "\n" + w.leader + "\n"
+	lines := console.Table(rows)
+	if leader := w.leading(); leader != nil && leader.Margin != nil && len(leader.Margin.Servers) > 1 {
+		lines = append(lines, leader.Margin.Summary)
+	}
+	return strings.Join(lines, "\n") + "\n" + w.leader + "\n"
 }

@@ -1,4 +1,4 @@
-// Package monitor answers operators: ZooKeeper's four-letter words and admin commands, two words of our own,
+// Package monitor answers operators: ZooKeeper's four-letter words and admin commands, three words of our own,
 // and metrics.
 //
 // Answers lock each part of the server separately and briefly, so they do not show a single moment. For data
@@ -114,7 +114,7 @@ func (m *Monitor) alone() bool { return m.mode() == "standalone" }
 
 func (m *Monitor) allowed(word string) bool {
 	switch word {
-	case "srvr", "self", "oper":
+	case "srvr", "self", "roll", "oper":
 		return true
 	case "isro":
 		if m.opt.ReadOnly {

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -39,8 +40,10 @@ func (m *Monitor) operate(c *clients.Conn, line string) string {
 	case "fault":
 		return m.operateFaults(argument)
 	default:
-		if answer = m.word(command, c); answer != "" { // also if the settings do not enable the word
-			return answer
+		if len(command) == 4 {
+			if _, known := wire.FourLetterWord([4]byte([]byte(command))); known { // also if the settings do not enable it
+				return cmp.Or(m.word(command, c), "\n") // no answer at all means that a server does not know oper
+			}
 		}
 		answer = fmt.Sprintf("refused: unknown command: %.100q %.100q\n", command, argument)
 	}
@@ -96,6 +99,10 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 func (m *Monitor) wordSelf() string {
 	var d wire.ServerStatus
 	m.ask(func(r *replica.Replica) { d = m.describeSelf(r) })
+	return jsonLine(&d)
+}
+
+func jsonLine(d *wire.ServerStatus) string {
 	b, err := json.Marshal(d)
 	if err != nil {
 		return ""
@@ -125,6 +132,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		}
 	}
 	if core.IsLeader() {
+		d.Margin, _ = r.Margin(0)
 		for _, f := range core.Followers() {
 			s := wire.FollowerStatus{Number: uint32(f.Server), Member: f.Member, Voter: f.Voter, UpToDate: f.UpToDate,
 				Zxid: f.Matched.String(), InFlight: f.InFlight, LagMs: int64(f.Lag), RoundTripMs: m.engine.RoundTrip(f.Server).Seconds() * 1000}

@@ -10,7 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zabkeeper/zabkeeper/node/latency"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // metrics exports the figures to Prometheus. Counters have two names: that of ZooKeeper 3.9, and that of
@@ -78,6 +80,11 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	mode := c.m.engine.Role().Mode
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", mode == "leader" || mode == "standalone")
 	flag("is_serving", "1 while the server serves clients, otherwise 0.", c.m.state.Mode() == state.ReadWrite)
+	var margin *wire.Margin
+	if c.m.ask(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",
+			nil, nil), prometheus.GaugeValue, float64(margin.Spare))
+	}
 	flag("writes_wait", "1 on a leader that cannot commit, because too few servers get its records on their disks.", c.m.engine.WritesWait())
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("disk_stuck_seconds", "How long the disk has completed no write; 0 unless it is stuck.",
 		nil, nil), prometheus.GaugeValue, c.m.engine.StuckFor().Seconds())

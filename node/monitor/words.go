@@ -42,6 +42,8 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 		return Environment(m.opt.Version)
 	case "self":
 		return m.wordSelf()
+	case "roll":
+		return m.wordRoll()
 	}
 	if m.state.Mode() == state.Closed && word != "mntr" {
 		return notServing

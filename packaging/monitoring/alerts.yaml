@@ -10,6 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down"
           description: "Restart it. The cluster works as long as a majority of the servers is up."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-is-down
       - alert: ZabkeeperNoLeader
         # Servers that are down have no is_leader.
         expr: count by (cluster) (up{job="zabkeeper"}) unless on (cluster) (sum by (cluster) (is_leader{job="zabkeeper"}) > 0)
@@ -18,6 +19,7 @@ groups:
         annotations:
           summary: "No leader: writes are impossible"
           description: "A majority of the voters must be up and reach each other. 'zabkeeper status' shows why each server waits."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#there-is-no-leader
       - alert: ZabkeeperNotServing
         expr: is_serving{job="zabkeeper"} == 0
         for: 1m
@@ -25,13 +27,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not serve clients"
           description: "It has no leader or is still catching up. See its log."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-does-not-serve-clients
       - alert: ZabkeeperNoSpareServer
-        expr: quorum_size{job="zabkeeper"} > 2 and on (instance) (synced_followers{job="zabkeeper"} + 1 <= floor(quorum_size{job="zabkeeper"} / 2) + 1)
+        # A leader that does not report spare_voters promises nothing.
+        expr: quorum_size{job="zabkeeper"} > 2 and on (instance) is_leader{job="zabkeeper"} == 1 unless on (instance) spare_voters{job="zabkeeper"} > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "One more failure will stop all writes"
-          description: "Of {{ $value }} voters, no more than a majority is in sync with the leader. Restart or repair the others."
+          summary: "One more failure can stop all writes"
+          description: "'zabkeeper status' shows which servers must keep running, and why others do not count. Repair those."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#one-more-failure-would-stop-writes
       - alert: ZabkeeperMembersDiffer
         expr: members_differ{job="zabkeeper"} == 1
         for: 15m
@@ -39,12 +44,14 @@ groups:
         annotations:
           summary: "The members differ from the list of servers with which {{ $labels.instance }} was started"
           description: "Servers in the list may have no vote. 'zabkeeper status' shows what is missing."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-members-differ-from-the-list
       - alert: ZabkeeperDiskStuck
         expr: disk_stuck_seconds{job="zabkeeper"} > 5
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}'s disk has completed no write for {{ $value | humanizeDuration }}"
           description: "The server does not count toward the majority. Check its disk, and stop no other server until it works."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-stuck
       - alert: ZabkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(fsync_duration_seconds_bucket{job="zabkeeper"}[5m])) > 0.25
         for: 5m
@@ -52,6 +59,7 @@ groups:
         annotations:
           summary: "A sync of {{ $labels.instance }}'s disk takes {{ $value | humanizeDuration }}"
           description: "Every write waits for the disks of a majority. Put the log on a separate disk."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperSlowWrites
         expr: histogram_quantile(0.99, rate(write_duration_seconds_bucket{job="zabkeeper"}[5m])) > 1
         for: 5m
@@ -59,6 +67,7 @@ groups:
         annotations:
           summary: "Writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
           description: "Check the disks, the network between the servers, and the number of requests."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperRequestsPileUp
         expr: outstanding_requests{job="zabkeeper"} > 1000
         for: 2m
@@ -66,18 +75,21 @@ groups:
         annotations:
           summary: "{{ $value }} requests are waiting on {{ $labels.instance }}"
           description: "The clients send more than the cluster can handle, or the cluster has lost its majority."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperManyElections
         expr: increase(looking_count{job="zabkeeper"}[15m]) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} lost its leader {{ $value | humanize }} times in 15 minutes"
           description: "Check the network between the servers, and the alert ZabkeeperPauses."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-leader-keeps-changing
       - alert: ZabkeeperPauses
         expr: increase(jvm_pause_time_ms_count{job="zabkeeper"}[15m]) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} froze {{ $value | humanize }} times in 15 minutes"
           description: "The machine is overloaded or swapping, or the virtual machine was paused. In the meantime, other servers assume that the server is dead."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-freezes
       - alert: ZabkeeperFilesRunOut
         expr: open_file_descriptor_count{job="zabkeeper"} / max_file_descriptor_count{job="zabkeeper"} > 0.85
         for: 5m
@@ -85,6 +97,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: "Every client needs one. Raise LimitNOFILE, or find out which clients open so many connections."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#file-descriptors-run-out
       - alert: ZabkeeperCertificateExpires
         # The server knows how long its certificate is valid in all, and when it is time.
         expr: certificate_not_after_seconds{job="zabkeeper"} - time() and on (instance, file) certificate_renewal_due{job="zabkeeper"} == 1
@@ -92,3 +105,4 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Renew {{ $labels.file }}, for example with 'zabkeeper cert'. The server uses the new file without a restart."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-certificate-expires

@@ -52,11 +52,16 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'quorum_size{job="zabkeeper",instance="a"}', values: '5x20'}
-      - {series: 'synced_followers{job="zabkeeper",instance="a"}', values: '2x20'}
+      - {series: 'is_leader{job="zabkeeper",instance="a"}', values: '1x20'}
+      - {series: 'spare_voters{job="zabkeeper",instance="a"}', values: '0x20'}
+      - {series: 'quorum_size{job="zabkeeper",instance="silent"}', values: '3x20'}
+      - {series: 'is_leader{job="zabkeeper",instance="silent"}', values: '1x20'}
+      - {series: 'quorum_size{job="zabkeeper",instance="follower"}', values: '5x20'}
+      - {series: 'is_leader{job="zabkeeper",instance="follower"}', values: '0x20'}
     promql_expr_test:
-      - expr: count(ALERTS{alertname="ZabkeeperNoSpareServer", alertstate="firing"})
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperNoSpareServer", alertstate="firing"})
         eval_time: 5m
-        exp_samples: [{value: 1}]
+        exp_samples: [{labels: '{instance="a"}', value: 1}, {labels: '{instance="silent"}', value: 1}]
   - interval: 1m
     input_series:
       - {series: 'disk_stuck_seconds{job="zabkeeper",instance="a"}', values: '0 3 63'}
@@ -125,7 +130,7 @@ tests:
       - {series: 'is_serving{job="zabkeeper",instance="a"}', values: '1x30'}
       - {series: 'members_differ{job="zabkeeper",instance="a"}', values: '0x30'}
       - {series: 'quorum_size{job="zabkeeper",instance="a"}', values: '1x30'}
-      - {series: 'synced_followers{job="zabkeeper",instance="a"}', values: '0x30'}
+      - {series: 'spare_voters{job="zabkeeper",instance="a"}', values: '0x30'}
     promql_expr_test:
       - expr: count(ALERTS)
         eval_time: 20m
@@ -138,7 +143,7 @@ tests:
       - {series: 'is_serving{job="zabkeeper",instance="a"}', values: '1x30'}
       - {series: 'members_differ{job="zabkeeper",instance="a"}', values: '0x30'}
       - {series: 'quorum_size{job="zabkeeper",instance="a"}', values: '3x30'}
-      - {series: 'synced_followers{job="zabkeeper",instance="a"}', values: '2x30'}
+      - {series: 'spare_voters{job="zabkeeper",instance="a"}', values: '1x30'}
       - {series: 'looking_count{job="zabkeeper",instance="a"}', values: '1x30'}
       - {series: 'outstanding_requests{job="zabkeeper",instance="a"}', values: '10x30'}
     promql_expr_test:

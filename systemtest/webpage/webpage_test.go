@@ -331,7 +331,7 @@ func loseServers(v *visit) {
 		first, second = second, first
 	}
 	first.Kill()
-	v.sees("One more failure stops all writes.")
+	v.sees(fmt.Sprintf("Writes stop if server 1 or %d fails.", second.ID))
 	second.Kill()
 	v.sees("No server leads")
 	v.picture("no-leader-phone", 390, 844, "dark")

@@ -47,17 +47,13 @@ const zxid = s => BigInt(s.zxid || '0x0')
 
 function cluster(servers) {
   const leads = servers.filter(s => s.mode === 'leader' || s.mode === 'standalone').sort((a, b) => b.epoch - a.epoch)[0]
-  const voters = servers.filter(s => s.voter)
   const down = servers.filter(s => s.mode === 'down')
   const title = !leads ? 'No server leads: nothing can be written'
     : servers.length === 1 ? 'One server, on its own' : `Server ${leads.number} leads`
-  const needed = Math.floor(voters.length / 2) + 1
-  const spare = voters.filter(s => s.serving).length - needed
   const notes = []
   if (leads?.why) notes.push(`Why: ${leads.why}.`)
-  if (servers.length > 1 && leads) {
-    notes.push(spare > 0 ? `${spare === 1 ? 'One more server' : spare + ' more servers'} may fail.` : 'One more failure stops all writes.')
-  }
+  if (servers.length > 1 && leads) notes.push(leads.margin?.summary ?? 'This leader does not tell which servers may stop.')
+  const verdict = s => leads?.margin?.servers.find(v => v.number === s.number)
   if (down.length) notes.push(`Down: ${down.map(s => 'server ' + s.number).join(', ')}.`)
   const rows = servers.map(s => [
     ['Server', s.number + (s.self ? ' (this one)' : '')],
@@ -66,7 +62,8 @@ function cluster(servers) {
     ['Epoch', s.epoch ? String(s.epoch) : ''],
     ['Last transaction', s.zxid ? el('span', { className: 'mono' }, s.zxid) : ''],
     ['Behind', behind(s, leads)],
-    ['', s.serving || !s.why ? '' : s.why],
+    ['May stop', verdict(s) ? el('span', { title: verdict(s).why }, verdict(s).may_stop ? 'yes' : 'no') : leads ? 'unknown' : ''],
+    ['Problem', s.trouble || !s.serving && s.why || verdict(s)?.doubt || ''],
   ])
   return [el('section', { className: 'card' }, el('h1', {}, title), el('p', { className: 'soft' }, notes.join(' '))),
     el('section', { className: 'card' }, table(rows))]

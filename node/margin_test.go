@@ -1,0 +1,49 @@
+package node
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/faults"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// TestRollCallFindsAnIdleDiskThatHangs: no client writes, so only the leader's own record shows who still stores records.
+func TestRollCallFindsAnIdleDiskThatHangs(t *testing.T) {
+	c := newCluster(t, 4, func(o *Options) { o.Faults, o.Members[3].Voter = &faults.Faults{}, false })
+	c.awaitServing()
+	var margin *wire.Margin
+	leader := 0
+	call := func() bool {
+		if leader = slices.IndexFunc(c.nodes, func(n *Node) bool { return n.engine.Role().Mode == "leader" }); leader < 0 {
+			return false
+		}
+		var s wire.ServerStatus
+		if err := json.Unmarshal([]byte(c.nodes[leader].word("roll")), &s); err != nil {
+			t.Fatal(err)
+		}
+		margin = s.Margin
+		return margin != nil
+	}
+	processes.Eventually(t, "any one server may stop", func() bool {
+		return call() && margin.Spare == 1 && !slices.ContainsFunc(margin.Servers, func(s wire.StopVerdict) bool { return !s.MayStop })
+	})
+
+	hung := (leader + 1) % 3
+	c.nodes[hung].injector.Set(faults.Faults{Acknowledge: time.Hour})
+	processes.Eventually(t, "the other voters must keep running, but not the observer", func() bool {
+		if !call() || leader == hung {
+			return false
+		}
+		for i, s := range margin.Servers {
+			if i != hung && i != 3 && (s.MayStop || !strings.HasPrefix(s.Why, "no quorum would remain")) {
+				t.Fatalf("the disk of server %d hangs, but: %+v", hung+1, margin)
+			}
+		}
+		return margin.Spare == 0 && margin.Servers[hung].MayStop && margin.Servers[3].MayStop
+	})
+}

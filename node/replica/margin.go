@@ -1,0 +1,148 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file answers "may I stop this server?" (decision 30).
+
+// tally is what a leader knows about the voters of the configurations in force.
+type tally struct {
+	electorates [][]quorum.Voter
+	doubts      map[zxid.ServerID]string // of every voter; "" if it counts
+}
+
+// Margin returns which servers may stop; nil unless this server leads and serves. Only voters that have the records up to z
+// on their disks count. awaited reports whether a voter lacks nothing but those.
+func (r *Replica) Margin(z zxid.Zxid) (m *wire.Margin, awaited bool) {
+	if !r.core.IsLeader() || !r.core.Serving() {
+		return nil, false
+	}
+	t := tally{r.core.Electorates(), map[zxid.ServerID]string{}}
+	for _, v := range slices.Concat(t.electorates...) {
+		t.doubts[v.ID] = r.doubt(v.ID, z)
+		awaited = awaited || t.doubts[v.ID] != r.doubt(v.ID, 0)
+	}
+	spare := t.spare(func(zxid.ServerID) bool { return true })
+	m = &wire.Margin{Spare: max(spare, 0)}
+	var needed []string
+	for _, id := range r.servers() {
+		s := wire.StopVerdict{Number: uint32(id), Doubt: t.doubts[id]}
+		s.MayStop, s.Why = t.verdict(id)
+		if s.MayStop && id == r.opt.Zab.Self && !t.canElect(id, r.election.Hears) {
+			s.MayStop, s.Why = false, "the other voters do not reach each other, so they could not elect a successor"
+		}
+		if !s.MayStop {
+			m.Spare, needed = 0, append(needed, fmt.Sprint(id))
+		}
+		m.Servers = append(m.Servers, s)
+	}
+	switch {
+	case spare < 0:
+		m.Summary = "Too few voters are in sync: stop no server."
+	case len(needed) > 0:
+		m.Summary = "Writes stop if server " + oneOf(needed) + " fails."
+	case spare == 1:
+		m.Summary = "One more server may fail."
+	default:
+		m.Summary = fmt.Sprintf("%d more servers may fail.", spare)
+	}
+	return m, awaited
+}
+
+// Probe has this leader write a record that changes nothing, unless its log already reaches z. Only a write shows that an
+// idle server's disk works.
+func (r *Replica) Probe(z zxid.Zxid) {
+	if r.core.Last() < z && len(r.order.waiting) == 0 && r.order.mayOrder(r.core) {
+		r.propose(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpMulti, Body: wire.AppendMultiEnd(nil)}))
+	}
+}
+
+func (r *Replica) doubt(id zxid.ServerID, z zxid.Zxid) string {
+	unfit := ""
+	if !r.election.Fit(id) {
+		unfit = "has a full or stuck disk, or cannot take part in an election"
+	}
+	return cmp.Or(r.core.Doubt(id, 0), unfit, r.core.Doubt(id, z))
+}
+
+// servers returns the members and the guests, in ascending order.
+func (r *Replica) servers() (ids []zxid.ServerID) {
+	for _, cfg := range r.core.InForce() {
+		for _, m := range cfg.Members {
+			ids = append(ids, m.ID)
+		}
+	}
+	for _, f := range r.core.Followers() {
+		if f.Server < HelperNumbers {
+			ids = append(ids, f.Server)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// spare is quorum.Spare of the voters that count and for which has is true. While the members change, the old and the new
+// ones must both keep a quorum (rule two-majorities).
+func (t *tally) spare(has func(zxid.ServerID) bool) int {
+	least := math.MaxInt
+	for _, voters := range t.electorates {
+		least = min(least, quorum.Spare(voters, func(id zxid.ServerID) bool { return t.doubts[id] == "" && has(id) }))
+	}
+	return least
+}
+
+// verdict reports whether the cluster commits without a server, and why.
+func (t *tally) verdict(id zxid.ServerID) (mayStop bool, why string) {
+	var left, doubts []string
+	for _, voter := range slices.Sorted(maps.Keys(t.doubts)) {
+		if doubt := t.doubts[voter]; doubt != "" {
+			doubts = append(doubts, fmt.Sprintf("server %d %s", voter, doubt))
+		} else if voter != id {
+			left = append(left, fmt.Sprint(voter))
+		}
+	}
+	if t.spare(func(other zxid.ServerID) bool { return other != id }) >= 0 {
+		return true, "the voters in sync without it (" + strings.Join(left, ", ") + ") are a quorum"
+	}
+	switch {
+	case len(t.doubts) == 1 && len(doubts) == 0:
+		return false, "it is the only voter"
+	case len(t.electorates) > 1:
+		doubts = append(doubts, "the members are changing, so the old and the new voters each need a quorum")
+	case len(doubts) == 0:
+		doubts = append(doubts, "the other voters have too few votes")
+	}
+	return false, "no quorum would remain: " + strings.Join(doubts, "; ")
+}
+
+// canElect reports whether a voter other than the leader has working links to a quorum without the leader.
+func (t *tally) canElect(leader zxid.ServerID, hears func(id, whom zxid.ServerID) bool) bool {
+	for candidate, doubt := range t.doubts {
+		if candidate != leader && doubt == "" && t.spare(func(id zxid.ServerID) bool {
+			return id == candidate || id != leader && hears(id, candidate) && hears(candidate, id)
+		}) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// oneOf joins words like "1, 2 or 3".
+func oneOf(words []string) string {
+	last := len(words) - 1
+	if last == 0 {
+		return words[0]
+	}
+	return strings.Join(words[:last], ", ") + " or " + words[last]
+}

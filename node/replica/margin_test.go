@@ -1,0 +1,71 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func plainVoters(ids ...zxid.ServerID) (voters []quorum.Voter) {
+	for _, id := range ids {
+		voters = append(voters, quorum.Voter{ID: id})
+	}
+	return voters
+}
+
+func newTally(electorates [][]quorum.Voter, lagging ...zxid.ServerID) tally {
+	t := tally{electorates, map[zxid.ServerID]string{}}
+	for _, v := range slices.Concat(electorates...) {
+		if t.doubts[v.ID] = ""; slices.Contains(lagging, v.ID) {
+			t.doubts[v.ID] = "lags"
+		}
+	}
+	return t
+}
+
+func TestWhichServersMayStop(t *testing.T) {
+	type ids = []zxid.ServerID
+	heavy, zones := plainVoters(1, 2, 3), plainVoters(1, 2, 3, 4, 5, 6, 7, 8, 9)
+	heavy[2].Weight = 3
+	for i := range zones {
+		zones[i].Group = uint16(1 + i/3)
+	}
+	const observer = 10
+	for name, c := range map[string]struct {
+		electorates     [][]quorum.Voter
+		lagging, needed ids
+		why             string
+	}{
+		"three":          {[][]quorum.Voter{plainVoters(1, 2, 3)}, nil, nil, ""},
+		"one lags":       {[][]quorum.Voter{plainVoters(1, 2, 3)}, ids{2}, ids{1, 3}, "server 2 lags"},
+		"two lag":        {[][]quorum.Voter{plainVoters(1, 2, 3)}, ids{2, 3}, ids{1, 2, 3, observer}, "server 3 lags"},
+		"alone":          {[][]quorum.Voter{plainVoters(1)}, nil, ids{1}, "only voter"},
+		"weights":        {[][]quorum.Voter{heavy}, nil, ids{3}, "too few votes"},
+		"a zone is lost": {[][]quorum.Voter{zones}, ids{1, 2, 3, 4}, ids{5, 6}, "server 4 lags"},
+		"shrinking":      {[][]quorum.Voter{plainVoters(1, 2, 3), plainVoters(1, 2)}, nil, ids{1, 2}, "members are changing"},
+		"growing":        {[][]quorum.Voter{plainVoters(1, 2, 3), plainVoters(1, 2, 3, 4, 5)}, ids{3}, ids{1, 2}, "members are changing"},
+	} {
+		tally := newTally(c.electorates, c.lagging...)
+		for id := range zxid.ServerID(observer + 1) {
+			if _, voter := tally.doubts[id]; !voter && id != observer {
+				continue
+			}
+			if may, why := tally.verdict(id); may == slices.Contains(c.needed, id) || !may && !strings.Contains(why, c.why) {
+				t.Errorf("%s: server %d may stop: %v, because %s", name, id, may, why)
+			}
+		}
+	}
+}
+
+func TestLeaderNeedsASuccessor(t *testing.T) {
+	tally := newTally([][]quorum.Voter{plainVoters(1, 2, 3)})
+	if !tally.canElect(1, func(_, _ zxid.ServerID) bool { return true }) {
+		t.Error("servers that hear each other cannot elect a leader")
+	}
+	if tally.canElect(1, func(id, whom zxid.ServerID) bool { return id != 2 || whom != 3 }) {
+		t.Error("servers 2 and 3 can elect a leader, although 2 does not hear 3")
+	}
+}

@@ -18,6 +18,9 @@ func (n *Node) Commands(path string, trees monitor.Trees) http.Handler {
 	return n.monitor.Commands(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
 }
 
+// Handler serves metrics and health checks, for a caller that has the port for them.
+func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
+
 // Applied returns the last transaction that this server's clients can see.
 func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,15 +19,7 @@ import (
 
 // serveAdmin serves the web page and admin commands until the server stops, if the settings enable them.
 // A zoo.cfg asks only for the commands, so it confines the page's tree to the addresses of client ports.
-func serveAdmin(c *config.Config, n *node.Node, confined bool, log zerolog.Logger) error {
-	secure, err := (&encryption{c: c, log: log}).https(&c.AdminTLS)
-	if err != nil {
-		return err
-	}
-	listeners, err := node.ListenHTTP(c.Admin.Address, secure)
-	if err != nil || len(listeners) == 0 {
-		return err
-	}
+func serveAdmin(port *httpPort, c *config.Config, n *node.Node, confined bool) error {
 	admit := func(confined bool) func(*http.Request) (page.Browser, error) {
 		return func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r, confined) }
 	}
@@ -39,32 +32,31 @@ func serveAdmin(c *config.Config, n *node.Node, confined bool, log zerolog.Logge
 	for _, name := range monitor.ListingZnodes {
 		mux.Handle(path.Join(c.Admin.Commands, name), site.Guard(admit(false), len(c.EnforceAuth) > 0, commands))
 	}
-	for _, l := range listeners {
-		var handler http.Handler = mux
-		if a, ok := l.Addr().(*net.TCPAddr); ok && a.IP.IsLoopback() {
-			handler = localOnly(mux, log)
-		}
-		go node.ServeHTTP(l, handler, log, n.Done())
-		log.Info().Stringer("address", l.Addr()).Msg("serving the web page and admin commands")
-	}
 	go func() {
 		<-n.Done()
 		site.Close()
 	}()
+	if err := port.serve(mux); err != nil {
+		return err
+	}
+	for _, l := range port.listeners {
+		port.log.Info().Stringer("address", l.Addr()).Msg("serving the web page and admin commands")
+	}
 	return nil
 }
 
 // localOnly protects a server on loopback from DNS rebinding: another site could make its name point to this
 // machine, and then read through a local browser what only this machine may read. A login makes no difference, because
-// such a site can make one up.
-func localOnly(next http.Handler, log zerolog.Logger) http.Handler {
+// such a site can make one up. The names in the server's own addresses are the operator's.
+func localOnly(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
 	log = log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if name, _, err := net.SplitHostPort(host); err == nil {
 			host = name
 		}
-		if host != "localhost" && net.ParseIP(strings.Trim(host, "[]")) == nil {
+		isOwn := func(address string) bool { return host != "" && strings.HasPrefix(address, host+":") }
+		if host != "localhost" && !slices.ContainsFunc(own, isOwn) && net.ParseIP(strings.Trim(host, "[]")) == nil {
 			log.Warn().Str("client", r.RemoteAddr).Str("host", fmt.Sprintf("%.100q", r.Host)).
 				Msg("a client was refused: it asked the admin port on loopback for another host than localhost; further ones are not logged for a minute")
 			http.Error(w, "this page is only for this machine: open it as localhost, or make your proxy send 'Host: localhost'", http.StatusForbidden)

@@ -40,8 +40,7 @@ func Check(ctx context.Context, f Flags, textOnly bool) (t *config.Table, data s
 	}
 	found, err := replaceable(c)
 	mistakes, more := p.notStartable(ctx, found != nil || err != nil)
-	o := p.nodeOptions(zerolog.Nop())
-	if err := p.amongZooKeepers(ctx, &o); err != nil {
+	if err := p.amongZooKeepers(ctx); err != nil {
 		mistakes = append(mistakes, config.Problem{What: err.Error()})
 	}
 	if err != nil {
@@ -52,7 +51,7 @@ func Check(ctx context.Context, f Flags, textOnly bool) (t *config.Table, data s
 		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
 	}
 	if err == nil && found != nil && len(t.Rows) > 1 {
-		wrong, doubtful := duringReplacement(ctx, c, &o, found)
+		wrong, doubtful := p.duringReplacement(ctx, found)
 		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
 	}
 	if len(mistakes) > 0 {
@@ -76,7 +75,7 @@ func ProblemsIn(err error) config.Problems {
 // ProbeTarget returns the address at which a health check on this machine asks the server. The dialer is nil unless that port
 // accepts only TLS.
 func (p *Plan) ProbeTarget() (string, client.Dialer, error) {
-	address := p.nodeOptions(zerolog.Nop()).ClientAddress
+	address := p.clientAddress()
 	if !p.Config.TLS.Required {
 		return address, nil, nil
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
-	"github.com/zabkeeper/zabkeeper/node"
 )
 
 // afterReplacement returns what clients of a ZooKeeper could not do any more once this server has its place.
@@ -31,7 +30,8 @@ func afterReplacement(c *config.Config, found *replace.Survey) (mistakes, warnin
 }
 
 // duringReplacement returns what happens to clients while this server passes them on to a ZooKeeper that leads.
-func duringReplacement(ctx context.Context, c *config.Config, o *node.Options, found *replace.Survey) (mistakes, warnings config.Problems) {
+func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey) (mistakes, warnings config.Problems) {
+	c := p.Config
 	const all = "make sure that clients know all servers, and replace the other ZooKeepers soon"
 	warn := func(value, what, fix string) {
 		warnings = append(warnings, config.Problem{Value: value, What: "while a ZooKeeper leads, " + what, Fix: fix})
@@ -48,15 +48,15 @@ func duringReplacement(ctx context.Context, c *config.Config, o *node.Options, f
 		warn("TLS", "clients of this server get the leader's certificate, and must use another server unless that has this server's name, too", all)
 	}
 	ownPrincipal := false
-	own, _ := clientAddresses(o, ownMember(o).Row, ownMember(o).ServerAddress)
+	own, _ := p.clientAddresses(p.own())
 	taken := map[string]bool{own: true}
-	for _, m := range o.Members {
-		if m.ID == o.ID || !m.Voter {
+	for _, m := range p.Table.Rows {
+		if m.ID == c.ID || m.Observer {
 			continue
 		}
-		ownPrincipal = ownPrincipal || isOwnPrincipal(c.SASL.Principal, rowHost(ownMember(o).Row), rowHost(m.Row))
-		address, _ := clientAddresses(o, m.Row, m.ServerAddress)
-		if taken[address] || !accepts(ctx, address) && accepts(ctx, m.ServerAddress) {
+		ownPrincipal = ownPrincipal || isOwnPrincipal(c.SASL.Principal, p.own().Host, m.Host)
+		address, _ := p.clientAddresses(&m)
+		if taken[address] || !accepts(ctx, address) && accepts(ctx, m.ServerAddress()) {
 			mistakes = append(mistakes, config.Problem{Value: address,
 				What: fmt.Sprintf("server %d does not accept clients here, so this server could not pass its own on to it", m.ID),
 				Fix:  addClientAddresses})

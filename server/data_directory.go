@@ -17,8 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// prepareDirectory makes the data directory ready to be opened. It returns the lock of placeLog, also with an error.
-func (p *Plan) prepareDirectory(ctx context.Context, o *node.Options) (io.Closer, error) {
+// prepare makes the data directory ready to be opened. It returns the lock of placeLog, also with an error.
+func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
 	if err := ensureParent(o.DataDir); err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (p *Plan) prepareDirectory(ctx context.Context, o *node.Options) (io.Closer
 	}
 	lock, err := placeLog(c)
 	if err == nil {
-		err = p.replaceZooKeeper(ctx, o)
+		err = p.replaceZooKeeper(ctx, o, ports)
 	}
 	if err == nil {
 		err = placeOf(c).NoteFounding()

@@ -1,7 +1,7 @@
 // Package server is the process of a server: the way from files and flags to a running node. Serve takes four steps:
 //
 //	Resolve  reads files and flags into a Plan. It has no side effects, so Check, reloads and probes use it, too.
-//	listen   opens the ports.
+//	listen   opens the ports for probes and operators, which stay open through both phases, stand-in and node.
 //	prepare  creates and locks the directories. If they have ZooKeeper's data, the server stands in for that ZooKeeper until
 //	         the ensemble continues without any.
 //	run      opens the node, and runs it until it fails or a signal ends it.

@@ -18,8 +18,7 @@ import (
 // Follower is a server in this process that follows a cluster without a vote. It serves no clients.
 type Follower struct {
 	*node.Node
-	lease   *lease
-	options *node.Options
+	lease *lease
 }
 
 // Follow starts a follower, and waits until it has everything that was acknowledged before the call.
@@ -48,8 +47,8 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 		v.end()
 		return nil, err
 	}
-	opened := &Follower{n, v, o}
-	if err = opened.awaitLeader(ctx); err == nil {
+	opened := &Follower{n, v}
+	if err = awaitLeader(ctx, n.Admitted, func() error { return otherEncryption(ctx, o) }, n.DialInternal); err == nil {
 		err = opened.AwaitEverything(ctx)
 	}
 	if err != nil {
@@ -117,4 +116,47 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 			return err // otherwise the follower has only lost its leader for a moment
 		}
 	}
+}
+
+// hasLeader reports whether one of the servers leads or knows who does. Those that do not answer may know.
+func hasLeader(ctx context.Context, servers []string) bool {
+	answers := 0
+	for _, s := range servers {
+		self, err := remote.AskSelf(ctx, s)
+		if err == nil && (self.Leader != 0 || self.Serving) {
+			return true
+		}
+		if err == nil {
+			answers++
+		}
+	}
+	return answers == 0
+}
+
+// leaderTime is how long a follower may look for the leader before its user gets to know why it finds none.
+const leaderTime = time.Minute
+
+// awaitLeader waits until a leader has admitted the follower. differs compares its encryption with that of the others.
+func awaitLeader(ctx context.Context, admitted func() bool, differs func() error, self client.Dialer) error {
+	compared := false
+	for began := time.Now(); !admitted(); time.Sleep(invitePause) {
+		waited := time.Since(began)
+		if !compared && waited > searchTime {
+			compared = true
+			if err := differs(); err != nil {
+				return err
+			}
+		}
+		if waited < leaderTime && ctx.Err() == nil {
+			continue
+		}
+		why := "it does not answer"
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
+		if status, err := client.Status(asking, self, thisProcess); err == nil {
+			why = status.Why
+		}
+		cancel()
+		return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
+	}
+	return nil
 }

@@ -57,7 +57,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 	minSession, maxSession := c.SessionTimeouts()
 	ms := func(d time.Duration) int32 { return int32(d / time.Millisecond) }
 	o := node.Options{ID: zxid.ServerID(c.ID), DataDir: c.Data,
-		ClientAddress: c.ClientAddress, HTTPAddress: c.HTTPAddress,
+		ClientAddress: p.clientAddress(), HTTPAddress: c.HTTPAddress,
 		Settings: treeSettings(c), TickMs: ms(c.TickTime),
 		Limits: clients.Limits{MinSessionMs: ms(minSession), MaxSessionMs: ms(maxSession),
 			HandshakeTimeout: c.HandshakeTimeout, FrameBytesMax: c.FrameBytesMax, ReplyBytesMax: c.ReplyBytesMax,
@@ -81,7 +81,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		r := &t.Rows[i]
 		m := engine.Member{ID: zxid.ServerID(r.ID), Voter: !r.Observer, Vote: quorum.Vote{Weight: uint16(r.Weight), Group: uint16(r.Group)}}
 		if r.ServerPort != 0 && r.LeaderPort != 0 {
-			m.ServerAddress, m.LeaderAddress, m.Row = r.ServerAddress(), r.LeaderAddress(), zooRow(r)
+			m.ServerAddress, m.LeaderAddress, m.Row = r.ServerAddress(), r.LeaderAddress(), zooServer(r).String()
 		}
 		if c.ListenOnAll && r.ID == c.ID && m.ServerAddress != "" {
 			m.ServerAddress = net.JoinHostPort("", strconv.Itoa(int(r.ServerPort)))
@@ -91,9 +91,6 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 			m.ServerAddress, m.LeaderAddress = cmp.Or(c.ServerAddress, m.ServerAddress), cmp.Or(c.LeaderAddress, m.LeaderAddress)
 		}
 		o.Members = append(o.Members, m)
-		if r.ID == c.ID && o.ClientAddress == "" {
-			o.ClientAddress = r.ClientAddress()
-		}
 	}
 	// Without a table, or if the members follow a StatefulSet, there is nothing that servers could compare.
 	if ownMember(&o).ServerAddress != "" && c.StatefulSet == "" {
@@ -171,14 +168,35 @@ func timing(t *config.Timing) (zab.Timing, election.Timing) {
 			Standby: ms(t.Standby), PenaltyMin: ms(t.PenaltyMin), PenaltyMax: ms(t.PenaltyMax), BackoffMax: ms(t.BackoffMax)}
 }
 
-// zooRow formats a server as in ZooKeeper's server.N lines and /zookeeper/config.
-func zooRow(r *config.Row) string {
-	s := wire.EnsembleServer{Number: r.ID, Host: r.Host,
-		QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
+// zooServer returns a server as in ZooKeeper's server.N lines and /zookeeper/config.
+func zooServer(r *config.Row) *wire.EnsembleServer {
+	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
 	if r.ClientPort != 0 {
 		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
 	}
-	return s.String()
+	return s
+}
+
+// own returns this server's row.
+func (p *Plan) own() *config.Row { return p.Table.Row(p.Config.ID) }
+
+// clientAddress returns where this server listens for clients.
+func (p *Plan) clientAddress() string {
+	if p.Config.ClientAddress != "" || p.own() == nil {
+		return p.Config.ClientAddress
+	}
+	return p.own().ClientAddress()
+}
+
+// clientAddresses returns where clients connect to a server. If its row does not say so, zoo.cfg has the port for
+// clients in clientPort, which is usually the same on all servers, as secureClientPort is.
+func (p *Plan) clientAddresses(r *config.Row) (plain, encrypted string) {
+	_, port, _ := net.SplitHostPort(p.clientAddress())
+	if plain = net.JoinHostPort(r.Host, port); r.ClientPort != 0 {
+		plain = zooServer(r).ClientAddress()
+	}
+	_, port, _ = net.SplitHostPort(p.Config.TLS.Address)
+	return plain, net.JoinHostPort(r.Host, port)
 }
 
 // confLines returns the answer to the four-letter word conf.

@@ -59,9 +59,9 @@ func TestClientHosts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop())
+	p := &Plan{Config: c, Table: table}
 	for i, want := range []string{"a:2181", "clients.b:2182", "c:2183"} {
-		if got, _ := clientAddresses(&o, o.Members[i].Row, o.Members[i].ServerAddress); got != want {
+		if got, _ := p.clientAddresses(&table.Rows[i]); got != want {
 			t.Errorf("the clients of server %d are passed on to %s, not %s", i+1, got, want)
 		}
 	}

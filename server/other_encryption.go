@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -62,56 +60,10 @@ func warnOfOtherEncryption(o *node.Options, n *node.Node, log zerolog.Logger) {
 		return
 	case <-time.After(searchTime):
 	}
-	if follows(n) {
+	if n.Admitted() {
 		return
 	}
 	if err := otherEncryption(context.Background(), o); err != nil {
 		log.Warn().Err(err).Msg("cannot connect to the other servers")
 	}
-}
-
-// follows reports whether a server has found the leader.
-func follows(n *node.Node) bool { return strings.Contains(n.Role(), " of server ") }
-
-// leaderTime is how long a follower may look for the leader before its user gets to know why it finds none.
-const leaderTime = time.Minute
-
-// hasLeader reports whether one of the servers leads or knows who does. Those that do not answer may know.
-func hasLeader(ctx context.Context, servers []string) bool {
-	answers := 0
-	for _, s := range servers {
-		self, err := remote.AskSelf(ctx, s)
-		if err == nil && (self.Leader != 0 || self.Serving) {
-			return true
-		}
-		if err == nil {
-			answers++
-		}
-	}
-	return answers == 0
-}
-
-// awaitLeader waits until the follower has found the cluster's leader, and is admitted.
-func (f *Follower) awaitLeader(ctx context.Context) error {
-	compared := false
-	for began := time.Now(); !f.Admitted(); time.Sleep(invitePause) {
-		waited := time.Since(began)
-		if !compared && waited > searchTime {
-			compared = true
-			if err := otherEncryption(ctx, f.options); err != nil {
-				return err
-			}
-		}
-		if waited < leaderTime && ctx.Err() == nil {
-			continue
-		}
-		why := "it does not answer"
-		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
-		if self, err := client.Status(asking, f.DialInternal, thisProcess); err == nil {
-			why = self.Why
-		}
-		cancel()
-		return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
-	}
-	return nil
 }

@@ -16,8 +16,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
-	"github.com/zabkeeper/zabkeeper/node"
-	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -120,16 +118,16 @@ func TestNotTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.close(false)
-	o := &node.Options{ID: 1, ClientAddress: w.listener.Addr().String(), Members: []engine.Member{
-		{ID: 1, Voter: true, Row: "localhost:1:2", ServerAddress: "localhost:2"}, {ID: 2, Voter: true, Row: "127.0.0.1:3:4", ServerAddress: "127.0.0.1:4"},
-		{ID: 3, Voter: true, Row: "localhost:5:6", ServerAddress: "localhost:6"}}}
-	proxies{open: w}.passOn(o, 3, "")
+	p := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
+		{ID: 2, Host: "127.0.0.1", ServerPort: 4}, {ID: 3, Host: "localhost", ServerPort: 6}}}}
+	p.Config.ID, p.Config.ClientAddress = 1, w.listener.Addr().String()
+	proxies{open: w}.passOn(p, 3)
 	c, ended := visitRoom(w, w.upstream.Load())
 	defer c.Close()
 	if <-ended; w.serves() || !strings.Contains(w.waitsFor(), "is not the ZooKeeper that leads") || w.refusals.count.Load() != 1 {
 		t.Errorf("it serves: %t, and says %q", w.serves(), w.waitsFor())
 	}
-	mistakes, warnings := duringReplacement(t.Context(), config.Defaults(), o, &replace.Survey{Schemes: map[string]string{"ip": "/a"}})
+	mistakes, warnings := p.duringReplacement(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}})
 	if !strings.Contains(mistakes.Error(), "server 3 does not accept clients here") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
-	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -178,18 +177,12 @@ func listening(t *testing.T) net.Listener {
 
 // TestWaitingHTTP: probes and metrics work while a ZooKeeper serves the clients.
 func TestWaitingHTTP(t *testing.T) {
-	o := &node.Options{HTTPAddress: "127.0.0.1:0", Log: zerolog.Nop()}
 	w, err := openProxy("127.0.0.1:0", &proxy{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.close(false)
 	w.say("no leader")
-	end, err := w.serveHTTP(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	end()
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
 		w.handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))

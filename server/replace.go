@@ -44,9 +44,9 @@ func (p *Plan) refuseZooKeeperData() error {
 }
 
 // replaceZooKeeper lets a new server continue with the data of a ZooKeeper, if its directory has some.
-func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options) (err error) {
+func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *ports) (err error) {
 	c := p.Config
-	if err := p.amongZooKeepers(ctx, o); err != nil {
+	if err := p.amongZooKeepers(ctx); err != nil {
 		return err
 	}
 	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
@@ -69,7 +69,7 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options) (err error
 		Table:           o.TableHash,
 		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
 		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: c.PurgeInterval}
-	front, err := openProxies(c, o)
+	front, err := p.openProxies(o, ports)
 	defer func() { front.close(o, err == nil) }()
 	if err != nil {
 		return err
@@ -91,14 +91,14 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options) (err error
 func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Options, front proxies) error {
 	c := p.Config
 	for {
-		e := ensembleOf(o)
+		e := p.ensemble(o)
 		if c.ServerZero {
 			e.Zero = wire.NumberOfZero
 		}
 		e.InitLimit, e.SyncLimit, e.Changed = c.Timing.InitLimit, c.Timing.SyncLimit, front.changed
 		e.Waiting = func(why string) { front.say(why); tellSystemd(why) }
 		if p.OneByOne {
-			e.Leader = func(id zxid.ServerID) { front.passOn(o, id, c.SASL.Principal) }
+			e.Leader = func(id zxid.ServerID) { front.passOn(p, id) }
 		}
 		err := replaceEnsemble(ctx, o, r, e)
 		known, is := errors.AsType[*config.KnownAsError](err)
@@ -117,19 +117,19 @@ const askOthers = time.Second
 
 // amongZooKeepers returns an error if this server has no data, but others of its ensemble run ZooKeeper. Only a server that has
 // ZooKeeper's data can take the place of one.
-func (p *Plan) amongZooKeepers(ctx context.Context, o *node.Options) error {
+func (p *Plan) amongZooKeepers(ctx context.Context) error {
 	c := p.Config
 	if owner, err := placeOf(c).Owner(); p.ZooCfg == "" || err != nil || owner != replace.NoOwner {
 		return nil //nolint:nilerr // others report it
 	}
-	found := make([]error, len(o.Members))
+	found := make([]error, len(p.Table.Rows))
 	var asking sync.WaitGroup
-	for i, m := range o.Members {
-		if m.ID == o.ID {
+	for i, m := range p.Table.Rows {
+		if m.ID == c.ID {
 			continue
 		}
 		asking.Go(func() {
-			address, _ := clientAddresses(o, m.Row, m.ServerAddress)
+			address, _ := p.clientAddresses(&m)
 			answer, _ := remote.Word(ctx, address, "srvr", askOthers) // silence proves nothing
 			if version := client.Line(answer, "Zookeeper version: "); version != "" && !strings.Contains(version, "-zabkeeper-") {
 				found[i] = fmt.Errorf("%s runs ZooKeeper, but %s has no data with which this server could take the place of another one. Run ZooKeeper "+
@@ -141,17 +141,15 @@ func (p *Plan) amongZooKeepers(ctx context.Context, o *node.Options) error {
 	return cmp.Or(found...)
 }
 
-// statusOf describes a server that does not run yet.
-func statusOf(o *node.Options) wire.ServerStatus {
-	own := ownMember(o)
-	s := wire.ServerStatus{Number: uint32(o.ID), Mode: "looking", Voter: own.Voter, Version: o.Version}
-	for _, m := range o.Members {
-		if m.Row == "" {
+// status describes a server that does not run yet.
+func (p *Plan) status() wire.ServerStatus {
+	s := wire.ServerStatus{Number: p.Config.ID, Mode: "looking", Voter: !p.own().Observer, Version: p.announcedVersion()}
+	for _, r := range p.Table.Rows {
+		if r.ServerPort == 0 {
 			continue
 		}
-		line := fmt.Sprintf("server.%d=%s", m.ID, m.Row)
-		if at, err := wire.ParseEnsembleServer(line); err == nil && at.ClientPort == 0 {
-			plain, _ := clientAddresses(o, m.Row, m.ServerAddress) // so that 'zabkeeper status' finds it
+		line := zooServer(&r).Line()
+		if plain, _ := p.clientAddresses(&r); r.ClientPort == 0 { // so that 'zabkeeper status' finds it
 			line += ";" + plain
 		}
 		s.Members = append(s.Members, line)
@@ -159,8 +157,8 @@ func statusOf(o *node.Options) wire.ServerStatus {
 	return s
 }
 
-// ensembleOf describes the other servers.
-func ensembleOf(o *node.Options) *replace.Ensemble {
+// ensemble describes the other servers.
+func (p *Plan) ensemble(o *node.Options) *replace.Ensemble {
 	own := ownMember(o)
 	e := &replace.Ensemble{TableDiffers: o.TableDiffers, Tick: time.Duration(o.TickMs) * time.Millisecond}
 	for _, m := range o.Members {
@@ -170,7 +168,7 @@ func ensembleOf(o *node.Options) *replace.Ensemble {
 		}
 	}
 	n := &e.Network
-	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, fmt.Sprintf("server.%d=%s", o.ID, own.Row)
+	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, zooServer(p.own()).Line()
 	n.Dial, n.Log = o.DialPeer, o.Log
 	n.ServerListen, n.LeaderListen = own.ServerAddress, own.LeaderAddress
 	return e

@@ -124,7 +124,9 @@ func start(ctx context.Context, p Plan, log zerolog.Logger) error {
 		Int("servers", len(o.Members)).Msg("starting")
 	memory.TightenCollector()
 	AwaitOwnName(ctx, listensOn(ownMember(&o)), net.DefaultResolver.LookupHost, log)
-	lock, err := p.prepareDirectory(ctx, &o)
+	ports := p.listen(&o)
+	defer ports.close()
+	lock, err := p.prepare(ctx, &o, ports)
 	if lock != nil {
 		defer lock.Close() //nolint:errcheck // the process ends, or locks it again
 	}
@@ -134,23 +136,24 @@ func start(ctx context.Context, p Plan, log zerolog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return p.run(ctx, &o, set)
+	return p.run(ctx, &o, ports, set)
 }
 
 // run opens the node, and runs it until it or ctx ends.
-func (p *Plan) run(ctx context.Context, o *node.Options, set *statefulSet) error {
+func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *statefulSet) error {
 	c, log := p.Config, o.Log
 	ended, err := openAuditLog(o, c)
 	if err != nil {
 		return err
 	}
 	defer ended()
+	o.HTTPAddress, o.HTTPS = "", node.HTTPS{} // ports has them
 	n, err := node.Open(*o)
 	o.State = nil
 	if err != nil {
 		return fmt.Errorf("the server cannot start: %w", withOwner(err, o.DataDir))
 	}
-	if err := p.accompany(n, o); err != nil {
+	if err := p.accompany(n, o, ports); err != nil {
 		return errors.Join(err, n.Close())
 	}
 	go set.follow(n)
@@ -172,17 +175,21 @@ func (p *Plan) run(ctx context.Context, o *node.Options, set *statefulSet) error
 	return nil
 }
 
-// accompany starts what goes on beside the server until it ends: its web page, and reports to systemd, to operators and to
+// accompany starts what goes on beside the server until it ends: its probes and web page, and reports to systemd, to operators and to
 // the files of a zoo.cfg.
-func (p *Plan) accompany(n *node.Node, o *node.Options) error {
+func (p *Plan) accompany(n *node.Node, o *node.Options, ports *ports) error {
 	c, t, log := p.Config, p.Table, o.Log
+	if err := ports.metrics.serve(n.Handler()); err != nil {
+		return fmt.Errorf("the server cannot start: %w", err)
+	}
 	own := t.Row(c.ID)
 	inTable := own != nil && own.AdminPort != 0 // where earlier versions ignored it
-	if err := serveAdmin(c, n, p.ZooCfg != "" && p.Admin == "", log); err != nil && (len(t.Rows) > 1 || inTable) {
+	if err := serveAdmin(&ports.admin, c, n, p.ZooCfg != "" && p.Admin == ""); err != nil && (len(t.Rows) > 1 || inTable) {
 		log.Error().Err(err).Msg("the server runs without its web page and admin commands, because clients need it")
 	} else if err != nil {
 		return err
 	}
+	go func() { <-n.Done(); ports.close() }()
 	go memory.PaceCollector(n.Done())
 	go reportToSystemd(n)
 	go warnOfExpiry(o.Certificates, n.Done(), log)

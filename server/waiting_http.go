@@ -3,49 +3,12 @@ package server
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"path"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"github.com/rs/zerolog"
-
-	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/node"
 )
-
-// serveHTTP serves health and a few metrics until the returned function is called, which frees the ports.
-func (w *proxy) serveHTTP(o *node.Options) (end func(), err error) {
-	listeners, err := node.ListenHTTP(o.HTTPAddress, o.HTTPS)
-	if err != nil {
-		return func() {}, err
-	}
-	return serveUntil(listeners, w.handler(), o.Log), nil
-}
-
-func serveUntil(listeners []net.Listener, h http.Handler, log zerolog.Logger) (end func()) {
-	ended := make(chan struct{})
-	var serving sync.WaitGroup
-	for _, l := range listeners {
-		serving.Go(func() { node.ServeHTTP(l, h, log, ended) })
-	}
-	return func() { close(ended); serving.Wait() }
-}
-
-// serveWaitingAdmin answers probes on the admin port until the returned function is called. It shows nothing of the tree.
-func serveWaitingAdmin(c *config.Config, log zerolog.Logger) (end func()) {
-	var listeners []net.Listener
-	secure, err := (&encryption{c: c, log: zerolog.Nop()}).https(&c.AdminTLS)
-	if err == nil {
-		listeners, err = node.ListenHTTP(c.Admin.Address, secure)
-	}
-	if err != nil {
-		log.Error().Err(err).Msg("the server runs without its admin commands, because the ensemble needs it")
-	}
-	return serveUntil(listeners, waitingAdmin(c.Admin.Commands), log)
-}
 
 func waitingAdmin(commands string) http.HandlerFunc {
 	return func(to http.ResponseWriter, r *http.Request) {

@@ -1,0 +1,79 @@
+package server
+
+import (
+	"cmp"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node"
+)
+
+// ports are the ports for HTTP, which stay open while a node takes over from a stand-in. So do those for clients, but the phase that
+// comes first opens them: clients must not wait at a server that reads its data.
+type ports struct {
+	metrics, admin httpPort
+}
+
+// listen opens the ports; requests wait there until a phase serves them. That also reports a port that is in use, because a locked
+// directory, or a ZooKeeper that still runs, explains it better.
+func (p *Plan) listen(o *node.Options) *ports {
+	all := &ports{
+		metrics: httpPort{plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: make(chan struct{})},
+		admin:   httpPort{plain: p.Config.Admin.Address, local: true, log: o.Log, ended: make(chan struct{})},
+	}
+	all.admin.secure, all.admin.unusable = (&encryption{c: p.Config, log: o.Log}).https(&p.Config.AdminTLS)
+	_, _ = all.metrics.open(), all.admin.open()
+	return all
+}
+
+func (p *ports) close() {
+	p.metrics.close()
+	p.admin.close()
+}
+
+// httpPort is a plain address and one with TLS, either of which may be empty. One goroutine opens and serves it.
+type httpPort struct {
+	plain    string
+	secure   node.HTTPS
+	unusable error // its certificate
+	local    bool  // see localOnly
+	log      zerolog.Logger
+
+	listeners []net.Listener
+	handler   atomic.Pointer[http.Handler] // nil until it serves
+	ended     chan struct{}
+	closing   sync.Once
+}
+
+func (h *httpPort) open() (err error) {
+	if h.listeners == nil && h.unusable == nil {
+		h.listeners, err = node.ListenHTTP(h.plain, h.secure)
+	}
+	return cmp.Or(h.unusable, err)
+}
+
+// serve lets a handler answer all further requests, also on connections that are open.
+func (h *httpPort) serve(next http.Handler) error {
+	if err := h.open(); err != nil || h.handler.Swap(&next) != nil {
+		return err
+	}
+	for _, l := range h.listeners {
+		var current http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*h.handler.Load()).ServeHTTP(w, r) })
+		if a, ok := l.Addr().(*net.TCPAddr); ok && h.local && a.IP.IsLoopback() {
+			current = localOnly(current, h.log, h.plain, h.secure.Address)
+		}
+		go node.ServeHTTP(l, current, h.log, h.ended)
+	}
+	return nil
+}
+
+func (h *httpPort) close() {
+	h.closing.Do(func() { close(h.ended) })
+	for _, l := range h.listeners {
+		_ = l.Close() // at once, because the server may start again
+	}
+}

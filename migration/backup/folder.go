@@ -76,12 +76,18 @@ func reserve(parent, prefix string) (dir string, remove func(), err error) {
 			_ = lock.Close()
 		}
 	}
-	if dir, err = os.MkdirTemp(parent, prefix); err != nil {
+	// Until it is locked, the directory has a name that other processes leave alone.
+	fresh, err := os.MkdirTemp(parent, "."+prefix)
+	if err != nil {
 		return "", nil, err
 	}
-	lock, err := (vfs.OS{}).Lock(filepath.Join(dir, "lock"))
+	lock, err := (vfs.OS{}).Lock(filepath.Join(fresh, "lock"))
 	if err != nil {
-		return "", nil, errors.Join(err, os.RemoveAll(dir))
+		return "", nil, errors.Join(err, os.RemoveAll(fresh))
+	}
+	dir = filepath.Join(parent, filepath.Base(fresh)[1:])
+	if os.Rename(fresh, dir) != nil { // Windows renames no directory with an open file
+		dir = fresh
 	}
 	return dir, func() {
 		_ = os.RemoveAll(dir)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -195,4 +196,26 @@ func testFolder(t *testing.T, address string) {
 	if _, err := Read(ctx, address, time.Time{}, logTo(t)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an empty folder: %v", err)
 	}
+}
+
+// Backups that begin at the same time must not take each other's new directories for those of killed processes.
+func TestBackupsBeginTogether(t *testing.T) {
+	parent := t.TempDir()
+	var backups sync.WaitGroup
+	for range 4 {
+		backups.Go(func() {
+			for range 200 {
+				dir, remove, err := reserve(parent, unfinished)
+				if err == nil {
+					err = os.WriteFile(filepath.Join(dir, "data"), nil, 0o600)
+					remove()
+				}
+				if err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	backups.Wait()
 }

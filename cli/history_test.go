@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -52,11 +53,12 @@ func TestHistory(t *testing.T) {
 	multi = append(wire.AppendMultiOp(multi, wire.OpSetData), set...)
 	multi = wire.AppendMultiEnd(multi)
 	of := func(op tree.Op, body []byte) tree.Transaction {
-		return tree.Transaction{Op: op, Origin: 2, Session: 255, TimeMs: 7, Body: body}
+		return tree.Transaction{Op: op, Origin: 2, Request: 1, Session: 255, TimeMs: 7, Body: body}
 	}
 	data := writeLog(t, of(tree.OpCreate2, create), of(tree.OpSetData, set), of(tree.OpDelete, remove),
 		of(tree.OpMulti, multi), of(tree.OpDeleteRecursive, recursive), of(tree.OpCloseSession, nil),
 		of(tree.OpSetData, []byte("cut")))
+	const at = " at=1970-01-01T00:00:00.007Z"
 	for _, c := range []struct {
 		flag string
 		want []string
@@ -65,13 +67,13 @@ func TestHistory(t *testing.T) {
 			"closeSession 1 6", "setData 1 7"}},
 		{"--long", []string{
 			`epoch 1 0`,
-			`create2 1 1 session=0xff server=2 time=7 path="/a"`,
-			`setData 1 2 session=0xff server=2 time=7 path="/a"`,
-			`delete 1 3 session=0xff server=2 time=7 path="/a"`,
-			`multi 1 4 session=0xff server=2 time=7`,
-			`deleteRecursive 1 5 session=0xff server=2 time=7 path="/b"`,
-			`closeSession 1 6 session=0xff server=2 time=7`,
-			`setData 1 7 session=0xff server=2 time=7`,
+			`create2 1 1 session=0xff server=2 time=7 path="/a"` + at,
+			`setData 1 2 session=0xff server=2 time=7 path="/a"` + at,
+			`delete 1 3 session=0xff server=2 time=7 path="/a"` + at,
+			`multi 1 4 session=0xff server=2 time=7` + at + ` check="/a" setData="/a"`,
+			`deleteRecursive 1 5 session=0xff server=2 time=7 path="/b"` + at,
+			`closeSession 1 6 session=0xff server=2 time=7 at=1970-01-01T00:00:00.007Z reason=closed`,
+			`setData 1 7 session=0xff server=2 time=7` + at,
 		}},
 		{"--output=json", []string{
 			`{"op":"epoch","zxid":"0x100000000"}`,
@@ -81,7 +83,7 @@ func TestHistory(t *testing.T) {
 			`{"op":"multi","zxid":"0x100000004","session":"0xff","server":2,"time":7,` +
 				`"ops":[{"op":"check","path":"/a","version":-1},{"op":"setData","path":"/a","data":"eQ==","version":3}]}`,
 			`{"op":"deleteRecursive","zxid":"0x100000005","session":"0xff","server":2,"time":7,"path":"/b","version":-1}`,
-			`{"op":"closeSession","zxid":"0x100000006","session":"0xff","server":2,"time":7}`,
+			`{"op":"closeSession","zxid":"0x100000006","session":"0xff","server":2,"time":7,"reason":"closed"}`,
 			`{"op":"setData","zxid":"0x100000007","session":"0xff","server":2,"time":7}`,
 		}},
 	} {
@@ -92,6 +94,91 @@ func TestHistory(t *testing.T) {
 		status, stdout, stderr := run("", args...)
 		if status != 0 || stderr != "" || stdout != strings.Join(c.want, "\n")+"\n" {
 			t.Errorf("%q: got %d %q\n%s", c.flag, status, stderr, stdout)
+		}
+	}
+}
+
+// incident returns a log in which alice holds a lock until her session expires, a stranger fails to delete /app/config, and then
+// deletes all of /app, until an operator ends its session. One transaction is ordered each second from 2026-01-31 12:00:00 on.
+func incident(t *testing.T, stranger string) string {
+	client := func(address string, more ...tree.Identity) tree.Identities {
+		return tree.NewIdentities(append([]tree.Identity{{Scheme: "ip", ID: address}}, more...))
+	}
+	alice, other := client("10.0.0.7", tree.Identity{Scheme: "digest", ID: "alice:HASH"}), client("10.0.1.8", tree.Identity{Scheme: "digest", ID: stranger + ":HASH"})
+	create := func(path string, flags wire.CreateFlags) []byte {
+		return (&wire.CreateRequest{Path: []byte(path), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: flags}).Append(nil)
+	}
+	const first, second = 0x100000001, 0x100000002
+	connect := tree.AppendSessionBody(nil, 4000, [16]byte{}, 0)
+	multi := wire.AppendMultiEnd(append(wire.AppendMultiOp(append(wire.AppendMultiOp(nil, wire.OpCreate), create("/apple", 0)...),
+		wire.OpCreate), create("/app/config", 0)...))
+	list := []tree.Transaction{
+		{Op: tree.OpCreateSession, Identities: client("10.0.0.7"), Body: connect},
+		{Op: tree.OpCreateSession, Body: connect}, // as 0.3.0 wrote it
+		{Op: tree.OpCreate, Session: first, Identities: alice, Body: create("/app", 0)},
+		{Op: tree.OpCreate, Session: first, Identities: alice, Body: create("/app/lock-", wire.FlagEphemeralSequential)},
+		{Op: tree.OpMulti, Session: first, Identities: alice, Body: multi},
+		{Op: tree.OpCloseSession, Session: first},
+		{Op: tree.OpDelete, Session: second, Identities: other, Body: (&wire.PathVersionRequest{Path: []byte("/app/config"), Version: 9}).Append(nil)},
+		{Op: tree.OpDeleteRecursive, Session: second, Identities: other, Body: (&wire.DeleteRecursiveRequest{Path: []byte("/app"), Version: -1}).Append(nil)},
+		{Op: tree.OpCloseSession, Session: second, Origin: 3, Identities: client("127.0.0.1")},
+	}
+	for i := range list {
+		if list[i].TimeMs = time.Date(2026, 1, 31, 12, 0, i+1, 0, time.UTC).UnixMilli(); list[i].Op != tree.OpCloseSession {
+			list[i].Origin, list[i].Request = 2, tree.RequestNumber(0, uint64(i+1))
+		}
+	}
+	return writeLog(t, list...)
+}
+
+func TestHistoryFilters(t *testing.T) {
+	data := incident(t, "bob")
+	for flags, want := range map[string]string{
+		"--path /app/config":                          "5 7 8",
+		"--path /app/":                                "3 4 5 6 7 8",
+		"--path /app/lock-0000000000":                 "4 6 8",
+		"--path /app/lock-0000000000 --replay=false":  "4 8",
+		"--path /apple":                               "5",
+		"--session 0x100000001":                       "1 3 4 5 6",
+		"--client 10.0.1.0/24":                        "7 8 9",
+		"--client digest:alice --path /app/config":    "5",
+		"--since 2026-01-31T12:00:08Z":                "8 9",
+		"--until 2026-01-31T12:00:02Z --since 99999h": "1 2",
+	} {
+		status, stdout, stderr := run("", append([]string{"history", data}, strings.Fields(flags)...)...)
+		var got []string
+		for line := range strings.Lines(stdout) {
+			got = append(got, strings.Fields(line)[2])
+		}
+		if status != 0 || strings.Join(got, " ") != want {
+			t.Errorf("%s: got %d %q, want the transactions %s\n%s", flags, status, stderr, want, stdout)
+		}
+	}
+	for _, flags := range []string{"--path app", "--session bob", "--client bob", "--since yesterday", "--since 1m --until 2m"} {
+		if status, _, stderr := run("", append([]string{"history", data}, strings.Fields(flags)...)...); status != 2 || !strings.Contains(stderr, strings.Fields(flags)[0]) {
+			t.Errorf("%s: got %d %q", flags, status, stderr)
+		}
+	}
+}
+
+func TestHistorySaysWhoAndWhy(t *testing.T) {
+	data := incident(t, "b\x1b[2J\n\u202e\u200f\u009b")
+	_, long, _ := run("", "history", "--long", "--replay", data)
+	for _, want := range []string{
+		`createSession 1 1 session=0x100000001 server=2 time=1769860801000 at=2026-01-31T12:00:01.000Z address=10.0.0.7 result=ok`,
+		`identity="digest:alice" result=ok created="/app/lock-0000000000"`,
+		`address=10.0.0.7 identity="digest:alice" reason=expired result=ok ephemeral="/app/lock-0000000000"`,
+		`address=10.0.1.8 identity="digest:b\x1b[2J\n\u202e\u200f\u009b" result=BADVERSION`,
+		`reason=ended operator="127.0.0.1" result=ok`,
+	} {
+		if !strings.Contains(long, want+"\n") {
+			t.Errorf("no line ends with %s\n%s", want, long)
+		}
+	}
+	for _, format := range []string{"text", "json", "yaml"} {
+		_, out, _ := run("", "history", "-o", format, "--path", "/", data)
+		if !strings.Contains(out, "digest:b") || strings.ContainsAny(out, "\x1b\u202e\u200f\u009b") || strings.Contains(out, "HASH") {
+			t.Errorf("%s: %q", format, out)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 )
 
 // Format is how a command prints its result: the value of the flag --output.
@@ -69,7 +71,7 @@ func (f Format) Write(w io.Writer, v any) error {
 			return err
 		}
 	}
-	_, err = w.Write(out)
+	_, err = w.Write(printable.JSON(out)) // in YAML, toYAML has quoted the strings that need it
 	return err
 }
 

@@ -12,7 +12,8 @@ import (
 
 // needsQuotes matches the strings that the YAML encoder would not quote although a reader can take them for something else:
 // the booleans, numbers in base 60 and special keys of YAML 1.1, and text with blanks or control characters that a block loses.
-var needsQuotes = regexp.MustCompile(`^((?i:y|yes|n|no|on|off)|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|=|<<)$|^\s|[\x00-\t\v-\x1f\x7f-\x9f\x{2028}\x{2029}]`)
+// It also matches marks of direction, because only quoted strings can escape them.
+var needsQuotes = regexp.MustCompile(`^((?i:y|yes|n|no|on|off)|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|=|<<)$|^\s|[\x00-\t\v-\x1f\x7f-\x9f\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]`)
 
 // toYAML converts one JSON value to a YAML document with the keys in the same order. It does not give the text to
 // the YAML parser, which refuses or changes characters that JSON allows.

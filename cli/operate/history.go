@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,114 +15,105 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func newHistoryCommand(env *cluster.Environment) *cobra.Command {
-	var long bool
-	var format console.Format
-	c := &cobra.Command{
-		Use:   "history DATA_DIR",
-		Short: "Print a server's committed transactions in order",
-		Long: `Print a server's committed transactions in order, one per line:
+const historyHelp = `Print a server's committed transactions in order, one per line:
 
   operation epoch counter
 
-With -o json, each line is an object with op, zxid, session, server, time (milliseconds
-since 1970) and the arguments of the operation: path, data (base64), version and flags,
-or ops for a multi. Transactions that changed nothing are printed too, such as a set
-with the wrong version.
+--long adds the session, the server, the time, the path, and the client's address and
+identities. A closeSession has a reason: closed by the client, expired, or ended by an
+operator. Transactions that changed nothing are printed too, such as a set with the wrong
+version. Filters can be combined, and print long lines.
 
-The server may be running. The directory of a continuous backup will do, too. The history starts where the server's log starts. If that is
-not the first transaction, a line on standard error says so.`,
+The log has only requests. With a filter or --replay, the command replays them on a copy of
+the tree, and adds the result, the name of a sequential znode, and the ephemeral znodes that
+ended with a session. That needs as much memory as the tree; --replay=false does without.
+
+With -o json, each line is an object with op, zxid, session, server, time (milliseconds
+since 1970), address, identities and the arguments of the operation: path, data (base64),
+version and flags, or ops for a multi.
+
+The server may be running. The directory of a continuous backup will do, too. The history
+starts where the server's log starts. If that is not the first transaction, a line on
+standard error says so.`
+
+// history prints the transactions of a log.
+type history struct {
+	env          *cluster.Environment
+	format       console.Format
+	long, replay bool
+	filter       *historyFilter
+}
+
+func newHistoryCommand(env *cluster.Environment) *cobra.Command {
+	h := &history{env: env}
+	var given historyFlags
+	c := &cobra.Command{
+		Use:   "history DATA_DIR",
+		Short: "Print a server's committed transactions in order",
+		Long:  historyHelp,
+		Example: `  zabkeeper history /var/lib/zabkeeper --path /app/config --since 1h
+  zabkeeper history /var/lib/zabkeeper --session 0x100000004`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if h.filter, err = given.filter(time.Now()); err != nil {
+				return err
+			}
 			if _, err := os.Stat(filepath.Join(args[0], "log")); err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("%s is neither the data directory of a server nor a continuous backup: "+
 					"it has no folder log", args[0]))
 			}
-			out := bufio.NewWriter(env.Stdout)
-			base, err := backup.Records(args[0], func(r record.Record) error {
-				if format != console.Text {
-					return format.Write(out, newHistoryEntry(r))
-				}
-				_, err := fmt.Fprintln(out, historyLine(r, long))
-				return err
-			})
-			if base != 0 {
-				_, _ = fmt.Fprintf(env.Stderr, "the log starts after %s; earlier transactions are only in snapshots\n", base)
+			h.long = h.long || h.filter.any()
+			if !c.Flags().Changed("replay") {
+				h.replay = h.filter.any()
 			}
-			return console.Failed(errors.Join(err, out.Flush()))
+			return console.Failed(h.print(args[0]))
 		},
 	}
-	c.Flags().BoolVar(&long, "long", false, "also print session, server, time and path")
-	format.AddTo(c)
-	format.KeepJSON(c)
+	f := c.Flags()
+	f.BoolVar(&h.long, "long", false, "also print session, server, time, path and client")
+	f.BoolVar(&h.replay, "replay", false, "find out the results (default: with a filter)")
+	f.StringVar(&given.path, "path", "", "only transactions on this znode or below it")
+	f.StringVar(&given.session, "session", "", "only transactions of this session")
+	f.StringVar(&given.client, "client", "", "only those of this address, network or identity")
+	f.StringVar(&given.since, "since", "", "from this time on: '2026-01-31 12:34:56Z', or 15m for 15 minutes ago")
+	f.StringVar(&given.until, "until", "", "up to this time")
+	h.format.AddTo(c)
+	h.format.KeepJSON(c)
 	c.MarkFlagsMutuallyExclusive("long", "output")
 	return c
 }
 
-func historyLine(r record.Record, long bool) string {
-	e := newHistoryEntry(r)
-	line := fmt.Sprintf("%s %d %d", e.Op, r.Zxid.Epoch(), r.Zxid.Counter())
-	if long && e.Session != "" {
-		line += fmt.Sprintf(" session=%s server=%d time=%d", e.Session, e.Server, e.TimeMs)
+func (h *history) print(dir string) error {
+	out := bufio.NewWriter(h.env.Stdout)
+	reader := &historyReader{}
+	outcome := func(record.Record) *tree.Result { return nil }
+	if h.replay {
+		outcome, reader.clients = backup.NewOutcomes(dir).Next, map[uint64]tree.Client{}
 	}
-	if long && e.Path != "" {
-		line += fmt.Sprintf(" path=%q", e.Path)
-	}
-	return line
-}
-
-// historyEntry is a record as 'history -o json' prints it, without empty fields.
-type historyEntry struct {
-	Op      string `json:"op"`
-	Zxid    string `json:"zxid"`
-	Session string `json:"session,omitempty"`
-	Server  uint32 `json:"server,omitempty"`
-	TimeMs  int64  `json:"time,omitempty"`
-	historyDetails
-	Ops []historyStep `json:"ops,omitempty"`
-}
-
-// historyStep is one operation of a multi.
-type historyStep struct {
-	Op string `json:"op"`
-	historyDetails
-}
-
-// historyDetails has the arguments of an operation. The path of a sequential
-// create has no number: the number follows from earlier transactions.
-type historyDetails struct {
-	Path    string `json:"path,omitempty"`
-	Data    []byte `json:"data,omitempty"`
-	Version *int32 `json:"version,omitempty"`
-	Flags   int32  `json:"flags,omitempty"`
-}
-
-func newHistoryEntry(r record.Record) *historyEntry {
-	e := &historyEntry{Op: r.Kind.String(), Zxid: fmt.Sprintf("0x%x", uint64(r.Zxid))}
-	if r.Kind == record.Transaction {
-		var t tree.Transaction
-		if err := tree.DecodeTransaction(r.Body(), &t); err != nil {
-			e.Op = "unreadable"
-		} else {
-			e.describe(&t)
+	var unknown zxid.Zxid // the last transaction whose result the replay did not find
+	base, err := backup.Records(dir, func(r record.Record) error {
+		e := reader.entry(r, outcome(r))
+		if h.replay && e.Session != "" && e.Result == "" {
+			unknown = r.Zxid
 		}
-	}
-	return e
-}
-
-func (e *historyEntry) describe(t *tree.Transaction) {
-	e.Op, e.Session, e.Server, e.TimeMs = t.Op.String(), fmt.Sprintf("0x%x", t.Session), uint32(t.Origin), t.TimeMs
-	for step := range t.Steps {
-		d := historyDetails{Path: string(step.Path), Data: step.Data, Flags: int32(step.Flags)}
-		if step.HasVersion {
-			d.Version = &step.Version
+		switch {
+		case !h.filter.keeps(e):
+			return nil
+		case h.format != console.Text:
+			return h.format.Write(out, e)
 		}
-		if t.Op != tree.OpMulti {
-			e.historyDetails = d
-			return
-		}
-		e.Ops = append(e.Ops, historyStep{Op: step.Op.String(), historyDetails: d})
+		_, err := fmt.Fprintln(out, e.line(h.long, h.filter))
+		return err
+	})
+	err = errors.Join(err, out.Flush())
+	if base != 0 {
+		_, _ = fmt.Fprintf(h.env.Stderr, "the log starts after %s; earlier transactions are only in snapshots\n", base)
 	}
+	if unknown != 0 {
+		_, _ = fmt.Fprintf(h.env.Stderr, "results and ephemeral znodes are unknown up to %s, because no readable snapshot is older\n", unknown)
+	}
+	return err
 }

@@ -1,0 +1,194 @@
+package operate
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// historyEntry is a record as 'history -o json' prints it, without empty fields.
+type historyEntry struct {
+	Op         string   `json:"op"`
+	Zxid       string   `json:"zxid"`
+	Session    string   `json:"session,omitempty"`
+	Server     uint32   `json:"server,omitempty"`
+	TimeMs     int64    `json:"time,omitempty"`
+	Address    string   `json:"address,omitempty"`
+	Identities []string `json:"identities,omitempty"`
+	historyDetails
+	Ops []historyStep `json:"ops,omitempty"`
+
+	// Of a closeSession:
+	Reason     tree.Ending `json:"reason,omitempty"`
+	Operator   string      `json:"operator,omitempty"`
+	Ephemerals []string    `json:"ephemerals,omitempty"`
+
+	Result string `json:"result,omitempty"` // only after a replay
+
+	zxid    zxid.Zxid
+	session uint64
+}
+
+// historyStep is one operation of a multi.
+type historyStep struct {
+	Op string `json:"op"`
+	historyDetails
+}
+
+// historyDetails has the arguments of an operation. The path of a sequential create has no number, because that follows from
+// earlier transactions. After a replay, Created has it.
+type historyDetails struct {
+	Path    string `json:"path,omitempty"`
+	Data    []byte `json:"data,omitempty"`
+	Version *int32 `json:"version,omitempty"`
+	Flags   int32  `json:"flags,omitempty"`
+	Created string `json:"created,omitempty"`
+
+	op wire.OpCode
+}
+
+// historyReader turns the records of a log into entries, in order.
+type historyReader struct {
+	// clients has the last client of each open session, for transactions that name none: the end of a session by an operator,
+	// and an expiry if the leader did not know the client. It is nil without a replay: then a line does not depend on where
+	// the log starts, and is the same on all servers.
+	clients map[uint64]tree.Client
+}
+
+// entry describes a record. res is nil if its outcome is unknown.
+func (h *historyReader) entry(r record.Record, res *tree.Result) *historyEntry {
+	e := &historyEntry{Op: r.Kind.String(), Zxid: fmt.Sprintf("0x%x", uint64(r.Zxid)), zxid: r.Zxid}
+	if r.Kind != record.Transaction {
+		return e
+	}
+	var t tree.Transaction
+	if err := tree.DecodeTransaction(r.Body(), &t); err != nil {
+		e.Op = "unreadable"
+		return e
+	}
+	if e.session = t.Session; t.Op == tree.OpCreateSession && t.Session == 0 {
+		e.session = uint64(r.Zxid)
+	}
+	e.Op, e.Session, e.Server, e.TimeMs = t.Op.String(), fmt.Sprintf("0x%x", e.session), uint32(t.Origin), t.TimeMs
+	h.nameClient(e, &t)
+	e.addSteps(&t, res)
+	if res != nil {
+		e.Result, e.Ephemerals = resultText(res), res.Ephemerals
+	}
+	return e
+}
+
+func (h *historyReader) nameClient(e *historyEntry, t *tree.Transaction) {
+	c := t.Identities.Client()
+	switch {
+	case t.Op == tree.OpCloseSession:
+		if e.Reason = t.Ending(); e.Reason == tree.Ended {
+			e.Operator, c = strings.TrimSpace(c.Address+" "+strings.Join(c.Identities, ",")), tree.Client{}
+		}
+		if last := h.clients[e.session]; c.Address == "" || c.Address == last.Address && len(c.Identities) == 0 {
+			c = last
+		}
+		delete(h.clients, e.session)
+	case h.clients == nil || c.Address == "" || t.Settings&tree.SettingLocalSession != 0: // the log does not have the end of a local session
+	case t.Op == tree.OpAttachSession && len(c.Identities) == 0: // the client has not logged in again yet
+		h.clients[e.session] = tree.Client{Address: c.Address, Identities: h.clients[e.session].Identities}
+	default:
+		h.clients[e.session] = c
+	}
+	e.Address, e.Identities = c.Address, c.Identities
+}
+
+func (e *historyEntry) addSteps(t *tree.Transaction, res *tree.Result) {
+	for step := range t.Steps {
+		d := historyDetails{Path: string(step.Path), Data: step.Data, Flags: int32(step.Flags), op: step.Op}
+		if step.HasVersion {
+			d.Version = &step.Version
+		}
+		if res != nil && !res.Failed() && step.Flags.Sequential() {
+			if d.Created = res.Path; len(e.Ops) < len(res.Multi) {
+				d.Created = res.Multi[len(e.Ops)].Path
+			}
+		}
+		if t.Op != tree.OpMulti {
+			e.historyDetails = d
+			return
+		}
+		e.Ops = append(e.Ops, historyStep{Op: step.Op.String(), historyDetails: d})
+	}
+}
+
+func resultText(res *tree.Result) string {
+	code := res.Err
+	for i := 0; code == wire.OK && i < len(res.Multi); i++ {
+		code = res.Multi[i].Err
+	}
+	if code == wire.OK {
+		return "ok"
+	}
+	return code.Name()
+}
+
+// pathsShown limits the paths in a line.
+const pathsShown = 10
+
+// line returns the entry as text. Of many paths, it shows those that the filter has asked for.
+func (e *historyEntry) line(long bool, f *historyFilter) string {
+	line := fmt.Appendf(nil, "%s %d %d", e.Op, e.zxid.Epoch(), e.zxid.Counter())
+	if !long || e.Session == "" {
+		return string(line)
+	}
+	add := func(format, value string) {
+		if value != "" {
+			line = fmt.Appendf(line, format, value)
+		}
+	}
+	line = fmt.Appendf(line, " session=%s server=%d time=%d", e.Session, e.Server, e.TimeMs)
+	add(" path=%q", e.Path)
+	add(" at=%s", time.UnixMilli(e.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z"))
+	add(" address=%s", e.Address)
+	for _, name := range e.Identities {
+		add(" identity=%q", name)
+	}
+	add(" reason=%s", string(e.Reason))
+	add(" operator=%q", e.Operator)
+	add(" result=%s", e.Result)
+	add(" created=%q", e.Created)
+	shown := 0
+	for op, d := range e.parts {
+		if f.touches(d) && shown < pathsShown {
+			shown++
+			add(" "+op+"=%q", d.name())
+		}
+	}
+	if more := len(e.Ops) + len(e.Ephemerals) - shown; more > 0 {
+		line = fmt.Appendf(line, " more=%d", more)
+	}
+	return string(line)
+}
+
+// parts yields the operations of a multi, or the ephemeral znodes that ended with a session.
+func (e *historyEntry) parts(yield func(op string, d *historyDetails) bool) {
+	for i := range e.Ops {
+		if !yield(e.Ops[i].Op, &e.Ops[i].historyDetails) {
+			return
+		}
+	}
+	for _, path := range e.Ephemerals {
+		if !yield("ephemeral", &historyDetails{Path: path}) {
+			return
+		}
+	}
+}
+
+// name returns the path of the znode, as far as it is known.
+func (d *historyDetails) name() string {
+	if d.Created != "" {
+		return d.Created
+	}
+	return d.Path
+}

@@ -1,0 +1,106 @@
+package tree
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// Client names a client for operators. It contains no hash of a password.
+type Client struct {
+	Address    string   // without a port; "" if it is unknown
+	Identities []string // see Identity.Name
+}
+
+// nameBytesMax limits the name of an identity, which a client may choose.
+const nameBytesMax = 200
+
+// Name returns an identity as operators see it, such as "digest:alice". It is empty for those that name no user.
+func (id Identity) Name() string {
+	user := id.ID
+	switch id.Scheme {
+	case schemeIP, SchemeAnyUser:
+		return ""
+	case schemeSuper:
+		return schemeSuper
+	case schemeDigest:
+		user, _, _ = strings.Cut(user, ":")
+	}
+	name := id.Scheme + ":" + user
+	return strings.ToValidUTF8(name[:min(len(name), nameBytesMax)], "\uFFFD")
+}
+
+// ClientOf returns the client that has these identities.
+func ClientOf(list []Identity) (c Client) {
+	for _, id := range list {
+		if name := id.Name(); name != "" {
+			c.Identities = append(c.Identities, name)
+		} else if id.Scheme == schemeIP && c.Address == "" {
+			c.Address = id.ID
+		}
+	}
+	return c
+}
+
+// Client returns the client that has these identities.
+func (ids Identities) Client() Client { return ClientOf(ids.List()) }
+
+// Empty reports whether the list has no identities.
+func (ids Identities) Empty() bool { return len(ids.raw) <= 1 }
+
+// rememberedBytesMax limits the identities that servers remember of a session.
+const rememberedBytesMax = 512
+
+// Remember returns what to remember of a session's client, given what was known before. A client that reconnects has not logged
+// in yet, so it keeps its users. The result does not alias ids.
+func (ids Identities) Remember(before Identities) Identities {
+	switch {
+	case ids.Empty() || bytes.Equal(ids.raw, before.raw):
+		return before
+	case len(ids.raw) <= rememberedBytesMax && (before.Empty() || ids.raw[0] > 1):
+		return Identities{raw: bytes.Clone(ids.raw)}
+	}
+	list := ids.List()
+	if len(list) == 1 {
+		list = append(list, slices.DeleteFunc(before.List(), func(id Identity) bool { return id.Scheme == schemeIP })...)
+	}
+	raw := []byte{0}
+	for _, id := range list {
+		id.ID = id.ID[:min(len(id.ID), nameBytesMax)]
+		if more := appendIdentity(raw, id); len(more) <= rememberedBytesMax {
+			raw = more
+			raw[0]++
+		}
+	}
+	return Identities{raw: bytes.Clone(raw)}
+}
+
+// Expiry describes a session that has expired.
+type Expiry struct {
+	Session    Session
+	Client     Client
+	SilenceMs  int64    // for how long its client was not heard; 0 if another server decided
+	Ephemerals int      // how many znodes ended with it
+	Examples   []string // the first of them
+}
+
+// Ending says why a session ends.
+type Ending string
+
+// The reasons.
+const (
+	Closed  Ending = "closed"  // by its client
+	Expired Ending = "expired" // by the leader, because its client was silent
+	Ended   Ending = "ended"   // by an operator's command
+)
+
+// Ending returns the reason for an OpCloseSession. Its identities are those of the client, or of the operator who ended it.
+func (txn *Transaction) Ending() Ending {
+	switch {
+	case txn.Origin == 0:
+		return Expired
+	case txn.Request == 0:
+		return Ended
+	}
+	return Closed
+}

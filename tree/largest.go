@@ -35,15 +35,19 @@ const (
 // LargestSubtrees returns up to most subtrees, the largest first. Each is as specific as it can be: if one child holds more
 // than half of a subtree, the children are listed in its place. So the answer is /app/jobs rather than /app, but not one
 // of a million jobs. The subtrees do not overlap, except that the root comes first if its own children are the many.
-func (t *Tree) LargestSubtrees(most int) []Subtree {
-	if most <= 0 {
+func (t *Tree) LargestSubtrees(most int) []Subtree { return t.LargestBelow(pathRoot, most) }
+
+// LargestBelow is LargestSubtrees for the subtree at path.
+func (t *Tree) LargestBelow(path string, most int) []Subtree {
+	root := t.nodes.find(path)
+	if most <= 0 || root == nil {
 		return nil
 	}
 	search := subtreeSearch{most: most, visits: searchVisitsMax}
 	var found []Subtree
-	open := search.largestChildren(t.root)
-	if t.root.childCount() > searchChildrenMax/20 && open[0].bytes < t.root.subtreeMemory()/20 {
-		found = append(found, t.root.measure())
+	open := search.largestChildren(root)
+	if root.childCount() > searchChildrenMax/20 && open[0].bytes < root.subtreeMemory()/20 {
+		found = append(found, root.measure())
 	}
 	for len(open) > 0 && len(found) < most {
 		next := open[0]

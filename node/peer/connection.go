@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +21,7 @@ type connection struct {
 	from    zab.Incarnation // of the server at the other end
 	present zab.Incarnation // Hello.Present
 	replace bool            // it may replace the connection of present
+	earlier atomic.Bool     // its heartbeats are those of a release before 0.4.0
 }
 
 // replaces reports whether c may replace the connection from data directory old. That can be a newer one than

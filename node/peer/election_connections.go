@@ -21,13 +21,15 @@ type electionSender struct {
 	back   chan struct{} // the peer has connected to us: retry at once
 	again  chan struct{} // the peer's hello may be outdated: reconnect
 
+	letters chan []byte // frames with a question or an answer
+
 	mu    sync.Mutex
 	queue []election.Message
 }
 
 func newElectionSender(t *Transport, p Peer) *electionSender {
 	s := &electionSender{t: t, peer: p, wake: make(chan struct{}, 1), back: make(chan struct{}, 1),
-		again: make(chan struct{}, 1)}
+		again: make(chan struct{}, 1), letters: make(chan []byte, lettersMax)}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	return s
 }
@@ -81,6 +83,9 @@ func (s *electionSender) run() {
 		} else if s.ctx.Err() == nil {
 			// Drop queued messages, because outdated ones do more harm than none.
 			s.t.Counters.ElectionDropped.Add(uint64(len(s.take(nil))))
+			for len(s.letters) > 0 {
+				<-s.letters
+			}
 			if isRefused(err) {
 				s.t.opt.Handler.Refused(s.peer.ID)
 			}
@@ -109,8 +114,10 @@ func (s *electionSender) serve(c *connection) {
 	var batch []election.Message
 	var payload, frame []byte
 	for {
+		var letter []byte
 		select {
 		case <-s.wake:
+		case letter = <-s.letters:
 		case <-ended:
 			return
 		case <-s.again:
@@ -123,6 +130,7 @@ func (s *electionSender) serve(c *connection) {
 				frame, payload = appendFrame(frame, payload), payload[:0]
 			}
 		}
+		frame = append(frame, letter...)
 		if c.SetWriteDeadline(time.Now().Add(patience)) != nil {
 			return
 		}
@@ -180,9 +188,16 @@ func (t *Transport) hearAll(c *connection, h Hello) error {
 		if err != nil {
 			return err
 		}
+		if t.hearLetter(h.Server, p) {
+			c.frames.giveBack(p)
+			continue
+		}
 		err = decodeElection(p, func(m *election.Message) error {
 			if m.From != h.Server {
 				return fmt.Errorf("%w: %v from server %d on the connection of %d", ErrProtocol, m.Kind, m.From, h.Server)
+			}
+			if m.Kind == election.Heartbeat {
+				c.earlier.Store(m.Sent == 0)
 			}
 			t.opt.Handler.ElectionMessage(m)
 			return nil

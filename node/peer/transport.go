@@ -88,6 +88,10 @@ type Options struct {
 	// one.
 	Greet func(h *Hello) (replace bool, err error)
 
+	// Answer answers the Ask of a peer, which need not be a member, with 1 to LetterBytesMax bytes. It runs on a goroutine of its
+	// own, and must return when ctx ends. nil for none.
+	Answer func(ctx context.Context, from zxid.ServerID, question []byte) []byte
+
 	// Lack is called when a connection could not be opened or accepted. If the reason is that this machine has run out
 	// of file descriptors or memory, it makes room and returns true. nil for none.
 	Lack func(error) bool
@@ -157,6 +161,7 @@ type Transport struct {
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
 	greeting   handshakes
+	questions  questions
 	dialTimes  socket.Timeouts[zxid.ServerID]
 	helloTimes socket.Timeouts[zxid.ServerID]
 	partials   partials

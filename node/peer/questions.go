@@ -1,0 +1,146 @@
+package peer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Questions are for operators' commands, and no part of the protocol. They and their answers travel with the election's messages,
+// each in a frame of its own, so they need no leader. Releases before 0.4.0 drop them.
+const (
+	kindQuestion = 32
+	kindAnswer   = 33
+
+	// LetterBytesMax limits a question or an answer, because heartbeats wait for it.
+	LetterBytesMax = 16 << 10
+	lettersMax     = 16 // queued for one peer
+	answeringMax   = 16
+)
+
+// Why a question has no answer.
+var (
+	ErrNotConnected   = errors.New("not connected")
+	ErrEarlierRelease = errors.New("runs a release before 0.4.0")
+	ErrBusy           = errors.New("too many questions at once")
+)
+
+type questions struct {
+	mu        sync.Mutex
+	open      map[question]chan []byte
+	answering int
+}
+
+type question struct {
+	to     zxid.ServerID
+	number uint64 // random, so that an answer to an earlier run of this server fits no question
+}
+
+// Ask passes up to LetterBytesMax bytes to the Options.Answer of another server, and waits for the result. The question is sent
+// at most once. It may still arrive after ctx has ended.
+func (t *Transport) Ask(ctx context.Context, to zxid.ServerID, text []byte) ([]byte, error) {
+	t.mu.Lock()
+	c, sender := t.hearing[to], t.roster.Load().senders[to]
+	t.mu.Unlock()
+	switch {
+	case len(text) > LetterBytesMax:
+		return nil, ErrTooLong
+	case c == nil || sender == nil:
+		return nil, ErrNotConnected
+	case c.earlier.Load():
+		return nil, ErrEarlierRelease
+	}
+	q, key, answer := &t.questions, question{to, rand.Uint64()}, make(chan []byte, 1)
+	q.mu.Lock()
+	if q.open == nil {
+		q.open = map[question]chan []byte{}
+	}
+	q.open[key] = answer
+	q.mu.Unlock()
+	defer q.take(key)
+	if !sender.post(kindQuestion, key.number, text) {
+		return nil, ErrBusy
+	}
+	select {
+	case text := <-answer:
+		if len(text) == 0 {
+			return nil, ErrBusy
+		}
+		return text, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-t.ctx.Done():
+		return nil, ErrClosed
+	}
+}
+
+func (q *questions) take(key question) chan []byte {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	answer := q.open[key]
+	delete(q.open, key)
+	return answer
+}
+
+// count adds n to the questions that are being answered, unless they would be too many.
+func (q *questions) count(n int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.answering+n > answeringMax {
+		return false
+	}
+	q.answering += n
+	return true
+}
+
+// post queues a question or an answer, unless too many wait.
+func (s *electionSender) post(kind, number uint64, text []byte) bool {
+	e := newEncoder(nil)
+	e.array(3)
+	e.uint(kind)
+	e.uint(number)
+	e.bin(text)
+	select {
+	case s.letters <- appendFrame(nil, e.b):
+		return true
+	default:
+		return false
+	}
+}
+
+// hearLetter handles a frame if it has a question or an answer. It does not keep p.
+func (t *Transport) hearLetter(from zxid.ServerID, p []byte) bool {
+	if len(p) < 2 || p[1] != kindQuestion && p[1] != kindAnswer { // after the header of a short array
+		return false
+	}
+	d := newDecoder(p)
+	d.array(3)
+	kind, number, text := d.uint(math.MaxUint8), d.uint(math.MaxUint64), bytes.Clone(d.bin())
+	sender := t.roster.Load().senders[from]
+	switch {
+	case d.err != nil:
+		return false
+	case kind == kindAnswer:
+		if answer := t.questions.take(question{from, number}); answer != nil {
+			answer <- text
+		}
+	case kind != kindQuestion:
+		return false
+	case sender == nil || t.opt.Answer == nil:
+	case !t.questions.count(1):
+		sender.post(kindAnswer, number, nil)
+	default:
+		t.spawn(func() {
+			defer t.questions.count(-1)
+			if answer := t.opt.Answer(t.ctx, from, text); len(answer) <= LetterBytesMax {
+				sender.post(kindAnswer, number, answer)
+			}
+		})
+	}
+	return true
+}

@@ -71,6 +71,17 @@ func (c *Core) up(id zxid.ServerID) bool {
 // (rule no-quorum-no-veto).
 func (c *Core) connected() bool { return c.quorum(c.up) }
 
+// Connected reports whether this server hears a quorum.
+func (c *Core) Connected() bool { return c.connected() }
+
+// Electing reports whether this server hears a quorum, and no server that has established another leader than this one.
+func (c *Core) Electing() bool {
+	return c.connected() && !slices.ContainsFunc(c.local.Peers, func(id zxid.ServerID) bool {
+		p := c.peers[id]
+		return p.up() && p.last.Established && p.last.Leader != c.opt.Self
+	})
+}
+
 func (c *Core) eligible() bool {
 	return c.local.Eligible && c.voter(c.opt.Self) && c.now >= c.penaltyUntil && (!c.local.Full || !c.RoomElsewhere())
 }

@@ -17,6 +17,9 @@ func Frame(dst, txn []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(txn))), txn...)
 }
 
+// FramedBytes returns how many bytes Frame appends for txn.
+func FramedBytes(txn []byte) int { return 4 + len(txn) }
+
 // CutFramed splits off the first transaction of b. ok is false if b holds no complete one.
 func CutFramed(b []byte) (txn, rest []byte, ok bool) {
 	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) > uint64(len(b)-4) {

@@ -131,7 +131,7 @@ func (c *Core) maybeUpToDate(l *link) {
 		return
 	}
 	l.stage = upToDate
-	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed})
+	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})
 	c.rebind(l)
 }
 

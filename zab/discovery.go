@@ -143,6 +143,11 @@ func (c *Core) evaluate() {
 			best = l
 		}
 	}
+	if best != nil && c.lead.renewing && !c.opt.RenewalAdopts {
+		// Writes that wait here may have been sent to the other leader, too (rule renewal-adopts-nothing).
+		c.becomeLooking("another server has led in the meantime")
+		return
+	}
 	if best != nil {
 		c.pullFrom(best)
 		return

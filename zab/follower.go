@@ -12,24 +12,25 @@ import (
 
 // followership is the state of a follower.
 type followership struct {
-	link         *link
-	lastContact  clock.Millis
-	alive        clock.Millis // the leader's last heartbeat that counted
-	progressAt   clock.Millis // when synchronization last advanced
-	patience     clock.Millis // the leader counts as lost after this long without a message
-	redialAt     clock.Millis // 0: nothing to dial
-	vote         bool         // whether answerEpoch gives this server's vote
-	offer        uint64       // Seq of the newest new_epoch
-	acknowledged zxid.Zxid    // on this link
-	aligned      bool         // this log is a prefix of the leader's
-	upToDate     bool
-	serveFrom    zxid.Zxid
-	serving      bool
-	leaderCommit zxid.Zxid    // as of its last ping
-	lag          lag          // of the delivered records behind leaderCommit
-	lagging      bool         // it serves no clients until it has caught up
-	connected    bool         // a link to this leader has been up
-	askAgain     clock.Millis // until then, the leader may not know yet that it leads
+	link          *link
+	lastContact   clock.Millis
+	alive         clock.Millis // the leader's last heartbeat that counted
+	progressAt    clock.Millis // when synchronization last advanced
+	patience      clock.Millis // the leader counts as lost after this long without a message
+	redialAt      clock.Millis // 0: nothing to dial
+	vote          bool         // whether answerEpoch gives this server's vote
+	offer         uint64       // Seq of the newest new_epoch
+	acknowledged  zxid.Zxid    // on this link
+	aligned       bool         // this log is a prefix of the leader's
+	upToDate      bool
+	serveFrom     zxid.Zxid
+	adoptsNothing bool // the leader has said so
+	serving       bool
+	leaderCommit  zxid.Zxid    // as of its last ping
+	lag           lag          // of the delivered records behind leaderCommit
+	lagging       bool         // it serves no clients until it has caught up
+	connected     bool         // a link to this leader has been up
+	askAgain      clock.Millis // until then, the leader may not know yet that it leads
 }
 
 // linkToLeader introduces this server on a link that it dialled.
@@ -112,6 +113,7 @@ func (c *Core) stepFollower(l *link, m *Message) {
 			return
 		}
 		c.follow.upToDate, c.follow.serveFrom = true, m.Zxid
+		c.follow.adoptsNothing = m.AdoptsNothing
 		c.enter(Broadcast)
 		c.learnCommit(l, m.Zxid)
 		c.checkServing()

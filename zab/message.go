@@ -22,7 +22,7 @@ const (
 	Proposal     Kind = 8  // both: Prev, Runs, Commit
 	Acknowledge  Kind = 9  // both: Zxid, cumulative
 	Commit       Kind = 10 // L: Zxid, cumulative
-	UpToDate     Kind = 11 // L: Zxid, the record to apply before serving clients
+	UpToDate     Kind = 11 // L: Zxid, the record to apply before serving clients; AdoptsNothing
 	Ping         Kind = 12 // L: Seq, Time, Commit
 	Pong         Kind = 13 // F: Seq, Time, Zxid (durable); without Seq and Time it answers Arriving
 	ReadRequest  Kind = 14 // F: Seq
@@ -38,21 +38,23 @@ const (
 
 // Message is one message on a replication link. Fields not listed for its kind are zero.
 type Message struct {
-	Kind       Kind
-	Epoch      zxid.Epoch
-	Zxid       zxid.Zxid
-	Prev       zxid.Zxid
-	Commit     zxid.Zxid
-	Base       zxid.Zxid
-	Accepted   zxid.Epoch
-	Vote       bool
-	Blank      bool
-	Seq        uint64
-	Time       clock.Millis
-	Table      uint64
-	ConfigZxid zxid.Zxid
-	Config     []byte
-	Spans      []record.Span
+	Kind     Kind
+	Epoch    zxid.Epoch
+	Zxid     zxid.Zxid
+	Prev     zxid.Zxid
+	Commit   zxid.Zxid
+	Base     zxid.Zxid
+	Accepted zxid.Epoch
+	Vote     bool
+	Blank    bool
+	// AdoptsNothing says that the leader obeys rule renewal-adopts-nothing.
+	AdoptsNothing bool
+	Seq           uint64
+	Time          clock.Millis
+	Table         uint64
+	ConfigZxid    zxid.Zxid
+	Config        []byte
+	Spans         []record.Span
 	// Runs are encoded records, each run a concatenation. The bytes are shared
 	// with the log and other followers and never change.
 	Runs [][]byte

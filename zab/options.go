@@ -59,6 +59,8 @@ type Options struct {
 	// CounterLimit is the counter at which the leader renews its epoch
 	// (rule counter-never-wraps).
 	CounterLimit uint32
+	// RenewalAdopts makes a leader ignore rule renewal-adopts-nothing, as releases up to 0.3.0 do. It is for the simulator.
+	RenewalAdopts bool
 }
 
 // Defaults for Options.

@@ -123,6 +123,15 @@ func (c *Core) establishPatience() clock.Millis {
 	return grown(c.opt.Timing.Establish, 2*roundTripsExtra*c.farthest(), c.opt.Timing.InitLimit)
 }
 
+// JoinTime returns how long this server may need to serve under a leader that others already have. It must notice that it has
+// none, connect, and put a promise and the missing records on its disk.
+func (c *Core) JoinTime() clock.Millis {
+	return grown(c.opt.Timing.Follow, 2*roundTripsExtra*c.farthest()+4*c.disk.usual, c.opt.Timing.InitLimit)
+}
+
+// SyncLimit returns Timing.SyncLimit.
+func (c *Core) SyncLimit() clock.Millis { return c.opt.Timing.SyncLimit }
+
 // progress extends the deadline for establishing the leader (rule progress-buys-time), by more after each attempt that ran out
 // of time (rule retries-wait-longer).
 func (c *Core) progress() {

@@ -65,6 +65,7 @@ type Conn struct {
 	// Other goroutines read these without mu:
 	session        atomic.Uint64
 	deadline       atomic.Int64 // when to close the connection; 0 for never
+	waitsUntil     atomic.Int64 // the client surely waits for its session until then; 0 before it has asked
 	lease          lease
 	heard          atomic.Bool // a frame was received since the last sweep
 	waitsForServer atomic.Bool // requests wait because this server is busy

@@ -11,12 +11,14 @@
 //     sends and however slowly it reads.
 //   - A session has one connection. When a new connection takes the session over, the old one's writes are
 //     finished first.
+//   - During a hold, connections stay open without a leader. They get the answers to accepted requests as the log brings
+//     them, and no other request is accepted.
 //
 // A request is queued until it can be answered. A connection waits if the client must read first, or if this server is
 // busy, and resumes later. It closes after all output is sent, unless it is aborted.
 //
 // The event loop calls Reply, WatchEvent, SessionMoved and SessionClosed with the state write-locked,
-// ReadIndexReached with the state read-locked, and Flush and SetMode without a lock.
+// ReadIndexReached with the state read-locked, and Flush, Hold and SetMode without a lock.
 //
 // Locks are taken in this order: the state, Conn.mu, the watches. The directory, the admission, the local
 // sessions, the token bucket and the sender's queue have their own locks; code that holds one of these takes

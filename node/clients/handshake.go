@@ -55,6 +55,7 @@ func (c *Conn) connect() worker.State {
 		copy(c.hello.password[:], req.Password)
 	}
 	c.deadline.Store(0)
+	c.waitsUntil.Store(int64(c.s.host.Now() + min(leaderSoon, time.Duration(c.hello.timeoutMs)*time.Millisecond/4)))
 	c.phase = attaching
 	return worker.Again
 }

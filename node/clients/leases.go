@@ -31,10 +31,17 @@ func (l *lease) reported(now time.Duration) {
 	}
 }
 
+// age returns how much of the lease is used up; 0 without a global session.
+func (l *lease) age(now time.Duration) time.Duration {
+	if from := l.from.Load(); from != 0 {
+		return now - time.Duration(from)
+	}
+	return 0
+}
+
 // ending reports whether less than a fifth of the lease is left.
 func (l *lease) ending(now time.Duration) bool {
-	from := l.from.Load()
-	return from != 0 && int64(now)-from >= l.timeout.Load()*4/5
+	return int64(l.age(now)) > l.timeout.Load()*4/5
 }
 
 // reports are those that the leader has not confirmed yet. Only the event loop uses them.
@@ -86,11 +93,23 @@ func (s *Service) renewLease(c *Conn) bool {
 	return true
 }
 
+// forgetReports gives up the reports that are not confirmed, and has their sessions reported again. They may be lost with the link,
+// so the grant of a later round must not confirm them.
+func (s *Service) forgetReports() {
+	for _, c := range s.directory.all() {
+		if l := &c.lease; s.renewLease(c) && l.first != 0 {
+			l.first, l.latest = 0, 0
+			c.heard.Store(true)
+		}
+	}
+	s.reports.pending = nil
+}
+
 // EndLeases disconnects the clients whose leases are ending. It does nothing while the leader confirms reports within patience:
 // then only silent clients can lose their sessions, and this server learns of it at once.
 func (s *Service) EndLeases(patience time.Duration) {
 	now := s.host.Now()
-	if len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience {
+	if !s.holding.Load() && (len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience) {
 		return
 	}
 	for _, c := range s.directory.all() {

@@ -63,8 +63,8 @@ func (s *localSession) release() {
 	s.waiting = nil
 }
 
-// localSessions is the table of sessions known only to this server. All of them end when the server loses its
-// leader, because the results of their writes in flight are then unknown.
+// localSessions is the table of sessions known only to this server. All of them end when the server disconnects
+// its clients, because the results of their writes in flight are then unknown.
 type localSessions struct {
 	mu      sync.Mutex
 	byID    map[uint64]*localSession
@@ -172,6 +172,13 @@ func (l *localSessions) wrote(id uint64, n int) {
 		if s.writes += n; s.writes == 0 {
 			s.release()
 		}
+	}
+}
+
+// finished notes that a transaction was applied, or never will be.
+func (l *localSessions) finished(txn *tree.Transaction) {
+	if txn.Settings&tree.SettingLocalSession != 0 && txn.Op != tree.OpReconfig {
+		l.wrote(txn.Session, -1)
 	}
 }
 

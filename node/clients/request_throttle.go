@@ -21,11 +21,14 @@ type Throttle struct {
 	LargeBytesMax  int
 }
 
-// waitedTooLong reports whether a request must be refused because it has waited longer than RefuseWait. mu is
-// held.
+// waitedTooLong reports whether a request must be refused because it has waited longer than RefuseWait. A wait for a
+// leader does not count. mu is held.
 func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	limit := c.s.opt.Throttle.RefuseWait
-	if limit <= 0 || op == wire.OpPing || op == wire.OpCloseSession || c.s.host.Now()-c.in.at <= limit {
+	if limit <= 0 || op == wire.OpPing || op == wire.OpCloseSession {
+		return false
+	}
+	if since := max(c.in.at, time.Duration(c.s.releasedAt.Load())); c.s.host.Now()-since <= limit {
 		return false
 	}
 	c.s.Counters.Throttled.Add(1)

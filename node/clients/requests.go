@@ -83,6 +83,11 @@ func (c *Conn) prepare(payload []byte) (may, reads bool) {
 	if c.stage >= draining {
 		return true, false // let it end
 	}
+	if c.s.holding.Load() {
+		c.waitsForServer.Store(true)
+		c.wait()
+		return false, false
+	}
 	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)

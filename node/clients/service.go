@@ -74,6 +74,7 @@ type Counters struct {
 	ReplyRefused  atomic.Uint64 // replies that were too long for the client
 	SlowClosed    atomic.Uint64 // connections closed because the client did not read
 	Unconfirmed   atomic.Uint64 // connections closed because their lease ended
+	HoldClosed    atomic.Uint64 // connections that were kept without a leader, and then closed
 	ThrottleWaits atomic.Uint64 // request_throttle_wait_count
 	Throttled     atomic.Uint64 // throttled_ops
 	LargeRejected atomic.Uint64 // large_requests_rejected
@@ -114,6 +115,8 @@ type Service struct {
 
 	refuseUntil atomic.Int64 // new connections are refused until then
 	leaderUntil atomic.Int64 // a new leader is expected until then
+	holding     atomic.Bool  // clients wait for a leader
+	releasedAt  atomic.Int64 // when they last went on
 
 	indexLock sync.Mutex
 	indexed   []*Conn // connections with waiting syncs
@@ -273,9 +276,7 @@ func (s *Service) countEvent() {
 
 // Reply implements replica.Sink.
 func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
-	if txn.Settings&tree.SettingLocalSession != 0 && txn.Op != tree.OpReconfig {
-		s.locals.wrote(txn.Session, -1)
-	}
+	s.locals.finished(txn)
 	c := s.directory.find(tree.RequestConnection(req))
 	if c == nil {
 		return
@@ -373,23 +374,20 @@ func (s *Service) Flush(busy bool) {
 // reconnect and learn what they may do now. If gracefully is set, they first get their pending replies, such
 // as the one that removes this server from the cluster.
 func (s *Service) SetMode(mode state.Mode, gracefully bool) {
-	if was := s.state.Mode(); was == mode {
+	switch was, held := s.state.Mode(), s.holding.Load(); {
+	case held && mode == state.ReadWrite:
+		s.release()
 		return
-	} else if was != state.Closed {
+	case held:
+		s.Counters.HoldClosed.Add(s.disconnectAll(gracefully))
+		s.holding.Store(false)
+	case was == mode:
+		return
+	case was != state.Closed:
 		if mode == state.Closed && !gracefully {
 			s.leaderUntil.Store(int64(s.host.Now() + leaderSoon))
 		}
-		s.state.SetMode(state.Closed)
-		s.locals.begin(state.Closed)
-		for _, c := range s.directory.all() {
-			switch {
-			case c.isForwarded.Load(): // it ends with the other cluster
-			case gracefully:
-				c.closeGracefully()
-			case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
-				c.abort()
-			}
-		}
+		s.disconnectAll(gracefully)
 	}
 	s.locals.begin(mode)
 	s.state.SetMode(mode)
@@ -399,6 +397,27 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 			c.socket.Recall() // a server of the other cluster may accept clients, but never answer
 		}
 	}
+}
+
+// disconnectAll ends the connections and local sessions of the current mode. It returns how many clients had a session.
+func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
+	s.state.SetMode(state.Closed)
+	s.locals.begin(state.Closed)
+	for _, c := range s.directory.all() {
+		c.mu.Lock()
+		if c.connected && c.stage < draining {
+			sessions++
+		}
+		switch {
+		case c.isForwarded.Load(): // it ends with the other cluster
+		case gracefully:
+			c.closeWhenSent()
+		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
+			c.cut()
+		}
+		c.mu.Unlock()
+	}
+	return sessions
 }
 
 // Close closes all connections and accepts no new ones.
@@ -414,7 +433,7 @@ func (s *Service) Close() {
 // Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
 // since the last call. every is the period of the calls.
 func (s *Service) Sweep(every time.Duration) (heard []uint64) {
-	now, wait, leases := s.host.Now(), s.expectsLeader(), false
+	now, wait, held, leases := s.host.Now(), s.expectsLeader(), s.holding.Load(), false
 	for _, c := range s.directory.all() {
 		if !wait {
 			c.connectAgain()
@@ -430,11 +449,15 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 		id := c.session.Load()
 		leases = s.renewLease(c) || leases
 		if active := c.heard.Swap(false) || c.waitsForServer.Load(); active && id != 0 && !s.locals.touch(id, now) {
+			if held {
+				c.heard.Store(true) // for the first report after the hold
+				continue
+			}
 			heard = append(heard, id)
 			c.lease.reported(now)
 		}
 	}
-	if leases {
+	if leases && !held {
 		s.reports.add(s.loop.ReadIndex(), now)
 	}
 	for _, c := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {

@@ -16,7 +16,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
@@ -27,6 +26,7 @@ import (
 type Clients interface {
 	// Reply, WatchEvent, SessionMoved and SessionClosed are called with the state locked.
 	replica.Sink
+	replica.Waiters
 	// ReadIndexReached answers every sync up to this round. The state is read-locked.
 	ReadIndexReached(round uint64)
 	// Flush sends the pending replies. busy reports that another batch is waiting.
@@ -34,6 +34,11 @@ type Clients interface {
 	// SetMode changes which clients are served. If gracefully is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
+	// Hold makes the clients wait for a leader, until SetMode.
+	Hold()
+	// LimitHold disconnects the waiting clients that should try another server. Others may have served for as long as stranded.
+	// alone reports that this server hears no quorum.
+	LimitHold(stranded time.Duration, alone bool)
 	// Relieve closes some connections because the machine has run out of file descriptors or memory. It returns
 	// how many.
 	Relieve() int
@@ -135,6 +140,8 @@ type Counters struct {
 	ObserverSync            latency.Meter // the same, as an observer
 	Looking                 latency.Meter // how long each search for a leader took, until clients were served
 	LookingToLead           latency.Meter // the same, for searches after which this server led
+	Holds                   latency.Meter // how long clients were kept without a leader
+	Resent                  atomic.Uint64 // transactions that were sent late or again
 	LeadsSince              atomic.Int64  // when it became leader, by the server's clock; 0 if it is not leader
 }
 
@@ -157,6 +164,7 @@ type Engine struct {
 	healing   healing
 	members   membership
 	health    health
+	hold      hold
 
 	lastTick      time.Duration
 	lastSweep     time.Duration
@@ -206,6 +214,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 // on the caller's goroutine if possible.
 func (e *Engine) Start(clients Clients, wake func(now bool)) {
 	e.clients, e.wake = clients, wake
+	e.replica.SetWaiters(clients)
 	e.log.wake = e.host.Start("log writer", &e.log)
 }
 
@@ -239,8 +248,8 @@ func (e *Engine) Step() worker.Next {
 	if e.replica.Core().Redials() != 0 {
 		e.replica.CheckConnections(e.peers.Hears)
 	}
-	tree.EachFramed(e.round.submits, e.replica.Submit)
-	if e.round.reads {
+	e.replica.SubmitAwaited(e.round.submits)
+	if e.round.reads && !e.hold.active { // release asks again
 		e.replica.ReadIndex(e.round.read)
 	}
 	more := e.carryOut()
@@ -273,18 +282,26 @@ func (e *Engine) tick() {
 	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
 		e.lastLeases = e.lastTick
 		e.clients.EndLeases(e.sweepEvery / 4)
+		if e.hold.active {
+			e.limitHold()
+		}
 	}
 	if e.lastTick-e.lastSweep >= e.sweepEvery {
 		e.lastSweep = e.lastTick
-		if heard := e.clients.Sweep(e.sweepEvery); len(heard) > 0 {
-			e.replica.Touch(heard)
-		}
+		e.sweep()
 		e.noteMissing()
 		e.noteTable()
 		e.heal()
 	}
 	if len(e.sending.waiting) > 0 {
 		e.serveRecipients(0)
+	}
+}
+
+// sweep reports the active sessions to the leader.
+func (e *Engine) sweep() {
+	if heard := e.clients.Sweep(e.sweepEvery); len(heard) > 0 {
+		e.replica.Touch(heard)
 	}
 }
 
@@ -313,6 +330,9 @@ func (e *Engine) carryOut() (more bool) {
 			o.Ready(&rd)
 		}
 		e.noteDecisions(&rd)
+		if rd.Resent > 0 {
+			e.Counters.Resent.Add(uint64(rd.Resent))
+		}
 		e.noteProgress(rd.Persist)
 		e.log.enqueue(rd.Persist)
 		e.sendAll(&rd)

@@ -8,7 +8,7 @@ import (
 
 // noteMode starts and stops serving clients as the replica's state requires.
 func (e *Engine) noteMode() {
-	if mode := e.wantedMode(); mode != e.state.Mode() {
+	if mode := e.wantedMode(); !e.holds(mode) && mode != e.state.Mode() {
 		if mode == state.ReadOnly {
 			e.opt.Log.Warn().Stringer("zxid", e.state.Applied()).Msg("no leader for a while: serving read-only clients")
 		}

@@ -134,7 +134,8 @@ type direction struct {
 // overtakes reports whether a message only shows that its sender is alive. Such messages do not wait behind
 // others, because a slow phase is not a lost connection.
 func overtakes(m *zab.Message) bool {
-	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch
+	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch ||
+		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // they confirm a SessionTouch
 }
 
 // through passes messages on, or keeps them if they must wait.

@@ -37,6 +37,8 @@ const (
 	fieldTable
 	fieldConfigZxid
 	fieldSpans
+	// Earlier releases do not send the fields from here on.
+	fieldAdoptsNothing
 )
 
 // content says what the second element of a message holds.
@@ -68,7 +70,7 @@ var layouts = [zab.PassThrough]layout{
 	zab.Proposal:        {true, runs, []field{fieldPrev, fieldCommit}},
 	zab.Acknowledge:     {true, nothing, nil},
 	zab.Commit:          {true, nothing, nil},
-	zab.UpToDate:        {true, nothing, nil},
+	zab.UpToDate:        {true, nothing, []field{fieldAdoptsNothing}},
 	zab.Ping:            {true, nothing, []field{fieldSeq, fieldTime, fieldCommit}},
 	zab.Pong:            {true, nothing, []field{fieldSeq, fieldTime}},
 	zab.ReadRequest:     {true, nothing, []field{fieldSeq}},
@@ -161,6 +163,8 @@ func (e *encoder) field(f field, m *zab.Message) {
 		e.flag(m.Vote)
 	case fieldBlank:
 		e.flag(m.Blank)
+	case fieldAdoptsNothing:
+		e.flag(m.AdoptsNothing)
 	case fieldSeq:
 		e.uint(m.Seq)
 	case fieldTime:
@@ -222,6 +226,9 @@ func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elemen
 // message decodes the rest of a message with n elements, after its type.
 func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 	l := layoutOf(m.Kind)
+	for last := len(l.fields) - 1; last >= 0 && l.fields[last] >= fieldAdoptsNothing && n <= headElements+last; last-- {
+		l.fields = l.fields[:last]
+	}
 	if want := headElements + len(l.fields); d.err == nil && n < want {
 		d.fail("%v of %d elements, want %d", m.Kind, n, want)
 	}
@@ -267,6 +274,8 @@ func (d *decoder) field(f field, m *zab.Message) {
 		m.Vote = d.uint(1) == 1
 	case fieldBlank:
 		m.Blank = d.uint(1) == 1
+	case fieldAdoptsNothing:
+		m.AdoptsNothing = d.uint(1) == 1
 	case fieldSeq:
 		m.Seq = d.uint(1<<64 - 1)
 	case fieldTime:

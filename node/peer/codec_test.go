@@ -71,6 +71,8 @@ func drawMessage(t *rapid.T) zab.Message {
 			m.Vote = rapid.Bool().Draw(t, "vote")
 		case fieldBlank:
 			m.Blank = rapid.Bool().Draw(t, "blank")
+		case fieldAdoptsNothing:
+			m.AdoptsNothing = rapid.Bool().Draw(t, "adopts nothing")
 		case fieldSeq:
 			m.Seq = rapid.Uint64().Draw(t, "seq")
 		case fieldTime:
@@ -148,6 +150,7 @@ func TestWireFormat(t *testing.T) {
 			"98" + "08" + run + "03" + "09" + "02" + "04" + "cf0000000300000008" + "05"},
 		{"acknowledge", zab.Message{Kind: zab.Acknowledge, Epoch: 4, Zxid: zxid.New(3, 9)}, "96" + "09" + "c0" + "03" + "09" + "02" + "04"},
 		{"commit", zab.Message{Kind: zab.Commit, Epoch: 4, Zxid: zxid.New(4, 1)}, "96" + "0a" + "c0" + "04" + "01" + "02" + "04"},
+		{"up to date", zab.Message{Kind: zab.UpToDate, Epoch: 4, AdoptsNothing: true}, "97" + "0b" + "c0" + "00" + "00" + "02" + "04" + "01"},
 		{"request", zab.Message{Kind: zab.PassThrough, Epoch: 4, Payload: []byte("ab")}, "97" + "40" + "c4026162" + "04" + "00" + "02" + "04" + "00"},
 	}
 	for _, test := range tests {
@@ -159,6 +162,14 @@ func TestWireFormat(t *testing.T) {
 		Live: true, Heard: []zxid.ServerID{1, 2}}
 	if got, want := hex.EncodeToString(appendElection(nil, &m)), "9a"+"06"+"03"+"05"+"06"+"07"+"02"+"03"+"04"+"02"+"920102"; got != want {
 		t.Errorf("coordinator: got %s, want %s", got, want)
+	}
+}
+
+// Releases up to 0.3.0 end up_to_date after the leader's epoch.
+func TestUpToDateOfAnEarlierRelease(t *testing.T) {
+	got := decodeAll(t, []byte{0x96, 0x0b, 0xc0, 4, 1, 2, 4}, 2)
+	if want := []zab.Message{{Kind: zab.UpToDate, Epoch: 4, Zxid: zxid.New(4, 1)}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

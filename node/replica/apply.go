@@ -26,6 +26,7 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 		}
 		// Reply first, because the end of the session may close the client's connection.
 		if txn.Origin == r.opt.Zab.Self {
+			r.applied(txn)
 			sink.Reply(txn.Request, rec.Zxid, txn, res)
 		}
 		r.updateSessions(txn, res, sink)

@@ -2,7 +2,7 @@
 // session expiry. Package node runs it on real disks and sockets, the simulator on simulated ones.
 //
 // A caller owns one Replica and calls one method at a time: Tick with the two clocks, Message with records and
-// votes from other servers, and Submit, ReadIndex and Touch for local clients. What needs no decision of the
+// votes from other servers, and SubmitAwaited, ReadIndex and Touch for local clients. What needs no decision of the
 // replica goes straight to one of its cores: Core takes the ends of links and reports of the disk, Election the
 // messages of the election. After any number of inputs the caller calls Ready and carries out the result. If
 // Ready.Apply is set, it calls Apply with the tree locked against readers.

@@ -42,8 +42,8 @@ func (o *ordering) mayOrder(c *zab.Core) bool {
 		(done || c.Last()-c.Committed() <= loneInFlight || len(o.waiting) >= waitingBytesMax)
 }
 
-// propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped
-// together with the link or client connection it came on, so its client sees a lost connection.
+// propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
+// and its origin notices a break.
 func (r *Replica) propose(txn []byte) {
 	if len(txn) > record.BodyMax {
 		txn = failing(txn)
@@ -61,8 +61,7 @@ func (r *Replica) propose(txn []byte) {
 	case r.core.CanPropose() || r.core.Serving():
 		o.waiting = tree.Frame(o.waiting, txn)
 	default:
-		// The server is no longer leader, and has closed every link and client that could expect an answer. A
-		// leader that only renews its epoch still serves.
+		// The server is no longer leader, and has closed every link. A leader that only renews its epoch still serves.
 	}
 }
 

@@ -60,6 +60,8 @@ type Ready struct {
 	// ReadIndex is the newest round whose reads may be answered now, together with all earlier rounds; 0 if
 	// there is no new one.
 	ReadIndex uint64
+	// Resent is the number of clients' transactions that were sent late or again, after a break.
+	Resent int
 	// Apply asks for a call of Replica.Apply.
 	Apply bool
 	// Advice holds the election's decisions, for logging.
@@ -108,6 +110,8 @@ type Replica struct {
 	noRoom  bool // the disk has no room for another segment of the log
 	copied  bool // the tree was a copy of another cluster's at the last Apply
 	absence absence
+	outbox  outbox
+	waiters Waiters
 
 	preferred map[zxid.ServerID]*preferred
 }
@@ -115,7 +119,7 @@ type Replica struct {
 // New returns a Replica that continues from the recovered rec and state.
 func New(o Options, rec zab.Recovered, state *State) *Replica {
 	o.Zab.Random = o.Random
-	r := &Replica{opt: o, state: state, preferred: make(map[zxid.ServerID]*preferred),
+	r := &Replica{opt: o, state: state, outbox: outbox{broken: true}, preferred: make(map[zxid.ServerID]*preferred),
 		core:     zab.New(o.Zab, rec),
 		election: election.New(election.Options{Self: o.Zab.Self, Timing: o.ElectionTiming, Priority: o.Priority, Random: o.Random})}
 	r.stale = true
@@ -247,7 +251,7 @@ func (r *Replica) Message(id zab.LinkID, m *zab.Message) {
 	}
 }
 
-// Submit orders a local client's transaction or forwards it to the leader.
+// Submit orders a transaction or forwards it to the leader. It may be lost with the leader, or with the link to it.
 func (r *Replica) Submit(txn []byte) {
 	if r.core.Role() == zab.Leading {
 		r.propose(txn)
@@ -347,9 +351,11 @@ func (r *Replica) expire() {
 
 // Ready returns the outputs since the last call.
 func (r *Replica) Ready() Ready {
+	r.resume()
 	r.sendForward()
 	r.orderWaiting()
 	r.exchange()
+	r.noteBreak()
 	r.noteBatch()
 	out := r.out
 	r.out = Ready{}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math/rand/v2"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -14,16 +15,17 @@ import (
 // checker knows everything that happened in the cluster and checks the protocol's
 // invariants. Its messages end with the name of a rule in docs/rules.md.
 type checker struct {
-	w        *World
-	leaders  map[zxid.Epoch]zxid.ServerID
-	promises map[promise]zxid.ServerID
-	chains   map[zxid.Zxid]uint64 // the chain hash of every record that was ever in a log
-	digests  map[zxid.Zxid]uint64 // the digest of every state at the end of a batch
-	requests map[request]zxid.Zxid
-	archive  map[zab.Incarnation]entries // the logs of lost data directories
-	decided  map[zxid.Epoch]entry        // the last record that the leader of the epoch was first to commit
-	applies  map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
-	expiries map[zxid.Zxid]uint64        // the records in which a leader expires a session
+	w         *World
+	leaders   map[zxid.Epoch]zxid.ServerID
+	promises  map[promise]zxid.ServerID
+	chains    map[zxid.Zxid]uint64        // the chain hash of every record that was ever in a log
+	digests   map[zxid.Zxid]uint64        // the digest of every state at the end of a batch
+	proposals map[zxid.Zxid]request       // the records with requests of clients and operators
+	requests  map[request]zxid.Zxid       // those that are committed
+	archive   map[zab.Incarnation]entries // the logs of lost data directories
+	decided   map[zxid.Epoch]entry        // the last record that the leader of the epoch was first to commit
+	applies   map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
+	expiries  map[zxid.Zxid]uint64        // the records in which a leader expires a session
 
 	committed   entry   // the highest commit point of all servers
 	order       entries // all committed records: the global order
@@ -39,6 +41,11 @@ type checker struct {
 	snapshots   int
 	newestState zxid.Zxid // of any server
 	absences    []absence
+
+	unnoticed      bool // clients must not notice a change of leader
+	snapshotSentAt int64
+	barrierBreaks  int // how many of the next barriers meet another break
+	barrierRandom  *rand.Rand
 }
 
 type promise struct {
@@ -46,16 +53,11 @@ type promise struct {
 	epoch       zxid.Epoch
 }
 
-type request struct {
-	origin zxid.ServerID
-	number uint64
-}
-
 func newChecker(w *World) *checker {
 	return &checker{w: w, leaders: make(map[zxid.Epoch]zxid.ServerID), promises: make(map[promise]zxid.ServerID),
 		chains: make(map[zxid.Zxid]uint64), digests: make(map[zxid.Zxid]uint64), requests: make(map[request]zxid.Zxid),
 		archive: make(map[zab.Incarnation]entries), decided: make(map[zxid.Epoch]entry),
-		applies: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64)}
+		applies: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64), proposals: make(map[zxid.Zxid]request)}
 }
 
 // persists checks the operations that a server passes to its log writer.
@@ -130,14 +132,11 @@ func (k *checker) proposed(s *server, r record.Record) {
 		k.w.fail("server %d logs %s, which cannot be decoded: %v", s.id, r.Zxid, err)
 		return
 	}
-	if txn.Request != 0 {
-		key := request{txn.Origin, txn.Request}
-		if other, ok := k.requests[key]; ok {
-			k.w.fail("request %d of server %d is ordered twice, as %s and as %s (ordered-once)", txn.Request,
-				txn.Origin, other, r.Zxid)
-		}
-		k.requests[key] = r.Zxid
-	} else if txn.Op == tree.OpCloseSession {
+	switch {
+	case txn.IsBarrier():
+	case txn.Request != 0:
+		k.proposals[r.Zxid] = request{txn.Origin, txn.Request}
+	case txn.Op == tree.OpCloseSession:
 		k.expiries[r.Zxid] = txn.Session
 		k.w.expired(s, txn.Session)
 		k.mayExpire(s, txn.Session)
@@ -271,6 +270,7 @@ func (k *checker) commit(s *server, z zxid.Zxid) {
 	for _, next := range s.history.written.through(z) {
 		if next.zxid > k.committed.zxid {
 			k.order = append(k.order, next)
+			k.orderedOnce(next.zxid)
 			k.toldBeforeExpiry(next.zxid)
 		}
 	}
@@ -347,7 +347,7 @@ func (k *checker) lost(s *server) {
 func (k *checker) installed(s *server) {
 	k.snapshots++
 	k.compare(s, s.state.Current())
-	if s.state.Mode() == state.ReadWrite {
+	if s.state.Mode() == state.ReadWrite || s.hasClients() {
 		k.w.fail("server %d still serves clients of the state that a snapshot replaced (clients-see-every-change)", s.id)
 	}
 }

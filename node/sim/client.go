@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -61,7 +62,7 @@ func (c *client) act() {
 	switch {
 	case c.conn == nil:
 		c.connect()
-	case len(c.calls) > 0 && c.w.sched.now-c.calls[0].at > int64(c.w.par.sessionMs)*1000/2:
+	case len(c.calls) > 0 && c.w.sched.now-c.calls[0].at > c.patience():
 		if c.conn.s.reliable() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
 				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].at)/1e6)
@@ -77,7 +78,28 @@ func (c *client) act() {
 			}
 		}
 	}
-	if c.welcomed && c.w.sched.now-c.lastCall > int64(c.timeoutMs)*1000/3 {
+}
+
+// patience returns how many microseconds the client waits for an answer. Every second client has no timer, like kazoo while it
+// sends requests; a timer would hide a server that neither answers nor closes the connection.
+func (c *client) patience() int64 {
+	switch {
+	case c.w.calm || c.w.mode == Lasting || !c.welcomed:
+		return int64(c.w.par.sessionMs) * 1000 / 2
+	case c.n%2 == 1:
+		return math.MaxInt64
+	}
+	return int64(c.timeoutMs) * 1000 * 2 / 3
+}
+
+// ping keeps the session alive.
+func (c *client) ping() {
+	if c.w.failed() || c.stopped {
+		return
+	}
+	timeout := int64(c.timeoutMs) * 1000
+	c.w.sched.after(timeout/10, c.ping)
+	if c.welcomed && c.w.sched.now-c.lastCall > timeout/3 {
 		c.send(&call{xid: wire.XidPing, kind: "ping"}, wire.OpPing, nil)
 	}
 }

@@ -63,6 +63,7 @@ func (w *World) demandAnswers(healthy []*server) {
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
 	w.calm = true
+	w.changeUnnoticed(w.split(15))
 	w.run(5_000_000)
 	w.calm = false
 	for _, id := range w.check.deposed[before:] {

@@ -76,6 +76,8 @@ var faults = []struct {
 	{"call election", func(_ *World, s *server, _ *rand.Rand) {
 		s.operate(func(r *replica.Replica) { r.CallElection() })
 	}},
+	{"break at barriers", (*World).breakBarriers},
+	{"renewal beside a leader", (*World).renewBesideAnother},
 	{editsTables, (*World).editTables},
 	{strangers, (*World).startStrangers},
 }

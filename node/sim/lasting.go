@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/wire"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // What mode Lasting demands of a cluster while its conditions last.
@@ -126,15 +125,3 @@ type idler struct{}
 
 func (idler) begin() {}
 func (idler) next()  {}
-
-// toldBeforeExpiry checks a committed record. If it ends the holder's session, the holder's server must have closed its
-// connection by now (rule leave-before-expiry). A paused server cannot, and a client that has stopped is silent.
-func (k *checker) toldBeforeExpiry(z zxid.Zxid) {
-	c := k.w.holder
-	if c == nil || c.stopped || c.conn == nil || !c.welcomed || k.expiries[z] != uint64(c.session) {
-		return
-	}
-	if s := c.conn.s; !c.conn.closed && !s.paused() && k.w.sched.now-s.resumedAt > 100_000 {
-		k.w.fail("session %x has expired, but its client is still connected to server %d (leave-before-expiry)", c.session, s.id)
-	}
-}

@@ -65,6 +65,7 @@ type parameters struct {
 	edits         bool    // operators edit the node tables
 	priorities    []uint8 // by server; nil for none
 	rewrites      bool    // servers update their tables when the members change
+	oldServers    uint64  // a bit for each server that behaves like an earlier release
 
 	// Clients and their connections:
 	pipeline, burst int // requests in flight, and requests sent at once
@@ -109,6 +110,9 @@ func (w *World) draw(o Options) parameters {
 		p.slowKind = workerKinds[r.IntN(len(workerKinds))]
 	}
 	p.imageNodes = []int{1, 8, 0}[r.IntN(3)]
+	if r.IntN(5) == 0 {
+		p.oldServers = r.Uint64()
+	}
 	if w.mode == Liveness {
 		p.servers = max(p.servers, 3)
 	}

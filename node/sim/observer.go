@@ -23,6 +23,10 @@ func (s *server) Ready(rd *replica.Ready) {
 		s.w.check.event(s, &rd.Events[i])
 	}
 	s.w.check.commits(s)
+	s.w.check.noteBarriers(s, rd.Send)
+	if len(rd.SendSnapshot) > 0 {
+		s.w.check.snapshotSentAt = s.w.sched.now
+	}
 }
 
 func (s *server) Applied(before zxid.Zxid) { s.w.check.applied(s, before) }

@@ -29,6 +29,7 @@ type knowledge struct {
 	lastName string
 	watching watch
 	arming   bool // a read that sets the watch is in flight
+	follows  following
 	lock     lock
 	closing  bool // the client has asked to close its session
 }
@@ -37,6 +38,13 @@ type knowledge struct {
 type watch struct {
 	path  string
 	mzxid int64
+}
+
+// following is a persistent watch on the shared counter, which must report every change.
+type following struct {
+	set     bool
+	known   bool  // the client has read the counter since then
+	version int32 // that it read, plus the events since
 }
 
 // lock is a client's place in the queue for the lock.
@@ -55,6 +63,7 @@ type claim struct {
 
 func (k *knowledge) forgetConnection() {
 	k.ownKnown, k.watching, k.arming, k.closing, k.lock.busy = false, watch{}, false, false, false
+	k.follows = following{}
 }
 
 func (k *knowledge) forgetSession() {
@@ -84,7 +93,28 @@ func (c *client) begin() {
 	if c.made == len(c.paths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 		c.readOwn(false)
+		if c.attempt%2 == 1 {
+			c.follow()
+		}
 	}
+}
+
+// follow sets a persistent watch on the shared counter.
+func (c *client) follow() {
+	body := (&wire.PathModeRequest{Path: []byte("/shared"), Mode: int32(wire.WatchPersistent)}).Append(nil)
+	c.send(&call{kind: "follow", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+		c.expect()(q, h, r)
+		c.follows.set = true
+	}}, wire.OpAddWatch, body)
+}
+
+// seesShared checks that a persistent watch has reported each change of the counter once, before the client sees it.
+func (c *client) seesShared(version int32) {
+	f := &c.follows
+	if f.known && f.version != version {
+		c.w.fail("client %d sees version %d of the counter, but its events say %d (clients-see-every-change)", c.n, version, f.version)
+	}
+	f.known, f.version = f.set, version
 }
 
 // next sends a random request.
@@ -219,6 +249,10 @@ func (c *client) sees(path string, mzxid int64, watched bool) {
 func (c *client) event(r *wire.Reader) {
 	var ev wire.WatcherEvent
 	ev.Decode(r)
+	if c.follows.set && string(ev.Path) == "/shared" {
+		c.follows.version++
+		return
+	}
 	if c.watching.path != string(ev.Path) {
 		c.w.fail("client %d got an event for %s but watches %q", c.n, ev.Path, c.watching.path)
 	}
@@ -235,6 +269,7 @@ func (c *client) increment() {
 		var stat wire.Stat
 		r.Buffer()
 		stat.Decode(r)
+		c.seesShared(stat.Version)
 		c.casTried++
 		c.set("/shared", "x", stat.Version, &call{kind: "increment", answer: c.incremented})
 	}}, wire.OpGetData, getBody("/shared", false))
@@ -345,6 +380,7 @@ func (c *client) syncAndRead() {
 		var stat wire.Stat
 		r.Buffer()
 		stat.Decode(r)
+		c.seesShared(stat.Version)
 		if int(stat.Version) < since {
 			c.w.fail("client %d: a read after sync sees version %d, but %d was acknowledged before (answered-is-done)",
 				c.n, stat.Version, since)

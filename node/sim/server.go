@@ -86,7 +86,7 @@ func (s *server) options() engine.Options {
 				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.par.rewrites,
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
 				HistoryBytes: 20_000, WindowBytes: s.w.par.windowBytes, WindowRecords: windowRecords,
-				CounterLimit: s.w.par.counterLimit}}}
+				CounterLimit: s.w.par.counterLimit, RenewalAdopts: s.old()}}}
 	if p := s.w.par.priorities; p != nil {
 		o.Replica.Priority = p[s.id-1]
 	}
@@ -183,7 +183,9 @@ func (s *server) upToDate() bool { return s.up && s.core().Serving() }
 func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWrite }
 
 // reliable reports whether nothing excuses this server if it does not serve a client.
-func (s *server) reliable() bool { return s.w.calm && !s.broken && s.serving() }
+func (s *server) reliable() bool {
+	return s.w.calm && !s.broken && (s.serving() || s.mustKeepClients())
+}
 
 // snapshotsKept is how many snapshots a server keeps.
 const snapshotsKept = 2

@@ -138,7 +138,11 @@ func (w *World) build() {
 func (w *World) connects(n int, address string) *client {
 	c := &client{w: w, n: n, address: address, timeoutMs: w.par.sessionMs}
 	c.user = c
+	if w.mode != Lasting && !w.par.moves {
+		c.timeoutMs = []int32{minSessionMs, sessionTimeoutMs, sessionTimeoutMs, 18_000}[w.cli.IntN(4)]
+	}
 	w.sched.after(int64(n)*1000, c.act)
+	w.sched.after(int64(n)*1000, c.ping)
 	return c
 }
 

@@ -1,0 +1,93 @@
+package clients
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Hold keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a ping
+// (rule silent-without-a-leader). SetMode ends the hold: with ReadWrite the clients go on, and otherwise they are disconnected.
+func (s *Service) Hold() {
+	s.holding.Store(true)
+	s.leaderUntil.Store(int64(s.host.Now() + leaderSoon))
+	s.state.SetMode(state.Closed)
+	s.forgetReports()
+}
+
+// release lets the clients go on after a hold.
+func (s *Service) release() {
+	s.EndLeases(0)
+	s.releasedAt.Store(int64(s.host.Now()))
+	s.state.SetMode(state.ReadWrite)
+	s.holding.Store(false)
+	for _, c := range s.directory.all() {
+		c.awaitsLeader.Store(false)
+		c.mu.Lock()
+		c.resume()
+		c.mu.Unlock()
+	}
+}
+
+// LimitHold disconnects the held clients that should try another server. stranded is how long this server has had reason to think
+// that others serve; a client spends at most a quarter of its timeout on that. If this server is alone, a majority may be counting
+// the timeout down, so the client gets a third of it to reconnect, as by its own timer.
+func (s *Service) LimitHold(stranded time.Duration, alone bool) {
+	now := s.host.Now()
+	for _, c := range s.directory.all() {
+		c.mu.Lock()
+		timeout := time.Duration(c.timeoutMs) * time.Millisecond
+		switch {
+		case c.stage >= draining:
+		case !c.connected:
+			if c.givenUp(now) {
+				c.cut()
+			}
+		case stranded > timeout/4 || alone && c.lease.age(now) >= timeout*2/3:
+			c.cut()
+			s.Counters.HoldClosed.Add(1)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// givenUp reports whether a client has waited so long for its session that it may have tried another server.
+func (c *Conn) givenUp(now time.Duration) bool {
+	until := c.waitsUntil.Load()
+	return until != 0 && int64(now) > until
+}
+
+// Awaited implements replica.Waiters.
+func (s *Service) Awaited(txn *tree.Transaction) bool {
+	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil && c.awaits(txn) {
+		return true
+	}
+	s.locals.finished(txn)
+	return false
+}
+
+func (c *Conn) awaits(txn *tree.Transaction) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if txn.Op == tree.OpAttachSession && c.givenUp(c.s.host.Now()) {
+		c.cut() // it would take the session away from the client's new connection
+	}
+	return c.stage < draining
+}
+
+// Abandon implements replica.Waiters. A local session ends, because nothing could keep the write from being applied after its
+// client has reconnected.
+func (s *Service) Abandon(txn *tree.Transaction) {
+	if txn.Settings&tree.SettingLocalSession != 0 {
+		s.locals.remove(txn.Session)
+	}
+	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.stage < draining {
+			s.Counters.HoldClosed.Add(1)
+			c.closeWhenSent()
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package replica
+
+import "github.com/zabkeeper/zabkeeper/tree"
+
+// outbox keeps the transactions of this server's clients until they are applied, so that they outlive the leader, or the link to
+// it (rule resend-behind-a-barrier, decision 24).
+//
+// A break is any time in which this server does not serve. After it, a transaction that was sent may be in some log, in the
+// leader's queue, or nowhere. So the server first sends a barrier. What was not applied before the barrier never will be:
+//
+//   - The same leader orders what came on the old link before what comes on the new one.
+//   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
+//   - An earlier leader that learns of a later one drops its queue (rule renewal-adopts-nothing).
+type outbox struct {
+	framed []byte // in order of arrival
+	head   int    // the bytes before it are applied
+	sent   int    // the bytes before it were given to a leader
+
+	broken  bool   // nothing is sent until the fate of those is known
+	barrier uint64 // the request number of the barrier that was sent since the last break; 0 for none
+	// fenced is set if their leader obeys the last rule above. Releases up to 0.3.0 do not.
+	fenced bool
+	// sifting is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not be sent.
+	sifting bool
+}
+
+// outboxKeep is the largest buffer that an empty outbox keeps.
+const outboxKeep = 4 << 20
+
+// Waiters are the clients whose transactions a Replica keeps until they are applied.
+type Waiters interface {
+	// Awaited is asked about a transaction that no leader can commit. If it returns false, the transaction is dropped, and it
+	// must return false for all later ones of that connection.
+	Awaited(txn *tree.Transaction) bool
+	// Abandon closes the connection of a transaction whose fate cannot be known.
+	Abandon(txn *tree.Transaction)
+}
+
+// SetWaiters must be called before SubmitAwaited.
+func (r *Replica) SetWaiters(w Waiters) { r.waiters = w }
+
+// SubmitAwaited is Submit for the framed transactions of connections. Each is applied once and in order, whatever happens to the
+// leader, unless its connection closes. The caller passes all transactions that have arrived since its last call, even if there
+// are none.
+func (r *Replica) SubmitAwaited(framed []byte) {
+	o := &r.outbox
+	r.noteBreak()
+	if o.sifting {
+		o.sifting = false
+		framed = r.sift(framed)
+	}
+	o.add(framed)
+	if !o.broken {
+		r.sendRest()
+	}
+}
+
+// add appends transactions. It reuses the room of applied ones before it enlarges the buffer.
+func (o *outbox) add(framed []byte) {
+	if len(o.framed)+len(framed) > cap(o.framed) && o.head > len(o.framed)/2 {
+		o.framed = o.framed[:copy(o.framed, o.framed[o.head:])]
+		o.head, o.sent = 0, o.sent-o.head
+	}
+	o.framed = append(o.framed, framed...)
+}
+
+func (r *Replica) sendRest() {
+	o := &r.outbox
+	tree.EachFramed(o.framed[o.sent:], r.Submit)
+	o.sent = len(o.framed)
+}
+
+// sift removes in place the transactions that no client awaits.
+func (r *Replica) sift(framed []byte) []byte {
+	kept := framed[:0]
+	var txn tree.Transaction
+	tree.EachFramed(framed, func(encoded []byte) {
+		if tree.DecodeTransaction(encoded, &txn) == nil && r.waiters.Awaited(&txn) {
+			kept = tree.Frame(kept, encoded)
+		} else {
+			r.outbox.sifting = true
+		}
+	})
+	return kept
+}
+
+// noteBreak stops sending while this server does not serve. A barrier that is under way may be lost.
+func (r *Replica) noteBreak() {
+	if !r.core.Serving() {
+		r.outbox.broken, r.outbox.barrier = true, 0
+	}
+}
+
+// resume takes the next step after a break: it sends the barrier, or the transactions that have waited for it.
+func (r *Replica) resume() {
+	o := &r.outbox
+	switch {
+	case !o.broken || !r.core.Serving():
+	case o.head == o.sent:
+		o.framed = o.framed[:o.sent+len(r.sift(o.framed[o.sent:]))]
+		o.broken, o.barrier, o.fenced = false, 0, r.core.LeaderAdoptsNothing()
+		tree.EachFramed(o.framed[o.sent:], func([]byte) { r.out.Resent++ })
+		r.sendRest()
+	case o.barrier == 0:
+		barrier := tree.Barrier(r.opt.Zab.Self, r.opt.Random.Uint64()) // barriers of earlier runs may still be applied
+		o.barrier = barrier.Request
+		r.Submit(tree.AppendTransaction(nil, &barrier))
+	}
+}
+
+// applied notes that a transaction of this server was applied.
+func (r *Replica) applied(txn *tree.Transaction) {
+	o := &r.outbox
+	if txn.IsBarrier() {
+		if txn.Request == o.barrier {
+			r.passBarrier()
+		}
+		return
+	}
+	// It is the first one, unless a snapshot contained that, or a leader of an earlier release lost it.
+	for first, rest, ok := tree.CutFramed(o.framed[o.head:o.sent]); ok; first, rest, ok = tree.CutFramed(rest) {
+		if tree.TransactionRequest(first) == txn.Request {
+			end := o.sent - len(rest)
+			r.abandon(end - tree.FramedBytes(first))
+			o.head = end
+			break
+		}
+	}
+	if o.head == len(o.framed) {
+		o.framed, o.head, o.sent = o.framed[:0], 0, 0
+		if cap(o.framed) > outboxKeep {
+			o.framed = nil
+		}
+	}
+}
+
+// passBarrier decides about the transactions that were sent, but not applied before the barrier.
+func (r *Replica) passBarrier() {
+	o := &r.outbox
+	if !o.fenced {
+		r.abandon(o.sent)
+	}
+	o.sent = o.head
+}
+
+// abandon gives up the transactions before end.
+func (r *Replica) abandon(end int) {
+	o := &r.outbox
+	if o.head == end {
+		return
+	}
+	var txn tree.Transaction
+	tree.EachFramed(o.framed[o.head:end], func(encoded []byte) {
+		if tree.DecodeTransaction(encoded, &txn) == nil {
+			r.waiters.Abandon(&txn)
+		}
+	})
+	o.head, o.sifting = end, true
+}

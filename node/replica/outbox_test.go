@@ -1,0 +1,204 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// origin is a follower with clients. The test plays its leader, server 2. Each connection has ten request numbers.
+type origin struct {
+	solo
+	t         *testing.T
+	link      zab.LinkID
+	last      record.Record
+	sent      [][]byte // to the leader, since the last expect
+	closed    []uint64 // connections
+	abandoned []uint64 // requests
+}
+
+func newOrigin(t *testing.T, adoptsNothing bool) *origin {
+	o := &origin{t: t, solo: solo{Replica: blank(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true})}}
+	o.SetWaiters(o)
+	o.Tick(1000, 1000)
+	o.core.Follow(2)
+	o.reconnect(adoptsNothing)
+	return o
+}
+
+func (o *origin) Awaited(txn *tree.Transaction) bool {
+	return !slices.Contains(o.closed, txn.Request/10)
+}
+
+func (o *origin) Abandon(txn *tree.Transaction) {
+	o.closed, o.abandoned = append(o.closed, txn.Request/10), append(o.abandoned, txn.Request)
+}
+
+// step is a step of the event loop in which these writes arrive.
+func (o *origin) step(requests ...uint64) {
+	var framed []byte
+	for _, n := range requests {
+		framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpDelete, Origin: 1, Request: n})
+	}
+	o.SubmitAwaited(framed)
+	for more := true; more; {
+		rd := o.Ready()
+		for i := range rd.Send {
+			if m := &rd.Send[i].M; m.Kind == TransactionRequest {
+				tree.EachFramed(m.Payload, func(txn []byte) { o.sent = append(o.sent, txn) })
+			}
+		}
+		for i := range rd.Persist {
+			o.core.Persisted(rd.Persist[i].Seq)
+		}
+		if rd.Apply {
+			o.Apply(o)
+		}
+		more = rd.Apply || len(rd.Persist) > 0
+	}
+}
+
+// reconnect replaces the link, and brings the follower up to date.
+func (o *origin) reconnect(adoptsNothing bool) {
+	o.core.LinkDown(o.link)
+	o.step()
+	o.link++
+	o.core.LinkUp(o.link, 2, zab.Incarnation{2})
+	o.Message(o.link, &zab.Message{Kind: zab.NewEpoch, Epoch: 1})
+	if o.step(); o.last.Zxid == 0 {
+		o.propose(zxid.New(1, 0), record.Epoch, nil)
+	}
+	o.Message(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: o.last.Zxid})
+	o.Message(o.link, &zab.Message{Kind: zab.UpToDate, Epoch: 1, Zxid: o.last.Zxid, AdoptsNothing: adoptsNothing})
+	if o.step(); !o.core.Serving() {
+		o.t.Fatal("the follower does not serve")
+	}
+}
+
+func (o *origin) propose(z zxid.Zxid, kind record.Kind, body []byte) {
+	prev := o.last.Zxid
+	o.last = record.View(record.Append(nil, o.last.Chain, z, kind, body))
+	o.Message(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: prev, Commit: z, Runs: [][]byte{o.last.Raw}})
+}
+
+func (o *origin) commit(txns ...[]byte) {
+	for _, txn := range txns {
+		o.propose(o.last.Zxid+1, record.Transaction, txn)
+	}
+	o.step()
+}
+
+const aBarrier = 0
+
+// expect checks what the leader has got since the last call, and returns it.
+func (o *origin) expect(want ...uint64) [][]byte {
+	o.t.Helper()
+	var got []uint64
+	for _, encoded := range o.sent {
+		var txn tree.Transaction
+		if tree.DecodeTransaction(encoded, &txn) == nil && txn.IsBarrier() {
+			txn.Request = aBarrier
+		}
+		got = append(got, txn.Request)
+	}
+	if !slices.Equal(got, want) {
+		o.t.Fatalf("the leader got requests %v, want %v (0 is a barrier)", got, want)
+	}
+	sent := o.sent
+	o.sent = nil
+	return sent
+}
+
+// After a reset link, writes may still be in the leader's queue. New ones must not overtake those that are not.
+func TestResendWaitsForTheBarrier(t *testing.T) {
+	o := newOrigin(t, true)
+	o.step(11, 12, 13)
+	first := o.expect(11, 12, 13)
+	o.reconnect(true)
+	o.step(14)
+	barrier := o.expect(aBarrier)
+	o.commit(first[0])
+	o.expect()
+	o.commit(barrier...)
+	o.commit(o.expect(12, 13, 14)...)
+	o.reconnect(true)
+	o.step(15)
+	o.expect(15) // nothing was in flight
+}
+
+// A barrier may be lost. If it is not, it says nothing about writes that were sent after it.
+func TestEachBreakNeedsItsOwnBarrier(t *testing.T) {
+	o := newOrigin(t, true)
+	o.step(11)
+	first := o.expect(11)
+	o.reconnect(true)
+	earlier := o.expect(aBarrier)
+	o.commit(first...)
+	o.step(12)
+	o.expect(12)
+	o.reconnect(true)
+	o.expect(aBarrier)
+	o.commit(earlier...)
+	o.expect()
+	o.reconnect(true)
+	o.commit(o.expect(aBarrier)...)
+	o.expect(12)
+}
+
+// A closed connection's last writes may reach the event loop after its earlier ones were dropped.
+func TestClosedConnectionLeavesNoGap(t *testing.T) {
+	o := newOrigin(t, true)
+	o.step(11, 21)
+	o.expect(11, 21)
+	o.reconnect(true)
+	o.closed = []uint64{1}
+	o.commit(o.expect(aBarrier)...)
+	o.closed = []uint64{1, 3}
+	o.step(12, 22, 31)
+	o.step(32, 23)
+	o.expect(21, 22, 23)
+}
+
+// What counts is the leader that got a write, and not the one that gets the barrier.
+func TestNothingIsResentAfterAnOldLeader(t *testing.T) {
+	o := newOrigin(t, false)
+	o.step(11, 21)
+	first := o.expect(11, 21)
+	o.reconnect(true)
+	o.step(12, 22)
+	o.commit(first[0], o.expect(aBarrier)[0])
+	if o.expect(12); !slices.Equal(o.abandoned, []uint64{21}) {
+		t.Errorf("requests %v are abandoned, want 21", o.abandoned)
+	}
+	o.reconnect(false)
+	o.commit(o.expect(aBarrier)...)
+	o.expect(12)
+}
+
+// An old leader may lose a write and order the next. The client of the first must not wait for ever.
+func TestSkippedWriteIsAbandoned(t *testing.T) {
+	o := newOrigin(t, false)
+	o.step(11, 21)
+	o.commit(o.expect(11, 21)[1])
+	if !slices.Equal(o.abandoned, []uint64{11}) {
+		t.Errorf("requests %v are abandoned, want 11", o.abandoned)
+	}
+}
+
+// Under steady load the outbox is never empty.
+func TestOutboxDoesNotGrow(t *testing.T) {
+	o := newOrigin(t, true)
+	o.step(1)
+	for n := uint64(1); n < 2000; n++ {
+		sent := o.expect(n)
+		o.step(n + 1)
+		o.commit(sent...)
+	}
+	if size := cap(o.outbox.framed); size > 1000 {
+		t.Errorf("%d bytes for two writes in flight", size)
+	}
+}

@@ -1,0 +1,141 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Faults that aim at the writes that servers keep through a change of leader.
+
+// old reports whether this server behaves like release 0.3.0: it keeps no clients without a leader, and as leader it ignores rule
+// renewal-adopts-nothing.
+func (s *server) old() bool { return s.w.par.oldServers>>(s.id-1)&1 != 0 }
+
+func (h recordingClients) Hold() {
+	if h.s.old() {
+		h.SetMode(state.Closed, false)
+	} else {
+		h.Service.Hold()
+	}
+}
+
+// breakBarriers causes a break, and more of them when the servers send their barriers.
+func (w *World) breakBarriers(s *server, r *rand.Rand) {
+	w.check.barrierBreaks, w.check.barrierRandom = 1+r.IntN(4), r
+	w.interrupt(s, r)
+}
+
+// interrupt ends the link of s to its leader, or the leader's term.
+func (w *World) interrupt(s *server, r *rand.Rand) {
+	if s.up && s.core().Linked() && r.IntN(3) > 0 {
+		w.resetLink(s)
+		return
+	}
+	w.atLeader(func(leader *server) {
+		leader.operate(func(r *replica.Replica) { r.CallElection() })
+	})
+}
+
+func (w *World) resetLink(follower *server) {
+	for _, id := range w.network.order {
+		if l := w.network.links[id]; l != nil && l.a == follower {
+			w.network.close(id)
+		}
+	}
+}
+
+// noteBarriers interrupts a server that sends a barrier, before or after that arrives.
+func (k *checker) noteBarriers(s *server, sent []zab.Outbound) {
+	if k.barrierBreaks == 0 || !k.w.faulty {
+		return
+	}
+	for i := range sent {
+		var txn tree.Transaction
+		first, _, _ := tree.CutFramed(sent[i].M.Payload)
+		if sent[i].M.Kind == replica.TransactionRequest && tree.DecodeTransaction(first, &txn) == nil && txn.IsBarrier() {
+			k.barrierBreaks--
+			r := k.barrierRandom
+			s.later(r.Int64N(2_000), func() { k.w.interrupt(s, r) })
+			return
+		}
+	}
+}
+
+// renewBesideAnother makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others follow another
+// leader, and they return before the first one misses them.
+func (w *World) renewBesideAnother(successor *server, _ *rand.Rand) {
+	w.atLeader(func(first *server) {
+		if successor == first || !successor.up || !successor.core().Eligible() {
+			return
+		}
+		follow := func(leader *server) {
+			for _, s := range w.servers {
+				if s != first {
+					s.operate(func(r *replica.Replica) { obey(r.Core(), s.id, leader.id) })
+				}
+			}
+		}
+		first.frozen = true
+		first.operate(func(r *replica.Replica) { r.Core().RenewAbove(r.Core().Last().Epoch()) })
+		w.sched.after(100_000, func() {
+			if w.faulty {
+				w.network.cutOff(first, true, true, electionPort)
+				follow(successor)
+			}
+		})
+		w.sched.after(250_000, func() {
+			if first.thaw(); w.faulty {
+				w.network.reconnect(first)
+				follow(first)
+			}
+		})
+	})
+}
+
+// obey makes a server lead, or follow another leader, without an election.
+func obey(core *zab.Core, self, leader zxid.ServerID) {
+	core.Leave("it was given another leader")
+	if self != leader {
+		core.FollowSuccessor(leader)
+	} else if core.Eligible() {
+		core.Lead()
+	}
+}
+
+// changeUnnoticed changes the leader of a healthy cluster and resets its links, while it is calm. No client may lose its
+// connection, or wait long for an answer.
+func (w *World) changeUnnoticed(r *rand.Rand) {
+	if w.mode == Liveness || w.par.oldServers != 0 {
+		return
+	}
+	for i := range int64(3) {
+		w.sched.after(500_000+i*1_000_000, func() {
+			w.check.unnoticed = true
+			if s := w.servers[r.IntN(len(w.servers))]; r.IntN(2) == 0 {
+				w.trace("server %d is interrupted", s.id)
+				w.interrupt(s, r)
+			} else {
+				w.atLeader(func(s *server) { s.operate(func(r *replica.Replica) { r.HandOver(0) }) })
+			}
+		})
+	}
+}
+
+// mustKeepClients reports whether a server must keep its clients although it has no leader. A snapshot ends a hold.
+func (s *server) mustKeepClients() bool {
+	k := s.w.check
+	return k.unnoticed && s.w.sched.now-k.snapshotSentAt > 3_000_000
+}
+
+// hasClients reports whether this server keeps the connection of a client with a session.
+func (s *server) hasClients() bool {
+	return slices.ContainsFunc(s.sockets, func(k *socket) bool {
+		return k.c.conn == k && k.c.welcomed && !k.ended && len(k.rest) == 0
+	})
+}

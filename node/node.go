@@ -105,9 +105,8 @@ func (n *Node) connect(providers *auth.Providers) {
 		n.injector = faults.New(*o.Faults, n.engine)
 		n.log.Warn().Stringer("faults", o.Faults).Msg("injecting faults")
 	}
-	m := monitor.Options{Self: n.self, Words: o.FourLetterWords, ReadOnly: o.ReadOnly,
-		LocalSessions: o.LocalSessions.Enabled, Conf: o.Conf, ClientRules: o.ClientRules, Version: o.Version,
-		Recovery: n.recovery, Certificates: o.Certificates, Log: o.Log}
+	m := o.Monitor()
+	m.Self, m.Recovery = n.self, n.recovery
 	n.monitor = monitor.New(m, monitor.Server{Engine: n.engine, State: n.state, Disk: n.disk,
 		Faults: n.injector, Ended: n.stop})
 	n.clients = clients.New(clients.Options{

@@ -1,9 +1,14 @@
 package server
 
 import (
+	"net/http"
+	"strings"
+
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -15,18 +20,18 @@ type proxies struct {
 // openProxies opens the ports. Even with an error, some may be open.
 func (p *Plan) openProxies(o *node.Options, ports *ports) (r proxies, err error) {
 	refusals := newRefusals(o.Log)
-	r.open, err = openProxy(o.ClientAddress, &proxy{words: o.FourLetterWords, conf: o.Conf, self: p.status(),
-		silent: o.TLS.Required, refusals: refusals})
+	r.open, err = openProxy(o.ClientAddress, &proxy{self: p.status(),
+		silent: o.TLS.Required, refusals: refusals}, o.Monitor())
 	if err == nil && o.TLS.Config != nil && o.TLS.Address != "" {
-		r.encrypted, err = openProxy(o.TLS.Address, &proxy{silent: true, refusals: refusals})
+		r.encrypted, err = openProxy(o.TLS.Address, &proxy{silent: true, refusals: refusals}, o.Monitor())
 	}
 	if err == nil {
-		err = ports.metrics.serve(r.open.handler())
+		err = ports.metrics.serve(r.open.monitor.Handler())
 	}
 	if err != nil {
 		return r, err
 	}
-	if err := ports.admin.serve(waitingAdmin(p.Config.Admin.Commands)); err != nil {
+	if err := ports.admin.serve(standInAdmin(r.open.monitor, p.Config.Admin.Commands)); err != nil {
 		o.Log.Error().Err(err).Msg("the server runs without its admin commands, because the ensemble needs it")
 	}
 	return r, nil
@@ -49,6 +54,7 @@ func (r proxies) passOn(p *Plan, id zxid.ServerID) {
 	if m := p.Table.Row(uint32(id)); m != nil {
 		plain, encrypted := p.clientAddresses(m)
 		open = newUpstream(plain)
+		open.id = id
 		if r.encrypted != nil {
 			secured = newUpstream(encrypted)
 		}
@@ -76,4 +82,16 @@ func (r proxies) close(o *node.Options, starts bool) {
 			o.Opened[w.address] = l
 		}
 	}
+}
+
+// standInAdmin answers the admin commands. The web page needs a node.
+func standInAdmin(m *monitor.Monitor, path string) http.Handler {
+	commands := m.Commands(path, monitor.Trees{}, func(*http.Request) auth.Connection { return auth.Connection{} })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, path) {
+			http.Error(w, monitor.ErrStandIn.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		commands.ServeHTTP(w, r)
+	})
 }

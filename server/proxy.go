@@ -1,17 +1,14 @@
 package server
 
 import (
-	"cmp"
+	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,8 +19,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // proxy has the port for clients until the server can serve them. It answers four-letter words, so that health checks
@@ -33,8 +34,7 @@ type proxy struct {
 	listener *socket.Listener
 	ended    chan struct{} // no more clients are accepted
 	silent   bool          // clients use TLS here, so the server answers nothing itself
-	words    []string      // that may be answered; "*" for all
-	conf     []string      // the answer to that word
+	monitor  *monitor.Monitor
 	self     wire.ServerStatus
 	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
 	rights   addressRights
@@ -51,6 +51,7 @@ type proxy struct {
 
 // upstream is the ZooKeeper that serves clients.
 type upstream struct {
+	id        zxid.ServerID
 	address   string
 	ctx       context.Context //nolint:containedctx // for the clients' connections
 	stop      context.CancelFunc
@@ -69,12 +70,6 @@ func (o *upstream) verify(own string) {
 	answer, _ := client.FourLetterWord(ctx, o.address, "srvr")
 	mode := client.Line(answer, "Mode: ")
 	o.wrong.Store(o.address == own || mode != "" && mode != "leader")
-}
-
-// serves reports whether clients are passed on.
-func (w *proxy) serves() bool {
-	to := w.upstream.Load()
-	return to != nil && !to.wrong.Load()
 }
 
 // waitsFor returns what the server waits for.
@@ -100,7 +95,7 @@ const (
 	leaderSoon   = 3 * time.Second        // after that, also if the servers found a cluster with a large tree
 )
 
-func openProxy(address string, w *proxy) (_ *proxy, err error) {
+func openProxy(address string, w *proxy, o monitor.Options) (_ *proxy, err error) {
 	if w.listener, err = socket.Listen(address); err != nil {
 		return nil, err
 	}
@@ -109,6 +104,7 @@ func openProxy(address string, w *proxy) (_ *proxy, err error) {
 	if w.refusals == nil {
 		w.refusals = newRefusals(zerolog.Nop())
 	}
+	w.monitor = monitor.ForStandIn(o, w.status)
 	w.say("reading ZooKeeper's data")
 	go w.run()
 	return w, nil
@@ -218,57 +214,41 @@ func (w *proxy) answer(c net.Conn) bool {
 	if err == nil && first < 'a' { // it begins the length of the request
 		return c.SetDeadline(time.Time{}) != nil
 	}
-	word := make([]byte, 4)
-	if _, err := io.ReadFull(c, word); err != nil {
-		return true
-	}
-	answer := ""
-	switch known := slices.Contains(w.words, "*") || slices.Contains(w.words, string(word)); {
-	case string(word) == "self":
-		self := w.self
-		if self.Why = w.waitsFor(); w.serves() {
-			self.Mode = w.mode()
+	var first4 [4]byte
+	_, err = io.ReadFull(c, first4[:])
+	word, known := wire.FourLetterWord(first4)
+	for rest := []byte(nil); known && err == nil; {
+		answer, more := w.monitor.Word(nil, word, rest)
+		if more == 0 {
+			_, _ = io.WriteString(c, answer)
+			if word == "oper" {
+				_, _ = bufio.NewReader(c).ReadSlice('\n') // with unread input, the connection would be reset
+			}
+			break
 		}
-		text, _ := json.Marshal(self) // never fails
-		answer = string(text)
-	case known:
-		answer = w.word(string(word))
+		rest = append(rest, make([]byte, more)...)
+		_, err = io.ReadFull(c, rest[len(rest)-more:])
 	}
-	_, _ = io.WriteString(c, answer)
 	return true
 }
 
-// mode is that of a server that has a ZooKeeper's place.
-func (w *proxy) mode() string {
-	if w.self.Voter {
-		return "follower"
+// status tells the monitor about this server.
+func (w *proxy) status() monitor.Status {
+	s := monitor.Status{Self: w.self, Clients: int(w.clients.Load()), Rejected: w.refusals.count.Load()}
+	if tree := w.tree.Load(); tree != nil {
+		s.Applied, s.Znodes = tree.Last, tree.Znodes
 	}
-	return "observer"
-}
-
-func (w *proxy) word(word string) string {
-	passesOn, tree := w.serves(), cmp.Or(w.tree.Load(), &replace.Summary{})
-	switch {
-	case word == "ruok":
-		return "imok"
-	case word == "envi":
-		return monitor.Environment(w.self.Version)
-	case passesOn && word == "conf":
-		return strings.Join(w.conf, "\n") + "\n"
-	case passesOn && word == "wchs": // the leader has them
-		return "0 connections watching 0 paths\nTotal watches:0\n"
-	case word == "isro" && passesOn:
-		return "rw"
-	case word == "isro":
-		return "null"
-	case passesOn && (word == "srvr" || word == "stat"):
-		return fmt.Sprintf("Zookeeper version: %s\nWaiting: %s\nConnections: %d\nZxid: 0x%x\nMode: %s\nNode count: %d\n",
-			w.self.Version, w.waitsFor(), w.clients.Load(), uint64(tree.Last), w.mode(), tree.Znodes)
-	case passesOn && word == "mntr":
-		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_num_alive_connections\t%d\nzk_connection_rejected\t%d\nzk_znode_count\t%d\n",
-			w.self.Version, w.mode(), w.clients.Load(), w.refusals.count.Load(), tree.Znodes)
+	s.Self.Why = w.waitsFor()
+	s.Role = engine.Role{Mode: "looking", Why: s.Self.Why}
+	if to := w.upstream.Load(); to != nil && !to.wrong.Load() {
+		s.Mode, s.Waiting = state.ReadWrite, s.Self.Why
+		s.Role = engine.Role{Mode: "follower", Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
+		if !w.self.Voter {
+			s.Role.Mode = "observer"
+		}
 	}
-	return "This ZooKeeper instance is not currently serving requests\n"
+	s.Self.Mode = s.Role.Mode
+	return s
 }
 
 // relay connects a client to the ZooKeeper until one of them hangs up, or another ZooKeeper serves the clients.

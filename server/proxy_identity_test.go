@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -16,6 +14,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -36,8 +36,8 @@ type fromAddress struct{ net.Conn }
 
 func (fromAddress) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP("192.0.2.1"), Port: 1} }
 
-// visitRoom returns a client's connection, and a channel that is closed when the room has let go of it.
-func visitRoom(w *proxy, to *upstream) (net.Conn, <-chan struct{}) {
+// connectVia returns a client's connection, and a channel that is closed when the proxy has let go of it.
+func connectVia(w *proxy, to *upstream) (net.Conn, <-chan struct{}) {
 	near, far := net.Pipe()
 	ended := make(chan struct{})
 	go func() { w.relay(fromAddress{far}, to); _ = far.Close(); close(ended) }()
@@ -57,12 +57,12 @@ func TestProxiedClientsKeepTheirRights(t *testing.T) {
 	for network, passes := range map[string]bool{"127.0.0.0/8": false, "192.0.2.0/24": false, "0.0.0.0/0": true, "10.0.0.0/8": true} {
 		var log bytes.Buffer
 		w, to := &proxy{refusals: newRefusals(zerolog.New(zerolog.SyncWriter(&log)))}, newUpstream(echoing(t))
-		before, beforeEnded := visitRoom(w, to)
+		before, beforeEnded := connectVia(w, to)
 		if !isPassedOn(before, []byte{0}) {
 			t.Fatal("a client is turned away without a reason")
 		}
 		w.rights.set([]netip.Prefix{netip.MustParsePrefix(network)})
-		after, afterEnded := visitRoom(w, to)
+		after, afterEnded := connectVia(w, to)
 		if a, b := isPassedOn(before, []byte{0}), isPassedOn(after, []byte{0}); a != passes || b != passes {
 			t.Errorf("%s: a connected client is passed on: %t; a new one: %t", network, a, b)
 		}
@@ -97,7 +97,7 @@ func TestTicketsAreNotPassedOn(t *testing.T) {
 
 	w, to := &proxy{refusals: newRefusals(zerolog.Nop())}, newUpstream(echoing(t))
 	to.noTickets = true
-	c, ended := visitRoom(w, to)
+	c, ended := connectVia(w, to)
 	if !isPassedOn(c, others) || isPassedOn(c, ticket) {
 		t.Fatal("a ticket is passed on, or another request is not")
 	}
@@ -113,7 +113,7 @@ func TestTicketsAreNotPassedOn(t *testing.T) {
 
 // TestNotTheLeader: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
 func TestNotTheLeader(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}, self: wire.ServerStatus{Voter: true}})
+	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Voter: true}}, monitor.Options{Words: []string{"*"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,32 +122,13 @@ func TestNotTheLeader(t *testing.T) {
 		{ID: 2, Host: "127.0.0.1", ServerPort: 4}, {ID: 3, Host: "localhost", ServerPort: 6}}}}
 	p.Config.ID, p.Config.ClientAddress = 1, w.listener.Addr().String()
 	proxies{open: w}.passOn(p, 3)
-	c, ended := visitRoom(w, w.upstream.Load())
+	c, ended := connectVia(w, w.upstream.Load())
 	defer c.Close()
-	if <-ended; w.serves() || !strings.Contains(w.waitsFor(), "is not the ZooKeeper that leads") || w.refusals.count.Load() != 1 {
-		t.Errorf("it serves: %t, and says %q", w.serves(), w.waitsFor())
+	if <-ended; w.status().Mode == state.ReadWrite || !strings.Contains(w.waitsFor(), "is not the ZooKeeper that leads") || w.refusals.count.Load() != 1 {
+		t.Errorf("it serves: %t, and says %q", w.status().Mode == state.ReadWrite, w.waitsFor())
 	}
 	mistakes, warnings := p.duringReplacement(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}})
 	if !strings.Contains(mistakes.Error(), "server 3 does not accept clients here") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
-	}
-}
-
-func TestProbesWhileAZooKeeperLeads(t *testing.T) {
-	w := &proxy{conf: []string{"clientPort=1"}, refusals: newRefusals(zerolog.Nop())}
-	w.say("")
-	w.passOnTo(newUpstream("127.0.0.1:1"))
-	proxies{open: w}.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
-	for word, want := range map[string]string{"srvr": "Zxid: 0x100000002\n", "mntr": "zk_znode_count\t7\n", "conf": "clientPort=1\n",
-		"envi": "zookeeper.version", "wchs": "Total watches"} {
-		if got := w.word(word); !strings.Contains(got, want) {
-			t.Errorf("%s: got %q, want %q", word, got, want)
-		}
-	}
-	for path, want := range map[string]int{"/commands/ruok": http.StatusOK, "/commands/dump": http.StatusServiceUnavailable} {
-		r := httptest.NewRecorder()
-		if waitingAdmin("/commands")(r, httptest.NewRequest(http.MethodGet, path, nil)); r.Code != want {
-			t.Errorf("%s: %d %s", path, r.Code, r.Body)
-		}
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,12 +17,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 func TestProxy(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"srvr", "ruok"}, self: wire.ServerStatus{Number: 2, Mode: "looking"}})
+	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Number: 2, Mode: "looking"}}, monitor.Options{Words: []string{"srvr", "ruok"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +34,7 @@ func TestProxy(t *testing.T) {
 	if s, err := client.Status(t.Context(), client.DefaultDialer, address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
 		t.Errorf("got %+v, %v", s, err)
 	}
-	for word, want := range map[string]string{"ruok": "imok", "srvr": "This ZooKeeper instance is not currently serving requests\n", "stat": ""} {
+	for word, want := range map[string]string{"ruok": "imok", "srvr": "This ZooKeeper instance is not currently serving requests\n", "stat": "stat is not executed because it is not in the whitelist.\n", "none": ""} {
 		if got, _ := client.FourLetterWord(t.Context(), address, word); got != want {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
@@ -39,7 +44,7 @@ func TestProxy(t *testing.T) {
 // TestPassOn: while a ZooKeeper leads, it serves the clients of a server that has replaced another one.
 func TestPassOn(t *testing.T) {
 	first, second := embedded.Start(t), embedded.Start(t)
-	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}, self: wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}})
+	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}}, monitor.Options{Words: []string{"*"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +93,7 @@ func TestPassOn(t *testing.T) {
 
 // TestClientsWaitForServer: a client that connects before the server can serve it is not sent away.
 func TestClientsWaitForServer(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}})
+	w, err := openProxy("127.0.0.1:0", &proxy{}, monitor.Options{Words: []string{"*"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +128,7 @@ func TestClientsWaitForServer(t *testing.T) {
 // TestRefusals: the log says why clients are refused, once a minute for each reason.
 func TestRefusals(t *testing.T) {
 	var log bytes.Buffer
-	w, err := openProxy("127.0.0.1:0", &proxy{words: []string{"*"}, refusals: newRefusals(zerolog.New(&log))})
+	w, err := openProxy("127.0.0.1:0", &proxy{refusals: newRefusals(zerolog.New(&log))}, monitor.Options{Words: []string{"*"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,9 +180,9 @@ func listening(t *testing.T) net.Listener {
 	return l
 }
 
-// TestWaitingHTTP: probes and metrics work while a ZooKeeper serves the clients.
-func TestWaitingHTTP(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{})
+// TestProbesOfAStandIn: probes and metrics work while a ZooKeeper serves the clients.
+func TestProbesOfAStandIn(t *testing.T) {
+	w, err := openProxy("127.0.0.1:0", &proxy{}, monitor.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +190,7 @@ func TestWaitingHTTP(t *testing.T) {
 	w.say("no leader")
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
-		w.handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
+		w.monitor.Handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
 		return r.Code, r.Body.String()
 	}
 	if status, text := get("/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "no leader") {
@@ -196,6 +201,46 @@ func TestWaitingHTTP(t *testing.T) {
 	for path, want := range map[string]string{"/readyz": "ok", "/livez": "ok", "/healthz": "ok", "/metrics": "\nconnection_rejected_total 7\n"} {
 		if status, text := get(path); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: %d %s", path, status, text)
+		}
+	}
+}
+
+// TestStandInAnswersOperators asks for every word and admin command, with and without a ZooKeeper that leads.
+func TestStandInAnswersOperators(t *testing.T) {
+	const line = "server.2=b:1:2:participant;b:3"
+	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Voter: true, Members: []string{line}}},
+		monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.close(false)
+	proxies{open: w}.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
+	leader := newUpstream("127.0.0.1:1")
+	leader.id = 2
+	admin := standInAdmin(w.monitor, "/commands")
+	get := func(path string) string {
+		r := httptest.NewRecorder()
+		admin.ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
+		return r.Body.String()
+	}
+	want := map[string]string{"srvr": "Zxid: 0x100000002\nMode: follower\nNode count: 7\n", "mntr": "zk_znode_count\t7\n", "conf": line,
+		"wchs": "Total watches:0", "dump": "stands in", "oper elect\n": "refused", "stmk\x00\x00\x00\x00\x00\x00\x00\x09": "9",
+		"ruok": "imok", "/commands/ruok": `"error" : null`, "/commands/leader": `"leader_ip" : "b"`, "/commands/stats": `"node_count" : 7`,
+		"/commands/snapshot": "stands in", "/commands/dump": "stands in", "/": "stands in"}
+	questions := slices.AppendSeq(strings.Fields("cons crst dirs envi gtmk hash isro self srst stat wchc wchp"), maps.Keys(want))
+	questions = append(questions, regexp.MustCompile(`/commands/\w+`).FindAllString(get("/commands"), -1)...)
+	for _, to := range []*upstream{nil, leader} {
+		w.passOnTo(to)
+		for _, q := range questions {
+			var got string
+			if q[0] == '/' {
+				got = get(q)
+			} else {
+				got, _ = client.Ask(t.Context(), client.DefaultDialer, w.listener.Addr().String(), q)
+			}
+			if got == "" || to != nil && !strings.Contains(got, want[q]) {
+				t.Errorf("%q, with a leader: %t: got %q, want %q", q, to != nil, got, want[q])
+			}
 		}
 	}
 }

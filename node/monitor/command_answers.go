@@ -139,10 +139,10 @@ func (m *Monitor) commandDump(*http.Request) (object, error) {
 }
 
 func (m *Monitor) serverStats() object {
-	role, l := m.engine.Role(), m.clients.Latency()
+	role, l := m.status().Role, m.clients.Latency()
 	t, outstanding := m.clients.Traffic()
 	answers := bufferSizes(answerSizes(&t))
-	snapshots, log := m.disk.DirBytes()
+	snapshots, log := m.dirBytes()
 	local, remote := 0, 0
 	for _, c := range m.clients.Connections() {
 		switch i := c.Info(); {
@@ -153,19 +153,17 @@ func (m *Monitor) serverStats() object {
 			remote++
 		}
 	}
-	m.state.RLock()
-	nodes := m.state.Current().Tree.NodeCount()
-	m.state.RUnlock()
-	o := object{{"version", m.opt.Version}, {"read_only", m.state.Mode() == state.ReadOnly}, {"server_stats", object{
+	nodes := m.znodes()
+	o := object{{"version", m.opt.Version}, {"read_only", m.status().Mode == state.ReadOnly}, {"server_stats", object{
 		{"packets_sent", t.Sent}, {"packets_received", t.Received},
 		{"fsync_threshold_exceed_count", m.engine.Counters.SlowSyncs.Load()},
 		{"client_response_stats", answers}, {"uptime", time.Since(m.started).Milliseconds()}, {"data_dir_size", snapshots},
 		{"log_dir_size", log},
-		{"provider_null", false}, {"server_state", m.mode()}, {"last_processed_zxid", int64(m.state.Applied())},
+		{"provider_null", false}, {"server_state", m.mode()}, {"last_processed_zxid", int64(m.status().Applied)},
 		{"outstanding_requests", outstanding},
 		{"avg_latency", json.Number(decimal(l.Mean()))}, {"max_latency", l.Max.Milliseconds()},
 		{"min_latency", l.Min.Milliseconds()},
-		{"num_alive_client_connections", m.clients.Count()}, {"auth_failed_count", m.clients.Counters.AuthFailed.Load()},
+		{"num_alive_client_connections", m.status().Clients}, {"auth_failed_count", m.clients.Counters.AuthFailed.Load()},
 		{"non_mtlsremote_conn_count", remote}, {"non_mtlslocal_conn_count", local}}}, {"client_response", answers}}
 	if role.Mode == "leader" {
 		o = append(o, field{"proposal_stats", bufferSizes(m.proposalSizes())})
@@ -178,7 +176,9 @@ func bufferSizes[N int | int64](last, least, longest N) object {
 }
 
 // members returns the members in the configuration.
-func (m *Monitor) members() (all []wire.EnsembleServer) {
+func (m *Monitor) members() []wire.EnsembleServer {
+	self := m.status().Self
+	all := self.Ensemble()
 	m.ask(func(r *replica.Replica) {
 		if cfg := r.Core().Configuration(); cfg != nil {
 			for _, member := range cfg.Members {
@@ -212,7 +212,7 @@ func (m *Monitor) commandLeader(*http.Request) (object, error) {
 	if m.alone() {
 		return nil, errors.New("server is not initialized")
 	}
-	role := m.engine.Role()
+	role := m.status().Role
 	return object{{"is_leader", role.Mode == "leader"}, {"leader_id", role.Leader},
 		{"leader_ip", m.member(role.Leader).Host}}, nil
 }
@@ -265,12 +265,12 @@ func (m *Monitor) commandZabState(*http.Request) (object, error) {
 	if m.alone() {
 		return object{{"voting", false}, {"zabstate", ""}}, nil
 	}
-	role, own, at := m.engine.Role(), m.member(m.opt.Self.ID), m.state.Applied()
+	role, own, at := m.status().Role, m.member(m.opt.Self.ID), m.status().Applied
 	phase := zabPhases[role.Mode]
-	if phase == "broadcast" && m.state.Mode() != state.ReadWrite {
+	if phase == "broadcast" && m.status().Mode != state.ReadWrite {
 		phase = "synchronization"
 	}
-	voting := false
+	voting := m.status().Self.Voter
 	m.ask(func(r *replica.Replica) { voting = r.Core().Voter() })
 	return object{{"myid", m.opt.Self.ID}, {"is_leader", role.Mode == "leader"},
 		{"quorum_address", places(own.Host, own.QuorumPort)}, {"election_address", places(own.Host, own.ElectionPort)},

@@ -56,7 +56,7 @@ var commands = []command{
 	}},
 	{"connections", "cons", false, func(m *Monitor, _ *http.Request) (object, error) { return m.connections(true), nil }},
 	{"dirs", "", false, func(m *Monitor, _ *http.Request) (object, error) {
-		snapshots, log := m.disk.DirBytes()
+		snapshots, log := m.dirBytes()
 		return object{{"datadir_size", snapshots}, {"logdir_size", log}}, nil
 	}},
 	{"dump", "", false, (*Monitor).commandDump},
@@ -69,7 +69,7 @@ var commands = []command{
 		return object{{"initial_configuration", strings.Join(m.opt.Conf, "\n") + "\n"}}, nil
 	}},
 	{"is_read_only", "isro", false, func(m *Monitor, _ *http.Request) (object, error) {
-		return object{{"read_only", m.state.Mode() == state.ReadOnly}}, nil
+		return object{{"read_only", m.status().Mode == state.ReadOnly}}, nil
 	}},
 	{"last_snapshot", "lsnp", false, (*Monitor).commandLastSnapshot},
 	{"leader", "lead", false, (*Monitor).commandLeader},
@@ -149,7 +149,9 @@ func (m *Monitor) command(w http.ResponseWriter, r *http.Request) {
 	c := &commands[i]
 	var o object
 	var err error
-	if !c.always && m.state.Mode() == state.Closed {
+	if m.lacks(c.name) {
+		err = &commandError{http.StatusServiceUnavailable, ErrStandIn.Error()}
+	} else if !c.always && m.status().Mode == state.Closed {
 		err = errNotServing
 	} else {
 		o, err = c.answer(m, r)

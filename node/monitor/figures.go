@@ -104,7 +104,7 @@ func (m *Monitor) wordMonitor() string {
 
 // figures returns all measured values. ZooKeeper's internal queues and caches do not exist here.
 func (m *Monitor) figures() (f figures) {
-	role := m.engine.Role()
+	role := m.status().Role
 	f.gauge("version", m.opt.Version)
 	f.gauge("server_state", m.mode())
 	f.gauge("peer_state", peerState(role))
@@ -112,7 +112,7 @@ func (m *Monitor) figures() (f figures) {
 	f.gauge("avg_latency", l.Mean())
 	f.gauge("min_latency", l.Min.Milliseconds())
 	f.gauge("max_latency", l.Max.Milliseconds())
-	f.gauge("num_alive_connections", m.clients.Count())
+	f.gauge("num_alive_connections", m.status().Clients)
 	f.gauge("uptime", time.Since(m.started).Milliseconds())
 	m.countState(&f)
 	f.gauge("open_file_descriptor_count", openFiles())
@@ -125,10 +125,12 @@ func (m *Monitor) figures() (f figures) {
 }
 
 func (m *Monitor) countState(f *figures) {
+	if f.gauge("znode_count", m.znodes()); m.standIn != nil {
+		return
+	}
 	m.state.RLock()
 	defer m.state.RUnlock()
 	s := m.state.Current()
-	f.gauge("znode_count", s.Tree.NodeCount())
 	m.state.Watches.Lock()
 	f.gauge("watch_count", s.Watches.Count())
 	m.state.Watches.Unlock()
@@ -178,7 +180,7 @@ func (m *Monitor) countClients(f *figures) {
 	c := &m.clients.Counters
 	f.counter("connection_request_count", c.Opened.Load())
 	f.counter("connection_drop_count", c.Ended.Load())
-	f.counter("connection_rejected", c.Rejected.Load())
+	f.counter("connection_rejected", c.Rejected.Load()+m.status().Rejected)
 	f.counter("connection_revalidate_count", c.Renewed.Load())
 	f.counter("revalidate_count", c.Renewed.Load())
 	f.counter("sessionless_connections_expired", c.Silent.Load())
@@ -318,7 +320,7 @@ func peerState(r engine.Role) string {
 
 // Role returns this server's role in words.
 func (m *Monitor) Role() string {
-	r := m.engine.Role()
+	r := m.status().Role
 	switch r.Mode {
 	case "leader":
 		return fmt.Sprintf("leader of epoch %d", r.Epoch)

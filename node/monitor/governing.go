@@ -34,8 +34,11 @@ func (m *Monitor) govern(c *governingCommand, from auth.Connection, w http.Respo
 		return
 	}
 	var o object
-	err := m.authorize(c, &from, r)
-	if err == nil && m.state.Mode() == state.Closed {
+	var err error = &commandError{http.StatusServiceUnavailable, ErrStandIn.Error()}
+	if !m.lacks(c.name) {
+		err = m.authorize(c, &from, r)
+	}
+	if err == nil && m.status().Mode == state.Closed {
 		err = errNotServing
 	}
 	if err == nil {

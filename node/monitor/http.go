@@ -52,12 +52,12 @@ func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	m.tellWaits(w)
-	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.state.Applied(), passed)
+	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.status().Applied, passed)
 }
 
 // tellWaits adds to an answer what an edited node table waits for. The server is healthy all the same.
 func (m *Monitor) tellWaits(w http.ResponseWriter) {
-	if why := m.engine.TableWaits(); why != "" {
+	if why := m.status().Waiting; why != "" {
 		_, _ = fmt.Fprintf(w, "waiting: %s\n", why)
 	}
 }
@@ -77,6 +77,9 @@ const aliveTime = 5 * time.Second
 
 // Alive checks that the event loop responds. It returns a description of the problem, or "".
 func (m *Monitor) Alive() (problem string) {
+	if m.standIn != nil {
+		return ""
+	}
 	done := make(chan struct{})
 	m.engine.Do(func(*replica.Replica) { close(done) })
 	select {
@@ -97,7 +100,7 @@ func (m *Monitor) waits() string {
 }
 
 func (m *Monitor) ready() (problem string) {
-	switch m.state.Mode() {
+	switch m.status().Mode {
 	case state.ReadWrite:
 		return m.engine.Trouble()
 	case state.ReadOnly:
@@ -106,5 +109,5 @@ func (m *Monitor) ready() (problem string) {
 		return m.waits()
 	case state.Closed:
 	}
-	return "not serving clients: " + cmp.Or(m.engine.Role().Why, "this server has no leader or is still catching up")
+	return "not serving clients: " + cmp.Or(m.status().Role.Why, "this server has no leader or is still catching up")
 }

@@ -51,6 +51,7 @@ type Monitor struct {
 	state   *state.Shared
 	disk    *disk.Disk
 	faults  *faults.Injector // nil if fault injection is off
+	standIn func() Status    // nil for a node
 	started time.Time
 	ended   <-chan struct{}
 	// traceMask is set by stmk and returned by gtmk, but has no effect.
@@ -87,8 +88,11 @@ func (m *Monitor) certificates() []certificates.Expiry {
 // Watch adds the server's clients.
 func (m *Monitor) Watch(s *clients.Service) { m.clients = s }
 
-// ask runs f in the event loop and waits for it. If the server ends first, f does not run.
+// ask runs f in the event loop and waits for it. If the server ends first, or is a stand-in, f does not run.
 func (m *Monitor) ask(f func(r *replica.Replica)) {
+	if m.standIn != nil {
+		return
+	}
 	done := make(chan struct{})
 	var claimed atomic.Bool
 	m.engine.Do(func(r *replica.Replica) {
@@ -107,7 +111,7 @@ func (m *Monitor) ask(f func(r *replica.Replica)) {
 }
 
 // mode returns the role that clients see.
-func (m *Monitor) mode() string { return m.engine.Role().Mode }
+func (m *Monitor) mode() string { return m.status().Role.Mode }
 
 // alone reports whether the server is standalone, so that ZooKeeper's answers do not mention other servers.
 func (m *Monitor) alone() bool { return m.mode() == "standalone" }
@@ -130,6 +134,8 @@ func (m *Monitor) Word(c *clients.Conn, word string, rest []byte) (answer string
 	switch {
 	case !m.allowed(word):
 		return word + " is not executed because it is not in the whitelist.\n", 0
+	case m.lacks(word):
+		return "refused: " + ErrStandIn.Error() + "\n", 0
 	case word == "stmk":
 		if len(rest) < 8 {
 			return "", 8 - len(rest)

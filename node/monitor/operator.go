@@ -97,7 +97,7 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 }
 
 func (m *Monitor) wordSelf() string {
-	var d wire.ServerStatus
+	d := m.status().Self
 	m.ask(func(r *replica.Replica) { d = m.describeSelf(r) })
 	return jsonLine(&d)
 }

@@ -77,9 +77,9 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
 	}
-	mode := c.m.engine.Role().Mode
+	mode := c.m.status().Role.Mode
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", mode == "leader" || mode == "standalone")
-	flag("is_serving", "1 while the server serves clients, otherwise 0.", c.m.state.Mode() == state.ReadWrite)
+	flag("is_serving", "1 while the server serves clients, otherwise 0.", c.m.status().Mode == state.ReadWrite)
 	var margin *wire.Margin
 	if c.m.ask(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -17,7 +16,7 @@ const (
 
 // wordRoll is the word self, but its margin counts only the voters that have stored a record ordered after the question.
 func (m *Monitor) wordRoll() string {
-	var d wire.ServerStatus
+	d := m.status().Self
 	var next zxid.Zxid
 	m.ask(func(r *replica.Replica) { next = r.Core().Last() + 1 })
 	for deadline := time.Now().Add(rollCallTime); ; {

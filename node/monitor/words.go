@@ -35,7 +35,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 		return "imok"
 	case "isro":
 		return [...]string{state.Closed: "null", state.ReadWrite: "rw", state.ReadOnly: "ro", state.Hidden: "null",
-			state.Mirrored: "ro"}[m.state.Mode()]
+			state.Mirrored: "ro"}[m.status().Mode]
 	case "gtmk":
 		return strconv.FormatInt(m.traceMask.Load(), 10)
 	case "envi":
@@ -45,7 +45,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "roll":
 		return m.wordRoll()
 	}
-	if m.state.Mode() == state.Closed && word != "mntr" {
+	if m.status().Mode == state.Closed && word != "mntr" {
 		return notServing
 	}
 	switch word {
@@ -66,7 +66,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 		m.resetStats()
 		return "Server stats reset.\n"
 	case "dirs":
-		snapshots, log := m.disk.DirBytes()
+		snapshots, log := m.dirBytes()
 		return fmt.Sprintf("datadir_size: %d\nlogdir_size: %d\n", snapshots, log)
 	case "dump":
 		return m.wordDump()
@@ -99,7 +99,7 @@ func (m *Monitor) wordHash() string {
 // wordConf returns the settings, and the members of the current configuration.
 func (m *Monitor) wordConf() string {
 	var lines []string
-	snapshots, log := m.disk.DirBytes()
+	snapshots, log := m.dirBytes()
 	for _, line := range m.opt.Conf {
 		lines = append(lines, line)
 		switch key, _, _ := strings.Cut(line, "="); key {
@@ -110,7 +110,7 @@ func (m *Monitor) wordConf() string {
 		}
 	}
 	if !m.alone() {
-		lines = append(lines, "membership: ")
+		lines = append(append(lines, "membership: "), m.status().Self.Members...)
 		m.ask(func(r *replica.Replica) {
 			if cfg := r.Core().Configuration(); cfg != nil {
 				for _, m := range cfg.Members {
@@ -131,14 +131,12 @@ func (m *Monitor) wordServer() string {
 	mode := m.mode()
 	traffic, outstanding := m.clients.Traffic()
 	l := m.clients.Latency()
-	m.state.RLock()
-	nodes := m.state.Current().Tree.NodeCount()
-	m.state.RUnlock()
+	nodes := m.znodes()
 	s := ""
-	if m.state.Mode() == state.ReadOnly {
+	if m.status().Mode == state.ReadOnly {
 		s = "READ-ONLY mode; serving only read-only clients\n"
 	}
-	if why := cmp.Or(m.waits(), m.engine.TableWaits()); why != "" {
+	if why := cmp.Or(m.waits(), m.status().Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
 	if why := m.engine.Trouble(); why != "" {
@@ -149,7 +147,7 @@ func (m *Monitor) wordServer() string {
 			s += "Warning: " + c.String() + "\n"
 		}
 	}
-	s += fmt.Sprintf("Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: %s\nMode: %s\nNode count: %d\n", l.Min.Milliseconds(), decimal(l.Mean()), l.Max.Milliseconds(), traffic.Received, traffic.Sent, m.clients.Count(), outstanding, m.state.Applied(), mode, nodes)
+	s += fmt.Sprintf("Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: %s\nMode: %s\nNode count: %d\n", l.Min.Milliseconds(), decimal(l.Mean()), l.Max.Milliseconds(), traffic.Received, traffic.Sent, m.status().Clients, outstanding, m.status().Applied, mode, nodes)
 	if mode == "leader" {
 		last, least, longest := m.proposalSizes()
 		s += fmt.Sprintf("Proposal sizes last/min/max: %d/%d/%d\n", last, least, longest)
@@ -182,7 +180,7 @@ func Environment(version string) string {
 func (m *Monitor) wordDump() string {
 	var b strings.Builder
 	m.dumpSessions(&b)
-	fmt.Fprintf(&b, "Connections dump:\nConnections Sets (1)/(%d):\n", m.clients.Count())
+	fmt.Fprintf(&b, "Connections dump:\nConnections Sets (1)/(%d):\n", m.status().Clients)
 	for _, c := range m.clients.Connections() {
 		i := c.Info()
 		fmt.Fprintf(&b, "\tip: /%s sessionId: 0x%x\n", i.Remote, i.Session)
@@ -196,7 +194,7 @@ func (m *Monitor) dumpSessions(b *strings.Builder) {
 	defer m.state.RUnlock()
 	t := m.state.Current().Tree
 	b.WriteString("SessionTracker dump:\n")
-	local := m.opt.LocalSessions || m.state.Mode() == state.ReadOnly
+	local := m.opt.LocalSessions || m.status().Mode == state.ReadOnly
 	if local {
 		sessions := m.clients.LocalSessions()
 		dumpList(b, "Local", sessions)

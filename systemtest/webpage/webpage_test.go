@@ -25,7 +25,7 @@ type visit struct {
 	address string // of the page
 }
 
-func newVisit(t *testing.T, write bool) *visit {
+func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit {
 	t.Helper()
 	chromium := processes.NeedProgram(t, "chromium")
 	specs := processes.Loopback(t, 3)
@@ -36,6 +36,9 @@ func newVisit(t *testing.T, write bool) *visit {
 			v.address = "http://" + address + "/"
 		}
 		specs[i].Settings = fmt.Sprintf("[admin]\naddress = %q\nwrite = %v\n", address, write)
+	}
+	for _, f := range change {
+		f(specs)
 	}
 	v.cluster = processes.Prepare(t, specs, "")
 	v.cluster.StartAll()
@@ -103,20 +106,6 @@ func (v *visit) fill(selector, text string) {
 		e.value = %q
 		e.dispatchEvent(new Event('input'))
 	})()`, selector, text))
-}
-
-func (v *visit) key(name string) {
-	v.Helper()
-	for _, kind := range []string{"keyDown", "keyUp"} {
-		v.do("Input.dispatchKeyEvent", map[string]any{"type": kind, "key": name, "code": name})
-	}
-}
-
-// enter presses Enter in a field.
-func (v *visit) enter(selector string) {
-	v.Helper()
-	v.run(fmt.Sprintf(`document.querySelector(%q).focus()`, selector))
-	v.do("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": "Enter", "code": "Enter", "text": "\r", "windowsVirtualKeyCode": 13})
 }
 
 // picture writes a screenshot, if -pictures is set.
@@ -198,26 +187,14 @@ func TestPage(t *testing.T) {
 	v.sees("/services/leader:1798166168156000000")
 	v.picture("sessions", 1280, 480, "light")
 
-	// With the keyboard.
-	v.open("#/tree/")
-	v.sees("zookeeper")
-	processes.Eventually(v, "the first child is opened", func() bool {
-		v.key("ArrowUp") // to the first one, even if the list was just redrawn
-		v.key("ArrowRight")
-		return strings.Contains(v.text(), "Permission denied. Log in as a user who may read /secret.")
-	})
-	v.key("ArrowLeft")
-	v.sees("3 children")
-
 	v.open("#/tree/secret")
-	v.sees("Permission denied")
-	v.click("Log in")
-	v.fill("#login [name=user]", "ann")
-	v.fill("#login [name=password]", "pass:word")
-	v.enter("#login [name=password]")
+	v.sees("Permission denied. Log in as a user who may read /secret.")
+	v.logIn("ann", "pass:word")
 	v.sees("for Ann")
 	v.sees("Log out ann")
 
+	exactData(v, c)
+	keyboardOnly(v, c)
 	edit(v, c)
 	exportAndImport(v, c)
 	loseServers(v)
@@ -342,9 +319,18 @@ func loseServers(v *visit) {
 	v.sees("leads")
 }
 
-// TestPageIsReadOnly checks that the page cannot change anything unless a setting allows it.
+// TestPageIsReadOnly checks that the page cannot change anything unless a setting allows it. Its cluster has weights.
 func TestPageIsReadOnly(t *testing.T) {
-	v := newVisit(t, false)
+	v := newVisit(t, false, func(specs []processes.Spec) { specs[2].Words = "weight=3" })
+	v.open("")
+	v.sees("Writes stop if server 3 fails.")
+	processes.Eventually(t, "status agrees with the page", func() bool {
+		out, err := processes.Run("status", v.cluster.Addresses()[0], "--may-stop", "1")
+		return err == nil && strings.HasPrefix(out, "server 1 may stop")
+	})
+	if out, err := processes.Run("status", v.cluster.Addresses()[0], "--may-stop", "3"); err == nil {
+		t.Errorf("the server with most votes may stop: %s", out)
+	}
 	v.create(v.connect(), "/a", "x", client.CreateOptions{})
 	v.open("#/tree/a")
 	v.sees("1 byte")

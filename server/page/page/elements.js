@@ -3,14 +3,59 @@
 // el makes an element with properties and children, which are elements or text.
 export function el(name, properties, ...children) {
   const e = Object.assign(document.createElement(name), properties)
-  e.append(...children.filter(c => c !== null))
+  for (const child of children) {
+    if (child !== null) e.append(typeof child === 'string' ? visible(child) : child)
+  }
   return e
+}
+
+// stored shows what a client has written. White space at its ends would be invisible, too.
+export const stored = text => el('span', { className: 'mono' }, visible(text, true))
+
+// These characters have no shape, look like a space, or change the order of the text around them.
+const shapeless = /((?![\t\n ])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}])/u
+// Words that are written from right to left would change places with each other across punctuation.
+const rightToLeft = /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc](?: ?[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc])*)/
+// A megabyte of marks would freeze the browser, so further ones are plain text.
+const marksMax = 5000
+
+const codeOf = c => 'U+' + c.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')
+
+// A field can hold only text, so there these characters are spelled out.
+export const spelled = text => text.replace(new RegExp(shapeless, 'gu'), c => `<${codeOf(c)}>`)
+
+export const unspelled = text => text.replace(/<U\+((?:10|[0-9A-F])?[0-9A-F]{4})>/g, (code, digits) => {
+  const c = String.fromCodePoint(parseInt(digits, 16))
+  return shapeless.test(c) ? c : code
+})
+
+// visible returns text in which every character can be seen, in the order in which it is stored.
+function visible(text, ends) {
+  const all = new DocumentFragment()
+  let plain = ''
+  let marks = 0
+  const add = (name, text, instead) => {
+    if (++marks > marksMax) { plain += instead; return }
+    all.append(plain, Object.assign(document.createElement(name), { textContent: text }))
+    plain = ''
+  }
+  const mark = c => add('mark', codeOf(c), `<${codeOf(c)}>`)
+  const first = ends && text[0] === ' ' ? 1 : 0
+  const last = ends && text.length > first && /[\t\n ]/.test(text.at(-1)) ? text.length - 1 : text.length
+  if (first) mark(' ')
+  text.slice(first, last).split(shapeless).forEach((part, i) => {
+    if (i % 2) return mark(part)
+    part.split(rightToLeft).forEach((words, j) => { if (j % 2) add('bdi', words, `\u2068${words}\u2069`); else plain += words })
+  })
+  if (last < text.length) mark(text[last])
+  all.append(plain)
+  return all
 }
 
 const bar = document.getElementById('trouble')
 
 export function trouble(text) {
-  bar.textContent = text
+  bar.replaceChildren(visible(text))
   bar.hidden = !text
 }
 

@@ -1,46 +1,46 @@
 // The page is made of what the server answers; nothing here comes from elsewhere. Text of
 // users gets into the page as text, never as HTML.
 import { el, table, trouble } from './elements.js'
-import { api, settings, logIn, logOut, user } from './server.js'
+import { settings, logIn, logOut, pause, poll, user } from './server.js'
 import { showTree } from './tree.js'
 import { showSessions } from './sessions.js'
 
 const view = document.getElementById('view')
 
-// Each view returns what is to be called when it is left.
+// A view gets its element, its path, and a signal that says when the user has left it.
 const views = { '': showCluster, tree: showTree, sessions: showSessions }
-let leave = null
+let visit = null
 
-async function show() {
-  leave?.()
-  leave = null
+function show() {
+  visit?.abort()
+  visit = new AbortController()
   trouble('')
   const [name, ...rest] = location.hash.replace(/^#\/?/, '').split('/')
   for (const link of document.querySelectorAll('nav a')) {
-    link.toggleAttribute('aria-current', link.hash.replace(/^#\/?/, '').split('/')[0] === name)
+    link.ariaCurrent = link.hash.replace(/^#\/?/, '').split('/')[0] === name ? 'page' : null
   }
   let path = '/' + rest.join('/')
   try { path = decodeURIComponent(path) } catch { /* a path that was typed with a % */ }
-  leave = await (views[name] ?? showCluster)(view, path)
+  const showView = Object.hasOwn(views, name) ? views[name] : showCluster
+  showView(view, path, visit.signal)
 }
 
-// How servers do, once a second. A server that is not asked any more is no trouble.
-function showCluster(view) {
-  let timer
-  let over = false
-  async function look() {
-    try {
-      const { servers } = await api('GET', 'cluster')
-      trouble('')
-      if (!over) view.replaceChildren(...cluster(servers))
-    } catch (e) {
-      if (!over) trouble(e.unreachable ? 'This server does not answer. Trying again…' : e.message)
-    }
-    if (!over) timer = setTimeout(look, 1000)
-  }
+// showCluster shows the state of the servers once a second.
+async function showCluster(view, _, left) {
   view.replaceChildren(el('p', { className: 'soft' }, 'Asking the servers…'))
-  look()
-  return () => { over = true; clearTimeout(timer) }
+  while (!left.aborted) {
+    try {
+      const { servers } = await poll('cluster')
+      if (left.aborted) return
+      trouble('')
+      view.replaceChildren(...cluster(servers))
+    } catch (e) {
+      if (left.aborted) return
+      trouble(e.unreachable ? 'This server does not answer. Trying again…' : e.message)
+      view.replaceChildren() // an old "may stop" would be no answer
+    }
+    await pause(1000)
+  }
 }
 
 const zxid = s => BigInt(s.zxid || '0x0')
@@ -62,7 +62,7 @@ function cluster(servers) {
     ['Epoch', s.epoch ? String(s.epoch) : ''],
     ['Last transaction', s.zxid ? el('span', { className: 'mono' }, s.zxid) : ''],
     ['Behind', behind(s, leads)],
-    ['May stop', verdict(s) ? el('span', { title: verdict(s).why }, verdict(s).may_stop ? 'yes' : 'no') : leads ? 'unknown' : ''],
+    ['May stop', verdict(s) ? (verdict(s).may_stop ? 'yes' : 'no') : leads ? 'unknown' : ''],
     ['Problem', s.trouble || !s.serving && s.why || verdict(s)?.doubt || ''],
   ])
   return [el('section', { className: 'card' }, el('h1', {}, title), el('p', { className: 'soft' }, notes.join(' '))),

@@ -11,10 +11,10 @@ export function logOut() { login = null }
 
 export function user() { return login?.name }
 
-export async function ask(method, url, body) {
+export async function ask(method, url, body, signal) {
   let answer
   try {
-    answer = await fetch(url, { method, body, headers: login ? { Authorization: login.header } : {} })
+    answer = await fetch(url, { method, body, signal, headers: login ? { Authorization: login.header } : {} })
   } catch {
     throw Object.assign(new Error('This server does not answer'), { unreachable: true })
   }
@@ -29,6 +29,11 @@ export async function ask(method, url, body) {
 
 export async function api(method, what, parameters = {}, body) {
   return JSON.parse(await ask(method, `api/${what}?${new URLSearchParams(parameters)}`, body))
+}
+
+// poll is for what a view shows as current: it does not wait long for a server that has frozen.
+export async function poll(what, parameters = {}) {
+  return JSON.parse(await ask('GET', `api/${what}?${new URLSearchParams(parameters)}`, undefined, AbortSignal.timeout(8000)))
 }
 
 let known = { write: false, commands: '/commands' }
@@ -50,6 +55,8 @@ export async function command(name) {
   if (answer.error) throw new Error(answer.error)
   return answer
 }
+
+export const pause = ms => new Promise(over => setTimeout(over, ms))
 
 export const hex = id => '0x' + BigInt.asUintN(64, BigInt(id)).toString(16)
 

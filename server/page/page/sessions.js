@@ -1,5 +1,5 @@
 // The clients that are connected to this server, and what each has in the tree.
-import { el, table, trouble } from './elements.js'
+import { el, stored, table, trouble } from './elements.js'
 import { command, hex, time, link } from './server.js'
 
 const rowsMax = 500
@@ -7,12 +7,13 @@ const rowsMax = 500
 // The server lists all that it has: beyond so many that is too much for a page.
 const listMax = 20000
 
-export async function showSessions(view, path) {
+export async function showSessions(view, path, left) {
   const only = path.slice(1)
   let connections, paths, watches
   try {
     const counts = await command('monitor')
     const most = Math.max(counts.num_alive_connections, counts.global_sessions, counts.watch_count)
+    if (left.aborted) return
     if (most > listMax) {
       view.replaceChildren(el('section', { className: 'card' }, el('h2', {}, `${counts.num_alive_connections.toLocaleString()} clients at this server`),
         el('p', { className: 'soft' }, 'They are too many to be listed here. The admin commands connections, dump and watches have them.')))
@@ -23,10 +24,11 @@ export async function showSessions(view, path) {
     paths = all[1].session_id_to_ephemeral_paths
     watches = all[2].session_id_to_watched_paths
   } catch (e) {
+    if (left.aborted) return
     trouble(e.message)
-    view.replaceChildren()
-    return
+    return view.replaceChildren()
   }
+  if (left.aborted) return
   const find = el('input', { placeholder: 'Address or session', ariaLabel: 'Address or session', value: only, spellcheck: false })
   const rows = el('div', {})
   const render = () => {
@@ -50,7 +52,7 @@ export async function showSessions(view, path) {
 
 // nodes are links to the first few.
 function nodes(list = []) {
-  const few = list.slice(0, 3).map(path => el('div', {}, el('a', { className: 'mono', href: link(path) }, path)))
+  const few = list.slice(0, 3).map(path => el('div', {}, el('a', { href: link(path) }, stored(path))))
   if (list.length > few.length) few.push(el('div', { className: 'soft' }, `and ${(list.length - few.length).toLocaleString()} more`))
   return list.length ? el('div', {}, ...few) : ''
 }

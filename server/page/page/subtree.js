@@ -1,5 +1,6 @@
 // Export of a subtree to a file, and import with the differences shown first.
-import { el, trouble } from './elements.js'
+import { asText, dump, fromBase64 } from './data.js'
+import { el, stored, trouble } from './elements.js'
 import { api, mayWrite } from './server.js'
 
 export function subtreeButtons(card, path, reload) {
@@ -36,23 +37,22 @@ function showChanges(card, path, text, { changes, digest }, reload) {
   cancel.addEventListener('click', reload)
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
   apply.addEventListener('click', () => api('PUT', 'subtree', { path, apply: digest }, text).then(reload, e => trouble(e.message)))
-  card.replaceChildren(el('div', { className: 'bar' }, el('h2', {}, 'Import into ', el('span', { className: 'mono' }, path)), cancel, changes.length ? apply : ''),
+  card.replaceChildren(el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
     el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Nodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
     ...changes.map(c => el('section', { className: 'change' },
-      el('h3', {}, el('span', { className: 'mono' }, c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
-      el('pre', {}, ...difference(lines(c.before), lines(c.after))))))
+      el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
+      el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))
+  cancel.focus()
 }
 
 // lines are those of data in base64.
 function lines(data) {
   if (!data) return []
-  const bytes = Uint8Array.from(atob(data), c => c.charCodeAt(0))
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes).split('\n')
-  } catch {
-    return [`${bytes.length.toLocaleString()} bytes that are not text`]
-  }
+  const bytes = fromBase64(data)
+  return (asText(bytes) ?? dump(bytes)).split('\n')
 }
+
+const linesMax = 5000
 
 // difference shows the lines from the first to the last that differ, and one around them.
 function difference(before, after) {
@@ -60,9 +60,11 @@ function difference(before, after) {
   while (start < Math.min(before.length, after.length) && before[start] === after[start]) start++
   let end = 0
   while (end < Math.min(before.length, after.length) - start && before.at(-1 - end) === after.at(-1 - end)) end++
-  const line = (mark, name) => text => el('div', { className: name }, `${mark} ${text}`)
+  const line = (mark, name) => text => el('div', { className: name }, `${mark} `, stored(text))
+  const few = (all, show) => [...all.slice(0, linesMax).map(show),
+    ...all.length > linesMax ? [el('div', { className: 'soft' }, `and ${(all.length - linesMax).toLocaleString()} lines more`)] : []]
   return [...before.slice(Math.max(start - 1, 0), start).map(line(' ', 'soft')),
-    ...before.slice(start, before.length - end).map(line('−', 'old')),
-    ...after.slice(start, after.length - end).map(line('+', 'new')),
+    ...few(before.slice(start, before.length - end), line('−', 'old')),
+    ...few(after.slice(start, after.length - end), line('+', 'new')),
     ...after.slice(after.length - end).slice(0, 1).map(line(' ', 'soft'))]
 }

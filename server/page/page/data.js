@@ -1,0 +1,61 @@
+// The forms in which the data of a node is shown. None of them changes a value.
+import { jsonTokens } from './server.js'
+
+export const fromBase64 = data => Uint8Array.from(atob(data ?? ''), c => c.charCodeAt(0))
+
+// asText returns null unless the bytes are text.
+export function asText(bytes) {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+    return /[\0-\x08\x0e-\x1f]/.test(text) ? null : text
+  } catch {
+    return null
+  }
+}
+
+const dumpMax = 16384
+
+// formsOf returns the functions that show data, by name, the most telling first.
+export function formsOf(bytes) {
+  const forms = {}
+  const text = asText(bytes)
+  if (text !== null) {
+    try {
+      const value = JSON.parse(text)
+      if (value !== null && typeof value === 'object') forms.JSON = () => indented(text)
+    } catch { /* it is other text */ }
+    forms.text = () => text
+  }
+  if (bytes.length > dumpMax) {
+    forms['hex, beginning'] = () => `${dump(bytes.subarray(0, dumpMax))}\nand ${(bytes.length - dumpMax).toLocaleString()} bytes more`
+  }
+  forms.hex = () => dump(bytes)
+  return forms
+}
+
+const indentMax = 40
+
+// indented changes only the white space of JSON. Parsing and writing it would round numbers and reorder keys.
+function indented(text) {
+  let depth = 0
+  const line = () => '\n' + '  '.repeat(Math.min(depth, indentMax))
+  return text.match(jsonTokens).map((token, i, all) => {
+    switch (token) {
+      case '{': case '[': depth++; return '}]'.includes(all[i + 1]) ? token : token + line()
+      case '}': case ']': depth--; return '{['.includes(all[i - 1]) ? token : line() + token
+      case ',': return token + line()
+      case ':': return ': '
+      default: return token
+    }
+  }).join('')
+}
+
+export function dump(bytes) {
+  const lines = []
+  for (let i = 0; i < bytes.length; i += 16) {
+    const part = [...bytes.subarray(i, i + 16)]
+    lines.push(i.toString(16).padStart(6, '0') + '  ' + part.map(b => b.toString(16).padStart(2, '0')).join(' ').padEnd(49) +
+      part.map(b => b >= 32 && b < 127 ? String.fromCharCode(b) : '.').join(''))
+  }
+  return lines.join('\n')
+}

@@ -41,7 +41,7 @@ func isClosed(c net.Conn) bool {
 }
 
 // TestServerGoesDown: a single unanswered probe may be a short pause, but a refused one is
-// certain. The clients of a server that is down are disconnected at once.
+// certain. The clients of a server that is down are disconnected at once, unless it can do that itself.
 func TestServerGoesDown(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -64,7 +64,7 @@ func TestServerGoesDown(t *testing.T) {
 			}
 			b.update(s, health{err: c.err})
 		}
-		if s.healthy || !isClosed(client) {
+		if s.healthy || isClosed(client) == errors.Is(c.err, errNotServing) {
 			t.Errorf("%s: not down after %d probes", c.name, c.probes)
 		}
 	}

@@ -13,7 +13,8 @@
 //
 // When a server ends or stops answering probes, the router closes all connections to it.
 // The clients reconnect through the router and resume their sessions on other servers.
-// Draining a server does the same gently: it gets no new clients, and the router closes
+// A server that has no leader or is stopping gets no new clients, and closes its connections itself.
+// Draining a server is gentle too: it gets no new clients, and the router closes
 // each connection while it is idle.
 //
 // Servers recognize operators by their address, but all clients behind a router have the

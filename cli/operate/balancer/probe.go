@@ -177,7 +177,8 @@ func (b *Balancer) update(s *backend, h health) {
 	b.markDown(s, h.err)
 }
 
-// markDown marks a server as unhealthy and closes its connections. The caller holds b.mu.
+// markDown marks a server as unhealthy and closes its connections. A server that says that it does not serve keeps them: it
+// waits for a leader or answers their last requests, and closes them itself. The caller holds b.mu.
 func (b *Balancer) markDown(s *backend, why error) {
 	if s.healthy || s.problem != why.Error() {
 		b.log.Warn().Uint32("server", s.id).Str("address", s.address).Int("connections", len(s.conns)).
@@ -187,6 +188,8 @@ func (b *Balancer) markDown(s *backend, why error) {
 		s.failures++
 	}
 	s.healthy, s.role, s.problem = false, "", why.Error()
-	s.hangUp()
+	if !errors.Is(why, errNotServing) {
+		s.hangUp()
+	}
 	b.notifyChange()
 }

@@ -64,25 +64,36 @@ func (b *Balancer) handle(nc net.Conn) {
 		b.refuseOperator(nc)
 		return
 	}
-	r, s := b.connect(nc, h)
-	if r == nil {
-		b.refuse(nc, "no healthy server")
-		return
-	}
-	defer b.release(r, s)
-	if r.marked {
-		h.bytes = append(b.introduction(nc), h.bytes...)
-	}
-	if _, err := r.server.Write(h.bytes); err != nil {
-		return
-	}
-	if !h.isWord {
-		if err := b.greet(r, s); err != nil {
+	for tried := map[*backend]bool{}; ; {
+		r, s := b.connect(nc, h, tried)
+		if r == nil {
+			b.refuse(nc, "no healthy server")
+			return
+		}
+		if turnedAway := b.relay(r, s, h); !turnedAway {
 			return
 		}
 	}
-	_ = nc.SetReadDeadline(time.Time{})
+}
+
+// relay serves a client until its connection ends. It reports whether the server hung up on the connect request, as one
+// does that is stopping. Then the client's side is still open.
+func (b *Balancer) relay(r *relay, s *backend, h hello) (turnedAway bool) {
+	defer b.release(r, s)
+	if r.marked {
+		h.bytes = append(b.introduction(r.client), h.bytes...)
+	}
+	if _, err := r.server.Write(h.bytes); err != nil {
+		return false
+	}
+	if !h.isWord {
+		if err := b.greet(r, s); err != nil {
+			return errors.Is(err, io.EOF)
+		}
+	}
+	_ = r.client.SetReadDeadline(time.Time{})
 	socket.Relay(r.client, r.server, func() { r.active.Store(time.Now().UnixNano()) })
+	return false
 }
 
 // introduction returns what the router sends to a server before the client's own bytes.
@@ -142,9 +153,8 @@ func readFirst(from io.Reader) ([]byte, error) {
 	return frame, err
 }
 
-// connect opens a connection to a server for the client. It returns nil if no server accepts.
-func (b *Balancer) connect(nc net.Conn, h hello) (*relay, *backend) {
-	tried := map[*backend]bool{}
+// connect opens a connection for the client, to a server that was not tried. It returns nil if no server accepts.
+func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*relay, *backend) {
 	for {
 		r := &relay{client: nc}
 		r.active.Store(time.Now().UnixNano())
@@ -204,7 +214,7 @@ func (b *Balancer) greet(r *relay, s *backend) error {
 }
 
 func (b *Balancer) release(r *relay, s *backend) {
-	r.close()
+	_ = r.server.Close()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(s.conns, r)

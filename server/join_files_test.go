@@ -12,7 +12,7 @@ import (
 
 // TestJoinedServerStartsAgain: it needs only one copy of its table, and asks no other server, also at a reload.
 func TestJoinedServerStartsAgain(t *testing.T) {
-	f := Flags{Join: "unused", ID: 2, Data: filepath.Join(t.TempDir(), "data")}
+	f := Flags{Join: "unused", ID: 2, Priority: 7, Data: filepath.Join(t.TempDir(), "data")}
 	if err := joinedTable.write(f.Data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")); err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 			t.Fatalf("without %s: %v", lost, err)
 		}
 		p, err := Resolve(f)
-		if err != nil || p.Config.ID != 2 {
+		if err != nil || p.Config.ID != 2 || p.nodeOptions(zerolog.Nop()).Priority != 7 {
 			t.Fatalf("without %s: %+v, %v", lost, p, err)
 		}
 		joinedTable.copyInside(f.Data)

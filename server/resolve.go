@@ -24,6 +24,7 @@ type Flags struct {
 
 	Join, Host       string
 	Ports            []int
+	Priority         int
 	Token, TokenFile string
 	// Find returns the cluster at the addresses in Join. Only a server's first start calls it.
 	Find func(addresses string) (remote.Cluster, error)
@@ -95,6 +96,8 @@ func (p *Plan) readSettings() (err error) {
 	}
 	if p.Join == "" { // otherwise the warnings are about members that may have changed
 		p.Warnings = p.Table.Warnings
+	} else if own := p.Table.Row(c.ID); own != nil {
+		own.Priority = cmp.Or(p.Priority, own.Priority)
 	}
 	return nil
 }

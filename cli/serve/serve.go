@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/server/remote"
@@ -62,8 +63,8 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 			return nil
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
-			if f.Join == "" && (f.Host != "" || len(f.Ports) > 0 || f.Token != "" || f.TokenFile != "") {
-				return errors.New("--host, --ports and --token can only be used with --join")
+			if err := checkJoinFlags(&f); err != nil {
+				return err
 			}
 			if ephemeral {
 				return serveEphemeral(c.Context(), env, f.ClientAddress)
@@ -90,6 +91,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 		"with --join: this server's address for the others (default: the one that reaches the cluster)")
 	c.Flags().IntSliceVar(&f.Ports, "ports", nil,
 		"with --join: server_port,leader_port,client_port (default: the cluster's, or free ones)")
+	c.Flags().IntVar(&f.Priority, "priority", 0, "with --join: leaders with a lower priority hand over to this server, once it votes")
 	c.Flags().StringVar(&f.Faults, "faults", "",
 		"fail on purpose, for tests: none, drop, or propose:10s,acknowledge:20s,commit:30s; see 'zabkeeper fault'")
 	c.Flags().StringVar(&f.Faults, "mode", "", "short form of --faults: p:10::a:20::c:30 in seconds, or d:0")
@@ -106,6 +108,18 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 		c.MarkFlagsMutuallyExclusive("ephemeral", other)
 	}
 	return c
+}
+
+func checkJoinFlags(f *Flags) error {
+	switch {
+	case f.Join == "" && (f.Host != "" || len(f.Ports) > 0 || f.Token != "" || f.TokenFile != ""):
+		return errors.New("--host, --ports and --token can only be used with --join")
+	case f.Join == "" && f.Priority != 0:
+		return errors.New("--priority can only be used with --join; write priority= in this server's row of the node table")
+	case f.Priority < 0 || f.Priority > config.PriorityMax:
+		return fmt.Errorf("--priority %d: write a number from 0 to %d", f.Priority, config.PriorityMax)
+	}
+	return nil
 }
 
 // serve runs a server until it ends.

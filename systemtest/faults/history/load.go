@@ -12,14 +12,15 @@ import (
 const (
 	clientsDefault = 20
 	sessionDefault = 4 * time.Second
-	paceDefault    = 12 * time.Millisecond // between two steps of one client
-	closeTimeMax   = 5 * time.Second       // for a client to end its session
+	paceDefault    = 12 * time.Millisecond
+	closeTimeMax   = 5 * time.Second // for a client to end its session
 )
 
 // Options configures a load.
 type Options struct {
 	Clients int           // default 20
 	Session time.Duration // the session timeout; default 4 s
+	Pace    time.Duration // between two steps of one client; default 12 ms
 	Seed    uint64        // of all random choices
 	// Dial connects to an address. The default is a net.Dialer.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
@@ -46,6 +47,9 @@ func Start(addresses []string, o Options) *Load {
 	}
 	if o.Session == 0 {
 		o.Session = sessionDefault
+	}
+	if o.Pace == 0 {
+		o.Pace = paceDefault
 	}
 	if o.Dial == nil {
 		var d net.Dialer

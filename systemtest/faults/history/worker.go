@@ -52,7 +52,7 @@ func (w *worker) note(o *operation) {
 }
 
 func (w *worker) run() {
-	pace := time.NewTicker(paceDefault)
+	pace := time.NewTicker(w.load.o.Pace)
 	defer pace.Stop()
 	var written chan *part
 	if w.raw != nil {

@@ -113,6 +113,17 @@ func (s *EnsembleServer) ClientAddress() string {
 	return joinPort(s.ClientHost, s.ClientPort)
 }
 
+// OnlyLocal reports whether another member has the same address for clients, such as 127.0.0.1:12181. Then that address leads to
+// this server only on its own machine.
+func (s *EnsembleServer) OnlyLocal(members []EnsembleServer) bool {
+	for i := range members {
+		if other := &members[i]; other.Number != s.Number && s.ClientPort != 0 && other.ClientAddress() == s.ClientAddress() {
+			return true
+		}
+	}
+	return false
+}
+
 // Anywhere reports whether the host is an unspecified address, such as 0.0.0.0. A server in a container often writes that
 // for itself, and other servers cannot dial it.
 func (a EnsembleAddress) Anywhere() bool { return unspecified(a.Host) }

@@ -308,6 +308,12 @@ func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]
 		}
 		if r.Clients == "" {
 			r.Role = "unknown" // an earlier version, which does not tell the others its port for clients
+		} else if local := s.OnlyLocal(self.Ensemble()); local && s.Number == self.Number {
+			r.Role, r.Zxid = self.Mode, self.Zxid
+		} else if local && s.Number == self.Leader {
+			r.Role = "leader"
+		} else if local {
+			r.Role = "unknown"
 		} else if at, err := cluster.AskSelf(ctx, r.Clients); err == nil {
 			r.Role, r.Zxid = at.Mode, at.Zxid
 			if at.Mode == "leader" && at.Epoch >= leader.Epoch {

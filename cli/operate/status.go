@@ -99,7 +99,31 @@ func showStatus(ctx context.Context, env *cluster.Environment, servers []cluster
 	} else {
 		err = printStatus(env, servers, leader, self.Margin)
 	}
+	if leader == nil && err == nil {
+		if number := leaderOutOfReach(ctx, servers); number != 0 {
+			_, err = fmt.Fprintf(env.Stderr, "server %d leads, but its address for clients is only valid on its own machine; "+
+				"to see all servers, name other addresses of theirs\n", number)
+			return err
+		}
+	}
 	return cmp.Or(err, statusVerdict(servers, leader, self.WritesWait))
+}
+
+// leaderOutOfReach returns the leader that one of the servers follows, if the members' addresses do not lead to it; otherwise 0.
+func leaderOutOfReach(ctx context.Context, servers []cluster.ServerStatus) uint32 {
+	i := slices.IndexFunc(servers, func(s cluster.ServerStatus) bool { return s.Role == "follower" || s.Role == "observer" })
+	if i < 0 {
+		return 0
+	}
+	self, err := cluster.AskSelf(ctx, servers[i].Address)
+	if err != nil {
+		return 0
+	}
+	members := self.Ensemble()
+	if !slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return m.Number == self.Leader && m.OnlyLocal(members) }) {
+		return 0
+	}
+	return self.Leader
 }
 
 const (
@@ -199,7 +223,7 @@ func otherMembers(ctx context.Context, servers []cluster.ServerStatus, timeout t
 		}
 	}
 	for _, m := range members {
-		if m.ClientPort == 0 || named[m.Number] {
+		if m.ClientPort == 0 || named[m.Number] || m.OnlyLocal(members) {
 			continue
 		}
 		i := slices.IndexFunc(servers, func(s cluster.ServerStatus) bool { return sameAddress(ctx, s.Address, m.ClientAddress()) })

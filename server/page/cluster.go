@@ -42,7 +42,9 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 	for i, m := range members {
 		all.Go(func() {
 			s := own
-			if m.Number != own.Number {
+			if m.Number != own.Number && m.OnlyLocal(members) {
+				s = server{ServerStatus: wire.ServerStatus{Mode: "unknown", Why: "its address for clients is only valid on its own machine"}}
+			} else if m.Number != own.Number {
 				s = server{ServerStatus: wire.ServerStatus{Mode: "down"}}
 				status, err := remote.AskSelfWithin(r.Context(), m.ClientAddress(), askTime)
 				if err == nil {

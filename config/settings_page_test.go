@@ -100,6 +100,7 @@ func settingsPage() string {
 	b.WriteString(pageBegin)
 	b.WriteString("| The server does not start with | Why, and what to do |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return joined(e.refused, e.fix) })
+	b.WriteString("| `weight.N=0` | every voter's vote counts; make that server an observer |\n")
 	b.WriteString("\n| No effect, with a warning | What is missing |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return joined(e.lost, e.fix) })
 	b.WriteString("\n| Another effect | What differs |\n|---|---|\n")

@@ -29,8 +29,8 @@ func newContainerCommand(env *cluster.Environment) *cobra.Command {
 volumes of the official ZooKeeper image (ZOO_MY_ID, ZOO_SERVERS, /data, ...), of
 Bitnami's (ZOO_SERVER_ID, ZOO_SERVERS, /bitnami/zookeeper, ...) and of Confluent's
 (ZOOKEEPER_SERVER_ID, ZOOKEEPER_SERVERS, /var/lib/zookeeper, ...). In a compose file
-you only have to change the name of the image. Without a number, the server takes that
-of the server line with its name or address.
+that names its volumes, you only have to change the name of the image. Without a number,
+the server takes that of the server line with its name or address.
 
 If it starts as root, it gives the volumes to the user of those images and continues as
 that user. 'container status' is a health check: its exit status is 0 while the server

@@ -1,8 +1,12 @@
-# A typical cluster of Confluent's ZooKeeper image, in which only the image was replaced.
+# A typical cluster of Confluent's ZooKeeper image, in which only the image was replaced. The volumes must be named: Compose
+# does not hand the anonymous ones of Confluent's image on to this one, and the servers would start empty.
 services:
   zookeeper1:
     image: zabkeeper
     hostname: zookeeper1
+    volumes:
+      - data1:/var/lib/zookeeper/data
+      - log1:/var/lib/zookeeper/log
     ports:
       - 2181:2181
     environment:
@@ -16,6 +20,9 @@ services:
   zookeeper2:
     image: zabkeeper
     hostname: zookeeper2
+    volumes:
+      - data2:/var/lib/zookeeper/data
+      - log2:/var/lib/zookeeper/log
     ports:
       - 2182:2181
     environment:
@@ -29,6 +36,9 @@ services:
   zookeeper3:
     image: zabkeeper
     hostname: zookeeper3
+    volumes:
+      - data3:/var/lib/zookeeper/data
+      - log3:/var/lib/zookeeper/log
     ports:
       - 2183:2181
     environment:
@@ -38,3 +48,5 @@ services:
       ZOOKEEPER_INIT_LIMIT: 5
       ZOOKEEPER_SYNC_LIMIT: 2
       ZOOKEEPER_SERVERS: zookeeper1:2888:3888;zookeeper2:2888:3888;zookeeper3:2888:3888
+
+volumes: {data1: {}, log1: {}, data2: {}, log2: {}, data3: {}, log3: {}}

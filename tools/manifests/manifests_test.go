@@ -135,7 +135,7 @@ func read(t *testing.T, text string) (r release) {
 
 func TestChart(t *testing.T) {
 	for _, values := range [][]string{nil, {"replicas=5", "tls.secret=keys", "serviceMonitor.enabled=true",
-		"storage.className=fast", "nodeSelector.disk=ssd", `settings=four_letter_words = ["*"]`}} {
+		"storage.className=fast", "nodeSelector.disk=ssd", "imagePullSecrets[0].name=registry", `settings=four_letter_words = ["*"]`}} {
 		r := read(t, render(t, values...))
 		pod := labels.Set(r.set.Spec.Template.Labels)
 		selectors := []labels.Selector{selector(t, r.set.Spec.Selector), selector(t, r.budget.Spec.Selector)}
@@ -153,6 +153,9 @@ func TestChart(t *testing.T) {
 		if pod := r.set.Spec.Template.Spec.ServiceAccountName; pod != r.account.Name || r.binding.Subjects[0].Name != pod ||
 			r.binding.RoleRef.Name != r.role.Name || r.role.Rules[0].ResourceNames[0] != r.set.Name {
 			t.Errorf("the service account %q may not read the number of replicas", pod)
+		}
+		if secrets := r.set.Spec.Template.Spec.ImagePullSecrets; len(secrets) != min(len(values), 1) {
+			t.Errorf("imagePullSecrets: %v", secrets)
 		}
 		if r.monitored != (len(values) > 0) {
 			t.Errorf("ServiceMonitor: %v", r.monitored)

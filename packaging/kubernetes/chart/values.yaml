@@ -1,10 +1,13 @@
-# The number of servers; use an odd number. If it changes, also with 'kubectl scale', the members follow.
+# The number of servers; use an odd number. If it changes, the members follow.
 replicas: 3
 
 image:
   repository: zabkeeper
   tag: "" # empty for the chart's appVersion
   pullPolicy: IfNotPresent
+
+# For a private registry, such as [{name: my-registry}].
+imagePullSecrets: []
 
 # The domain of the Kubernetes cluster, from the kubelet's --cluster-domain.
 clusterDomain: cluster.local
@@ -13,6 +16,7 @@ clusterDomain: cluster.local
 # change, Kubernetes restarts the servers one after the other.
 settings: ""
 
+# Kubernetes refuses to change these for a StatefulSet that exists. To grow the volumes, edit their PersistentVolumeClaims.
 storage:
   size: 10Gi
   className: "" # empty for the Kubernetes cluster's default

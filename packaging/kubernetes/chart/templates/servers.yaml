@@ -22,6 +22,9 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       serviceAccountName: {{ .Release.Name }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
       # When a pod is removed for good, its server first leaves the cluster.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:

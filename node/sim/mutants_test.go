@@ -181,6 +181,9 @@ func (m *mutant) notice(t *testing.T) string {
 		if noticed := tested("a test", append(touched, "-failfast", "-skip=RandomWalk")...); noticed != "" {
 			return noticed
 		}
+		if noticed := tested("a scenario", "./node/sim", "-failfast", "-skip=Seeds|Mutants|Determinism"); noticed != "" {
+			return noticed
+		}
 	}
 	if out, err := run(t, "go", "build", "-overlay", dir+"/overlay.json", "-o", dir+"/zabkeeper", "."); err != nil {
 		t.Fatalf("the mutant does not build: %s", out)

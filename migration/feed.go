@@ -26,6 +26,7 @@ type Change struct {
 
 // Feed writes every new change of an ensemble as a line of JSON.
 type Feed struct {
+	zookeeper.Discard
 	enc   *json.Encoder
 	last  int64 // the last transaction written; 0 before the ensemble's snapshot has arrived
 	ended error // why the feed cannot continue
@@ -64,12 +65,6 @@ func (f *Feed) Begin() error {
 	}
 	return f.ended
 }
-
-// Session implements learner.Receiver.
-func (f *Feed) Session(*wire.MirrorSession) error { return nil }
-
-// Node implements learner.Receiver.
-func (f *Feed) Node(*wire.MirrorNode) error { return nil }
 
 // Copied implements learner.Receiver.
 func (f *Feed) Copied(zxid int64) error {

@@ -9,11 +9,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // Rehearsal reads a complete copy of an ensemble as Move does, but stores nothing. Only Progress is safe for
 // concurrent use.
 type Rehearsal struct {
+	zookeeper.Discard
 	// ShortestTimeout is that of all sessions, or 0 if there are none.
 	ShortestTimeout time.Duration
 	// Warnings are problems that only matter if the ensemble's leader crashes during the switch.
@@ -83,6 +85,3 @@ func (r *Rehearsal) Copied(int64) error { return errRehearsed }
 
 // Flush implements learner.Receiver.
 func (r *Rehearsal) Flush() error { return nil }
-
-// Transaction implements learner.Receiver.
-func (r *Rehearsal) Transaction(int64, []byte) error { return nil }

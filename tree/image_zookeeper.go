@@ -5,6 +5,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // zooKeeperFormat is what an Image in ZooKeeper's format needs.
@@ -56,4 +57,27 @@ func (img *Image) emitForZooKeeper(dst []byte, n *znode) []byte {
 	dst, digest := zookeeper.AppendNode(dst, &m, aclNumber(n.acl))
 	z.digest += digest
 	return dst
+}
+
+// ZooKeeperContents returns the tree for zookeeper.WriteTree. It must not change until that returns. config, unless it is nil, is as
+// for BeginZooKeeperImage. keep, unless it is nil, chooses the sessions, and with them the ephemeral znodes.
+func (t *Tree) ZooKeeperContents(last zxid.Zxid, config []byte, keep func(session uint64) bool) *zookeeper.Contents {
+	return &zookeeper.Contents{Zxid: int64(last),
+		Sessions: func(yield func(*wire.MirrorSession) bool) {
+			for s := range t.SessionsAfter(0) {
+				if (keep == nil || keep(s.ID)) && !yield(&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs}) {
+					return
+				}
+			}
+		},
+		Nodes: func(yield func(*wire.MirrorNode) bool) {
+			for n := range t.MirrorNodes {
+				if config != nil && string(n.Path) == pathConfig {
+					n.Data = config
+				}
+				if (keep == nil || n.Kind != wire.NodeEphemeral || keep(n.Owner)) && !yield(n) {
+					return
+				}
+			}
+		}}
 }

@@ -13,27 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
-
-// ServerSelf is a server's answer to the four-letter word self.
-type ServerSelf struct {
-	wire.ServerStatus
-	Address string
-}
-
-// Ensemble returns the members with their addresses. A server that was started without a node table is the only one, and
-// its clients know it by the address at which it answered.
-func (s *ServerSelf) Ensemble() []wire.EnsembleServer {
-	own, err := wire.ParseEnsembleServer(s.Row)
-	if len(s.Members) > 0 || !s.Member || err != nil {
-		return s.ServerStatus.Ensemble()
-	}
-	if host, _, err := net.SplitHostPort(s.Address); err == nil {
-		own.ClientHost = host
-	}
-	return []wire.EnsembleServer{own}
-}
 
 // ServerStatus is what a server, also a ZooKeeper, tells about itself.
 type ServerStatus struct {
@@ -96,12 +76,6 @@ func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Durati
 	all.Wait()
 }
 
-// Mute reports whether a server accepted a connection and then did not answer, as a port that waits for TLS does.
-func Mute(err error) bool {
-	op, isOp := errors.AsType[*net.OpError](err)
-	return errors.Is(err, context.DeadlineExceeded) && (!isOp || op.Op != "dial")
-}
-
 // parse reads the answer to srvr. A server without a leader answers with a sentence
 // instead, which becomes the Problem.
 func (s *ServerStatus) parse(answer string) {
@@ -140,12 +114,4 @@ func Probe(ctx context.Context, address string, env *Environment) error {
 	}
 	_, err := fmt.Fprintf(env.Stdout, "Mode: %s\n", servers[0].Role)
 	return err
-}
-
-// Name is for messages about the server.
-func (s *ServerSelf) Name() string {
-	if s.Number == 0 {
-		return s.Address
-	}
-	return fmt.Sprintf("server %d", s.Number)
 }

@@ -34,7 +34,7 @@ var rings = map[string][]string{
 	"cli/operate/balancer/routes": {},
 	"node/replica":                {"zab", "election", "tree", "wire"},
 	"node/worker":                 {},
-	"migration/standin":           {"zab"},
+	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
 	"node/state":                  {"node/replica", "zab"},
 	"node/clients":                {"node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},

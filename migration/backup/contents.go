@@ -48,36 +48,14 @@ func ZooKeeper(dir string, s *replica.State) error { return files.Write(dir, con
 func Snapshot(w io.Writer, s *replica.State) error { return files.WriteSnapshot(w, contents(s)) }
 
 func contents(s *replica.State) *zookeeper.Contents {
-	kept := func(id uint64) bool {
+	return s.Tree.ZooKeeperContents(s.Zxid, nil, func(id uint64) bool {
 		session, ok := s.Tree.Session(id)
 		return ok && session.Password == zookeeper.SessionPassword(id)
-	}
-	return &zookeeper.Contents{Zxid: int64(s.Zxid),
-		Sessions: func(yield func(*wire.MirrorSession) bool) {
-			for session := range s.Tree.SessionsAfter(0) {
-				if kept(session.ID) && !yield(&wire.MirrorSession{ID: session.ID, TimeoutMs: session.TimeoutMs}) {
-					return
-				}
-			}
-		},
-		Nodes: func(yield func(*wire.MirrorNode) bool) {
-			for n := range s.Tree.MirrorNodes {
-				if (n.Kind != wire.NodeEphemeral || kept(n.Owner)) && !yield(n) {
-					return
-				}
-			}
-		}}
+	})
 }
 
 // WriteTree writes a state with all its sessions, as a ZooKeeper sends it to another one.
 func WriteTree(to io.Writer, s *replica.State) error {
-	_, err := zookeeper.WriteTree(to, &zookeeper.Contents{Nodes: s.Tree.MirrorNodes,
-		Sessions: func(yield func(*wire.MirrorSession) bool) {
-			for session := range s.Tree.SessionsAfter(0) {
-				if !yield(&wire.MirrorSession{ID: session.ID, TimeoutMs: session.TimeoutMs}) {
-					return
-				}
-			}
-		}})
+	_, err := zookeeper.WriteTree(to, s.Tree.ZooKeeperContents(s.Zxid, nil, nil))
 	return err
 }

@@ -309,16 +309,4 @@ func (c *contents) Transaction(zxid int64, entry []byte) error {
 }
 
 // Discard is a Receiver that ignores everything. It is used to verify a file.
-type Discard struct{}
-
-// Session implements zookeeper.Receiver.
-func (Discard) Session(*wire.MirrorSession) error { return nil }
-
-// Node implements zookeeper.Receiver.
-func (Discard) Node(*wire.MirrorNode) error { return nil }
-
-// Copied implements zookeeper.Receiver.
-func (Discard) Copied(int64) error { return nil }
-
-// Transaction implements zookeeper.Receiver.
-func (Discard) Transaction(int64, []byte) error { return nil }
+type Discard = zookeeper.Discard

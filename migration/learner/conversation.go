@@ -8,7 +8,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -33,21 +32,17 @@ func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, 
 }
 
 // Send sends packets in one write.
-func (c *Conversation) Send(all []standin.Packet) error {
+func (c *Conversation) Send(all []zookeeper.Packet) error {
 	var b []byte
 	for _, p := range all {
-		b = (&packet{kind: kind(p.Kind), zxid: p.Zxid, data: p.Data}).append(b)
+		b = p.Append(b)
 	}
 	return c.link.write(b, c.sending)
 }
 
 // Receive waits for a packet. The tree follows after a packet of the kind Snapshot.
-func (c *Conversation) Receive() (standin.Packet, error) {
-	p, err := c.link.receive()
-	if err != nil {
-		return standin.Packet{}, err
-	}
-	return standin.Packet{Kind: standin.PacketKind(p.kind), Zxid: p.zxid, Data: p.data}, nil
+func (c *Conversation) Receive() (zookeeper.Packet, error) {
+	return zookeeper.ReadPacket(c.link.r, c.link.longest)
 }
 
 // HasMore reports whether a part of another packet has already arrived.
@@ -55,14 +50,7 @@ func (c *Conversation) HasMore() bool { return c.link.r.Buffered() > 0 }
 
 // ReceiveTree passes a tree to a Receiver, and writes its bytes to a file.
 func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error {
-	if err := zookeeper.ReadTree(io.TeeReader(c.link.r, file), to); err != nil {
-		return err
-	}
-	end, err := c.link.buffer()
-	if err == nil && string(end) != snapshotEnd {
-		err = errPacket
-	}
-	return err
+	return zookeeper.ReadSentTree(c.link.r, to, file)
 }
 
 // SetSilence sets how long the other server may send nothing. At first, this is the Learner's Timeout.
@@ -83,7 +71,7 @@ func Answer(conn net.Conn, silence time.Duration) *Conversation {
 
 // SendTree sends a tree that has all transactions up to last. It has the format of zookeeper.WriteTree.
 func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
-	err := c.link.send(&packet{kind: snapshot, zxid: last})
+	err := c.link.send(&packet{Kind: zookeeper.Snapshot, Zxid: last})
 	if err != nil {
 		return err
 	}
@@ -91,7 +79,7 @@ func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
 	if err := write(b); err != nil {
 		return err
 	}
-	_, _ = b.Write(wire.AppendString(nil, snapshotEnd)) // Flush returns the error
+	_, _ = b.Write(wire.AppendString(nil, zookeeper.TreeEnd)) // Flush returns the error
 	return b.Flush()
 }
 

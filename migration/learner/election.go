@@ -2,12 +2,11 @@ package learner
 
 import (
 	"context"
-	"encoding/binary"
-	"io"
 	"net"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // A Fence makes its own voters the only members of the ensemble. If the leader crashes before it commits that
@@ -17,9 +16,6 @@ import (
 
 const (
 	electionVersion = -65536
-	stateLooking    = 0
-	voteBytes       = 4 + 4*8 + 4 // state; leader, zxid, round, epoch; version
-	voteBytesMax    = 1 << 20     // with the configuration that can follow
 	electionPause   = 100 * time.Millisecond
 )
 
@@ -53,26 +49,12 @@ func (v *voter) echoVotes(conn net.Conn) {
 		return
 	}
 	for {
-		var size [4]byte
-		if _, err := io.ReadFull(conn, size[:]); err != nil {
-			return
+		vote, err := zookeeper.ReadVote(conn)
+		if err == nil && vote.State == zookeeper.Looking {
+			vote.Rest = vote.Rest[:min(4, len(vote.Rest))] // only the version: a vote of this length has no configuration
+			_, err = conn.Write(vote.Append(nil))
 		}
-		n := int64(binary.BigEndian.Uint32(size[:]))
-		if n < voteBytes || n > voteBytesMax {
-			return
-		}
-		vote := make([]byte, voteBytes)
-		if _, err := io.ReadFull(conn, vote); err != nil {
-			return
-		}
-		if _, err := io.CopyN(io.Discard, conn, n-voteBytes); err != nil {
-			return
-		}
-		if binary.BigEndian.Uint32(vote) != stateLooking {
-			continue
-		}
-		// A vote of this length has no configuration.
-		if _, err := conn.Write(append(wire.AppendInt(nil, voteBytes), vote...)); err != nil {
+		if err != nil {
 			return
 		}
 	}

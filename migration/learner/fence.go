@@ -144,7 +144,7 @@ func (f *Fence) reconfigure(cxid int32, change []byte) error {
 func (f *Fence) evaluate(last outcome, cxid int32) (again bool, err error) {
 	var txn zookeeper.Transaction
 	if !txn.Decode(last.answer.Data) {
-		return false, errPacket
+		return false, zookeeper.ErrPacket
 	}
 	if txn.Cxid != cxid {
 		return true, nil // the second answer to an earlier request

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // Leader lets ZooKeeper servers follow another cluster. It pretends to be server 0, the only voter of their
@@ -109,9 +110,9 @@ func (l *Leader) Broadcast(zxid int64, entry []byte, end int64) {
 	defer l.mu.Unlock()
 	next := l.last + 1
 	l.last, l.end = zxid, end
-	l.recent = append(l.recent, packet{kind: inform, zxid: zxid, data: entry})
+	l.recent = append(l.recent, packet{Kind: zookeeper.Inform, Zxid: zxid, Data: entry})
 	for l.recentBytes += len(entry); l.recentBytes+packetBytes*len(l.recent) > recentBytesMax && len(l.recent) > 1; {
-		l.recentBytes -= len(l.recent[0].data)
+		l.recentBytes -= len(l.recent[0].Data)
 		l.recent = l.recent[1:]
 		l.dropped++
 	}
@@ -170,40 +171,29 @@ func (l *Leader) Release(version int64) {
 	l.disconnect()
 }
 
-const stateLeading = 2
-
 // answerVotes answers a ZooKeeper server that is looking for a leader. Before Release, the answer is that this Leader
 // leads; afterwards it contains the new configuration.
 func (l *Leader) answerVotes(k *link) {
-	var hello [8 + 8]byte // version and server number; the address follows
-	if _, err := io.ReadFull(k.r, hello[:]); err != nil {
-		return
-	}
-	if _, err := k.buffer(); err != nil {
+	if _, err := zookeeper.ReadIntroduction(k.r); err != nil {
 		return
 	}
 	k.timeout = math.MaxInt64 // it only votes when it has lost its leader
 	for {
-		vote, err := k.buffer()
-		if err != nil || len(vote) < voteBytes {
+		vote, err := zookeeper.ReadVote(k.r)
+		if err != nil {
 			return
 		}
-		r := wire.NewReader(vote)
-		state, _, _, round := r.Int(), r.Long(), r.Long(), r.Long()
-		if state != stateLooking {
+		if vote.State != zookeeper.Looking {
 			continue
 		}
 		l.mu.Lock()
 		last, released := l.last, l.released
 		l.mu.Unlock()
-		answer := wire.AppendLong(wire.AppendLong(wire.AppendInt(nil, stateLeading), 0), last)
-		answer = wire.AppendLong(wire.AppendLong(answer, round), last>>32)
-		if released == nil {
-			answer = wire.AppendInt(answer, 0) // version 0: without a configuration
-		} else {
-			answer = wire.AppendBuffer(wire.AppendInt(answer, 2), released)
+		answer := zookeeper.Vote{State: zookeeper.Leading, Zxid: last, Round: vote.Round, Epoch: last >> 32, Rest: wire.AppendInt(nil, 0)}
+		if released != nil { // version 2 has a configuration
+			answer.Rest = wire.AppendBuffer(wire.AppendInt(nil, 2), released)
 		}
-		if _, err := k.conn.Write(wire.AppendBuffer(nil, answer)); err != nil {
+		if _, err := k.conn.Write(answer.Append(nil)); err != nil {
 			return
 		}
 	}
@@ -233,15 +223,15 @@ func (l *Leader) serveObserver(k *link) {
 func (l *Leader) lead(o *observer, number int64) error {
 	last, err := l.sendCopy(o, number)
 	if err == nil {
-		err = o.send(&packet{kind: newLeader, zxid: o.epoch << 32})
+		err = o.send(&packet{Kind: zookeeper.NewLeader, Zxid: o.epoch << 32})
 	}
 	if err != nil {
 		return err
 	}
-	if ack, err := o.receive(); err != nil || ack.kind != acknowledge {
-		return errors.Join(err, errPacket)
+	if ack, err := o.receive(); err != nil || ack.Kind != zookeeper.Acknowledge {
+		return errors.Join(err, zookeeper.ErrPacket)
 	}
-	if err := o.send(&packet{kind: upToDate, zxid: -1}); err != nil {
+	if err := o.send(&packet{Kind: zookeeper.UpToDate, Zxid: -1}); err != nil {
 		return err
 	}
 	l.Log("ZooKeeper server %d follows from transaction 0x%x", number, last)
@@ -252,12 +242,12 @@ func (l *Leader) lead(o *observer, number int64) error {
 		if err != nil {
 			return err
 		}
-		if p.kind != ping {
+		if p.Kind != zookeeper.Ping {
 			continue
 		}
 		// The answer to a ping names the sessions that the server has created since the last one. The number of a
 		// session is the zxid of its creation, unless the session is from ZooKeeper. Those numbers are much higher.
-		r := wire.NewReader(p.data)
+		r := wire.NewReader(p.Data)
 		for r.OK() && len(r.Rest()) > 0 {
 			session := r.Long()
 			_ = r.Int() // its timeout
@@ -281,8 +271,8 @@ func (l *Leader) handshake(k *link) (number int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	r := wire.NewReader(hello.data)
-	if number = r.Long(); !r.OK() || hello.kind != observerInfo {
+	r := wire.NewReader(hello.Data)
+	if number = r.Long(); !r.OK() || hello.Kind != zookeeper.ObserverInfo {
 		return 0, fmt.Errorf("server %d is not an observer; change its line in zoo.cfg", number)
 	}
 	l.mu.Lock()
@@ -292,11 +282,11 @@ func (l *Leader) handshake(k *link) (number int64, err error) {
 	if released {
 		return 0, fmt.Errorf("server %d must join its own ensemble, because the hand-over is complete", number)
 	}
-	if accepted := hello.zxid >> 32; accepted > k.epoch {
+	if accepted := hello.Zxid >> 32; accepted > k.epoch {
 		return 0, fmt.Errorf("server %d has seen epoch %d, but this cluster is only in epoch %d; empty its data directory",
 			number, accepted, k.epoch)
 	}
-	info := packet{kind: leaderInfo, zxid: k.epoch << 32, data: wire.AppendInt(nil, protocolVersion)}
+	info := packet{Kind: zookeeper.LeaderInfo, Zxid: k.epoch << 32, Data: wire.AppendInt(nil, zookeeper.ProtocolVersion)}
 	if err := k.send(&info); err != nil {
 		return 0, err
 	}
@@ -304,8 +294,8 @@ func (l *Leader) handshake(k *link) (number int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if ack.kind != acknowledgeEpoch {
-		return 0, errPacket
+	if ack.Kind != zookeeper.AckEpoch {
+		return 0, zookeeper.ErrPacket
 	}
 	return number, nil
 }
@@ -328,13 +318,10 @@ func (l *Leader) sendCopy(o *observer, number int64) (at int64, err error) {
 		err = errors.New("the cluster has begun a new epoch")
 	}
 	if err == nil {
-		err = o.send(&packet{kind: snapshot, zxid: at})
+		err = o.send(&packet{Kind: zookeeper.Snapshot, Zxid: at})
 	}
 	if err == nil {
-		err = o.conn.SetWriteDeadline(time.Now().Add(observerTimeout))
-	}
-	if err == nil {
-		_, err = o.conn.Write(wire.AppendString(tree.Bytes(), snapshotEnd))
+		err = o.write(wire.AppendString(tree.Bytes(), zookeeper.TreeEnd), observerTimeout)
 	}
 	return at, err
 }
@@ -351,7 +338,7 @@ func (l *Leader) sendRecent(o *observer) {
 		missing, last, pause := l.recent[o.next-l.dropped:], l.last, pingInterval
 		if l.end != 0 {
 			last = l.end
-			if i := slices.IndexFunc(missing, func(p packet) bool { return p.zxid > last }); i >= 0 {
+			if i := slices.IndexFunc(missing, func(p packet) bool { return p.Zxid > last }); i >= 0 {
 				missing = missing[:i]
 			}
 			if o.applied < last {
@@ -365,7 +352,7 @@ func (l *Leader) sendRecent(o *observer) {
 				return
 			}
 		}
-		if o.send(&packet{kind: ping, zxid: last}) != nil {
+		if o.send(&packet{Kind: zookeeper.Ping, Zxid: last}) != nil {
 			return
 		}
 		select {

@@ -135,45 +135,42 @@ func TestAppliedTransactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	receive := func(want kind) *packet {
+	receive := func(want zookeeper.PacketKind) *packet {
 		t.Helper()
 		p, err := k.receive()
-		if err != nil || p.kind != want {
+		if err != nil || p.Kind != want {
 			t.Fatalf("got %+v, %v, want a packet of kind %d", p, err, want)
 		}
 		return p
 	}
-	send(packet{kind: observerInfo, data: wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, 5), protocolVersion), 0)})
-	receive(leaderInfo)
-	send(packet{kind: acknowledgeEpoch})
-	receive(snapshot)
-	if err := zookeeper.ReadTree(k.r, recorder{make(chan string, 100)}); err != nil {
+	send(packet{Kind: zookeeper.ObserverInfo, Data: zookeeper.LearnerInfo(5)})
+	receive(zookeeper.LeaderInfo)
+	send(packet{Kind: zookeeper.AckEpoch})
+	receive(zookeeper.Snapshot)
+	if err := zookeeper.ReadSentTree(k.r, recorder{make(chan string, 100)}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.buffer(); err != nil {
-		t.Fatal(err)
-	}
-	receive(newLeader)
-	send(packet{kind: acknowledge})
-	receive(upToDate)
+	receive(zookeeper.NewLeader)
+	send(packet{Kind: zookeeper.Acknowledge})
+	receive(zookeeper.UpToDate)
 
 	report := func(sessions ...int64) { // in the answer to a ping
 		t.Helper()
-		receive(ping)
+		receive(zookeeper.Ping)
 		data := []byte{}
 		for _, s := range sessions {
 			data = wire.AppendInt(wire.AppendLong(data, s), 1000)
 		}
-		send(packet{kind: ping, data: data})
+		send(packet{Kind: zookeeper.Ping, Data: data})
 	}
 	expect := func(want string) {
 		t.Helper()
 		for {
 			p, err := k.receive()
 			switch {
-			case err != nil || p.kind != ping && string(p.data) != want:
+			case err != nil || p.Kind != zookeeper.Ping && string(p.Data) != want:
 				t.Fatalf("got %+v, %v, want transaction %q", p, err, want)
-			case p.kind != ping:
+			case p.Kind != zookeeper.Ping:
 				return
 			}
 		}

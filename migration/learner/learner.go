@@ -60,9 +60,6 @@ func (l *Learner) Joined() string {
 	return ""
 }
 
-// protocolVersion is the version of the protocol between ZooKeeper servers since 3.4.
-const protocolVersion = 0x10000
-
 // ErrNoLeader is returned if no server accepts followers.
 var ErrNoLeader = errors.New("no leader found")
 
@@ -98,13 +95,12 @@ func (l *Learner) join(ctx context.Context, address string) (*link, error) {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = k.conn.Close() })()
-	role := observerInfo
+	role := zookeeper.ObserverInfo
 	if l.voter != nil {
-		role = followerInfo
+		role = zookeeper.FollowerInfo
 	}
-	hello := wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, l.Number), protocolVersion), 0)
 	if err = l.logIn(k.conn); err == nil {
-		err = k.send(&packet{kind: role, data: hello})
+		err = k.send(&packet{Kind: role, Data: zookeeper.LearnerInfo(l.Number)})
 	}
 	if err == nil {
 		k.timeout = l.Timeout
@@ -130,15 +126,15 @@ func (l *link) expectLeader() error {
 	switch {
 	case err != nil:
 		return err
-	case p.kind != leaderInfo:
-		return errPacket
+	case p.Kind != zookeeper.LeaderInfo:
+		return zookeeper.ErrPacket
 	}
-	version := wire.NewReader(p.data)
-	if v := version.Int(); v != protocolVersion {
+	version := wire.NewReader(p.Data)
+	if v := version.Int(); v != zookeeper.ProtocolVersion {
 		return fmt.Errorf("the server uses version 0x%x of ZooKeeper's protocol between servers, "+
-			"but zabkeeper only supports 0x%x", v, protocolVersion)
+			"but zabkeeper only supports 0x%x", v, zookeeper.ProtocolVersion)
 	}
-	l.epoch = p.zxid >> 32
+	l.epoch = p.Zxid >> 32
 	return nil
 }
 
@@ -180,73 +176,67 @@ func (f *follower) synchronize(last int64) error {
 	if int64(accepted) == f.epoch {
 		accepted = -1 // this server has already accepted the leader's epoch
 	}
-	if err := f.send(&packet{kind: acknowledgeEpoch, zxid: last, data: wire.AppendInt(nil, accepted)}); err != nil {
+	if err := f.send(&packet{Kind: zookeeper.AckEpoch, Zxid: last, Data: wire.AppendInt(nil, accepted)}); err != nil {
 		return err
 	}
 	p, err := f.receive()
 	switch {
 	case err != nil:
 		return err
-	case p.kind == truncate && last>>32 == f.epoch:
+	case p.Kind == zookeeper.Truncate && last>>32 == f.epoch:
 		return nil // a leader reports commits a little before it counts them itself, and now sends the last ones again
-	case p.kind == truncate:
+	case p.Kind == zookeeper.Truncate:
 		return ErrStartAgain
-	case p.kind == diff && last != 0:
+	case p.Kind == zookeeper.Diff && last != 0:
 		return nil
-	case p.kind != diff && p.kind != snapshot:
-		return errPacket
+	case p.Kind != zookeeper.Diff && p.Kind != zookeeper.Snapshot:
+		return zookeeper.ErrPacket
 	}
 	if err := f.to.Begin(); err != nil {
 		return err
 	}
-	if p.kind == diff {
+	if p.Kind == zookeeper.Diff {
 		return f.to.Copied(0) // all transactions follow, beginning with the first
 	}
-	if err := zookeeper.ReadTree(f.r, f.to); err != nil {
+	if err := zookeeper.ReadSentTree(f.r, f.to, io.Discard); err != nil {
 		return err
 	}
-	if end, err := f.buffer(); err != nil || string(end) != snapshotEnd {
-		return errors.Join(err, errPacket)
-	}
-	return f.to.Copied(p.zxid)
+	return f.to.Copied(p.Zxid)
 }
 
-// snapshotEnd marks the end of a snapshot that one server sends to another.
-const snapshotEnd = "BenWasHere"
-
 func (f *follower) handle(p *packet) error {
-	switch p.kind {
-	case ping:
-		f.proposed.Store(p.zxid)
-		return f.send(&packet{kind: ping, zxid: p.zxid, data: []byte{}})
-	case newLeader:
+	switch p.Kind {
+	case zookeeper.Ping:
+		f.proposed.Store(p.Zxid)
+		return f.send(&packet{Kind: zookeeper.Ping, Zxid: p.Zxid, Data: []byte{}})
+	case zookeeper.NewLeader:
 		f.joined = true
-		return f.send(&packet{kind: acknowledge, zxid: p.zxid})
-	case upToDate:
-		err := f.send(&packet{kind: acknowledge, zxid: f.epoch << 32})
+		return f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
+	case zookeeper.UpToDate:
+		err := f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: f.epoch << 32})
 		if f.voter != nil {
 			f.voter.upToDate(f.link)
 		}
 		return err
-	case proposal:
-		f.pending[p.zxid] = p.data
+	case zookeeper.Proposal:
+		f.pending[p.Zxid] = p.Data
 		if f.voter != nil && f.joined { // even if it is not up to date yet, or the leader closes the connection
-			return f.send(&packet{kind: acknowledge, zxid: p.zxid})
+			return f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
 		}
-	case commit, commitAndActivate:
-		data, ok := f.pending[p.zxid]
+	case zookeeper.Commit, zookeeper.CommitAndActivate:
+		data, ok := f.pending[p.Zxid]
 		if !ok {
-			return errPacket
+			return zookeeper.ErrPacket
 		}
-		delete(f.pending, p.zxid)
-		return f.to.Transaction(p.zxid, zookeeper.Outcome(data))
-	case inform:
-		return f.to.Transaction(p.zxid, zookeeper.Outcome(p.data))
-	case informAndActivate: // a change of the members, after the number of the suggested leader
-		if len(p.data) < 8 {
-			return errPacket
+		delete(f.pending, p.Zxid)
+		return f.to.Transaction(p.Zxid, zookeeper.Outcome(data))
+	case zookeeper.Inform:
+		return f.to.Transaction(p.Zxid, zookeeper.Outcome(p.Data))
+	case zookeeper.InformAndActivate: // a change of the members, after the number of the suggested leader
+		if len(p.Data) < 8 {
+			return zookeeper.ErrPacket
 		}
-		return f.to.Transaction(p.zxid, zookeeper.Outcome(p.data[8:]))
+		return f.to.Transaction(p.Zxid, zookeeper.Outcome(p.Data[8:]))
 	default: // answers to requests that this package does not send
 	}
 	return nil

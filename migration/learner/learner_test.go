@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // TestTruncatedByLeader: a leader that has just committed a transaction may tell a server that has it to truncate its
@@ -20,10 +22,10 @@ func TestTruncatedByLeader(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		l := new(Learner)
 		leader := lead(ctx, l, test.epoch, func() { followed <- l.Follow(ctx, last, got) })
-		_ = leader.send(&packet{kind: truncate, zxid: last - 1})
+		_ = leader.send(&packet{Kind: zookeeper.Truncate, Zxid: last - 1})
 		if test.want == context.Canceled {
-			_ = leader.send(&packet{kind: proposal, zxid: last, data: []byte("again")})
-			_ = leader.send(&packet{kind: commit, zxid: last})
+			_ = leader.send(&packet{Kind: zookeeper.Proposal, Zxid: last, Data: []byte("again")})
+			_ = leader.send(&packet{Kind: zookeeper.Commit, Zxid: last})
 			if line := <-got.lines; line != "300000007: again" {
 				t.Errorf("got %q", line)
 			}
@@ -43,11 +45,11 @@ func TestVoterAcknowledgesAtOnce(t *testing.T) {
 	defer stop()
 	l := &Learner{voter: &voter{}}
 	leader := lead(ctx, l, 3, func() { _ = l.Follow(ctx, 3<<32|7, l.voter) })
-	_ = leader.send(&packet{kind: diff, zxid: 3<<32 | 7})
-	for _, p := range []packet{{kind: newLeader, zxid: 3 << 32}, {kind: proposal, zxid: 3<<32 | 8}} {
+	_ = leader.send(&packet{Kind: zookeeper.Diff, Zxid: 3<<32 | 7})
+	for _, p := range []packet{{Kind: zookeeper.NewLeader, Zxid: 3 << 32}, {Kind: zookeeper.Proposal, Zxid: 3<<32 | 8}} {
 		_ = leader.send(&p)
-		if ack, err := leader.receive(); err != nil || ack.kind != acknowledge || ack.zxid != p.zxid {
-			t.Errorf("the answer to 0x%x is %+v, %v", p.zxid, ack, err)
+		if ack, err := leader.receive(); err != nil || ack.Kind != zookeeper.Acknowledge || ack.Zxid != p.Zxid {
+			t.Errorf("the answer to 0x%x is %+v, %v", p.Zxid, ack, err)
 		}
 	}
 }
@@ -60,7 +62,7 @@ func lead(ctx context.Context, l *Learner, epoch int64, follow func()) *link {
 	go follow()
 	leader, _ := dial(ctx, func(context.Context, string, string) (net.Conn, error) { return theirs, nil }, "", 10*time.Second)
 	_, _ = leader.receive()
-	_ = leader.send(&packet{kind: leaderInfo, zxid: epoch << 32, data: []byte{0, 1, 0, 0}})
+	_ = leader.send(&packet{Kind: zookeeper.LeaderInfo, Zxid: epoch << 32, Data: []byte{0, 1, 0, 0}})
 	_, _ = leader.receive()
 	return leader
 }

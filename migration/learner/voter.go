@@ -12,6 +12,7 @@ import (
 // voter is one of the servers that replace the ensemble's voters.
 type voter struct {
 	Learner
+	zookeeper.Discard
 	session int64
 	ready   chan *link   // receives the link each time a leader reports that the voter is up to date
 	done    chan outcome // receives the outcome of the request
@@ -61,7 +62,8 @@ func (v *voter) requestChange(l *link, cxid int32, change []byte) {
 		{cxid, wire.OpReconfig, change},
 	} {
 		data := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, v.session), r.cxid), int32(r.op))
-		_ = l.send(&packet{kind: request, zxid: -1, data: append(data, r.body...), ids: []wire.ID{{Scheme: "super"}}})
+		p := packet{Kind: zookeeper.Request, Zxid: -1, Data: append(data, r.body...)}
+		_ = l.write(p.Append(nil, wire.ID{Scheme: "super"}), l.timeout)
 	}
 }
 
@@ -80,11 +82,8 @@ func (v *voter) upToDate(l *link) {
 
 // A voter only needs the transactions, and ignores the rest.
 
-func (v *voter) Begin() error                      { return nil }
-func (v *voter) Session(*wire.MirrorSession) error { return nil }
-func (v *voter) Node(*wire.MirrorNode) error       { return nil }
-func (v *voter) Copied(int64) error                { return nil }
-func (v *voter) Flush() error                      { return nil }
+func (v *voter) Begin() error { return nil }
+func (v *voter) Flush() error { return nil }
 
 func (v *voter) Transaction(zxid int64, data []byte) error {
 	if zxid <= v.last {

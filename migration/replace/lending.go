@@ -8,7 +8,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
@@ -108,22 +107,5 @@ func (s *server) sendTree(b *borrower) error {
 
 // contents returns ZooKeeper's tree as this server has it. The caller has locked reading.
 func (s *server) contents() *zookeeper.Contents {
-	return &zookeeper.Contents{Zxid: int64(s.last),
-		Sessions: func(yield func(*wire.MirrorSession) bool) {
-			for session := range s.state.Tree.SessionsAfter(0) {
-				if !yield(&wire.MirrorSession{ID: session.ID, TimeoutMs: session.TimeoutMs}) {
-					return
-				}
-			}
-		},
-		Nodes: func(yield func(*wire.MirrorNode) bool) {
-			for n := range s.state.Tree.MirrorNodes {
-				if string(n.Path) == membersPath { // which a Loader ignores
-					n.Data = []byte(s.members)
-				}
-				if !yield(n) {
-					return
-				}
-			}
-		}}
+	return s.state.Tree.ZooKeeperContents(s.last, []byte(s.members), nil)
 }

@@ -3,10 +3,7 @@ package replace
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -15,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -45,10 +43,7 @@ const (
 	pollEvery   = 200 * time.Millisecond // for servers that are not connected
 	pollTime    = 2 * time.Second        // for a connection and its first bytes
 	voteEvery   = time.Second            // while this server is looking; with more votes, ZooKeepers never elect a leader
-	voteBytes   = 4 + 4*8
-	votesMax    = 1 << 20 // bytes of a vote, with the configuration that can follow
-	addressMax  = 1 << 12
-	voteVersion = 1 // without a configuration
+	voteVersion = 1                      // without a configuration
 )
 
 // standInMark ends the votes of stand-ins. ZooKeepers do not read it.
@@ -129,7 +124,7 @@ func (p *polls) introduce(address string) (net.Conn, error) {
 // accept takes the connection that a ZooKeeper has opened.
 func (p *polls) accept(conn net.Conn) {
 	p.background.Go(func() {
-		number, err := readIntroduction(conn)
+		number, err := zookeeper.ReadIntroduction(conn)
 		id := p.e.Ours(number)
 		if err == nil && p.e.Theirs(id) > p.e.Theirs(p.Disk.Server) && len(p.e.places(id)) > 0 {
 			p.exchange(conn, id)
@@ -140,21 +135,6 @@ func (p *polls) accept(conn net.Conn) {
 			p.links.post(func(*server) { p.dialOne(id) })
 		}
 	})
-}
-
-func readIntroduction(conn net.Conn) (int64, error) {
-	var number [8]byte
-	_, err := io.ReadFull(conn, number[:])
-	id := int64(binary.BigEndian.Uint64(number[:]))
-	if err == nil && id < 0 { // that was a version; an address follows the number
-		var rest [8 + 4]byte
-		_, err = io.ReadFull(conn, rest[:])
-		id = int64(binary.BigEndian.Uint64(rest[:]))
-		if size := binary.BigEndian.Uint32(rest[8:]); err == nil && size <= addressMax {
-			_, err = io.CopyN(io.Discard, conn, int64(size))
-		}
-	}
-	return id, err
 }
 
 // exchange votes with a server until the connection ends.
@@ -178,13 +158,14 @@ func (p *polls) exchange(conn net.Conn, id zxid.ServerID) {
 	var writing sync.WaitGroup
 	writing.Go(func() { k.write(question) })
 	for {
-		v, isStandIn, err := k.read()
+		got, err := zookeeper.ReadVote(conn)
 		if err != nil {
 			break
 		}
-		if isStandIn {
+		if bytes.HasSuffix(got.Rest, []byte(standInMark)) {
 			continue // they speak with each other on other connections
 		}
+		v := standin.Vote{State: got.State, Leader: k.Ours(got.Leader), Zxid: got.Zxid, Round: got.Round, Epoch: got.Epoch}
 		p.links.post(func(s *server) {
 			if p.open[id] != k {
 				return
@@ -232,12 +213,9 @@ func (k *poll) tell(v standin.Vote) {
 // write sends a vote, and then those of tell.
 func (k *poll) write(v standin.Vote) {
 	for {
-		b := wire.AppendInt(wire.AppendInt(nil, voteBytes+4+int32(len(standInMark))), int32(v.State))
-		for _, n := range []int64{k.Theirs(v.Leader), v.Zxid, v.Round, v.Epoch} {
-			b = wire.AppendLong(b, n)
-		}
-		b = append(wire.AppendInt(b, voteVersion), standInMark...)
-		if _, err := k.conn.Write(b); err != nil {
+		sent := zookeeper.Vote{State: v.State, Leader: k.Theirs(v.Leader), Zxid: v.Zxid, Round: v.Round, Epoch: v.Epoch,
+			Rest: append(wire.AppendInt(nil, voteVersion), standInMark...)}
+		if _, err := k.conn.Write(sent.Append(nil)); err != nil {
 			_ = k.conn.Close()
 		}
 		select {
@@ -246,22 +224,4 @@ func (k *poll) write(v standin.Vote) {
 			return
 		}
 	}
-}
-
-func (k *poll) read() (v standin.Vote, isStandIn bool, err error) {
-	var size [4]byte
-	if _, err := io.ReadFull(k.conn, size[:]); err != nil {
-		return v, false, err
-	}
-	n := binary.BigEndian.Uint32(size[:])
-	if n < voteBytes || n > votesMax {
-		return v, false, fmt.Errorf("a vote has %d bytes", n)
-	}
-	b := make([]byte, n)
-	if _, err := io.ReadFull(k.conn, b); err != nil {
-		return v, false, err
-	}
-	r := wire.NewReader(b)
-	v = standin.Vote{State: standin.VoteState(r.Int()), Leader: k.Ours(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
-	return v, bytes.HasSuffix(b, []byte(standInMark)), nil
 }

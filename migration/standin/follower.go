@@ -4,41 +4,35 @@ import (
 	"encoding/binary"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Packet is what servers send each other on ZooKeeper's quorum port.
-type Packet struct {
-	Kind PacketKind
-	Zxid int64
-	Data []byte
-}
-
-// PacketKind has ZooKeeper's numbers.
-type PacketKind int32
+// The core speaks ZooKeeper's protocol.
+type (
+	Packet     = zookeeper.Packet
+	PacketKind = zookeeper.PacketKind
+	VoteState  = zookeeper.VoteState
+)
 
 // The kinds that a follower or observer needs.
 const (
-	Proposal     PacketKind = 2
-	Acknowledge  PacketKind = 3
-	Commit       PacketKind = 4
-	Ping         PacketKind = 5
-	Inform       PacketKind = 8
-	NewLeader    PacketKind = 10
-	FollowerInfo PacketKind = 11
-	UpToDate     PacketKind = 12
-	Diff         PacketKind = 13
-	Truncate     PacketKind = 14
-	Snapshot     PacketKind = 15
-	ObserverInfo PacketKind = 16
-	LeaderInfo   PacketKind = 17
-	AckEpoch     PacketKind = 18
-	// InformAndActivate is Inform for a change of the members.
-	InformAndActivate PacketKind = 19
+	Proposal          = zookeeper.Proposal
+	Acknowledge       = zookeeper.Acknowledge
+	Commit            = zookeeper.Commit
+	Ping              = zookeeper.Ping
+	Inform            = zookeeper.Inform
+	NewLeader         = zookeeper.NewLeader
+	FollowerInfo      = zookeeper.FollowerInfo
+	UpToDate          = zookeeper.UpToDate
+	Diff              = zookeeper.Diff
+	Truncate          = zookeeper.Truncate
+	Snapshot          = zookeeper.Snapshot
+	ObserverInfo      = zookeeper.ObserverInfo
+	LeaderInfo        = zookeeper.LeaderInfo
+	AckEpoch          = zookeeper.AckEpoch
+	InformAndActivate = zookeeper.InformAndActivate
 )
-
-// protocolVersion is that of ZooKeeper 3.4 and later.
-const protocolVersion = 0x10000
 
 // Transaction is one as a ZooKeeper has proposed it, and as its log has it.
 type Transaction struct {
@@ -111,14 +105,12 @@ func (c *Core) Connected(attempt uint64) {
 	if c.current(attempt) == nil {
 		return
 	}
-	hello := binary.BigEndian.AppendUint64(nil, uint64(c.opt.Theirs(c.opt.Self)))
-	hello = binary.BigEndian.AppendUint32(hello, protocolVersion)
-	hello = binary.BigEndian.AppendUint64(hello, 0) // the version of the configuration: not newer than the leader's
+	hello := zookeeper.LearnerInfo(c.opt.Theirs(c.opt.Self))
 	kind := FollowerInfo
 	if !c.isVoter(c.opt.Self) {
 		kind = ObserverInfo
 	}
-	c.send(Packet{kind, int64(zxid.New(c.self.Disk.Accepted, 0)), hello})
+	c.send(Packet{Kind: kind, Zxid: int64(zxid.New(c.self.Disk.Accepted, 0)), Data: hello})
 }
 
 // Disconnected reports that the connection has ended, or could not be opened.
@@ -157,7 +149,7 @@ func (c *Core) offered(epoch zxid.Epoch) {
 		return
 	}
 	current, last := d.end()
-	answer := Packet{AckEpoch, int64(last), binary.BigEndian.AppendUint32(nil, uint32(current))}
+	answer := Packet{Kind: AckEpoch, Zxid: int64(last), Data: binary.BigEndian.AppendUint32(nil, uint32(current))}
 	if epoch == d.Accepted {
 		answer.Data = binary.BigEndian.AppendUint32(nil, ^uint32(0))
 	}
@@ -176,7 +168,7 @@ func (c *Core) handle(l *link, p *Packet) bool {
 	answer := Packet{Kind: Acknowledge, Zxid: p.Zxid}
 	switch p.Kind {
 	case Ping:
-		c.send(Packet{Ping, p.Zxid, []byte{}})
+		c.send(Packet{Kind: Ping, Zxid: p.Zxid, Data: []byte{}})
 	case Diff:
 		return d.Founding == nil && l.epoch != c.lacks // no ZooKeeper has the record, so it must be removed
 	case Truncate, Snapshot:
@@ -203,7 +195,7 @@ func (c *Core) handle(l *link, p *Packet) bool {
 		if c.isVoter(c.opt.Self) {
 			c.vote = Vote{State: VoteFollowing, Leader: l.Server, Zxid: l.vote.Zxid, Round: l.vote.Round, Epoch: int64(l.epoch)}
 		}
-		c.send(Packet{Acknowledge, int64(zxid.New(l.epoch, 0)), nil})
+		c.send(Packet{Kind: Acknowledge, Zxid: int64(zxid.New(l.epoch, 0)), Data: nil})
 	case Commit:
 		if len(l.open) > 0 && l.open[0].Zxid <= p.Zxid {
 			l.open = l.open[1:]

@@ -138,7 +138,7 @@ func TestLenderKeepsRules(t *testing.T) {
 		if c.Status().Role != Lending {
 			t.Fatalf("it does not lead: %+v, vote %+v", c.Status(), c.Vote())
 		}
-		c.ReceiveFrom(1, Packet{FollowerInfo, epochOf(5), binary.BigEndian.AppendUint64(nil, 1)})
+		c.ReceiveFrom(1, Packet{Kind: FollowerInfo, Zxid: epochOf(5), Data: binary.BigEndian.AppendUint64(nil, 1)})
 		return c
 	}
 	c := lending()
@@ -151,7 +151,7 @@ func TestLenderKeepsRules(t *testing.T) {
 		if sent := c.Sends(); len(sent) != 1 || sent[0].Packets[0].Kind != LeaderInfo {
 			t.Fatalf("got %+v", sent)
 		}
-		c.ReceiveFrom(1, Packet{AckEpoch, int64(zxid.New(5, 8)), binary.BigEndian.AppendUint32(nil, current)})
+		c.ReceiveFrom(1, Packet{Kind: AckEpoch, Zxid: int64(zxid.New(5, 8)), Data: binary.BigEndian.AppendUint32(nil, current)})
 		if sent := c.Sends(); len(sent) != 1 || sent[0].Close != refused || sent[0].Copy == refused {
 			t.Errorf("epoch %d: got %+v", current, sent)
 		}
@@ -255,8 +255,8 @@ func TestObserver(t *testing.T) {
 	}
 	finish(c)
 	c.Packets()
-	c.Receive(k, Packet{Inform, epochOf(2) + 1, []byte("a")})
-	c.Receive(k, Packet{InformAndActivate, epochOf(2) + 2, []byte("12345678b")})
+	c.Receive(k, Packet{Kind: Inform, Zxid: epochOf(2) + 1, Data: []byte("a")})
+	c.Receive(k, Packet{Kind: InformAndActivate, Zxid: epochOf(2) + 2, Data: []byte("12345678b")})
 	if w := c.Work(); w == nil || len(w.Append) != 2 || string(w.Append[1].Data) != "b" || w.Committed != w.Disk.Last {
 		t.Fatalf("it writes %+v", w)
 	}

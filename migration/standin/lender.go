@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -156,7 +157,7 @@ func (c *Core) advance(b *borrower, promised bool) {
 	switch {
 	case b.stage == connected && c.self.Step >= Promised:
 		b.stage = offered
-		s.Packets = []Packet{{LeaderInfo, int64(zxid.New(c.loan.epoch, 0)), binary.BigEndian.AppendUint32(nil, protocolVersion)}}
+		s.Packets = []Packet{{Kind: LeaderInfo, Zxid: int64(zxid.New(c.loan.epoch, 0)), Data: binary.BigEndian.AppendUint32(nil, zookeeper.ProtocolVersion)}}
 	case b.stage == answered && promised:
 		b.stage = copying
 		if s.Copy = b.last != last; !s.Copy {

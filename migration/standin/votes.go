@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -16,15 +17,12 @@ type Vote struct {
 	Epoch  int64 // the leader's current one
 }
 
-// VoteState has ZooKeeper's numbers.
-type VoteState int32
-
 // The states.
 const (
-	VoteLooking VoteState = iota
-	VoteFollowing
-	VoteLeading
-	VoteObserving
+	VoteLooking   = zookeeper.Looking
+	VoteFollowing = zookeeper.Following
+	VoteLeading   = zookeeper.Leading
+	VoteObserving = zookeeper.Observing
 )
 
 const (

@@ -38,7 +38,7 @@ type machine struct {
 	base              int     // how many of them came in one snapshot, so that the log cannot end among them
 	accepted, current []byte  // its files
 	runs              program
-	zk                *zookeeper
+	zk                *fakeZooKeeper
 	core              *Core
 	told              Status
 	voted             Vote
@@ -306,7 +306,7 @@ func (w *world) lend(m *machine, k *conn, s *Send) {
 	if s.Copy {
 		w.loans++
 		last, _ := m.end()
-		k.down = append(k.down, packet{Packet{Snapshot, int64(last), nil}, slices.Clone(m.log)})
+		k.down = append(k.down, packet{Packet{Kind: Snapshot, Zxid: int64(last), Data: nil}, slices.Clone(m.log)})
 	}
 	for _, p := range s.Packets {
 		k.down = append(k.down, packet{Packet: p})

@@ -5,11 +5,12 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // lead begins to lead, with nothing but the votes.
-func (z *zookeeper) lead() {
+func (z *fakeZooKeeper) lead() {
 	accepted, _, _ := z.m.epochs()
 	z.w.trace(z.i, "leads ZooKeeper after epoch %d with %x", accepted, z.rankNow())
 	z.vote.State, z.changed, z.quorumAt = VoteLeading, z.w.now, z.w.now
@@ -18,11 +19,11 @@ func (z *zookeeper) lead() {
 }
 
 func (k *conn) tell(kind PacketKind, at zxid.Zxid, data []byte) {
-	k.down = append(k.down, packet{Packet: Packet{kind, int64(at), data}})
+	k.down = append(k.down, packet{Packet: Packet{Kind: kind, Zxid: int64(at), Data: data}})
 }
 
 // serve is LearnerHandler.
-func (z *zookeeper) serve(k *conn, p *Packet) {
+func (z *fakeZooKeeper) serve(k *conn, p *Packet) {
 	switch p.Kind {
 	case FollowerInfo:
 		z.accepted[k.from] = int(uint64(p.Zxid) >> 32)
@@ -34,7 +35,7 @@ func (z *zookeeper) serve(k *conn, p *Packet) {
 		}
 		z.each(FollowerInfo, z.epoch != 0, func(k *conn) {
 			k.stage = LeaderInfo
-			k.tell(LeaderInfo, zxid.New(zxid.Epoch(z.epoch), 0), binary.BigEndian.AppendUint32(nil, protocolVersion))
+			k.tell(LeaderInfo, zxid.New(zxid.Epoch(z.epoch), 0), binary.BigEndian.AppendUint32(nil, zookeeper.ProtocolVersion))
 		})
 	case AckEpoch:
 		current := int(int32(binary.BigEndian.Uint32(p.Data)))
@@ -75,7 +76,7 @@ func (z *zookeeper) serve(k *conn, p *Packet) {
 	}
 }
 
-func (z *zookeeper) each(stage PacketKind, ready bool, do func(*conn)) {
+func (z *fakeZooKeeper) each(stage PacketKind, ready bool, do func(*conn)) {
 	for _, k := range z.w.conns {
 		if ready && k.to == z.i && k.stage == stage {
 			do(k)
@@ -84,7 +85,7 @@ func (z *zookeeper) each(stage PacketKind, ready bool, do func(*conn)) {
 }
 
 // epochIsServed reports whether a majority has the history. The leader's log is committed then.
-func (z *zookeeper) epochIsServed() bool {
+func (z *fakeZooKeeper) epochIsServed() bool {
 	if !z.serving && len(z.synced) >= z.w.majority() {
 		z.serving, z.vote.Epoch = true, int64(z.epoch)
 		z.w.commit(z.m.log[:z.committed])
@@ -94,7 +95,7 @@ func (z *zookeeper) epochIsServed() bool {
 
 // synchronize is LearnerHandler.syncFollower, with a committed log of random length. The leader counts what is committed a
 // little later than it says so.
-func (z *zookeeper) synchronize(k *conn, last zxid.Zxid) {
+func (z *fakeZooKeeper) synchronize(k *conn, last zxid.Zxid) {
 	counted := z.committed
 	for counted > 0 && z.m.log[counted-1].zxid.Epoch() == zxid.Epoch(z.epoch) && z.w.r.IntN(3) > 0 {
 		counted--
@@ -117,14 +118,14 @@ func (z *zookeeper) synchronize(k *conn, last zxid.Zxid) {
 		k.tell(Truncate, recent[at-1].zxid, nil)
 		z.propose(k, recent[at:], true)
 	default:
-		k.down = append(k.down, packet{Packet{Snapshot, int64(end), nil}, slices.Clone(log)})
+		k.down = append(k.down, packet{Packet{Kind: Snapshot, Zxid: int64(end), Data: nil}, slices.Clone(log)})
 	}
 	z.propose(k, z.m.log[counted:z.committed], true)
 	z.propose(k, z.m.log[z.committed:], false)
 	k.tell(NewLeader, zxid.New(zxid.Epoch(z.epoch), 0), nil)
 }
 
-func (z *zookeeper) propose(k *conn, all []entry, committed bool) {
+func (z *fakeZooKeeper) propose(k *conn, all []entry, committed bool) {
 	for _, e := range all {
 		if k.tell(Proposal, e.zxid, e.data()); committed {
 			k.tell(Commit, e.zxid, nil)
@@ -133,7 +134,7 @@ func (z *zookeeper) propose(k *conn, all []entry, committed bool) {
 }
 
 // write proposes a client's transaction.
-func (z *zookeeper) write() {
+func (z *fakeZooKeeper) write() {
 	if z.vote.State != VoteLeading || !z.serving {
 		return
 	}
@@ -149,7 +150,7 @@ func (z *zookeeper) write() {
 	z.commit()
 }
 
-func (z *zookeeper) commit() {
+func (z *fakeZooKeeper) commit() {
 	n := z.committed
 	for n < len(z.m.log) && len(z.acks[z.m.log[n].zxid]) >= z.w.majority() {
 		n++

@@ -45,8 +45,8 @@ const (
 	finalizeWait clock.Millis = 200
 )
 
-// zookeeper imitates a ZooKeeper: FastLeaderElection, Leader, LearnerHandler and Learner.
-type zookeeper struct {
+// fakeZooKeeper imitates a ZooKeeper: FastLeaderElection, Leader, LearnerHandler and Learner.
+type fakeZooKeeper struct {
 	w *world
 	i int
 	m *machine
@@ -75,12 +75,12 @@ type zookeeper struct {
 }
 
 func (w *world) startZooKeeper(i int) {
-	z := &zookeeper{w: w, i: i, m: w.machines[i]}
+	z := &fakeZooKeeper{w: w, i: i, m: w.machines[i]}
 	w.machines[i].runs, w.machines[i].zk = zooKeeper, z
 	z.look()
 }
 
-func (z *zookeeper) rankNow() [2]int {
+func (z *fakeZooKeeper) rankNow() [2]int {
 	_, current, _ := z.m.epochs()
 	last, _ := z.m.end()
 	return [2]int{current, int(last)}
@@ -88,7 +88,7 @@ func (z *zookeeper) rankNow() [2]int {
 
 func newer(a, b [2]int) bool { return a[0] > b[0] || a[0] == b[0] && a[1] > b[1] }
 
-func (z *zookeeper) look() {
+func (z *fakeZooKeeper) look() {
 	z.drop()
 	r := z.rankNow()
 	z.vote = Vote{Leader: z.m.id, Epoch: int64(r[0]), Zxid: int64(r[1]), Round: z.vote.Round + 1}
@@ -97,7 +97,7 @@ func (z *zookeeper) look() {
 	z.announce()
 }
 
-func (z *zookeeper) drop() {
+func (z *fakeZooKeeper) drop() {
 	for _, k := range slices.Clone(z.w.conns) {
 		if k == z.conn || k.to == z.i {
 			z.w.hangUp(k)
@@ -106,7 +106,7 @@ func (z *zookeeper) drop() {
 	z.conn = nil
 }
 
-func (z *zookeeper) announce() {
+func (z *fakeZooKeeper) announce() {
 	z.changed, z.announced = z.w.now, z.w.now
 	for j := range z.w.machines {
 		z.w.poll(z.i, j, z.vote)
@@ -114,7 +114,7 @@ func (z *zookeeper) announce() {
 }
 
 // hear is FastLeaderElection.
-func (z *zookeeper) hear(from int, v Vote) {
+func (z *fakeZooKeeper) hear(from int, v Vote) {
 	if z.vote.State != VoteLooking {
 		if v.State == VoteLooking {
 			z.w.poll(z.i, from, z.vote)
@@ -157,12 +157,12 @@ func (z *zookeeper) hear(from int, v Vote) {
 	z.received[z.i], z.received[from], z.changed = z.vote, v, z.w.now
 }
 
-func (z *zookeeper) elected() bool {
+func (z *fakeZooKeeper) elected() bool {
 	return z.count(z.vote) >= z.w.majority() && z.w.now-z.changed >= finalizeWait
 }
 
 // count returns the number of equal votes in this round.
-func (z *zookeeper) count(as Vote) (votes int) {
+func (z *fakeZooKeeper) count(as Vote) (votes int) {
 	for _, v := range z.received {
 		if v.State = as.State; v == as {
 			votes++
@@ -171,7 +171,7 @@ func (z *zookeeper) count(as Vote) (votes int) {
 	return votes
 }
 
-func (z *zookeeper) tick() {
+func (z *fakeZooKeeper) tick() {
 	switch z.vote.State {
 	case VoteLooking:
 		switch {
@@ -213,12 +213,12 @@ func (z *zookeeper) tick() {
 	}
 }
 
-func (z *zookeeper) send(kind PacketKind, at zxid.Zxid, data []byte) {
-	z.conn.up = append(z.conn.up, packet{Packet: Packet{kind, int64(at), data}})
+func (z *fakeZooKeeper) send(kind PacketKind, at zxid.Zxid, data []byte) {
+	z.conn.up = append(z.conn.up, packet{Packet: Packet{Kind: kind, Zxid: int64(at), Data: data}})
 }
 
 // receive is Learner.
-func (z *zookeeper) receive(p packet) {
+func (z *fakeZooKeeper) receive(p packet) {
 	z.w.trace(z.i, "receives %d %x from %d", p.Kind, p.Zxid, z.conn.to+1)
 	accepted, current, _ := z.m.epochs()
 	epoch := int(uint64(p.Zxid) >> 32)
@@ -269,7 +269,7 @@ func (z *zookeeper) receive(p packet) {
 }
 
 // store writes what was proposed.
-func (z *zookeeper) store() {
+func (z *fakeZooKeeper) store() {
 	for _, e := range z.pending {
 		last, _ := z.m.end()
 		if e == (entry{}) {

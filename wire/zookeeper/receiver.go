@@ -13,3 +13,18 @@ type Receiver interface {
 	// already has.
 	Transaction(zxid int64, entry []byte) error
 }
+
+// Discard is a Receiver that ignores everything. Those that need only a part embed it.
+type Discard struct{}
+
+// Session implements Receiver.
+func (Discard) Session(*wire.MirrorSession) error { return nil }
+
+// Node implements Receiver.
+func (Discard) Node(*wire.MirrorNode) error { return nil }
+
+// Copied implements Receiver.
+func (Discard) Copied(int64) error { return nil }
+
+// Transaction implements Receiver.
+func (Discard) Transaction(int64, []byte) error { return nil }

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -84,15 +85,17 @@ func (a aclLists) list(number int64) (list wire.ACLs, lost bool) {
 
 // decoder reads jute from a stream. After an error every further read returns zero.
 type decoder struct {
-	r   io.Reader
-	err error
-	buf []byte // everything read since the caller last emptied it; results alias it
+	r       io.Reader
+	peerMax int32 // limits the buffers of another server; 0 for a snapshot
+	err     error
+	buf     []byte // everything read since the caller last emptied it; results alias it
 }
 
 func (d *decoder) fail() {
-	if d.err == nil {
-		d.err = ErrSnapshot
+	if d.peerMax > 0 {
+		d.err = cmp.Or(d.err, ErrPacket)
 	}
+	d.err = cmp.Or(d.err, ErrSnapshot)
 }
 
 func (d *decoder) bytes(n int) []byte {
@@ -101,7 +104,9 @@ func (d *decoder) bytes(n int) []byte {
 		step, at := min(n, readStep), len(d.buf)
 		d.buf = slices.Grow(d.buf, step)[:at+step]
 		if _, err := io.ReadFull(d.r, d.buf[at:]); err != nil {
-			d.err = fmt.Errorf("%w: the end is missing: %w", ErrSnapshot, err)
+			if d.err = err; d.peerMax == 0 {
+				d.err = fmt.Errorf("%w: the end is missing: %w", ErrSnapshot, err)
+			}
 			return nil
 		}
 		n -= step
@@ -138,7 +143,7 @@ func (d *decoder) count() int32 {
 // buffer reads a buffer. It returns nil for null.
 func (d *decoder) buffer() []byte {
 	n := d.int()
-	if n < -1 || n > bufferBytesMax {
+	if n < -1 || n > cmp.Or(d.peerMax, bufferBytesMax) {
 		d.fail()
 	}
 	if n < 0 || d.err != nil {

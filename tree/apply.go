@@ -38,10 +38,15 @@ func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink Event
 		rules: txn.rules,
 	}
 	res.reset(txn.Op, txn.Session)
+	before := t.Bytes()
+	t.nodes.allowRepacking(len(txn.Body))
 	res.Err = t.apply(&c, txn, res)
 	res.Cost = 1 + c.cost
 	t.lastApplied = z
 	if res.Err == wire.OK {
+		if len(t.dirtyQuotas) > 0 && !c.replayed && t.Bytes() > before {
+			res.OverQuota = t.exceededQuota()
+		}
 		t.flushQuotas()
 		if len(t.events) > 0 {
 			w.fire(z, c.settings, t.events, sink)
@@ -49,6 +54,7 @@ func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink Event
 	}
 	t.events = reuse.Emptied(t.events)
 	t.freeRemoved()
+	res.Grown = t.Bytes() - before
 	t.digests.note(z, t.digest)
 }
 
@@ -246,6 +252,7 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 func (t *Tree) changeData(c *change, n *znode, data []byte, version int32) {
 	t.open(n)
 	n.revise(revision{c.zxid, c.timeMs, version})
+	t.noteVersion(version)
 	t.seal(n)
 	t.replaceData(n, data, !c.undoable)
 	t.addEvents(c, wire.EventNodeDataChanged, n)
@@ -294,6 +301,7 @@ func (t *Tree) replaceACL(n *znode, rawACL []byte, aversion int32) {
 	old := n.acl
 	n.acl, n.ensureFamily().aversion = t.acls.use(rawACL).id, aversion
 	t.acls.release(old)
+	t.noteVersion(aversion)
 	t.seal(n)
 }
 

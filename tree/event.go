@@ -38,13 +38,18 @@ func (ev *Event) Readable(ids Identities) bool {
 // callers must not modify it.
 func (ev *Event) Frame() []byte {
 	if ev.frame == nil {
-		size := wire.FrameHeaderBytes + wire.ReplyHeaderBytes + 12 + len(ev.Path)
-		b := wire.BeginFrame(make([]byte, 0, size))
-		b = wire.ReplyHeader{Xid: wire.XidEvent, Zxid: ev.Zxid}.Append(b)
-		b = wire.AppendInt(wire.AppendInt(b, int32(ev.Type)), int32(wire.StateSyncConnected))
-		ev.frame = wire.EndFrame(wire.AppendString(b, ev.Path), 0)
+		ev.frame = appendEvent(make([]byte, 0, eventBytes+len(ev.Path)), ev.Type, ev.Path, ev.Zxid)
 	}
 	return ev.frame
+}
+
+// eventBytes is the length of an event's frame without its path.
+const eventBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes + 12
+
+func appendEvent(dst []byte, kind wire.EventType, path string, z int64) []byte {
+	b := wire.ReplyHeader{Xid: wire.XidEvent, Zxid: z}.Append(wire.BeginFrame(dst))
+	b = wire.AppendInt(wire.AppendInt(b, int32(kind)), int32(wire.StateSyncConnected))
+	return wire.EndFrame(wire.AppendString(b, path), len(dst))
 }
 
 // pendingEvent is one step of a transaction that may fire watches. It keeps the current ACLs,
@@ -72,16 +77,25 @@ func (t *Tree) addEvents(c *change, kind wire.EventType, n *znode) {
 // fire notifies watchers of a transaction's steps in order. For each step it fires the data watches,
 // for a delete the child watches on the node itself, and then the child watches on the parent.
 func (r *WatchRegistry) fire(z zxid.Zxid, settings Settings, steps []pendingEvent, sink EventSink) {
+	delivered := 0
 	for i := range steps {
+		if delivered >= directEventsMax {
+			if batches, ok := sink.(BatchSink); ok {
+				r.fireBatch(z, settings, steps[i:], batches)
+				return
+			}
+		}
 		s := &steps[i]
 		ids := r.takeData(s.path, r.scratch[:0])
 		if s.kind == wire.EventNodeDeleted {
 			ids = r.child.take(s.path, ids)
 		}
+		delivered += len(ids)
 		ids = sortedUnique(ids)
 		r.deliver(ids, Event{Type: s.kind, Path: s.path, Zxid: int64(z), acl: s.acl, settings: settings}, sink)
 		if s.kind != wire.EventNodeDataChanged {
 			ids = r.child.take(s.parent, ids[:0])
+			delivered += len(ids)
 			r.deliver(ids, Event{
 				Type: wire.EventNodeChildrenChanged, Path: s.parent, Zxid: int64(z), acl: s.parentACL,
 				settings: settings,

@@ -44,7 +44,7 @@ func (n *znode) subtreeMemory() int64 {
 }
 
 // Bytes estimates the memory of all znodes and their ACLs.
-func (t *Tree) Bytes() int64 { return t.root.subtreeMemory() + t.acls.memory }
+func (t *Tree) Bytes() int64 { return t.memory + t.acls.memory }
 
 // EphemeralBytesOf estimates the memory of a session's ephemeral znodes.
 func (t *Tree) EphemeralBytesOf(id uint64) int64 {

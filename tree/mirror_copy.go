@@ -184,6 +184,7 @@ func (t *Tree) restoreNode(m *wire.MirrorNode) wire.ErrorCode {
 	n.acl = t.acls.use(storedACL(m.ACL)).id
 	if !isNew {
 		n.revise(r)
+		t.noteVersion(min(m.Version, m.Aversion))
 		t.seal(n)
 		t.replaceData(n, m.Data, false)
 		return wire.OK

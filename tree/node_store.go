@@ -28,6 +28,8 @@ type nodeStore struct {
 
 	lists   []*childList // by number, from 1
 	numbers []uint32     // free numbers of lists
+
+	repacked, repackMax int // cost and budget of the current transaction; no budget before the first one
 }
 
 // nodeBlock has nodes and what belongs to them. Its own fields have the size of a node, so that a node finds its block, and
@@ -128,7 +130,7 @@ func (s *nodeStore) free(n *znode) {
 		s.open = append(s.open, number)
 	}
 	if r.used--; r.used > 0 {
-		if b := s.blocks[number]; r.used < r.most/4 && b.textSize > smallText {
+		if b := s.blocks[number]; r.used < r.most/4 && b.textSize > smallText && s.mayRepack() {
 			r.most = r.used
 			b.repack(0, demand{}) // or a few nodes that remain would keep the memory of all
 		}

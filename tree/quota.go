@@ -149,6 +149,29 @@ func (t *Tree) exceedsQuota(c *change, n *znode, path []byte, count, bytes int64
 		bytes != 0 && bytesMax >= 0 && haveBytes+bytes > bytesMax
 }
 
+// exceededQuota returns the path of a quota that this transaction has affected and whose soft or hard limit is exceeded.
+func (t *Tree) exceededQuota() string {
+	for _, q := range t.dirtyQuotas {
+		if t.quotas[q.path] != q {
+			continue
+		}
+		count, bytes := t.quotaUse(q)
+		over := func(countMax, bytesMax int64) bool {
+			return countMax >= 0 && count > countMax || bytesMax >= 0 && bytes > bytesMax
+		}
+		if text := q.shortLimits(); over(hardLimits(text)) || over(parseLimits(text, "count", "bytes")) {
+			return q.path
+		}
+	}
+	return ""
+}
+
+// shortLimits returns the beginning of the limits' text. It is valid until the tree changes.
+func (q *quota) shortLimits() string {
+	data := q.limits.data()
+	return alias(data[:min(len(data), limitsBytesRead)])
+}
+
 // hardLimits parses the text of a limits node; -1 means no limit.
 func hardLimits(text string) (count, bytes int64) {
 	return parseLimits(text, "countHardLimit", "byteHardLimit")
@@ -201,8 +224,7 @@ func (t *Tree) Quotas(pause func()) []QuotaSum {
 		if sums[name] == nil {
 			sums[name] = &QuotaSum{Namespace: name}
 		}
-		data := q.limits.data()
-		text := string(data[:min(len(data), limitsBytesRead)])
+		text := q.shortLimits()
 		countMax, bytesMax := hardLimits(text)
 		softCount, softBytes := parseLimits(text, "count", "bytes")
 		if countMax < 0 {

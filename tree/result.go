@@ -27,6 +27,8 @@ type Result struct {
 	Mirror      wire.MirrorResponse
 	Outdated    []uint64 // for a mirror: sessions that the origin must close
 	Cost        int      // in the units of TransactionCostMax, at least 1
+	Grown       int64    // what the transaction added to Tree.Bytes; negative if the tree shrank
+	OverQuota   string   // the path of a quota that the transaction was allowed to exceed; empty during a replay
 }
 
 func (r *Result) reset(op Op, session uint64) {

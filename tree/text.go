@@ -80,11 +80,10 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 	n.text, n.nameLen = 0, 0 // reserve need not copy the old text
 	var b []byte
-	if begin+size > sharedTextMax {
+	if block := n.block(); begin+size > sharedTextMax || !block.mayReserve(begin+size) {
 		b = make([]byte, begin+size)
 		n.text, n.ensureFamily().text = ownText, unsafe.Pointer(&b[begin])
 	} else {
-		block := n.block()
 		at := block.reserve(begin+size, demand{nodes: isNew, longer: !isNew && begin+size > 2*was})
 		b = unsafe.Slice((*byte)(unsafe.Add(block.text, at)), begin+size)
 		n.text = at + uint32(begin)
@@ -103,6 +102,29 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 type demand struct {
 	nodes  bool // of a new node
 	longer bool // much longer than the text that it replaces
+}
+
+// Repacking a block copies up to 2 MiB, and one transaction can touch every block. So it has a budget, which is local because
+// the layout is. Beyond it, a text that does not fit gets its own piece of memory until it changes again.
+const (
+	repackCostMax      = 10_000 // in the units of budget.go; more for a long transaction, which fills blocks
+	repackCost         = 100    // to visit the nodes of a block
+	repackBytesPerUnit = 512
+)
+
+// allowRepacking begins the budget of a transaction of this length.
+func (s *nodeStore) allowRepacking(length int) {
+	s.repacked, s.repackMax = 0, repackCostMax+8*length/repackBytesPerUnit
+}
+
+func (s *nodeStore) mayRepack() bool { return s.repackMax == 0 || s.repacked < s.repackMax }
+
+// Repacked returns what the last Apply has spent on rearranging memory, in the units of Result.Cost. It differs between servers.
+func (t *Tree) Repacked() int { return t.nodes.repacked }
+
+// mayReserve reports whether size bytes are free, or the budget allows making room. A block that is being restored has no store.
+func (b *nodeBlock) mayReserve(size int) bool {
+	return int(b.textSize-b.textUsed) >= size || b.store == nil || b.store.mayRepack()
 }
 
 // reserve returns where size bytes of b's text are free.
@@ -131,6 +153,9 @@ func (b *nodeBlock) repack(size int, d demand) {
 		room += used / 4
 	} else if unused > 0 {
 		room += min(used/4, 2*unused) // for changes
+	}
+	if b.store != nil {
+		b.store.repacked += repackCost + (used+room)/repackBytesPerUnit
 	}
 	old := b.text
 	b.allocateText(used + room)

@@ -36,6 +36,8 @@ type Tree struct {
 	digest      uint64
 	digests     digestLog
 	dataBytes   int64 // total size of paths and data
+	memory      int64 // of all nodes
+	wraps       bool  // a version is or was below -1
 	ephemerals  int
 	mirror      Mirror
 
@@ -136,6 +138,7 @@ func (t *Tree) link(n *znode) bool {
 	}
 	n.limited = len(t.quotas) > 0 && t.quotas[n.path()] != nil
 	t.resize(n, 1, int64(n.dataBytes()), n.memory())
+	t.noteVersion(min(n.revision().version, n.aversion()))
 	n.mark = t.mark
 	t.dataBytes += int64(n.pathLen() + n.dataBytes())
 	switch n.kind {
@@ -172,6 +175,7 @@ func (t *Tree) detach(n *znode) {
 
 // resize updates the subtree totals of n's ancestors, and marks the quotas that cover n.
 func (t *Tree) resize(n *znode, count int32, bytes, memory int64) {
+	t.memory += memory
 	for l := n.siblings(); l != nil; l = l.parent.siblings() {
 		l.below += uint32(count)
 		l.belowBytes += bytes

@@ -23,3 +23,24 @@ func (r *WatchRegistry) Of(id WatcherID) (count int, bytes int64) {
 	}
 	return count, bytes
 }
+
+// Admits reports whether a connection may add a watch, if all watches should stay within limit; 0 means no limit. Beyond the
+// limit, it refuses only connections that hold more than half as much as the largest one, so that a client that leaks
+// watches does not stop the others.
+func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit int64) bool {
+	more := WatchBytes(len(path))
+	total := r.Bytes() + more
+	if limit == 0 || total <= limit/2 {
+		return true
+	}
+	_, own := r.Of(id)
+	_, most := r.Of(r.largest)
+	if own > most {
+		r.largest, most = id, own
+	}
+	table := &r.data
+	if kind == WatchChild {
+		table = &r.child
+	}
+	return total <= limit || own+more <= most/2 || table.has(id, path, modeAll)
+}

@@ -218,6 +218,7 @@ type WatchRegistry struct {
 	data, child watchTable
 	recursive   recursivePaths
 	scratch     []WatcherID
+	largest     WatcherID // see Admits
 }
 
 // recursivePaths counts the recursive watches by a hash of their path. An event scans its parent's path once
@@ -237,9 +238,12 @@ func (r *recursivePaths) add(path string, n int) {
 	r.parent, r.watchers = "", r.watchers[:0]
 }
 
-// over yields path and its ancestors, except the root, if they may have a recursive watch.
+// over yields path and its ancestors if they may have a recursive watch.
 func (r *recursivePaths) over(path string) iter.Seq[string] {
 	return func(yield func(string) bool) {
+		if len(path) > 1 && !yield(pathRoot) {
+			return
+		}
 		var h maphash.Hash
 		h.SetSeed(r.seed)
 		for from, to := 0, 1; to <= len(path); to++ {
@@ -349,9 +353,6 @@ func (r *WatchRegistry) takeData(path string, ids []WatcherID) []WatcherID {
 	above := &r.recursive
 	if parent := wire.Parent(path); parent != above.parent {
 		above.parent, above.watchers = parent, above.watchers[:0]
-		if parent != "" && parent != pathRoot {
-			above.watchers = r.data.appendRecursive(above.watchers, pathRoot)
-		}
 		for ancestor := range above.over(parent) {
 			above.watchers = r.data.appendRecursive(above.watchers, ancestor)
 		}

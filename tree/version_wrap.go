@@ -1,0 +1,68 @@
+package tree
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// A version has 32 bits. After four billion changes it would be -1, which means "any" in a request, so two conditional writes
+// could both succeed. Apply must count as released versions do. So the leader prevents it before it proposes (decision 28).
+
+// Wrap says how near a transaction comes to the version -1.
+type Wrap struct {
+	// Changes is how many further changes of one of its znodes would make it reach -1: 0 if it does so itself, negative if no
+	// number of them would.
+	Changes int64
+	// Skip is a transaction that moves the version on, so that this one passes -1 without ending there. It is nil unless
+	// Changes is 0, and for the version of an ACL, which only a transaction of its own can change.
+	Skip []byte
+}
+
+// VersionsWrap reports whether a version has become negative. Until then, Wrap finds nothing.
+func (t *Tree) VersionsWrap() bool { return t.wraps }
+
+func (t *Tree) noteVersion(version int32) {
+	if version < -1 {
+		t.wraps = true
+	}
+}
+
+// Wrap examines a transaction as if it were applied next.
+func (t *Tree) Wrap(txn *Transaction) Wrap {
+	var near []*znode
+	versions := map[*znode]int64{} // after the transaction
+	for s := range txn.Steps {
+		n := t.nodes.findBytes(s.Path)
+		switch {
+		case n == nil:
+		case s.Op == wire.OpSetACL && n.aversion() < -1:
+			return Wrap{Changes: -2 - int64(n.aversion())}
+		case s.Op == wire.OpSetData && n.revision().version < -1:
+			if _, seen := versions[n]; !seen {
+				near, versions[n] = append(near, n), int64(n.revision().version)
+			}
+			versions[n]++
+		}
+	}
+	w := Wrap{Changes: -1}
+	for _, n := range near {
+		if left := -1 - versions[n]; left >= 0 && (w.Changes < 0 || left < w.Changes) {
+			w.Changes = left
+		}
+	}
+	if i := slices.IndexFunc(near, func(n *znode) bool { return versions[n] == -1 }); i >= 0 {
+		w.Skip = skipVersion(near[i])
+	}
+	return w
+}
+
+// skipVersion returns a transaction that writes n's data again: once, or twice if once would end at -1.
+func skipVersion(n *znode) []byte {
+	set := wire.SetDataRequest{Path: []byte(n.path()), Data: n.data(), Version: n.revision().version}
+	body := set.Append(wire.AppendMultiOp(nil, wire.OpSetData))
+	if set.Version++; set.Version == -1 {
+		body = set.Append(wire.AppendMultiOp(body, wire.OpSetData))
+	}
+	return AppendTransaction(nil, &Transaction{Op: OpMulti, Identities: NewIdentities([]Identity{Super}), Body: wire.AppendMultiEnd(body)})
+}

@@ -101,7 +101,7 @@ func Describe(err error) string {
 var phrases = map[wire.ErrorCode]string{
 	wire.ErrRuntimeInconsistency:    "not done because another operation of the multi failed",
 	wire.ErrConnectionLoss:          "connection lost, the outcome is unknown",
-	wire.ErrMarshalling:             "malformed request or reply",
+	wire.ErrMarshalling:             "malformed request, or refused at a limit of the server (its log says which)",
 	wire.ErrUnimplemented:           "not supported by the server",
 	wire.ErrOperationTimeout:        "timed out",
 	wire.ErrBadArguments:            "invalid arguments",

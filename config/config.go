@@ -44,6 +44,11 @@ type Config struct {
 	GlobalOutstandingLimit   int           `toml:"global_outstanding_limit" range:"1,1<<24"`
 	MaxRequestsPerConnection int           `toml:"max_requests_per_connection" range:"1,1<<15"`
 
+	// 0 for a share of the memory.
+	TreeBytesMax     int64 `toml:"tree_bytes_max" range:"0,1<<50"`
+	WatchesBytesMax  int64 `toml:"watches_bytes_max" range:"0,1<<50"`
+	SessionsBytesMax int64 `toml:"sessions_bytes_max" range:"0,1<<50"`
+
 	SnapshotCount int   `toml:"snapshot_count" range:"2,1<<31"`
 	SnapshotBytes int64 `toml:"snapshot_bytes" range:"1<<20,1<<40"`
 	SnapshotsKept int   `toml:"snapshots_kept" range:"1,1000"`

@@ -101,7 +101,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
 	o := replica.Options{ElectionTiming: n.opt.ElectionTiming, Priority: n.opt.Priority, Settings: n.opt.Settings, Random: random,
 		ExpiryGranule: clock.Millis(max(10, min(n.opt.TickMs/4, 500))),
-		Reaping:       n.opt.Reaping,
+		Reaping:       n.opt.Reaping, TreeBytesMax: n.opt.TreeBytesMax,
 		Zab: zab.Options{Self: n.opt.ID, Incarnation: zab.Incarnation(n.disk.Identity().Incarnation),
 			TableHash: n.opt.TableHash, TableRewritten: n.opt.TableRewritten, Timing: n.opt.Timing, HistoryBytes: zab.DefaultHistoryBytes,
 			WindowBytes: zab.DefaultWindowBytes, WindowRecords: zab.DefaultWindowRecords, CounterLimit: n.opt.CounterLimit}}

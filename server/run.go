@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
@@ -122,6 +123,7 @@ func start(ctx context.Context, p Plan, log zerolog.Logger) error {
 	}
 	log.Info().Str("version", p.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
 		Int("servers", len(o.Members)).Msg("starting")
+	memory.LimitCollector(machine.Memory())
 	memory.TightenCollector()
 	AwaitOwnName(ctx, listensOn(ownMember(&o)), net.DefaultResolver.LookupHost, log)
 	ports := p.listen(&o)

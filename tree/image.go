@@ -10,11 +10,12 @@ import (
 
 // Image writes the state at the time of BeginImage, piece by piece, while transactions continue. It
 // writes every session and node once: when the walk reaches it, or just before Apply changes or
-// removes it. What Apply writes waits in pending, which never exceeds the size of the tree, until
-// the next call of Next.
+// removes it. What Apply writes, which never exceeds the size of the tree, waits for the next calls
+// of Next.
 type Image struct {
 	tree    *Tree
 	header  imageHeader
+	full    [][]byte // pieces before pending
 	pending []byte
 	done    bool
 
@@ -74,9 +75,16 @@ func (img *Image) Digest() uint64 { return img.header.digest }
 // imageTouch is called before n changes. It writes n to a running image that does not have it yet.
 func (t *Tree) imageTouch(n *znode) {
 	if t.image != nil && n.mark != t.mark {
-		t.image.pending = t.image.emit(t.image.pending, n)
+		img := t.image
+		if img.pending = img.emit(img.pending, n); len(img.pending) >= imagePieceBytes {
+			img.full, img.pending = append(img.full, img.pending), nil
+		}
 	}
 }
+
+// imagePieceBytes ends a piece of an image. Otherwise a few large nodes could take as much memory again as the tree, and more
+// while their buffer grows.
+const imagePieceBytes = 1 << 20
 
 // imageSession is imageTouch for a session.
 func (t *Tree) imageSession(s *session) {
@@ -117,9 +125,14 @@ func (img *Image) emit(dst []byte, n *znode) []byte {
 }
 
 // Next appends the next piece of the image to dst and reports whether the image is complete. It
-// visits at most limit sessions and nodes. It may run concurrently with readers, but not with Apply.
+// visits at most limit sessions and nodes, and fewer if they are large. It may run concurrently with readers, but not with Apply.
 func (img *Image) Next(dst []byte, limit int) ([]byte, bool) {
 	invariant.Hold(!img.done, "image is complete or closed")
+	if len(img.full) > 0 {
+		dst = append(dst, img.full[0]...)
+		img.full[0], img.full = nil, img.full[1:]
+		return dst, false
+	}
 	dst = append(dst, img.pending...)
 	img.pending = img.pending[:0]
 	dst, limit = img.nextSessions(dst, limit)
@@ -165,7 +178,7 @@ func (img *Image) nextNodes(dst []byte, limit int) (_ []byte, more bool) {
 	}
 	var w walker
 	var last *znode
-	for ; n != nil && limit > 0; limit-- {
+	for end := len(dst) + imagePieceBytes; n != nil && limit > 0 && len(dst) < end; limit-- {
 		if n.mark != img.tree.mark {
 			dst = img.emit(dst, n)
 		}
@@ -181,7 +194,7 @@ func (img *Image) nextNodes(dst []byte, limit int) (_ []byte, more bool) {
 func (img *Image) Close() {
 	if !img.done {
 		img.done = true
-		img.pending, img.early = nil, nil
+		img.full, img.pending, img.early = nil, nil, nil
 		img.tree.image = nil
 	}
 }

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"bytes"
 	"fmt"
 	"runtime"
 	"slices"
@@ -93,5 +94,25 @@ func TestWatchesOfAConnection(t *testing.T) {
 	f.mustCreate("/missing", "", 0)
 	if count, bytes := f.watches.Of(1); count != 1 || bytes != WatchBytes(10) || f.watches.Bytes() != bytes {
 		t.Errorf("after one has fired: %d watches of %d bytes, %d in all", count, bytes, f.watches.Bytes())
+	}
+}
+
+func TestImagesOfLargeNodesComeInSmallPieces(t *testing.T) {
+	f := newFixture(t)
+	for i := range 24 {
+		f.mustCreate(fmt.Sprint("/", i), strings.Repeat("x", imagePieceBytes/2), 0)
+	}
+	img := f.tree.BeginImage()
+	for i := range 12 {
+		f.delete(fmt.Sprint("/", i), -1)
+	}
+	var whole, piece []byte
+	for done := false; !done; whole = append(whole, piece...) {
+		if piece, done = img.Next(piece[:0], 128); len(piece) > 3*imagePieceBytes {
+			t.Fatalf("a piece has %d bytes", len(piece))
+		}
+	}
+	if restored, err := Restore(bytes.NewReader(whole), OneByOne); err != nil || restored.Digest() != img.Digest() {
+		t.Errorf("the image does not restore the tree: %v", err)
 	}
 }

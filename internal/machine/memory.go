@@ -8,11 +8,18 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Memory returns how many bytes the process may use: those of the machine, the limits of its control groups, which a
-// container has, or GOMEMLIMIT, whichever is the least.
-func Memory() int64 { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) }
+// container has, ulimit -d, or GOMEMLIMIT, whichever is the least. It keeps its first answer, from which a server derives the
+// collector's limit.
+func Memory() int64 { return firstMemory() }
+
+var firstMemory = sync.OnceValue(func() int64 { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
+
+// untouchedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
+const untouchedBytes = 68 << 20
 
 // memory is Memory with the root of the file system and the limit of Go's runtime.
 func memory(root fs.FS, least int64) int64 {
@@ -24,6 +31,12 @@ func memory(root fs.FS, least int64) int64 {
 	for line := range strings.Lines(read(root, "proc/meminfo")) {
 		if rest, ok := strings.CutPrefix(line, "MemTotal:"); ok {
 			take(number(strings.TrimSuffix(strings.TrimSpace(rest), " kB")) << 10)
+		}
+	}
+	for line := range strings.Lines(read(root, "proc/self/limits")) {
+		if rest, ok := strings.CutPrefix(line, "Max data size"); ok {
+			soft, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			take(number(soft) - untouchedBytes)
 		}
 	}
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {

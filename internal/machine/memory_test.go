@@ -18,6 +18,8 @@ func TestMemory(t *testing.T) {
 		{"nothing is known", nil, math.MaxInt64, 0},
 		{"a machine", files{"proc/meminfo": meminfo}, math.MaxInt64, 8_000_000 << 10},
 		{"GOMEMLIMIT", files{"proc/meminfo": meminfo}, 1 << 30, 1 << 30},
+		{"ulimit -d", files{"proc/meminfo": meminfo, "proc/self/limits": "Max data size   400000000   unlimited   bytes\n"},
+			math.MaxInt64, 400_000_000 - untouchedBytes},
 		{"a container", files{"proc/meminfo": meminfo, "proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "500000000\n"},
 			math.MaxInt64, 500_000_000},
 		{"a service in a limited slice", files{"proc/meminfo": meminfo, "proc/self/cgroup": "0::/system.slice/z.service\n",

@@ -2,6 +2,7 @@
 package memory
 
 import (
+	"math"
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
@@ -34,6 +35,14 @@ func RelaxCollector() { setPercent(gcPercentMost) }
 // must not need much more memory when it starts than later. A collection takes little
 // time, because znodes have no pointers.
 func TightenCollector() { setPercent(gcPercentLeast) }
+
+// LimitCollector makes the collector work harder before the process outgrows the memory that it has; 0 if that is unknown. The
+// rest is for the program itself and the kernel's buffers. A limit that the operator has set stays, also GOMEMLIMIT=off.
+func LimitCollector(memory int64) {
+	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
+		debug.SetMemoryLimit(memory - min(max(memory/10, 48<<20), memory/4))
+	}
+}
 
 func setPercent(percent int) {
 	if os.Getenv(gcPercentEnvVar) == "" {

@@ -118,7 +118,11 @@ func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
 	var room [64]byte
 	state := c.s.state.Current()
 	c.s.state.Watches.Lock()
-	body, code := state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, room[:0])
+	body, code := room[:0], c.noRoomCode()
+	if c.admitsWatchRequest(r) {
+		body, code = state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, body)
+		c.s.checkWatches()
+	}
 	c.s.state.Watches.Unlock()
 	header.Err = code
 	start := len(c.out.buf)

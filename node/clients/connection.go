@@ -66,6 +66,7 @@ type Conn struct {
 	session        atomic.Uint64
 	deadline       atomic.Int64 // when to close the connection; 0 for never
 	waitsUntil     atomic.Int64 // the client surely waits for its session until then; 0 before it has asked
+	grown          atomic.Int64 // what its writes have added to the tree's bytes
 	lease          lease
 	heard          atomic.Bool // a frame was received since the last sweep
 	waitsForServer atomic.Bool // requests wait because this server is busy
@@ -307,6 +308,9 @@ func (c *Conn) abort() {
 func (c *Conn) cut() {
 	c.stage = closed
 	c.out.full, c.out.fullBytes, c.out.buf, c.out.unsent = nil, 0, nil, nil
+	for len(c.out.held) > 0 {
+		c.releaseEvents()
+	}
 	c.countOutput()
 	writes, bytes := 0, 0
 	for i := c.queue.head; i < len(c.queue.items); i++ {

@@ -44,7 +44,7 @@ func (c *Conn) connect() worker.State {
 	local := mode == state.ReadOnly || c.s.opt.LocalSessions.Enabled
 	if !ok || !r.OK() || mode == state.Closed || mode == state.ReadOnly && !req.ReadOnly ||
 		mode >= state.Hidden && !c.seesMirror(&req, mode) || c.isAhead(zxid.Zxid(req.LastZxidSeen)) ||
-		!c.letsIn(req.SessionID != 0, local) { // last, because it takes a token
+		!c.admitsSession(&req) || !c.letsIn(req.SessionID != 0, local) { // last, because it takes a token
 		c.closeGracefully()
 		return c.end()
 	}

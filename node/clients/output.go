@@ -29,8 +29,11 @@ func recycle(b []byte) {
 
 // output is what the client has not received yet. Conn.mu guards it.
 type output struct {
-	full      [][]byte     // full buffers with events, from before buf
-	fullBytes int          // their length
+	full      [][]byte // full buffers with events, from before buf; nil stands for an element of held
+	fullBytes int      // their length
+	held      []heldEvents
+	heldBytes int          // at least their length
+	pinned    atomic.Int64 // the memory of their batches
 	buf       []byte       // not passed to the socket yet
 	unsent    []byte       // passed to the socket, but not accepted yet
 	unread    atomic.Int64 // this connection's part of Service.unread
@@ -38,7 +41,7 @@ type output struct {
 	scheduled bool         // in the sender's queue or the event loop's list of connections to flush
 }
 
-func (o *output) len() int { return o.fullBytes + len(o.buf) + len(o.unsent) }
+func (o *output) len() int { return o.fullBytes + o.heldBytes + len(o.buf) + len(o.unsent) }
 
 // grow makes sure that there is a buffer.
 func (o *output) grow() {
@@ -51,11 +54,18 @@ func (o *output) grow() {
 // would be copied at the same time, while everybody waits.
 func (o *output) event(frame []byte) {
 	if len(o.buf) > 0 && len(o.buf)+len(frame) > outBufferKeep {
-		o.full, o.fullBytes, o.buf = append(o.full, o.buf), o.fullBytes+len(o.buf), nil
+		o.closeBuffer()
 	}
 	o.grow()
 	o.buf = append(o.buf, frame...)
 }
+
+func (o *output) closeBuffer() {
+	o.full, o.fullBytes, o.buf = append(o.full, o.buf), o.fullBytes+len(o.buf), nil
+}
+
+// memory returns what the output keeps alive, if that is much.
+func (o *output) memory() int64 { return o.unread.Load() + o.pinned.Load() }
 
 // next moves the next buffer to unsent, and returns it. It is empty if there is nothing to send.
 func (o *output) next() []byte {
@@ -87,23 +97,30 @@ func (c *Conn) countOutput() {
 		return
 	}
 	c.out.unread.Store(n)
-	if most := c.s.opt.UnreadBytesMax; c.s.unread.Add(more) > most && most > 0 && more > 0 {
-		c.s.sender.crowded.Store(true)
-		c.s.sender.wake()
+	c.s.countUnread(more)
+}
+
+func (s *Service) countUnread(more int64) {
+	if most := s.opt.UnreadBytesMax; s.unread.Add(more) > most && most > 0 && more > 0 {
+		s.sender.crowded.Store(true)
+		s.sender.wake()
 	}
 }
 
-// shed closes the connections with the most unread output until the others may keep theirs.
-func (s *Service) shed() {
-	list := slices.DeleteFunc(s.directory.all(), func(c *Conn) bool { return c.out.unread.Load() == 0 })
-	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.unread.Load(), a.out.unread.Load()) })
+// shedOutput closes the connections with the most unread output until the others may keep theirs.
+func (s *Service) shedOutput() {
+	if s.opt.UnreadBytesMax == 0 || s.unread.Load() <= s.opt.UnreadBytesMax {
+		return
+	}
+	list := slices.DeleteFunc(s.directory.all(), func(c *Conn) bool { return c.out.memory() == 0 })
+	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.memory(), a.out.memory()) })
 	for _, c := range list {
 		if s.unread.Load() <= s.opt.UnreadBytesMax {
 			return
 		}
 		s.Counters.SlowClosed.Add(1)
 		s.refused("a client was disconnected, because clients read too slowly and it had the most unread output", refusal{
-			client: c.remote, size: c.out.unread.Load(), limit: s.opt.UnreadBytesMax, setting: "the machine's memory, GOMEMLIMIT",
+			client: c.remote, size: c.out.memory(), limit: s.opt.UnreadBytesMax, setting: "the machine's memory, GOMEMLIMIT",
 			metric: "slow_connections_closed"})
 		c.abort()
 	}
@@ -153,7 +170,23 @@ func (c *Conn) Sent(err error) {
 
 // sendAll sends the output. The caller has set sending. mu is held, except while the socket is used.
 func (c *Conn) sendAll() {
-	for b := c.out.next(); len(b) > 0; b = c.out.next() {
+	for copied := false; c.out.len() > 0; {
+		var b []byte
+		switch {
+		case !c.out.eventsAreNext():
+			b = c.out.next()
+		case copied: // other clients must not wait until a thousand watchers have got a megabyte each
+			c.countOutput()
+			c.out.sending, c.out.scheduled = false, true
+			c.s.sender.add(c)
+			return
+		default:
+			b, copied = c.nextEvents(), true
+		}
+		if len(b) == 0 {
+			c.out.unsent = nil
+			continue
+		}
 		c.countOutput()
 		c.mu.Unlock()
 		n, err := c.socket.Send(b)
@@ -203,7 +236,7 @@ func (c *Conn) answerRest() {
 
 // sender is the worker that sends the event loop's replies, so that the loop can continue with the next
 // batch. It also answers requests that waited for room in the output, and closes connections when clients leave too much
-// unread.
+// unread, or have too many watches.
 type sender struct {
 	wake    func()
 	shed    func()

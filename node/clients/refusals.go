@@ -17,6 +17,7 @@ const refusalEvery = time.Minute
 // refusal says which limit a client has met.
 type refusal struct {
 	client  string
+	path    string
 	size    int64 // 0 if it says nothing
 	limit   int64
 	setting string // what an operator can change; "" for nothing
@@ -40,6 +41,9 @@ func (s *Service) refused(message string, r refusal) {
 		e := s.opt.Log.Warn().Str("client", r.client)
 		if r.cause != nil {
 			e.Err(r.cause)
+		}
+		if r.path != "" {
+			e.Str("path", shownPath(r.path))
 		}
 		if r.size > 0 {
 			e.Int64("size", r.size)
@@ -87,6 +91,10 @@ func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 	if res.Err == wire.ErrNoAuth && (txn.Op == tree.OpReconfig || isInvitation(txn.Op, txn.Body)) {
 		_ = c.demand(auth.Manage) // logs why the access list was asked
 	}
+	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
+		c.refusedByLeader(why, res)
+		return
+	}
 	if txn.Op != tree.OpMulti && res.Err != wire.ErrQuotaExceeded && res.Err != wire.ErrLimitExceeded {
 		return
 	}
@@ -105,7 +113,7 @@ func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 	case failed.Err == wire.ErrQuotaExceeded:
 		c.s.Counters.QuotaExceeded.Add(1)
 		c.s.Counters.Namespaces.exceeded(step.Path)
-		c.s.refused("a write was refused, because it exceeds a quota", refusal{client: c.remote, size: int64(len(txn.Body)),
+		c.s.refused("a write was refused, because it exceeds a quota", refusal{client: c.remote, path: string(step.Path), size: int64(len(txn.Body)),
 			setting: "the quota of its path (zabkeeper shell: listquota)", metric: "quota_exceeded"})
 		return
 	case failed.Err != wire.ErrLimitExceeded || step.Op == 0:
@@ -121,6 +129,30 @@ func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 	}
 	if c.reader.ReplyBytesMax == 0 && step.Op < wire.OpDeleteRecursive {
 		failed.Err = wire.ErrMarshalling // ZooKeeper's clients fail with an internal error if they do not know a code
+	}
+}
+
+func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
+	switch why {
+	case tree.RefusedGrowth:
+		c.refuseGrowth(PartTree, 0)
+		res.Err = c.noRoomCode()
+	case tree.RefusedWrap:
+		c.s.refused("a write was refused, because it would make a version -1, which means any; delete the znode and create it again",
+			refusal{client: c.remote})
+	case tree.RefusedTooLong:
+		c.s.refused("a write was refused, because it is too long for the log", refusal{client: c.remote})
+	}
+}
+
+// noteGrowth accounts for a write that has succeeded. mu is held.
+func (c *Conn) noteGrowth(res *tree.Result) {
+	if res.Grown != 0 {
+		c.grown.Add(res.Grown)
+	}
+	if res.OverQuota != "" {
+		c.s.refused("a write exceeds a quota, but was accepted; only hard quotas refuse writes, and only with enforce_quota",
+			refusal{client: c.remote, path: res.OverQuota})
 	}
 }
 

@@ -41,6 +41,10 @@ type Limits struct {
 	OutstandingMax    int   // writes in flight above which clients must wait
 	RequestsPerClient int   // unanswered requests above which a connection is not read from
 
+	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
+	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
+	WriteBytesMax                                   int64 // of all writes in flight, if that is less than writeBytesMax
+
 	Throttle           Throttle
 	ConnectionThrottle ConnectionThrottle
 }
@@ -83,6 +87,7 @@ type Counters struct {
 	QuotaExceeded atomic.Uint64 // writes
 	TooCostly     atomic.Uint64 // writes that change too much for one transaction
 	TooManyOwned  atomic.Uint64 // ephemeral znodes that their sessions may not have as well
+	GrowthRefused [parts]atomic.Uint64
 	Namespaces    Namespaces
 	largeBytes    atomic.Int64  // current bytes of large requests
 	Opened        atomic.Uint64 // connections
@@ -108,6 +113,7 @@ type Service struct {
 	admission admission
 	bucket    tokenBucket
 	locals    localSessions
+	newcomers newcomers
 	sender    sender
 	unread    atomic.Int64 // size of large output buffers; see Conn.countOutput
 	directory directory
@@ -123,12 +129,14 @@ type Service struct {
 
 	// Used only by the event loop:
 	reports reports
-	dirty   []*Conn           // connections with new output since the last Flush
-	spent   int               // cost of replies from queues since the last Spent
-	writes  latency.Histogram // since the last Flush
-	event   *tree.Event       // the last event since then
-	told    int               // how many clients got it
-	written tally             // bytes that all servers' clients have written since then
+	dirty   []*Conn              // connections with new output since the last Flush
+	spent   int                  // cost of replies from queues since the last Spent
+	writes  latency.Histogram    // since the last Flush
+	event   *tree.Event          // the last event since then
+	told    int                  // how many clients got it
+	written tally                // bytes that all servers' clients have written since then
+	batch   *sharedBatch         // the last one since then
+	warned  [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 
 	logLock sync.Mutex
 	toLog   []func()
@@ -155,11 +163,14 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s := &Service{opt: o, loop: loop, state: shared, host: host, said: map[string]time.Duration{},
 		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests}}
 	s.written = tally{in: &s.Counters.Namespaces, of: bytesWritten}
+	if o.WriteBytesMax > 0 {
+		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
+	}
 	s.directory.init(host)
 	s.locals.init(o.IDs)
 	s.bucket.init(o.ConnectionThrottle, host.Now())
 	s.leaderUntil.Store(int64(host.Now() + leaderSoon))
-	s.sender.shed = s.shed
+	s.sender.shed = func() { s.shedOutput(); s.shedWatches() }
 	s.sender.wake = host.Start("sender", &s.sender)
 	return s
 }
@@ -258,6 +269,7 @@ func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
 		s.event = ev
 	}
 	s.told++
+	s.spent += eventCost
 	if c := s.directory.find(uint64(w)); c != nil {
 		c.mu.Lock()
 		c.event(ev)
@@ -294,6 +306,8 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 		}
 		if res.Failed() {
 			c.refusedWrite(txn, res)
+		} else {
+			c.noteGrowth(res)
 		}
 		c.cost = 0
 		c.complete(tree.RequestSequence(req), z, res)
@@ -356,6 +370,7 @@ func (s *Service) Flush(busy bool) {
 	}
 	s.countEvent()
 	s.written.flush()
+	s.batch = nil
 	switch {
 	case len(s.dirty) == 0:
 		return
@@ -467,6 +482,7 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	toLog := s.toLog
 	s.toLog = nil
 	s.logLock.Unlock()
+	s.warnOfMemory(now) // before the refusals that it explains
 	for _, write := range toLog {
 		write()
 	}

@@ -187,6 +187,9 @@ func decodeMeta(s *replica.State, meta []byte) {
 	}
 }
 
+// Dirs returns the directories of the snapshots and of the log.
+func (d *Disk) Dirs() (snapshots, log string) { return d.dir.SnapDir(), d.dir.LogDir() }
+
 // DirBytes returns the total sizes of snapshots and log segments.
 func (d *Disk) DirBytes() (snapshots, log int64) {
 	sum := func(dir string) (n int64) {

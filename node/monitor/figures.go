@@ -115,6 +115,7 @@ func (m *Monitor) figures() (f figures) {
 	f.gauge("num_alive_connections", m.status().Clients)
 	f.gauge("uptime", time.Since(m.started).Milliseconds())
 	m.countState(&f)
+	m.countMemory(&f)
 	f.gauge("open_file_descriptor_count", openFiles())
 	f.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
 	m.countTraffic(&f)

@@ -58,6 +58,7 @@ type Monitor struct {
 	traceMask atomic.Int64
 	trees     Trees
 	treeBusy  sync.Mutex
+	space     spaceGauge
 }
 
 // Server holds the parts of a server that a Monitor observes. Watch adds the clients.

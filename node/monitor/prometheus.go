@@ -50,6 +50,7 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	collectMemory(out)
+	c.m.collectRoom(out)
 	c.collectOwn(out)
 }
 

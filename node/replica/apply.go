@@ -30,7 +30,7 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 			sink.Reply(txn.Request, rec.Zxid, txn, res)
 		}
 		r.updateSessions(txn, res, sink)
-		cost += res.Cost + sink.Spent()
+		cost += res.Cost + r.state.Tree.Repacked() + sink.Spent()
 	}
 	left := copy(r.deliver, r.deliver[done:])
 	clear(r.deliver[left:])

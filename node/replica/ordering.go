@@ -13,11 +13,12 @@ import (
 // is in flight, transactions do not wait. If the followers are so far away that a tick passes before they
 // answer, the leader waits only until a batch is on its own disk, so several batches can be in flight.
 type ordering struct {
-	waiting  []byte    // framed transactions in order of arrival
-	newest   zxid.Zxid // the last record of the newest batch
-	inFlight zxid.Zxid // the same while transactions must wait for that batch, else 0
-	lastTick zxid.Zxid // newest at the last tick
-	far      bool      // a batch has taken a whole tick, and is not committed
+	waiting   []byte    // framed transactions in order of arrival
+	newest    zxid.Zxid // the last record of the newest batch
+	inFlight  zxid.Zxid // the same while transactions must wait for that batch, else 0
+	screening screening
+	lastTick  zxid.Zxid // newest at the last tick
+	far       bool      // a batch has taken a whole tick, and is not committed
 }
 
 // waitingBytesMax is the size at which waiting transactions no longer wait for the current batch.
@@ -46,7 +47,7 @@ func (o *ordering) mayOrder(c *zab.Core) bool {
 // and its origin notices a break.
 func (r *Replica) propose(txn []byte) {
 	if len(txn) > record.BodyMax {
-		txn = failing(txn)
+		txn = tree.Refuse(txn, tree.RefusedTooLong)
 	}
 	if len(txn) < tree.TransactionBytesMin {
 		return
@@ -56,8 +57,7 @@ func (r *Replica) propose(txn []byte) {
 	}
 	o := &r.order
 	switch {
-	case len(o.waiting) == 0 && o.mayOrder(r.core):
-		r.proposeNow(txn)
+	case len(o.waiting) == 0 && o.mayOrder(r.core) && r.proposeNow(txn):
 	case r.core.CanPropose() || r.core.Serving():
 		o.waiting = tree.Frame(o.waiting, txn)
 	default:
@@ -65,25 +65,23 @@ func (r *Replica) propose(txn []byte) {
 	}
 }
 
-// failing replaces a transaction that is too large for a record by one that fails when it is applied. So its
-// client gets the error in order.
-func failing(txn []byte) []byte {
-	var t tree.Transaction
-	if tree.DecodeTransaction(txn, &t) != nil {
-		return nil
-	}
-	t.Identities, t.Body = tree.Identities{}, []byte{0}
-	return tree.AppendTransaction(nil, &t)
-}
-
-// proposeNow stamps a transaction with the leader's time and settings, and proposes it.
-func (r *Replica) proposeNow(txn []byte) {
+// proposeNow proposes a transaction, or returns false if it must wait.
+func (r *Replica) proposeNow(txn []byte) (done bool) {
 	if tree.TransactionOp(txn) == tree.OpReconfig {
 		txn = r.reconfigure(txn)
 		if txn == nil || !r.core.CanPropose() {
-			return
+			return true
 		}
 	}
+	txn, wait := r.screen(txn)
+	if !wait {
+		r.stampAndPropose(txn)
+	}
+	return !wait
+}
+
+// stampAndPropose proposes a transaction with the leader's time and settings.
+func (r *Replica) stampAndPropose(txn []byte) {
 	r.core.Propose(func(dst []byte) []byte {
 		start := len(dst)
 		dst = append(dst, txn...)
@@ -100,9 +98,11 @@ func (r *Replica) orderWaiting() {
 	}
 	rest := o.waiting
 	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() { // the epoch's counter may run out
-		var txn []byte
-		txn, rest, _ = tree.CutFramed(rest)
-		r.proposeNow(txn)
+		txn, later, _ := tree.CutFramed(rest)
+		if !r.proposeNow(txn) {
+			break
+		}
+		rest = later
 	}
 	o.waiting = o.waiting[:copy(o.waiting, rest)]
 	if len(rest) == 0 && cap(o.waiting) > 2*waitingBytesMax {

@@ -43,8 +43,10 @@ type Options struct {
 	Settings       tree.Settings
 	// ExpiryGranule is the resolution of session deadlines.
 	ExpiryGranule clock.Millis
-	Reaping       Reaping
-	Reconfig      Reconfig
+	// TreeBytesMax is the size at which this server, as leader, refuses to let the tree grow; 0 for no limit.
+	TreeBytesMax int64
+	Reaping      Reaping
+	Reconfig     Reconfig
 	// Priority makes a leader with a lower one hand over to this server.
 	Priority uint8
 	Random   *rand.Rand

@@ -1,0 +1,147 @@
+package clients
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// refuseGrowth reports that a part has no room for what a client asked.
+func (c *Conn) refuseGrowth(part Part, limit int64) {
+	c.s.Counters.GrowthRefused[part].Add(1)
+	message := [...]string{
+		"a write was refused, because the tree has reached the leader's memory limit; delete znodes, or raise the limit",
+		"a watch was refused, because the watches have reached their memory limit",
+		"a new session was refused, because the sessions have reached their memory limit",
+	}[part]
+	c.s.refused(message, refusal{client: c.remote, limit: limit, setting: part.setting(), metric: "growth_refused"})
+}
+
+// noRoomCode returns the error for a request that a memory limit refuses. mu is held.
+func (c *Conn) noRoomCode() wire.ErrorCode {
+	if c.reader.ReplyBytesMax == 0 {
+		return wire.ErrMarshalling // ZooKeeper's clients before 3.7 fail with an internal error at the other code
+	}
+	return wire.ErrQuotaExceeded
+}
+
+// admitsWatch reports whether the client may add a watch. The watches are locked.
+func (c *Conn) admitsWatch(kind tree.WatchKind, path []byte) bool {
+	if !c.s.state.Current().Watches.Admits(tree.WatcherID(c.id), kind, path, c.s.opt.WatchesBytesMax) {
+		c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
+		return false
+	}
+	return true
+}
+
+// admitsWatchRequest is admitsWatch for an operation on watches. It never refuses setWatches, because clients ignore that error,
+// and would wait for events that never come.
+func (c *Conn) admitsWatchRequest(r *request) bool {
+	if r.op != wire.OpAddWatch {
+		return true
+	}
+	var req wire.PathModeRequest
+	body := wire.NewReader(r.body)
+	req.Decode(&body)
+	return !body.OK() || c.admitsWatch(tree.WatchData, req.Path)
+}
+
+// watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin takes in the
+// clients of a server that has failed.
+func (s *Service) watchesOverflow(bytes int64) bool {
+	limit := s.opt.WatchesBytesMax
+	return limit > 0 && bytes > limit+limit/2
+}
+
+// checkWatches has connections closed if there are too many watches. The watches are locked.
+func (s *Service) checkWatches() {
+	if s.watchesOverflow(s.state.Current().Watches.Bytes()) {
+		s.sender.crowded.Store(true)
+		s.sender.wake()
+	}
+}
+
+// shedWatches closes the connections with the most watches until the others may keep theirs. Their sessions continue.
+func (s *Service) shedWatches() {
+	bytes := s.Memory()[PartWatches].Bytes
+	if !s.watchesOverflow(bytes) {
+		return
+	}
+	for _, w := range s.watchers() {
+		if !s.watchesOverflow(bytes) {
+			return
+		}
+		bytes -= w.bytes
+		w.mu.Lock()
+		if w.stage != closed {
+			s.Counters.GrowthRefused[PartWatches].Add(1)
+			s.refused("a client was disconnected, because the watches are far beyond their memory limit and it had the most", refusal{
+				client: w.remote, size: w.bytes, limit: s.opt.WatchesBytesMax, setting: PartWatches.setting(), metric: "growth_refused"})
+			w.cut()
+		}
+		w.mu.Unlock()
+	}
+}
+
+// admitsSession reports whether the client may have the session that it asks for. One that exists is never refused. Beyond the
+// limit, there is a reserve for addresses that ask for few sessions, and a further one for operators.
+func (c *Conn) admitsSession(req *wire.ConnectRequest) bool {
+	limit := c.s.opt.SessionsBytesMax
+	if req.SessionID != 0 || limit == 0 {
+		return true
+	}
+	bytes := c.s.Memory()[PartSessions].Bytes
+	if bytes <= limit/2 {
+		return true
+	}
+	few := c.s.newcomers.add(c.from.Address, c.s.host.Now())
+	if bytes <= limit || few && bytes <= limit+limit/8 || bytes <= limit+limit/4 && (req.Operator || c.may(auth.Manage)) {
+		return true
+	}
+	c.refuseGrowth(PartSessions, limit)
+	return false
+}
+
+// newcomers counts how often each address has asked for a new session in the current period. An address that leaks sessions
+// may have no connection left.
+type newcomers struct {
+	mu     sync.Mutex
+	since  time.Duration
+	counts map[string]int
+}
+
+const (
+	newcomersPeriod = time.Minute
+	newcomersFew    = 20
+	newcomersMax    = 4096 // addresses
+)
+
+// add counts a request, and reports whether the address has made few.
+func (n *newcomers) add(address string, now time.Duration) (few bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.counts == nil || now-n.since >= newcomersPeriod {
+		// Addresses that asked for many start with their allowance used up, or they would take the reserve again.
+		next := map[string]int{}
+		for address, count := range n.counts {
+			if count > 2*newcomersFew && now-n.since < 2*newcomersPeriod {
+				next[address] = newcomersFew
+			}
+		}
+		n.since, n.counts = now, next
+	}
+	if len(n.counts) < newcomersMax || n.counts[address] > 0 {
+		n.counts[address]++
+	}
+	return n.counts[address] <= newcomersFew
+}
+
+func (n *newcomers) all() map[string]int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.counts)
+}

@@ -1,0 +1,183 @@
+package clients
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func watching(path string) []byte {
+	return (&wire.PathWatchRequest{Path: []byte(path), Watch: true}).Append(nil)
+}
+
+// call sends a request and returns the error of its reply.
+func (p *peer) call(op wire.OpCode, body []byte) string {
+	p.write(1, op, body)
+	p.v.settle()
+	return strings.TrimPrefix(strings.Join(p.replies(), " "), "1:")
+}
+
+// logs fails unless one line of the log has all these words.
+func logs(t *testing.T, log *bytes.Buffer, words ...string) {
+	t.Helper()
+	for line := range strings.Lines(log.String()) {
+		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) }) {
+			return
+		}
+	}
+	t.Errorf("no line has %q:\n%s", words, log)
+}
+
+func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
+	const limit = 100_000
+	var log bytes.Buffer
+	v := newServer(t, func(o *Options) { o.WatchesBytesMax, o.Log = limit, zerolog.New(&log) })
+	leaker, other, long := v.connected(), v.connected(), strings.Repeat("x", 1000)
+	leaker.c.remote = "leaker:1"
+	code := ""
+	for i := 0; i < 200 && code != "-5"; i++ {
+		code = leaker.call(wire.OpExists, watching(fmt.Sprint("/", i, long)))
+	}
+	if used := v.s.Memory()[PartWatches].Bytes; code != "-5" || used > limit {
+		t.Fatalf("the last watch got %s; the watches take %d bytes", code, used)
+	}
+	persistent := (&wire.PathModeRequest{Path: []byte("/p" + long + long)}).Append(nil)
+	got := []string{leaker.call(wire.OpAddWatch, persistent), leaker.call(wire.OpGetData, get("/")), other.call(wire.OpAddWatch, persistent)}
+	if want := []string{"-5", "0", "0"}; !slices.Equal(got, want) {
+		t.Errorf("the leaker's addWatch and read, and another's addWatch got %q, want %q", got, want)
+	}
+	v.s.Sweep(0)
+	logs(t, &log, "memory for the watches", `"largest_client":"leaker:1"`)
+	logs(t, &log, "a watch was refused", "leaker:1", "watches_bytes_max")
+
+	// setWatches cannot be refused, so the client with the most watches must leave.
+	again := v.connected()
+	body := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, 0), 0), 60)
+	for i := range 60 {
+		body = wire.AppendString(body, fmt.Sprint("/again", i, long))
+	}
+	if code := again.call(wire.OpSetWatches, wire.AppendInt(body, 0)); code != "0" || !leaker.closed || other.closed || again.closed {
+		t.Errorf("setWatches got %s; closed: the leaker %t, the others %t and %t", code, leaker.closed, other.closed, again.closed)
+	}
+}
+
+func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
+	var log bytes.Buffer
+	v := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*connectionBytes, zerolog.New(&log) })
+	connect := func(address string, req wire.ConnectRequest) wire.ConnectResponse {
+		p := &peer{v: v, room: 1 << 30, awake: true}
+		p.c = v.s.Open(p, auth.Connection{Address: address}, address+":1")
+		v.clients = append(v.clients, p)
+		req.TimeoutMs = 10_000
+		p.in = wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
+		v.settle()
+		answer := p.welcome()
+		if answer.SessionID == 0 {
+			p.left = true
+			v.settle()
+		}
+		return answer
+	}
+	first, leaked := connect("10.0.0.1", wire.ConnectRequest{}), 1
+	for leaked < 200 && connect("10.0.0.1", wire.ConnectRequest{}).SessionID != 0 {
+		leaked++
+	}
+	if leaked < 90 || leaked > 100 {
+		t.Fatalf("%d sessions were opened, want nearly 100", leaked)
+	}
+	if connect("10.0.0.1", wire.ConnectRequest{SessionID: first.SessionID, Password: first.Password[:]}).SessionID != first.SessionID {
+		t.Error("a session could not continue")
+	}
+	others := 0
+	for others < 200 && connect(fmt.Sprint("10.0.1.", others), wire.ConnectRequest{}).SessionID != 0 {
+		others++
+	}
+	if others < 10 || others > 13 {
+		t.Errorf("other addresses got %d sessions, want about 12", others)
+	}
+	if connect("10.0.0.1", wire.ConnectRequest{Operator: true}).SessionID == 0 {
+		t.Error("an operator got no session")
+	}
+	v.s.Sweep(0)
+	logs(t, &log, "memory for the sessions", `"largest_client":"10.0.0.1"`)
+	logs(t, &log, "a new session was refused", "10.0.0.1:1")
+}
+
+func TestWarningsNameSubtreeClientAndQuota(t *testing.T) {
+	var log bytes.Buffer
+	v := newServer(t, func(o *Options) { o.TreeBytesMax, o.Log = 100_000, zerolog.New(&log) })
+	p := v.connected()
+	limits := wire.CreateRequest{Path: []byte("/zookeeper/quota/app/zookeeper_limits"), Data: []byte("count=5,bytes=-1"),
+		ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
+	for _, body := range [][]byte{create("/app", 0), create("/app/jobs", 0), create("/zookeeper/quota/app", 0), limits.Append(nil)} {
+		p.call(wire.OpCreate, body)
+	}
+	if v.s.Sweep(0); log.Len() > 0 && strings.Contains(log.String(), "warn") {
+		t.Fatalf("a small tree causes a warning: %s", &log)
+	}
+	for i := range 8 {
+		p.call(wire.OpCreate, create(fmt.Sprint("/app/jobs/", i), 10_000))
+	}
+	v.s.Sweep(0)
+	v.s.Sweep(0)
+	logs(t, &log, "memory for the tree", `"largest_subtree":"/app/jobs"`, `"largest_client":"10.0.0.1:5"`)
+	logs(t, &log, "exceeds a quota", "/app", "10.0.0.1:5")
+	if n := strings.Count(log.String(), `"warn"`); n != 2 {
+		t.Errorf("%d warnings, want each once:\n%s", n, &log)
+	}
+}
+
+// TestBatchedEvents: clients get all events of a large transaction before any later state, whether or not they read, and the
+// server keeps them once.
+func TestBatchedEvents(t *testing.T) {
+	const nodes = 3000
+	v := newServer(t)
+	writer := v.connected()
+	var watchers []*peer
+	for range 20 {
+		p := v.connected()
+		p.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/"), Mode: int32(wire.WatchRecursive)}).Append(nil))
+		p.room = 0
+		watchers = append(watchers, p)
+	}
+	few := v.connected()
+	few.call(wire.OpExists, watching(fmt.Sprint("/", nodes-1)))
+	var multi []byte
+	for i := range nodes {
+		multi = append(wire.AppendMultiOp(multi, wire.OpCreate), create(fmt.Sprint("/", i), 0)...)
+	}
+	writer.call(wire.OpMulti, wire.AppendMultiEnd(multi))
+	if unread := v.s.unread.Load(); unread == 0 || unread > 3*nodes*100 {
+		t.Errorf("%d bytes count as unread", unread)
+	}
+	if got := few.replies(); !slices.Equal(got, []string{"event"}) {
+		t.Errorf("the client with one watch got %q", got)
+	}
+	for _, p := range watchers {
+		p.write(1, wire.OpGetData, get("/0"))
+	}
+	v.settle()
+	writer.call(wire.OpSetData, set("/0"))
+	watchers[0].left = true
+	watchers[1].c.closeGracefully()
+	for _, p := range watchers[1:] {
+		p.makeRoom(1 << 30)
+	}
+	v.settle()
+	for i, p := range watchers[1:] {
+		got := p.replies()
+		if reply := slices.Index(got, "1:0"); len(got) != nodes+2 || reply < nodes {
+			t.Errorf("watcher %d got %d frames, and its reply after %d of them", i+1, len(got), reply)
+		}
+	}
+	if unread := v.s.unread.Load(); unread != 0 || !watchers[1].ended {
+		t.Errorf("%d bytes still count as unread; the connection that was to close has ended: %t", unread, watchers[1].ended)
+	}
+}

@@ -1,0 +1,159 @@
+package clients
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Part is a part of the state that clients can make grow. Each has its own limit, so that a leak of one does not stop the others.
+type Part int
+
+// The parts.
+const (
+	PartTree Part = iota
+	PartWatches
+	PartSessions
+	parts
+)
+
+func (p Part) String() string { return [...]string{"tree", "watches", "sessions"}[p] }
+
+func (p Part) setting() string { return p.String() + "_bytes_max" }
+
+// Usage is the memory of a part.
+type Usage struct {
+	Part  Part
+	Bytes int64
+	Max   int64 // 0 for no limit
+}
+
+// NearLimit reports whether operators should act.
+func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
+
+// connectionBytes is what an idle connection takes, with its goroutine.
+const connectionBytes = 10 << 10
+
+// Memory returns the usage of each part. The caller holds no lock.
+func (s *Service) Memory() [parts]Usage {
+	sessions := int64(s.directory.count())*connectionBytes + int64(s.locals.count())*tree.SessionBytes
+	s.state.RLock()
+	defer s.state.RUnlock()
+	s.state.Watches.Lock()
+	defer s.state.Watches.Unlock()
+	now := s.state.Current()
+	return [...]Usage{
+		{PartTree, now.Tree.Bytes(), s.opt.TreeBytesMax},
+		{PartWatches, now.Watches.Bytes(), s.opt.WatchesBytesMax},
+		{PartSessions, sessions + int64(now.Tree.SessionCount())*tree.SessionBytes, s.opt.SessionsBytesMax},
+	}
+}
+
+// Holders says who has the most of a part. Its texts are short and valid UTF-8, and empty if nothing stands out.
+type Holders struct {
+	Subtree      string
+	SubtreeBytes int64
+	Client       string // of this server: an address, with a port unless the part is PartSessions
+	Session      uint64
+	ClientBytes  int64
+}
+
+// pathBytesShown bounds a path in logs and metrics.
+const pathBytesShown = 200
+
+func shownPath(path string) string {
+	if len(path) > pathBytesShown {
+		path = path[:pathBytesShown] + "…"
+	}
+	return strings.ToValidUTF8(path, "")
+}
+
+// Largest finds the holders of a part. It visits every connection. The caller holds no lock.
+func (s *Service) Largest(u Usage) (h Holders) {
+	switch u.Part {
+	case PartTree:
+		for _, c := range s.directory.all() {
+			if grown := c.grown.Load(); grown > max(h.ClientBytes, u.Bytes/100) {
+				h.Client, h.Session, h.ClientBytes = c.remote, c.session.Load(), grown
+			}
+		}
+		s.state.RLock()
+		largest := s.state.Current().Tree.LargestSubtrees(1)[0]
+		s.state.RUnlock()
+		h.Subtree, h.SubtreeBytes = shownPath(largest.Path), largest.Bytes
+	case PartWatches:
+		if list := s.watchers(); len(list) > 0 {
+			h.Client, h.Session, h.ClientBytes = list[0].remote, list[0].session.Load(), list[0].bytes
+		}
+	default:
+		bytes := map[string]int64{}
+		for _, c := range s.directory.all() {
+			bytes[c.from.Address] += connectionBytes
+		}
+		for address, sessions := range s.newcomers.all() {
+			bytes[address] += int64(sessions) * tree.SessionBytes
+		}
+		for _, address := range slices.Sorted(maps.Keys(bytes)) {
+			if bytes[address] > h.ClientBytes {
+				h.Client, h.ClientBytes = address, bytes[address]
+			}
+		}
+	}
+	return h
+}
+
+type watcher struct {
+	*Conn
+	bytes int64
+}
+
+// watchers returns the connections with watches, those with the most first.
+func (s *Service) watchers() (list []watcher) {
+	for conns := range slices.Chunk(s.directory.all(), 1000) {
+		s.state.RLock()
+		s.state.Watches.Lock()
+		for _, c := range conns {
+			if _, bytes := s.state.Current().Watches.Of(tree.WatcherID(c.id)); bytes > 0 {
+				list = append(list, watcher{c, bytes})
+			}
+		}
+		s.state.Watches.Unlock()
+		s.state.RUnlock()
+	}
+	slices.SortStableFunc(list, func(a, b watcher) int { return cmp.Compare(b.bytes, a.bytes) })
+	return list
+}
+
+// warnOfMemory logs the parts that are near their limits, each once a minute, and that they no longer are.
+func (s *Service) warnOfMemory(now time.Duration) {
+	for _, u := range s.Memory() {
+		warned := &s.warned[u.Part]
+		due := *warned == 0 || now-*warned >= refusalEvery
+		if !due || !u.NearLimit() && *warned == 0 {
+			continue
+		}
+		if !u.NearLimit() {
+			*warned = 0
+			s.opt.Log.Info().Int64("bytes", u.Bytes).Int64("limit", u.Max).Msgf("the memory for the %s is no longer near its limit", u.Part)
+			continue
+		}
+		*warned = max(now, 1)
+		h, e := s.Largest(u), s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", u.Part.setting())
+		if h.Subtree != "" {
+			e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)
+		}
+		if h.Client != "" {
+			e.Str("largest_client", h.Client).Int64("client_bytes", h.ClientBytes)
+		}
+		if h.Session != 0 {
+			e.Str("session", fmt.Sprintf("0x%x", h.Session))
+		}
+		e.Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
+			u.Part, u.Bytes*100/u.Max)
+	}
+}

@@ -1,0 +1,76 @@
+package monitor
+
+import (
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+)
+
+// countMemory adds the memory of each part of the state, its limit, and how often that has refused a client.
+func (m *Monitor) countMemory(f *figures) {
+	for _, u := range m.clients.Memory() {
+		f.add("state_bytes", u.Part.String(), u.Bytes, gauge)
+		f.add("state_bytes_max", u.Part.String(), u.Max, gauge)
+		f.add("growth_refused", u.Part.String(), m.clients.Counters.GrowthRefused[u.Part].Load(), counter)
+	}
+}
+
+var (
+	nearLimit = prometheus.NewDesc("state_near_limit",
+		"The share of its memory limit that a part of the state uses, with the largest subtree and client. Absent below three quarters.",
+		[]string{"key", "subtree", "client"}, nil)
+	diskFree = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
+	diskSize = prometheus.NewDesc("disk_size_bytes", "Size of the file systems of the log and of the snapshots.", []string{"key"}, nil)
+)
+
+// collectRoom adds what the alerts on memory and disk space need.
+func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
+	for _, u := range m.clients.Memory() {
+		if u.NearLimit() {
+			h := m.clients.Largest(u)
+			out <- prometheus.MustNewConstMetric(nearLimit, prometheus.GaugeValue, float64(u.Bytes)/float64(u.Max),
+				u.Part.String(), h.Subtree, h.Client)
+		}
+	}
+	for _, d := range m.space.measure(m.disk.Dirs()) {
+		if d.size > 0 {
+			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.of)
+			out <- prometheus.MustNewConstMetric(diskSize, prometheus.GaugeValue, float64(d.size), d.of)
+		}
+	}
+}
+
+// spaceGauge measures free disk space. A disk that hangs must not stop the other metrics, which report just that.
+type spaceGauge struct{ busy sync.Mutex }
+
+type space struct {
+	of         string
+	free, size int64
+}
+
+const spacePatience = 200 * time.Millisecond
+
+// measure returns nothing if the disk is slow to answer, or has not answered an earlier call.
+func (g *spaceGauge) measure(snapshots, log string) []space {
+	if !g.busy.TryLock() {
+		return nil
+	}
+	done := make(chan []space, 1)
+	go func() {
+		list := []space{{of: "snapshots"}, {of: "log"}}
+		for i, dir := range []string{snapshots, log} {
+			list[i].free, list[i].size = machine.DiskSpace(dir)
+		}
+		g.busy.Unlock()
+		done <- list
+	}()
+	select {
+	case list := <-done:
+		return list
+	case <-time.After(spacePatience):
+		return nil
+	}
+}

@@ -1,0 +1,143 @@
+// Package leaks tests that clients which leak znodes, watches and sessions harm neither servers nor other clients.
+package leaks
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+var duration = flag.Duration("leak", 0, "how long clients leak, at every server; by default at one, until all are refused")
+
+func TestMain(m *testing.M) { processes.Main(m) }
+
+const znodesFrom, watchesFrom, sessionsFrom = "127.0.0.2", "127.0.0.3", "127.0.0.4"
+
+func TestLeaks(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux, for ulimit -d and further addresses on loopback")
+	}
+	specs := processes.Loopback(t, 3)
+	for i := range specs { // a server that takes more than 256 MiB dies, as in a container; Go maps 68 MiB that it does not use
+		specs[i].Command = []string{"sh", "-c", `ulimit -d $(((256 + 68) * 1024)) && exec "$@"`, "sh"}
+	}
+	settings := "max_client_connections = 0\n"
+	if *duration == 0 {
+		settings += "sessions_bytes_max = 3000000\n" // thousands of sessions take long on a busy machine
+	}
+	c := processes.Prepare(t, specs, settings)
+	c.StartAll()
+	if log := c.Servers[0].ReadLog(); !strings.Contains(log, `"memory_mb":256,`) {
+		t.Fatalf("the server does not know that it has 256 MiB:\n%s", log)
+	}
+	var bystanders []*client.Client
+	for _, s := range c.Servers {
+		bystanders = append(bystanders, processes.Connect(t, client.Options{Servers: []string{s.Client}, SessionTimeout: 40 * time.Second}))
+	}
+	for _, path := range []string{"/app", "/app/jobs", "/others"} {
+		if _, err := bystanders[0].Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := c.Followers()[0]
+	leakers := []*leaker{leakZnodes(znodesFrom, first.Client, 20_000), leakWatches(watchesFrom, first.Client), leakSessions(sessionsFrom, first.Client)}
+	for _, s := range c.Servers {
+		if s != first && *duration > 0 {
+			leakers = append(leakers, leakZnodes(znodesFrom, s.Client, 900), leakWatches(watchesFrom, s.Client), leakSessions(sessionsFrom, s.Client))
+		}
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	untilCured, cure := context.WithCancel(ctx)
+	defer cure()
+	for _, l := range leakers {
+		if l.what == "znodes" {
+			running.Go(func() { l.run(untilCured) })
+		} else {
+			running.Go(func() { l.run(ctx) })
+		}
+	}
+	work := func() {
+		for i, s := range c.Servers {
+			if !s.Running() {
+				t.Fatalf("server %d has ended", s.ID)
+			}
+			err := useLock(ctx, bystanders[i], fmt.Sprint("/others/", i))
+			if err != nil && !errors.Is(err, client.ErrConnectionLoss) { // a busy machine can cause elections
+				t.Fatalf("a client of server %d that leaks nothing: %v", s.ID, err)
+			}
+		}
+	}
+	began := time.Now()
+	for slices.ContainsFunc(leakers, func(l *leaker) bool { return l.refused.Load() == 0 }) || time.Since(began) < *duration {
+		if time.Since(began) > *duration+3*time.Minute {
+			t.Fatal("a leak was never refused")
+		}
+		work()
+		pause(ctx)
+	}
+	work()
+	for _, words := range []string{`"largest_subtree":"/app/jobs"`, `"largest_client":"` + watchesFrom, `"largest_client":"` + sessionsFrom,
+		"a write was refused", "a watch was refused", "a new session was refused"} {
+		processes.Eventually(t, "the log has "+words, func() bool { return strings.Contains(first.ReadLog(), words) })
+	}
+	for _, l := range leakers {
+		t.Logf("%s at %s: refused %d times", l.what, l.server, l.refused.Load())
+	}
+
+	// The other leaks go on while an operator works.
+	cure()
+	operator(t, "deleteall", "--server", first.Client, "/app/jobs")
+	operator(t, "create", "--server", first.Client, "/app/room", strings.Repeat("x", 50_000))
+	work()
+	for _, s := range c.Servers {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
+		t.Logf("server %d: at most %s resident", s.ID, strings.TrimSpace(client.Line(string(status), "VmHWM:")))
+	}
+}
+
+// useLock does what a lock does: it creates an ephemeral znode, watches it, and deletes it. It fails if the session has ended.
+func useLock(ctx context.Context, k *client.Client, prefix string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	path, err := k.Create(ctx, prefix, nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	if err != nil {
+		return err
+	}
+	_, _, events, err := k.GetW(ctx, path)
+	if err != nil {
+		return err
+	}
+	if err := k.Delete(ctx, path, -1); err != nil {
+		return err
+	}
+	select {
+	case <-events:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("no event for %s: %w", path, ctx.Err())
+	}
+}
+
+func operator(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := processes.Run(args...)
+	if err != nil {
+		t.Fatalf("%.2000v", err)
+	}
+	return out
+}

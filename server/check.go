@@ -14,8 +14,8 @@ import (
 
 // Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on
 // this machine. It also describes the data of a ZooKeeper whose place the server can take. A node table can be checked
-// without --id.
-func Check(ctx context.Context, f Flags, textOnly bool) (t *config.Table, data string, warnings []config.Problem, err error) {
+// without --id. clientsKnowAll is the operator's word that a client that is turned away can use another server.
+func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
 	if f.Nodes != "" && f.ID == 0 && f.Settings == "" {
 		t, err := config.LoadTable(f.Nodes)
 		if err != nil {
@@ -38,20 +38,21 @@ func Check(ctx context.Context, f Flags, textOnly bool) (t *config.Table, data s
 	if err != nil || textOnly {
 		return t, "", warnings, err
 	}
-	found, err := replaceable(c)
+	found, err := p.rehearse()
 	mistakes, more := p.notStartable(ctx, found != nil || err != nil)
 	if err := p.amongZooKeepers(ctx); err != nil {
 		mistakes = append(mistakes, config.Problem{What: err.Error()})
 	}
 	if err != nil {
-		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "ZooKeeper's data cannot be used: " + err.Error()})
+		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
 	if err == nil && found != nil {
-		wrong, doubtful := afterReplacement(c, found)
-		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
+		if more = append(more, afterReplacement(found)...); len(mistakes) == 0 { // otherwise, it would repeat one
+			mistakes = ProblemsIn(p.startable())
+		}
 	}
-	if err == nil && found != nil && len(t.Rows) > 1 {
-		wrong, doubtful := p.duringReplacement(ctx, found)
+	if err == nil && found != nil && len(t.Rows) > 1 && p.OneByOne {
+		wrong, doubtful := p.duringReplacement(ctx, found, clientsKnowAll)
 		mistakes, more = append(mistakes, wrong...), append(more, doubtful...)
 	}
 	if len(mistakes) > 0 {

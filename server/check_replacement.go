@@ -1,72 +1,126 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
+	"github.com/zabkeeper/zabkeeper/node/auth"
 )
 
 // afterReplacement returns what clients of a ZooKeeper could not do any more once this server has its place.
-func afterReplacement(c *config.Config, found *replace.Survey) (mistakes, warnings config.Problems) {
+func afterReplacement(found *replace.Survey) (warnings config.Problems) {
 	for _, scheme := range slices.Sorted(maps.Keys(found.Schemes)) {
 		if !slices.Contains([]string{"world", "digest", "ip", "sasl", "x509"}, scheme) {
 			warnings = append(warnings, config.Problem{Value: found.Schemes[scheme], Fix: "set access lists with other schemes first",
 				What: fmt.Sprintf("its access list, and maybe others, has the scheme %q, with which no client can log in here", scheme)})
 		}
 	}
-	if c.SASL.Keytab == "" {
-		return nil, warnings
+	return warnings
+}
+
+// duringReplacement returns what happens to clients while this server proxies them to a ZooKeeper that leads. A client that is turned
+// away loses its session unless it knows other servers. Nothing here can prove that it does, so the operator has to say so.
+func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, knowAll bool) (mistakes, warnings config.Problems) {
+	c := p.Config
+	turnsAway := func(value, whom string) {
+		problem := config.Problem{Value: value, What: "while a ZooKeeper leads, this server turns away " + whom,
+			Fix: "replace the other ZooKeepers soon, because in the end the leader has all these clients"}
+		if knowAll {
+			warnings = append(warnings, problem)
+			return
+		}
+		problem.Fix = "make sure that these clients know all servers, and confirm that with --clients-know-all-servers; " +
+			"or stop all ZooKeepers at once, and check with --one-by-one=false"
+		mistakes = append(mistakes, problem)
 	}
-	if m, err := kerberos.New(kerberos.Options{Keytab: c.SASL.Keytab, Principal: c.SASL.Principal}); err == nil { // notStartable reports the error
-		mistakes = ProblemsIn(m.CheckKeys())
+	if limit := c.MaxClientConnections; limit > 0 {
+		warnings = append(warnings, config.Problem{Value: fmt.Sprintf("maxClientCnxns=%d", limit),
+			What: "while a ZooKeeper leads, the limit applies to all clients of this server together, and further ones must use another server",
+			Fix:  "if it has more clients, raise the limit on the ZooKeepers first"})
+	}
+	if path := found.Schemes["ip"]; path != "" {
+		turnsAway(path, "clients to which an access list with the scheme ip, such as this one, gives other rights than to the server's own address")
+	}
+	if i := slices.IndexFunc(p.Warnings, func(w config.Problem) bool { return strings.Contains(w.Value, "leaderServes") }); i >= 0 {
+		mistakes = append(mistakes, config.Problem{Value: p.Warnings[i].Value, What: "replaced servers proxy their clients to the leader, " +
+			"which would serve none", Fix: "first restart the ZooKeepers one by one without this setting"})
+	}
+	o, _ := p.options(zerolog.Nop()) // notStartable reports the error
+	var plain, encrypted error
+	for i := range p.Table.Rows {
+		m := &p.Table.Rows[i]
+		if m.ID == c.ID || m.Observer {
+			continue
+		}
+		s := p.passageTo(ctx, m, o.TLS.Config, false)
+		if s.lost == nil {
+			plain, encrypted = cmp.Or(plain, s.plain), cmp.Or(encrypted, s.encrypted)
+		} else if accepts(ctx, m.ServerAddress()) {
+			mistakes = append(mistakes, config.Problem{What: s.lost.Error(), Fix: addClientAddresses})
+		} else {
+			warnings = append(warnings, config.Problem{Value: m.ServerAddress(), Fix: "start it, and check again before you stop this one",
+				What: fmt.Sprintf("server %d does not answer, so it is unknown whether it could serve this server's clients", m.ID)})
+		}
+	}
+	switch {
+	case plain != nil && errors.Is(encrypted, plain):
+		turnsAway("Kerberos", "all clients, because "+plain.Error())
+		return mistakes, warnings
+	case plain != nil:
+		turnsAway(p.clientAddress(), "clients without TLS, because "+plain.Error())
+	}
+	if encrypted != nil {
+		turnsAway("TLS", "clients with TLS, because "+encrypted.Error())
+	} else if c.TLS.Enabled() {
+		warnings = append(warnings, config.Problem{Value: "TLS", What: "while a ZooKeeper leads, it serves this server's clients with TLS, " +
+			"and also answers four-letter words over TLS", Fix: "to see this server's own role, ask it without TLS, or read its log"})
 	}
 	return mistakes, warnings
 }
 
-// duringReplacement returns what happens to clients while this server passes them on to a ZooKeeper that leads.
-func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey) (mistakes, warnings config.Problems) {
+// startable returns an error if keys, certificates or the audit log would keep the server from starting, or its clients from logging in.
+// It reads the files again, as the next start would.
+func (p *Plan) startable() error {
 	c := p.Config
-	const all = "make sure that clients know all servers, and replace the other ZooKeepers soon"
-	warn := func(value, what, fix string) {
-		warnings = append(warnings, config.Problem{Value: value, What: "while a ZooKeeper leads, " + what, Fix: fix})
+	o, err := p.options(zerolog.Nop())
+	if err != nil {
+		return err
 	}
-	if limit := c.MaxClientConnections; limit > 0 {
-		warn(fmt.Sprintf("maxClientCnxns=%d", limit), "the limit applies to all clients of this server together, and further ones must use another server",
-			"if it has more clients, raise the limit on the ZooKeepers first")
+	if _, err := auth.New(o.Auth); err != nil {
+		return err
 	}
-	if path := found.Schemes["ip"]; path != "" {
-		warn(path, "this server turns away clients to which an access list with the scheme ip, such as this one, gives other rights than "+
-			"to the server's own address", all)
-	}
-	if c.TLS.Enabled() {
-		warn("TLS", "clients of this server get the leader's certificate, and must use another server unless that has this server's name, too", all)
-	}
-	ownPrincipal := false
-	own, _ := p.clientAddresses(p.own())
-	taken := map[string]bool{own: true}
-	for _, m := range p.Table.Rows {
-		if m.ID == c.ID || m.Observer {
-			continue
+	for _, m := range o.Auth.Mechanisms {
+		if keys, is := m.(*kerberos.Mechanism); is && keys.CheckKeys() != nil {
+			return keys.CheckKeys()
 		}
-		ownPrincipal = ownPrincipal || isOwnPrincipal(c.SASL.Principal, p.own().Host, m.Host)
-		address, _ := p.clientAddresses(&m)
-		if taken[address] || !accepts(ctx, address) && accepts(ctx, m.ServerAddress()) {
-			mistakes = append(mistakes, config.Problem{Value: address,
-				What: fmt.Sprintf("server %d does not accept clients here, so this server could not pass its own on to it", m.ID),
-				Fix:  addClientAddresses})
-		}
-		taken[address] = true
 	}
-	if ownPrincipal {
-		warn(c.SASL.Principal, "this server turns away clients that log in with Kerberos, because the leader has another principal", all)
+	if c.AuditLog == "" {
+		return nil
 	}
-	return mistakes, warnings
+	f, err := os.OpenFile(c.AuditLog, os.O_WRONLY|os.O_APPEND, 0)
+	if err == nil {
+		err = f.Close()
+	} else if errors.Is(err, fs.ErrNotExist) {
+		err = Writable(filepath.Dir(c.AuditLog))
+	}
+	if err != nil {
+		return fmt.Errorf("the audit log %s cannot be written: %w", c.AuditLog, err)
+	}
+	return nil
 }
 
 // accepts reports whether a program listens at an address.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"crypto/tls"
 	"net/http"
 	"strings"
 
@@ -15,15 +17,19 @@ import (
 // proxies are those at a server's ports for clients, the usual one and one for TLS.
 type proxies struct {
 	open, encrypted *proxy
+	tls             *tls.Config // nil without TLS for clients
 }
 
 // openProxies opens the ports. Even with an error, some may be open.
 func (p *Plan) openProxies(o *node.Options, ports *ports) (r proxies, err error) {
 	refusals := newRefusals(o.Log)
-	r.open, err = openProxy(o.ClientAddress, &proxy{self: p.status(),
-		silent: o.TLS.Required, refusals: refusals}, o.Monitor())
-	if err == nil && o.TLS.Config != nil && o.TLS.Address != "" {
-		r.encrypted, err = openProxy(o.TLS.Address, &proxy{silent: true, refusals: refusals}, o.Monitor())
+	open := &proxy{self: p.status(), tlsOnly: o.TLS.Required, refusals: refusals}
+	if r.tls = o.TLS.Config; o.TLS.Required || o.TLS.Unified {
+		open.tls = r.tls
+	}
+	r.open, err = openProxy(o.ClientAddress, open, o.Monitor())
+	if err == nil && r.tls != nil && o.TLS.Address != "" {
+		r.encrypted, err = openProxy(o.TLS.Address, &proxy{tls: r.tls, tlsOnly: true, monitor: open.monitor, refusals: refusals}, o.Monitor())
 	}
 	if err == nil {
 		err = ports.metrics.serve(r.open.monitor.Handler())
@@ -50,24 +56,18 @@ func (r proxies) say(why string) { r.open.say(why) }
 
 // passOn lets another server serve the clients; 0 for none.
 func (r proxies) passOn(p *Plan, id zxid.ServerID) {
-	var open, secured *upstream
+	var to *upstream
 	if m := p.Table.Row(uint32(id)); m != nil {
+		row := *m
 		plain, encrypted := p.clientAddresses(m)
-		open = newUpstream(plain)
-		open.id = id
-		if r.encrypted != nil {
-			secured = newUpstream(encrypted)
-		}
-		open.noTickets = isOwnPrincipal(p.Config.SASL.Principal, p.own().Host, m.Host)
-		if !r.open.silent {
-			own, _ := p.clientAddresses(p.own())
-			open.verified = make(chan struct{})
-			defer func() { go open.verify(own) }() // when this server answers as a follower, because it may ask itself
+		to = newUpstream(plain, func(ctx context.Context) passage { return p.passageTo(ctx, &row, r.tls, true) })
+		if to.id = id; r.encrypted != nil {
+			to.secureAddress = encrypted
 		}
 	}
-	r.open.passOnTo(open)
+	r.open.passOnTo(to)
 	if r.encrypted != nil {
-		r.encrypted.passOnTo(secured)
+		r.encrypted.passOnTo(to)
 	}
 }
 

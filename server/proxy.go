@@ -2,7 +2,9 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +17,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
@@ -24,66 +26,50 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // proxy has the port for clients until the server can serve them. It answers four-letter words, so that health checks
 // and 'zabkeeper status' know what the server waits for. It passes clients on to a ZooKeeper, lets them wait, or turns them away.
 type proxy struct {
-	address  string
-	listener *socket.Listener
-	ended    chan struct{} // no more clients are accepted
-	silent   bool          // clients use TLS here, so the server answers nothing itself
-	monitor  *monitor.Monitor
-	self     wire.ServerStatus
-	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
-	rights   addressRights
-	why      atomic.Pointer[string]
-	slots    chan struct{}
-	upstream atomic.Pointer[upstream] // nil if there is none
-	clients  atomic.Int64             // that were passed on
-	refusals *refusals
+	address    string
+	listener   *socket.Listener
+	ended      chan struct{} // no more clients are accepted
+	tls        *tls.Config   // nil if no client uses TLS here
+	tlsOnly    bool
+	monitor    *monitor.Monitor
+	self       wire.ServerStatus
+	tree       atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
+	rights     addressRights
+	why        atomic.Pointer[string]
+	slots      chan struct{}
+	handshakes chan struct{}            // so that clients with TLS that are turned away leave the slots to probes
+	upstream   atomic.Pointer[upstream] // nil if there is none
+	clients    atomic.Int64             // that were passed on
+	refusals   *refusals
 
 	mu        sync.Mutex
 	kept      []net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
 	keepUntil time.Time
 }
 
-// upstream is the ZooKeeper that serves clients.
-type upstream struct {
-	id        zxid.ServerID
-	address   string
-	ctx       context.Context //nolint:containedctx // for the clients' connections
-	stop      context.CancelFunc
-	noTickets bool // it cannot decrypt Kerberos tickets for this server
-
-	verified chan struct{} // closed when wrong is final; nil if it is
-	wrong    atomic.Bool   // another server than the leader has the address
-}
-
-// verify asks the server at the address whether it leads: the address is a guess unless the server line has it. Silence proves
-// nothing, because a ZooKeeper does not answer above maxClientCnxns. own is this server's address.
-func (o *upstream) verify(own string) {
-	defer close(o.verified)
-	ctx, cancel := context.WithTimeout(o.ctx, waitingBrief)
-	defer cancel()
-	answer, _ := client.FourLetterWord(ctx, o.address, "srvr")
-	mode := client.Line(answer, "Mode: ")
-	o.wrong.Store(o.address == own || mode != "" && mode != "leader")
-}
-
 // waitsFor returns what the server waits for.
 func (w *proxy) waitsFor() string {
-	if to := w.upstream.Load(); to != nil && to.wrong.Load() {
-		return "this server has no clients, because " + to.address + " is not the ZooKeeper that leads; " + addClientAddresses
+	if err := w.unserved(); err != nil {
+		return err.Error()
 	}
 	return *w.why.Load()
 }
 
-func newUpstream(address string) *upstream {
-	o := &upstream{address: address}
-	o.ctx, o.stop = context.WithCancel(context.Background())
-	return o
+// unserved returns an error unless the ZooKeeper that leads was found at its address for clients. It is nil without a leader.
+func (w *proxy) unserved() error {
+	to := w.upstream.Load()
+	if to == nil || to.reached() {
+		return nil
+	}
+	if s := to.passage.Load(); s != nil && s.lost != nil {
+		return fmt.Errorf("stop no ZooKeeper: this server has no clients, because %w; %s", s.lost, addClientAddresses)
+	}
+	return errors.New("wait: this server asks the leader whether it can serve this server's clients")
 }
 
 const (
@@ -100,11 +86,13 @@ func openProxy(address string, w *proxy, o monitor.Options) (_ *proxy, err error
 		return nil, err
 	}
 	w.address, w.ended = address, make(chan struct{})
-	w.slots = make(chan struct{}, waitingMax)
+	w.slots, w.handshakes = make(chan struct{}, waitingMax), make(chan struct{}, waitingMax)
 	if w.refusals == nil {
 		w.refusals = newRefusals(zerolog.Nop())
 	}
-	w.monitor = monitor.ForStandIn(o, w.status)
+	if w.monitor == nil {
+		w.monitor = monitor.ForStandIn(o, w.status)
+	}
 	w.say("reading ZooKeeper's data")
 	go w.run()
 	return w, nil
@@ -150,12 +138,38 @@ func (w *proxy) dispatch(c net.Conn) {
 		w.kept = append(w.kept, c)
 	}
 	w.mu.Unlock()
+	if waits {
+		return
+	}
+	defer c.Close() //nolint:errcheck // nothing waits to be sent
+	secure := w.tlsOnly
+	if !secure && w.tls != nil {
+		first, _ := socket.Peek(c) // it has arrived
+		secure = certificates.IsTLS(first)
+	}
+	var away error
 	if to != nil {
-		w.relay(c, to)
+		if away = to.turnsAway(secure); away == nil {
+			w.relay(c, to)
+			return
+		}
 	}
-	if !waits {
-		_ = c.Close()
+	if (!secure || !w.answerWithTLS(c)) && away != nil {
+		w.refusals.noPassage.note(c, away)
 	}
+}
+
+// answerWithTLS shows this server's own certificate, and answers a four-letter word. It returns false if the connection is a client's.
+func (w *proxy) answerWithTLS(c net.Conn) bool {
+	select {
+	case w.handshakes <- struct{}{}:
+		defer func() { <-w.handshakes }()
+	default:
+		return false
+	}
+	secured := tls.Server(c, w.tls)
+	defer secured.Close() //nolint:errcheck // it only tells the other end that the answer is complete
+	return c.SetDeadline(time.Now().Add(forwardTime)) != nil || w.answerWord(secured)
 }
 
 // close ends the proxy. If the server starts, it returns the port, which accepts the clients that wait once more.
@@ -192,7 +206,7 @@ func (w *proxy) run() {
 		select {
 		case w.slots <- struct{}{}:
 			go func() {
-				isClient := w.silent || !w.answer(c)
+				isClient := w.tlsOnly || !w.answer(c)
 				if <-w.slots; isClient {
 					w.dispatch(c)
 				} else {
@@ -214,8 +228,14 @@ func (w *proxy) answer(c net.Conn) bool {
 	if err == nil && first < 'a' { // it begins the length of the request
 		return c.SetDeadline(time.Time{}) != nil
 	}
+	w.answerWord(c)
+	return true
+}
+
+// answerWord returns false if it has read the beginning of a client's request instead.
+func (w *proxy) answerWord(c net.Conn) bool {
 	var first4 [4]byte
-	_, err = io.ReadFull(c, first4[:])
+	_, err := io.ReadFull(c, first4[:])
 	word, known := wire.FourLetterWord(first4)
 	for rest := []byte(nil); known && err == nil; {
 		answer, more := w.monitor.Word(nil, word, rest)
@@ -229,7 +249,7 @@ func (w *proxy) answer(c net.Conn) bool {
 		rest = append(rest, make([]byte, more)...)
 		_, err = io.ReadFull(c, rest[len(rest)-more:])
 	}
-	return true
+	return err != nil || first4[0] >= 'a'
 }
 
 // status tells the monitor about this server.
@@ -240,7 +260,7 @@ func (w *proxy) status() monitor.Status {
 	}
 	s.Self.Why = w.waitsFor()
 	s.Role = engine.Role{Mode: "looking", Why: s.Self.Why}
-	if to := w.upstream.Load(); to != nil && !to.wrong.Load() {
+	if to := w.upstream.Load(); to != nil && to.reached() {
 		s.Mode, s.Waiting = state.ReadWrite, s.Self.Why
 		s.Role = engine.Role{Mode: "follower", Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
 		if !w.self.Voter {
@@ -258,20 +278,17 @@ func (w *proxy) relay(c net.Conn, to *upstream) {
 		w.refusals.tooMany.note(c, nil)
 		return
 	}
-	if to.verified != nil {
-		<-to.verified
+	address := to.address
+	if w.tlsOnly {
+		address = cmp.Or(to.secureAddress, address)
 	}
-	if to.wrong.Load() {
-		w.refusals.notLeader.note(c, fmt.Errorf("%s is not the ZooKeeper that leads", to.address))
-		return
-	}
-	server, err := names.DialWithin(to.ctx, forwardTime, to.address)
+	server, err := names.DialWithin(to.ctx, forwardTime, address)
 	if err == nil {
 		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()
 	}
 	answered := &answered{Conn: c}
-	turnedAway := err == nil && !w.guard(answered, server, to)
+	turnedAway := err == nil && !w.guard(answered, server)
 	_ = c.Close()
 	if turnedAway || err == nil && answered.is {
 		return
@@ -289,7 +306,7 @@ func (w *proxy) relay(c net.Conn, to *upstream) {
 }
 
 // guard relays as long as the ZooKeeper treats the client as if it had connected itself. It returns false if that has ended it.
-func (w *proxy) guard(c, server net.Conn, to *upstream) bool {
+func (w *proxy) guard(c, server net.Conn) bool {
 	var turnedAway atomic.Bool
 	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
 		turnedAway.Store(true)
@@ -297,15 +314,8 @@ func (w *proxy) guard(c, server net.Conn, to *upstream) bool {
 		w.refusals.otherRights.note(c, fmt.Errorf("an access list has ip:%s", network))
 	}}
 	defer w.rights.remove(r)
-	from := c
-	if to.noTickets && !w.silent {
-		from = &ticketFilter{Conn: c, found: func() {
-			turnedAway.Store(true)
-			w.refusals.ticket.note(c, nil)
-		}}
-	}
 	if w.rights.add(r) {
-		socket.Relay(from, server, func() {})
+		socket.Relay(c, server, func() {})
 	}
 	return !turnedAway.Load()
 }

@@ -2,20 +2,25 @@ package server
 
 import (
 	"bytes"
-	"errors"
+	"context"
+	"crypto/tls"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/iotest"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -56,7 +61,7 @@ func isPassedOn(c net.Conn, request []byte) bool {
 func TestProxiedClientsKeepTheirRights(t *testing.T) {
 	for network, passes := range map[string]bool{"127.0.0.0/8": false, "192.0.2.0/24": false, "0.0.0.0/0": true, "10.0.0.0/8": true} {
 		var log bytes.Buffer
-		w, to := &proxy{refusals: newRefusals(zerolog.New(zerolog.SyncWriter(&log)))}, newUpstream(echoing(t))
+		w, to := &proxy{refusals: newRefusals(zerolog.New(zerolog.SyncWriter(&log)))}, openUpstream(echoing(t))
 		before, beforeEnded := connectVia(w, to)
 		if !isPassedOn(before, []byte{0}) {
 			t.Fatal("a client is turned away without a reason")
@@ -75,60 +80,110 @@ func TestProxiedClientsKeepTheirRights(t *testing.T) {
 	}
 }
 
-type reading struct {
-	net.Conn
-	from io.Reader
+// openUpstream returns a ZooKeeper that serves all clients.
+func openUpstream(address string) *upstream {
+	u := newUpstream(address, func(context.Context) passage { return passage{} })
+	<-u.known
+	return u
 }
 
-func (r reading) Read(p []byte) (int, error) { return r.from.Read(p) }
+// besideLeader returns server 1 with its proxy, and a plan in which server 2 has the same ports at another address.
+func besideLeader(t *testing.T, secured *tls.Config) (*Plan, proxies) {
+	t.Helper()
+	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
+	w, err := openProxy(address, &proxy{self: wire.ServerStatus{Voter: true}, tls: secured}, monitor.Options{Words: []string{"*"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { w.close(false) })
+	election := uint16(listening(t).Addr().(*net.TCPAddr).Port)
+	p := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
+		{ID: 2, Host: "127.0.0.1", ServerPort: election}}}}
+	p.Config.ID, p.Config.ClientAddress = 1, address
+	return p, proxies{open: w, tls: secured}
+}
 
-func TestTicketsAreNotPassedOn(t *testing.T) {
-	request := func(op wire.OpCode, token string) []byte {
-		return wire.EndFrame(wire.AppendString(wire.RequestHeader{Xid: 1, Op: op}.Append(wire.BeginFrame(nil)), token), 0)
-	}
-	ticket := request(wire.OpSASL, "\x60ticket")
-	// The first frame is the connect request, whatever it looks like.
-	others := bytes.Join([][]byte{ticket, request(wire.OpSASL, ""), {0, 0, 0, 0}, request(wire.OpSetData, string(ticket))}, nil)
-	found := 0
-	f := &ticketFilter{Conn: reading{from: iotest.OneByteReader(bytes.NewReader(append(others, ticket...)))}, found: func() { found++ }}
-	if got, err := io.ReadAll(f); !errors.Is(err, errTicket) || len(got) != len(others)+ticketAt || found != 1 {
-		t.Errorf("got %d bytes of %d, %v", len(got), len(others), err)
-	}
-
-	w, to := &proxy{refusals: newRefusals(zerolog.Nop())}, newUpstream(echoing(t))
-	to.noTickets = true
-	c, ended := connectVia(w, to)
-	if !isPassedOn(c, others) || isPassedOn(c, ticket) {
-		t.Fatal("a ticket is passed on, or another request is not")
-	}
-	if <-ended; w.refusals.count.Load() != 1 {
-		t.Errorf("%d refusals", w.refusals.count.Load())
-	}
-	for principal, own := range map[string]bool{"zookeeper/zk1.example.org@R": true, "zookeeper/shared.example.org@R": false, "": false} {
-		if isOwnPrincipal(principal, "zk1", "zk2") != own {
-			t.Errorf("%q is only this server's: %t", principal, !own)
-		}
-	}
+// leadAt lets the server behind a listener be server 2, and the leader.
+func leadAt(p *Plan, r proxies, address string) {
+	p.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
+	r.passOn(p, 2)
+	<-r.open.upstream.Load().known
 }
 
 // TestNotTheLeader: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
 func TestNotTheLeader(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Voter: true}}, monitor.Options{Words: []string{"*"}})
-	if err != nil {
-		t.Fatal(err)
+	p, r := besideLeader(t, nil)
+	closed := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
+	for address, want := range map[string]string{r.open.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads"} {
+		leadAt(p, r, address)
+		if w := r.open; w.status().Mode == state.ReadWrite || !strings.Contains(w.waitsFor(), want) {
+			t.Errorf("it serves: %t, and says %q, want %q", w.status().Mode == state.ReadWrite, w.waitsFor(), want)
+		}
 	}
-	defer w.close(false)
-	p := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
-		{ID: 2, Host: "127.0.0.1", ServerPort: 4}, {ID: 3, Host: "localhost", ServerPort: 6}}}}
-	p.Config.ID, p.Config.ClientAddress = 1, w.listener.Addr().String()
-	proxies{open: w}.passOn(p, 3)
-	c, ended := connectVia(w, w.upstream.Load())
-	defer c.Close()
-	if <-ended; w.status().Mode == state.ReadWrite || !strings.Contains(w.waitsFor(), "is not the ZooKeeper that leads") || w.refusals.count.Load() != 1 {
-		t.Errorf("it serves: %t, and says %q", w.status().Mode == state.ReadWrite, w.waitsFor())
-	}
-	mistakes, warnings := p.duringReplacement(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}})
-	if !strings.Contains(mistakes.Error(), "server 3 does not accept clients here") || !strings.Contains(warnings.Error(), "scheme ip") {
+	p.Table.Rows[1].ClientPort = 0
+	mistakes, warnings := p.duringReplacement(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
+	if !strings.Contains(mistakes.Error(), "server 2 does not accept clients at") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
+	}
+}
+
+// TestKerberosClientsAreTurnedAway: that must happen before the handshake, and 'config check' wants to hear that it does no harm.
+func TestKerberosClientsAreTurnedAway(t *testing.T) {
+	p, r := besideLeader(t, nil)
+	for principal, away := range map[string]bool{"zookeeper/zk1.example.org@R": true, "zookeeper@R": false} {
+		p.Config.SASL.Principal = principal
+		leadAt(p, r, echoing(t))
+		c, err := net.Dial("tcp", r.open.address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isPassedOn(c, []byte{0, 0, 0, 45}) == away || r.open.status().Mode != state.ReadWrite {
+			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.open.waitsFor())
+		}
+		_ = c.Close()
+		refused, _ := p.duringReplacement(t.Context(), &replace.Survey{}, false)
+		confirmed, warnings := p.duringReplacement(t.Context(), &replace.Survey{}, true)
+		if len(refused) > 0 != away || len(confirmed) > 0 || strings.Contains(warnings.Error(), "turns away all clients") != away {
+			t.Errorf("%s: config check says %q, and then %q and %q", principal, refused, confirmed, warnings)
+		}
+	}
+}
+
+// TestCertificatesOfTheLeader: clients see the leader's certificate only if they would accept it for this server.
+func TestCertificatesOfTheLeader(t *testing.T) {
+	dir := t.TempDir()
+	hosts := map[string][]string{"own": {"127.0.0.1"}, "both": {"127.0.0.1", "zk2"}, "other": {"zk2"}}
+	keepers := map[string]*certificates.Keeper{}
+	for name := range hosts {
+		err := certificates.Make(dir, time.Hour, []certificates.Request{{File: name, Name: name, Hosts: hosts[name]}})
+		if err == nil {
+			keepers[name], err = certificates.New(certificates.Options{Certificate: dir + "/" + name, Trusted: dir + "/ca.pem"})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, want := range map[string]string{"both": "Mode: leader", "other": "Mode: follower"} {
+		p, r := besideLeader(t, keepers["own"].Server())
+		l := keepers[name].Listener(listening(t), true)
+		go func() {
+			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+				if _, err := io.ReadFull(c, make([]byte, 4)); err == nil {
+					_, _ = io.WriteString(c, "Mode: leader\n")
+				}
+				_ = c.Close()
+			}
+		}()
+		leadAt(p, r, l.Addr().String())
+		processes.Eventually(t, "a client that verifies the server's name gets "+want, func() bool {
+			c, err := keepers["own"].Dial(t.Context(), "tcp", r.open.address)
+			if err != nil {
+				return false
+			}
+			defer c.Close()
+			_, _ = io.WriteString(c, "srvr")
+			answer, _ := io.ReadAll(c)
+			return strings.Contains(string(answer), want)
+		})
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 // refusals are the clients that a server could not pass on to a ZooKeeper. Each kind is logged once a minute.
 type refusals struct {
-	count                          atomic.Uint64
-	tooMany, unreachable, hungUp   refusal
-	notLeader, otherRights, ticket refusal
+	count                        atomic.Uint64
+	tooMany, unreachable, hungUp refusal
+	noPassage, otherRights       refusal
 }
 
 type refusal struct {
@@ -33,11 +33,9 @@ func newRefusals(log zerolog.Logger) *refusals {
 	r.unreachable = kind(log, "a client was refused, because the ZooKeeper that leads cannot be reached at its address for clients")
 	r.hungUp = kind(log.With().Str("setting", "maxClientCnxns").Logger(), "a client was refused by the ZooKeeper that leads; if it logs too many "+
 		"connections, it counts all clients of this server as one: raise its limit, or let clients connect to it")
-	r.notLeader = kind(log, "a client was refused; "+addClientAddresses)
+	r.noPassage = kind(log, "a client was turned away, so that it connects to a ZooKeeper")
 	r.otherRights = kind(log, "a client was turned away, so that it connects to a ZooKeeper: the one that leads would give it the rights "+
 		"of this server's address")
-	r.ticket = kind(log, "a client was turned away, so that it connects to a ZooKeeper: its Kerberos ticket is for this server's principal, "+
-		"and the one that leads has another")
 	return r
 }
 

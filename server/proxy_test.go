@@ -50,7 +50,7 @@ func TestPassOn(t *testing.T) {
 	}
 	defer w.close(false)
 	address := w.listener.Addr().String()
-	w.passOnTo(newUpstream(first))
+	w.passOnTo(openUpstream(first))
 	k, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func TestPassOn(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
-	w.passOnTo(newUpstream(second)) // another leader: the clients connect again
+	w.passOnTo(openUpstream(second)) // another leader: the clients connect again
 	other, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestPassOn(t *testing.T) {
 	if got, _ := client.FourLetterWord(t.Context(), address, "srvr"); strings.Contains(got, "Mode") {
 		t.Errorf("without a leader: %q", got)
 	}
-	w.passOnTo(newUpstream(second))
+	w.passOnTo(openUpstream(second))
 	if err := <-ended; err != nil {
 		t.Errorf("a client has not continued with the next leader: %v", err)
 	}
@@ -155,7 +155,7 @@ func TestRefusals(t *testing.T) {
 		before := w.refusals.count.Load()
 		for range 2 {
 			client, other := net.Pipe()
-			w.relay(client, newUpstream(c.upstream.Addr().String()))
+			w.relay(client, openUpstream(c.upstream.Addr().String()))
 			_, _ = client.Close(), other.Close()
 		}
 		got := log.String()
@@ -197,7 +197,7 @@ func TestProbesOfAStandIn(t *testing.T) {
 		t.Errorf("without a leader: %d %s", status, text)
 	}
 	w.refusals.count.Store(7)
-	w.passOnTo(newUpstream("127.0.0.1:1"))
+	w.passOnTo(openUpstream("127.0.0.1:1"))
 	for path, want := range map[string]string{"/readyz": "ok", "/livez": "ok", "/healthz": "ok", "/metrics": "\nconnection_rejected_total 7\n"} {
 		if status, text := get(path); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: %d %s", path, status, text)
@@ -215,7 +215,7 @@ func TestStandInAnswersOperators(t *testing.T) {
 	}
 	defer w.close(false)
 	proxies{open: w}.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
-	leader := newUpstream("127.0.0.1:1")
+	leader := openUpstream("127.0.0.1:1")
 	leader.id = 2
 	admin := standInAdmin(w.monitor, "/commands")
 	get := func(path string) string {

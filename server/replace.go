@@ -11,8 +11,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -63,12 +66,12 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *por
 			return err
 		}
 	}
-	r := replace.Options{Place: placeOf(c), Log: o.Log,
-		Disk: disk.Options{FS: vfs.OS{}, Dir: o.DataDir, Server: o.ID, Program: o.Program, SegmentBytes: o.SegmentBytes,
-			SnapshotsKept: o.SnapshotsKept},
-		Table:           o.TableHash,
-		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
-		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: c.PurgeInterval}
+	if len(o.Members) == 1 { // which does not start without that port
+		if err := ports.admin.open(); err != nil {
+			return fmt.Errorf("ZooKeeper's data was not changed: %w", err)
+		}
+	}
+	r := p.replacement(o)
 	front, err := p.openProxies(o, ports)
 	defer func() { front.close(o, err == nil) }()
 	if err != nil {
@@ -99,6 +102,7 @@ func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Op
 		e.Waiting = func(why string) { front.say(why); tellSystemd(why) }
 		if p.OneByOne {
 			e.Leader = func(id zxid.ServerID) { front.passOn(p, id) }
+			e.Unserved = front.open.unserved
 		}
 		err := replaceEnsemble(ctx, o, r, e)
 		known, is := errors.AsType[*config.KnownAsError](err)
@@ -191,18 +195,39 @@ func replaceEnsemble(ctx context.Context, o *node.Options, r *replace.Options, e
 	return r.Ensemble(ctx, e)
 }
 
-// replaceable describes ZooKeeper's data with which a server would continue; nil if there is none.
-func replaceable(c *config.Config) (*replace.Survey, error) {
+// replacement describes this server as one that takes ZooKeeper's place.
+func (p *Plan) replacement(o *node.Options) replace.Options {
+	own := ownMember(o)
+	return replace.Options{Place: placeOf(p.Config), Log: o.Log, Startable: p.startable,
+		Disk: disk.Options{FS: vfs.OS{}, Dir: o.DataDir, Server: o.ID, Program: o.Program, SegmentBytes: o.SegmentBytes,
+			SnapshotsKept: o.SnapshotsKept},
+		Table:           o.TableHash,
+		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
+		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: p.Config.PurgeInterval}
+}
+
+// rehearse tries what the server would do with ZooKeeper's data, and describes that data; nil if there is none.
+func (p *Plan) rehearse() (*replace.Survey, error) {
+	c := p.Config
 	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
 		return nil, err
 	}
-	return placeOf(c).Survey()
+	logs := ""
+	if place, err := findLog(c); err == nil && place.create { // notStartable reports the error
+		logs = c.DataLogDir
+	}
+	memory.TightenCollector() // ZooKeeper still needs its memory
+	o := p.nodeOptions(zerolog.Nop())
+	r := p.replacement(&o)
+	return r.Rehearse(p.ensemble(&o).Members, logs)
 }
 
 // describeReplacement says what happens to ZooKeeper's data.
 func (p *Plan) describeReplacement(found *replace.Survey) string {
 	then := "ZooKeeper's files in %s stay, but are closed."
-	if len(p.Table.Rows) > 1 {
+	if len(p.Table.Rows) > 1 && !p.OneByOne {
+		then = "Clients wait until a majority of the servers runs it. ZooKeeper's files in %s stay, but are closed then."
+	} else if len(p.Table.Rows) > 1 {
 		then = "When 'zabkeeper status' shows it as a follower, go to the next server,\n" +
 			"the leader last. ZooKeeper's files in %s stay, but are closed when the last ZooKeeper leader has stopped."
 	}

@@ -16,7 +16,7 @@ func newConfigCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{Use: "config", Short: "Check a configuration"}
 	var f Flags
 	var output console.Format
-	var textOnly bool
+	var textOnly, clientsKnowAll bool
 	var running string
 	check := &cobra.Command{
 		Use:   "check",
@@ -25,7 +25,11 @@ func newConfigCommand(env *cluster.Environment) *cobra.Command {
 Then open the certificates, and try the directories and addresses. Run it as the server's
 user on the server's machine, or use --text-only.
 
-Exit status: 0 if a server would start with this configuration, 2 if not.
+If the data directory has ZooKeeper's data, also rehearse the replacement in a scratch
+directory, and say which clients the server would turn away while a ZooKeeper leads.
+
+Exit status: 0 if a server would start with this configuration and no client would lose
+its session, 2 if not.
 
   zabkeeper config check --nodes nodes.txt [--id 1] [--config server.toml]
   zabkeeper config check --zoocfg zoo.cfg
@@ -34,7 +38,7 @@ Exit status: 0 if a server would start with this configuration, 2 if not.
 			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
-			t, found, warnings, err := server.Check(cmd.Context(), f.complete(), textOnly)
+			t, found, warnings, err := server.Check(cmd.Context(), f.complete(), textOnly, clientsKnowAll)
 			if running != "" && err == nil {
 				self, unknown := cluster.AskSelf(cmd.Context(), running)
 				if unknown != nil {
@@ -66,6 +70,9 @@ Exit status: 0 if a server would start with this configuration, 2 if not.
 	check.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "ZooKeeper configuration")
 	check.Flags().BoolVar(&textOnly, "text-only", false, "only check the text of the files, for a server on another machine")
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")
+	check.Flags().BoolVar(&f.OneByOne, "one-by-one", true, "with --zoocfg: the other ZooKeepers keep running while this one is replaced")
+	check.Flags().BoolVar(&clientsKnowAll, "clients-know-all-servers", false,
+		"with --zoocfg: confirm that clients which this server turns away can connect to the other servers")
 	output.AddTo(check)
 	c.AddCommand(check)
 	return c

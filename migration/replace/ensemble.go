@@ -42,6 +42,8 @@ type Ensemble struct {
 	// Leader is called with the ZooKeeper that can serve this server's clients, or 0 if there is none yet. If it is nil, this server
 	// takes no part in an ensemble that continues, and waits for a majority. It then only asks for votes to find out who runs ZooKeeper.
 	Leader func(zxid.ServerID)
+	// Unserved, if it is set, returns an error if clients cannot be proxied to that ZooKeeper. It replaces the advice to go on.
+	Unserved func() error
 }
 
 // How long the servers wait for each other; see standin.Options.

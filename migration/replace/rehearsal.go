@@ -21,7 +21,7 @@ import (
 )
 
 // Once ZooKeeper's files are fenced, a server that cannot start leaves clients without any. So what follows the fence is rehearsed
-// before it.
+// before it (rule rehearse-before-the-fence).
 
 const (
 	// scratchPrefix begins the names of the directories in which a rehearsal writes.

@@ -18,10 +18,15 @@ func (s *server) reportSituation() {
 	now := s.core.Situation()
 	text := now.Next
 	if now.Leader != 0 {
-		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble, and serves the clients of this server; next: %s", s.e.Theirs(now.Leader), text)
+		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble; next: %s", s.e.Theirs(now.Leader), text)
 	}
 	if s.e.Leader == nil && len(now.Missing) > 0 {
 		text = fmt.Sprintf("a majority of the servers must run zabkeeper instead of ZooKeeper; missing: %v", now.Missing)
+	}
+	if now.Leader != 0 && s.e.Unserved != nil {
+		if err := s.e.Unserved(); err != nil {
+			text = err.Error()
+		}
 	}
 	if err := s.checkCurrent(); err != nil {
 		text = err.Error()

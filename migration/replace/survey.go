@@ -22,23 +22,6 @@ type Survey struct {
 	Schemes map[string]string
 }
 
-// Survey reads ZooKeeper's files without keeping the tree. It returns an error if clients could not use all of it afterwards.
-func (p Place) Survey() (*Survey, error) {
-	dir, err := p.Find()
-	if err != nil {
-		return nil, err
-	}
-	var s *surveyor
-	found, err := dir.Load(func() zookeeper.Receiver {
-		s = newSurveyor(files.Discard{})
-		return s
-	})
-	if err != nil {
-		return nil, err
-	}
-	return &Survey{found, s.schemes}, errors.Join(s.verdict(), found.CheckACLs())
-}
-
 // surveyor passes everything on, and notes what matters for a replacement.
 type surveyor struct {
 	zookeeper.Receiver

@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab"
 )
 
 var owned = wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "app:x"}})
@@ -45,7 +46,7 @@ func fuzzy(t *testing.T, changes ...zookeeper.Change) *Options {
 func TestACLThatASnapshotLacks(t *testing.T) {
 	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: owned, Created: 1}
 	o := fuzzy(t, create)
-	if s, err := o.Survey(); err != nil || s.Schemes["digest"] != "/a" {
+	if s, err := o.Rehearse([]zab.Member{o.Member}, ""); err != nil || s.Schemes["digest"] != "/a" {
 		t.Errorf("got %+v, %v", s, err)
 	}
 	if err := o.Standalone(); err != nil {
@@ -62,14 +63,15 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	large := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a"), Data: make([]byte, dataBytesMax+1)}
 	for want, changes := range map[string][]zookeeper.Change{"nor in the log: /a;": nil, "read or write any more: /a;": {create, large}} {
 		o := fuzzy(t, changes...)
-		_, surveyed := o.Survey()
+		_, surveyed := o.Rehearse([]zab.Member{o.Member}, "")
 		for _, err := range []error{surveyed, o.Standalone()} {
 			if err == nil || !strings.Contains(err.Error(), want) || exists(o.closing()) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
 	}
-	if _, err := fuzzy(t, create, large, zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a")}).Survey(); err != nil {
+	o := fuzzy(t, create, large, zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a")})
+	if _, err := o.Rehearse([]zab.Member{o.Member}, ""); err != nil {
 		t.Errorf("a znode that was large: %v", err)
 	}
 }

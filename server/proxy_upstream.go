@@ -1,0 +1,57 @@
+package server
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// upstream is the ZooKeeper that serves clients.
+type upstream struct {
+	id            zxid.ServerID
+	address       string
+	secureAddress string          // "" if TLS has no port of its own
+	ctx           context.Context //nolint:containedctx // for the clients' connections
+	stop          context.CancelFunc
+
+	passage atomic.Pointer[passage] // nil until known is closed
+	known   chan struct{}
+}
+
+// askAgainMax is the longest pause between questions to a ZooKeeper that does not answer as it should. It logs each of them.
+const askAgainMax = 30 * time.Second
+
+// newUpstream returns a ZooKeeper that serves clients as soon as ask has found out which.
+func newUpstream(address string, ask func(context.Context) passage) *upstream {
+	u := &upstream{address: address, known: make(chan struct{})}
+	u.ctx, u.stop = context.WithCancel(context.Background())
+	go func() {
+		u.passage.Store(new(ask(u.ctx)))
+		close(u.known)
+		for pause := waitingBrief; u.passage.Load().retry; pause = min(2*pause, askAgainMax) {
+			select {
+			case <-time.After(pause):
+				u.passage.Store(new(ask(u.ctx)))
+			case <-u.ctx.Done():
+				return
+			}
+		}
+	}()
+	return u
+}
+
+// reached reports whether the ZooKeeper was found at its address.
+func (u *upstream) reached() bool {
+	s := u.passage.Load()
+	return s != nil && s.lost == nil
+}
+
+// turnsAway returns why a client, with or without TLS, must connect to a ZooKeeper itself; nil if it need not.
+func (u *upstream) turnsAway(secure bool) error {
+	if <-u.known; secure {
+		return u.passage.Load().encrypted
+	}
+	return u.passage.Load().plain
+}

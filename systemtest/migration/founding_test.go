@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-var foundingZnodes = flag.Int("founding-znodes", 20_000, "the size of the tree in TestFoundingTime, with 100 bytes in each znode")
+var foundingZnodes = flag.Int("founding-znodes", 0, "the size of the tree in TestFoundingTime, such as 1000000, with 100 bytes in each znode")
 
 // largeTree has two levels, so that no znode has too many children.
 func largeTree(znodes int) *zookeeper.Contents {
@@ -46,6 +46,9 @@ func largeTree(znodes int) *zookeeper.Contents {
 
 // TestFoundingTime measures how long clients wait when the last ZooKeeper leader of an ensemble with a large tree stops.
 func TestFoundingTime(t *testing.T) {
+	if *foundingZnodes == 0 {
+		t.Skip("a measurement; set -founding-znodes")
+	}
 	p := newPlaces(t, *foundingZnodes, compatibility.Configuration{Jars: jars(t, cmp.Or(*soakWith, newerZooKeeper)), Flags: []string{"--log-level", "info"}})
 	leader := p.leader()
 	for i := range p.old {

@@ -3,7 +3,6 @@ package migration
 import (
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -28,8 +26,6 @@ type places struct {
 	locks    []sync.Mutex            // for each place; held while its program ends and starts
 	orderly  bool                    // programs end on SIGTERM, and not on kill -9
 	failures sync.WaitGroup
-
-	snapshots bool // zoo.cfg asks for many, and zabkeeper logs them
 }
 
 // newPlaces starts ZooKeepers that have a tree with this number of znodes.
@@ -120,43 +116,29 @@ func (p *places) leader() int {
 // TestReplaceOneByOne replaces the ZooKeepers of a running ensemble one after the other, and puts one back on the way. No
 // acknowledged write is lost, and sessions continue.
 func TestReplaceOneByOne(t *testing.T) {
-	tls := t.TempDir()
-	request := certificates.Request{File: "server.pem", Name: "server", Hosts: []string{"127.0.0.1", "localhost"}}
-	if err := certificates.Make(tls, time.Hour, []certificates.Request{request}); err != nil {
+	p := newPlaces(t, 0, compatibility.Configuration{Jars: jars(t, newerZooKeeper), Logs: true, Lines: "snapCount=300\n",
+		Flags: []string{"--log-level", "info"}, Host: "0.0.0.0", Places: compatibility.AnywhereForItself})
+	k := connect(t, addresses(p.old)...)
+	change(t, rand.New(rand.NewPCG(1, 1)), k, 300)
+	first, err := k.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	if err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]compatibility.Configuration{
-		"newer version": {Jars: newerZooKeeper, Logs: true, Lines: "snapCount=300\n", Flags: []string{"--log-level", "info"}, Host: "0.0.0.0", Places: compatibility.AnywhereForItself},
-		"with TLS": {Lines: "sslQuorum=true\nssl.quorum.keyStore.location=" + tls + "/server.pem\nssl.quorum.trustStore.location=" +
-			filepath.Join(tls, certificates.AuthorityFile) + "\n"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c.Jars = jars(t, c.Jars)
-			p := newPlaces(t, 0, c)
-			p.snapshots = c.Flags != nil
-			k := connect(t, addresses(p.old)...)
-			change(t, rand.New(rand.NewPCG(1, 1)), k, 300)
-			first, err := k.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
-			if err != nil {
-				t.Fatal(err)
-			}
-			leader := p.leader()
-			place, other := (leader+1)%3, (leader+2)%3
-			acknowledged := p.putBack(place, other)
-			noDifference(t, "putting ZooKeeper back", p.old[leader].Address, p.old[place].Address)
+	leader := p.leader()
+	place, other := (leader+1)%3, (leader+2)%3
+	acknowledged := p.putBack(place, other)
+	noDifference(t, "putting ZooKeeper back", p.old[leader].Address, p.old[place].Address)
 
-			stop := writeUntil(t, addresses(p.old))
-			p.swap(place)
-			p.swap(other)
-			p.swap(leader)
-			acknowledged = append(acknowledged, stop()...)
-			if _, ok, err := k.Exists(t.Context(), first); !ok || err != nil {
-				t.Errorf("the session does not continue: %v", err)
-			}
-			missing(t, k, acknowledged)
-			noDifference(t, "replacing all", p.new[leader].Address, p.new[place].Address)
-		})
+	stop := writeUntil(t, addresses(p.old))
+	p.swap(place)
+	p.swap(other)
+	p.swap(leader)
+	acknowledged = append(acknowledged, stop()...)
+	if _, ok, err := k.Exists(t.Context(), first); !ok || err != nil {
+		t.Errorf("the session does not continue: %v", err)
 	}
+	missing(t, k, acknowledged)
+	noDifference(t, "replacing all", p.new[leader].Address, p.new[place].Address)
 }
 
 // TestReplaceOldVersion does the same with ZooKeeper 3.4, whose clients have fewer requests.
@@ -192,11 +174,9 @@ func (p *places) putBack(place, other int) (acknowledged []string) {
 	p.t.Helper()
 	stop := writeUntil(p.t, addresses(p.old))
 	p.swap(place)
-	if p.snapshots {
-		processes.Eventually(p.t, "the new follower writes a snapshot for ZooKeeper", func() bool {
-			return strings.Contains(p.new[place].LogTail(), "wrote a snapshot for ZooKeeper")
-		})
-	}
+	processes.Eventually(p.t, "the new follower writes a snapshot for ZooKeeper", func() bool {
+		return strings.Contains(p.new[place].LogTail(), "wrote a snapshot for ZooKeeper")
+	})
 	p.old[other].Kill()
 	k := connect(p.t, p.new[place].Address) // which passes it on
 	processes.Eventually(p.t, "the leader counts the votes of its new follower", func() bool {

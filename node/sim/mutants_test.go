@@ -193,7 +193,7 @@ func (m *mutant) notice(t *testing.T) string {
 		return "the simulator: " + reason(out)
 	}
 	if strings.HasPrefix(touched[0], "./node/") {
-		touched = append(touched, "./node", "./migration")
+		touched = append(touched, "./node", "./node/engine", "./migration")
 	}
 	for _, stage := range [][]string{
 		{"the random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},

@@ -84,3 +84,19 @@ func TestMirrorStepsForZooKeeper(t *testing.T) {
 		t.Error("a deletion is missing")
 	}
 }
+
+// A barrier changes nothing, but ZooKeeper servers that follow need an entry for each zxid. They get that of a failed write.
+func TestBarrierForZooKeeper(t *testing.T) {
+	f := newFixture(t)
+	barrier, before := Barrier(1, 7), f.tree.Digest()
+	var res Result
+	f.tree.NoteChanges()
+	f.tree.Apply(f.z+1, &barrier, nil, nil, &res)
+	var entry zookeeper.Transaction
+	if !entry.Decode(f.tree.AppendChanges(nil, f.z+1, &barrier, &res)) || entry.Op != wire.OpError || entry.Zxid != int64(f.z+1) {
+		t.Errorf("a barrier became %+v", entry)
+	}
+	if res.Failed() || f.tree.Digest() != before {
+		t.Errorf("a barrier has the result %v, or changes the tree", res.Err)
+	}
+}

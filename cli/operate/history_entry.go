@@ -75,6 +75,9 @@ func (h *historyReader) entry(r record.Record, res *tree.Result) *historyEntry {
 		e.session = uint64(r.Zxid)
 	}
 	e.Op, e.Session, e.Server, e.TimeMs = t.Op.String(), fmt.Sprintf("0x%x", e.session), uint32(t.Origin), t.TimeMs
+	if t.IsBarrier() {
+		e.Op = "barrier"
+	}
 	h.nameClient(e, &t)
 	e.addSteps(&t, res)
 	if res != nil {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -16,6 +17,8 @@ type client struct {
 	n       int
 	user    user
 	address string
+	home    *server // the only server that it connects to; nil for any
+	patient bool    // it has no timer
 
 	timeoutMs int32
 	session   int64
@@ -29,6 +32,7 @@ type client struct {
 	lastCall  int64  // when the last request was sent
 	stopped   bool   // sends no more requests
 	done      int    // answered requests
+	surprises int    // connections that ended although the client had not closed its session
 	lastZxid  zxid.Zxid
 
 	knowledge
@@ -80,13 +84,13 @@ func (c *client) act() {
 	}
 }
 
-// patience returns how many microseconds the client waits for an answer. Every second client has no timer, like kazoo while it
+// patience returns how many microseconds the client waits for an answer. A patient client has no timer, like kazoo while it
 // sends requests; a timer would hide a server that neither answers nor closes the connection.
 func (c *client) patience() int64 {
 	switch {
 	case c.w.calm || c.w.mode == Lasting || !c.welcomed:
 		return int64(c.w.par.sessionMs) * 1000 / 2
-	case c.n%2 == 1:
+	case c.patient:
 		return math.MaxInt64
 	}
 	return int64(c.timeoutMs) * 1000 * 2 / 3
@@ -115,7 +119,7 @@ func (c *client) leave() {
 }
 
 func (c *client) connect() {
-	s := c.w.servers[c.w.cli.IntN(len(c.w.servers))]
+	s := cmp.Or(c.home, c.w.servers[c.w.cli.IntN(len(c.w.servers))])
 	if !s.up || s.paused() {
 		return
 	}
@@ -139,6 +143,9 @@ func (c *client) disconnected(k *socket) {
 	}
 	if c.welcomed && !k.lost && !c.closing && c != c.w.holder && k.s.reliable() {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
+	}
+	if c.welcomed && !c.closing {
+		c.surprises++
 	}
 	if c.welcomed {
 		c.w.check.leftBehind = append(c.w.check.leftBehind, leftBehind{k: k, session: c.session})

@@ -136,7 +136,7 @@ func (w *World) build() {
 
 // connects returns a client that begins to connect.
 func (w *World) connects(n int, address string) *client {
-	c := &client{w: w, n: n, address: address, timeoutMs: w.par.sessionMs}
+	c := &client{w: w, n: n, address: address, timeoutMs: w.par.sessionMs, patient: n%2 == 1}
 	c.user = c
 	if w.mode != Lasting && !w.par.moves {
 		c.timeoutMs = []int32{minSessionMs, sessionTimeoutMs, sessionTimeoutMs, 18_000}[w.cli.IntN(4)]

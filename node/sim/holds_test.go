@@ -1,0 +1,161 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+)
+
+// busy returns a cluster in one rack with a client on each server. The clients never leave by themselves.
+func busy(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...func(*parameters)) *World {
+	t.Helper()
+	w := newWorld(seed, Options{Clients: servers})
+	p := &w.par
+	p.servers, p.spares, p.moves, p.edits, p.oldServers, p.slowKind = servers, 0, false, false, 0, ""
+	p.counterLimit, p.snapshotEvery, p.cutEvery, p.driftMax = 1<<31, 1<<20, 1<<30, 0
+	p.thinkUs, p.pipeline, p.burst, p.window, p.readUs, p.requests = 20_000, 20, 3, 1<<20, 0, 100
+	for _, f := range change {
+		f(p)
+	}
+	w.build()
+	for i, c := range w.clients {
+		c.timeoutMs, c.home = timeoutMs, w.servers[i]
+	}
+	w.awaitServing(w.servers, w.split(8))
+	w.awaitAnswers(t, w.clients)
+	w.faulty = true
+	return w
+}
+
+// awaitAnswers runs until each of these clients has got many answers.
+func (w *World) awaitAnswers(t *testing.T, clients []*client) {
+	t.Helper()
+	for _, c := range clients {
+		goal := c.done + 40
+		w.await(t, fmt.Sprintf("client %d gets answers", c.n), func() bool { return c.done > goal })
+	}
+}
+
+func (w *World) follower() *server { return w.servers[int(w.leader().id)%len(w.servers)] }
+
+func (w *World) isolate(s *server) { w.network.cutOff(s, true, true, electionPort, leaderPort) }
+
+// Clients notice only what happens to their own server. Every other check of the simulator applies, too.
+func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
+	for i, c := range []struct {
+		name   string
+		do     func(w *World, leader *server)
+		victim bool // the leader's own client may notice
+	}{
+		{"kill", func(w *World, s *server) { w.crash(s, w.split(8)) }, true},
+		{"isolation", (*World).isolate, false},
+		{"freeze", func(w *World, s *server) { s.pause(w.sched.now + 2_000_000) }, false},
+		{"hand-over", func(_ *World, s *server) { s.operate(func(r *replica.Replica) { r.HandOver(0) }) }, false},
+		{"reset link", func(w *World, _ *server) { w.resetLink(w.follower()) }, false},
+		{"breaks at barriers", func(w *World, _ *server) { w.breakBarriers(w.follower(), w.split(8)) }, false},
+		{"cut of all links", func(w *World, _ *server) {
+			for _, s := range w.servers {
+				w.isolate(s)
+			}
+		}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := busy(t, uint64(i), 3+i%2*2, 18_000)
+			leader := w.leader()
+			others := slices.DeleteFunc(slices.Clone(w.clients), func(o *client) bool { return c.victim && o.home == leader })
+			c.do(w, leader)
+			w.run(2_000_000)
+			w.heal()
+			w.awaitAnswers(t, others)
+			for _, o := range others {
+				if o.surprises > 0 {
+					report(t, Result{Err: fmt.Errorf("client %d lost its connection, or gave it up", o.n), Trace: w.lines})
+				}
+			}
+		})
+	}
+}
+
+// A server that cannot serve lets its clients go in time for another one. They have no timer here.
+func TestHoldEnds(t *testing.T) {
+	for _, c := range []struct {
+		timeoutMs    int32
+		ports        []port
+		fromMs, toMs int64
+	}{
+		{2_000, []port{electionPort, leaderPort}, 600, 1_500},
+		{18_000, []port{electionPort, leaderPort}, 4_500, 5_500},
+		{60_000, []port{electionPort, leaderPort}, 5_000, 6_000},
+		{18_000, []port{leaderPort}, 4_500, 7_500},
+	} {
+		w := busy(t, 1, 3, c.timeoutMs)
+		s := w.follower()
+		o := w.clients[s.id-1]
+		o.patient = true
+		w.network.cutOff(s, true, true, c.ports...)
+		if ms := w.await(t, "the hold ends", func() bool { return o.surprises > 0 }) / 1000; ms < c.fromMs || ms > c.toMs {
+			t.Errorf("%+v: disconnected after %d ms", c, ms)
+		}
+	}
+}
+
+// Servers that hear each other may still fail to elect a leader. Local sessions have no lease that would end the hold.
+func TestEndlessElectionEndsTheHold(t *testing.T) {
+	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.localSessions = true })
+	o := w.clients[0]
+	o.patient, w.network.dead[leaderPort] = true, true
+	if ms := w.await(t, "the hold ends", func() bool { return o.surprises > 0 }) / 1000; ms < 10_000 || ms > 13_000 {
+		t.Errorf("disconnected after %d ms", ms)
+	}
+}
+
+// A server whose disk is stuck cannot follow the next leader.
+func TestStuckServerHoldsNoClients(t *testing.T) {
+	w := busy(t, 1, 3, 60_000)
+	s := w.leader()
+	o := w.clients[s.id-1]
+	o.patient, s.frozen = true, true
+	w.await(t, "the leader steps aside", func() bool { return !s.serving() })
+	if w.run(100_000); o.surprises == 0 {
+		t.Error("its client still waits")
+	}
+}
+
+func TestSnapshotEndsTheHold(t *testing.T) {
+	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.snapshotEvery = 10 })
+	s := w.follower()
+	o := w.clients[s.id-1]
+	o.patient = true
+	w.isolate(s)
+	w.await(t, "the log is trimmed", func() bool { return w.leader().core().Base() > s.core().Last() })
+	if o.surprises > 0 {
+		t.Fatal("the hold has ended before the snapshot")
+	}
+	w.heal()
+	w.await(t, "a snapshot is installed", func() bool { return w.check.snapshots > 0 && s.serving() })
+	w.awaitAnswers(t, w.clients)
+}
+
+// The first leader has writes in its queue while a barrier is committed elsewhere. If it is of an old release, it orders them later.
+func TestRenewalBesideAnotherLeader(t *testing.T) {
+	for old, happens := range map[bool]string{false: "another server has led in the meantime", true: "adopts the history"} {
+		w := busy(t, 3, 3, 18_000, func(p *parameters) {
+			if p.thinkUs = 3_000; old {
+				p.oldServers = 1 << 2 // it wins the first election
+			}
+		})
+		if w.leader().old() != old {
+			t.Fatalf("server %d leads", w.leader().id)
+		}
+		w.lines = nil
+		w.renewBesideAnother(w.follower(), nil)
+		w.run(1_000_000)
+		w.awaitAnswers(t, w.clients)
+		if !strings.Contains(strings.Join(w.lines, "\n"), happens) {
+			report(t, Result{Err: fmt.Errorf("the trace lacks %q", happens), Trace: w.lines})
+		}
+	}
+}

@@ -25,7 +25,8 @@ const historyHelp = `Print a server's committed transactions in order, one per l
 --long adds the session, the server, the time, the path, and the client's address and
 identities. A closeSession has a reason: closed by the client, expired, or ended by an
 operator. Transactions that changed nothing are printed too, such as a set with the wrong
-version. Filters can be combined, and print long lines.
+version, or the barrier by which a server learns which writes were lost with a leader.
+Filters can be combined, and print long lines.
 
 The log has only requests. With a filter or --replay, the command replays them on a copy of
 the tree, and adds the result, the name of a sequential znode, and the ephemeral znodes that

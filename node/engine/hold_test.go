@@ -25,7 +25,8 @@ func (w *witness) Sweep(time.Duration) []uint64 {
 
 func (w *witness) ReadIndexReached(uint64) { w.saw = append(w.saw, "answer") }
 
-// A lock holder takes the answer to a sync for proof that the leader has heard of its session. Reports may be lost in a break.
+// Rounds of read indexes may be lost in a break. A lock holder takes the answer to a sync for proof that the leader has
+// heard of its session, so the reports come first.
 func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = time.Hour }, Member{ID: 1, Voter: true})
 	w := &witness{machine: m}

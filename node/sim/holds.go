@@ -76,23 +76,25 @@ func (w *World) renewBesideAnother(successor *server, _ *rand.Rand) {
 		}
 		follow := func(leader *server) {
 			for _, s := range w.servers {
-				if s != first {
-					s.operate(func(r *replica.Replica) { obey(r.Core(), s.id, leader.id) })
+				if s != first && w.faulty {
+					s.operate(func(r *replica.Replica) {
+						r.Election().Refused(first.id) // or the election would prefer the first leader
+						obey(r.Core(), s.id, leader.id)
+					})
 				}
 			}
 		}
 		first.frozen = true
 		first.operate(func(r *replica.Replica) { r.Core().RenewAbove(r.Core().Last().Epoch()) })
-		w.sched.after(100_000, func() {
-			if w.faulty {
-				w.network.cutOff(first, true, true, electionPort)
-				follow(successor)
-			}
-		})
+		w.network.cutOff(first, true, true, electionPort)
+		w.sched.after(100_000, func() { follow(successor) })
 		w.sched.after(250_000, func() {
-			if first.thaw(); w.faulty {
+			first.thaw()
+			follow(first)
+		})
+		w.sched.after(400_000, func() {
+			if w.faulty {
 				w.network.reconnect(first)
-				follow(first)
 			}
 		})
 	})

@@ -143,7 +143,7 @@ func TestSnapshotEndsTheHold(t *testing.T) {
 func TestRenewalBesideAnotherLeader(t *testing.T) {
 	for old, happens := range map[bool]string{false: "another server has led in the meantime", true: "adopts the history"} {
 		w := busy(t, 3, 3, 18_000, func(p *parameters) {
-			if p.thinkUs = 3_000; old {
+			if old {
 				p.oldServers = 1 << 2 // it wins the first election
 			}
 		})
@@ -151,9 +151,12 @@ func TestRenewalBesideAnotherLeader(t *testing.T) {
 			t.Fatalf("server %d leads", w.leader().id)
 		}
 		w.lines = nil
-		w.renewBesideAnother(w.follower(), nil)
-		w.run(1_000_000)
-		w.awaitAnswers(t, w.clients)
+		for range 6 { // a client's writes do not reach the queue if a sync is before them
+			w.renewBesideAnother(w.follower(), nil)
+			w.run(500_000)
+			w.awaitServing(w.servers, w.split(8))
+			w.awaitAnswers(t, w.clients)
+		}
 		if !strings.Contains(strings.Join(w.lines, "\n"), happens) {
 			report(t, Result{Err: fmt.Errorf("the trace lacks %q", happens), Trace: w.lines})
 		}

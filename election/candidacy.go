@@ -129,7 +129,29 @@ func (c *Core) considerGivingUp() {
 	if id, epoch := c.knownLeader(); id != 0 && epoch > c.local.LeaderEpoch {
 		c.ready.Suggestion = &Suggestion{Follow: id,
 			Reason: fmt.Sprintf("server %d was established in epoch %d first", id, epoch)}
+	} else if rival := c.rival(); rival != 0 {
+		c.ready.Suggestion = &Suggestion{Follow: rival,
+			Reason: fmt.Sprintf("server %d has won too, and the followers are split", rival)}
 	}
+}
+
+// rival returns another winner with a higher rank, if too many servers follow others for this winner to get a quorum. With an
+// even number of voters, each may have half of them, and both would wait until their time runs out.
+func (c *Core) rival() zxid.ServerID {
+	available := func(id zxid.ServerID) bool {
+		p := c.peers[id]
+		return id == c.opt.Self || c.up(id) && (p.last.Role == Looking || p.last.Leader == c.opt.Self)
+	}
+	if c.local.LeaderEpoch != 0 || c.quorum(available) {
+		return 0
+	}
+	for _, id := range c.local.Peers {
+		if p := c.peers[id]; p.up() && p.last.Role == Leading && !p.last.Established && c.now >= p.suspendedUntil &&
+			p.last.Rank().Above(c.rank()) {
+			return id
+		}
+	}
+	return 0
 }
 
 // knownLeader returns a server that itself reports to be an established leader (rules ask-before-standing,

@@ -198,6 +198,7 @@ func (m *mutant) notice(t *testing.T) string {
 	for _, stage := range [][]string{
 		{"the random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},
 		{"a test of a rule", "./zab", "./election", "./node/replica", "./node/peer", "-skip=RandomWalk"},
+		{"a simulated change of leader", "./node/sim", "-run=Unnoticed|Hold|Beside"},
 		{"two runs of a seed", "./node/sim", "-run=Determinism"},
 		{"a test of storage", "./node/storage/...", "./node/disk"},
 		append([]string{"a test"}, touched...),

@@ -242,6 +242,9 @@ func (n *network) heal() {
 		clear(n.cut[p])
 	}
 	clear(n.clogged)
+	for _, l := range n.links {
+		l.skip = false // an idle link would lose its next records after the healing
+	}
 	n.resetStranded()
 }
 

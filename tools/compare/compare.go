@@ -29,7 +29,7 @@ func compare(ctx context.Context, p plan, say io.Writer, save func(report) error
 		return err
 	}
 	for _, m := range list {
-		if m.when != alone {
+		if !m.alone {
 			continue
 		}
 		l.takeAll(ctx, &m, result)
@@ -43,30 +43,26 @@ func compare(ctx context.Context, p plan, say io.Writer, save func(report) error
 // takeTogether takes the measures that run on ensembles that stay up. Within each measure of each
 // round the peers take turns.
 func (l *lab) takeTogether(ctx context.Context, list []measure, result *report, save func(report) error) error {
-	list = slices.DeleteFunc(slices.Clone(list), func(m measure) bool { return m.when == alone })
+	list = slices.DeleteFunc(slices.Clone(list), func(m measure) bool { return m.alone })
 	if len(list) == 0 {
 		return nil
 	}
 	broken := l.startLoaded(ctx)
 	defer l.endLoaded()
-	take := func(when moment, round int) {
-		for _, m := range list {
-			for _, peer := range l.plan.peers {
-				if m.when == when && m.on(peer) {
-					l.takeOne(ctx, &m, peer, round, broken[peer], result)
-				}
-			}
-		}
-	}
-	take(fresh, 1)
 	for _, peer := range l.plan.peers {
-		if broken[peer] == nil && slices.ContainsFunc(list, func(m measure) bool { return m.when == rounds }) {
+		if broken[peer] == nil {
 			l.logf("%s: warming up\n", peer)
 			broken[peer] = l.warm(ctx, l.loaded[peer])
 		}
 	}
 	for round := range l.plan.rounds {
-		take(rounds, round+1)
+		for _, m := range list {
+			for _, peer := range l.plan.peers {
+				if m.on(peer) {
+					l.takeOne(ctx, &m, peer, round+1, broken[peer], result)
+				}
+			}
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -74,11 +70,7 @@ func (l *lab) takeTogether(ctx context.Context, list []measure, result *report, 
 			return err
 		}
 	}
-	take(after, 1)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return save(*result)
+	return nil
 }
 
 // startLoaded starts an ensemble of every peer and returns the errors by peer.

@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"math"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 )
 
 // TestOneRoundWithRealServers runs the whole program on three servers.
@@ -93,26 +91,17 @@ func TestAServerThatDoesNotStartSaysWhy(t *testing.T) {
 	}
 }
 
-func TestSnapshotValues(t *testing.T) {
-	// Ten steps of 10 ms from 1 s on; a snapshot from 1.030 to 1.055.
-	line := &load.Timeline{StartUnixMicros: 1_000_000, StepMs: 10,
-		Operations: []int64{100, 100, 100, 50, 0, 0, 100, 100, 0, 0}}
-	got, err := snapshotValues(line, []span{{1_030_000, 1_055_000}})
-	if err != nil {
-		t.Fatal(err)
+func TestOnlyWritesDuringTheSnapshotCount(t *testing.T) {
+	at := func(ms int) time.Time { return time.UnixMilli(int64(ms)) }
+	writes := []timedWrite{{at(999), time.Hour}, {at(3001), time.Hour}}
+	for i := range 2000 {
+		writes = append(writes, timedWrite{at(1000 + i), time.Duration(2000-i) * time.Millisecond})
 	}
-	// 50 in three steps, 500 in seven.
-	if dip := 100 * (1 - (50.0/3)/(500.0/7)); math.Abs(got["snapshot-dip"]-dip) > 1e-9 || got["snapshot-stall"] != 20 ||
-		got["snapshot-seconds"] != 0.03 {
-		t.Errorf("got %v, want a dip of %v", got, dip)
+	got, err := snapshotValues(writes, at(1000), at(3000))
+	if want := (values{"snapshot-p50": 1000.5, "snapshot-p999": 1999, "snapshot-seconds": 2}); err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
-	if _, err := snapshotValues(line, nil); !errors.Is(err, errNoSnapshot) {
-		t.Errorf("without a snapshot: got %v", err)
-	}
-	if _, err := snapshotValues(line, []span{{0, 2_000_000}}); !errors.Is(err, errNoRest) {
-		t.Errorf("with a snapshot all the time: got %v", err)
-	}
-	if _, err := snapshotValues(nil, nil); err == nil {
-		t.Error("got a result without a timeline")
+	if got, err := snapshotValues(writes, at(1000), at(1500)); err == nil {
+		t.Errorf("got %v from too few writes", got)
 	}
 }

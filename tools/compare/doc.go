@@ -7,13 +7,14 @@
 //
 // A measure is an experiment that produces values for one or more rows of the table. Measures
 // under load run in rounds on ensembles that stay up. The peers take turns, so that disturbances
-// affect all of them. Other measures start their own ensembles. If a measure fails on a peer, the
+// affect all of them. Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the
 // failure is recorded and the comparison continues. Measures that do not run again keep their
-// results from latest.json, if the machine is the same.
+// results from latest.json, with their commit, if the machine is the same.
 //
 // The load generator for etcd, tools/etcdload, is a module of its own, so that zabkeeper does not depend on etcd.
-// Servers whose syncs strace delays sync in the foreground, because strace cannot delay what the kernel's threads do.
+// Distance and slow disks come from the packages below systemtest/faults; distance needs root.
+// Servers with slow disks sync in the foreground, because only system calls can be delayed.
 //
 // The table also shows where zabkeeper is slower than a peer. The reasons are in
-// benchmarks/notes.toml.
+// benchmarks/notes.toml. After a change of that file, run compare --page.
 package main

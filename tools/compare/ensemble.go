@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 const (
@@ -22,9 +24,10 @@ const (
 
 // options of an ensemble beyond the defaults.
 type options struct {
-	size  int      // 0 for ensembleSize
-	lines string   // additional lines of zoo.cfg
-	wrap  []string // a command that starts the server's command
+	size int         // 0 for ensembleSize
+	disk *disks.Slow // nil for no delay
+	// machines are the servers' places in a network; nil for loopback.
+	machines []processes.Spec
 }
 
 // ensemble is a cluster of one peer's servers.
@@ -47,7 +50,11 @@ func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
 	e := &ensemble{kind: k, dir: dir, options: o}
 	for i := range o.size {
 		s := &server{number: i + 1, dir: filepath.Join(dir, strconv.Itoa(i+1)), ports: [3]int(ports[3*i : 3*i+3])}
-		s.client = net.JoinHostPort("127.0.0.1", strconv.Itoa(s.ports[0]))
+		s.host = "127.0.0.1"
+		if o.machines != nil {
+			s.host, s.enter = o.machines[i].Host, o.machines[i].Command
+		}
+		s.client = net.JoinHostPort(s.host, strconv.Itoa(s.ports[0]))
 		if err := os.MkdirAll(filepath.Join(s.dir, "data"), 0o755); err != nil {
 			return nil, err
 		}
@@ -66,7 +73,13 @@ func (e *ensemble) launch() error {
 		if err != nil {
 			return err
 		}
-		if err := s.launch(slices.Concat(e.options.wrap, command)); err != nil {
+		launch := func() error { return s.launch(slices.Concat(s.enter, command)) }
+		if e.options.disk != nil {
+			err = e.options.disk.Start(launch)
+		} else {
+			err = launch()
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -98,7 +111,7 @@ func (e *ensemble) awaitAll(ctx context.Context, servers []*server) error {
 // end stops the servers and keeps their data.
 func (e *ensemble) end() {
 	for _, s := range e.servers {
-		s.end()
+		s.End(endTimeout)
 	}
 }
 
@@ -133,7 +146,7 @@ func (e *ensemble) addresses() string {
 
 func (e *ensemble) pids() (pids []int) {
 	for _, s := range e.running() {
-		pids = append(pids, s.pid())
+		pids = append(pids, s.PID())
 	}
 	return pids
 }

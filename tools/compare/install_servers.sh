@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Installs Debian's packages for 'make bench-compare': ZooKeeper, etcd, and strace
-# to slow disks down. Skips what is installed already. Starts no services, because
+# Installs Debian's packages for 'make bench-compare': ZooKeeper, etcd, and the tools for
+# network namespaces. Skips what is installed already. Starts no services, because
 # the comparison runs its own servers.
 set -euo pipefail
 wanted=()
 [ -e /usr/share/java/zookeeper.jar ] && [ -e /usr/share/java/slf4j-simple.jar ] && command -v java >/dev/null ||
   wanted+=(zookeeper libslf4j-java default-jre-headless)
 command -v etcd >/dev/null || wanted+=(etcd-server)
-command -v strace >/dev/null || wanted+=(strace)
+command -v ip >/dev/null && command -v nft >/dev/null || wanted+=(iproute2 nftables)
 [ ${#wanted[@]} -gt 0 ] || exit 0
 if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
   echo "missing packages: ${wanted[*]}; run this as root on a system with apt-get, or install them yourself" >&2

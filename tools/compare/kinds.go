@@ -26,9 +26,6 @@ const (
 // peerNames lists all peers in the order of the table.
 var peerNames = []string{zabkeeper, zooKeeper, etcd, floor}
 
-// tracer is the program that delays syncs.
-const tracer = "strace"
-
 // zooKeeperJars are the jars of Debian's packages. The manifest of the first one names its dependencies.
 var zooKeeperJars = []string{"/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-simple.jar"}
 
@@ -69,13 +66,12 @@ func writeZooCfg(e *ensemble, s *server) (string, error) {
 	data := filepath.Join(s.dir, "data")
 	var b strings.Builder
 	fmt.Fprintf(&b, "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n"+
-		"clientPortAddress=127.0.0.1\n"+
+		"clientPortAddress=%s\n"+
 		"maxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*\nautopurge.snapRetainCount=3\n"+
-		"autopurge.purgeInterval=1\n", data, s.ports[0])
+		"autopurge.purgeInterval=1\n", data, s.ports[0], s.host)
 	for _, o := range e.servers {
-		fmt.Fprintf(&b, "server.%d=127.0.0.1:%d:%d\n", o.number, o.ports[1], o.ports[2])
+		fmt.Fprintf(&b, "server.%d=%s:%d:%d\n", o.number, o.host, o.ports[1], o.ports[2])
 	}
-	b.WriteString(e.options.lines)
 	cfg := filepath.Join(s.dir, "zoo.cfg")
 	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(s.number)), 0o644); err != nil {
 		return "", err

@@ -93,6 +93,18 @@ func (l *lab) with(ctx context.Context, peer string, o options, do func(e *ensem
 	return errors.Join(err, e.remove())
 }
 
+// inRounds adds the values of take for every round. It ends at the first error.
+func (l *lab) inRounds(add func(values), take func() (values, error)) error {
+	for range l.plan.rounds {
+		v, err := take()
+		if err != nil {
+			return err
+		}
+		add(v)
+	}
+	return nil
+}
+
 // program returns the command of the load generator for an ensemble.
 func (l *lab) program(e *ensemble) []string {
 	if e.kind.name == etcd {

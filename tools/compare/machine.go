@@ -49,7 +49,10 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err == nil {
 		m.Files = limit.Max
 	}
-	m.Commit = firstLine(ctx, p.root, "git", "describe", "--always", "--dirty", "--tags")
+	m.Commit = firstLine(ctx, p.root, "git", "describe", "--always", "--tags")
+	if firstLine(ctx, p.root, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs") != "" { // an earlier run changes docs
+		m.Commit += "-dirty"
+	}
 	m.Versions[zabkeeper] = m.Commit
 	for _, peer := range p.peers {
 		switch peer {

@@ -26,6 +26,7 @@ type plan struct {
 	rounds   int
 	duration time.Duration
 	warm     time.Duration
+	page     bool // measure nothing
 	out      string
 	data     string // directory for the servers' data; empty for the system's temporary directory
 }
@@ -57,6 +58,9 @@ func runMain(ctx context.Context, args []string, say io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if p.page {
+		return publish(p.out, earlier, notes)
+	}
 	// Write results at once, so that hours of measuring survive if the run is aborted. It can
 	// then be continued with --only.
 	return compare(ctx, p, say, func(r report) error {
@@ -76,7 +80,8 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 	f.StringVar(&peers, "peers", strings.Join(peerNames, ","), "servers to measure")
 	f.IntVar(&p.rounds, "rounds", 5, "number of rounds")
 	f.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
-	f.DurationVar(&p.warm, "warm", jvmWarmup, "load on every ensemble before the first measurement")
+	f.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
+	f.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
 	f.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs of the repository)")
 	f.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
 	if err := f.Parse(args); err != nil {

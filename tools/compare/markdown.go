@@ -3,8 +3,8 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/text/language"
@@ -14,76 +14,76 @@ import (
 // markdown returns the generated part of the page.
 func markdown(p *report, notes map[string]string) string {
 	var b strings.Builder
-	peers := p.peers()
 	writeConditions(&b, p)
 	for _, s := range sections {
-		var lines []string
-		for _, r := range s.rows {
-			if sum, there := p.row(r.id); there {
-				lines = append(lines, tableLine(&r, sum, peers))
-			}
-		}
-		if len(lines) == 0 {
-			continue
-		}
-		fmt.Fprintf(&b, "\n### %s\n\n", s.title)
-		if _, any := chart(&s, p); any {
-			fmt.Fprintf(&b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
-		}
-		b.WriteString("| |")
-		for _, peer := range peers {
-			b.WriteString(" " + peerTitle(peer) + " |")
-		}
-		b.WriteString(" to ZooKeeper |")
-		columns := len(peers) + 1
-		if slices.Contains(peers, floor) {
-			b.WriteString(" to floor |")
-			columns++
-		}
-		b.WriteString("\n|---|" + strings.Repeat("---|", columns) + "\n")
-		b.WriteString(strings.Join(lines, ""))
+		writeSection(&b, &s, p)
 	}
 	writeNotes(&b, p, notes)
 	writeFailures(&b, p)
 	return b.String()
 }
 
-func tableLine(r *tableRow, s *summary, peers []string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "| %s |", r.title)
-	for _, peer := range peers {
-		v, there := s.Medians[peer]
-		switch {
-		case there:
-			b.WriteString(" " + r.show(v) + " |")
-		case s.Failed[peer] != "":
-			b.WriteString(" failed |")
-		default:
-			b.WriteString(" |")
+// writeSection writes a chart and a table with the rows and columns that have figures.
+func writeSection(b *strings.Builder, s *section, p *report) {
+	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor", "runs"})}
+	for _, r := range s.rows {
+		if sum, there := p.row(r.id); there {
+			table = append(table, cells(&r, sum))
 		}
 	}
-	fmt.Fprintf(&b, " %s |", ratioText(s.Ratio))
-	if slices.Contains(peers, floor) {
-		fmt.Fprintf(&b, " %s |", ratioText(s.Floor))
+	if len(table) == 1 {
+		return
 	}
-	return b.String() + "\n"
+	fmt.Fprintf(b, "\n### %s\n\n", s.title)
+	if _, any := chart(s, p); any {
+		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
+	}
+	lines := make([]string, len(table)+1)
+	for column, head := range table[0] {
+		if !slices.ContainsFunc(table[1:], func(row []string) bool { return row[column] != "" }) {
+			continue
+		}
+		lines[0] += "| " + peerTitle(head) + " "
+		lines[1] += "|---"
+		for i, row := range table[1:] {
+			lines[i+2] += "| " + row[column] + " "
+		}
+	}
+	b.WriteString(strings.Join(lines, "|\n") + "|\n")
 }
 
-// ratioText formats a ratio with two significant digits at least: 20x, 5.8x, 0.083x.
-func ratioText(v float64) string {
-	switch {
-	case v == 0:
+func cells(r *tableRow, s *summary) []string {
+	cell := func(key string, v float64, form *tableRow) string {
+		ends, there := s.Ranges[key]
+		switch {
+		case there && ends[0] < ends[1]:
+			return fmt.Sprintf("%s<br>(%s–%s)", form.show(v), form.number(ends[0]), form.number(ends[1]))
+		case there:
+			return form.show(v)
+		case s.Failed[key] != "":
+			return "failed"
+		}
 		return ""
-	case v < 10:
-		return strconv.FormatFloat(v, 'g', 2, 64) + "x"
 	}
-	return strconv.FormatFloat(v, 'f', 0, 64) + "x"
+	list, ratio := []string{r.title}, &tableRow{unit: ratioUnit}
+	for _, peer := range peerNames {
+		list = append(list, cell(peer, s.Medians[peer], r))
+	}
+	return append(list, cell(toZooKeeper, s.Ratio, ratio), cell(toFloor, s.Floor, ratio), fmt.Sprintf("%d of `%s`", s.Runs, s.Commit))
+}
+
+// number formats a figure of the row. A ratio has two significant digits, or more from 100 on: 20, 5.0, 0.083.
+func (r *tableRow) number(v float64) string {
+	if r.unit != ratioUnit || v <= 0 {
+		return grouped(v, r.digits)
+	}
+	return grouped(v, max(0, 1-int(math.Floor(math.Log10(v/0.995))))) // 0.996 is 1.0, not 1.00
 }
 
 // show formats a figure of the row with its unit.
 func (r *tableRow) show(v float64) string {
-	switch text := grouped(v, r.digits); r.unit {
-	case "", perSecondUnit:
+	switch text := r.number(v); r.unit {
+	case "", perSecondUnit, ratioUnit:
 		return text + r.unit
 	default:
 		return text + " " + r.unit
@@ -98,9 +98,8 @@ func grouped(v float64, digits int) string {
 // writeConditions describes how the figures were measured.
 func writeConditions(b *strings.Builder, p *report) {
 	m := &p.Machine
-	fmt.Fprintf(b, "Measured by `make bench-compare` on %s. %s, at most %d open files for a process.\n", dates(p),
-		m.String(), m.Files)
-	fmt.Fprintf(b, "Versions: zabkeeper %s, built with %s", strings.Join(commits(p), " and "), m.Versions["go"])
+	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
+	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
 		fmt.Fprintf(b, "; ZooKeeper %s (Debian) with its default heap on %s", v,
 			strings.ReplaceAll(m.Versions["java"], `"`, ""))
@@ -113,47 +112,45 @@ func writeConditions(b *strings.Builder, p *report) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	b.WriteString("\nThree servers of each kind and the load generator share the machine. Under load the peers " +
-		"take turns in every\n" +
-		"measure of every round. Each has an ensemble that was warmed up, and that idles between its turns.\n" +
-		"zabkeeper and ZooKeeper use the same `zoo.cfg`: the defaults, but no limit on connections. Values have 100 " +
-		"bytes\n" +
-		"unless a row says otherwise. Figures are medians. A ratio is zabkeeper's figure divided by the other one, as the median of\n" +
-		"the rounds: more is better for rates, and less for time and memory. Memory is that\n" +
-		"of the server that uses the most. A cold start finds its files in the page cache.\n")
-	rounds, seconds, others := 0, 0.0, 0.0
-	for _, u := range p.Runs {
-		if m, known := measureOf(u.Measure); known && m.when != alone {
-			rounds, seconds = max(rounds, u.Round), max(seconds, u.Seconds)
-			others = max(others, u.Others) // other measures kill servers, whose CPU time is then unknown
-		}
+	b.WriteString(method)
+	for _, commit := range commits(p) {
+		writeCommit(b, commit, p.Runs)
 	}
-	if rounds > 0 {
-		fmt.Fprintf(b, "Up to %d rounds of %g s of load. ", rounds, seconds)
-	}
-	fmt.Fprintf(b, "Other processes used at most %.0f %% of the machine.\n", 100*others)
 }
 
-func dates(p *report) string {
-	var days []string
-	for _, u := range p.Runs {
-		if day, _, ok := strings.Cut(u.At, "T"); ok {
-			days = append(days, day)
+const method = `
+Three servers of each kind and the load generator share the machine. zabkeeper and ZooKeeper use the same settings: the defaults, but no limit
+on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
+
+A cell has the median of the runs, and below it the lowest and the highest. A ratio is zabkeeper's figure divided by the other one, run by
+run: more is better for rates, and less for time and memory. The last column says how many runs a row has, and of which commit:
+
+`
+
+// writeCommit says when and how a commit was measured.
+func writeCommit(b *strings.Builder, commit string, runs []run) {
+	day, seconds, others := "", 0.0, -1.0
+	for _, u := range runs {
+		if u.Commit != commit {
+			continue
+		}
+		day, seconds = max(day, u.At), max(seconds, u.Seconds)
+		if m, _ := measureOf(u.Measure); !m.alone { // other measures kill servers, whose CPU time is then unknown
+			others = max(others, u.Others)
 		}
 	}
-	if len(days) == 0 {
-		return p.Machine.Date
+	day, _, _ = strings.Cut(day, "T")
+	fmt.Fprintf(b, "- `%s`: %s, loads of up to %g s.", commit, day, seconds)
+	if others >= 0 {
+		fmt.Fprintf(b, " Other processes used at most %.0f %% of the machine.", 100*others)
 	}
-	if a, z := slices.Min(days), slices.Max(days); a != z {
-		return a + " to " + z
-	}
-	return days[0]
+	b.WriteString("\n")
 }
 
 func commits(p *report) []string {
 	var list []string
 	for _, u := range p.Runs {
-		list = append(list, "`"+u.Commit+"`")
+		list = append(list, u.Commit)
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
@@ -181,11 +178,14 @@ func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 	}
 }
 
+// margin is the difference between two medians that counts as none.
+const margin = 0.03
+
 // behind returns a peer with a better figure than zabkeeper, or "".
 func behind(r *tableRow, s *summary) string {
 	v, there := s.Medians[zabkeeper]
 	for _, peer := range peerNames {
-		if o, measured := s.Medians[peer]; there && measured && peer != zabkeeper && peer != floor && r.better(o, v) {
+		if o, measured := s.Medians[peer]; there && measured && peer != floor && r.better(o, v) && math.Abs(v-o) > margin*o {
 			return peer
 		}
 	}

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -34,26 +32,7 @@ func takeGrowth(ctx context.Context, l *lab, e *ensemble, add func(values)) erro
 			return err
 		}
 		have = n
-		r, err := l.load(ctx, e, l.timed("set", "--nodes", strconv.Itoa(min(n, nodesWritten)))...)
-		if err != nil {
-			return err
-		}
-		add(values{rowOf("cpu", n): r.Use.CPUPerOperation})
-		if err := pause(ctx, settle); err != nil {
-			return err
-		}
-		if err := addMemory(e, rowOf("memory", n), add); err != nil {
-			return err
-		}
-		for _, s := range e.servers {
-			s.kill()
-		}
-		d, err := e.firstAnswer(ctx)
-		if err != nil {
-			return fmt.Errorf("start with %d znodes: %w", n, err)
-		}
-		add(values{rowOf("start", n): d.Seconds()})
-		if err := e.start(ctx); err != nil {
+		if err := l.atSize(ctx, e, n, add); err != nil {
 			return err
 		}
 		if n == million {
@@ -63,6 +42,36 @@ func takeGrowth(ctx context.Context, l *lab, e *ensemble, add func(values)) erro
 		}
 	}
 	return nil
+}
+
+// atSize measures servers that have n znodes.
+func (l *lab) atSize(ctx context.Context, e *ensemble, n int, add func(values)) error {
+	err := l.inRounds(add, func() (values, error) {
+		r, err := l.load(ctx, e, l.timed("set", "--nodes", strconv.Itoa(min(n, nodesWritten)))...)
+		if err != nil {
+			return nil, err
+		}
+		return values{rowOf("cpu", n): r.Use.CPUPerOperation}, nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := pause(ctx, settle); err != nil {
+		return err
+	}
+	if err := addMemory(e, rowOf("memory", n), add); err != nil {
+		return err
+	}
+	return l.inRounds(add, func() (values, error) {
+		for _, s := range e.servers {
+			s.kill()
+		}
+		d, err := e.firstAnswer(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("start with %d znodes: %w", n, err)
+		}
+		return values{rowOf("start", n): d.Seconds()}, e.start(ctx)
+	})
 }
 
 // rowOf returns the row of a figure that is measured with n znodes.
@@ -131,55 +140,20 @@ func zxidOf(s *server) (uint64, bool) {
 	return z, found && err == nil
 }
 
-// pair alternates a set load between two ensembles with the options a and b. It reports what pick selects from both
-// results.
-func (l *lab) pair(ctx context.Context, peer string, a, b options, args []string,
-	add func(values), pick func(a, b *load.Result) values) error {
-	return l.with(ctx, peer, a, func(first *ensemble) error {
-		return l.with(ctx, peer, b, func(second *ensemble) error {
-			for range l.plan.rounds {
-				one, err := l.load(ctx, first, l.timed("set", args...)...)
-				if err != nil {
-					return err
-				}
-				other, err := l.load(ctx, second, l.timed("set", args...)...)
-				if err != nil {
-					return err
-				}
-				add(pick(one, other))
+// takeFive alternates a load between three and five servers.
+func takeFive(ctx context.Context, l *lab, three *ensemble, add func(values)) error {
+	return l.with(ctx, three.kind.name, options{size: 5}, func(five *ensemble) error {
+		return l.inRounds(add, func() (values, error) {
+			a, err := l.load(ctx, three, l.timed("set")...)
+			if err != nil {
+				return nil, err
 			}
-			return nil
+			b, err := l.load(ctx, five, l.timed("set")...)
+			if err != nil {
+				return nil, err
+			}
+			return values{"three-set": a.PerSecond, "three-cpu": a.Use.CPUPerOperation,
+				"five-set": b.PerSecond, "five-cpu": b.Use.CPUPerOperation}, nil
 		})
 	})
-}
-
-func takeFive(ctx context.Context, l *lab, peer string, add func(values)) error {
-	return l.pair(ctx, peer, options{}, options{size: 5}, nil, add, func(three, five *load.Result) values {
-		return values{"three-set": three.PerSecond, "three-cpu": three.Use.CPUPerOperation,
-			"five-set": five.PerSecond, "five-cpu": five.Use.CPUPerOperation}
-	})
-}
-
-// syncDelay is the additional duration of a sync in microseconds.
-const syncDelay = "2000"
-
-// traced returns the command of a tracer that only stops at syncs. It also disables asynchronous I/O,
-// because the tracer cannot delay syncs that the kernel does in the background.
-func traced(inject ...string) []string {
-	return append([]string{tracer, "-f", "--seccomp-bpf", "-qq", "-o", "/dev/null",
-		"-e", "trace=fdatasync,fsync,io_setup,io_uring_setup", "-e", "inject=io_setup,io_uring_setup:error=ENOSYS"}, inject...)
-}
-
-// takeSyncDelay compares servers whose syncs take 2 ms longer with servers that are traced in the same way
-// but not delayed.
-func takeSyncDelay(ctx context.Context, l *lab, peer string, add func(values)) error {
-	if _, err := exec.LookPath(tracer); err != nil {
-		return fmt.Errorf("strace is needed to delay syncs: %w", err)
-	}
-	slow := traced("-e", "inject=fdatasync,fsync:delay_enter="+syncDelay)
-	return l.pair(ctx, peer, options{wrap: traced()}, options{wrap: slow}, []string{"--in-flight", "100"}, add,
-		func(plain, slow *load.Result) values {
-			return values{"sync-plain": plain.PerSecond, "sync-slow": slow.PerSecond,
-				"sync-share": slow.PerSecond / plain.PerSecond}
-		})
 }

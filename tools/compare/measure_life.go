@@ -13,18 +13,14 @@ const settle = 5 * time.Second
 
 // takeStart measures how long empty servers take to start.
 func takeStart(ctx context.Context, l *lab, peer string, add func(values)) error {
-	for range l.plan.rounds {
+	return l.inRounds(add, func() (values, error) {
 		e, err := l.ensemble(peer, options{})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		d, err := e.firstAnswer(ctx)
-		if err = errors.Join(err, e.remove()); err != nil {
-			return err
-		}
-		add(values{"start-empty": d.Seconds()})
-	}
-	return nil
+		return values{"start-empty": d.Seconds()}, errors.Join(err, e.remove())
+	})
 }
 
 func takeGap(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
@@ -36,14 +32,10 @@ func takeGap(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
 
 // gaps measures repeatedly how long writes stop when the leader is killed.
 func (l *lab) gaps(ctx context.Context, e *ensemble, row string, add func(values)) error {
-	for range l.plan.rounds {
+	return l.inRounds(add, func() (values, error) {
 		seconds, err := l.gap(ctx, e)
-		if err != nil {
-			return err
-		}
-		add(values{row: seconds})
-	}
-	return nil
+		return values{row: seconds}, err
+	})
 }
 
 // The times of a failover, from the start of the writes.

@@ -12,8 +12,8 @@ import (
 // warmup is how long the load runs before every measurement.
 const warmup = "500ms"
 
-// jvmWarmup is how much load a JVM needs before its figures are meaningful. The other peers get the
-// same load.
+// jvmWarmup is how much load a JVM needs before its figures are meaningful. The other peers get a
+// tenth of it.
 const jvmWarmup = 20 * time.Second
 
 // underLoad is for measures that put load on the ensemble that stays up. pick selects the values.
@@ -58,14 +58,17 @@ func latencyValues(r *load.Result) values {
 // watchValues returns the median time from a change until the last watcher has its event.
 func watchValues(r *load.Result) values { return values{"watch": r.Latency.P50 / 1e3} }
 
-// warm warms up an ensemble as a JVM needs it.
+// warm warms up an ensemble.
 func (l *lab) warm(ctx context.Context, e *ensemble) error {
-	if e.kind.name == floor {
+	if e.kind.name == floor || l.plan.warm == 0 {
 		return nil
 	}
-	half := (l.plan.warm / 2).String()
+	half := l.plan.warm / 2
+	if e.kind.name != zooKeeper {
+		half /= 10
+	}
 	for _, workload := range []string{"set", "mixed"} {
-		if _, err := l.load(ctx, e, "--warmup", "0", "--workload", workload, "--duration", half); err != nil {
+		if _, err := l.load(ctx, e, "--warmup", "0", "--workload", workload, "--duration", half.String()); err != nil {
 			return fmt.Errorf("warm up: %w", err)
 		}
 	}
@@ -74,10 +77,18 @@ func (l *lab) warm(ctx context.Context, e *ensemble) error {
 
 // takeFresh measures the memory of servers that have just started.
 func takeFresh(ctx context.Context, l *lab, peer string, add func(values)) error {
-	if err := pause(ctx, time.Second); err != nil {
-		return err
+	for range l.plan.rounds {
+		err := l.with(ctx, peer, options{}, func(e *ensemble) error {
+			if err := pause(ctx, time.Second); err != nil {
+				return err
+			}
+			return addMemory(e, "memory-fresh", add)
+		})
+		if err != nil {
+			return err
+		}
 	}
-	return addMemory(l.loaded[peer], "memory-fresh", add)
+	return nil
 }
 
 func takeLoaded(_ context.Context, l *lab, peer string, add func(values)) error {

@@ -43,14 +43,7 @@ func takeSessions(ctx context.Context, l *lab, e *ensemble, add func(values)) er
 	if err := l.warm(ctx, e); err != nil {
 		return err
 	}
-	for range l.plan.rounds {
-		got, err := l.withSessions(ctx, e, n)
-		if err != nil {
-			return err
-		}
-		add(got)
-	}
-	return nil
+	return l.inRounds(add, func() (values, error) { return l.withSessions(ctx, e, n) })
 }
 
 // loadSlack is how much longer the sessions stay open than the writes are measured.

@@ -3,139 +3,154 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 )
 
 const (
-	// snapshotLoad is long enough for a few snapshots with the default settings.
-	snapshotLoad = 30 * time.Second
-	// snapshotPoll is how often the directories are checked for a snapshot.
-	snapshotPoll = 5 * time.Millisecond
-	// unfinished is the suffix of a snapshot's name while it is being written.
-	unfinished = ".tmp"
+	// snapshotRate is the load in writes per second. With the default settings, a snapshot is due after 10 to 20 s of it.
+	snapshotRate = 5000
+	// snapshotPoll is how often the servers are checked for a snapshot.
+	snapshotPoll = 50 * time.Millisecond
+	// snapshotTimeout limits a round.
+	snapshotTimeout = 90 * time.Second
 )
 
-// span is a period in microseconds since 1970.
-type span struct{ from, to int64 }
+// timedWrite is a write of an open loop. Its time counts from when it was due, so a stall shows in all writes that it delays.
+type timedWrite struct {
+	due  time.Time
+	took time.Duration
+}
 
-// takeSnapshot puts load on servers with a million nodes, round by round. It compares the throughput while a
-// server writes a snapshot with the rest of the time.
+// takeSnapshot writes to servers with a million znodes at a fixed rate. A round lasts until one of them has written a snapshot.
 func takeSnapshot(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
-	if err := l.fill(ctx, e, million); err != nil {
+	if err := l.fill(ctx, e, million); err != nil { // also the warm-up
 		return err
 	}
-	for range l.plan.rounds {
-		got, err := l.duringSnapshots(ctx, e)
-		if err != nil {
+	if err := expectSnapshot(ctx, e); err != nil { // the next start must not find a long log, and take the snapshot at once
+		return err
+	}
+	return l.inRounds(add, func() (v values, err error) {
+		if err := expectSnapshot(ctx, e); err != nil {
+			return nil, err
+		}
+		err = withClients(ctx, e, func(c *clients) error {
+			v, err = c.duringSnapshot(ctx)
+			return err
+		})
+		return v, err
+	})
+}
+
+// expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. For that zabkeeper must
+// restart: with such a tree, it waits for two million writes before any snapshot but the first.
+func expectSnapshot(ctx context.Context, e *ensemble) error {
+	if e.kind.name == zabkeeper {
+		e.end()
+		if err := e.start(ctx); err != nil {
 			return err
 		}
-		add(got)
 	}
-	return nil
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+	return poll(ctx, "the end of earlier snapshots", func() bool { return !slices.ContainsFunc(e.servers, writesSnapshot) })
 }
 
-func (l *lab) duringSnapshots(ctx context.Context, e *ensemble) (values, error) {
-	watching, stop := context.WithCancel(ctx)
-	defer stop()
-	spans := make(chan []span, 1)
-	go func() { spans <- watchSnapshots(watching, e) }()
-	r, err := l.load(ctx, e, "--workload", "set", "--warmup", "2s", "--duration", snapshotLoad.String(), "--timeline",
-		"1ms")
-	stop()
-	seen := <-spans
-	if err != nil {
+func (c *clients) duringSnapshot(ctx context.Context) (values, error) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+	writing, stop := context.WithCancel(ctx)
+	var from, to time.Time
+	var unseen error
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer stop()
+		from, to, unseen = nextSnapshot(writing, c.e)
+	})
+	writes, err := c.atFixedRate(ctx, writing.Done())
+	wg.Wait()
+	if err := errors.Join(err, unseen); err != nil {
 		return nil, err
 	}
-	return snapshotValues(r.Timeline, seen)
+	return snapshotValues(writes, from, to)
 }
 
-// watchSnapshots returns when any server was writing a snapshot. It runs until ctx ends.
-func watchSnapshots(ctx context.Context, e *ensemble) (list []span) {
-	open := false
-	for {
-		at := time.Now().UnixMicro()
-		switch writing := snapshotIsWritten(e); {
-		case writing && !open:
-			list, open = append(list, span{at, at}), true
-		case writing || open:
-			list[len(list)-1].to = at
-			open = writing
+// atFixedRate writes through all clients in turn until stop is closed, and waits for the answers.
+func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes []timedWrite, failed error) {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for i, begin := 0, time.Now(); ; i++ {
+		due := begin.Add(time.Duration(i) * time.Second / snapshotRate)
+		time.Sleep(time.Until(due))
+		select {
+		case <-stop:
+			wg.Wait()
+			return writes, failed
+		default:
 		}
-		if pause(ctx, snapshotPoll) != nil {
-			return list
-		}
-	}
-}
-
-func snapshotIsWritten(e *ensemble) bool {
-	found := errors.New("found")
-	for _, s := range e.servers {
-		err := filepath.WalkDir(filepath.Join(s.dir, "data"), func(path string, d os.DirEntry, err error) error {
-			if err == nil && strings.HasPrefix(d.Name(), "snapshot.") && strings.HasSuffix(d.Name(), unfinished) {
-				return found
+		wg.Go(func() {
+			_, err := c.all[i%len(c.all)].Set(ctx, ownNode, value, -1)
+			took := time.Since(due)
+			mu.Lock()
+			defer mu.Unlock()
+			if writes = append(writes, timedWrite{due, took}); err != nil {
+				failed = err
 			}
-			return nil // a file may disappear while the directory is read
 		})
-		if errors.Is(err, found) {
-			return true
-		}
 	}
-	return false
 }
 
-var (
-	errNoSnapshot = errors.New("no snapshot was written during the load")
-	errNoRest     = errors.New("snapshots were written during the whole load, so there is nothing to compare with")
-)
-
-// snapshotValues compares the steps inside the spans with the others. A stall is a period without answers
-// that overlaps a span.
-func snapshotValues(t *load.Timeline, spans []span) (values, error) {
-	if t == nil {
-		return nil, errors.New("the load has no timeline")
+// nextSnapshot waits until any server begins a snapshot, and until that server has written it.
+func nextSnapshot(ctx context.Context, e *ensemble) (from, to time.Time, err error) {
+	writer := -1
+	err = poll(ctx, "a snapshot", func() bool {
+		writer = slices.IndexFunc(e.servers, writesSnapshot)
+		return writer >= 0
+	})
+	if err != nil {
+		return from, to, err
 	}
-	var sum, steps [2]float64
-	var silent, longest float64
-	touched := false
-	for i, n := range t.Operations {
-		at := t.StartUnixMicros + int64(float64(i)*t.StepMs*1e3)
-		k := 0
-		if within(spans, at) {
-			k = 1
-		}
-		sum[k] += float64(n)
-		steps[k]++
-		if n > 0 {
-			silent, touched = 0, false
-			continue
-		}
-		silent += t.StepMs
-		touched = touched || k == 1
-		if touched {
-			longest = max(longest, silent)
-		}
-	}
-	switch {
-	case steps[1] == 0:
-		return nil, errNoSnapshot
-	case steps[0] == 0 || sum[0] == 0:
-		return nil, errNoRest
-	}
-	dip := 1 - sum[1]/steps[1]/(sum[0]/steps[0])
-	return values{"snapshot-dip": 100 * dip, "snapshot-stall": longest, "snapshot-seconds": steps[1] * t.StepMs / 1e3},
-		nil
+	from = time.Now().Add(-2 * snapshotPoll) // it began since the previous check, and a server may pause before it opens the file
+	err = poll(ctx, "the end of the snapshot", func() bool { return !writesSnapshot(e.servers[writer]) })
+	return from, time.Now(), err
 }
 
-func within(spans []span, at int64) bool {
-	for _, s := range spans {
-		if at >= s.from && at <= s.to {
-			return true
+func poll(ctx context.Context, what string, holds func() bool) error {
+	for {
+		if err := pause(ctx, snapshotPoll); err != nil {
+			return fmt.Errorf("wait for %s: %w", what, err)
+		}
+		if holds() {
+			return nil
 		}
 	}
-	return false
+}
+
+// writesSnapshot looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
+func writesSnapshot(s *server) bool {
+	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
+	return slices.ContainsFunc(open, func(fd string) bool {
+		name, _ := os.Readlink(fd) // it may be closed by now
+		return strings.HasPrefix(filepath.Base(name), "snapshot.")
+	})
+}
+
+// snapshotValues evaluates the writes that were due between from and to.
+func snapshotValues(writes []timedWrite, from, to time.Time) (values, error) {
+	var took []float64
+	for _, w := range writes {
+		if !w.due.Before(from) && !w.due.After(to) {
+			took = append(took, millis(w.took))
+		}
+	}
+	if len(took) < 1000 {
+		return nil, fmt.Errorf("a snapshot of %v had only %d writes, too few for p99.9", to.Sub(from), len(took))
+	}
+	slices.Sort(took)
+	return values{"snapshot-p50": median(took), "snapshot-p999": took[len(took)*999/1000], "snapshot-seconds": to.Sub(from).Seconds()}, nil
 }

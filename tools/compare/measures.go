@@ -10,21 +10,11 @@ import (
 // values are the results of a run of a measure, by row of the table.
 type values map[string]float64
 
-// moment says when a measure is taken.
-type moment int
-
-const (
-	fresh  moment = iota // on the ensembles that stay up, before any load
-	rounds               // on the ensembles that stay up, in every round
-	after                // on the ensembles that stay up, after the last round
-	alone                // once, on its own ensembles
-)
-
 // measure is an experiment.
 type measure struct {
 	id    string
 	title string
-	when  moment
+	alone bool     // it starts its own ensembles and runs all rounds; otherwise it runs one round on those that stay up
 	peers []string // the peers that it can measure; nil for all except floor
 	take  func(ctx context.Context, l *lab, peer string, add func(values)) error
 }
@@ -47,36 +37,30 @@ var withFloor = peerNames
 var ours = []string{zabkeeper}
 
 var measures = []measure{
-	{id: "fresh", title: "resident memory of servers that have done nothing", when: fresh, take: takeFresh},
-	{id: "set", title: "set, 50 connections x 10 in flight", when: rounds, peers: withFloor, take: underLoad(writeValues, "set")},
-	{id: "set-deep", title: "set, 50 x 100", when: rounds, peers: withFloor,
+	{id: "set", title: "set, 50 connections x 10 in flight", peers: withFloor, take: underLoad(writeValues, "set")},
+	{id: "set-deep", title: "set, 50 x 100", peers: withFloor,
 		take: underLoad(costing("set-deep", "cpu-write-deep"), "set", "--in-flight", "100")},
-	{id: "set-1k", title: "set of 1 KiB, 50 x 10", when: rounds, peers: withFloor,
-		take: underLoad(perSecond("set-1k"), "set", "--value", "1024")},
-	{id: "create", title: "create, 200 x 10", when: rounds, peers: zooKeepers,
-		take: underLoad(perSecond("create"), "create")},
-	{id: "get", title: "get, 50 x 10", when: rounds, peers: withFloor, take: underLoad(readValues, "get")},
-	{id: "get-wide", title: "get, 200 x 100", when: rounds, peers: withFloor,
+	{id: "set-1k", title: "set of 1 KiB, 50 x 10", peers: withFloor, take: underLoad(perSecond("set-1k"), "set", "--value", "1024")},
+	{id: "create", title: "create, 200 x 10", peers: zooKeepers, take: underLoad(perSecond("create"), "create")},
+	{id: "get", title: "get, 50 x 10", peers: withFloor, take: underLoad(readValues, "get")},
+	{id: "get-wide", title: "get, 200 x 100", peers: withFloor,
 		take: underLoad(costing("get-wide", "cpu-read-wide"), "get", "--connections", "200", "--in-flight", "100")},
-	{id: "list", title: "list of 100 children, 50 x 10", when: rounds, peers: zooKeepers,
-		take: underLoad(perSecond("list"), "list")},
-	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", when: rounds, take: underLoad(perSecond("mixed"), "mixed")},
-	{id: "mixed-wide", title: "90 % get, 10 % set, 200 x 10", when: rounds,
-		take: underLoad(perSecond("mixed-wide"), "mixed", "--connections", "200")},
-	{id: "latency", title: "set, one at a time", when: rounds, peers: withFloor, take: underLoad(latencyValues, "latency")},
-	{id: "watch", title: "1,000 watchers of one znode", when: rounds, peers: zooKeepers,
-		take: underLoad(watchValues, "watch")},
-	{id: "loaded", title: "resident memory after the load", when: after, take: takeLoaded},
-	{id: "start", title: "cold start of empty servers", when: alone, take: takeStart},
-	{id: "gap", title: "kill -9 of the leader", when: alone, take: onOwn(takeGap)},
-	{id: "sessions", title: "many open sessions", when: alone, peers: zooKeepers, take: onOwn(takeSessions)},
-	{id: "snapshot", title: "a snapshot of 1,000,000 znodes under load", when: alone, peers: ours,
-		take: onOwn(takeSnapshot)},
-	{id: "growth", title: "more and more znodes", when: alone, peers: zooKeepers, take: onOwn(takeGrowth)},
-	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", when: alone, peers: ours,
-		take: onOwn(takeCatchUp)},
-	{id: "five", title: "five servers against three", when: alone, peers: ours, take: takeFive},
-	{id: "sync-delay", title: "2 ms more for every sync", when: alone, peers: ours, take: takeSyncDelay},
+	{id: "list", title: "list of 100 children, 50 x 10", peers: zooKeepers, take: underLoad(perSecond("list"), "list")},
+	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", take: underLoad(perSecond("mixed"), "mixed")},
+	{id: "mixed-wide", title: "90 % get, 10 % set, 200 x 10", take: underLoad(perSecond("mixed-wide"), "mixed", "--connections", "200")},
+	{id: "latency", title: "set, one at a time", peers: withFloor, take: underLoad(latencyValues, "latency")},
+	{id: "watch", title: "1,000 watchers of one znode", peers: zooKeepers, take: underLoad(watchValues, "watch")},
+	{id: "loaded", title: "resident memory after the load", take: takeLoaded},
+	{id: "distance", title: "writes and a lock at a distance", alone: true, peers: zooKeepers, take: takeDistance},
+	{id: "slow-sync", title: "writes with slow syncs", alone: true, peers: zooKeepers, take: takeSlowSyncs},
+	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", alone: true, peers: zooKeepers, take: onOwn(takeSnapshot)},
+	{id: "fresh", title: "resident memory of servers that have done nothing", alone: true, take: takeFresh},
+	{id: "start", title: "cold start of empty servers", alone: true, take: takeStart},
+	{id: "gap", title: "kill -9 of the leader", alone: true, take: onOwn(takeGap)},
+	{id: "sessions", title: "many open sessions", alone: true, peers: zooKeepers, take: onOwn(takeSessions)},
+	{id: "growth", title: "more and more znodes", alone: true, peers: zooKeepers, take: onOwn(takeGrowth)},
+	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", alone: true, peers: ours, take: onOwn(takeCatchUp)},
+	{id: "five", title: "five servers against three", alone: true, peers: ours, take: onOwn(takeFive)},
 }
 
 // on reports whether the measure can be taken on a peer.

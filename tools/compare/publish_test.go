@@ -41,13 +41,13 @@ func TestWhatIsWrittenByHandStays(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	text := markdown(sample(), map[string]string{"set-p99": "Batches wait for the sync."})
 	for _, want := range []string{
-		"| | zabkeeper | ZooKeeper | to ZooKeeper |\n|---|---|---|---|\n",
-		"| set 50x10 | 200,000/s | 20,000/s | 10x |\n",
-		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
-		"| get 50x10 | 1,000,000/s | failed |  |\n",
+		"|  | zabkeeper | ZooKeeper | to ZooKeeper | runs |\n|---|---|---|---|---|\n",
+		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x | 3 of `abc` |\n",
+		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x | 3 of `abc` |\n",
+		"| get 50x10 | 1,000,000/s | failed |  | 1 of `abc` |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
-		"on 2026-01-02. 2 cores of a <CPU>", "zabkeeper `abc`", "on version 17", "Up to 3 rounds of 5 s",
+		"on 2 cores of a <CPU>", "on version 17", "- `abc`: 2026-01-02, loads of up to 5 s. Other processes used at most 0 %",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -59,9 +59,9 @@ func TestMarkdown(t *testing.T) {
 }
 
 func TestFiguresAndRatiosAsText(t *testing.T) {
-	for v, want := range map[float64]string{0: "", 1.0 / 12: "0.083x", 0.2: "0.2x", 0.15: "0.15x", 0.6: "0.6x",
-		5.83: "5.8x", 5: "5x", 19.6: "20x"} {
-		if got := ratioText(v); got != want {
+	for v, want := range map[float64]string{1.0 / 12: "0.083x", 0.2: "0.20x", 0.15: "0.15x", 0.996: "1.0x", 9.96: "10x", 123: "123x",
+		5.83: "5.8x", 5: "5.0x", 19.6: "20x"} {
+		if got := (&tableRow{unit: ratioUnit}).show(v); got != want {
 			t.Errorf("ratio %v: %q, want %q", v, got, want)
 		}
 	}
@@ -165,21 +165,27 @@ func TestPublish(t *testing.T) {
 	}
 }
 
+// TestThePageOfTheRepository: the page shows what latest.json has, and every note has a row there.
 func TestThePageOfTheRepository(t *testing.T) {
-	b, err := os.ReadFile("../../docs/benchmarks.md")
+	page, err := os.ReadFile("../../docs/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := replaceGenerated(string(b), "x"); err != nil {
-		t.Error(err)
+	p, err := readReport("../../docs/benchmarks/latest.json")
+	if err != nil {
+		t.Fatal(err)
 	}
 	var notes map[string]string
 	if _, err := toml.DecodeFile("../../docs/benchmarks/notes.toml", &notes); err != nil {
 		t.Fatal(err)
 	}
+	p.summarize()
 	for row := range notes {
-		if !slices.ContainsFunc(rows(), func(r tableRow) bool { return r.id == row }) {
-			t.Errorf("there is a note about an unknown row, %s", row)
+		if _, there := p.row(row); !there {
+			t.Errorf("there is a note about %s, but the page has no such row", row)
 		}
+	}
+	if want, err := replaceGenerated(string(page), markdown(p, notes)); err != nil || want != string(page) {
+		t.Errorf("the page is outdated (%v): run 'go run ./tools/compare --page'", err)
 	}
 }

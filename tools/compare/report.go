@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 )
@@ -28,6 +30,10 @@ type summary struct {
 	Title   string             `json:"title"`
 	Unit    string             `json:"unit,omitempty"`
 	Medians map[string]float64 `json:"medians"` // by peer
+	// Ranges has the lowest and highest figure of each peer, and of each ratio under "ratio" and "to-floor".
+	Ranges map[string][2]float64 `json:"ranges"`
+	Runs   int                   `json:"runs"` // of the peer with the fewest
+	Commit string                `json:"commit"`
 	// of zabkeeper's figure to ZooKeeper's; the median over the rounds, 0 if unknown
 	Ratio  float64           `json:"ratio,omitempty"`
 	Floor  float64           `json:"floor,omitempty"`  // the same to floor's figure
@@ -60,12 +66,13 @@ func (p *report) summarize() {
 
 // summaryOf summarizes the runs for one row. any is false if there are none.
 func summaryOf(r *tableRow, runs []run) (s summary, any bool) {
-	s = summary{Row: r.id, Title: r.title, Unit: r.unit, Medians: map[string]float64{}}
+	s = summary{Row: r.id, Title: r.title, Unit: r.unit, Medians: map[string]float64{}, Ranges: map[string][2]float64{}}
 	figures := map[string][]float64{}
 	for _, u := range runs {
 		if u.Measure != r.measure {
 			continue
 		}
+		s.Commit = u.Commit
 		if u.Error != "" {
 			any = true
 			if s.Failed == nil {
@@ -78,28 +85,39 @@ func summaryOf(r *tableRow, runs []run) (s summary, any bool) {
 			figures[u.Peer] = append(figures[u.Peer], v)
 		}
 	}
-	for peer, list := range figures {
-		s.Medians[peer] = median(list)
+	spread := func(key string, list []float64) float64 {
+		if len(list) == 0 {
+			return 0
+		}
+		s.Ranges[key] = [2]float64{slices.Min(list), slices.Max(list)}
+		return median(list)
 	}
-	s.Ratio = ratioOf(figures[zabkeeper], figures[zooKeeper])
-	s.Floor = ratioOf(figures[zabkeeper], figures[floor])
+	for peer, list := range figures {
+		s.Medians[peer], s.Runs = spread(peer, list), min(cmp.Or(s.Runs, len(list)), len(list))
+	}
+	s.Ratio = spread(toZooKeeper, ratios(figures[zabkeeper], figures[zooKeeper]))
+	s.Floor = spread(toFloor, ratios(figures[zabkeeper], figures[floor]))
 	return s, any
 }
 
-// ratioOf returns the median of the ratios in each round. If rounds are missing, it returns the ratio of the
-// medians. If there is nothing to compare, it returns 0.
-func ratioOf(a, b []float64) float64 {
+// The keys of the ratios in summary.Ranges.
+const (
+	toZooKeeper = "ratio"
+	toFloor     = "to-floor"
+)
+
+// ratios returns the ratio of each round. If rounds are missing, it returns only the ratio of the medians.
+func ratios(a, b []float64) (list []float64) {
 	if len(a) == 0 || len(b) == 0 || slices.Contains(b, 0) {
-		return 0
+		return nil
 	}
 	if len(a) != len(b) {
-		return median(a) / median(b)
+		return []float64{median(a) / median(b)}
 	}
-	var ratios []float64
 	for i := range a {
-		ratios = append(ratios, a[i]/b[i])
+		list = append(list, a[i]/b[i])
 	}
-	return median(ratios)
+	return list
 }
 
 // keep adds the runs of an earlier report for measures that were not taken again, if the report is from the
@@ -108,13 +126,17 @@ func (p *report) keep(earlier *report) {
 	if !earlier.Machine.same(&p.Machine) {
 		return
 	}
-	p.Runs = slices.Clone(p.Runs) // the caller keeps its own list
+	p.Runs = slices.Clone(p.Runs)   // the caller keeps its own list
+	versions := map[string]string{} // also of peers that only the earlier report has
+	maps.Copy(versions, earlier.Machine.Versions)
+	maps.Copy(versions, p.Machine.Versions)
+	p.Machine.Versions = versions
 	var again []string
 	for _, u := range p.Runs {
 		again = append(again, u.Measure)
 	}
 	for _, u := range earlier.Runs {
-		if !slices.Contains(again, u.Measure) {
+		if _, known := measureOf(u.Measure); known && !slices.Contains(again, u.Measure) {
 			p.Runs = append(p.Runs, u)
 		}
 	}

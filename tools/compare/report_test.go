@@ -38,18 +38,15 @@ func TestMedian(t *testing.T) {
 	})
 }
 
-func TestRatioOf(t *testing.T) {
-	for _, c := range []struct {
-		a, b []float64
-		want float64
-	}{
-		{nil, []float64{1}, 0},
-		{[]float64{1}, nil, 0},
-		{[]float64{1}, []float64{0}, 0},
-		{[]float64{10, 30, 20}, []float64{1, 10, 10}, 3}, // of the rounds: 10, 3, 2
-		{[]float64{10, 30}, []float64{1, 10, 10}, 2},     // a round is missing: 20 to 10
+func TestRatios(t *testing.T) {
+	for _, c := range []struct{ a, b, want []float64 }{
+		{nil, []float64{1}, nil},
+		{[]float64{1}, nil, nil},
+		{[]float64{1}, []float64{0}, nil},
+		{[]float64{10, 30, 20}, []float64{1, 10, 10}, []float64{10, 3, 2}},
+		{[]float64{10, 30}, []float64{1, 10, 10}, []float64{2}}, // a round is missing: 20 to 10
 	} {
-		if got := ratioOf(c.a, c.b); got != c.want {
+		if got := ratios(c.a, c.b); !slices.Equal(got, c.want) {
 			t.Errorf("%v to %v is %v, want %v", c.a, c.b, got, c.want)
 		}
 	}
@@ -120,7 +117,7 @@ func TestJSONShape(t *testing.T) {
 	}
 	has(got.Machine, "date", "commit", "cpu", "cores", "memory_gb", "kernel", "disk", "sync_ms", "open_files_max",
 		"versions")
-	has(got.Rows[0], "row", "title", "unit", "medians", "ratio")
+	has(got.Rows[0], "row", "title", "unit", "medians", "ratio", "ranges", "runs", "commit")
 	has(got.Runs[0], "measure", "peer", "round", "at", "commit", "seconds", "others", "values")
 	again, err := readReport(path)
 	if err != nil || len(again.Runs) != len(p.Runs) || again.Rows[0].Ratio != p.Rows[0].Ratio {
@@ -141,7 +138,8 @@ func TestReadReport(t *testing.T) {
 func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	earlier := sample()
 	now := &report{Machine: earlier.Machine, Runs: make([]run, 0, 100)}
-	now.Runs = append(now.Runs, run{Measure: "get", Peer: zabkeeper, Round: 1, Values: values{"get": 5}})
+	now.Runs = append(now.Runs, run{Measure: "get", Peer: zabkeeper, Round: 1, Commit: "new", Values: values{"get": 5}})
+	now.Machine.Versions = nil
 	kept := *now
 	kept.keep(earlier)
 	kept.summarize()
@@ -150,6 +148,11 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	}
 	if s, _ := kept.row("get"); s.Medians[zabkeeper] != 5 || s.Failed != nil {
 		t.Errorf("get has runs of both: %+v", s)
+	}
+	for _, want := range []string{"| 10x | 3 of `abc` |\n", "| get 50x10 | 5/s |  |  | 1 of `new` |\n", "ZooKeeper 3.8"} {
+		if text := markdown(&kept, nil); !strings.Contains(text, want) {
+			t.Errorf("no %q in\n%s", want, text)
+		}
 	}
 	if kept.Runs[0].Measure != "set" || now.Runs[0].Measure != "get" || len(now.Runs) != 1 {
 		t.Errorf("order %q, the new runs alone now %+v", kept.Runs[0].Measure, now.Runs)

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -20,9 +17,10 @@ type server struct {
 	*process.Process
 	number int // from 1
 	dir    string
-	client string // host:port
-	ports  [3]int // client, peers, election
-	traced bool   // the process is a tracer, and the server is its child
+	host   string
+	enter  []string // a command that runs a program on that host
+	client string   // host:port
+	ports  [3]int   // client, peers, election
 }
 
 // endTimeout is how long a server has to end after it was asked to.
@@ -34,42 +32,18 @@ func (s *server) launch(command []string) (err error) {
 	cmd.Dir = s.dir
 	// Ctrl-C is for this program, which then ends its servers in order.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	s.traced = command[0] == tracer
 	if s.Process, err = process.Start(cmd, filepath.Join(s.dir, "log")); err != nil {
 		return fmt.Errorf("server %d: %w", s.number, err)
 	}
 	return nil
 }
 
-// pid is the number of the server's own process.
-func (s *server) pid() int {
-	pid := s.PID()
-	if !s.traced {
-		return pid
-	}
-	children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
-	if f := strings.Fields(string(children)); len(f) > 0 {
-		if child, err := strconv.Atoi(f[0]); err == nil {
-			return child
-		}
-	}
-	return pid
-}
-
-// kill ends the server at once. A tracer ends with it.
+// kill ends the server at once.
 func (s *server) kill() {
 	if s.Running() {
-		_ = syscall.Kill(s.pid(), syscall.SIGKILL)
+		_ = syscall.Kill(s.PID(), syscall.SIGKILL)
 		s.Wait()
 	}
-}
-
-// end asks the server to end, and kills it if it does not.
-func (s *server) end() {
-	if s.Running() && s.traced {
-		s.kill()
-	}
-	s.End(endTimeout)
 }
 
 // errEnded means that the server's process has ended.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"html"
+	"slices"
 	"strings"
 )
 
@@ -38,7 +39,9 @@ text{font:12px system-ui,sans-serif;fill:#1f2328}
 func chart(s *section, p *report) (string, bool) {
 	var b strings.Builder
 	y := headHeight
-	peers := p.peers()
+	peers := slices.DeleteFunc(p.peers(), func(peer string) bool {
+		return !slices.ContainsFunc(s.rows, func(r tableRow) bool { m, _ := measureOf(r.measure); return m.on(peer) })
+	})
 	for _, r := range s.rows {
 		if sum, there := p.row(r.id); there && len(sum.Medians) > 0 {
 			y = chartGroup(&b, &r, sum, peers, y, s.most(&r, p))

@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // tableRow is a line of the table.
 type tableRow struct {
@@ -20,7 +23,10 @@ type section struct {
 	rows  []tableRow
 }
 
-const perSecondUnit = "/s"
+const (
+	perSecondUnit = "/s"
+	ratioUnit     = "x"
+)
 
 var sections = []section{
 	{"Operations per second (connections x requests in flight)", "throughput", []tableRow{
@@ -39,6 +45,13 @@ var sections = []section{
 		{id: "latency-p99", measure: "latency", title: "set, one at a time, p99", unit: "ms", digits: 3, less: true},
 		{id: "set-p99", measure: "set", title: "set 50x10, p99", unit: "ms", digits: 1, less: true},
 		{id: "watch", measure: "watch", title: "1,000 watchers, change to last event", unit: "ms", digits: 2, less: true},
+	}},
+	{"One write at a time, at a distance and with slow disks", "distance", slowRows()},
+	{"Hand-overs of a lock that six clients want", "lock", lockRows()},
+	{"5,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
+		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, less: true},
+		{id: "snapshot-p999", measure: "snapshot", title: "write during a snapshot, p99.9", unit: "ms", digits: 1, less: true},
+		{id: "snapshot-seconds", measure: "snapshot", title: "length of the snapshot", unit: "s", digits: 1, less: true},
 	}},
 	{"What an operation costs, all servers together", "cost", []tableRow{
 		{id: "cpu-write", measure: "set", title: "CPU of a write, set 50x10", unit: "µs", digits: 2, less: true},
@@ -63,26 +76,43 @@ var sections = []section{
 		{id: "sessions-rate", measure: "sessions", title: "sessions opened", unit: perSecondUnit},
 		{id: "sessions-without", measure: "sessions", title: "set 50x10 without them", unit: perSecondUnit},
 		{id: "sessions-with", measure: "sessions", title: "set 50x10 with them", unit: perSecondUnit},
-		{id: "sessions-share", measure: "sessions", title: "share of the writes that remains with them", unit: "", digits: 2},
+		{id: "sessions-share", measure: "sessions", title: "set 50x10 with them, to without", unit: ratioUnit},
 	}},
 	{"How cost grows with the number of znodes", "growth", growthRows()},
-	{"Five servers, snapshots, slow disks", "others", []tableRow{
+	{"Five servers, and catching up", "others", []tableRow{
 		{id: "three-set", measure: "five", title: "set 50x10, three servers", unit: perSecondUnit},
 		{id: "five-set", measure: "five", title: "set 50x10, five servers", unit: perSecondUnit},
 		{id: "three-cpu", measure: "five", title: "CPU of a write, three servers", unit: "µs", digits: 2, less: true},
 		{id: "five-cpu", measure: "five", title: "CPU of a write, five servers", unit: "µs", digits: 2, less: true},
 		{id: "catch-up", measure: "catch-up",
 			title: "a follower catches up on 1,000,000 transactions", unit: perSecondUnit},
-		{id: "snapshot-dip", measure: "snapshot", title: "throughput lost during snapshots of 1,000,000 znodes",
-			unit: "%", digits: 1, less: true},
-		{id: "snapshot-stall", measure: "snapshot", title: "longest stall during them", unit: "ms", less: true},
-		{id: "snapshot-seconds", measure: "snapshot", title: "time with a snapshot, of 30 s", unit: "s",
-			digits: 1, less: true},
-		{id: "sync-plain", measure: "sync-delay", title: "set 50x100, traced", unit: perSecondUnit},
-		{id: "sync-slow", measure: "sync-delay",
-			title: "set 50x100, traced, 2 ms more for every sync", unit: perSecondUnit},
-		{id: "sync-share", measure: "sync-delay", title: "with / without the delay", digits: 2},
 	}},
+}
+
+func slowRows() (list []tableRow) {
+	add := func(measure, kind, condition string, ms int) {
+		for _, role := range roles {
+			list = append(list, tableRow{id: rowOf(kind+"-"+role, ms), measure: measure, unit: "ms", digits: 1, less: true,
+				title: fmt.Sprintf(condition+", at the %s", ms, role), scale: rowOf(kind, ms)})
+		}
+	}
+	for _, ms := range slices.Backward(roundTrips) {
+		if ms > 0 {
+			add("distance", "apart", "%d ms apart", ms)
+		}
+	}
+	for _, ms := range syncDelays {
+		add("slow-sync", "sync", "syncs of %d ms", ms)
+	}
+	return list
+}
+
+func lockRows() (list []tableRow) {
+	for _, ms := range slices.Backward(roundTrips) {
+		list = append(list, tableRow{id: rowOf("lock", ms), measure: "distance", title: fmt.Sprintf("hand-overs, %d ms apart", ms),
+			unit: perSecondUnit, digits: 1})
+	}
+	return list
 }
 
 func growthRows() (list []tableRow) {

@@ -3,6 +3,8 @@
 package network
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -31,7 +33,8 @@ var networks atomic.Int64
 
 // Namespaces is a network with a namespace for each server.
 type Namespaces struct {
-	t      testing.TB
+	fail   func(error) // ends the test, or sets err
+	err    error
 	n      int
 	name   string // of the bridge; the namespaces add the server's number
 	subnet string // the first three numbers of its addresses
@@ -69,9 +72,29 @@ var missing = sync.OnceValue(func() string {
 // NewNamespaces creates a network for n servers. If late is set, it can delay packets, and has Shape.
 func NewNamespaces(t testing.TB, n int, late bool) *Namespaces {
 	t.Helper()
+	s := &Namespaces{fail: func(err error) { t.Fatal(err) }, n: n}
+	t.Cleanup(s.Close)
+	s.create(late)
+	return s
+}
+
+// Open creates a late network for a program that is no test. It supports Specs, Shape and Close.
+func Open(n int) (*Namespaces, error) {
+	if what := missing(); what != "" {
+		return nil, fmt.Errorf("cannot create a network: no %s", what)
+	}
+	s := &Namespaces{n: n}
+	s.fail = func(err error) { s.err = cmp.Or(s.err, err) }
+	if s.create(true); s.err != nil {
+		s.Close()
+		return nil, s.err
+	}
+	return s, nil
+}
+
+func (s *Namespaces) create(late bool) {
 	sweep()
-	s := &Namespaces{t: t, n: n, name: fmt.Sprintf("%s%d.%d", namesPrefix, os.Getpid(), networks.Add(1))}
-	t.Cleanup(s.remove)
+	s.name = fmt.Sprintf("%s%d.%d", namesPrefix, os.Getpid(), networks.Add(1))
 	if late {
 		s.frames = &frameSwitch{done: make(chan struct{})}
 		s.tap(Clients, "")
@@ -80,11 +103,10 @@ func NewNamespaces(t testing.TB, n int, late bool) *Namespaces {
 	}
 	s.claimSubnet()
 	s.run("ip", "link", "set", s.name, "address", hardware(Clients), "up")
-	for id := 1; id <= n; id++ {
+	for id := 1; id <= s.n; id++ {
 		s.add(id)
 		s.run("ip", "neigh", "replace", s.host(id), "lladdr", hardware(id), "nud", "permanent", "dev", s.name)
 	}
-	return s
 }
 
 // claiming serializes claimSubnet, because scenarios run in parallel.
@@ -92,7 +114,6 @@ var claiming sync.Mutex
 
 // claimSubnet takes the first free subnet. The address of the bridge marks it as taken.
 func (s *Namespaces) claimSubnet() {
-	s.t.Helper()
 	claiming.Lock()
 	defer claiming.Unlock()
 	for i := range subnets {
@@ -110,11 +131,10 @@ func (s *Namespaces) claimSubnet() {
 		s.run("ip", "addr", "add", s.host(Clients)+"/24", "dev", s.name)
 		return
 	}
-	s.t.Fatal("every test network is in use")
+	s.fail(errors.New("every test network is in use"))
 }
 
 func (s *Namespaces) add(id int) {
-	s.t.Helper()
 	ns := s.namespace(id)
 	s.run("ip", "netns", "add", ns)
 	if s.frames != nil {
@@ -169,14 +189,12 @@ func (s *Namespaces) Specs() (specs []processes.Spec) {
 
 // Set implements Network.
 func (s *Namespaces) Set(cuts ...Cut) {
-	s.t.Helper()
 	s.cuts = cuts
 	s.apply()
 }
 
 // Lose drops a percentage of the packets between servers.
 func (s *Namespaces) Lose(percent int) {
-	s.t.Helper()
 	s.loss = percent
 	s.apply()
 }
@@ -188,7 +206,6 @@ func (s *Namespaces) Delay(id int, d time.Duration) {
 }
 
 func (s *Namespaces) apply() {
-	s.t.Helper()
 	for id := 1; id <= s.n; id++ {
 		rules := "flush chain inet faults input\n"
 		rule := func(format string, args ...any) {
@@ -214,18 +231,19 @@ func (s *Namespaces) apply() {
 }
 
 func (s *Namespaces) rules(text string, id int) {
-	s.t.Helper()
 	if _, err := processes.Command(text, append(s.Enter(id), "nft", "-f", "-")...); err != nil {
-		s.t.Fatalf("%v\n%s", err, text)
+		s.fail(fmt.Errorf("%w\n%s", err, text))
 	}
 }
 
 func (s *Namespaces) run(args ...string) {
-	s.t.Helper()
-	processes.Must(s.t, args...)
+	if _, err := processes.Command("", args...); err != nil {
+		s.fail(err)
+	}
 }
 
-func (s *Namespaces) remove() {
+// Close removes the network.
+func (s *Namespaces) Close() {
 	if s.frames != nil {
 		s.frames.close()
 	}

@@ -56,14 +56,14 @@ func openTap(name string) (*os.File, error) {
 
 // tap creates the device of a member, in a namespace or on the host.
 func (s *Namespaces) tap(id int, namespace string) {
-	s.t.Helper()
 	name := s.name
 	if namespace != "" {
 		name = namespace
 	}
 	device, err := openTap(name)
 	if err != nil {
-		s.t.Fatal(err)
+		s.fail(err)
+		return
 	}
 	s.frames.join(id, device)
 	if namespace != "" {

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// clients are sessions in this process, for the loads that 'zabkeeper bench' does not have.
+type clients struct {
+	e   *ensemble
+	all []*client.Client // client i is connected to server i modulo their number
+}
+
+const (
+	clientsPerServer = 2
+	// ownNode is the znode that the clients write to, and the parent of their lock's znodes.
+	ownNode = "/compare"
+	// clientsTimeout limits a round, and is the session timeout.
+	clientsTimeout = 40 * time.Second
+)
+
+var value = make([]byte, 100)
+
+// withClients connects to every server, calls do, and ends the sessions.
+func withClients(ctx context.Context, e *ensemble, do func(*clients) error) error {
+	dialling, cancel := context.WithTimeout(ctx, clientsTimeout)
+	defer cancel()
+	c := &clients{e: e}
+	defer func() {
+		closing, cancel := context.WithTimeout(ctx, clientsTimeout)
+		defer cancel()
+		for _, session := range c.all {
+			_ = session.Close(closing) // the servers are about to end
+		}
+	}()
+	for _, s := range slices.Repeat(e.servers, clientsPerServer) {
+		session, err := client.Dial(dialling, client.Options{Servers: []string{s.client}, SessionTimeout: clientsTimeout})
+		if err != nil {
+			return err
+		}
+		c.all = append(c.all, session)
+	}
+	if _, err := c.all[0].Create(dialling, ownNode, value, client.CreateOptions{}); err != nil && !errors.Is(err, client.ErrNodeExists) {
+		return err
+	}
+	return do(c)
+}
+
+var roles = []string{"leader", "follower"}
+
+// writes adds the median time of a write to v, for each role. It makes one write at a time.
+func (c *clients) writes(ctx context.Context, v values, kind string, ms int, d time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
+	defer cancel()
+	for _, role := range roles {
+		s, err := c.e.with(role)
+		if err != nil {
+			return err
+		}
+		var took []float64
+		for end := time.Now().Add(d / 2); time.Now().Before(end); {
+			begin := time.Now()
+			if _, err := c.all[s.number-1].Set(ctx, ownNode, value, -1); err != nil {
+				return err
+			}
+			took = append(took, millis(time.Since(begin)))
+		}
+		v[rowOf(kind+"-"+role, ms)] = median(took)
+	}
+	return nil
+}
+
+func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
+
+// handOvers returns how often per second a lock changes hands if every client releases it at once, and wants it again.
+func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var acquired []time.Time
+	var wg sync.WaitGroup
+	failed, end := make([]error, len(c.all)), time.Now().Add(d)
+	for i, session := range c.all {
+		wg.Go(func() {
+			for failed[i] == nil && time.Now().Before(end) {
+				failed[i] = withLock(ctx, session, func() {
+					mu.Lock()
+					defer mu.Unlock()
+					acquired = append(acquired, time.Now())
+				})
+			}
+		})
+	}
+	wg.Wait()
+	if err := errors.Join(failed...); err != nil {
+		return 0, err
+	}
+	n := len(acquired) - 1
+	if n < 1 {
+		return 0, errors.New("the lock never changed hands")
+	}
+	return float64(n) / acquired[n].Sub(acquired[0]).Seconds(), nil
+}
+
+// withLock follows the recipe of ZooKeeper's manual, as Curator and kazoo do. recipes.Lock would send different requests to the two peers.
+func withLock(ctx context.Context, c *client.Client, holding func()) error {
+	own, err := c.Create(ctx, ownNode+"/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	if err != nil {
+		return err
+	}
+	for {
+		queue, err := c.Children(ctx, ownNode)
+		if err != nil {
+			return err
+		}
+		slices.Sort(queue)
+		ahead, _ := slices.BinarySearch(queue, own[len(ownNode)+1:])
+		if ahead == 0 {
+			holding()
+			return c.Delete(ctx, own, -1)
+		}
+		_, _, deleted, err := c.GetW(ctx, ownNode+"/"+queue[ahead-1])
+		if errors.Is(err, client.ErrNoNode) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-deleted:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -88,11 +88,12 @@ const (
 
 // Core is one server's side of the election. It is not safe for concurrent use.
 type Core struct {
-	opt   Options
-	now   clock.Millis
-	local Local
-	peers map[zxid.ServerID]*peer
-	ready Ready
+	opt     Options
+	now     clock.Millis
+	local   Local
+	retired bool
+	peers   map[zxid.ServerID]*peer
+	ready   Ready
 
 	phase        phase
 	round        uint64
@@ -126,6 +127,7 @@ func (c *Core) Ready() Ready {
 // heartbeat immediately.
 func (c *Core) SetLocal(l Local) {
 	old := c.local
+	l.Full = l.Full || c.retired
 	c.local = l
 	for _, p := range l.Peers {
 		if c.peers[p] == nil {
@@ -140,6 +142,12 @@ func (c *Core) SetLocal(l Local) {
 		c.beat()
 		c.consider()
 	}
+}
+
+// Retire makes a server that is about to stop behave like one with a full disk: it stands only if the others are no quorum.
+func (c *Core) Retire() {
+	c.retired = true
+	c.SetLocal(c.local)
 }
 
 // LeaderFailed reports that this server did not get established as leader, or lost its quorum

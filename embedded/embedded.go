@@ -93,8 +93,11 @@ func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 // Address returns where clients connect.
 func (s *Server) Address() string { return s.node.ClientAddr().String() }
 
-// Close stops the server.
-func (s *Server) Close() error { return s.node.Close() }
+// Close stops the server. Each client first gets the answers to the requests that the server has accepted.
+func (s *Server) Close() error {
+	s.node.Drain()
+	return s.node.Close()
+}
 
 // TB has the methods of *testing.T that Start needs.
 type TB interface {

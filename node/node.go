@@ -43,10 +43,12 @@ type Node struct {
 
 	forwardTimes socket.Timeouts[string] // for dialling the servers of another cluster
 
-	stop     chan struct{}
-	stopOnce sync.Once
-	failure  atomic.Pointer[error]
-	wg       sync.WaitGroup // goroutines that end with stop
+	drainOnce  sync.Once
+	drainBegan time.Time
+	stop       chan struct{}
+	stopOnce   sync.Once
+	failure    atomic.Pointer[error]
+	wg         sync.WaitGroup // goroutines that end with stop
 }
 
 // ErrStopped is the reason for stopping after Close.
@@ -141,7 +143,7 @@ func (n *Node) shutdown() {
 func (n *Node) Done() <-chan struct{} { return n.stop }
 
 // Close stops the server in order: it closes the clients' connections, completes all disk work, writes a last snapshot, and
-// marks the data directory as cleanly closed.
+// marks the data directory as cleanly closed. Without Drain, clients do not learn what became of their last writes.
 func (n *Node) Close() error {
 	n.failure.CompareAndSwap(nil, &ErrStopped)
 	n.shutdown()

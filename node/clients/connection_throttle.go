@@ -111,9 +111,12 @@ func (b *tokenBucket) deficit() TokenDeficit {
 	return TokenDeficit{b.drop, b.missing}
 }
 
-// letsIn reports whether the token bucket admits a client that asks for this kind of session.
+// letsIn reports whether a client gets this kind of session: the server is not stopping, and the token bucket admits it.
 func (c *Conn) letsIn(renewed, local bool) bool {
 	s := c.s
+	if s.directory.turnsAway.Load() {
+		return false
+	}
 	if s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.luck()) {
 		return true
 	}

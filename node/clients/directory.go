@@ -3,6 +3,7 @@ package clients
 import (
 	"encoding/binary"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
@@ -16,6 +17,8 @@ type directory struct {
 	bySession map[uint64]*Conn // global sessions attached to this server
 	byHost    map[string]int
 	closed    bool
+
+	turnsAway atomic.Bool // no connection gets a session any more
 }
 
 // init chooses a random first connection number out of 2^47. So a logged reply of an earlier run of this

@@ -13,6 +13,7 @@
 //     finished first.
 //   - During a hold, connections stay open without a leader. They get the answers to accepted requests as the log brings
 //     them, and no other request is accepted.
+//   - When the server drains, each client gets the answers to its accepted requests, and later ones are not carried out.
 //
 // A request is queued until it can be answered. A connection waits if the client must read first, or if this server is
 // busy, and resumes later. It closes after all output is sent, unless it is aborted.

@@ -28,6 +28,9 @@ type Info struct {
 	Latency        latency.Sum
 }
 
+// ID returns the number of c in those of its requests.
+func (c *Conn) ID() uint64 { return c.id }
+
 // Info returns what operators see about c.
 func (c *Conn) Info() Info {
 	c.mu.Lock()

@@ -39,6 +39,8 @@ type Clients interface {
 	// LimitHold disconnects the waiting clients that should try another server. Others may have served for as long as stranded.
 	// alone reports that this server hears no quorum.
 	LimitHold(stranded time.Duration, alone bool)
+	// TurnAway refuses new clients from now on. Calls of dismiss, one at every tick, disconnect the others after their last answers.
+	TurnAway() (dismiss func() (left int))
 	// Relieve closes some connections because the machine has run out of file descriptors or memory. It returns
 	// how many.
 	Relieve() int
@@ -165,6 +167,7 @@ type Engine struct {
 	members   membership
 	health    health
 	hold      hold
+	drain     drain
 
 	lastTick      time.Duration
 	lastSweep     time.Duration
@@ -187,6 +190,7 @@ type Engine struct {
 	send          map[zab.LinkID][]zab.Message
 	sendOrder     []zab.LinkID
 	round         taken
+	stopping      atomic.Bool
 	ending        atomic.Bool
 	role          atomic.Pointer[Role]
 	tableWaits    atomic.Pointer[string]
@@ -292,6 +296,9 @@ func (e *Engine) tick() {
 		e.noteMissing()
 		e.noteTable()
 		e.heal()
+	}
+	if e.drain.done != nil {
+		e.continueDrain()
 	}
 	if len(e.sending.waiting) > 0 {
 		e.serveRecipients(0)

@@ -64,6 +64,7 @@ func (m *machine) Flush(bool)                                               {}
 func (m *machine) Sweep(time.Duration) []uint64                             { m.swept++; return nil }
 func (m *machine) EndLeases(time.Duration)                                  {}
 func (m *machine) Hold()                                                    { m.state.SetMode(state.Closed) }
+func (m *machine) TurnAway() func() int                                     { return nil }
 func (m *machine) LimitHold(time.Duration, bool)                            {}
 func (m *machine) Awaited(*tree.Transaction) bool                           { return true }
 func (m *machine) Abandon(*tree.Transaction)                                {}

@@ -76,6 +76,9 @@ func (e *Engine) WritesWait() bool { return e.health.writesWait.Load() }
 
 // Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call it.
 func (e *Engine) Trouble() string {
+	if e.Stopping() {
+		return stopping
+	}
 	if d := e.StuckFor(); d > 0 {
 		return fmt.Sprintf("the disk has completed no write for %v", d.Round(time.Second))
 	}

@@ -49,8 +49,12 @@ func (m *Monitor) status() Status {
 	if m.standIn != nil {
 		return m.standIn()
 	}
-	return Status{Role: m.engine.Role(), Mode: m.state.Mode(), Applied: m.state.Applied(), Clients: m.clients.Count(),
+	s := Status{Role: m.engine.Role(), Mode: m.state.Mode(), Applied: m.state.Applied(), Clients: m.clients.Count(),
 		Waiting: m.engine.TableWaits()}
+	if m.engine.Stopping() { // so that load balancers send no more clients
+		s.Mode, s.Role.Why = state.Closed, m.engine.Trouble()
+	}
+	return s
 }
 
 func (m *Monitor) znodes() int {

@@ -41,6 +41,7 @@ type checker struct {
 	snapshots   int
 	newestState zxid.Zxid // of any server
 	absences    []absence
+	dismissals  []dismissal
 
 	unnoticed      bool // clients must not notice a change of leader
 	snapshotSentAt int64

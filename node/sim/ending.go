@@ -43,6 +43,7 @@ func (w *World) finish() {
 		w.demandProgress(healthy)
 	} else {
 		w.demandAnswers(healthy)
+		w.demandDrain(w.split(42))
 	}
 	w.drain(healthy)
 	if w.err == nil {

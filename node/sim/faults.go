@@ -80,12 +80,14 @@ var faults = []struct {
 	{"renewal beside a leader", (*World).renewBesideAnother},
 	{editsTables, (*World).editTables},
 	{strangers, (*World).startStrangers},
+	{drains, (*World).terminate},
 }
 
 // These faults happen in some seeds only, and are not drawn with the others.
 const (
 	editsTables = "tables"
 	strangers   = "strangers"
+	drains      = "drain"
 )
 
 // atLeader calls do with a server that leads, if there is one.

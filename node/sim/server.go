@@ -184,7 +184,7 @@ func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWri
 
 // reliable reports whether nothing excuses this server if it does not serve a client.
 func (s *server) reliable() bool {
-	return s.w.calm && !s.broken && (s.serving() || s.mustKeepClients())
+	return s.w.calm && !s.broken && !s.engine.Stopping() && (s.serving() || s.mustKeepClients())
 }
 
 // snapshotsKept is how many snapshots a server keeps.

@@ -190,6 +190,7 @@ func (k *socket) end() {
 	k.ended = true
 	k.leave(func() {
 		if !k.lost {
+			k.c.w.check.noteDismissal(k)
 			k.c.disconnected(k)
 		}
 	})

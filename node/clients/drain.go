@@ -1,0 +1,49 @@
+package clients
+
+import "slices"
+
+// departures are the connections of a server that is about to stop. Only the event loop uses them.
+type departures struct {
+	staying []*Conn // still served
+	leaving []*Conn // get their last answers
+	group   int     // how many begin to leave at a time
+}
+
+// Clients leave in groups, so that they do not all arrive at the other servers at once.
+const (
+	groupsMax = 50
+	groupMin  = 20
+)
+
+// TurnAway refuses all further clients. Those that have a session go on until they are dismissed.
+func (s *Service) TurnAway() (dismiss func() (left int)) {
+	s.directory.turnsAway.Store(true) // first, so that the list has every connection that gets a session
+	all := s.directory.all()
+	return (&departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}).dismiss
+}
+
+// dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers.
+// It returns how many clients are left.
+func (d *departures) dismiss() int {
+	n := min(d.group, len(d.staying))
+	d.leaving = slices.DeleteFunc(append(d.leaving, d.staying[:n]...), (*Conn).depart)
+	d.staying = d.staying[n:]
+	return len(d.staying) + len(d.leaving)
+}
+
+// depart takes a connection one step toward its end, and reports whether the process may end without harm to its client.
+func (c *Conn) depart() (gone bool) {
+	if !c.isClient.Load() || c.isForwarded.Load() || c.s.directory.find(c.id) == nil {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage == closed { // closing the socket before the client does could destroy the last answers
+		return int64(c.s.host.Now()) >= c.deadline.Load()
+	}
+	c.stage = max(c.stage, leaving)
+	if attaching := !c.connected && c.waitsUntil.Load() != 0; c.queue.len() == 0 && !attaching {
+		c.closeWhenSent()
+	}
+	return false
+}

@@ -1,0 +1,52 @@
+package clients
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestDrain(t *testing.T) {
+	v := newServer(t)
+	busy, idle := v.connected(), v.connected()
+	dismiss := v.s.TurnAway()
+	if late := v.dial(); late.hello(wire.ConnectResponse{}).SessionID != 0 || !late.ended {
+		t.Error("a new client got a session")
+	}
+	busy.write(1, wire.OpCreate, create("/accepted", 1))
+	busy.write(2, wire.OpGetData, get("/accepted"))
+	busy.step()
+	if left := dismiss(); left != 2 || busy.ended || !idle.ended {
+		t.Fatalf("%d clients are left; the busy one was disconnected: %v, the idle one: %v", left, busy.ended, idle.ended)
+	}
+	busy.write(3, wire.OpCreate, create("/late", 1))
+	v.settle()
+	before := v.zxid
+	idle.left = true
+	dismiss()
+	v.settle()
+	if got := busy.replies(); !slices.Equal(got, []string{"1:0", "2:0"}) || !busy.ended || v.zxid != before {
+		t.Errorf("got %v; disconnected: %v", got, busy.ended)
+	}
+	if left := dismiss(); left != 1 {
+		t.Errorf("%d clients are left, want the one that has not hung up", left)
+	}
+	if v.now += lingerTimeout; dismiss() != 0 {
+		t.Error("the server waits for a client that never hangs up")
+	}
+}
+
+func TestClientsLeaveInGroups(t *testing.T) {
+	v := newServer(t)
+	for range 2*groupMin + 1 {
+		v.connected()
+	}
+	dismiss := v.s.TurnAway()
+	for _, want := range []int{groupMin, 2 * groupMin, 2*groupMin + 1} {
+		dismiss()
+		if got := len(slices.DeleteFunc(slices.Clone(v.clients), func(p *peer) bool { return !p.ended })); got != want {
+			t.Errorf("%d clients were disconnected, want %d", got, want)
+		}
+	}
+}

@@ -1,0 +1,23 @@
+package node
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/engine"
+)
+
+// Drain prepares the server for Close, so that no client is left in doubt about a write: it refuses new clients, hands over
+// leadership, and disconnects each client after its last answer. It takes a few seconds at most.
+func (n *Node) Drain() {
+	n.drainOnce.Do(func() {
+		n.drainBegan = time.Now()
+		done := make(chan struct{})
+		n.engine.Drain(func(bool) { close(done) })
+		select {
+		case <-done:
+		case <-n.stop:
+		case <-time.After(engine.DrainMax + 10*engine.TickEvery):
+			n.log.Warn().Msg("stopping before all clients have their answers, because the event loop does not respond")
+		}
+	})
+}

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// TestDrainShows: a leader that has drained follows another one, and every check says that it takes no clients.
+func TestDrainShows(t *testing.T) {
+	c := newCluster(t, 3)
+	c.awaitServing()
+	n := c.nodes[max(0, slices.IndexFunc(c.nodes, (*Node).Leads))]
+	n.Drain()
+	n.Drain()
+	ready := httptest.NewRecorder()
+	n.monitor.Handler().ServeHTTP(ready, httptest.NewRequest(http.MethodGet, "/readyz", nil))
+	if ready.Code != http.StatusServiceUnavailable || !strings.Contains(ready.Body.String(), "this server is stopping") {
+		t.Errorf("/readyz: %d %s", ready.Code, ready.Body)
+	}
+	if isro, srvr := n.word("isro"), n.word("srvr"); isro != "null" || strings.Contains(srvr, "Mode:") {
+		t.Errorf("isro: %s; srvr: %s", isro, srvr)
+	}
+	processes.Eventually(t, "another server leads", func() bool {
+		return slices.ContainsFunc(c.nodes, func(o *Node) bool { return o != n && o.Leads() && o.Serving() })
+	})
+}

@@ -1,0 +1,67 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// drain is the time in which a server prepares to stop.
+type drain struct {
+	done       func(complete bool) // nil unless a drain is in progress
+	since      time.Duration
+	limit      time.Duration
+	dismiss    func() (left int)
+	dismissing bool
+}
+
+const (
+	// DrainMax is the longest drain. It leaves time to stop within the ten seconds after which Docker kills a container.
+	DrainMax = 7 * time.Second
+	// dismissTime is what a drain needs without any wait for other servers: for all groups of clients to begin to leave, and for
+	// the last one to hang up.
+	dismissTime = 2 * time.Second
+	stopping    = "this server is stopping"
+)
+
+// Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when it has the
+// answers to all its accepted requests. The event loop calls done when that is complete, or has taken too long. Any goroutine may
+// call Drain; only the first call counts.
+func (e *Engine) Drain(done func(complete bool)) {
+	if e.stopping.Swap(true) {
+		return
+	}
+	e.Post(func() {
+		limit := min(dismissTime+4*millis(e.replica.Core().JoinTime()), DrainMax)
+		e.drain = drain{done: done, since: e.host.Now(), limit: limit, dismiss: e.clients.TurnAway()}
+		e.continueDrain()
+	})
+}
+
+// Stopping reports whether Drain was called. Any goroutine may call it.
+func (e *Engine) Stopping() bool { return e.stopping.Load() }
+
+// continueDrain runs at every tick of a drain. Clients stay until the others have a leader, because they could not connect there
+// before. In the meantime this server's vote helps.
+func (e *Engine) continueDrain() {
+	e.replica.Retire()
+	d := &e.drain
+	took := e.host.Now() - d.since
+	changing := e.replica.Election().RoomElsewhere() && (e.replica.Core().Role() == zab.Leading || e.hold.active)
+	if d.dismissing = d.dismissing || !changing || took > d.limit/2; !d.dismissing {
+		return
+	}
+	left := d.dismiss()
+	switch {
+	case left == 0:
+		e.opt.Log.Debug().Dur("ms", took).Msg("all clients have left")
+	case took > d.limit:
+		e.opt.Log.Warn().Dur("ms", took).Int("clients", left).
+			Msg("stopping before all clients have their answers; their last writes may or may not be carried out")
+	default:
+		return
+	}
+	done := d.done
+	d.done = nil
+	done(left == 0)
+}

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -22,18 +21,13 @@ func entries(t *testing.T, dir string, after int64) (all [][]byte) {
 		t.Fatal(err)
 	}
 	for _, log := range d.logs {
-		f, err := os.Open(log.path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		l := logReader{r: bufio.NewReader(f)}
-		err = l.run(func(zxid int64, _ []byte) error {
+		_, err := d.readLog(log.path, func(l *logReader, zxid int64, _ []byte) error {
 			if zxid > after {
 				all = append(all, slices.Clone(l.entry))
 			}
 			return nil
 		})
-		if err = errors.Join(err, f.Close()); err != nil {
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,5 +1,5 @@
 // Package files reads the data directories of ZooKeeper 3.4 and later: the newest intact snapshot, and the logs after
-// it.
+// it. For a server that stands in for a ZooKeeper, it also appends, truncates and purges, on a vfs.FS.
 //
 // A snapshot is fuzzy: the server wrote it while transactions continued, so the log must be replayed over it. The
 // package verifies all checksums before it uses the data. If a log ends in the middle of a transaction, a crash has
@@ -8,16 +8,20 @@
 package files
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -45,6 +49,7 @@ type Directory struct {
 	// another server.
 	WithoutLog bool
 
+	fs        vfs.FS
 	snapshots []file // newest first
 	logs      []file // oldest first
 }
@@ -59,15 +64,18 @@ const ClosedLog = "log.7fffffffffffffff"
 
 // Find looks for ZooKeeper's files in data and, unless it is "", in logs, the dataLogDir. Both paths can include the
 // folder version-2 or not, and can name the same directory.
-func Find(data, logs string) (*Directory, error) {
-	d := &Directory{}
+func Find(data, logs string) (*Directory, error) { return FindOn(vfs.OS{}, data, logs) }
+
+// FindOn is Find on a file system.
+func FindOn(fsys vfs.FS, data, logs string) (*Directory, error) {
+	d := &Directory{fs: fsys}
 	var listed []string
 	for _, folder := range []string{data, logs} {
 		if folder == "" {
 			continue
 		}
 		// Files beside that folder are not ZooKeeper's, even with names like its own.
-		if _, err := os.Stat(filepath.Join(folder, "version-2")); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := fsys.Stat(filepath.Join(folder, "version-2")); !errors.Is(err, fs.ErrNotExist) {
 			folder = filepath.Join(folder, "version-2")
 		}
 		if len(listed) > 0 && Same(listed[0], folder) {
@@ -100,22 +108,22 @@ func Same(a, b string) bool {
 }
 
 func (d *Directory) list(folder string) error {
-	entries, err := os.ReadDir(folder)
+	names, err := d.fs.List(folder)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	for _, e := range entries {
+	for _, name := range names {
 		// ZooKeeper finishes its copy of a leader's tree before it acknowledges anything in it.
-		if strings.HasPrefix(e.Name(), ClosedLog) || strings.HasSuffix(e.Name(), ".tmp") {
+		if strings.HasPrefix(name, ClosedLog) || strings.HasSuffix(name, ".tmp") {
 			continue
 		}
-		kind, rest, _ := strings.Cut(e.Name(), ".")
+		kind, rest, _ := strings.Cut(name, ".")
 		number, _, _ := strings.Cut(rest, ".")
 		zxid, err := strconv.ParseUint(number, 16, 63)
-		f := file{filepath.Join(folder, e.Name()), int64(zxid)}
+		f := file{filepath.Join(folder, name), int64(zxid)}
 		switch {
 		case err != nil:
 		case kind == "snapshot":
@@ -200,7 +208,7 @@ func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*cont
 	var damage []error
 	for _, f := range d.snapshots {
 		seen := newContents(begin())
-		err := readSnapshot(f.path, seen)
+		err := d.readSnapshot(f.path, seen)
 		if err == nil {
 			found.Snapshot, found.start = f.path, f.zxid
 			return seen, nil
@@ -218,7 +226,7 @@ func beginsWithFirst(log file) bool { return log.zxid == 1 || log.zxid == 1<<32+
 // Read passes what Check has found to a Receiver: the snapshot and all later transactions.
 func (d *Directory) Read(found *Found, to zookeeper.Receiver) error {
 	if found.Snapshot != "" {
-		if err := readSnapshot(found.Snapshot, to); err != nil {
+		if err := d.readSnapshot(found.Snapshot, to); err != nil {
 			return err
 		}
 	}
@@ -244,7 +252,7 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 	last, seen := after, int64(0)
 	for _, f := range d.logs[min(first, len(d.logs)):] {
 		seen = max(seen, f.zxid-1)
-		torn, err := readLog(f.path, func(zxid int64, entry []byte) error {
+		torn, err := d.readLog(f.path, func(_ *logReader, zxid int64, entry []byte) error {
 			if seen = max(seen, zxid); zxid <= last {
 				return nil
 			}
@@ -310,3 +318,23 @@ func (c *contents) Transaction(zxid int64, entry []byte) error {
 
 // Discard is a Receiver that ignores everything. It is used to verify a file.
 type Discard = zookeeper.Discard
+
+// read passes the content of a file to a function.
+func (d *Directory) read(path string, use func(*bufio.Reader) error) error {
+	f, err := d.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	return use(bufio.NewReaderSize(io.NewSectionReader(f, 0, math.MaxInt64), 1<<18))
+}
+
+// remove durably removes files, in their order.
+func (d *Directory) remove(all []file) (removed int, err error) {
+	for i, f := range all {
+		if err := errors.Join(d.fs.Remove(f.path), d.fs.SyncDir(filepath.Dir(f.path))); err != nil {
+			return i, err
+		}
+	}
+	return len(all), nil
+}

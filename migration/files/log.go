@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"hash/adler32"
 	"io"
-	"os"
 
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -20,22 +19,18 @@ const (
 )
 
 // readLog calls each for every transaction of a log. torn describes the last transaction if a crash cut it off.
-func readLog(path string, each func(zxid int64, entry []byte) error) (torn string, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }()
-	l := logReader{r: bufio.NewReaderSize(f, 1<<18)}
-	err = l.run(each)
-	var tornEntry *tornError
-	switch {
-	case err == nil:
-		return "", nil
-	case errors.As(err, &tornEntry):
-		return fmt.Sprintf("%s: the last transaction, at byte %d, which a crash cut off", path, l.at), nil
-	}
-	return "", atByte(path, l.at, err)
+func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, entry []byte) error) (torn string, err error) {
+	err = d.read(path, func(r *bufio.Reader) error {
+		l := &logReader{r: r}
+		err := l.run(func(zxid int64, entry []byte) error { return each(l, zxid, entry) })
+		if errors.As(err, new(*tornError)) {
+			torn = fmt.Sprintf("%s: the last transaction, at byte %d, which a crash cut off", path, l.at)
+		} else if err != nil {
+			return atByte(path, l.at, err)
+		}
+		return nil
+	})
+	return torn, err
 }
 
 type logReader struct {

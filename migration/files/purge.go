@@ -1,11 +1,5 @@
 package files
 
-import (
-	"errors"
-	"os"
-	"path/filepath"
-)
-
 // Purge removes old files by the rules of ZooKeeper's own tool: all but the newest snapshots, and the logs that end before the
 // oldest of these. It returns how many files it has removed. After a crash, Purge can be repeated.
 func (d *Directory) Purge(keep int) (removed int, err error) {
@@ -18,11 +12,5 @@ func (d *Directory) Purge(keep int) (removed int, err error) {
 			old = append(old[:len(old):len(old)], d.logs[i]) // after the snapshots that need them
 		}
 	}
-	for _, f := range old {
-		if err := errors.Join(os.Remove(f.path), syncDir(filepath.Dir(f.path))); err != nil {
-			return removed, err
-		}
-		removed++
-	}
-	return removed, nil
+	return d.remove(old)
 }

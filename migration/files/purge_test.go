@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 // TestPurge: what remains is one log before the oldest snapshot, and everything after it.
@@ -59,5 +62,43 @@ func TestTail(t *testing.T) {
 	}
 	if err := d.CopyTail(io.Discard, 0x7000); !errors.Is(err, ErrMissing) {
 		t.Errorf("an unknown transaction: %v", err)
+	}
+}
+
+// TestPowerCutWhileRemoving: after a cut at any point, the files can be read, and the work can be repeated.
+func TestPowerCutWhileRemoving(t *testing.T) {
+	const sample = "testdata/3.9.6"
+	every := entries(t, sample, 0)
+	for last, work := range map[int64]func(*Directory) error{
+		5:                              func(d *Directory) error { return d.Truncate(5) },
+		zxidOf(t, every[len(every)-1]): func(d *Directory) error { _, err := d.Purge(1); return err },
+	} {
+		for at, done := 0, false; !done; at++ {
+			mem, changes := vfs.NewMemory(), 0
+			err := errors.Join(mem.MkdirAll("/zk"), mem.SyncDir("/"))
+			names, _ := vfs.OS{}.List(sample)
+			for _, name := range names {
+				b, _ := os.ReadFile(filepath.Join(sample, name))
+				err = errors.Join(err, vfs.WriteFile(mem, "/zk/"+name, b))
+			}
+			d, unlisted := FindOn(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
+				if op.Changes() {
+					changes++
+				}
+				return map[bool]error{true: vfs.ErrPowerCut}[changes > at]
+			}}, "/zk", "")
+			if err = errors.Join(err, unlisted); err != nil {
+				t.Fatal(err)
+			}
+			done = work(d) == nil
+			after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
+			d, _ = FindOn(after, "/zk", "")
+			if found, err := d.Check(); err != nil || found.Zxid < last || done && found.Zxid != last {
+				t.Fatalf("cut at %d: the files end at 0x%x, want 0x%x: %v", at, found.Zxid, last, err)
+			}
+			if err := work(d); err != nil {
+				t.Fatalf("cut at %d: again: %v", at, err)
+			}
+		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"hash"
 	"hash/adler32"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/klauspost/compress/s2"
@@ -51,21 +50,18 @@ func (s *summed) Read(p []byte) (int, error) {
 }
 
 // readSnapshot passes the content of a snapshot to a Receiver.
-func readSnapshot(path string, to zookeeper.Receiver) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }()
-	r, err := unpacked(path, bufio.NewReaderSize(f, 1<<18))
-	s := &summed{r: r, sum: adler32.New()}
-	if err == nil {
-		_, err = s.readSnapshot(to)
-	}
-	if err != nil {
-		return atByte(path, s.at, err)
-	}
-	return nil
+func (d *Directory) readSnapshot(path string, to zookeeper.Receiver) error {
+	return d.read(path, func(packed *bufio.Reader) error {
+		r, err := unpacked(path, packed)
+		s := &summed{r: r, sum: adler32.New()}
+		if err == nil {
+			_, err = s.readSnapshot(to)
+		}
+		if err != nil {
+			return atByte(path, s.at, err)
+		}
+		return nil
+	})
 }
 
 // ReadSnapshot passes the content of a snapshot to a Receiver. It returns the snapshot's last zxid, or 0 if

@@ -3,10 +3,8 @@ package files
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -23,13 +21,14 @@ func (d *Directory) CopyTail(to io.Writer, after int64) error {
 	w, last := bufio.NewWriter(to), int64(0)
 	_, _ = w.Write(appendLogHeader(nil)) // Flush returns the error
 	for _, f := range d.logs[min(first, len(d.logs)):] {
-		err := eachEntry(f.path, func(zxid int64, entry []byte) {
+		_, err := d.readLog(f.path, func(l *logReader, zxid int64, _ []byte) error {
 			if zxid == after {
 				last = max(last, after)
 			} else if last != 0 && zxid > last {
 				last = zxid
-				_, _ = w.Write(appendEntry(nil, entry))
+				_, _ = w.Write(appendEntry(nil, l.entry))
 			}
+			return nil
 		})
 		if err != nil {
 			return err
@@ -39,25 +38,6 @@ func (d *Directory) CopyTail(to io.Writer, after int64) error {
 		return fmt.Errorf("%w: no log has 0x%x", ErrMissing, after)
 	}
 	return w.Flush()
-}
-
-// eachEntry calls each with the bytes that a leader has sent. It ignores a last entry that a crash cut off.
-func eachEntry(path string, each func(zxid int64, entry []byte)) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }()
-	l := logReader{r: bufio.NewReaderSize(f, 1<<18)}
-	err = l.run(func(zxid int64, _ []byte) error {
-		each(zxid, l.entry)
-		return nil
-	})
-	var torn *tornError
-	if err != nil && !errors.As(err, &torn) {
-		return atByte(path, l.at, err)
-	}
-	return nil
 }
 
 // IsLog reports whether a file with this beginning is a log.

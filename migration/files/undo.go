@@ -1,10 +1,8 @@
 package files
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 )
@@ -29,17 +27,9 @@ func (d *Directory) Undo(last int64) error {
 	var err error
 	for _, f := range later {
 		dir, name := filepath.Split(f.path)
-		err = errors.Join(err, os.Rename(f.path, dir+UndonePrefix+name), syncDir(dir))
+		err = errors.Join(err, d.fs.Rename(f.path, dir+UndonePrefix+name), d.fs.SyncDir(dir))
 	}
 	return err
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // Truncate removes all transactions after the zxid last, because a new leader does not have them, and the snapshots that can
@@ -55,46 +45,27 @@ func (d *Directory) Truncate(last int64) error {
 	if begin == 0 || len(older) == 0 && !beginsWithFirst(d.logs[0]) {
 		return fmt.Errorf("%w: nothing is older than 0x%x", ErrMissing, last)
 	}
-	log := d.logs[begin-1].path
-	end, err := endOf(log, last)
-	if err != nil {
-		return err
-	}
-	logs := slices.Clone(d.logs[begin:])
-	slices.Reverse(logs) // so that no gap remains after a crash
-	for _, f := range append(d.snapshots[:len(d.snapshots)-len(older)], logs...) {
-		err = errors.Join(err, os.Remove(f.path), syncDir(filepath.Dir(f.path)))
-	}
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(log, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Truncate(end), f.Sync(), f.Close())
-}
-
-// endOf returns where the transaction last ends in a log.
-func endOf(path string, last int64) (int64, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = f.Close() }()
-	l, end := logReader{r: bufio.NewReaderSize(f, 1<<18)}, int64(0)
-	err = l.run(func(zxid int64, _ []byte) error {
+	log, end := d.logs[begin-1].path, int64(0)
+	_, err := d.readLog(log, func(l *logReader, zxid int64, _ []byte) error {
 		if zxid == last {
 			end = l.at + entryHeaderBytes + int64(len(l.entry)) + 1
 		}
 		return nil
 	})
-	var torn *tornError
-	if err != nil && !errors.As(err, &torn) {
-		return 0, atByte(path, l.at, err)
+	if err == nil && end == 0 {
+		err = fmt.Errorf("%w: %s does not have 0x%x", ErrMissing, log, last)
 	}
-	if end == 0 {
-		return 0, fmt.Errorf("%w: %s does not have 0x%x", ErrMissing, path, last)
+	if err != nil {
+		return err
 	}
-	return end, nil
+	logs := slices.Clone(d.logs[begin:])
+	slices.Reverse(logs) // so that no gap remains after a crash
+	if _, err := d.remove(append(d.snapshots[:len(d.snapshots)-len(older)], logs...)); err != nil {
+		return err
+	}
+	f, err := d.fs.OpenWrite(log)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(end), f.Sync(), f.Close())
 }

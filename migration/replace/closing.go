@@ -1,6 +1,7 @@
 package replace
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 
@@ -39,11 +40,14 @@ type asOwner struct {
 
 // beside returns the file system with which to write a file into one of ZooKeeper's folders.
 func (o *Options) beside(folder string) vfs.FS {
-	if _, isReal := o.Disk.FS.(vfs.OS); !isReal {
-		return o.Disk.FS
+	if _, isReal := o.fs().(vfs.OS); !isReal {
+		return o.fs()
 	}
-	return asOwner{o.Disk.FS, folder}
+	return asOwner{o.fs(), folder}
 }
+
+// fs has ZooKeeper's files, and the server's own.
+func (o *Options) fs() vfs.FS { return cmp.Or[vfs.FS](o.Disk.FS, vfs.OS{}) }
 
 // Create implements vfs.FS.
 func (a asOwner) Create(name string) (vfs.File, error) {

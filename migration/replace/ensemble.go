@@ -192,7 +192,7 @@ func (s *server) open() error {
 	if err := s.sharePorts(); err != nil {
 		return err
 	}
-	err := s.links.open(s.e, folder(s.Data))
+	err := s.links.open(s.e, s.newDraft)
 	if s.e.Leader == nil {
 		s.links.dialled = time.Now() // the ZooKeepers have to answer first
 	} else if err == nil {

@@ -3,9 +3,8 @@ package replace
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
+	"math"
 	"path/filepath"
 	"strconv"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -27,7 +27,7 @@ const (
 
 // readEpochFile returns the content of one of these files. ZooKeeper before 3.4.7 may have none.
 func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, error) {
-	text, err := os.ReadFile(filepath.Join(folder(o.Data), name))
+	text, err := vfs.ReadFile(o.fs(), filepath.Join(folder(o.Data), name), math.MaxInt32)
 	if errors.Is(err, fs.ErrNotExist) {
 		return strconv.AppendUint(nil, uint64(otherwise), 10), nil
 	}
@@ -37,24 +37,23 @@ func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, erro
 // send sends ZooKeeper's tree to another stand-in, as a snapshot of ZooKeeper. If that one has all transactions up to after, it gets
 // a log with the later ones.
 func (s *server) send(link zab.LinkID, after zxid.Zxid) {
-	f, err := os.CreateTemp(s.Data, "history-*")
+	f, err := s.newDraft()
 	if err != nil {
 		s.links.fail(err)
 		return
 	}
-	_ = os.Remove(f.Name()) // it exists until it is closed
 	s.reading.RLock()
 	last := s.last
 	if !s.writeTail(f, after) {
-		err = errors.Join(f.Truncate(0), rewind(f), files.WriteSnapshot(f, s.contents()))
+		f.size = 0
+		err = files.WriteSnapshot(f, s.contents())
 	}
 	s.reading.RUnlock()
-	size, e := f.Seek(0, 1)
-	if err = errors.Join(err, e); err != nil {
-		s.links.fail(errors.Join(err, f.Close()))
+	if err != nil {
+		s.links.fail(errors.Join(err, f.discard()))
 		return
 	}
-	s.links.transport.SendSnapshot(link, last, f, size, func(error) { _ = f.Close() })
+	s.links.transport.SendSnapshot(link, last, f, f.size, func(error) { _ = f.discard() })
 }
 
 // tailMax is the size from which a server sends the tree instead, because the other one reads the whole log into memory.
@@ -62,7 +61,7 @@ const tailMax = 64 << 20
 
 // writeTail writes the transactions after the zxid after. It returns false if that does not help. Two logs that end in the same epoch
 // are copies of one leader's, so that the longer one continues the other.
-func (s *server) writeTail(f *os.File, after zxid.Zxid) bool {
+func (s *server) writeTail(f *draft, after zxid.Zxid) bool {
 	if after >= s.last || after.Epoch() != s.last.Epoch() {
 		return false
 	}
@@ -70,31 +69,14 @@ func (s *server) writeTail(f *os.File, after zxid.Zxid) bool {
 	if err == nil {
 		err = dir.CopyTail(f, int64(after))
 	}
-	size, e := f.Seek(0, io.SeekCurrent)
-	return err == nil && e == nil && size <= tailMax
-}
-
-func rewind(f *os.File) error {
-	_, err := f.Seek(0, io.SeekStart)
-	return err
-}
-
-// incomingPrefix begins the names of files that are not complete yet.
-const incomingPrefix = "incoming-"
-
-// removeIncoming removes what a crash has left behind.
-func (o *Options) removeIncoming() {
-	remains, _ := filepath.Glob(filepath.Join(folder(o.Data), incomingPrefix+"*"))
-	for _, name := range remains {
-		_ = os.Remove(name)
-	}
+	return err == nil && f.size <= tailMax
 }
 
 // incoming is a history that another stand-in sends.
 type incoming struct {
 	links *links
 	want  expected
-	file  *os.File
+	*draft
 }
 
 var errUnexpected = errors.New("this history was not asked for")
@@ -105,35 +87,26 @@ func (l *links) SnapshotBegin(id zab.LinkID, z zxid.Zxid, _ int64) (peer.Snapsho
 	if want == nil || want.link != id || want.disk.Last != z {
 		return nil, errUnexpected
 	}
-	f, err := os.CreateTemp(l.folder, incomingPrefix+"*")
+	f, err := l.newDraft()
 	if err != nil {
 		return nil, err
 	}
-	return &incoming{links: l, want: *want, file: f}, nil
+	return &incoming{links: l, want: *want, draft: f}, nil
 }
-
-// Write implements peer.SnapshotSink.
-func (in *incoming) Write(p []byte) (int, error) { return in.file.Write(p) }
 
 // Abort implements peer.SnapshotSink.
-func (in *incoming) Abort() {
-	_ = in.file.Close()
-	_ = os.Remove(in.file.Name())
-}
+func (in *incoming) Abort() { _ = in.discard() }
 
 // Finish implements peer.SnapshotSink. It reads the history before that replaces the server's own.
 func (in *incoming) Finish() error {
 	var begin [4]byte
-	if _, err := in.file.ReadAt(begin[:], 0); err == nil && files.IsLog(begin[:]) {
+	if _, err := in.ReadAt(begin[:], 0); err == nil && files.IsLog(begin[:]) {
 		return in.finishTail()
 	}
 	l := &reader{Loader: tree.NewLoader(), log: zerolog.Nop()}
-	_, err := in.file.Seek(0, 0)
+	_, err := files.ReadSnapshot(in.reader(), l)
 	if err == nil {
-		_, err = files.ReadSnapshot(in.file, l)
-	}
-	if err == nil {
-		err = in.file.Sync()
+		err = in.Sync()
 	}
 	t := l.Tree()
 	if err == nil && t.Digest() != in.want.disk.Digest {
@@ -149,7 +122,7 @@ func (in *incoming) Finish() error {
 			return
 		}
 		s.links.expected.Store(nil)
-		if err := s.install(in.file, in.want.disk.Last); err != nil {
+		if err := s.install(in.draft, in.want.disk.Last); err != nil {
 			s.links.fail(err)
 			return
 		}
@@ -164,12 +137,9 @@ func (in *incoming) Finish() error {
 // finishTail adds the transactions that this server lacks. If its tree still differs from the other one's, it asks for that.
 func (in *incoming) finishTail() error {
 	var all []standin.Transaction
-	err := rewind(in.file)
-	if err == nil {
-		err = files.ReadTail(in.file, func(z int64, entry []byte) {
-			all = append(all, standin.Transaction{Zxid: zxid.Zxid(z), Data: entry})
-		})
-	}
+	err := files.ReadTail(in.reader(), func(z int64, entry []byte) {
+		all = append(all, standin.Transaction{Zxid: zxid.Zxid(z), Data: entry})
+	})
 	in.Abort() // the file is not needed any more
 	if err != nil {
 		return err
@@ -212,10 +182,10 @@ func (s *server) extend(all []standin.Transaction, want *standin.Disk) (same boo
 }
 
 // install replaces ZooKeeper's history in this server's files.
-func (s *server) install(f *os.File, last zxid.Zxid) error {
+func (s *server) install(f *draft, last zxid.Zxid) error {
 	s.abortSnapshot()
 	s.logged = logged{}
-	if err := errors.Join(s.log.Close(), s.keepSnapshot(f, last)); err != nil {
+	if err := errors.Join(s.log.Close(), f.keep(last)); err != nil {
 		return err
 	}
 	own, err := s.Find()

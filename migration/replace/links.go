@@ -33,7 +33,7 @@ const eventsMax = 100
 type links struct {
 	transport *peer.Transport
 	self      zxid.ServerID
-	folder    string // for incoming histories
+	newDraft  func() (*draft, error) // for incoming histories
 	peers     []peer.Peer
 	events    chan func(*server)
 	failed    chan error
@@ -55,9 +55,9 @@ type expected struct {
 }
 
 // open opens the ports and connects to the other servers.
-func (l *links) open(e *Ensemble, folder string) (err error) {
+func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	o := e.Network
-	l.self, l.peers, l.folder = o.Self, o.Peers, folder
+	l.self, l.peers, l.newDraft = o.Self, o.Peers, newDraft
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
 	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]string)
 	o.Handler, o.Greet, l.table = l, l.greet, e

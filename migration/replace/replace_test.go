@@ -136,7 +136,7 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 // TestPowerCutEverywhere: after a power cut, ZooKeeper's files are closed if the server could start, and replacing can be
 // repeated.
 func TestPowerCutEverywhere(t *testing.T) {
-	o := stopped(t, nil, "3.9.6")
+	o := stopped(t, vfs.OS{}, "3.9.6")
 	want, _, err := o.load()
 	if err != nil {
 		t.Fatal(err)
@@ -148,6 +148,13 @@ func TestPowerCutEverywhere(t *testing.T) {
 		}
 		for dir := o.Data; dir != "/"; dir = filepath.Dir(dir) {
 			if err := mem.SyncDir(filepath.Dir(dir)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		names, _ := vfs.OS{}.List(folder(o.Data))
+		for _, name := range names {
+			b, err := os.ReadFile(filepath.Join(folder(o.Data), name))
+			if err = errors.Join(err, vfs.WriteFile(mem, filepath.Join(folder(o.Data), name), b)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -230,7 +230,7 @@ func TestReadsOnce(t *testing.T) {
 	here, there := []net.Listener{listen(t), listen(t)}, []net.Listener{listen(t), listen(t)}
 	other := &links{}
 	agrees := func(zxid.ServerID, string) error { return nil }
-	if err := other.open(&Ensemble{Network: network(otherID, standInID, there, here), TableDiffers: agrees}, ""); err != nil {
+	if err := other.open(&Ensemble{Network: network(otherID, standInID, there, here), TableDiffers: agrees}, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = other.close() }()

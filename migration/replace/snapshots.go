@@ -3,15 +3,11 @@ package replace
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
-	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -21,7 +17,7 @@ import (
 // It gets its name only when all its transactions are committed: if a new leader lacks the last ones, ZooKeeper removes them from
 // its log, but not from its snapshots (rule snapshots-are-committed).
 type saving struct {
-	file  *os.File
+	file  *draft
 	last  zxid.Zxid
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -57,7 +53,7 @@ func (s *server) considerSnapshot(committed zxid.Zxid) error {
 		return err
 	}
 	s.logged, s.saveAfter = logged{}, 0
-	f, err := os.CreateTemp(folder(s.Data), incomingPrefix+"*")
+	f, err := s.newDraft()
 	if err != nil {
 		s.noSnapshot(err)
 		return nil
@@ -111,10 +107,10 @@ func (s *server) writeSnapshot(ctx context.Context, p *saving, image *tree.Image
 // endSnapshot keeps a complete snapshot, and removes old files if that is due.
 func (s *server) endSnapshot(p *saving) {
 	if err := p.err; err != nil {
-		s.noSnapshot(errors.Join(err, p.remove()))
+		s.noSnapshot(errors.Join(err, p.file.discard()))
 		return
 	}
-	if err := s.keepSnapshot(p.file, p.last); err != nil {
+	if err := p.file.keep(p.last); err != nil {
 		s.noSnapshot(err)
 		return
 	}
@@ -144,25 +140,7 @@ func (s *server) abortSnapshot() {
 	if p := s.saving; p != nil {
 		p.stop()
 		<-p.ended
-		_ = p.remove() // at the latest when this server starts again
+		_ = p.file.discard() // at the latest when this server starts again
 		s.saving = nil
 	}
-}
-
-func (p *saving) remove() error { return errors.Join(p.file.Close(), os.Remove(p.file.Name())) }
-
-// keepSnapshot gives a complete snapshot its name, and ZooKeeper's owner.
-func (o *Options) keepSnapshot(f *os.File, last zxid.Zxid) error {
-	dir := folder(o.Data)
-	err := f.Chmod(0o644)
-	if user, group := ownerOf(dir); os.Geteuid() == 0 && user >= 0 {
-		err = errors.Join(err, f.Chown(user, group))
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), filepath.Join(dir, fmt.Sprintf("snapshot.%x", uint64(last)))); err != nil {
-		return err
-	}
-	return vfs.OS{}.SyncDir(dir)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -116,8 +117,13 @@ func (o *Options) create(state *replica.State, accepted zxid.Epoch, ready func()
 
 // Find returns ZooKeeper's files. As ZooKeeper does, it accepts a snapshot that no log continues, but only if the disk with
 // the logs is certainly there.
-func (p Place) Find() (*files.Directory, error) {
-	dir, err := files.Find(folder(p.Data), p.logs())
+func (p Place) Find() (*files.Directory, error) { return p.findOn(vfs.OS{}) }
+
+// Find is Place.Find on the server's file system.
+func (o *Options) Find() (*files.Directory, error) { return o.findOn(o.fs()) }
+
+func (p Place) findOn(fsys vfs.FS) (*files.Directory, error) {
+	dir, err := files.FindOn(fsys, folder(p.Data), p.logs())
 	if err != nil {
 		return nil, err
 	}

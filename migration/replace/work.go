@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -120,7 +119,7 @@ func (s *server) promise(w *standin.Work) error {
 
 // received is a tree that a leader has sent.
 type received struct {
-	file  *os.File
+	file  *draft
 	state *replica.State
 	last  zxid.Zxid
 
@@ -130,7 +129,7 @@ type received struct {
 
 // receiveTree stores a leader's tree beside ZooKeeper's snapshots, until the core takes it over.
 func (s *server) receiveTree(c *learner.Conversation, last int64) error {
-	f, err := os.CreateTemp(folder(s.Data), incomingPrefix+"*")
+	f, err := s.newDraft()
 	if err != nil {
 		return err
 	}
@@ -142,12 +141,12 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 		err = errors.Join(l.Copied(last), f.Sync())
 	}
 	if err != nil {
-		return errors.Join(err, f.Close(), os.Remove(f.Name()))
+		return errors.Join(err, f.discard())
 	}
 	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members, survey}
 	s.links.post(func(s *server) {
 		if s.received != nil { // from a connection that has ended
-			_ = errors.Join(s.received.file.Close(), os.Remove(s.received.file.Name()))
+			_ = s.received.file.discard()
 		}
 		s.received = r
 	})

@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Fit reports whether a server's heartbeats say that it could lead: it may stand, and its disk works and has room.
+// Fit reports whether a server's heartbeats say that it could lead: it may stand, is not stopping, and its disk works and has room.
 func (c *Core) Fit(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return !c.local.Full

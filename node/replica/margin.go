@@ -71,7 +71,7 @@ func (r *Replica) Probe(z zxid.Zxid) {
 func (r *Replica) doubt(id zxid.ServerID, z zxid.Zxid) string {
 	unfit := ""
 	if !r.election.Fit(id) {
-		unfit = "has a full or stuck disk, or cannot take part in an election"
+		unfit = "is stopping, has a full or stuck disk, or cannot take part in an election"
 	}
 	return cmp.Or(r.core.Doubt(id, 0), unfit, r.core.Doubt(id, z))
 }

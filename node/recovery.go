@@ -63,7 +63,8 @@ func together(tasks ...func()) {
 	wg.Wait()
 }
 
-// saveTimeout is shorter than the ten seconds after which Docker kills a container that it stops.
+// saveTimeout is shorter than the ten seconds after which Docker kills a container that it stops. A drain counts
+// toward it.
 const saveTimeout = 8 * time.Second
 
 // saveState writes a last snapshot, so that the next start need not replay the log.
@@ -73,7 +74,8 @@ func (n *Node) saveState() {
 		return
 	}
 	began := time.Now()
-	whole, err := n.disk.Save(n.state.Current(), func() bool { return time.Since(began) > saveTimeout })
+	n.drainOnce.Do(func() { n.drainBegan = began })
+	whole, err := n.disk.Save(n.state.Current(), func() bool { return time.Since(n.drainBegan) > saveTimeout })
 	switch took := time.Since(began); {
 	case err != nil:
 		n.log.Warn().Err(err).Int64("transactions", records).Msg("could not write a last snapshot: the next start replays the log")

@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -36,6 +37,10 @@ func (e *Error) Error() string { return e.Cause.Error() }
 func (e *Error) Unwrap() error { return e.Cause }
 
 func misconfigured(err error) error { return &Error{Cause: err, Misconfigured: true} }
+
+// signalEcho is the time in which signals count as one. Ctrl-C and timeout(1) often deliver two: to a parent that passes it on, and
+// to the process group.
+const signalEcho = 200 * time.Millisecond
 
 // Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, which may be a terminal, unless the
 // settings name a file.
@@ -69,6 +74,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	names.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
+	context.AfterFunc(ctx, func() { time.AfterFunc(signalEcho, cancel) }) // then another signal ends the process at once
 	go r.run(ctx)
 	if f.Pprof != "" {
 		if err := servePprof(ctx, f.Pprof, log); err != nil {
@@ -163,6 +169,7 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 	case <-ctx.Done():
 		log.Info().Msg("shutting down")
 		set.leave(n, c.ID)
+		n.Drain()
 	case <-set.scaled(n.Done(), c.Data):
 		return cmp.Or(n.Close(), errScaled)
 	case <-n.Done():

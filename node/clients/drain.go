@@ -22,8 +22,8 @@ func (s *Service) TurnAway() (dismiss func() (left int)) {
 	return (&departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}).dismiss
 }
 
-// dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers.
-// It returns how many clients are left.
+// dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers
+// (rule drain-leaves-no-doubt). It returns how many clients are left.
 func (d *departures) dismiss() int {
 	n := min(d.group, len(d.staying))
 	d.leaving = slices.DeleteFunc(append(d.leaving, d.staying[:n]...), (*Conn).depart)

@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// Retire leaves leadership to other servers, as long as they are a quorum without this one. A leader
+// Retire leaves leadership to other servers, as long as they are a quorum without this one (rule drain-leaves-no-doubt). A leader
 // hands over to the follower with the most records among those that are not stopping too. That is not always possible, and others may
 // hand over to this server later, so the caller repeats the call.
 func (r *Replica) Retire() {

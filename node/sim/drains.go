@@ -40,7 +40,7 @@ func (k *checker) noteDismissal(of *socket) {
 }
 
 // demandDrain stops a server of a healthy cluster. It must not lead at the end, the others must keep their clients, and no write of its
-// own clients may be carried out without an answer.
+// own clients may be carried out without an answer (rule drain-leaves-no-doubt).
 func (w *World) demandDrain(r *rand.Rand) {
 	s := w.servers[r.IntN(len(w.servers))]
 	if r.IntN(3) > 0 {

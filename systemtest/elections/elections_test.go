@@ -1,0 +1,134 @@
+//go:build linux
+
+// Package elections checks that a client notices only what happens to its own server. It replaces the leader of real clusters again and
+// again, while kazoo, Curator and go-zookeeper work on every server without retries. Other clients record a history, which must be
+// linearizable. The tests need root, for a network namespace for each server.
+//
+//	go test ./systemtest/elections                                   each kind of change once, on three servers
+//	go test ./systemtest/elections -v -timeout 1h -changes 200       shared among five clusters
+//	go test ./systemtest/elections -v -old "$(systemtest/upgrades/build_release.sh 0.3.0)" -run Upgrade
+package elections
+
+import (
+	"flag"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+var (
+	changesFlag = flag.Int("changes", 0, "replace this many leaders, shared among all clusters (default: 5, in the first one)")
+	oldFlag     = flag.String("old", "", "upgrade from this program of an earlier release")
+	keepFlag    = flag.String("keep", "", "after a failure, copy the servers' logs to this directory")
+)
+
+func TestMain(m *testing.M) { processes.Main(m) }
+
+var layouts = []layout{
+	{name: "three servers", voters: 3},
+	{name: "five servers", voters: 5},
+	{name: "TLS", voters: 3, tls: true},
+	{name: "an observer", voters: 3, observers: 1},
+	{name: "80 ms apart", voters: 3, roundTrip: 80 * time.Millisecond},
+}
+
+// changes are the ways in which a server stops leading. Each one returns when the cluster is complete again.
+var changes = []struct {
+	name string
+	run  func(r *run, leader *processes.Server)
+}{
+	{"kill", (*run).kill},
+	{"isolation", (*run).isolate},
+	{"freeze", (*run).freeze},
+	{"SIGTERM", (*run).terminate},
+	{"hand-over", (*run).handOver},
+}
+
+func TestChangesOfLeader(t *testing.T) {
+	t.Parallel()
+	network.Need(t)
+	ws, chosen, each := startLibraries(t), layouts[:1], len(changes)
+	if *changesFlag > 0 {
+		chosen, each = layouts, (*changesFlag+len(layouts)-1)/len(layouts)
+	}
+	for _, l := range chosen {
+		t.Run(l.name, func(t *testing.T) {
+			r := start(t, ws, l, processes.Binary)
+			for i := range each {
+				r.change(i)
+			}
+			r.finish()
+		})
+	}
+}
+
+// TestUpgrade replaces one program after the other, with every kind of change in between. As long as an old server runs,
+// any client may lose its connection, but no write may be lost or carried out twice.
+func TestUpgrade(t *testing.T) {
+	if *oldFlag == "" {
+		t.Skip("needs -old")
+	}
+	network.Need(t)
+	r := start(t, startLibraries(t), layouts[0], *oldFlag)
+	for _, s := range r.c.Servers {
+		r.programs[s] = processes.Binary
+		r.step("upgrade", s, (*run).terminate)
+		for i := range max(*changesFlag/len(r.c.Servers), 2*len(changes)) {
+			r.change(i)
+			if i%2 == 0 {
+				r.change(0)
+			}
+		}
+	}
+	r.finish()
+}
+
+func (r *run) kill(s *processes.Server) {
+	r.excuse(s, true)
+	s.Kill()
+	r.awaitOthers(s)
+	r.launch(s)
+}
+
+func (r *run) isolate(s *processes.Server) {
+	r.excuse(s, true)
+	r.net.Set(network.Around(s.ID, len(r.c.Servers))...)
+	r.awaitOthers(s)
+	r.net.Set()
+}
+
+func (r *run) freeze(s *processes.Server) {
+	r.excuse(s, true)
+	s.Signal(syscall.SIGSTOP)
+	r.awaitOthers(s)
+	s.Signal(syscall.SIGCONT)
+}
+
+// terminate leaves the server's own clients in no doubt: what they get no answer to is not carried out.
+func (r *run) terminate(s *processes.Server) {
+	r.excuse(s, false)
+	before := len(s.ReadLog())
+	s.End(time.Minute)
+	if strings.Contains(s.ReadLog()[before:], outOfTime) {
+		r.Logf("%s: the drain ran out of time; is the machine overloaded?", r.doing)
+		r.excuse(s, true)
+	}
+	r.awaitOthers(s)
+	r.launch(s)
+}
+
+func (r *run) handOver(s *processes.Server) {
+	epoch := s.Zxid() >> 32
+	successor := r.c.Servers[s.ID%r.voters]
+	command := append(r.net.Enter(s.ID), processes.Binary, "cli", s.Client, "elect-leader", "--to", strconv.Itoa(successor.ID))
+	r.await("the leader hands over", func() bool {
+		_, err := processes.Command("", command...) // it refuses while the successor is not in sync
+		return err == nil || s.Zxid()>>32 > epoch
+	})
+	r.await("a new epoch begins", func() bool { return s.Zxid()>>32 > epoch })
+}

@@ -199,6 +199,7 @@ func (m *Monitor) countClients(f *figures) {
 	f.counter("large_replies_refused", c.ReplyRefused.Load())
 	f.counter("slow_connections_closed", c.SlowClosed.Load())
 	f.counter("unconfirmed_sessions_closed", c.Unconfirmed.Load())
+	f.counter("held_connections_closed", c.HoldClosed.Load())
 	f.counter("long_requests_refused", c.TooLong.Load())
 	f.counter("clients_ahead_refused", c.Ahead.Load())
 	f.counter("quota_exceeded", c.QuotaExceeded.Load())
@@ -240,6 +241,8 @@ func (m *Monitor) countWork(f *figures) {
 	f.took("election_time", c.Looking.Get())
 	f.took("unavailable_time", c.Looking.Get())
 	f.took("leader_unavailable_time", c.LookingToLead.Get())
+	f.took("hold_time", c.Holds.Get())
+	f.counter("resent_writes", c.Resent.Load())
 	f.took("jvm_pause_time_ms", c.Pauses.Get())
 	f.took("pause_time_ms", c.Pauses.Get()) // its name in an earlier version
 	start := &m.opt.Recovery

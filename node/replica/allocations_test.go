@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -156,18 +157,15 @@ func (r *trio) server(role zab.Role) int {
 // submit submits n transactions to replica i and waits for the replies.
 func (r *trio) submit(i, n int, txn []byte) {
 	was := r.replies
-	r.count(i, func() {
-		for range n {
-			r.replicas[i].Submit(txn)
-		}
-	})
+	framed := bytes.Repeat(tree.Frame(nil, txn), n)
+	r.count(i, func() { r.replicas[i].SubmitAwaited(framed) })
 	r.settle()
 	if r.replies != was+n {
 		r.t.Fatalf("%d of %d transactions were answered", r.replies-was, n)
 	}
 }
 
-// TestWriteAllocations compares the memory that a write allocates on each server, from Submit to the reply,
+// TestWriteAllocations compares the memory that a write allocates on each server, from its arrival to the reply,
 // with a budget. Most bytes are the record itself, which the log, the followers and the history share, and
 // queues that are passed on and not reused.
 func TestWriteAllocations(t *testing.T) {

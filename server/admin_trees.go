@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"time"
 
@@ -106,8 +105,7 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 		return 0, err
 	}
 	dial := func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{"127.0.0.1:1"}, FrameBytesMax: remote.OperatorFrameBytesMax,
-			ReadOnly: true, OnState: func(client.StateChange) {}, Dialer: func(context.Context, string, string) (net.Conn, error) { return n.ConnectInternal(), nil }})
+		return dialSelf(ctx, n, client.Options{FrameBytesMax: remote.OperatorFrameBytesMax, ReadOnly: true})
 	}
 	to := migration.NewCopier(ctx, dial)
 	to.Replace = true

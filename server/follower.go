@@ -89,6 +89,12 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, 
 // thisProcess stands for the address of a server whose dialer needs none.
 const thisProcess = "127.0.0.1:1"
 
+// dialSelf starts a session with a node of this process.
+func dialSelf(ctx context.Context, n *node.Node, o client.Options) (*client.Client, error) {
+	o.Servers, o.Dialer, o.OnState = []string{thisProcess}, n.DialInternal, func(client.StateChange) {}
+	return client.Dial(ctx, o)
+}
+
 // followTime bounds how long a server may take to get what the cluster has.
 const followTime = 30 * time.Minute
 
@@ -104,8 +110,7 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}()
-	k, err := client.Dial(ctx, client.Options{Servers: []string{thisProcess}, Dialer: f.DialInternal, ReadOnly: true,
-		OnState: func(client.StateChange) {}})
+	k, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 	if err != nil {
 		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))
 	}

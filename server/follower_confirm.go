@@ -34,8 +34,7 @@ func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Pro
 		return ctx.Err() == nil
 	}
 	for again := true; again; again = pause() {
-		k, err := client.Dial(ctx, client.Options{Servers: []string{thisProcess}, Dialer: f.DialInternal, ReadOnly: true,
-			OnState: func(client.StateChange) {}})
+		k, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 		if err != nil {
 			continue
 		}

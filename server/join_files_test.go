@@ -35,3 +35,12 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 		}
 	}
 }
+
+// TestResolveDoesNotJoin: a reload or a check may resolve the flags of a new server. Without Find, joining would panic.
+func TestResolveDoesNotJoin(t *testing.T) {
+	dir := t.TempDir()
+	p, err := Resolve(Flags{Join: "unused", Data: filepath.Join(dir, "data")})
+	if made, _ := os.ReadDir(dir); err != nil || p.Table != nil || len(made) > 0 {
+		t.Errorf("got the table %v and the files %v: %v", p.Table, made, err)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,7 +23,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
-	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -104,7 +102,7 @@ func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Op
 			e.Leader = func(id zxid.ServerID) { front.passOn(p, id) }
 			e.Unserved = front.open.unserved
 		}
-		err := replaceEnsemble(ctx, o, r, e)
+		err := r.Ensemble(ctx, e)
 		known, is := errors.AsType[*config.KnownAsError](err)
 		if !is {
 			return err
@@ -164,35 +162,18 @@ func (p *Plan) status() wire.ServerStatus {
 // ensemble describes the other servers.
 func (p *Plan) ensemble(o *node.Options) *replace.Ensemble {
 	own := ownMember(o)
-	e := &replace.Ensemble{TableDiffers: o.TableDiffers, Tick: time.Duration(o.TickMs) * time.Millisecond}
+	e := &replace.Ensemble{Encrypt: o.PeerListener, TableDiffers: o.TableDiffers, Tick: time.Duration(o.TickMs) * time.Millisecond}
 	for _, m := range o.Members {
-		e.Members = append(e.Members, zab.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, Address: m.Row})
+		e.Members = append(e.Members, m.Recorded())
 		if m.ID != o.ID {
 			e.Network.Peers = append(e.Network.Peers, peer.Peer{ID: m.ID, Places: []peer.Place{{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}}})
 		}
 	}
 	n := &e.Network
-	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, zooServer(p.own()).Line()
+	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, own.Line()
 	n.Dial, n.Log = o.DialPeer, o.Log
 	n.ServerListen, n.LeaderListen = own.ServerAddress, own.LeaderAddress
 	return e
-}
-
-// replaceEnsemble takes the place of an ensemble's server.
-func replaceEnsemble(ctx context.Context, o *node.Options, r *replace.Options, e *replace.Ensemble) error {
-	if o.PeerListener != nil {
-		own := ownMember(o)
-		server, err := net.Listen("tcp", own.ServerAddress)
-		if err != nil {
-			return err
-		}
-		leader, err := net.Listen("tcp", own.LeaderAddress)
-		if err != nil {
-			return errors.Join(err, server.Close())
-		}
-		e.Network.ServerListener, e.Network.LeaderListener = o.PeerListener(server), o.PeerListener(leader)
-	}
-	return r.Ensemble(ctx, e)
 }
 
 // replacement describes this server as one that takes ZooKeeper's place.
@@ -202,7 +183,7 @@ func (p *Plan) replacement(o *node.Options) replace.Options {
 		Disk: disk.Options{FS: vfs.OS{}, Dir: o.DataDir, Server: o.ID, Program: o.Program, SegmentBytes: o.SegmentBytes,
 			SnapshotsKept: o.SnapshotsKept},
 		Table:           o.TableHash,
-		Member:          zab.Member{ID: own.ID, Voter: own.Voter, Vote: own.Vote, Address: own.Row},
+		Member:          own.Recorded(),
 		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: p.Config.PurgeInterval}
 }
 

@@ -113,8 +113,7 @@ func (s *statefulSet) follow(n *node.Node) {
 func (s *statefulSet) align(n *node.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime/2)
 	defer cancel()
-	dial := func(context.Context, string, string) (net.Conn, error) { return n.ConnectInternal(), nil }
-	self, err := client.Status(ctx, dial, "this server")
+	self, err := client.Status(ctx, n.DialInternal, "this server")
 	if err != nil || self.Mode != "leader" {
 		return err
 	}
@@ -128,7 +127,7 @@ func (s *statefulSet) align(n *node.Node) error {
 	}
 	s.log.Info().Int("replicas", replicas).Strs("add", change.Joining).Strs("remove", change.Leaving).
 		Msg("changing the members, because the number of replicas has changed")
-	k, err := client.Dial(ctx, client.Options{Servers: []string{"localhost:1"}, Dialer: dial, Operator: true})
+	k, err := dialSelf(ctx, n, client.Options{Operator: true})
 	if err != nil {
 		return err
 	}

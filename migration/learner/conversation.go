@@ -75,7 +75,7 @@ func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	b := bufio.NewWriterSize(patient{c}, 1<<18)
+	b := bufio.NewWriterSize(partWriter{c}, 1<<18)
 	if err := write(b); err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
 	return b.Flush()
 }
 
-// patient writes to a server that may need time for each part.
-type patient struct{ *Conversation }
+// partWriter writes to a server that may need time for each part.
+type partWriter struct{ *Conversation }
 
-func (p patient) Write(b []byte) (int, error) { return len(b), p.link.write(b, p.sending) }
+func (p partWriter) Write(b []byte) (int, error) { return len(b), p.link.write(b, p.sending) }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -29,6 +30,8 @@ type Ensemble struct {
 	standin.Numbering
 	// Network has the ports and addresses, the peers, and the server's node table. The rest is set here.
 	Network peer.Options
+	// Encrypt adds TLS to the ports that the server opens for its peers; nil for none.
+	Encrypt func(net.Listener) net.Listener
 	// TableDiffers returns an error if another server has other members in its zoo.cfg. With a replica.MisconfiguredError, that one
 	// only knows this server by another address, with which Ensemble must be called again.
 	TableDiffers func(server zxid.ServerID, text string) error
@@ -65,7 +68,8 @@ type history struct {
 	last  zxid.Zxid
 }
 
-// server is a stand-in with its connections and files. Only the goroutine of run uses it.
+// server is a stand-in with its connections and files. The goroutine of run owns it; others change it through links.post.
+// The exception is the history: while busy is set, one background goroutine owns that.
 type server struct {
 	*Options
 	e     *Ensemble
@@ -89,14 +93,14 @@ type server struct {
 	written   [2]string // the files with the epochs
 
 	// While ZooKeepers run, too:
-	polls     *polls
+	elections *elections
 	following *following
 	received  *received
 	borrowers map[uint64]*borrower
 	borrowed  atomic.Uint64 // the number of the last one
 	borrowing atomic.Int32  // how many there are
 	leader    zxid.ServerID // that serves clients
-	followed  bool          // a leader, since this server has started
+	followed  bool          // leader has changed at least once since this server started
 	current   string        // the content of membersPath in ZooKeeper's files
 	counted   string        // the members that the last leader counted; "" if it has not said so
 	misnamed  error         // another server knows this one by another address
@@ -128,7 +132,7 @@ func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
 		return err
 	})
 	if err == nil {
-		err = s.discard() // before ZooKeeper's files are closed again, because nothing would show then that it may
+		err = s.discard() // now: only unfenced files prove that an operator went back to ZooKeeper
 	}
 	if err != nil {
 		return err
@@ -187,7 +191,7 @@ func (e *Ensemble) during(what string, do func() error) error {
 
 // open opens the ports.
 func (s *server) open() error {
-	s.polls, s.borrowers = newPolls(s), make(map[uint64]*borrower)
+	s.elections, s.borrowers = newElections(s), make(map[uint64]*borrower)
 	s.reported = time.Now() // it needs a moment to find the others
 	if err := s.sharePorts(); err != nil {
 		return err
@@ -196,7 +200,7 @@ func (s *server) open() error {
 	if s.e.Leader == nil {
 		s.links.dialled = time.Now() // the ZooKeepers have to answer first
 	} else if err == nil {
-		s.polls.dial() // at once, so that it soon knows who runs ZooKeeper
+		s.elections.dial() // at once, so that it soon knows who runs ZooKeeper
 	}
 	return err
 }
@@ -255,15 +259,15 @@ func (s *server) run(ctx context.Context) error {
 		s.tell()
 		s.followLeader()
 		s.lend()
-		s.polls.tell(s.core.Vote())
+		s.elections.tell(s.core.Vote())
 	}
 	return nil
 }
 
 // dial connects to the servers that are not connected.
 func (s *server) dial() {
-	s.polls.dial()
-	s.links.dial(s.polls.isZooKeeper)
+	s.elections.dial()
+	s.links.dial(s.elections.isZooKeeper)
 }
 
 // work lets the core's disk work be done in the background: leaders expect answers in the meantime.

@@ -69,7 +69,7 @@ func (s *server) connect(target standin.Target) *following {
 	f := &following{target: target, packets: make(chan []standin.Packet, packetsWaiting), more: make(chan struct{}, 1)}
 	var ctx context.Context
 	ctx, f.stop = context.WithCancel(s.ctx)
-	l := learner.Learner{Dialer: s.polls.dialer, Timeout: s.e.silence(s.e.InitLimit, initTicks)}
+	l := learner.Learner{Dialer: s.elections.dialer, Timeout: s.e.silence(s.e.InitLimit, initTicks)}
 	s.background.Go(func() {
 		for _, place := range s.e.places(target.Server) {
 			if c, err := l.Converse(ctx, place.LeaderAddress); err == nil {

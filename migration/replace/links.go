@@ -164,7 +164,7 @@ func (s *server) disagree(wrong error) {
 // ensemble.
 func (l *links) PeerHello(h peer.Hello) {
 	if h.Refused == nil {
-		l.post(func(s *server) { s.polls.replaced(h.Server) })
+		l.post(func(s *server) { s.elections.replaced(h.Server) })
 	}
 	if h.Cluster != [16]byte{} && h.Dialled {
 		l.post(func(s *server) { s.core.Exists(h.Cluster) })

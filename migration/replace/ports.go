@@ -23,7 +23,10 @@ func (s *server) sharePorts() (err error) {
 			return errors.Join(err, o.ServerListener.Close())
 		}
 	}
-	o.ServerListener, o.LeaderListener = sharedPort{o.ServerListener, s.polls.accept}, sharedPort{o.LeaderListener, s.borrow}
+	if wrap := s.e.Encrypt; wrap != nil {
+		o.ServerListener, o.LeaderListener = wrap(o.ServerListener), wrap(o.LeaderListener)
+	}
+	o.ServerListener, o.LeaderListener = sharedPort{o.ServerListener, s.elections.accept}, sharedPort{o.LeaderListener, s.borrow}
 	return nil
 }
 
@@ -39,11 +42,11 @@ func (p sharedPort) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &visitor{Conn: c, zooKeeper: p.zooKeeper}, nil
+	return &sharedConn{Conn: c, zooKeeper: p.zooKeeper}, nil
 }
 
-// visitor is a connection of a stand-in or of a ZooKeeper. For the stand-in's transport, that of a ZooKeeper ends at once.
-type visitor struct {
+// sharedConn is a connection of a stand-in or of a ZooKeeper. For the stand-in's transport, that of a ZooKeeper ends at once.
+type sharedConn struct {
 	net.Conn
 	zooKeeper func(net.Conn)
 	begun     *begun // nil before the first bytes have arrived
@@ -51,7 +54,7 @@ type visitor struct {
 }
 
 // Read implements net.Conn.
-func (v *visitor) Read(p []byte) (int, error) {
+func (v *sharedConn) Read(p []byte) (int, error) {
 	if v.begun == nil {
 		var first [4]byte
 		if _, err := io.ReadFull(v.Conn, first[:]); err != nil {
@@ -68,7 +71,7 @@ func (v *visitor) Read(p []byte) (int, error) {
 }
 
 // Encrypted returns the connection with TLS, or nil.
-func (v *visitor) Encrypted() *tls.Conn {
+func (v *sharedConn) Encrypted() *tls.Conn {
 	if maybe, either := v.Conn.(interface{ Encrypted() *tls.Conn }); either {
 		return maybe.Encrypted()
 	}
@@ -85,7 +88,7 @@ func isZooKeeper(first [4]byte) bool {
 }
 
 // Close implements net.Conn.
-func (v *visitor) Close() error {
+func (v *sharedConn) Close() error {
 	if v.passedOn.Load() {
 		return nil
 	}

@@ -137,12 +137,12 @@ func TestAskOnly(t *testing.T) {
 	s := idle(t)
 	own, other := net.Pipe()
 	defer func() { _ = other.Close() }()
-	s.background.Go(func() { s.polls.exchange(own, 1) })
+	s.background.Go(func() { s.elections.exchange(own, 1) })
 	go func() { _, _ = io.Copy(io.Discard, other) }()
 	if _, err := other.Write(encode(standin.Vote{State: standin.VoteLeading, Leader: 1, Round: 1})); err != nil {
 		t.Fatal(err)
 	}
-	for !s.polls.isZooKeeper(1) {
+	for !s.elections.isZooKeeper(1) {
 		(<-s.links.events)(s)
 	}
 	if target := s.core.Target(); target.Server != 0 {

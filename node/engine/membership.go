@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,7 +37,7 @@ func (m *membership) init(e *Engine) {
 	m.rows, m.absent = make(map[zxid.ServerID]replica.Guest), make(map[zxid.ServerID]bool)
 	m.announced, m.broken = make(map[zxid.ServerID]wire.EnsembleServer), make(map[string]brokenConnection)
 	m.voteless = make(map[zxid.ServerID]time.Duration)
-	m.announce(o.Self.ID, fmt.Sprintf("server.%d=%s", o.Self.ID, o.Self.Row))
+	m.announce(o.Self.ID, o.Self.Line())
 	accepted, _ := core.Accepted()
 	m.progress = replica.Progress(accepted, core.Durable()) + zxid.Zxid(e.disk.TornRecords()) // a torn write is no sign of a copy
 	cfg := core.Configuration()

@@ -118,7 +118,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		Version: m.opt.Version, Clients: m.opt.ClientRules, Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait(),
 		LagMs: int64(core.Lag())}
 	if own.Row != "" {
-		d.Row = fmt.Sprintf("server.%d=%s", own.ID, own.Row)
+		d.Row = own.Line()
 	}
 	if cfg := core.Configuration(); cfg != nil {
 		d.Cluster, d.Config = fmt.Sprintf("%x", cfg.Cluster), fmt.Sprintf("%x", uint64(r.State().ConfigZxid))

@@ -229,7 +229,7 @@ func parseMembers(text string) ([]zab.Member, bool) {
 func distinctAddresses(present, joining []zab.Member, complete bool) bool {
 	used := map[string]bool{}
 	for i, m := range slices.Concat(present, joining) {
-		s, err := wire.ParseEnsembleServer("server.1=" + m.Address)
+		s, err := wire.ParseEnsembleServer(m.Line())
 		if err != nil {
 			continue // from a node table without addresses
 		}

@@ -7,6 +7,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/cli/serve"
+	"github.com/zabkeeper/zabkeeper/cli/serve/page"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -490,4 +492,10 @@ var _ = func(x embedded.TB) {
 	var _ func(func()) = x.Cleanup
 	var _ func(args ...any) = x.Fatal
 	var _ func() = x.Helper
+}
+
+// Packages cli/serve and cli/serve/page, whose code is in server now.
+var _ = func(f *serve.Follower) {
+	_ = []any{serve.Commands, serve.LoadRunning, serve.NewLogQueue, serve.NewLogger, serve.AwaitOwnName, serve.Invite, serve.TokenVariable,
+		serve.Flags{Join: "", Host: "", TLS: ""}.Follow, f.AwaitEverything, f.Close, f.Node, page.New(page.Options{Dial: nil}).Close}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 )
 
 // The peers.
@@ -25,9 +26,6 @@ const (
 
 // peerNames lists all peers in the order of the table.
 var peerNames = []string{zabkeeper, zooKeeper, etcd, floor}
-
-// zooKeeperJars are the jars of Debian's packages. The manifest of the first one names its dependencies.
-var zooKeeperJars = []string{"/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-simple.jar"}
 
 // kind says how to start and query the servers of a peer.
 type kind struct {
@@ -47,9 +45,7 @@ func (l *lab) kinds() map[string]*kind {
 		zooKeeper: {name: zooKeeper, role: modeOf, probe: probeZooKeeper,
 			command: func(e *ensemble, s *server) ([]string, error) {
 				cfg, err := writeZooCfg(e, s)
-				return []string{"java", "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-						"-cp", strings.Join(zooKeeperJars, ":"), "org.apache.zookeeper.server.quorum.QuorumPeerMain", cfg},
-					err
+				return append(compatibility.Java("", "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"), cfg), err
 			}},
 		etcd: {name: etcd, role: etcdRole, probe: probeEtcd, command: etcdCommand},
 		floor: {name: floor, role: func(*server) string { return floor }, probe: probeZooKeeper,

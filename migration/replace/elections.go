@@ -16,22 +16,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// polls exchanges votes with the ZooKeepers of the ensemble, on their ports for elections. Two servers have one connection: the
+// elections exchanges votes with the ZooKeepers of the ensemble, on their ports for elections. Two servers have one connection: the
 // one with the higher number keeps what it has opened. If the other one connects, the higher one hangs up, and connects itself.
-type polls struct {
+type elections struct {
 	*server
 	dialer learner.Dialer
 
 	// Only the stand-in's goroutine uses these.
-	open     map[zxid.ServerID]*poll
+	open     map[zxid.ServerID]*electionConn
 	dialling map[zxid.ServerID]bool
 	dialled  time.Time
 	told     standin.Vote
 	toldAt   time.Time
 }
 
-// poll is a connection to one server.
-type poll struct {
+// electionConn is a connection to one server.
+type electionConn struct {
 	standin.Numbering
 	conn  net.Conn
 	votes chan standin.Vote // the newest one that was not sent yet
@@ -40,17 +40,17 @@ type poll struct {
 }
 
 const (
-	pollEvery   = 200 * time.Millisecond // for servers that are not connected
-	pollTime    = 2 * time.Second        // for a connection and its first bytes
-	voteEvery   = time.Second            // while this server is looking; with more votes, ZooKeepers never elect a leader
-	voteVersion = 1                      // without a configuration
+	redialEvery   = 200 * time.Millisecond // for servers that are not connected
+	introduceTime = 2 * time.Second        // for a connection and its first bytes
+	voteEvery     = time.Second            // while this server is looking; with more votes, ZooKeepers never elect a leader
+	voteVersion   = 1                      // without a configuration
 )
 
 // standInMark ends the votes of stand-ins. ZooKeepers do not read it.
 const standInMark = "zabkeeper 1"
 
-func newPolls(s *server) *polls {
-	p := &polls{server: s, open: make(map[zxid.ServerID]*poll), dialling: make(map[zxid.ServerID]bool)}
+func newElections(s *server) *elections {
+	p := &elections{server: s, open: make(map[zxid.ServerID]*electionConn), dialling: make(map[zxid.ServerID]bool)}
 	if p.dialer = s.e.Network.Dial; p.dialer == nil {
 		p.dialer = names.Dial
 	}
@@ -58,8 +58,8 @@ func newPolls(s *server) *polls {
 }
 
 // dial connects to the servers that are not connected.
-func (p *polls) dial() {
-	if time.Since(p.dialled) < pollEvery {
+func (p *elections) dial() {
+	if time.Since(p.dialled) < redialEvery {
 		return
 	}
 	p.dialled = time.Now()
@@ -71,16 +71,16 @@ func (p *polls) dial() {
 }
 
 // isZooKeeper reports whether a ZooKeeper certainly runs in the place of a server.
-func (p *polls) isZooKeeper(id zxid.ServerID) bool { return p.open[id] != nil && p.open[id].heard }
+func (p *elections) isZooKeeper(id zxid.ServerID) bool { return p.open[id] != nil && p.open[id].heard }
 
 // replaced ends the connection to a ZooKeeper whose place zabkeeper has now. After a power cut, it could stay for minutes.
-func (p *polls) replaced(id zxid.ServerID) {
+func (p *elections) replaced(id zxid.ServerID) {
 	if p.isZooKeeper(id) {
 		_ = p.open[id].conn.Close()
 	}
 }
 
-func (p *polls) dialOne(id zxid.ServerID) {
+func (p *elections) dialOne(id zxid.ServerID) {
 	if p.dialling[id] {
 		return
 	}
@@ -104,14 +104,14 @@ func (p *polls) dialOne(id zxid.ServerID) {
 
 // introduce connects to a server. It sends only this server's number, as ZooKeeper 3.4 does: then the other one uses the address
 // that it knows for that number, which may differ from the one in this server's zoo.cfg.
-func (p *polls) introduce(address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, pollTime)
+func (p *elections) introduce(address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, introduceTime)
 	defer cancel()
 	conn, err := p.dialer(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	err = conn.SetDeadline(time.Now().Add(pollTime))
+	err = conn.SetDeadline(time.Now().Add(introduceTime))
 	if err == nil {
 		_, err = conn.Write(wire.AppendLong(nil, p.e.Theirs(p.Disk.Server)))
 	}
@@ -122,7 +122,7 @@ func (p *polls) introduce(address string) (net.Conn, error) {
 }
 
 // accept takes the connection that a ZooKeeper has opened.
-func (p *polls) accept(conn net.Conn) {
+func (p *elections) accept(conn net.Conn) {
 	p.background.Go(func() {
 		number, err := zookeeper.ReadIntroduction(conn)
 		id := p.e.Ours(number)
@@ -138,14 +138,14 @@ func (p *polls) accept(conn net.Conn) {
 }
 
 // exchange votes with a server until the connection ends.
-func (p *polls) exchange(conn net.Conn, id zxid.ServerID) {
+func (p *elections) exchange(conn net.Conn, id zxid.ServerID) {
 	defer context.AfterFunc(p.ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()
 	if conn.SetDeadline(time.Time{}) != nil {
 		return
 	}
 	question := standin.Question(p.Disk.Server)
-	k := &poll{Numbering: p.e.Numbering, conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
+	k := &electionConn{Numbering: p.e.Numbering, conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
 	p.links.post(func(s *server) {
 		if before := p.open[id]; before != nil {
 			_ = before.conn.Close()
@@ -191,7 +191,7 @@ func (p *polls) exchange(conn net.Conn, id zxid.ServerID) {
 }
 
 // tell sends this server's vote to all ZooKeepers if it has changed, and regularly while there is no leader.
-func (p *polls) tell(v standin.Vote) {
+func (p *elections) tell(v standin.Vote) {
 	if v == p.told && (v.State != standin.VoteLooking || time.Since(p.toldAt) < voteEvery) {
 		return
 	}
@@ -202,7 +202,7 @@ func (p *polls) tell(v standin.Vote) {
 }
 
 // tell replaces the vote that waits to be sent.
-func (k *poll) tell(v standin.Vote) {
+func (k *electionConn) tell(v standin.Vote) {
 	select {
 	case <-k.votes:
 	default:
@@ -211,7 +211,7 @@ func (k *poll) tell(v standin.Vote) {
 }
 
 // write sends a vote, and then those of tell.
-func (k *poll) write(v standin.Vote) {
+func (k *electionConn) write(v standin.Vote) {
 	for {
 		sent := zookeeper.Vote{State: v.State, Leader: k.Theirs(v.Leader), Zxid: v.Zxid, Round: v.Round, Epoch: v.Epoch,
 			Rest: append(wire.AppendInt(nil, voteVersion), standInMark...)}

@@ -11,6 +11,9 @@ import (
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client.
 func (m *Monitor) countMemory(f *figures) {
+	if m.standIn != nil {
+		return
+	}
 	for _, u := range m.clients.Memory() {
 		f.add("state_bytes", u.Part.String(), u.Bytes, gauge)
 		f.add("state_bytes_max", u.Part.String(), u.Max, gauge)
@@ -28,6 +31,9 @@ var (
 
 // collectRoom adds what the alerts on memory and disk space need.
 func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
+	if m.standIn != nil {
+		return
+	}
 	for _, u := range m.clients.Memory() {
 		if u.NearLimit() {
 			h := m.clients.Largest(u)

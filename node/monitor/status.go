@@ -28,7 +28,8 @@ type Status struct {
 }
 
 // ForStandIn returns the monitor of a server that stands in for a ZooKeeper. The leader has its clients' requests, sessions and
-// watches, so the monitor observes idle parts, which report none.
+// watches, so the monitor observes idle parts, which report none. Answers that need more than their counters, or the disk, must
+// check standIn.
 func ForStandIn(o Options, status func() Status) *Monitor {
 	empty := replica.NewState()
 	empty.Watches = tree.NewWatchRegistry()

@@ -48,7 +48,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if lost := output.Lost(); lost != nil {
 		err = withLostOutput(err, lost)
 	}
-	if err == nil && (!ran.Runnable() || ran.HasSubCommands()) { // cobra checks no arguments beside --help and --version
+	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) { // cobra checks no arguments beside --help and --version
 		if rest := ran.Flags().Args(); len(rest) > 0 && !hasCommand(ran, rest[0]) {
 			err = unknownCommand(ran, rest)
 		}
@@ -131,7 +131,7 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 
 // refuseUnknownCommands keeps cobra from answering a mistyped subcommand with the help text and status 0.
 func refuseUnknownCommands(c *cobra.Command) {
-	if c.HasSubCommands() { // without one of them, it prints its help
+	if c.HasSubCommands() && (!c.Runnable() || !c.HasParent()) { // without one of them, it prints its help
 		c.Args = unknownCommand
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}

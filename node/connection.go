@@ -33,6 +33,7 @@ type connection struct {
 	sender *socket.Sender  // used by the goroutine that sends for conn
 	secure atomic.Pointer[tls.Conn]
 	conn   *clients.Conn
+	host   *host
 	woken  chan struct{}
 
 	forwardTimes *socket.Timeouts[string] // of the node
@@ -73,7 +74,7 @@ func (n *Node) serveProxy(nc net.Conn, how encryption, from auth.Connection) {
 
 // serveClient serves a connection, or closes it if a limit is reached.
 func (n *Node) serveClient(nc net.Conn, how encryption, from auth.Connection, remote string) {
-	k := &connection{forwardTimes: &n.forwardTimes, nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
+	k := &connection{host: n.host, forwardTimes: &n.forwardTimes, nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
 	k.try = k.readOnce
 	k.conn = n.clients.Open(k, from, remote)
 	if k.conn == nil {
@@ -113,16 +114,24 @@ func (n *Node) secure(k *connection, how encryption) bool {
 
 func (k *connection) run() {
 	for {
-		switch k.conn.Step().State {
+		switch next := k.conn.Step(); next.State {
 		case worker.Again:
 		case worker.Input:
 			k.read()
 		case worker.Parked:
-			<-k.woken
+			k.park(next.At)
 		case worker.Done:
 			return
 		}
 	}
+}
+
+// park waits for Wake, or until a time of the host unless that is 0.
+func (k *connection) park(until time.Duration) {
+	if until > 0 {
+		defer time.AfterFunc(until-k.host.Now(), k.Wake).Stop()
+	}
+	<-k.woken
 }
 
 // read waits for bytes from the client.

@@ -21,6 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 // Node is a running server.
@@ -34,6 +35,7 @@ type Node struct {
 	loop      loop
 	clients   *clients.Service
 	monitor   *monitor.Monitor
+	top       *top.Server
 	injector  *faults.Injector // nil if fault injection is off
 	self      engine.Member    // this server's row, with the ports that it has opened
 	ports     ports
@@ -91,6 +93,9 @@ func Open(o Options) (*Node, error) {
 		_ = n.wait() // err says it already
 		return nil, err
 	}
+	if !o.Helper {
+		n.wg.Go(func() { n.untilStopped(n.top.Adopt) })
+	}
 	if n.ports.clients != nil {
 		n.wg.Go(func() { n.accept(n.ports.clients, how) })
 	}
@@ -116,9 +121,10 @@ func (n *Node) connect(providers *auth.Providers) {
 		Server: o.ID, IDs: clients.LocalIDs(o.ID, n.disk.Identity().Incarnation, n.disk.Boot()),
 		Settings: o.Settings, Auth: providers, Limits: o.Limits, LocalSessions: o.LocalSessions,
 		Reconfig: o.Reconfig.Enabled, ServerZero: o.ServerZero, Operators: o.Operators,
-		Word: n.monitor.Word, Log: o.Log,
+		Word: n.answerWord, Log: o.Log,
 	}, n.engine, n.state, n.host)
 	n.monitor.Watch(n.clients)
+	n.top = n.newTop()
 	n.loop = loop{engine: n.engine, signal: make(chan struct{}, 1)}
 	n.engine.Start(n.clients, n.loop.wake)
 }

@@ -145,7 +145,7 @@ func (n *Node) startTransport() error {
 		Cluster:  func() [16]byte { return n.disk.Identity().ClusterID }, TableHash: n.opt.TableHash,
 		TableText: n.opt.TableText, Row: fmt.Sprintf("server.%d=%s", n.opt.ID, n.self.Row), Greet: n.engine.Greet,
 		ServerListener: n.ports.server, LeaderListener: n.ports.leader, Dial: n.opt.DialPeer, Handler: n.engine,
-		Lack: n.engine.Lack, Log: n.log}
+		Answer: n.top.Answer, Lack: n.engine.Lack, Log: n.log}
 	if o.Dial == nil {
 		o.Dial = names.Dial
 	}

@@ -41,7 +41,7 @@ func (w *statusWatch) run(ctx context.Context) error {
 	defer cancel()
 	_, screen := console.Terminal(w.env.Stdout)
 	if screen {
-		defer w.endByKey(cancel)()
+		defer endByKey(w.env.Stdin, cancel)()
 	}
 	w.seen = make([]cluster.ServerSelf, len(w.servers))
 	w.troubled = make([]bool, len(w.servers))
@@ -71,8 +71,8 @@ func (w *statusWatch) run(ctx context.Context) error {
 }
 
 // endByKey calls end when q is pressed, or Ctrl-C, until the function it returns is called.
-func (w *statusWatch) endByKey(end func()) (stop func()) {
-	tty, is := console.Terminal(w.env.Stdin)
+func endByKey(stdin io.Reader, end func()) (stop func()) {
+	tty, is := console.Terminal(stdin)
 	if !is {
 		return func() {}
 	}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 func readCommands() []*command {
@@ -26,6 +28,7 @@ func readCommands() []*command {
 		findCommand(),
 		sizeCommand(),
 		{name: "stat", args: "PATH", short: "Print a node's versions, timestamps and sizes",
+			long:    "Operators also see the client that owns an ephemeral node.",
 			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
 				watchFlag(f)
 				linearizableFlag(f)
@@ -140,7 +143,11 @@ func runStat(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err == nil && !found {
 		err = client.ErrNoNode
 	}
-	return result{statText(stat), statValueOf(stat)}, err
+	text, value := statText(stat), statValueOf(stat)
+	if value.Owner = sh.ownerOf(ctx, stat.EphemeralOwner); value.Owner != nil {
+		text += "owner = " + cluster.OwnerText(value.Owner) + "\n"
+	}
+	return result{text, value}, err
 }
 
 // statText formats a Stat as ZooKeeper's shell does.
@@ -166,6 +173,8 @@ type statValue struct {
 	EphemeralOwner string    `json:"ephemeralOwner"`
 	DataLength     int32     `json:"dataLength"`
 	NumChildren    int32     `json:"numChildren"`
+
+	Owner *top.Owner `json:"owner,omitempty"` // only from stat, and for operators
 }
 
 func statValueOf(s client.Stat) statValue {

@@ -146,6 +146,9 @@ func (c *Conn) event(ev *tree.Event) {
 		return
 	}
 	c.out.event(ev.Frame())
+	if size := len(ev.Frame()); c.drawn(size) {
+		c.sample([]byte(ev.Path), sample{bytes: uint32(size)})
+	}
 	c.s.Counters.WatchBytes.Add(uint64(len(ev.Frame())))
 	c.stats.traffic.Sent++
 	c.stats.traffic.BytesSent += uint64(len(ev.Frame()))
@@ -156,6 +159,9 @@ func (c *Conn) event(ev *tree.Event) {
 func (c *Conn) answered(r *request, z zxid.Zxid, bytes int) time.Duration {
 	d := time.Duration(int64(c.s.host.Now()) - r.at)
 	c.stats.traffic.answered(bytes, r.at+int64(d))
+	if c.drawn(bytes) {
+		c.sampleFrame(r.op, r.body, bytes, false)
+	}
 	c.stats.lastOp, c.stats.lastZxid = r.op, z
 	c.stats.lastLatency, c.stats.lastResponse = d, r.at+int64(d)
 	c.stats.latency.Add(d)

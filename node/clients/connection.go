@@ -81,6 +81,9 @@ type Conn struct {
 	stage stage
 	stats stats
 
+	sampling sampling
+	pace     pace
+
 	waiting       bool // for resume
 	forRoom       bool // it waits until there is room for more requests
 	waitsForIndex bool // it is in Service.indexed
@@ -154,7 +157,7 @@ func (c *Conn) Step() worker.Next {
 	if next != worker.Done {
 		c.send()
 	}
-	return worker.Next{State: next}
+	return worker.Next{State: next, At: c.pace.due}
 }
 
 func (c *Conn) step() worker.State {

@@ -150,6 +150,9 @@ func (s *Service) clampTimeout(ms int32) int32 {
 // attach creates the session, or takes it over from an earlier connection. It is called again until that has
 // succeeded or failed.
 func (c *Conn) attach() worker.State {
+	if c.sessionMustWait(c.hello) {
+		return worker.Parked
+	}
 	if !c.hello.submitted && c.attachLocal(c.hello) == localUnknown {
 		c.submitSession(c.hello)
 	}
@@ -177,7 +180,7 @@ func (c *Conn) submitSession(h *hello) {
 	txn.Body = tree.AppendSessionBody(nil, h.timeoutMs, h.password, c.id)
 	c.mu.Lock()
 	c.queue.sequence++
-	txn.Request = tree.RequestNumber(c.id, c.queue.sequence)
+	txn.Request, txn.Identities = tree.RequestNumber(c.id, c.queue.sequence), c.reader.Identities
 	c.s.loop.Submit(tree.AppendFramed(nil, &txn))
 	c.mu.Unlock()
 	c.s.loop.Wake(false) // many clients may connect at once; let the loop order them together

@@ -77,7 +77,7 @@ func (c *Conn) upgrade() {
 	c.s.locals.upgrade(id)
 	c.lease.begin(c.s.host.Now(), c.timeoutMs)
 	txn := tree.Transaction{Op: tree.OpCreateSession, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, 0),
-		Session: id, Body: tree.AppendSessionBody(nil, c.timeoutMs, c.password, c.id)}
+		Session: id, Identities: c.reader.Identities, Body: tree.AppendSessionBody(nil, c.timeoutMs, c.password, c.id)}
 	c.pending.add(&txn)
 	c.pending.upgraded, c.local = id, false
 }

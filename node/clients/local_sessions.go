@@ -214,9 +214,9 @@ func (l *localSessions) touch(id uint64, now time.Duration) bool {
 	return s != nil
 }
 
-// expire removes expired sessions and returns their connections. A pause of this server ends no session,
+// expire removes and returns the expired sessions. A pause of this server ends no session,
 // because the server could not hear its clients.
-func (l *localSessions) expire(now, pauseMax time.Duration) []*Conn {
+func (l *localSessions) expire(now, pauseMax time.Duration) (expired []*localSession) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	gap := now - l.scanned
@@ -232,16 +232,13 @@ func (l *localSessions) expire(now, pauseMax time.Duration) []*Conn {
 		}
 	}
 	slices.Sort(ended)
-	var conns []*Conn
 	for _, id := range ended {
 		s := l.byID[id]
 		delete(l.byID, id)
 		s.release()
-		if s.conn != nil {
-			conns = append(conns, s.conn)
-		}
+		expired = append(expired, s)
 	}
-	return conns
+	return expired
 }
 
 // list returns the local sessions in order, with their timeouts.

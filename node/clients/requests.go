@@ -138,6 +138,9 @@ func (c *Conn) requests() worker.State {
 			c.closeWhenSent()
 			return c.end()
 		}
+		if c.mustWait(p) {
+			return c.wait()
+		}
 		c.in.skip(c.in.need)
 		c.request(p)
 		c.releaseLarge(&c.large)
@@ -176,6 +179,9 @@ func (c *Conn) request(p []byte) {
 	}
 	c.stats.traffic.Received++
 	c.stats.traffic.BytesReceived += uint64(wire.FrameHeaderBytes + len(p))
+	if size := wire.FrameHeaderBytes + len(p); c.drawn(requestWeight + size) {
+		c.sampleFrame(op, body, size, true)
+	}
 	if op != wire.OpPing {
 		c.stats.lastXid = xid
 	}

@@ -117,6 +117,8 @@ type Service struct {
 	sender    sender
 	unread    atomic.Int64 // size of large output buffers; see Conn.countOutput
 	directory directory
+	activity  activity
+	slowdowns slowdowns
 	reached   atomic.Uint64 // the last completed round of read indexes
 
 	refuseUntil atomic.Int64 // new connections are refused until then
@@ -128,15 +130,16 @@ type Service struct {
 	indexed   []*Conn // connections with waiting syncs
 
 	// Used only by the event loop:
-	reports reports
-	dirty   []*Conn              // connections with new output since the last Flush
-	spent   int                  // cost of replies from queues since the last Spent
-	writes  latency.Histogram    // since the last Flush
-	event   *tree.Event          // the last event since then
-	told    int                  // how many clients got it
-	written tally                // bytes that all servers' clients have written since then
-	batch   *sharedBatch         // the last one since then
-	warned  [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
+	reports  reports
+	expiries expiryLog
+	dirty    []*Conn              // connections with new output since the last Flush
+	spent    int                  // cost of replies from queues since the last Spent
+	writes   latency.Histogram    // since the last Flush
+	event    *tree.Event          // the last event since then
+	told     int                  // how many clients got it
+	written  tally                // bytes that all servers' clients have written since then
+	batch    *sharedBatch         // the last one since then
+	warned   [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 
 	logLock sync.Mutex
 	toLog   []func()
@@ -167,6 +170,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
 	}
 	s.directory.init(host)
+	s.activity.roll(host.Now())
 	s.locals.init(o.IDs)
 	s.bucket.init(o.ConnectionThrottle, host.Now())
 	s.leaderUntil.Store(int64(host.Now() + leaderSoon))
@@ -475,9 +479,12 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	if leases && !held {
 		s.reports.add(s.loop.ReadIndex(), now)
 	}
-	for _, c := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {
-		c.closeGracefully()
+	for _, l := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {
+		s.expireLocally(l, now)
 	}
+	s.summarizeExpiries(now)
+	s.endSlowdowns(now)
+	s.activity.roll(now)
 	s.logLock.Lock()
 	toLog := s.toLog
 	s.toLog = nil

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
@@ -46,6 +46,8 @@ type Clients interface {
 	Relieve() int
 	// Sweep is called periodically. It returns the sessions whose clients were active.
 	Sweep(every time.Duration) []uint64
+	// Expired logs an expiry.
+	Expired(x *tree.Expiry)
 	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
 	EndLeases(patience time.Duration)
 }
@@ -276,9 +278,11 @@ func (e *Engine) tick() {
 	}
 	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
 	e.noteHealth()
-	for _, id := range e.replica.Expired() {
-		e.Counters.Expired.Add(1)
-		e.opt.Log.Debug().Str("session", fmt.Sprintf("0x%x", id)).Msg("session expired: its client was silent for too long")
+	for _, x := range e.replica.Expired() {
+		if x.SilenceMs > 0 {
+			e.Counters.Expired.Add(1)
+		}
+		e.clients.Expired(&x)
 	}
 	if e.lastTick-e.members.looked >= guestsEvery {
 		e.forgetGuests()

@@ -63,6 +63,7 @@ func (m *machine) ReadIndexReached(uint64)                                  {}
 func (m *machine) Flush(bool)                                               {}
 func (m *machine) Sweep(time.Duration) []uint64                             { m.swept++; return nil }
 func (m *machine) EndLeases(time.Duration)                                  {}
+func (*machine) Expired(*tree.Expiry)                                       {}
 func (m *machine) Hold()                                                    { m.state.SetMode(state.Closed) }
 func (m *machine) TurnAway() func() int                                     { return nil }
 func (m *machine) LimitHold(time.Duration, bool)                            {}

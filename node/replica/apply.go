@@ -62,6 +62,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 		}
 		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
 	case tree.OpCloseSession:
+		r.noteExpiry(txn, res)
 		if r.expiry != nil {
 			r.expiry.remove(res.Session.ID)
 		}
@@ -69,7 +70,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 	default:
 		if txn.Origin == r.opt.Zab.Self {
 			for _, s := range res.Outdated { // ordinary transactions, which servers of every version apply alike (decision 21)
-				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: s}))
+				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
 			}
 		}
 		sink.Written(txn, res)

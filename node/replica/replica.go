@@ -98,10 +98,10 @@ type Replica struct {
 
 	local   election.Local
 	deliver []record.Record
-	grants  []zab.Grant // read rounds that wait for records to be applied
-	asked   uint64      // the newest read round
-	expiry  *expiry     // nil unless serving as leader
-	expired []uint64    // sessions that this server expired since the last call of Expired
+	grants  []zab.Grant   // read rounds that wait for records to be applied
+	asked   uint64        // the newest read round
+	expiry  *expiry       // nil unless serving as leader
+	expired []tree.Expiry // since the last call of Expired
 	reaper  reaper
 	out     Ready
 	forward []byte   // clients' transactions to send to the leader
@@ -330,11 +330,10 @@ func (r *Replica) attaches(encoded []byte) {
 // expireMax limits the sessions that one tick expires. The next ticks expire the rest.
 const expireMax = 1000
 
-// Expired returns the sessions that this server expired as leader since the last call. The slice is valid
-// until the next Tick.
-func (r *Replica) Expired() []uint64 {
+// Expired returns the expiries that this server should report, since the last call.
+func (r *Replica) Expired() []tree.Expiry {
 	ended := r.expired
-	r.expired = r.expired[:0]
+	r.expired = nil
 	return ended
 }
 
@@ -342,12 +341,13 @@ func (r *Replica) expire() {
 	if _, taken, _ := r.state.Tree.Mirror().Successor(); taken || !r.core.CanPropose() {
 		return // after a hand-over, the other cluster decides
 	}
-	for _, s := range r.expiry.due(r.now, expireMax) {
+	for _, due := range r.expiry.due(r.now, expireMax) {
+		s := due.session
 		if _, known := r.state.Tree.Session(s); !known || r.state.Tree.FromOriginal(s) {
 			continue // a copy lost it, or the original ends it, unless this cluster takes over
 		}
-		r.expired = append(r.expired, s)
-		r.propose(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: s, Origin: 0}))
+		r.expiry.silences[s] = due.silence
+		r.propose(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: s, Origin: 0, Identities: r.state.IdentitiesOf(s)}))
 	}
 }
 

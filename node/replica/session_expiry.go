@@ -15,21 +15,23 @@ type expiry struct {
 	start    clock.Millis // when this leader began to serve
 	asleep   clock.Millis // total time for which this server was paused; it extends every deadline
 	sessions map[uint64]*deadline
-	buckets  map[int64][]uint64 // by granule: sessions whose deadline is or was in it
-	next     int64              // all granules before it are done
-	seen     uint64             // the last session that scan has reached
+	silences map[uint64]clock.Millis // of the sessions whose end was proposed
+	buckets  map[int64][]uint64      // by granule: sessions whose deadline is or was in it
+	next     int64                   // all granules before it are done
+	seen     uint64                  // the last session that scan has reached
 	scanned  bool
 }
 
 type deadline struct {
 	timeout  clock.Millis
+	heard    clock.Millis
 	bucket   int64
 	attaches int // ordered, but not applied
 }
 
 func newExpiry(granule, now clock.Millis) *expiry {
 	return &expiry{granule: granule, start: now, sessions: make(map[uint64]*deadline), buckets: make(map[int64][]uint64),
-		next: int64(now / granule)}
+		silences: make(map[uint64]clock.Millis), next: int64(now / granule)}
 }
 
 func (e *expiry) add(session uint64, timeout, now clock.Millis) {
@@ -43,7 +45,10 @@ func (e *expiry) add(session uint64, timeout, now clock.Millis) {
 	e.touch(session, now)
 }
 
-func (e *expiry) remove(session uint64) { delete(e.sessions, session) }
+func (e *expiry) remove(session uint64) {
+	delete(e.sessions, session)
+	delete(e.silences, session)
+}
 
 // attaching counts the transactions that are about to attach a session. It does not expire while there are any.
 func (e *expiry) attaching(session uint64, more int) {
@@ -58,6 +63,7 @@ func (e *expiry) touch(session uint64, now clock.Millis) bool {
 	if d == nil {
 		return false
 	}
+	d.heard = max(d.heard, now)
 	if bucket := max(int64((now-e.asleep+d.timeout)/e.granule)+1, e.next); bucket > d.bucket {
 		d.bucket = bucket
 		e.buckets[bucket] = append(e.buckets[bucket], session)
@@ -89,9 +95,14 @@ func (e *expiry) scan(t *tree.Tree) {
 // sleep excludes a pause of this server from all timeouts, because it could not hear its clients.
 func (e *expiry) sleep(gap clock.Millis) { e.asleep += gap + e.granule }
 
+// overdue is a session whose client has been silent for too long.
+type overdue struct {
+	session uint64
+	silence clock.Millis
+}
+
 // due removes and returns up to limit expired sessions. Call it again for the rest.
-func (e *expiry) due(now clock.Millis, limit int) []uint64 {
-	var out []uint64
+func (e *expiry) due(now clock.Millis, limit int) (out []overdue) {
 	for last := int64((now - e.asleep) / e.granule); e.next <= last; e.next++ {
 		sessions := e.buckets[e.next]
 		for i, s := range sessions {
@@ -101,7 +112,7 @@ func (e *expiry) due(now clock.Millis, limit int) []uint64 {
 			}
 			if d := e.sessions[s]; d != nil && d.bucket == e.next && d.attaches == 0 {
 				delete(e.sessions, s)
-				out = append(out, s)
+				out = append(out, overdue{s, now - d.heard})
 			}
 		}
 		delete(e.buckets, e.next)

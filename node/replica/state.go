@@ -30,8 +30,9 @@ type State struct {
 	// ZooKeeper is told what each record has done, as a ZooKeeper's log has it; may be nil.
 	ZooKeeper func(after *State, entry []byte)
 
-	txn tree.Transaction
-	res tree.Result
+	clients sessionClients
+	txn     tree.Transaction
+	res     tree.Result
 }
 
 // NewState returns the state before the first record.
@@ -64,6 +65,7 @@ func (s *State) apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 			return nil, nil
 		}
 		s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
+		s.clients.note(s.Tree, &s.txn, &s.res)
 		return &s.txn, &s.res
 	case record.Epoch, record.Config:
 		if len(r.Body()) == 0 {

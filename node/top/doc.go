@@ -1,2 +1,12 @@
-// Package top tells operators what the clients of a cluster do, and who they are.
+// Package top tells operators what the clients of a cluster do and who they are, and lets them end sessions and slow clients.
+//
+// A program sends one Request to any server with Ask. That Server asks the other members, and answers for the cluster.
+//
+// Contract.
+//
+//   - Only operators get an answer; the gate in package auth decides. Servers answer only members.
+//   - A request needs no session, and a report needs no leader.
+//   - Every wait has a bound. A server that fails to answer is named in the Answer, which has all the rest.
+//   - Memory is bounded, and so is the time for which the state is locked. Large numbers are estimated from samples.
+//   - Paths and identities are as clients wrote them. The caller makes them printable.
 package top

@@ -32,8 +32,8 @@ const optionalTLS = "unified = true\nclients = \"want\""
 
 var policies = map[string]policy{
 	"none": {settings: "operator_proof = false", tls: optionalTLS, open: map[string]string{ // which shows that the ways can work
-		"client_port":      "read,copy,oper,tls read,tls copy,tls oper",
-		"tls.address":      "tls read,tls copy,tls oper",
+		"client_port":      "read,copy,oper,top,tls read,tls copy,tls oper,tls top",
+		"tls.address":      "tls read,tls copy,tls oper,tls top",
 		"admin.address":    "page,dump,snapshot,restore,tls page,tls dump,tls snapshot,tls restore",
 		"balance --listen": "read"}},
 	"operators": {tls: optionalTLS, open: map[string]string{

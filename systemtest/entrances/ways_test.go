@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/top"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -42,6 +43,13 @@ var ways = map[string]func(s stranger, ctx context.Context, address string) bool
 	"oper": func(s stranger, ctx context.Context, address string) bool {
 		answer, _ := client.Ask(ctx, s.dial, address, "oper conf\n")
 		return strings.Contains(answer, "dataDir=")
+	},
+	"top": func(s stranger, ctx context.Context, address string) bool {
+		nc, err := s.dial(ctx, "tcp", address)
+		if err == nil {
+			_, err = top.Ask(ctx, nc, top.Request{Op: top.OpOwner, Target: secretName, Login: &top.Login{Scheme: "digest", Credentials: madeUp}})
+		}
+		return err == nil
 	},
 	"page": func(s stranger, ctx context.Context, address string) bool {
 		return strings.Contains(s.request(ctx, http.MethodGet, address, "/api/subtree?path=/secret"), secret)

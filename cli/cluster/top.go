@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/node/top"
+)
+
+// Top sends a request about clients to the server that is first to accept this user as an operator. So a server that
+// hangs delays nothing, and only one carries the request out.
+func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
+	if c.scheme != "" && c.scheme != "sasl" { // which needs a session
+		r.Login = &top.Login{Scheme: c.scheme, Credentials: c.credentials}
+	}
+	server, err := c.topServer(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	steps := time.Duration(5) // each may take the timeout
+	if r.Op == top.OpEnd {
+		steps += top.EndTimeouts
+	}
+	a, err := askTop(ctx, server, r, steps*r.Timeout()+AskTime)
+	if err != nil {
+		return nil, console.Failed(errors.New(printable.Line(fmt.Sprintf("%s: %s", server, Reason(err)))))
+	}
+	return a, nil
+}
+
+func askTop(ctx context.Context, server string, r top.Request, timeout time.Duration) (*top.Answer, error) {
+	names.Await(ctx, server)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	nc, err := client.DefaultDialer(ctx, "tcp", server)
+	if err != nil {
+		return nil, err
+	}
+	return top.Ask(ctx, nc, r)
+}
+
+func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		server string
+		err    error
+	}
+	// It is usual that all servers but the local one refuse, so they do not log it.
+	check, results := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}, make(chan result, len(c.Servers))
+	for _, server := range c.Servers {
+		go func() {
+			_, err := askTop(ctx, server, check, max(AskTime, r.Timeout()))
+			results <- result{server, err}
+		}()
+	}
+	reasons, refusing, earlier := map[string]string{}, "", false
+	for range c.Servers {
+		got := <-results
+		switch {
+		case got.err == nil:
+			return got.server, nil
+		case errors.Is(got.err, top.ErrNotOperator):
+			refusing = got.server
+		case errors.Is(got.err, top.ErrUnsupported):
+			earlier = true
+		}
+		reasons[got.server] = printable.Line(Reason(got.err))
+	}
+	unreachable := &UnreachableError{c.Servers, reasons, c.guessed}
+	switch {
+	case refusing != "":
+		if check.Quiet = r.Quiet; !r.Quiet {
+			_, _ = askTop(ctx, refusing, check, AskTime) // for its log
+		}
+		err := NotOperator(errors.New(reasons[refusing]))
+		if c.scheme == "sasl" {
+			err = fmt.Errorf("%w; this command cannot log in with SASL, only with a digest or a certificate", err)
+		}
+		return "", console.Failed(err)
+	case earlier:
+		return "", console.Failed(errors.New(strings.Replace(unreachable.Error(), "cannot reach", "cannot ask", 1)))
+	}
+	return "", console.Exit(console.StatusNoServers, unreachable)
+}
+
+// OwnerText describes the client of a session in one printable line.
+func OwnerText(o *top.Owner) string {
+	text := "an unknown address"
+	if o.Address != "" {
+		text = o.Address
+	}
+	for _, name := range o.Identities {
+		text += fmt.Sprintf(" %q", name)
+	}
+	switch {
+	case o.Connected:
+		text += fmt.Sprintf(", connected to server %d", o.Server)
+	case o.Server == 0:
+		text += ", not connected since the session was copied from another cluster"
+	case o.Problem == "":
+		text += fmt.Sprintf(", disconnected from server %d", o.Server)
+	default:
+		text += fmt.Sprintf(", last seen at server %d", o.Server)
+	}
+	if o.Problem != "" {
+		text += " (" + o.Problem + ")"
+	}
+	return printable.Line(text)
+}

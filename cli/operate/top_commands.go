@@ -1,0 +1,125 @@
+package operate
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/node/top"
+)
+
+// complete makes c send the request for the target in its first argument. text describes the answer.
+func (t *topCommand) complete(c *cobra.Command, text func(*top.Answer) string) *cobra.Command {
+	c.Args = cobra.RangeArgs(1, 2)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		t.request.Target = args[0]
+		at, err := t.find(args[1:])
+		if err != nil {
+			return err
+		}
+		a, err := at.Top(c.Context(), t.request)
+		switch {
+		case err != nil:
+			return err
+		case t.format == console.Text:
+			_, err = fmt.Fprintln(t.env.Stdout, printable.Text(text(a)))
+		case a.Owner != nil:
+			err = t.format.Write(t.env.Stdout, a.Owner)
+		default:
+			err = t.format.Write(t.env.Stdout, map[string]any{"count": a.Count, "servers": a.Servers})
+		}
+		for _, s := range a.Servers {
+			if s.Problem != "" && a.Owner == nil {
+				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.Number, printable.Line(s.Problem)))
+			}
+		}
+		return console.Failed(err)
+	}
+	t.addFlags(c)
+	return c
+}
+
+func counted(n int, thing string) string {
+	if n == 1 {
+		return "1 " + thing
+	}
+	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+func newOwnerCommand(env *cluster.Environment) *cobra.Command {
+	t := &topCommand{env: env, request: top.Request{Op: top.OpOwner}}
+	return t.complete(&cobra.Command{
+		Use:     "owner PATH|SESSION [HOST:PORT]",
+		Short:   "Show the client that owns an ephemeral znode or a session",
+		Long:    "Show the address and the identities of the client that owns an ephemeral znode or a\nsession, whichever server it is connected to.",
+		Example: "  zabkeeper top owner /locks/job/lock-0000000007\n  zabkeeper top owner 0x100000004",
+	}, func(a *top.Answer) string {
+		o := a.Owner
+		return fmt.Sprintf("session %s: %s\nIts timeout is %v, and it has %s.", o.Session, cluster.OwnerText(o),
+			time.Duration(o.TimeoutMs)*time.Millisecond, counted(o.Ephemerals, "ephemeral znode"))
+	})
+}
+
+func newEndCommand(env *cluster.Environment) *cobra.Command {
+	t := &topCommand{env: env, request: top.Request{Op: top.OpEnd}}
+	return t.complete(&cobra.Command{
+		Use:   "end SESSION|ADDRESS|IDENTITY [HOST:PORT]",
+		Short: "End a session, or all sessions of an address or identity",
+		Long: `End a session, or all sessions of an address, a network or an identity. Their watches and
+ephemeral znodes are removed, and their clients are told that the sessions have expired.
+
+Their locks pass to others at once, perhaps before the holders notice. Most clients then open
+a new session; 'zabkeeper top slow' holds those back.
+
+Exit status: 0 if all have ended, 1 if none matches or a server has not confirmed its part.`,
+		Example: "  zabkeeper top end 0x100000004\n  zabkeeper top end 10.0.0.7\n  zabkeeper top end digest:alice",
+	}, func(a *top.Answer) string { return "Ended " + counted(a.Count, "session") + "." })
+}
+
+func newSlowCommand(env *cluster.Environment) *cobra.Command {
+	t := &topCommand{env: env, request: top.Request{Op: top.OpSlow}}
+	var duration time.Duration
+	c := t.complete(&cobra.Command{
+		Use:   "slow ADDRESS|IDENTITY [HOST:PORT]",
+		Short: "Slow the clients of an address or identity for a time",
+		Long: `Make the requests and new sessions of an address, a network or an identity wait. At each
+server, all its clients together get --rate requests a second. No request fails, and no session
+expires: each connection gets at least five answers within its session's timeout.
+
+It ends by itself, or with 'zabkeeper top release'. A server that restarts learns it from the
+others.
+
+Exit status: 0 if it is in force at all servers, 1 if not.`,
+		Example: "  zabkeeper top slow 10.0.0.7\n  zabkeeper top slow sasl:batch --rate 100 --for 1h",
+		PreRun:  func(*cobra.Command, []string) { t.request.ForMs = duration.Milliseconds() },
+	}, func(a *top.Answer) string {
+		confirmed := 0
+		for _, s := range a.Servers {
+			if s.Problem == "" {
+				confirmed++
+			}
+		}
+		return fmt.Sprintf("Slowed %s to %v requests a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), t.request.Rate,
+			duration, counted(confirmed, "server"), counted(a.Count, "connection"))
+	})
+	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")
+	c.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
+	return c
+}
+
+func newReleaseCommand(env *cluster.Environment) *cobra.Command {
+	t := &topCommand{env: env, request: top.Request{Op: top.OpRelease}}
+	return t.complete(&cobra.Command{
+		Use:     "release ADDRESS|IDENTITY [HOST:PORT]",
+		Short:   "Stop slowing an address or identity",
+		Long:    "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
+		Example: "  zabkeeper top release 10.0.0.7",
+	}, func(a *top.Answer) string {
+		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), counted(a.Count, "server"))
+	})
+}

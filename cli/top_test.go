@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/node/top"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+func TestTopShowsWhatClientsWroteAsText(t *testing.T) {
+	server := embedded.Start(t)
+	k, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = k.Close(t.Context()) })
+	const name, path = "eve\x1b[2J\n\t\u009b\u202e", "/lock\u202e\u200f"
+	if err := k.AddAuth(t.Context(), "digest", []byte(name+":secret")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := k.Create(t.Context(), path, nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+		t.Fatal(err)
+	}
+	ask := func(args ...string) string {
+		t.Helper()
+		status, stdout, stderr := run("", append(args, "--server", server, "--timeout", "1m")...)
+		if status != 0 || !strings.Contains(stdout, "digest:eve") || strings.ContainsAny(stdout, "\x1b\t\u009b\u202e\u200f") {
+			t.Errorf("%q: %d %q %q", args, status, stdout, stderr)
+		}
+		return stdout
+	}
+	ask("top", "slow", "digest:"+name, "--rate", "1000")
+	ask("top", server)
+	ask("top", "-o", "yaml")
+	ask("top", "owner", path)
+	var r top.Report
+	if err := json.Unmarshal([]byte(ask("top", "-o", "json", "--sort", "ephemerals")), &r); err != nil ||
+		len(r.Clients) != 1 || r.Clients[0].Identities[0] != "digest:"+name || r.Subtrees[1].Path != path {
+		t.Errorf("%+v, %v", r, err)
+	}
+	processes.Eventually(t, "stat names the owner", func() bool { // it does not wait long
+		_, stdout, _ := run("", "stat", path, "--server", server)
+		return strings.Contains(stdout, "\nowner = 127.0.0.1:")
+	})
+	ask("top", "release", "digest:"+name)
+}
+
+func TestTopRefusesMistakesBeforeItConnects(t *testing.T) {
+	for line, want := range map[string]string{
+		"top /app": "--path /app", "top --sort size": "use one of", "top --depth 9": "between 1 and 5", "top --limit 0": "more than 0",
+		"top --timeout 0s": "timeout", "top --path app": "not the path", "top owner lock": "neither", "top end alice": "digest:alice",
+		"top end 10.0.0.7:4711": "has a port", "top slow 0x5": "address or identity", "top slow ::1 --rate NaN": "rate",
+		"top slow ::1 --for -1s": "slowed for", "top slow digest:alice:secret": "without a password",
+	} {
+		if status, _, stderr := run("", strings.Fields(line)...); status != 2 || !strings.Contains(stderr, want) || strings.Contains(stderr, "secret") {
+			t.Errorf("%s: %d %q", line, status, stderr)
+		}
+	}
+}

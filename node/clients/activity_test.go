@@ -1,0 +1,80 @@
+package clients
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// One client floods the server with small requests, and another sends one large one.
+func TestActivityIsBoundedAndMissesNoLargeFrame(t *testing.T) {
+	const flood, large = 100_000, 500_000
+	v := newServer(t)
+	busy, rare := v.connected(), v.connected()
+	rare.write(1, wire.OpCreate, create("/"+strings.Repeat("x", 100)+"/"+strings.Repeat("y", 100), large))
+	for i := range int32(flood) {
+		busy.write(i, wire.OpGetData, get(fmt.Sprintf("/%d/%d", min(i%4, 1), i)))
+		busy.write(0, wire.OpPing, nil)
+	}
+	v.settle()
+	requests, bytes := map[string]float64{}, map[uint64]float64{}
+	list := v.s.Activity()
+	for _, a := range list {
+		requests[string(namespaceOf([]byte(a.Path)))] += a.Requests
+		bytes[a.Session] += a.Bytes
+		if len(a.Path) > samplePathBytesMax || a.Client.Address != "10.0.0.1" {
+			t.Fatalf("%+v", a)
+		}
+	}
+	near := func(got, want float64) bool { return math.Abs(got-want) < want/10 }
+	if len(list) > samplesMax || !near(requests["0"], flood/4) || !near(requests["1"], flood*3/4) || requests[""] > 0 ||
+		!near(bytes[rare.c.session.Load()], large) {
+		t.Errorf("%d samples; requests %v, bytes %v", len(list), requests, bytes)
+	}
+	for range activityPeriods + 1 {
+		v.now += time.Second
+		v.s.Sweep(time.Second)
+	}
+	if list := v.s.Activity(); len(list) > 0 {
+		t.Errorf("%d samples are left", len(list))
+	}
+}
+
+// BenchmarkActivity compares, in one run, what sampling a request and its reply takes with what the request takes in this package
+// alone: no socket, disk or other server is in it. Each second of the server's clock has 200,000 reads.
+func BenchmarkActivity(b *testing.B) {
+	const batch, perSecond = 100, 200_000
+	v := newServer(b)
+	p := v.connected()
+	p.write(1, wire.OpCreate, create("/config", 100))
+	v.settle()
+	body := get("/config")
+	var all, sampling time.Duration
+	for i := 1; b.Loop(); i++ {
+		for range batch {
+			p.write(2, wire.OpGetData, body)
+		}
+		began := time.Now()
+		v.settle()
+		between := time.Now()
+		for range batch { // once more what the requests have just done
+			if p.c.drawn(requestWeight + 24) {
+				p.c.sampleFrame(wire.OpGetData, body, 24, true)
+			}
+			if p.c.drawn(192) {
+				p.c.sampleFrame(wire.OpGetData, body, 192, false)
+			}
+		}
+		all, sampling = all+between.Sub(began), sampling+time.Since(between)
+		if p.out = p.out[:0]; i%(perSecond/batch/2) == 0 {
+			v.now += time.Second
+			v.s.activity.roll(v.now)
+		}
+	}
+	b.ReportMetric(float64(sampling)/float64(b.N*batch), "sampling-ns/request")
+	b.ReportMetric(float64(all)/float64(b.N*batch), "ns/request")
+}

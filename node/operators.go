@@ -1,0 +1,43 @@
+package node
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/top"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// newTop returns what answers operators about clients. It may be used once the transport has started.
+func (n *Node) newTop() *top.Server {
+	ask := func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error) {
+		return n.transport.Ask(ctx, to, question)
+	}
+	return top.NewServer(top.Options{ID: n.opt.ID, Engine: n.engine, State: n.state, Clients: n.clients, Ask: ask, Log: n.log})
+}
+
+// untilStopped calls f with a context that ends when the server stops.
+func (n *Node) untilStopped(f func(context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		select {
+		case <-n.stop:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	f(ctx)
+}
+
+// answerWord is clients.Options.Word. The monitor answers all but a complete request to top, which may contain a login.
+func (n *Node) answerWord(c *clients.Conn, word string, rest []byte) (answer string, more int) {
+	request, isTop := bytes.CutPrefix(rest, []byte(" "+top.Command+" "))
+	request, _, whole := bytes.Cut(request, []byte("\n"))
+	if word != "oper" || !isTop || !whole {
+		return n.monitor.Word(c, word, rest)
+	}
+	n.untilStopped(func(ctx context.Context) { answer = n.top.Operate(ctx, c, string(request)) })
+	return answer, 0
+}

@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// sessionClients remembers who uses each session, for operators. It is in no snapshot and decides nothing. A server knows a client
+// if it has applied a transaction with which the client connected or created an ephemeral znode.
+type sessionClients struct {
+	byID   map[uint64]tree.Identities
+	closed tree.Identities // of the last session that ended
+}
+
+// note follows a transaction that t has applied.
+func (c *sessionClients) note(t *tree.Tree, txn *tree.Transaction, res *tree.Result) {
+	if res.Failed() {
+		return
+	}
+	switch id := res.Session.ID; txn.Op {
+	case tree.OpCloseSession:
+		c.closed = c.byID[id]
+		delete(c.byID, id)
+	case tree.OpMirror: // it can remove sessions
+		if len(c.byID) > t.SessionCount() {
+			maps.DeleteFunc(c.byID, func(id uint64, _ tree.Identities) bool { _, live := t.Session(id); return !live })
+		}
+	case tree.OpCreateSession, tree.OpAttachSession:
+		c.remember(id, txn.Identities)
+	case tree.OpSetData, tree.OpSetACL: // also on another session's znodes
+	default:
+		owns := id != 0 && uint64(res.Stat.EphemeralOwner) == id
+		for i := 0; !owns && i < len(res.Multi); i++ {
+			owns = id != 0 && uint64(res.Multi[i].Stat.EphemeralOwner) == id
+		}
+		if owns {
+			c.remember(id, txn.Identities)
+		}
+	}
+}
+
+func (c *sessionClients) remember(id uint64, ids tree.Identities) {
+	if c.byID == nil {
+		c.byID = make(map[uint64]tree.Identities)
+	}
+	if ids.Empty() { // releases before 0.4.0 name no client when it connects, and it may have another address now
+		delete(c.byID, id)
+		return
+	}
+	c.byID[id] = ids.Remember(c.byID[id])
+}
+
+// IdentitiesOf returns what this server knows about the client of a session, which may be nothing.
+func (s *State) IdentitiesOf(session uint64) tree.Identities { return s.clients.byID[session] }
+
+// expiryExamples is how many ephemeral znodes an Expiry names.
+const expiryExamples = 5
+
+// noteExpiry follows the end of a session. The leader reports every expiry. If it did not know the client, because it has
+// restarted or is an earlier release, the client's server reports it too.
+func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
+	client := r.state.clients.closed
+	adds := res.Session.Owner == r.opt.Zab.Self && txn.Identities.Empty() && !client.Empty()
+	if txn.Ending() != tree.Expired || !r.core.IsLeader() && !adds {
+		return
+	}
+	x := tree.Expiry{Session: res.Session, Client: client.Client(), Ephemerals: len(res.Ephemerals),
+		Examples: slices.Clone(res.Ephemerals[:min(len(res.Ephemerals), expiryExamples)])}
+	if r.expiry != nil {
+		x.SilenceMs = int64(r.expiry.silences[res.Session.ID])
+	}
+	r.expired = append(r.expired, x)
+}

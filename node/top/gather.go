@@ -1,0 +1,130 @@
+package top
+
+import (
+	"context"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// report asks the other members first, because this server stands in for those that do not answer.
+func (s *Server) report(ctx context.Context, q *question, others []member) (*Answer, error) {
+	q.Query = q.Query.withDefaults()
+	if _, err := within(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largest(q.Query); return true }); err != nil {
+		return nil, s.stuck(err)
+	}
+	parts := s.askAll(ctx, others, q)
+	covers := func(id zxid.ServerID) bool {
+		return !slices.ContainsFunc(parts, func(p part) bool { return p.Number == uint32(id) && p.Report != nil })
+	}
+	own := s.timed(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*spare) })
+	parts = append(parts, own)
+	r := &Report{Slowed: []Slowed{}}
+	sessions, addresses, subtrees := table{}, table{}, table{}
+	for i, p := range parts {
+		if p.Report != nil {
+			sessions.addAll(p.Report.Clients)
+			addresses.addAll(p.Report.Addresses)
+			subtrees.addAll(p.Report.Subtrees)
+			r.Total.add(&p.Report.Total)
+			r.PauseMs = max(r.PauseMs, p.Report.PauseMs)
+			r.addSlowed(p.Report.Slowed)
+			p.Report.Total.round()
+			parts[i].Usage = &p.Report.Total
+		}
+	}
+	if own.Report == nil {
+		subtrees.add(&Row{Path: q.Query.Path}) // without sizes, which this server would have added
+	} else {
+		s.addSizes(q, subtrees, &r.Total)
+	}
+	root := subtrees[q.Query.Path]
+	delete(subtrees, root.Path)
+	if root.Path == "/" { // these are exact
+		root.Watches, root.Ephemerals = r.Total.Watches, r.Total.Ephemerals
+	}
+	root.round()
+	r.Total.round()
+	r.Clients, r.Addresses = sessions.best(q.Query.Sort, q.Query.Limit), addresses.best(q.Query.Sort, q.Query.Limit)
+	r.Subtrees, r.Servers = append([]Row{*root}, subtrees.best(q.Query.Sort, q.Query.Limit)...), statesOf(parts)
+	return &Answer{Servers: r.Servers, Report: r}, nil
+}
+
+func (t table) addAll(rows []Row) {
+	for i := range rows {
+		t.add(&rows[i])
+	}
+}
+
+func (r *Report) addSlowed(list []Slowed) {
+	for _, one := range list {
+		if i := slices.IndexFunc(r.Slowed, func(s Slowed) bool { return s.Target == one.Target && s.Rate == one.Rate }); i >= 0 {
+			r.Slowed[i].Servers = slices.Sorted(slices.Values(append(r.Slowed[i].Servers, one.Servers...)))
+		} else {
+			r.Slowed = append(r.Slowed, one)
+		}
+	}
+}
+
+// largestMax limits the large subtrees that are in a report whatever their depth.
+const largestMax = 20
+
+// largest returns the paths of the largest subtrees.
+func (s *Server) largest(q Query) (paths []string) {
+	s.read(func(st *replica.State) {
+		for _, sub := range st.Tree.LargestBelow(q.Path, min(q.Limit, largestMax)) {
+			path := sub.Path
+			if len(path) > pathBytesMax {
+				path = wire.Parent(path[:pathBytesMax+1])
+			}
+			if !slices.Contains(paths, path) {
+				paths = append(paths, path)
+			}
+		}
+	})
+	return paths
+}
+
+// addSizes adds what the tree knows about the subtrees, which is the same on all servers.
+func (s *Server) addSizes(q *question, subtrees table, total *Usage) {
+	subtrees.add(&Row{Path: q.Query.Path})
+	for _, path := range q.Also {
+		for depth := 0; path != "" && path != q.Query.Path; depth, path = depth+1, wire.Parent(path) {
+			if depth == 0 || depthBelow(path, q.Query.Path) <= q.Query.Depth {
+				subtrees.add(&Row{Path: path})
+			}
+		}
+	}
+	s.read(func(st *replica.State) {
+		for path, r := range subtrees {
+			size, _ := st.Tree.Subtree(path)
+			r.Znodes, r.Stored = float64(size.Nodes), float64(size.Bytes)
+		}
+		total.Znodes, total.Stored = float64(st.Tree.NodeCount()), float64(st.Tree.Bytes())
+	})
+}
+
+func depthBelow(path, root string) (depth int) {
+	for ; path != root && path != ""; path = wire.Parent(path) {
+		depth++
+	}
+	return depth
+}
+
+// measureWithin returns nil if the state stays locked for too long.
+func (s *Server) measureWithin(ctx context.Context, q *question, covers func(zxid.ServerID) bool) *measurement {
+	m, _ := within(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(q.Query, q.Also, covers) })
+	return m
+}
+
+// answer returns the server's part with up to limit rows in each table. m may be nil.
+func (m *measurement) answer(s *Server, limit int) *Answer {
+	if m == nil {
+		return &Answer{Error: "too busy to count its clients in time"}
+	}
+	r := m.report(limit)
+	r.Slowed = s.slowed()
+	return &Answer{Report: r}
+}

@@ -1,0 +1,75 @@
+package top
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+)
+
+// owner finds the client of a session or of an ephemeral znode.
+func (s *Server) owner(ctx context.Context, q *question, others []member) (*Answer, error) {
+	stale := ""
+	if !s.catchUp(ctx, q.Timeout()) {
+		stale = fmt.Sprintf("; server %d may be out of date, because no leader answers it", s.ID)
+	}
+	id, err := ParseSession(q.Target)
+	if err != nil {
+		exists := false
+		s.read(func(st *replica.State) { id, exists = st.Tree.EphemeralOwner(q.Target) })
+		switch {
+		case !exists:
+			return nil, notFound("the znode %q does not exist; 'zabkeeper history --path' shows who removed it%s", q.Target, stale)
+		case id == 0:
+			return nil, notFound("the znode %q is not ephemeral, so it has no owner; 'zabkeeper history --path' shows who wrote it%s", q.Target, stale)
+		}
+	}
+	q.Target = sessionText(id)
+	o := s.describe(id)
+	if o != nil && o.Address != "" { // only its own server can add anything
+		others = slices.DeleteFunc(others, func(m member) bool { return uint32(m.id) != o.Server })
+	}
+	parts := s.askAll(ctx, others, q)
+	for _, p := range parts {
+		if p.Owner != nil && (o == nil || p.Owner.Connected || o.Address == "") {
+			o = p.Owner
+		}
+	}
+	if o == nil {
+		return nil, notFound("there is no session %s; 'zabkeeper history --session' shows how it ended%s", q.Target, stale)
+	}
+	for _, p := range parts {
+		if p.Number == o.Server && p.Problem != "" {
+			o.Problem = fmt.Sprintf("server %d: %s", p.Number, p.Problem)
+		}
+	}
+	if o.Problem == "" && stale != "" {
+		o.Problem = stale[len("; "):]
+	}
+	return &Answer{Servers: statesOf(parts), Owner: o}, nil
+}
+
+// ownerIdentitiesMax limits the identities of an Owner.
+const ownerIdentitiesMax = 20
+
+// describe returns what this server knows about a session, or nil.
+func (s *Server) describe(id uint64) (o *Owner) {
+	s.read(func(st *replica.State) {
+		if one, live := st.Tree.Session(id); live {
+			c := st.IdentitiesOf(id).Client()
+			o = &Owner{Session: sessionText(id), Address: c.Address, Identities: c.Identities, Server: uint32(one.Owner),
+				TimeoutMs: one.TimeoutMs, Ephemerals: st.Tree.EphemeralsOf(id)}
+		}
+	})
+	for _, c := range s.Clients.Connections() {
+		if session, remote := c.Session(); session == id && id != 0 {
+			if o == nil { // a local session
+				o = &Owner{Session: sessionText(id), TimeoutMs: c.Info().TimeoutMs}
+			}
+			names := c.Client().Identities
+			o.Address, o.Identities, o.Server, o.Connected = remote, names[:min(len(names), ownerIdentitiesMax)], uint32(s.ID), true
+		}
+	}
+	return o
+}

@@ -1,0 +1,162 @@
+package top
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+)
+
+// Report says who uses the cluster most.
+type Report struct {
+	Servers   []ServerState `json:"servers"`
+	Total     Usage         `json:"total"`
+	Clients   []Row         `json:"clients"`   // by session
+	Addresses []Row         `json:"addresses"` // the sums of their sessions
+	Subtrees  []Row         `json:"subtrees"`  // each includes those below it; the first is the Query's path
+	Slowed    []Slowed      `json:"slowed"`
+	// PauseMs is the time between reports with which they take a server about 1 % of a processor.
+	PauseMs int64 `json:"pause_ms"`
+}
+
+// Row is a session, an address or a subtree.
+type Row struct {
+	Session    string   `json:"session,omitempty"`
+	Address    string   `json:"address,omitempty"` // of a session: with the port while it is connected
+	Identities []string `json:"identities,omitempty"`
+	Server     uint32   `json:"server,omitempty"`
+	Path       string   `json:"path,omitempty"`
+	Usage
+}
+
+// Usage has rates in the last five seconds, and current numbers.
+type Usage struct {
+	Requests   float64 `json:"requests_per_second"` // without pings
+	Writes     float64 `json:"writes_per_second"`
+	Bytes      float64 `json:"bytes_per_second"` // of requests, replies and events
+	Watches    float64 `json:"watches"`
+	Ephemerals float64 `json:"ephemerals"`
+	Sessions   float64 `json:"sessions,omitempty"`
+	Znodes     float64 `json:"znodes,omitempty"`
+	// Stored is the memory of a subtree's znodes, or of a client's session, its watches, and the znodes that it has added.
+	Stored float64 `json:"stored_bytes"`
+}
+
+// Columns are the names of the fields of Usage.
+var Columns = [...]string{"requests", "writes", "bytes", "watches", "ephemerals", "sessions", "znodes", "stored"}
+
+func (u *Usage) columns() [len(Columns)]*float64 {
+	return [...]*float64{&u.Requests, &u.Writes, &u.Bytes, &u.Watches, &u.Ephemerals, &u.Sessions, &u.Znodes, &u.Stored}
+}
+
+func (u *Usage) add(o *Usage) {
+	u.Requests += o.Requests
+	u.Writes += o.Writes
+	u.Bytes += o.Bytes
+	u.Watches += o.Watches
+	u.Ephemerals += o.Ephemerals
+	u.Sessions += o.Sessions
+	u.Znodes += o.Znodes
+	u.Stored += o.Stored
+}
+
+func (u *Usage) round() {
+	for _, v := range u.columns() {
+		if v == &u.Requests || v == &u.Writes {
+			*v = math.Round(*v*10) / 10
+		} else {
+			*v = math.Round(*v)
+		}
+	}
+}
+
+// Slowed is an address or identity whose requests wait.
+type Slowed struct {
+	Target  string   `json:"target"`
+	Rate    float64  `json:"requests_per_second"` // at each server
+	LeftMs  int64    `json:"left_ms"`
+	Servers []uint32 `json:"servers"` // where it is in force
+}
+
+// key is what tells the rows of a table apart.
+func (r *Row) key() string { return cmp.Or(r.Session, r.Path, r.Address) }
+
+// table sums up rows.
+type table map[string]*Row
+
+func (t table) add(r *Row) {
+	have := t[r.key()]
+	if have == nil {
+		copied := *r
+		t[r.key()] = &copied
+		return
+	}
+	if r.Sessions > 0 && have.Sessions == 0 { // the session has moved there
+		have.Address, have.Identities, have.Server = r.Address, r.Identities, r.Server
+	}
+	have.add(&r.Usage)
+}
+
+// best returns up to limit rows: the first by a column, or without one, the first of each column, then the second of each, and so on.
+func (t table) best(column string, limit int) []Row {
+	var rankings [][]*Row
+	first := max(0, slices.Index(Columns[:], column))
+	for i, name := range Columns {
+		if column == "" || column == name {
+			rankings = append(rankings, t.ranking(i, limit))
+		}
+	}
+	var chosen []*Row
+	for place := range limit {
+		for _, ranking := range rankings {
+			if place < len(ranking) && len(chosen) < limit && !slices.Contains(chosen, ranking[place]) {
+				chosen = append(chosen, ranking[place])
+			}
+		}
+	}
+	slices.SortFunc(chosen, func(a, b *Row) int { return compare(first, a, b) })
+	rows := make([]Row, len(chosen))
+	for i, r := range chosen {
+		rows[i] = *r
+		rows[i].round()
+	}
+	return rows
+}
+
+// ranking returns the first rows by a column, except those that have 0 there.
+func (t table) ranking(column, limit int) (list []*Row) {
+	for _, r := range t {
+		if *r.columns()[column] == 0 || len(list) == limit && compare(column, r, list[limit-1]) > 0 {
+			continue
+		}
+		at, _ := slices.BinarySearchFunc(list, r, func(a, b *Row) int { return compare(column, a, b) })
+		list = slices.Insert(list[:min(len(list), limit-1)], at, r)
+	}
+	return list
+}
+
+// compare puts the row first that has more in a column, or else more in memory.
+func compare(column int, a, b *Row) int {
+	if x, y := *a.columns()[column], *b.columns()[column]; x != y {
+		return cmp.Compare(y, x)
+	}
+	if a.Stored != b.Stored {
+		return cmp.Compare(b.Stored, a.Stored)
+	}
+	return strings.Compare(a.key(), b.key())
+}
+
+// thin keeps the best rows of a table that has grown to most.
+func (t table) thin(most int, q Query) {
+	if len(t) < most {
+		return
+	}
+	kept := t.best(q.Sort, q.Limit*spare)
+	clear(t)
+	for i := range kept {
+		t.add(&kept[i])
+	}
+}
+
+// spare is how many times more rows than the limit a server reports, because sums can change the order.
+const spare = 3

@@ -1,0 +1,225 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Op is what a Request asks for.
+type Op string
+
+// The operations.
+const (
+	OpCheck   Op = "check"   // only whether the server answers this client
+	OpReport  Op = "report"  // for the Query
+	OpOwner   Op = "owner"   // of the Target: a session, or the path of an ephemeral znode
+	OpEnd     Op = "end"     // the sessions of the Target
+	OpSlow    Op = "slow"    // the Target, to Rate for ForMs
+	OpRelease Op = "release" // the Target, which was slowed
+
+	opSlowed Op = "slowed" // only between servers
+)
+
+// Request is an operator's command.
+type Request struct {
+	Op     Op      `json:"op"`
+	Login  *Login  `json:"login,omitempty"`
+	Quiet  bool    `json:"quiet,omitempty"` // the server does not log that the client is no operator
+	Target string  `json:"target,omitempty"`
+	Query  Query   `json:"query,omitzero"`
+	Rate   float64 `json:"rate,omitempty"`
+	ForMs  int64   `json:"for_ms,omitempty"`
+	// TimeoutMs is how long each server may take, without the round trip; 0 for DefaultTimeout.
+	TimeoutMs int64 `json:"timeout_ms,omitempty"`
+}
+
+// Login is what a client would send in an auth request.
+type Login struct {
+	Scheme      string `json:"scheme"`
+	Credentials string `json:"credentials"`
+}
+
+// Query says what a Report shows. Zero values are the defaults.
+type Query struct {
+	Path  string `json:"path,omitempty"`  // only traffic and subtrees below it count
+	Depth int    `json:"depth,omitempty"` // of subtrees below Path
+	Limit int    `json:"limit,omitempty"` // rows of each table
+	Sort  string `json:"sort,omitempty"`  // one of Columns; "" for the leaders of all columns
+}
+
+// Defaults and limits.
+const (
+	DefaultDepth   = 2
+	DefaultLimit   = 10
+	DefaultTimeout = 2 * time.Second
+
+	depthMax     = 5
+	limitMax     = 100
+	timeoutMax   = time.Minute
+	rateMin      = 0.01
+	slowTimeMax  = 7 * 24 * time.Hour
+	pathBytesMax = 200 // of a subtree's name
+)
+
+func (q Query) withDefaults() Query {
+	return Query{cmp.Or(q.Path, "/"), cmp.Or(q.Depth, DefaultDepth), cmp.Or(q.Limit, DefaultLimit), q.Sort}
+}
+
+// Timeout returns how long each server may take.
+func (r *Request) Timeout() time.Duration {
+	return cmp.Or(time.Duration(r.TimeoutMs)*time.Millisecond, DefaultTimeout)
+}
+
+// Check returns what is wrong with a request.
+func (r *Request) Check() error {
+	if r.TimeoutMs < 0 || r.TimeoutMs > timeoutMax.Milliseconds() {
+		return fmt.Errorf("the timeout must be between 1ms and %v", timeoutMax)
+	}
+	switch r.Op {
+	case OpCheck, opSlowed:
+		return nil
+	case OpReport:
+		return r.Query.withDefaults().check()
+	case OpOwner:
+		if _, err := ParseSession(r.Target); err != nil && wire.CheckPath([]byte(r.Target)) != wire.OK {
+			return fmt.Errorf("%.100q is neither the path of a znode nor a session, such as 0x100000004", r.Target)
+		}
+		return nil
+	case OpEnd, OpSlow, OpRelease:
+		return r.checkTarget()
+	}
+	return fmt.Errorf("this server does not know the operation %.20q", r.Op)
+}
+
+func (r *Request) checkTarget() error {
+	t, err := ParseTarget(r.Target)
+	switch {
+	case err != nil || r.Op == OpEnd:
+		return err
+	case t.Session != 0:
+		return fmt.Errorf("a client can open another session, so name its address or identity; 'zabkeeper top owner %s' shows them", t)
+	case r.Op == OpSlow && (r.Rate < rateMin || !(r.Rate < 1e9)):
+		return fmt.Errorf("the rate must be a number of requests a second, at least %v", rateMin)
+	case r.Op == OpSlow && (r.ForMs <= 0 || r.ForMs > slowTimeMax.Milliseconds()):
+		return fmt.Errorf("clients can be slowed for 1ms to %.0fh", slowTimeMax.Hours())
+	}
+	return nil
+}
+
+func (q Query) check() error {
+	switch {
+	case wire.CheckPath([]byte(q.Path)) != wire.OK || len(q.Path) > pathBytesMax:
+		return fmt.Errorf("%.100q is not the path of a znode, or is longer than %d bytes", q.Path, pathBytesMax)
+	case q.Depth < 1 || q.Depth > depthMax:
+		return fmt.Errorf("the depth must be between 1 and %d; name a path to see deeper subtrees", depthMax)
+	case q.Limit < 1 || q.Limit > limitMax:
+		return fmt.Errorf("the limit must be between 1 and %d", limitMax)
+	case q.Sort != "" && !slices.Contains(Columns[:], q.Sort):
+		return fmt.Errorf("cannot sort by %.20q; use one of %s", q.Sort, strings.Join(Columns[:], ", "))
+	}
+	return nil
+}
+
+// Answer is the result of a Request.
+type Answer struct {
+	Servers []ServerState `json:"servers,omitempty"` // that were asked
+	Report  *Report       `json:"report,omitempty"`
+	Owner   *Owner        `json:"owner,omitempty"`
+	Count   int           `json:"count,omitempty"` // sessions that ended, connections that are slowed, or servers that released them
+
+	Error string `json:"error,omitempty"`
+	Kind  string `json:"kind,omitempty"` // the text of ErrNotOperator or ErrNotFound
+}
+
+// ServerState says whether a server has done its part.
+type ServerState struct {
+	Number  uint32 `json:"number"`
+	Role    string `json:"role,omitempty"`
+	TookMs  int64  `json:"took_ms"`
+	Problem string `json:"problem,omitempty"` // "" if it has
+	Usage   *Usage `json:"usage,omitempty"`   // of its clients, in a Report
+}
+
+// Owner is the client of a session.
+type Owner struct {
+	Session    string   `json:"session"`
+	Address    string   `json:"address,omitempty"` // with the port while it is connected
+	Identities []string `json:"identities,omitempty"`
+	Server     uint32   `json:"server"` // to which it connected last
+	Connected  bool     `json:"connected"`
+	TimeoutMs  int32    `json:"timeout_ms"`
+	Ephemerals int      `json:"ephemerals"`
+	Problem    string   `json:"problem,omitempty"` // why it is unknown whether the client is connected
+}
+
+// The errors of Ask that callers tell apart.
+var (
+	ErrNotOperator = errors.New("only operators may see and manage other clients")
+	ErrNotFound    = errors.New("not found")
+	ErrUnsupported = errors.New("the server is not zabkeeper 0.4.0 or later")
+)
+
+// refusedError is a server's reason for not carrying out a request.
+type refusedError struct {
+	text string
+	kind error // may be nil
+}
+
+func (e *refusedError) Error() string { return e.text }
+func (e *refusedError) Unwrap() error { return e.kind }
+
+func notFound(format string, args ...any) error {
+	return &refusedError{fmt.Sprintf(format, args...), ErrNotFound}
+}
+
+func failure(err error) *Answer {
+	a := &Answer{Error: err.Error()}
+	for _, kind := range []error{ErrNotOperator, ErrNotFound} {
+		if errors.Is(err, kind) {
+			a.Kind = kind.Error()
+		}
+	}
+	return a
+}
+
+func (a *Answer) err() error {
+	if a.Error == "" {
+		return nil
+	}
+	return &refusedError{a.Error, map[string]error{ErrNotOperator.Error(): ErrNotOperator, ErrNotFound.Error(): ErrNotFound}[a.Kind]}
+}
+
+// Command precedes a Request, as JSON, after the four-letter word oper.
+const Command = "top"
+
+// Ask sends a request over a new connection to a client port, and closes it.
+func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
+	line, err := json.Marshal(r)
+	if err != nil {
+		return nil, errors.Join(err, nc.Close())
+	}
+	dial := func(context.Context, string, string) (net.Conn, error) { return nc, nil }
+	text, err := client.Ask(ctx, dial, nc.RemoteAddr().String(), "oper "+Command+" "+string(line)+"\n")
+	var a Answer
+	switch {
+	case err != nil: // its text has the request, and so the login
+		return nil, cmp.Or(errors.Unwrap(err), err)
+	case strings.HasPrefix(text, "refused: the command is too long"):
+		return nil, errors.New("the request is too long; name the session instead of the path")
+	case json.Unmarshal([]byte(text), &a) != nil:
+		return nil, ErrUnsupported
+	case a.Error != "":
+		return nil, a.err()
+	}
+	return &a, nil
+}

@@ -1,0 +1,320 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Options are the parts of a server.
+type Options struct {
+	ID      zxid.ServerID
+	Engine  *engine.Engine
+	State   *state.Shared
+	Clients *clients.Service
+	// Ask is peer.Transport.Ask.
+	Ask func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error)
+	Log zerolog.Logger
+}
+
+// Server answers requests on one server.
+type Server struct {
+	Options
+	measuring chan struct{} // holds a token for the one scan that may run
+	looping   chan struct{} // the same for a wait for the event loop
+}
+
+// NewServer returns a Server.
+func NewServer(o Options) *Server {
+	return &Server{Options: o, measuring: make(chan struct{}, 1), looping: make(chan struct{}, 1)}
+}
+
+// question is a Request between servers.
+type question struct {
+	Request
+	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
+	Operator tree.Client `json:"operator,omitzero"`
+}
+
+// Operate answers what a client has sent after Command. ctx ends when the server stops.
+func (s *Server) Operate(ctx context.Context, c *clients.Conn, line string) string {
+	a, err := s.operate(ctx, c, line)
+	if err != nil {
+		a = failure(err)
+	}
+	text, _ := json.Marshal(a) // it has only finite numbers
+	return string(text) + "\n"
+}
+
+func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*Answer, error) {
+	var q question
+	malformed := json.Unmarshal([]byte(line), &q.Request)
+	login := cmp.Or(q.Login, &Login{})
+	if err := c.Operator(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNotOperator, err)
+	}
+	if malformed != nil {
+		return nil, errors.New("the request is not valid JSON")
+	}
+	if err := q.Check(); err != nil || q.Op == OpCheck {
+		return &Answer{}, err
+	}
+	q.Login, q.Operator = nil, c.Client()
+	others, err := s.others(ctx, q.Timeout())
+	if err != nil {
+		return nil, s.stuck(err)
+	}
+	switch q.Op {
+	case OpReport:
+		return s.report(ctx, &q, others)
+	case OpOwner:
+		return s.owner(ctx, &q, others)
+	case OpEnd:
+		return s.end(ctx, &q, others)
+	default:
+	}
+	own := s.timed(func() *Answer { return s.doOwn(ctx, &q) })
+	a := sum(append(s.askAll(ctx, others, &q), own))
+	if q.Op == OpRelease && a.Count == 0 && a.complete() {
+		return nil, notFound("%q is not slowed; 'zabkeeper top' lists what is", q.Target)
+	}
+	return a, nil
+}
+
+func (s *Server) stuck(err error) error {
+	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, problem(err))
+}
+
+// Answer is peer.Options.Answer. Any server may connect to server_port, but only members may ask.
+func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []byte {
+	var q question
+	others, err := s.others(ctx, timeoutMax)
+	if err == nil && !slices.ContainsFunc(others, func(m member) bool { return m.id == from }) {
+		err = fmt.Errorf("answers only members, and server %d is none; ask a member", from)
+	}
+	if err == nil {
+		err = decode(text, &q)
+	}
+	if err == nil {
+		err = q.Check()
+	}
+	if err != nil {
+		return encode(failure(err))
+	}
+	if q.Op != OpReport {
+		return encode(s.withRole(s.doOwn(ctx, &q)))
+	}
+	q.Query = q.Query.withDefaults()
+	m := s.measureWithin(ctx, &q, s.isSelf)
+	for limit := q.Query.Limit * spare; ; limit /= 2 {
+		if answer := encode(s.withRole(m.answer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
+			return answer
+		}
+	}
+}
+
+func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
+
+// doOwn carries out this server's part of anything but a report.
+func (s *Server) doOwn(ctx context.Context, q *question) *Answer {
+	switch q.Op {
+	case OpOwner:
+		id, _ := ParseSession(q.Target) // no session has the id 0
+		return &Answer{Owner: s.describe(id)}
+	case OpEnd:
+		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
+	case OpSlow, OpRelease:
+		return s.slow(q)
+	default:
+		return &Answer{Report: &Report{Slowed: s.slowed()}}
+	}
+}
+
+// decodedBytesMax limits what another server can make this one decompress.
+const decodedBytesMax = 4 << 20
+
+func encode(v any) []byte {
+	text, _ := json.Marshal(v) // it has only finite numbers
+	return s2.Encode(nil, text)
+}
+
+func decode(letter []byte, v any) error {
+	if size, err := s2.DecodedLen(letter); err == nil && size <= decodedBytesMax {
+		if text, err := s2.Decode(nil, letter); err == nil && json.Unmarshal(text, v) == nil {
+			return nil
+		}
+	}
+	return errors.New("a message between the servers is malformed")
+}
+
+// member is another server of the cluster.
+type member struct {
+	id        zxid.ServerID
+	roundTrip time.Duration
+}
+
+func (s *Server) others(ctx context.Context, timeout time.Duration) ([]member, error) {
+	return within(ctx, timeout, s.looping, func() []member {
+		found := make(chan []member, 1)
+		s.Engine.Do(func(r *replica.Replica) {
+			var list []member
+			if cfg := r.Core().Configuration(); cfg != nil {
+				for _, m := range cfg.Members {
+					if m.ID != s.ID {
+						list = append(list, member{m.ID, s.Engine.RoundTrip(m.ID)})
+					}
+				}
+			}
+			found <- list
+		})
+		select {
+		case list := <-found:
+			return list
+		case <-ctx.Done():
+			return nil
+		}
+	})
+}
+
+// within runs f once it has put a token into turn, and gives up waiting after the timeout. So however long f hangs, only one
+// goroutine does.
+func within[T any](ctx context.Context, timeout time.Duration, turn chan struct{}, f func() T) (result T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	select {
+	case turn <- struct{}{}:
+	case <-ctx.Done():
+		return result, ctx.Err()
+	}
+	done := make(chan T, 1)
+	go func() {
+		defer func() { <-turn }()
+		done <- f()
+	}()
+	select {
+	case result = <-done:
+		return result, nil
+	case <-ctx.Done():
+		return result, ctx.Err()
+	}
+}
+
+// read calls f with the state locked for reading.
+func (s *Server) read(f func(*replica.State)) {
+	s.State.RLock()
+	defer s.State.RUnlock()
+	f(s.State.Current())
+}
+
+// part is the answer of one server. Its Answer is empty if there was none.
+type part struct {
+	ServerState
+	Answer
+}
+
+func (s *Server) withRole(a *Answer) *Answer {
+	a.Servers = []ServerState{{Number: uint32(s.ID), Role: s.Engine.Role().Mode}}
+	return a
+}
+
+func partOf(id zxid.ServerID, began time.Time, a *Answer) part {
+	p := part{ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
+	if len(a.Servers) > 0 {
+		p.Role = a.Servers[0].Role
+	}
+	return p
+}
+
+// timed returns this server's own part.
+func (s *Server) timed(do func() *Answer) part {
+	began := time.Now()
+	return partOf(s.ID, began, s.withRole(do()))
+}
+
+// askAll asks servers at the same time.
+func (s *Server) askAll(ctx context.Context, servers []member, q *question) []part {
+	parts, text := make([]part, len(servers)), encode(q)
+	var all sync.WaitGroup
+	for i, m := range servers {
+		all.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, q.Timeout()+3*m.roundTrip)
+			defer cancel()
+			began, a := time.Now(), &Answer{}
+			letter, err := s.Ask(ctx, m.id, text)
+			if err == nil {
+				err = decode(letter, a)
+			}
+			if err != nil {
+				a = &Answer{Error: problem(err)}
+			}
+			parts[i] = partOf(m.id, began, a)
+		})
+	}
+	all.Wait()
+	return parts
+}
+
+func problem(err error) string {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return "no answer in time"
+	case errors.Is(err, peer.ErrNotConnected):
+		return "no answer: it is down or cut off"
+	}
+	return err.Error()
+}
+
+func statesOf(parts []part) (states []ServerState) {
+	for _, p := range parts {
+		states = append(states, p.ServerState)
+	}
+	slices.SortFunc(states, func(a, b ServerState) int { return cmp.Compare(a.Number, b.Number) })
+	return states
+}
+
+func sum(parts []part) *Answer {
+	a := &Answer{Servers: statesOf(parts)}
+	for _, p := range parts {
+		a.Count += p.Count
+	}
+	return a
+}
+
+// complete reports whether every server has done its part.
+func (a *Answer) complete() bool {
+	return !slices.ContainsFunc(a.Servers, func(s ServerState) bool { return s.Problem != "" })
+}
+
+// pollEvery is how often await looks.
+const pollEvery = 5 * time.Millisecond
+
+// await reports whether done returned true before the timeout.
+func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
+	for until := time.Now().Add(timeout); !done(); time.Sleep(pollEvery) {
+		if ctx.Err() != nil || time.Now().After(until) {
+			return false
+		}
+	}
+	return true
+}
+
+// catchUp reports whether this server has applied everything that was committed before the call.
+func (s *Server) catchUp(ctx context.Context, timeout time.Duration) bool {
+	return s.Engine.Role().Leader != 0 && await(ctx, timeout, s.Clients.Sync())
+}

@@ -1,0 +1,85 @@
+package top
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// slow slows or releases clients of this server.
+func (s *Server) slow(q *question) *Answer {
+	target, _ := ParseTarget(q.Target) // it was checked
+	if q.Op == OpRelease {
+		if !s.Clients.Release(target.String()) {
+			return &Answer{}
+		}
+		s.logOperator(q).Msg("an operator released clients that were slowed")
+		return &Answer{Count: 1}
+	}
+	left := time.Duration(q.ForMs) * time.Millisecond
+	matches := func(c tree.Client) bool { return target.Matches(0, c) }
+	if err := s.Clients.Slow(clients.Slowdown{Name: target.String(), Matches: matches, Rate: q.Rate, Left: left}); err != nil {
+		return failure(err)
+	}
+	s.logOperator(q).Float64("requests_per_second", q.Rate).Stringer("for", left).Msg("an operator slowed clients")
+	a := &Answer{}
+	for _, c := range s.Clients.Connections() {
+		if id, _ := c.Session(); id != 0 && matches(c.Client()) {
+			a.Count++
+		}
+	}
+	return a
+}
+
+func (s *Server) logOperator(q *question) *zerolog.Event {
+	target, _ := ParseTarget(q.Target) // it was checked
+	e := s.Log.Warn().Str("target", printable.Line(target.String()))
+	if q.Operator.Address != "" {
+		e.Str("operator", printable.Line(strings.Join(append([]string{q.Operator.Address}, shown(q.Operator.Identities)...), " ")))
+	}
+	return e
+}
+
+func (s *Server) slowed() (list []Slowed) {
+	for _, d := range s.Clients.Slowdowns() {
+		list = append(list, Slowed{Target: d.Name, Rate: d.Rate, LeftMs: max(1, d.Left.Milliseconds()), Servers: []uint32{uint32(s.ID)}})
+	}
+	return list
+}
+
+// adoptEvery is how often Adopt tries.
+const adoptEvery = 250 * time.Millisecond
+
+// Adopt asks the other members which clients they slow, and slows them here too. A server calls it when it starts, because
+// slowdowns are only in memory. It returns when a member has answered, when there is none to ask, or when ctx ends.
+func (s *Server) Adopt(ctx context.Context) {
+	for pause := adoptEvery; ctx.Err() == nil; pause = min(pause+adoptEvery/4, timeoutMax) {
+		others, err := s.others(ctx, timeoutMax)
+		if err == nil && len(others) == 0 && s.Engine.Role().Leader != 0 {
+			return
+		}
+		parts := slices.DeleteFunc(s.askAll(ctx, others, &question{Request: Request{Op: opSlowed}}), func(p part) bool { return p.Report == nil })
+		for _, p := range parts {
+			for _, d := range p.Report.Slowed {
+				q := &question{Request: Request{Op: OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}
+				if q.Check() == nil && !slices.ContainsFunc(s.slowed(), func(have Slowed) bool { return have.Target == d.Target }) {
+					s.slow(q)
+				}
+			}
+		}
+		if len(parts) > 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -320,7 +321,28 @@ func (e *drawn) startZooKeeper(m *machine) {
 		flags = append(flags, "-Dzookeeper.admin.enableServer=false")
 	}
 	m.replaced = false
-	e.launch(m, append(compatibility.Java(classPath, flags...), "conf/zoo.cfg")...)
+	e.launch(m, append(compatibility.Java(classPath, append(flags, e.archiveFlag(m))...), "conf/zoo.cfg")...)
+}
+
+// archivers has the machine whose JVM writes the archive of a version.
+var archivers sync.Map
+
+// archive is a file with the classes of a ZooKeeper, with which later ones start faster.
+func (e *drawn) archive() string {
+	return filepath.Join(filepath.Dir(processes.Binary), e.Version+".jsa")
+}
+
+// archiveFlag lets a JVM use the archive, or write it when it ends. That only pays in a long series.
+func (e *drawn) archiveFlag(m *machine) string {
+	if strings.Contains(*drawings, "-") && !e.Kill && e.refusal() == "" {
+		if _, taken := archivers.LoadOrStore(e.Version, m); !taken {
+			return "-XX:ArchiveClassesAtExit=" + m.dir + "/classes.jsa"
+		}
+	}
+	if _, err := os.Stat(e.archive()); err != nil {
+		return "-Xshare:auto"
+	}
+	return "-XX:SharedArchiveFile=" + e.archive()
 }
 
 func absolute(t *testing.T, file string) string {
@@ -343,6 +365,7 @@ func (e *drawn) stop(m *machine) {
 		m.Kill()
 	}
 	m.End(time.Minute)
+	_ = os.Rename(m.dir+"/classes.jsa", e.archive()) // if this JVM has written one
 }
 
 // check runs 'config check'.

@@ -168,8 +168,10 @@ func jars(t *testing.T, version string) string {
 	if version == "" {
 		return ""
 	}
-	if known, is := classPaths.Load(version); is {
-		return known.(string)
+	maven.Lock()
+	defer maven.Unlock()
+	if known, is := classPaths[version]; is {
+		return known
 	}
 	cmd := exec.Command("../compatibility/zookeeper_jars.sh", version)
 	cmd.Stderr = os.Stderr
@@ -178,12 +180,15 @@ func jars(t *testing.T, version string) string {
 		t.Fatalf("ZooKeeper %s: %v", version, err)
 	}
 	classPath := strings.TrimSpace(string(out))
-	classPaths.Store(version, classPath)
+	classPaths[version] = classPath
 	return classPath
 }
 
 // classPaths has what jars has found, because Maven takes seconds.
-var classPaths sync.Map
+var (
+	classPaths = map[string]string{}
+	maven      sync.Mutex
+)
 
 func kill(servers []*compatibility.Server) {
 	for _, s := range servers {

@@ -153,11 +153,12 @@ func (c *Conn) Step() worker.Next {
 	if c.waitsForServer.Load() {
 		c.waitsForServer.Store(false)
 	}
+	c.pace.alarm = 0
 	next := c.step()
 	if next != worker.Done {
 		c.send()
 	}
-	return worker.Next{State: next, At: c.pace.due}
+	return worker.Next{State: next, At: c.pace.alarm}
 }
 
 func (c *Conn) step() worker.State {

@@ -118,10 +118,11 @@ func (s *Service) wakeSlowed() {
 
 // pace says how a connection is slowed. The goroutine that steps it changes it, with Conn.mu held.
 type pace struct {
-	among      *[]*slowdown // when by was chosen
-	identities int          // the length of the idList then
-	by         *slowdown    // the strictest that matches; nil for none
-	due        time.Duration
+	among      *[]*slowdown  // when by was chosen
+	identities int           // the length of the idList then
+	by         *slowdown     // the strictest that matches; nil for none
+	due        time.Duration // of the next request; 0 if it has no turn yet
+	alarm      time.Duration // when to step again, if the current step waits for due
 }
 
 // mustWait reports whether the next request waits until c.pace.due. mu is held.
@@ -171,6 +172,7 @@ func (c *Conn) slowed(timeoutMs int32) bool {
 		p.due = 0
 		return false
 	}
+	p.alarm = p.due
 	c.waitsForServer.Store(true)
 	return true
 }

@@ -90,3 +90,21 @@ func TestNewSessionsAreSlowed(t *testing.T) {
 		v.pass(250 * time.Millisecond)
 	}
 }
+
+// A timer in the past would make the connection spin.
+func TestASlowedConnectionSetsATimerOnlyForItsTurn(t *testing.T) {
+	v := newServer(t)
+	p := v.connected()
+	slowAll(t, v, 1, anyone)
+	p.write(1, wire.OpGetData, get("/"))
+	p.write(2, wire.OpGetData, get("/"))
+	v.settle()
+	if next := p.c.Step(); next.At <= v.now {
+		t.Errorf("while it waits for its turn: %+v", next)
+	}
+	v.s.Hold()
+	v.now += 2 * time.Second
+	if next := p.c.Step(); next.At != 0 {
+		t.Errorf("while it waits for a leader: %+v", next)
+	}
+}

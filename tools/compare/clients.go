@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"slices"
 	"sync"
@@ -24,7 +25,12 @@ const (
 	clientsTimeout = 40 * time.Second
 )
 
-var value = make([]byte, 100)
+// newValue returns 100 bytes that hardly compress.
+func newValue() []byte {
+	b := make([]byte, 100)
+	_, _ = rand.Read(b) // it never fails
+	return b
+}
 
 // withClients connects to every server, calls do, and ends the sessions.
 func withClients(ctx context.Context, e *ensemble, do func(*clients) error) error {
@@ -45,7 +51,7 @@ func withClients(ctx context.Context, e *ensemble, do func(*clients) error) erro
 		}
 		c.all = append(c.all, session)
 	}
-	if _, err := c.all[0].Create(dialling, ownNode, value, client.CreateOptions{}); err != nil && !errors.Is(err, client.ErrNodeExists) {
+	if _, err := c.all[0].Create(dialling, ownNode, nil, client.CreateOptions{}); err != nil && !errors.Is(err, client.ErrNodeExists) {
 		return err
 	}
 	return do(c)
@@ -65,7 +71,7 @@ func (c *clients) writes(ctx context.Context, v values, kind string, ms int, d t
 		var took []float64
 		for end := time.Now().Add(d / 2); time.Now().Before(end); {
 			begin := time.Now()
-			if _, err := c.all[s.number-1].Set(ctx, ownNode, value, -1); err != nil {
+			if _, err := c.all[s.number-1].Set(ctx, ownNode, newValue(), -1); err != nil {
 				return err
 			}
 			took = append(took, millis(time.Since(begin)))

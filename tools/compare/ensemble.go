@@ -24,8 +24,9 @@ const (
 
 // options of an ensemble beyond the defaults.
 type options struct {
-	size int         // 0 for ensembleSize
-	disk *disks.Slow // nil for no delay
+	size  int         // 0 for ensembleSize
+	lines string      // additional lines of zoo.cfg
+	disk  *disks.Slow // nil for no delay
 	// machines are the servers' places in a network; nil for loopback.
 	machines []processes.Spec
 }

@@ -68,6 +68,7 @@ func writeZooCfg(e *ensemble, s *server) (string, error) {
 	for _, o := range e.servers {
 		fmt.Fprintf(&b, "server.%d=%s:%d:%d\n", o.number, o.host, o.ports[1], o.ports[2])
 	}
+	b.WriteString(e.options.lines)
 	cfg := filepath.Join(s.dir, "zoo.cfg")
 	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(s.number)), 0o644); err != nil {
 		return "", err

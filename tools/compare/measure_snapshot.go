@@ -10,11 +10,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
 )
 
 const (
-	// snapshotRate is the load in writes per second. With the default settings, a snapshot is due after 10 to 20 s of it.
-	snapshotRate = 5000
+	// snapshotRate is the load in writes per second. It leaves ZooKeeper enough of two cores for its snapshots.
+	snapshotRate = 2000
+	// snapCount makes a snapshot due after 10 to 20 s of that load.
+	snapCount = "snapCount=40000\n"
 	// snapshotPoll is how often the servers are checked for a snapshot.
 	snapshotPoll = 50 * time.Millisecond
 	// snapshotTimeout limits a round.
@@ -28,10 +32,34 @@ type timedWrite struct {
 }
 
 // takeSnapshot writes to servers with a million znodes at a fixed rate. A round lasts until one of them has written a snapshot.
-func takeSnapshot(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
-	if err := l.fill(ctx, e, million); err != nil { // also the warm-up
-		return err
+func takeSnapshot(ctx context.Context, l *lab, peer string, add func(values)) error {
+	return l.with(ctx, peer, options{lines: snapCount}, func(e *ensemble) error {
+		if err := l.warm(ctx, e); err != nil {
+			return err
+		}
+		if err := withClients(ctx, e, func(c *clients) error { return createMillion(ctx, c.all[0]) }); err != nil {
+			return err
+		}
+		return l.snapshots(ctx, e, add)
+	})
+}
+
+// createMillion creates a thousand znodes in each transaction, because ZooKeeper needs minutes to create them one by one.
+func createMillion(ctx context.Context, c *client.Client) error {
+	const children = 1000
+	for d := range million / children {
+		ops := new(client.Ops).Create(fmt.Sprintf("/d%d", d), nil, client.CreateOptions{})
+		for n := range children {
+			ops.Create(fmt.Sprintf("/d%d/n%d", d, n), newValue(), client.CreateOptions{})
+		}
+		if _, err := c.Multi(ctx, ops); err != nil {
+			return fmt.Errorf("create znodes, %d exist: %w", d*children, err)
+		}
 	}
+	return nil
+}
+
+func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) error {
 	if err := expectSnapshot(ctx, e); err != nil { // the next start must not find a long log, and take the snapshot at once
 		return err
 	}
@@ -94,7 +122,7 @@ func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes
 		default:
 		}
 		wg.Go(func() {
-			_, err := c.all[i%len(c.all)].Set(ctx, ownNode, value, -1)
+			_, err := c.all[i%len(c.all)].Set(ctx, ownNode, newValue(), -1)
 			took := time.Since(due)
 			mu.Lock()
 			defer mu.Unlock()

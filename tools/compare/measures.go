@@ -53,7 +53,7 @@ var measures = []measure{
 	{id: "loaded", title: "resident memory after the load", take: takeLoaded},
 	{id: "distance", title: "writes and a lock at a distance", alone: true, peers: zooKeepers, take: takeDistance},
 	{id: "slow-sync", title: "writes with slow syncs", alone: true, peers: zooKeepers, take: takeSlowSyncs},
-	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", alone: true, peers: zooKeepers, take: onOwn(takeSnapshot)},
+	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", alone: true, peers: zooKeepers, take: takeSnapshot},
 	{id: "fresh", title: "resident memory of servers that have done nothing", alone: true, take: takeFresh},
 	{id: "start", title: "cold start of empty servers", alone: true, take: takeStart},
 	{id: "gap", title: "kill -9 of the leader", alone: true, take: onOwn(takeGap)},

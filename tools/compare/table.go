@@ -48,7 +48,7 @@ var sections = []section{
 	}},
 	{"One write at a time, at a distance and with slow disks", "distance", slowRows()},
 	{"Hand-overs of a lock that six clients want", "lock", lockRows()},
-	{"5,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
+	{"2,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
 		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, less: true},
 		{id: "snapshot-p999", measure: "snapshot", title: "write during a snapshot, p99.9", unit: "ms", digits: 1, less: true},
 		{id: "snapshot-seconds", measure: "snapshot", title: "length of the snapshot", unit: "s", digits: 1, less: true},

@@ -1,6 +1,6 @@
 package tree
 
-// What things take in memory besides their texts; TestBytesFollowTheHeap compares the sums with the heap. The counts depend
+// What things take in memory apart from their texts; TestBytesFollowTheHeap compares the sums with the heap. The counts depend
 // only on the replicated state, so they are the same on every server and after a restart.
 const (
 	nodeBytes    = 48 + revisionBytes + 18 // with its place in the index and in its parent's list

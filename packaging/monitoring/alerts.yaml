@@ -106,3 +106,33 @@ groups:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Renew {{ $labels.file }}, for example with 'zabkeeper cert'. The server uses the new file without a restart."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-certificate-expires
+      - alert: ZabkeeperStateNearLimit
+        # The client is left out of the labels, because its port changes when it reconnects, and the alert would begin again.
+        expr: max by (cluster, instance, key) (state_near_limit{job="zabkeeper"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The memory for the {{ $labels.key }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: >-
+            {{ with printf "state_near_limit{instance=%q,key=%q}" $labels.instance $labels.key | query }}{{ with first . -}}
+            {{ with .Labels.subtree }}The largest subtree is {{ . }}. {{ end }}{{ with .Labels.client }}The largest client is {{ . }}. {{ end }}
+            {{- end }}{{ end }}Growth is refused at 100%. 'zabkeeper top' shows who uses the memory.
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
+      - alert: ZabkeeperGrowthRefused
+        expr: increase(growth_refused_total{job="zabkeeper"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients, because the memory for the {{ $labels.key }} is full"
+          description: "Find the cause with 'zabkeeper top', or raise {{ $labels.key }}_bytes_max."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
+      - alert: ZabkeeperDiskSpace
+        # A tenth of the disk, but at most 5 GiB; or less than two more snapshots and two files of the log.
+        expr: >-
+          disk_free_bytes{job="zabkeeper"} < clamp_max(disk_size_bytes{job="zabkeeper"} / 10, 5 * 2^30)
+          or disk_free_bytes{job="zabkeeper"} < on (instance) group_left 2 * state_bytes{job="zabkeeper", key="tree"} + 2^27
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for its {{ $labels.key }}"
+          description: "Free some space, or enlarge the disk. Writes wait when the disks of most servers are full."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full

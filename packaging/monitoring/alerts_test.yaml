@@ -160,3 +160,38 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperCertificateExpires", alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: '{instance="a"}', value: 1}]
+  - interval: 1m # the client has reconnected
+    input_series:
+      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/app/jobs",client="10.0.0.7:1"}', values: '0.8x4 stale'}
+      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/app/jobs",client="10.0.0.7:2"}', values: '_x5 0.9x5'}
+    alert_rule_test:
+      - alertname: ZabkeeperStateNearLimit
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, key: tree}
+            exp_annotations:
+              summary: "The memory for the tree of a is 90% full"
+              description: "The largest subtree is /app/jobs. The largest client is 10.0.0.7:2. Growth is refused at 100%. 'zabkeeper top' shows who uses the memory."
+              runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
+  - interval: 1m
+    input_series:
+      - {series: 'growth_refused_total{job="zabkeeper",instance="a",key="watches"}', values: '0+3x20'}
+      - {series: 'growth_refused_total{job="zabkeeper",instance="b",key="watches"}', values: '7x20'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperGrowthRefused", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="a"}', value: 1}]
+  - interval: 1m # a is nearly full, b has no room for its large tree, and c is a large disk with enough room
+    input_series:
+      - {series: 'disk_free_bytes{job="zabkeeper",instance="a",key="log"}', values: '900000000x20'}
+      - {series: 'disk_size_bytes{job="zabkeeper",instance="a",key="log"}', values: '10000000000x20'}
+      - {series: 'disk_free_bytes{job="zabkeeper",instance="b",key="log"}', values: '3000000000x20'}
+      - {series: 'disk_size_bytes{job="zabkeeper",instance="b",key="log"}', values: '10000000000x20'}
+      - {series: 'state_bytes{job="zabkeeper",instance="b",key="tree"}', values: '2000000000x20'}
+      - {series: 'disk_free_bytes{job="zabkeeper",instance="c",key="log"}', values: '50000000000x20'}
+      - {series: 'disk_size_bytes{job="zabkeeper",instance="c",key="log"}', values: '1000000000000x20'}
+      - {series: 'state_bytes{job="zabkeeper",instance="c",key="tree"}', values: '2000000000x20'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperDiskSpace", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="a"}', value: 1}, {labels: '{instance="b"}', value: 1}]

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -29,7 +32,9 @@ func TestLeaks(t *testing.T) {
 		t.Skip("needs Linux, for ulimit -d and further addresses on loopback")
 	}
 	specs := processes.Loopback(t, 3)
+	metrics := processes.FreePorts(t, len(specs))
 	for i := range specs { // a server that takes more than 256 MiB dies, as in a container; Go maps 68 MiB that it does not use
+		specs[i].Settings = fmt.Sprintf("http_address = '127.0.0.1:%d'\n", metrics[i])
 		specs[i].Command = []string{"sh", "-c", `ulimit -d $(((256 + 68) * 1024)) && exec "$@"`, "sh"}
 	}
 	settings := "max_client_connections = 0\n"
@@ -95,6 +100,9 @@ func TestLeaks(t *testing.T) {
 		"a write was refused", "a watch was refused", "a new session was refused"} {
 		processes.Eventually(t, "the log has "+words, func() bool { return strings.Contains(first.ReadLog(), words) })
 	}
+	processes.Eventually(t, "the metric for the alert names subtree and client", func() bool {
+		return nearLimit.MatchString(scrape(metrics[first.ID-1]))
+	})
 	for _, l := range leakers {
 		t.Logf("%s at %s: refused %d times", l.what, l.server, l.refused.Load())
 	}
@@ -108,6 +116,18 @@ func TestLeaks(t *testing.T) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
 		t.Logf("server %d: at most %s resident", s.ID, strings.TrimSpace(client.Line(string(status), "VmHWM:")))
 	}
+}
+
+var nearLimit = regexp.MustCompile(`state_near_limit\{client="` + znodesFrom + `:\d+",key="tree",subtree="/app/jobs"\}`)
+
+func scrape(port int) string {
+	resp, err := (&http.Client{Timeout: time.Minute}).Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", port)) //nolint:noctx // it has a timeout
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body)
+	return string(text)
 }
 
 // useLock does what a lock does: it creates an ephemeral znode, watches it, and deletes it. It fails if the session has ended.

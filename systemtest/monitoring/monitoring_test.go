@@ -129,8 +129,10 @@ func TestPrometheus(t *testing.T) {
 	for _, name := range strings.Fields(counters310) {
 		p.eventually(name + "_total")
 	}
-	// Alerts that fired while the servers started have ended.
-	p.eventually(`absent(ALERTS{alertstate="firing"})`)
+	p.eventually(`state_bytes{key="tree"} < state_bytes_max and growth_refused_total == 0`)
+	p.eventually(`0 < disk_free_bytes{key="log"} <= disk_size_bytes`)
+	// Alerts that fired while the servers started have ended. The disk of this machine may really be short of space.
+	p.eventually(`absent(ALERTS{alertstate="firing", alertname!="ZabkeeperDiskSpace"})`)
 
 	leader, followers := c.AwaitLeader(), c.Followers()
 	followers[0].Kill()
@@ -141,7 +143,7 @@ func TestPrometheus(t *testing.T) {
 	p.eventually(`ALERTS{alertname="ZabkeeperNotServing", alertstate="firing"}`)
 	leader.Kill()
 	p.eventually(`ALERTS{alertname="ZabkeeperNoLeader", cluster="three"} and on (cluster) (sum by (cluster) (up) == 0)`)
-	if n := p.query(`ALERTS{cluster="one"}`); n > 0 {
+	if n := p.query(`ALERTS{cluster="one", alertname!="ZabkeeperDiskSpace"}`); n > 0 {
 		t.Errorf("%d alerts about a healthy standalone server", n)
 	}
 }

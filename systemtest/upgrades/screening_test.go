@@ -1,0 +1,83 @@
+package upgrades_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/migration"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// TestScreeningBesideAnOldServer: what a new leader decides before it proposes has the same outcome on an old follower, also
+// for that one's clients, and when the log is replayed.
+func TestScreeningBesideAnOldServer(t *testing.T) {
+	t.Parallel()
+	released, ctx := build(t, "0.2.0"), t.Context()
+	specs := processes.Loopback(t, 3)
+	specs[0].Settings = "# the old version does not know the limit\n"
+	c := processes.Prepare(t, specs, "")
+	c.Configure("tree_bytes_max = 1000000\n")
+	c.StartAll()
+	to := migration.NewCopier(ctx, func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: c.Addresses(), Operator: true})
+	})
+	defer to.Close()
+	counter := wire.MirrorNode{Path: []byte("/counter"), Version: -3, ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
+	if err := errors.Join(to.Begin(), to.Node(&counter), to.Copied(1), to.TakeOver(1)); err != nil {
+		t.Fatal(err)
+	}
+	old := c.Servers[0]
+	replace(t, c, old, released)
+	processes.Eventually(t, "a new server leads", func() bool {
+		if c.AwaitLeader() == old {
+			c.Restart(old)
+		}
+		return c.AwaitLeader() != old
+	})
+
+	k := processes.Connect(t, client.Options{Servers: []string{old.Client}, SessionTimeout: patience})
+	var versions []int32
+	for range 3 {
+		stat, err := k.Set(ctx, "/counter", nil, -1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		versions = append(versions, stat.Version)
+	}
+	if want := []int32{-2, 1, 2}; !slices.Equal(versions, want) {
+		t.Errorf("the versions are %d, want %d", versions, want)
+	}
+	var paths []string
+	var err error
+	for err == nil && len(paths) < 20 {
+		var path string
+		path, err = k.Create(ctx, "/n-", make([]byte, 100_000), client.CreateOptions{Mode: client.ModePersistentSequential})
+		paths = append(paths, path)
+	}
+	if !errors.Is(err, client.ErrMarshalling) || len(paths) != 10 {
+		t.Fatalf("create %d of 100 KB in a tree of 1 MB: %v", len(paths), err)
+	}
+
+	// The tree opens although it is far beyond the limit now, and can shrink.
+	c.Settle()
+	processes.KillTogether(c.Servers...)
+	c.Start(old)
+	c.Program = processes.Binary
+	c.Configure("tree_bytes_max = 100000\n")
+	c.StartAll()
+	if err := c.Connect(t).Delete(ctx, paths[0], -1); err != nil {
+		t.Fatal(err)
+	}
+	c.Settle()
+	for _, s := range c.Servers {
+		k := processes.Connect(t, client.Options{Servers: []string{s.Client}})
+		children, _ := k.Children(ctx, "/")
+		if _, stat, err := k.Get(ctx, "/counter"); err != nil || stat.Version != 2 || len(children) != 2+8 {
+			t.Errorf("server %d has version %d and the znodes %q: %v", s.ID, stat.Version, children, err)
+		}
+	}
+}

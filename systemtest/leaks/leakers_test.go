@@ -62,8 +62,9 @@ type leaker struct {
 	once func(ctx context.Context) (refused bool)
 }
 
-func (l *leaker) run(ctx context.Context) {
-	for ctx.Err() == nil {
+// run leaks until enough is set. The connections stay open until ctx ends.
+func (l *leaker) run(ctx context.Context, enough *atomic.Bool) {
+	for ctx.Err() == nil && !enough.Load() {
 		if l.once(ctx) {
 			l.refused.Add(1)
 			pause(ctx)

@@ -2,7 +2,9 @@
 package leaks
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,10 +16,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/top"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -67,14 +71,9 @@ func TestLeaks(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
-	untilCured, cure := context.WithCancel(ctx)
-	defer cure()
+	var enough atomic.Bool
 	for _, l := range leakers {
-		if l.what == "znodes" {
-			running.Go(func() { l.run(untilCured) })
-		} else {
-			running.Go(func() { l.run(ctx) })
-		}
+		running.Go(func() { l.run(ctx, &enough) })
 	}
 	work := func() {
 		for i, s := range c.Servers {
@@ -107,9 +106,21 @@ func TestLeaks(t *testing.T) {
 		t.Logf("%s at %s: refused %d times", l.what, l.server, l.refused.Load())
 	}
 
-	// The other leaks go on while an operator works.
-	cure()
-	operator(t, "deleteall", "--server", first.Client, "/app/jobs")
+	subtree, watcher, opener := findCauses(t, first.Client)
+	enough.Store(true) // a client that goes on would leak again, until it is slowed or repaired
+	running.Wait()
+	operator(t, "deleteall", "--server", first.Client, subtree)
+	for _, address := range []string{watcher, opener} {
+		if out := operator(t, "top", "end", address, first.Client); !ended.MatchString(out) {
+			t.Errorf("top end %s: %s", address, out)
+		}
+	}
+	for _, port := range metrics {
+		processes.Eventually(t, "no part of the state is near its limit", func() bool {
+			text := scrape(port)
+			return strings.Contains(text, "state_bytes") && !strings.Contains(text, "state_near_limit")
+		})
+	}
 	operator(t, "create", "--server", first.Client, "/app/room", strings.Repeat("x", 50_000))
 	work()
 	for _, s := range c.Servers {
@@ -117,6 +128,29 @@ func TestLeaks(t *testing.T) {
 		t.Logf("server %d: at most %s resident", s.ID, strings.TrimSpace(client.Line(string(status), "VmHWM:")))
 	}
 }
+
+// findCauses reads all three causes from one command's output.
+func findCauses(t *testing.T, server string) (subtree, watcher, opener string) {
+	t.Helper()
+	var report top.Report
+	out := operator(t, "top", server, "--once", "-o", "json", "--timeout", "30s")
+	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Addresses) == 0 {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, r := range report.Subtrees {
+		if r.Stored > report.Subtrees[0].Stored/2 && len(r.Path) > len(subtree) {
+			subtree = r.Path
+		}
+	}
+	watcher = slices.MaxFunc(report.Addresses, func(a, b top.Row) int { return cmp.Compare(a.Watches, b.Watches) }).Address
+	opener = slices.MaxFunc(report.Addresses, func(a, b top.Row) int { return cmp.Compare(a.Sessions, b.Sessions) }).Address
+	if subtree != "/app/jobs" || watcher != watchesFrom || opener != sessionsFrom {
+		t.Fatalf("top blames %s, %s and %s:\n%s", subtree, watcher, opener, out)
+	}
+	return subtree, watcher, opener
+}
+
+var ended = regexp.MustCompile(`Ended [1-9]`)
 
 var nearLimit = regexp.MustCompile(`state_near_limit\{client="` + znodesFrom + `:\d+",key="tree",subtree="/app/jobs"\}`)
 

@@ -124,6 +124,7 @@ func (z *zooCfg) basics() {
 		z.c.Operators = separated(v.value)
 	}
 	z.c.OperatorProof = z.is("operatorProof")
+	z.applyMemoryLimits()
 	if z.is("audit.enable") {
 		z.c.AuditLog = filepath.Join(z.c.Data, "zookeeper_audit.log")
 	}

@@ -56,9 +56,9 @@ func (e effect) below(least, to int64) effect { e.least, e.instead = least, to; 
 func (e effect) orIgnored() effect            { e.ignored = true; return e }
 func (e effect) except(but string) effect     { e.but = but; return e }
 
-// zooTable has every setting of ZooKeeper 3.4 to 3.10, and two that only this server has. docs/zookeeper-settings.md is made from it.
+// zooTable has every setting of ZooKeeper 3.4 to 3.10, and some that only this server has. docs/zookeeper-settings.md is made from it.
 var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zooNetwork, zooAuthentication, zooAdminKeys,
-	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, []zooKey{
+	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, zooMemory(), []zooKey{
 		{"priority.", ownKey, inBoth, textRule, "0", "not in ZooKeeper", by("`priority=` in the node table")},
 		{"timing.", ownKey, inBoth, textRule, "", "not in ZooKeeper", by("the same key in `[timing]`")},
 		{"operators", ownKey, inBoth, textRule, "this machine", "not in ZooKeeper", by("`operators`")},

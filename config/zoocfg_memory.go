@@ -1,0 +1,30 @@
+package config
+
+import (
+	"slices"
+	"strconv"
+)
+
+// memoryKeys have the same names in a zoo.cfg as in TOML, because logs and alerts name them.
+var memoryKeys = []string{"tree_bytes_max", "watches_bytes_max", "sessions_bytes_max"}
+
+func zooMemory() (keys []zooKey) {
+	for _, name := range memoryKeys {
+		keys = append(keys, zooKey{name, ownKey, inBoth, textRule, "0", "not in ZooKeeper", by("`" + name + "`")})
+	}
+	return keys
+}
+
+func (z *zooCfg) applyMemoryLimits() {
+	for _, s := range z.c.settings() {
+		if v := z.values[s.key]; slices.Contains(memoryKeys, s.key) && v.value != "" {
+			var value any = v.value
+			if n, err := strconv.ParseInt(v.value, 10, 64); err == nil {
+				value = n
+			}
+			if what := s.assign(value); what != "" {
+				z.problem(v.property, what, s.fix())
+			}
+		}
+	}
+}

@@ -110,27 +110,39 @@ func connect(b Browser, authorization string) (*client.Client, error) {
 	defer cancel()
 	dial := func(context.Context, string, string) (net.Conn, error) { return b.Connect() }
 	o := client.Options{Servers: []string{"this server"}, Dialer: dial, OnState: func(client.StateChange) {}}
-	scheme, encoded, _ := strings.Cut(authorization, " ")
-	login, err := base64.StdEncoding.DecodeString(encoded)
-	if strings.Contains(encoded, ":") { // as for admin commands
-		login, err = []byte(encoded), nil
+	scheme, login, err := parseLogin(authorization)
+	if err != nil {
+		return nil, err
 	}
-	user, password, ok := strings.Cut(string(login), ":")
-	switch {
-	case authorization == "":
-	case err != nil || !ok || user == "" || scheme != "digest" && scheme != "sasl":
-		return nil, errLogin
-	case scheme == "sasl":
+	if scheme == "sasl" {
+		user, password, _ := strings.Cut(login, ":")
 		o.SASL = &client.SASL{User: user, Password: password}
 	}
 	z, err := client.Dial(ctx, o)
 	if err == nil && scheme == "digest" {
-		if err = z.AddAuth(ctx, scheme, login); err != nil {
+		if err = z.AddAuth(ctx, scheme, []byte(login)); err != nil {
 			_ = z.Close(ctx) // err is more useful
 			return nil, err
 		}
 	}
 	return z, err
+}
+
+// parseLogin returns the scheme and user:password of an Authorization header; "" if there is none.
+func parseLogin(authorization string) (scheme, login string, err error) {
+	if authorization == "" {
+		return "", "", nil
+	}
+	scheme, login, _ = strings.Cut(authorization, " ")
+	if !strings.Contains(login, ":") { // admin commands take it without base64
+		var decoded []byte
+		decoded, err = base64.StdEncoding.DecodeString(login)
+		login = string(decoded)
+	}
+	if user, _, ok := strings.Cut(login, ":"); err != nil || !ok || user == "" || scheme != "digest" && scheme != "sasl" {
+		return "", "", errLogin
+	}
+	return scheme, login, nil
 }
 
 func (c *clients) drop(key string, e *entry) {

@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 //go:embed page
@@ -54,6 +55,8 @@ func New(o Options) *Page {
 		answer(w, map[string]any{"commands": o.Commands, "write": o.Write})
 	})
 	p.mux.HandleFunc("GET /api/cluster", p.cluster)
+	p.mux.HandleFunc("GET /api/top", p.topReport)
+	p.mux.HandleFunc("GET /api/owner", p.owner)
 	p.mux.HandleFunc("GET /api/node", p.as(readNode))
 	p.mux.HandleFunc("GET /api/children", p.as(listChildren))
 	p.mux.HandleFunc("GET /api/subtree", p.as(exportSubtree))
@@ -145,6 +148,8 @@ func refuse(w http.ResponseWriter, err error) {
 	}{
 		{client.ErrNoNode, http.StatusNotFound},
 		{client.ErrNoAuth, http.StatusForbidden},
+		{top.ErrNotFound, http.StatusNotFound},
+		{top.ErrNotOperator, http.StatusForbidden},
 		{errReadOnly, http.StatusForbidden},
 		{client.ErrAuthFailed, http.StatusUnauthorized},
 		{client.ErrAuthRequired, http.StatusUnauthorized},

@@ -35,7 +35,7 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 		if i == 0 {
 			v.address = "http://" + address + "/"
 		}
-		specs[i].Settings = fmt.Sprintf("[admin]\naddress = %q\nwrite = %v\n", address, write)
+		specs[i].Settings = superUser + fmt.Sprintf("[admin]\naddress = %q\nwrite = %v\n", address, write)
 	}
 	for _, f := range change {
 		f(specs)
@@ -197,6 +197,7 @@ func TestPage(t *testing.T) {
 	keyboardOnly(v, c)
 	edit(v, c)
 	exportAndImport(v, c)
+	topAndOwners(v)
 	loseServers(v)
 }
 

@@ -2,13 +2,14 @@
 // users gets into the page as text, never as HTML.
 import { el, table, trouble } from './elements.js'
 import { settings, logIn, logOut, pause, poll, user } from './server.js'
+import { showTop } from './top.js'
 import { showTree } from './tree.js'
 import { showSessions } from './sessions.js'
 
 const view = document.getElementById('view')
 
 // A view gets its element, its path, and a signal that says when the user has left it.
-const views = { '': showCluster, tree: showTree, sessions: showSessions }
+const views = { '': showCluster, tree: showTree, top: showTop, sessions: showSessions }
 let visit = null
 
 function show() {

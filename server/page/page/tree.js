@@ -3,6 +3,7 @@ import { asText, formsOf, fromBase64 } from './data.js'
 import { el, spelled, stored, trouble, unspelled } from './elements.js'
 import { api, mayWrite, time, link } from './server.js'
 import { subtreeButtons } from './subtree.js'
+import { ownerOf } from './top.js'
 
 const join = (path, name) => (path === '/' ? '' : path) + '/' + name
 const parent = path => path.slice(0, path.lastIndexOf('/')) || '/'
@@ -112,7 +113,8 @@ function showNode(card, path, node) {
   const s = node.stat
   const facts = [['Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version}, access list ${s.acl_version}`],
     ['Length', s.length === 1 ? '1 byte' : `${s.length.toLocaleString()} bytes`], ['Transactions', `${s.czxid} created, ${s.mzxid} changed, ${s.pzxid} children`],
-    ['Access', (node.acl ?? []).join(', ')], s.owner ? ['Ephemeral', el('a', { href: '#/sessions/' + s.owner }, `of session ${s.owner}`)] : null]
+    ['Access', (node.acl ?? []).join(', ')], s.owner ? ['Ephemeral', el('a', { href: '#/sessions/' + s.owner }, `of session ${s.owner}`)] : null,
+    s.owner ? ['Owner', ownerOf(s.owner)] : null]
   const bar = el('div', { className: 'bar' }, el('h2', {}, stored(path)), bytes.length ? choice : null)
   if (!s.owner) bar.append(...subtreeButtons(card, path, reload))
   if (mayWrite()) {

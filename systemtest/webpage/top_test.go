@@ -45,7 +45,7 @@ func topAndOwners(v *visit) {
 	v.sees(identity)
 	v.picture("top", 1280, 900, "light")
 	v.picture("top-phone", 390, 844, "dark")
-	row, _ := v.run(`[...document.querySelectorAll('tr')].filter(r => r.innerText.includes('billing'))
+	row, _ := v.run(`[...document.querySelectorAll('tr')].filter(r => r.innerText.includes('<b>billing'))
 		.map(r => ['Session', 'Client', 'Server', 'Ephemerals'].map(name => r.querySelector('[data-name=' + name + ']').innerText).join(' '))[0]`).(string)
 	out, err := processes.Run("top", "owner", "/workers/0", v.cluster.Addresses()[2], "--auth", "digest:super:test")
 	if cells := strings.Fields(row); err != nil || len(cells) != 4 || !strings.Contains(out, cells[0]) || !strings.Contains(out, cells[1]) ||

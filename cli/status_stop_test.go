@@ -22,7 +22,7 @@ func TestOnlyAYesIsAYes(t *testing.T) {
 		{"leader", yes, "", "2", 1, "no longer leads"},
 		{"leader", yes, `{"number":1,"leader":3}`, "2", 1, "no longer leads"},
 		{"leader", old, yes, "2", 1, "only zabkeeper 0.4.0 or later can answer"},
-		{"follower", yes, yes, "2", 1, "no server leads"},
+		{"follower", yes, yes, "2", 1, "cannot tell whether server 2 may stop: no server leads"},
 		{"leader", yes, yes, "7", 2, "has no server 7"},
 		{"leader", yes, yes, "127.0.0.1:1", 2, "has no server 127.0.0.1:1"},
 		{"leader", yes, yes, "", 2, "one server's number"},

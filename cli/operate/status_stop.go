@@ -60,7 +60,7 @@ func (q *stopQuestion) answer(ctx context.Context, env *cluster.Environment, out
 func (q *stopQuestion) ask(ctx context.Context) (*wire.StopVerdict, error) {
 	leader := leaderOf(q.servers)
 	if leader == nil {
-		return nil, fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, statusVerdict(q.servers, nil, false))
+		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, statusVerdict(q.servers, nil, false)))
 	}
 	self, err := q.callRoll(ctx, leader)
 	if err != nil {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	mathrand "math/rand/v2"
@@ -31,7 +30,7 @@ type connection struct {
 	nc     net.Conn
 	raw    syscall.RawConn // nil if nc is not a plain socket
 	sender *socket.Sender  // used by the goroutine that sends for conn
-	secure atomic.Pointer[tls.Conn]
+	secure atomic.Pointer[socket.Framed]
 	conn   *clients.Conn
 	host   *host
 	woken  chan struct{}
@@ -97,7 +96,7 @@ func (n *Node) secure(k *connection, how encryption) bool {
 			return err == nil
 		}
 	}
-	t := tls.Server(k.nc, n.opt.TLS.Config)
+	t := socket.ServeTLS(k.nc, n.opt.TLS.Config)
 	ctx, cancel := context.WithTimeout(context.Background(), n.opt.HandshakeTimeout)
 	defer cancel()
 	n.clients.Counters.Handshaking.Add(1)
@@ -207,7 +206,7 @@ func (k *connection) Forward(received []byte, servers []string) {
 		defer recall()
 		client := k.nc
 		if t := k.secure.Load(); t != nil {
-			client = t
+			client = t.Conn
 		}
 		for _, i := range mathrand.Perm(len(servers)) {
 			if k.forwardTo(ctx, servers[i], client, received) {

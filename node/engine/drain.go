@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// drain is the time in which a server prepares to stop (rule drain-leaves-no-doubt).
+// drain is the time in which a server prepares to stop (rule drain-leaves-no-doubt, decision 25).
 type drain struct {
 	done       func(complete bool) // nil unless a drain is in progress
 	since      time.Duration

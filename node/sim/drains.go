@@ -43,7 +43,10 @@ func (k *checker) noteDismissal(of *socket) {
 // own clients may be carried out without an answer (rule drain-leaves-no-doubt).
 func (w *World) demandDrain(r *rand.Rand) {
 	s := w.servers[r.IntN(len(w.servers))]
-	if r.IntN(3) > 0 {
+	if i := slices.IndexFunc(w.clients, func(c *client) bool { return c.welcomed }); i >= 0 {
+		s = w.clients[i].conn.s
+	}
+	if r.IntN(2) == 0 {
 		w.atLeader(func(leader *server) { s = leader })
 	}
 	if w.err != nil || w.mode == Liveness || w.par.oldServers != 0 || !s.serving() || !s.mustKeepClients() {
@@ -56,7 +59,14 @@ func (w *World) demandDrain(r *rand.Rand) {
 	for _, o := range w.servers {
 		o.slowDisk = 40_000 // so that writes are in flight
 	}
-	w.run(100_000)
+	for range 5 {
+		for _, c := range w.clients {
+			if c.welcomed && c.conn.s == s {
+				c.user.next()
+			}
+		}
+	}
+	w.run(2_000)
 	s.engine.Drain(func(complete bool) {
 		ended = true
 		if s.mustKeepClients() && !complete {

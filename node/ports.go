@@ -50,7 +50,7 @@ func (n *Node) listen(rec *zab.Recovered) error {
 	if err != nil {
 		return errors.Join(err, n.ports.close())
 	}
-	at, err := wire.ParseEnsembleServer(fmt.Sprintf("server.%d=%s", n.self.ID, n.self.Row))
+	at, err := wire.ParseEnsembleServer(n.self.Line())
 	if err != nil || at.ClientPort != 0 { // a zoo.cfg may give the port for clients only in clientPort
 		return nil //nolint:nilerr // tests have rows without addresses
 	}
@@ -143,7 +143,7 @@ func (n *Node) startTransport() error {
 		Progress: n.engine.Progress(),
 		Boot:     replica.RunNumber(n.disk.Boot(), newRandom().Uint64()),
 		Cluster:  func() [16]byte { return n.disk.Identity().ClusterID }, TableHash: n.opt.TableHash,
-		TableText: n.opt.TableText, Row: fmt.Sprintf("server.%d=%s", n.opt.ID, n.self.Row), Greet: n.engine.Greet,
+		TableText: n.opt.TableText, Row: n.self.Line(), Greet: n.engine.Greet,
 		ServerListener: n.ports.server, LeaderListener: n.ports.leader, Dial: n.opt.DialPeer, Handler: n.engine,
 		Answer: n.top.Answer, Lack: n.engine.Lack, Log: n.log}
 	if o.Dial == nil {

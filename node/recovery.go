@@ -114,7 +114,7 @@ func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
 		o.Zab.FoundAlone = foundAlone
 	}
 	for _, m := range n.opt.Members {
-		o.Zab.Table = append(o.Zab.Table, zab.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, Address: m.Row})
+		o.Zab.Table = append(o.Zab.Table, m.Recorded())
 	}
 	return o
 }

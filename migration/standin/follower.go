@@ -8,11 +8,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The core speaks ZooKeeper's protocol.
 type (
-	Packet     = zookeeper.Packet
+	// Packet is what servers send each other on the quorum port.
+	Packet = zookeeper.Packet
+	// PacketKind has ZooKeeper's numbers.
 	PacketKind = zookeeper.PacketKind
-	VoteState  = zookeeper.VoteState
+	// VoteState has ZooKeeper's numbers.
+	VoteState = zookeeper.VoteState
 )
 
 // The kinds that a follower or observer needs.

@@ -205,7 +205,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 		roundTrips: make(map[zxid.ServerID]*roundTrip),
 		// The shortest session's lease must have time left for the leader's answer to a report.
 		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second))}
-	own, _ := wire.ParseEnsembleServer("server.1=" + o.Self.Row) // tests have rows without addresses
+	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
 	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
 	o.Replica.Zab.AtAddress = e.atAddress
 	e.replica = replica.New(o.Replica, rec, shared.Current())

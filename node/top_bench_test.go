@@ -1,10 +1,14 @@
+//go:build unix
+
 package node
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/top"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -12,19 +16,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// BenchmarkTop compares the time that a report takes with the time until 'zabkeeper top' asks for the next one. Each session has an
+// BenchmarkTop compares the processor time that a report takes with the time until 'zabkeeper top' asks for the next one. Each session has an
 // address of its own, an ephemeral znode and ten watches. BenchmarkActivity in package clients measures what requests pay.
 func BenchmarkTop(b *testing.B) {
 	for _, sessions := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint(sessions), func(b *testing.B) {
-			n, err := Open(Options{ID: 1, DataDir: b.TempDir(), ClientAddress: "127.0.0.1:0"})
+			n, err := Open(Options{ID: 1, Standalone: true, Members: []engine.Member{{ID: 1, Voter: true}}, DataDir: b.TempDir(), ClientAddress: "127.0.0.1:0"})
 			if err != nil {
 				b.Fatal(err)
 			}
 			b.Cleanup(func() { _ = n.Close() })
 			processes.Eventually(b, "the server serves", n.Serving)
 			addSessions(b, n, sessions)
-			pause := 2 * time.Second
+			pause, before := 2*time.Second, processorTime(b)
 			for b.Loop() {
 				a, err := top.Ask(b.Context(), n.ConnectInternal(), top.Request{Op: top.OpReport, TimeoutMs: 60_000})
 				if err != nil || int(a.Report.Total.Ephemerals) != sessions {
@@ -33,9 +37,17 @@ func BenchmarkTop(b *testing.B) {
 				pause = max(pause, time.Duration(a.Report.PauseMs)*time.Millisecond)
 			}
 			b.ReportMetric(pause.Seconds(), "s-pause")
-			b.ReportMetric(100*b.Elapsed().Seconds()/float64(b.N)/pause.Seconds(), "%processor")
+			b.ReportMetric(100*(processorTime(b)-before).Seconds()/float64(b.N)/pause.Seconds(), "%processor")
 		})
 	}
+}
+
+func processorTime(b *testing.B) time.Duration {
+	var used syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 func addSessions(b *testing.B, n *Node, count int) {

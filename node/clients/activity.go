@@ -66,14 +66,19 @@ type activity struct {
 func (a *activity) roll(now time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if n := len(a.periods); n > 0 && now-a.periods[n-1].began < activityPeriod {
-		return
+	threshold := uint64(requestWeight)
+	if n := len(a.periods); n > 0 {
+		last := &a.periods[n-1]
+		if now-last.began < activityPeriod {
+			return
+		}
+		threshold = max(threshold, last.threshold*uint64(len(last.samples))/samplesMax) // the same traffic would just fit
 	}
 	if len(a.periods) > activityPeriods {
 		a.periods = slices.Delete(a.periods, 0, 1)
 	}
-	a.periods = append(a.periods, period{began: now, threshold: requestWeight})
-	a.threshold.Store(requestWeight)
+	a.periods = append(a.periods, period{began: now, threshold: threshold})
+	a.threshold.Store(threshold)
 }
 
 func (a *activity) add(s sample) {

@@ -42,12 +42,15 @@ func TestActivityIsBoundedAndMissesNoLargeFrame(t *testing.T) {
 	if list := v.s.Activity(); len(list) > 0 {
 		t.Errorf("%d samples are left", len(list))
 	}
+	if got := v.s.activity.threshold.Load(); got != requestWeight {
+		t.Errorf("after the flood, light traffic is not counted exactly: the threshold is %d", got)
+	}
 }
 
 // BenchmarkActivity compares, in one run, what sampling a request and its reply takes with what the request takes in this package
 // alone: no socket, disk or other server is in it. Each second of the server's clock has 200,000 reads.
 func BenchmarkActivity(b *testing.B) {
-	const batch, perSecond = 100, 200_000
+	const batch, perSecond = 1000, 200_000
 	v := newServer(b)
 	p := v.connected()
 	p.write(1, wire.OpCreate, create("/config", 100))
@@ -76,5 +79,6 @@ func BenchmarkActivity(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(sampling)/float64(b.N*batch), "sampling-ns/request")
+	b.ReportMetric(100*float64(sampling)/float64(all), "%sampling")
 	b.ReportMetric(float64(all)/float64(b.N*batch), "ns/request")
 }

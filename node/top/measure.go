@@ -3,6 +3,7 @@ package top
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -16,8 +17,9 @@ const (
 	sessionsKept = 1024   // rows at which the table of sessions is thinned
 	addressesMax = 20_000 // the same for addresses, whose sums then begin again
 	pathsMax     = 20_000 // further subtrees count only in their ancestors
-	// pauseMicros is a hundred times what a visit of a session or a sample takes; see BenchmarkTop in package node.
-	pauseMicros = 100
+	// The pause after a report is about a hundred times what it takes; see BenchmarkTop in package node.
+	pausePerSession = 400 * time.Microsecond
+	pausePerSample  = 100 * time.Microsecond
 )
 
 // measurement is one server's part of a Report.
@@ -29,7 +31,7 @@ type measurement struct {
 	total                         Usage
 	sessions, addresses, subtrees table
 	active                        map[uint64]*Row // sessions with traffic that are not in the tables yet
-	visits                        int
+	pause                         time.Duration
 }
 
 // measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers for which
@@ -96,7 +98,7 @@ func (m *measurement) session(st *replica.State, v *session) {
 }
 
 func (m *measurement) addSession(id uint64, r *Row, address string) {
-	m.visits++
+	m.pause += pausePerSession
 	m.total.add(&r.Usage)
 	r.Session = sessionText(id)
 	m.sessions.add(r)
@@ -109,7 +111,7 @@ func (m *measurement) addSession(id uint64, r *Row, address string) {
 
 // addPath counts u in the subtrees that contain path.
 func (m *measurement) addPath(path string, u *Usage) {
-	m.visits++
+	m.pause += pausePerSample
 	root := m.query.Path
 	if !Within(path, root) {
 		return
@@ -142,7 +144,7 @@ func (m *measurement) addSubtree(path string, u *Usage) {
 // report returns up to limit rows of each table, and the subtrees that every server reports.
 func (m *measurement) report(limit int) *Report {
 	r := &Report{Total: m.total, Clients: m.sessions.best(m.query.Sort, limit), Addresses: m.addresses.best(m.query.Sort, limit),
-		Subtrees: m.subtrees.best(m.query.Sort, limit), PauseMs: int64(m.visits) * pauseMicros / 1000}
+		Subtrees: m.subtrees.best(m.query.Sort, limit), PauseMs: m.pause.Milliseconds()}
 	for _, path := range append([]string{m.query.Path}, m.also...) {
 		if row := m.subtrees[path]; row != nil && !slices.ContainsFunc(r.Subtrees, func(r Row) bool { return r.Path == path }) {
 			r.Subtrees = append(r.Subtrees, *row)

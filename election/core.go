@@ -163,7 +163,7 @@ func (c *Core) LeaderFailed() {
 func (c *Core) LeaderLeft(e zxid.Epoch) { c.handedOver = max(c.handedOver, e) }
 
 // LeaderEstablished reports that this server is established as leader.
-func (c *Core) LeaderEstablished() { c.penalties, c.failures = 0, 0 }
+func (c *Core) LeaderEstablished() { c.penalties, c.penaltyUntil, c.failures = 0, 0, 0 }
 
 // Tick advances the clock and does what is due.
 func (c *Core) Tick(now clock.Millis) {

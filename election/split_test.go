@@ -33,3 +33,12 @@ func TestSplitWinnersDoNotWait(t *testing.T) {
 		}
 	}
 }
+
+// A server that got the leadership by a hand-over has shown that it can lead, and may be needed in the next election.
+func TestLeadingEndsThePenalty(t *testing.T) {
+	v := newVoter(3)
+	v.LeaderFailed()
+	if v.LeaderEstablished(); !v.eligible() {
+		t.Error("the server may not stand")
+	}
+}

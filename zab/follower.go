@@ -35,6 +35,9 @@ type followership struct {
 
 // linkToLeader introduces this server on a link that it dialled.
 func (c *Core) linkToLeader(l *link) {
+	if l.peer != c.leader { // it may believe that this server leads, and would dial again until its patience ends
+		c.send(l.id, Message{Kind: Goodbye})
+	}
 	if l.peer != c.leader || c.follow.link != nil {
 		c.closeLink(l.id)
 		return

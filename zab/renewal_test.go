@@ -19,3 +19,13 @@ func TestRenewalAdoptsNothing(t *testing.T) {
 		t.Error("the leader keeps its links and its queue although another server has led")
 	}
 }
+
+// A server may dial an earlier leader that follows another by now. It must not wait for that one's silence.
+func TestFollowerSaysThatItDoesNotLead(t *testing.T) {
+	c := newTestCore(1)
+	c.Follow(2)
+	c.LinkUp(7, 3, Incarnation{3})
+	if got := sent(c.Ready(), Goodbye); len(got) != 1 {
+		t.Errorf("%d goodbyes, want one", len(got))
+	}
+}

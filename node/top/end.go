@@ -63,7 +63,7 @@ func (s *Server) endOwn(ctx context.Context, q *question, covers func(zxid.Serve
 		}
 	}
 	if total > 0 {
-		s.logOperator(q).Int("sessions", a.Count).Msg("an operator ended sessions")
+		s.logFor(q).Warn().Int("sessions", a.Count).Msg("an operator ended sessions")
 	}
 	return a
 }

@@ -20,7 +20,7 @@ func (s *Server) slow(q *question) *Answer {
 		if !s.Clients.Release(target.String()) {
 			return &Answer{}
 		}
-		s.logOperator(q).Msg("an operator released clients that were slowed")
+		s.logFor(q).Warn().Msg("an operator released clients that were slowed")
 		return &Answer{Count: 1}
 	}
 	left := time.Duration(q.ForMs) * time.Millisecond
@@ -28,7 +28,7 @@ func (s *Server) slow(q *question) *Answer {
 	if err := s.Clients.Slow(clients.Slowdown{Name: target.String(), Matches: matches, Rate: q.Rate, Left: left}); err != nil {
 		return failure(err)
 	}
-	s.logOperator(q).Float64("requests_per_second", q.Rate).Stringer("for", left).Msg("an operator slowed clients")
+	s.logFor(q).Warn().Float64("requests_per_second", q.Rate).Stringer("for", left).Msg("an operator slowed clients")
 	a := &Answer{}
 	for _, c := range s.Clients.Connections() {
 		if id, _ := c.Session(); id != 0 && matches(c.Client()) {
@@ -38,13 +38,15 @@ func (s *Server) slow(q *question) *Answer {
 	return a
 }
 
-func (s *Server) logOperator(q *question) *zerolog.Event {
+// logFor returns a logger that names a command's target and its operator.
+func (s *Server) logFor(q *question) *zerolog.Logger {
 	target, _ := ParseTarget(q.Target) // it was checked
-	e := s.Log.Warn().Str("target", printable.Line(target.String()))
+	with := s.Log.With().Str("target", printable.Line(target.String()))
 	if q.Operator.Address != "" {
-		e.Str("operator", printable.Line(strings.Join(append([]string{q.Operator.Address}, shown(q.Operator.Identities)...), " ")))
+		with = with.Str("operator", printable.Line(strings.Join(append([]string{q.Operator.Address}, shown(q.Operator.Identities)...), " ")))
 	}
-	return e
+	log := with.Logger()
+	return &log
 }
 
 func (s *Server) slowed() (list []Slowed) {

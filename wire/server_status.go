@@ -22,6 +22,7 @@ type ServerStatus struct {
 	Followers []FollowerStatus `json:"followers,omitempty"` // only on a leader
 
 	Trouble    string      `json:"trouble,omitempty"`     // such as a stuck disk
+	Warning    string      `json:"warning,omitempty"`     // what needs an operator although the server works, such as nearly full memory
 	WritesWait bool        `json:"writes_wait,omitempty"` // it leads, but has committed nothing for a while
 	LagMs      int64       `json:"lag_ms,omitempty"`      // how long a follower takes to apply what is committed
 	Clients    ClientRules `json:"clients,omitzero"`

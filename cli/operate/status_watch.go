@@ -165,7 +165,7 @@ func (w *statusWatch) problem(s *cluster.ServerSelf) string {
 	if f := w.asFollower(s); s.Trouble == "" && f != nil && !f.UpToDate && f.LagMs >= lagNoticed {
 		return notInSync
 	}
-	return s.Trouble
+	return cmp.Or(s.Trouble, s.Warning)
 }
 
 // leading returns the server that leads, or nil.

@@ -104,7 +104,11 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 				confirmed++
 			}
 		}
-		return fmt.Sprintf("Slowed %s to %v requests a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), t.request.Rate,
+		rate := fmt.Sprint(t.request.Rate, " requests")
+		if t.request.Rate == 1 {
+			rate = "1 request"
+		}
+		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), rate,
 			duration, counted(confirmed, "server"), counted(a.Count, "connection"))
 	})
 	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -70,7 +71,8 @@ func shownPath(path string) string {
 	if len(path) > pathBytesShown {
 		path = path[:pathBytesShown] + "…"
 	}
-	return strings.ToValidUTF8(path, "")
+	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that no character of a client reorders the line
+	return quoted[1 : len(quoted)-1]
 }
 
 // Largest finds the holders of a part. It visits every connection. The caller holds no lock.

@@ -99,6 +99,7 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 func (m *Monitor) wordSelf() string {
 	d := m.status().Self
 	m.ask(func(r *replica.Replica) { d = m.describeSelf(r) })
+	d.Warning = m.memoryWarning()
 	return jsonLine(&d)
 }
 

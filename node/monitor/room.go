@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +21,23 @@ func (m *Monitor) countMemory(f *figures) {
 		f.add("state_bytes_max", u.Part.String(), u.Max, gauge)
 		f.add("growth_refused", u.Part.String(), m.clients.Counters.GrowthRefused[u.Part].Load(), counter)
 	}
+}
+
+// memoryWarning says which parts of the state are near their limits; "" if none is. Anyone may read it, so it names no client.
+func (m *Monitor) memoryWarning() string {
+	if m.standIn != nil {
+		return ""
+	}
+	var full []string
+	for _, u := range m.clients.Memory() {
+		if u.NearLimit() {
+			full = append(full, fmt.Sprintf("the %s is %d%% full", u.Part, u.Bytes*100/u.Max))
+		}
+	}
+	if len(full) == 0 {
+		return ""
+	}
+	return "the memory for " + strings.Join(full, ", for ") + "; see 'zabkeeper top'"
 }
 
 var (

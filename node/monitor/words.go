@@ -139,7 +139,7 @@ func (m *Monitor) wordServer() string {
 	if why := cmp.Or(m.waits(), m.status().Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
-	if why := m.engine.Trouble(); why != "" {
+	if why := cmp.Or(m.engine.Trouble(), m.memoryWarning()); why != "" {
 		s += "Warning: " + why + "\n"
 	}
 	for _, c := range m.certificates() {

@@ -64,7 +64,7 @@ function cluster(servers) {
     ['Last transaction', s.zxid ? el('span', { className: 'mono' }, s.zxid) : ''],
     ['Behind', behind(s, leads)],
     ['May stop', verdict(s) ? (verdict(s).may_stop ? 'yes' : 'no') : leads ? 'unknown' : ''],
-    ['Problem', s.trouble || !s.serving && s.why || verdict(s)?.doubt || ''],
+    ['Problem', s.trouble || !s.serving && s.why || verdict(s)?.doubt || s.warning || ''],
   ])
   return [el('section', { className: 'card' }, el('h1', {}, title), el('p', { className: 'soft' }, notes.join(' '))),
     el('section', { className: 'card' }, table(rows))]

@@ -172,7 +172,12 @@ func (e *drawn) check(m *machine, flags ...string) (said string, ok bool) {
 // mustPass demands that 'config check' says beforehand whether clients are turned away.
 func (e *drawn) mustPass(m *machine) {
 	e.t.Helper()
-	said, ok := e.check(m)
+	var said string
+	var ok bool
+	processes.Within(e.t, 3*time.Minute, "the other servers answer 'config check' in time", func() bool {
+		said, ok = e.check(m)
+		return !strings.Contains(said, "deadline exceeded")
+	})
 	last := !slices.ContainsFunc(e.machines, func(o *machine) bool { return o != m && !o.replaced })
 	if away := strings.Contains(said, "turns away"); away == ok || away != e.turnsAway() && !last {
 		e.t.Fatalf("server %d must turn clients away: %t; config check says: %s", m.number, e.turnsAway(), said)

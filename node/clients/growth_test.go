@@ -70,7 +70,7 @@ func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 
 func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
 	var log bytes.Buffer
-	v := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*connectionBytes, zerolog.New(&log) })
+	v := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*ConnectionBytes, zerolog.New(&log) })
 	connect := func(address string, req wire.ConnectRequest) wire.ConnectResponse {
 		p := &peer{v: v, room: 1 << 30, awake: true}
 		p.c = v.s.Open(p, auth.Connection{Address: address}, address+":1")

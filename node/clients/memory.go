@@ -37,12 +37,12 @@ type Usage struct {
 // NearLimit reports whether operators should act.
 func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
-// connectionBytes is what an idle connection takes, with its goroutine.
-const connectionBytes = 10 << 10
+// ConnectionBytes is what an idle connection takes, with its goroutine.
+const ConnectionBytes = 10 << 10
 
 // Memory returns the usage of each part. The caller holds no lock.
 func (s *Service) Memory() [parts]Usage {
-	sessions := int64(s.directory.count())*connectionBytes + int64(s.locals.count())*tree.SessionBytes
+	sessions := int64(s.directory.count())*ConnectionBytes + int64(s.locals.count())*tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
@@ -95,7 +95,7 @@ func (s *Service) Largest(u Usage) (h Holders) {
 	default:
 		bytes := map[string]int64{}
 		for _, c := range s.directory.all() {
-			bytes[c.from.Address] += connectionBytes
+			bytes[c.from.Address] += ConnectionBytes
 		}
 		for address, sessions := range s.newcomers.all() {
 			bytes[address] += int64(sessions) * tree.SessionBytes

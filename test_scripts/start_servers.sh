@@ -21,8 +21,9 @@ shift 2
 mkdir -p "$data"
 data=$(cd "$data" && pwd)
 table=$(cd "$(dirname "$table")" && pwd)/$(basename "$table")
-# servers TABLE: their numbers. The program reads tables from spreadsheets, too.
-servers() { { "$binary" status --nodes "$1" --timeout 1ms -o json 2>/dev/null || true; } | grep -o '"number":[0-9]*' | cut -d: -f2 | sort -nu; }
+# servers TABLE: their numbers. The program reads tables from spreadsheets, too. It gets no time to ask the servers,
+# which would add the members that the table lacks.
+servers() { { "$binary" status --nodes "$1" --timeout 1ns -o json 2>/dev/null || true; } | grep -o '"number":[0-9]*' | cut -d: -f2 | sort -nu; }
 echo "$table" >"$data/table"
 
 running() { pid "$1" >/dev/null; }

@@ -81,6 +81,8 @@ type Conn struct {
 	stage stage
 	stats stats
 
+	cutWrites bool // the connection was cut with writes in flight
+
 	sampling sampling
 	pace     pace
 
@@ -326,6 +328,7 @@ func (c *Conn) cut() {
 		c.releaseLarge(&r.large)
 	}
 	c.queue = queue{}
+	c.cutWrites = c.cutWrites || writes > 0
 	c.releaseLarge(&c.large)
 	c.s.admission.leave(writes, bytes)
 	c.socket.Close()

@@ -7,6 +7,7 @@ type departures struct {
 	staying []*Conn // still served
 	leaving []*Conn // get their last answers
 	group   int     // how many begin to leave at a time
+	inDoubt int     // how many have left with writes in flight, as when a hold ends
 }
 
 // Clients leave in groups, so that they do not all arrive at the other servers at once.
@@ -16,19 +17,31 @@ const (
 )
 
 // TurnAway refuses all further clients. Those that have a session go on until they are dismissed.
-func (s *Service) TurnAway() (dismiss func() (left int)) {
+func (s *Service) TurnAway() (dismiss func() (left, inDoubt int)) {
 	s.directory.turnsAway.Store(true) // first, so that the list has every connection that gets a session
 	all := s.directory.all()
 	return (&departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}).dismiss
 }
 
 // dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers
-// (rule drain-leaves-no-doubt). It returns how many clients are left.
-func (d *departures) dismiss() int {
+// (rule drain-leaves-no-doubt). It returns how many clients are left, and how many have left without the answer to a write.
+func (d *departures) dismiss() (left, inDoubt int) {
 	n := min(d.group, len(d.staying))
-	d.leaving = slices.DeleteFunc(append(d.leaving, d.staying[:n]...), (*Conn).depart)
+	d.leaving = slices.DeleteFunc(append(d.leaving, d.staying[:n]...), func(c *Conn) bool {
+		gone := c.depart()
+		if gone && c.leftInDoubt() {
+			d.inDoubt++
+		}
+		return gone
+	})
 	d.staying = d.staying[n:]
-	return len(d.staying) + len(d.leaving)
+	return len(d.staying) + len(d.leaving), d.inDoubt
+}
+
+func (c *Conn) leftInDoubt() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cutWrites || c.stage == closed && c.queue.len() > 0
 }
 
 // depart takes a connection one step toward its end, and reports whether the process may end without harm to its client.

@@ -3,6 +3,7 @@ package clients
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -17,7 +18,7 @@ func TestDrain(t *testing.T) {
 	busy.write(1, wire.OpCreate, create("/accepted", 1))
 	busy.write(2, wire.OpGetData, get("/accepted"))
 	busy.step()
-	if left := dismiss(); left != 2 || busy.ended || !idle.ended {
+	if left, _ := dismiss(); left != 2 || busy.ended || !idle.ended {
 		t.Fatalf("%d clients are left; the busy one was disconnected: %v, the idle one: %v", left, busy.ended, idle.ended)
 	}
 	busy.write(3, wire.OpCreate, create("/late", 1))
@@ -29,11 +30,28 @@ func TestDrain(t *testing.T) {
 	if got := busy.replies(); !slices.Equal(got, []string{"1:0", "2:0"}) || !busy.ended || v.zxid != before {
 		t.Errorf("got %v; disconnected: %v", got, busy.ended)
 	}
-	if left := dismiss(); left != 1 {
+	if left, _ := dismiss(); left != 1 {
 		t.Errorf("%d clients are left, want the one that has not hung up", left)
 	}
-	if v.now += lingerTimeout; dismiss() != 0 {
-		t.Error("the server waits for a client that never hangs up")
+	v.now += lingerTimeout
+	if left, inDoubt := dismiss(); left != 0 || inDoubt != 0 {
+		t.Errorf("the server waits for %d clients that never hang up, and %d are in doubt", left, inDoubt)
+	}
+}
+
+// Without a quorum, the hold ends before the drain does.
+func TestDrainCountsClientsInDoubt(t *testing.T) {
+	v := newServer(t)
+	busy := v.connected()
+	v.connected()
+	busy.write(1, wire.OpCreate, create("/accepted", 1))
+	busy.step()
+	dismiss := v.s.TurnAway()
+	v.s.Hold()
+	v.s.LimitHold(time.Minute, true)
+	v.now += time.Minute
+	if left, inDoubt := dismiss(); left != 0 || inDoubt != 1 {
+		t.Errorf("%d clients are left and %d in doubt, want 0 and 1", left, inDoubt)
 	}
 }
 

@@ -11,7 +11,7 @@ type drain struct {
 	done       func(complete bool) // nil unless a drain is in progress
 	since      time.Duration
 	limit      time.Duration
-	dismiss    func() (left int)
+	dismiss    func() (left, inDoubt int)
 	dismissing bool
 }
 
@@ -51,12 +51,15 @@ func (e *Engine) continueDrain() {
 	if d.dismissing = d.dismissing || !changing || took > d.limit/2; !d.dismissing {
 		return
 	}
-	left := d.dismiss()
+	left, inDoubt := d.dismiss()
 	switch {
+	case left == 0 && inDoubt > 0:
+		e.opt.Log.Warn().Dur("ms", took).Int("clients", inDoubt).Msg("stopping before all clients have their answers, " +
+			"because their connections were closed early; their last writes may or may not be carried out")
 	case left == 0:
 		e.opt.Log.Debug().Dur("ms", took).Msg("all clients have left")
 	case took > d.limit:
-		e.opt.Log.Warn().Dur("ms", took).Int("clients", left).
+		e.opt.Log.Warn().Dur("ms", took).Int("clients", left+inDoubt).
 			Msg("stopping before all clients have their answers; their last writes may or may not be carried out")
 	default:
 		return

@@ -40,7 +40,7 @@ type Clients interface {
 	// alone reports that this server hears no quorum.
 	LimitHold(stranded time.Duration, alone bool)
 	// TurnAway refuses new clients from now on. Calls of dismiss, one at every tick, disconnect the others after their last answers.
-	TurnAway() (dismiss func() (left int))
+	TurnAway() (dismiss func() (left, inDoubt int))
 	// Relieve closes some connections because the machine has run out of file descriptors or memory. It returns
 	// how many.
 	Relieve() int

@@ -65,7 +65,7 @@ func (m *machine) Sweep(time.Duration) []uint64                             { m.
 func (m *machine) EndLeases(time.Duration)                                  {}
 func (*machine) Expired(*tree.Expiry)                                       {}
 func (m *machine) Hold()                                                    { m.state.SetMode(state.Closed) }
-func (m *machine) TurnAway() func() int                                     { return nil }
+func (m *machine) TurnAway() func() (int, int)                              { return nil }
 func (m *machine) LimitHold(time.Duration, bool)                            {}
 func (m *machine) Awaited(*tree.Transaction) bool                           { return true }
 func (m *machine) Abandon(*tree.Transaction)                                {}

@@ -114,7 +114,7 @@ func (r *run) terminate(s *processes.Server) {
 	r.excuse(s, false)
 	before := len(s.ReadLog())
 	s.End(time.Minute)
-	if strings.Contains(s.ReadLog()[before:], outOfTime) {
+	if log := s.ReadLog()[before:]; strings.Contains(log, outOfTime) && !strings.Contains(log, "closed early") {
 		r.Logf("%s: the drain ran out of time; is the machine overloaded?", r.doing)
 		r.excuse(s, true)
 	}

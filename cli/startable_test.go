@@ -27,6 +27,9 @@ func TestCheckTriesToStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if err := os.Symlink("unmounted", filepath.Join(dir, "link")); err != nil {
+		t.Fatal(err)
+	}
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -40,6 +43,7 @@ func TestCheckTriesToStart(t *testing.T) {
 		{"client.portUnification=true\nssl.keyStore.location=expired.pem", "expired on"},
 		{"client.portUnification=true\nssl.keyStore.location=ca.pem", "no private key"},
 		{"dataLogDir=/proc", "make it writable"},
+		{"dataLogDir=" + dir + "/link/log", "leads nowhere"},
 		{"dataLogDir=/proc/none", "this user cannot create"},
 		{"metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\nmetricsProvider.httpHost=127.0.0.1\nmetricsProvider.httpPort=" +
 			port, "the port is in use"},

@@ -66,7 +66,7 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error)) error {
 	users := login.users
 	if login.keytab != "" {
 		s.Keytab, s.Principal = login.keytab, login.principal
-		resolve(s.JAASFile, []*string{&s.Keytab})
+		locate(s.JAASFile, []*string{&s.Keytab})
 	}
 	var p Problems
 	for _, user := range slices.Sorted(maps.Keys(users)) {

@@ -91,7 +91,7 @@ func (z *zooCfg) finishMetrics() {
 	c.Certificate, c.Password = z.text(ssl+"keyStore.location"), z.text(ssl+"keyStore.password")
 	c.Trusted, c.TrustedPassword = z.text(ssl+"trustStore.location"), z.text(ssl+"trustStore.password")
 	z.protocols(&c.Certificates, ssl, https != "")
-	resolve(z.file, c.paths())
+	locate(z.file, c.paths())
 	if port != "" {
 		z.c.HTTPAddress = net.JoinHostPort(host, port)
 	}

@@ -2,7 +2,9 @@ package config
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -144,6 +146,21 @@ func resolve(file string, paths ...[]*string) {
 	for _, p := range slices.Concat(paths...) {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(filepath.Dir(file), *p)
+		}
+	}
+}
+
+// locate resolves the relative paths of ZooKeeper's files. ZooKeeper uses its working directory, which is often not the
+// one of its successor. So the directory of the file comes first.
+func locate(file string, paths ...[]*string) {
+	for _, p := range slices.Concat(paths...) {
+		written := *p
+		resolve(file, []*string{p})
+		if _, err := os.Stat(*p); !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if _, err := os.Stat(written); err == nil {
+			*p = written
 		}
 	}
 }

@@ -25,9 +25,7 @@ func LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Problem, error
 	z := newZooCfg(path)
 	z.hosts, z.problems = hosts, mistakes
 	c, t, more, err := z.parse(text, func(other string) ([]byte, error) {
-		// ZooKeeper resolves paths against its working directory. The directory of the file is more
-		// likely to be what the operator meant.
-		resolve(path, []*string{&other})
+		locate(path, []*string{&other})
 		return readFile(other)
 	}, flags)
 	return c, t, append(warnings, more...), orOtherKind(err, path, text, "--zoocfg")
@@ -101,7 +99,7 @@ func (z *zooCfg) dynamicFile(read func(string) ([]byte, error)) {
 		return
 	}
 	z.c.DynamicFile = file
-	resolve(z.file, []*string{&z.c.DynamicFile})
+	locate(z.file, []*string{&z.c.DynamicFile})
 	text, err := read(file)
 	if err != nil {
 		z.problems.add(z.file, z.values["dynamicConfigFile"].line, file, err.Error(), "correct dynamicConfigFile")

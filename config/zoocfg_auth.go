@@ -60,7 +60,7 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 	jaas := z.values[jaasKey]
 	if jaas.value != "" {
 		c.SASL.JAASFile = jaas.value
-		resolve(z.file, []*string{&c.SASL.JAASFile})
+		locate(z.file, []*string{&c.SASL.JAASFile})
 		// read resolves the path itself.
 		err := c.SASL.loadUsers(func(string) ([]byte, error) { return read(jaas.value) })
 		if missing, ok := errors.AsType[missingSectionError](err); ok {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // identity finds this server's number. A standalone server needs none.
@@ -35,13 +36,15 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 			z.problems.add(path, 1, number, "no line server."+number+" exists",
 				"add it to "+z.file+" or correct myid")
 		}
+	case errors.Is(err, syscall.ENOTDIR):
+		z.problems.add(z.file, z.values["dataDir"].line, z.c.Data, "not a directory", "correct dataDir")
 	case !errors.Is(err, fs.ErrNotExist):
 		z.problems.add(path, 0, "", err.Error(), "make it readable for the server's user")
 	case len(z.t.Rows) == 1:
 		z.c.ID = z.t.Rows[0].ID
 	case len(z.t.Rows) > 1:
 		if z.c.ID = z.numberByHost(); z.c.ID == 0 {
-			z.problems.add(path, 0, "", err.Error()+", and there is not exactly one server line with a name or address of this machine",
+			z.problems.add(path, 0, "", "the file does not exist, and there is not exactly one server line with a name or address of this machine",
 				"write the N of this server's server.N line to this file")
 		}
 	}

@@ -37,7 +37,7 @@ func (z *zooCfg) finishTLS() {
 	}
 	z.c.ServerTLS.VerifyHost = z.is("ssl.quorum.hostnameVerification")
 	z.c.ServerTLS.CheckHosts = z.c.ServerTLS.VerifyHost && z.is("ssl.quorum.clientHostnameVerification")
-	resolve(z.file, c.paths(), z.c.ServerTLS.paths())
+	locate(z.file, c.paths(), z.c.ServerTLS.paths())
 }
 
 // protocols sets the versions of TLS and the cipher suites. used is set if this TLS is on.

@@ -61,6 +61,8 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 		_, missing := os.Stat(dir)
 		switch err := Writable(dir); {
 		case err == nil:
+		case errors.Is(err, errBrokenLink):
+			note(&mistakes, dir, err, "create or mount its target")
 		case errors.Is(missing, fs.ErrNotExist):
 			note(&warnings, dir, errors.New("this user cannot create the directory"), "create it, unless systemd does")
 		default:
@@ -99,6 +101,8 @@ func portIsFree(ctx context.Context, address string) error {
 	return l.Close()
 }
 
+var errBrokenLink = errors.New("a symbolic link in this path leads nowhere")
+
 // Writable returns an error if a server cannot create files in a directory, or the directory itself.
 func Writable(dir string) error {
 	for {
@@ -109,6 +113,9 @@ func Writable(dir string) error {
 		parent := filepath.Dir(dir)
 		if _, missing := os.Stat(dir); !errors.Is(missing, fs.ErrNotExist) || parent == dir {
 			return errors.Unwrap(err)
+		}
+		if _, err := os.Lstat(dir); err == nil {
+			return errBrokenLink
 		}
 		dir = parent
 	}

@@ -1,0 +1,38 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// ZooKeeper finds files from its working directory. A file beside the zoo.cfg comes first, as in 0.3.0.
+func TestRelativePathsInZooCfg(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("conf", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{
+		"conf/zoo.cfg": "dataDir=data\nsecureClientPort=2281\ndynamicConfigFile=conf/dynamic\n" +
+			"ssl.keyStore.location=conf/key.pem\nssl.trustStore.location=ca.pem\n",
+		"conf/dynamic": "server.1=localhost:2888:3888;2181\n",
+		"conf/key.pem": "", "conf/ca.pem": "", "ca.pem": "",
+		"file.cfg": "dataDir=ca.pem\nclientPort=2181\n",
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, table, _, err := LoadZooCfg("conf/zoo.cfg")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := filepath.ToSlash(c.DynamicFile + " " + c.TLS.Certificate + " " + c.TLS.Trusted)
+	if want := "conf/dynamic conf/key.pem conf/ca.pem"; got != want || len(table.Rows) != 1 {
+		t.Errorf("got %s and %d servers, want %s and 1", got, len(table.Rows), want)
+	}
+	if _, _, _, err := LoadZooCfg("file.cfg"); err == nil || !strings.Contains(err.Error(), "correct dataDir") {
+		t.Errorf("a file as dataDir: %v", err)
+	}
+}

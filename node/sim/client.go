@@ -66,7 +66,7 @@ func (c *client) act() {
 	switch {
 	case c.conn == nil:
 		c.connect()
-	case len(c.calls) > 0 && c.w.sched.now-c.calls[0].at > c.patience():
+	case len(c.calls) > 0 && c.w.sched.now-max(c.calls[0].at, c.w.calmSince) > c.patience():
 		if c.conn.s.reliable() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
 				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].at)/1e6)

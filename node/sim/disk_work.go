@@ -37,6 +37,9 @@ func (s *server) hook(op vfs.Op, name string) error {
 		return syscall.EIO
 	}
 	if s.descriptors > 0 && op.Opens() && len(s.sockets) >= s.descriptors {
+		if s.up {
+			s.rotted = rotted{s.run, s.engine.Counters.Scrubs.Load()}
+		}
 		return syscall.EMFILE
 	}
 	return nil

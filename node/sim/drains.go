@@ -76,7 +76,7 @@ func (w *World) demandDrain(r *rand.Rand) {
 			w.fail("server %d stops while it leads (drain-leaves-no-doubt)", s.id)
 		}
 	})
-	w.calm = true
+	w.calm, w.calmSince = true, w.sched.now
 	for began := w.sched.now; !ended && w.err == nil; w.run(50_000) {
 		if w.sched.now-began > engine.DrainMax.Microseconds()+1_000_000 {
 			w.fail("server %d is still draining (drain-leaves-no-doubt)", s.id)

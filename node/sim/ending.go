@@ -63,7 +63,7 @@ func (w *World) demandAnswers(healthy []*server) {
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
-	w.calm = true
+	w.calm, w.calmSince = true, w.sched.now
 	w.changeUnnoticed(w.split(15))
 	w.run(5_000_000)
 	w.calm = false

@@ -45,7 +45,7 @@ func (w *World) demandProgress(healthy []*server) {
 	before, committed := elections(), w.check.committed.zxid
 	behind := func(s *server) bool { return s.up && s.state.Applied() <= committed }
 	outdated := func(s *server) bool { return behind(s) && (s.serving() || slices.Contains(healthy, s)) }
-	w.calm = true
+	w.calm, w.calmSince = true, w.sched.now
 	w.run(6_000_000)
 	for second := 0; w.err == nil && slices.ContainsFunc(w.servers, outdated); second++ {
 		if second == recoverySecondsMax/3 {

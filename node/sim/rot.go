@@ -44,7 +44,7 @@ func (w *World) flip(s *server, name string, at int64) {
 	s.damaged, s.rotted = true, rotted{s.run, s.engine.Counters.Scrubs.Load()}
 }
 
-// rotted says when a server's files were last damaged.
+// rotted says when a server's files were last damaged, or could not be opened.
 type rotted struct{ run, scrubs uint64 }
 
 // checkHealed checks the files of a damaged server, when it has read them all and sees nothing more to replace.
@@ -60,12 +60,7 @@ func (w *World) checkHealed(s *server) {
 		return
 	}
 	s.damaged = false
-	err := verifyFiles(s.fs)
-	if err != nil && s.descriptors > 0 { // it could not open them
-		s.damaged, s.rotted = true, rotted{s.run, s.engine.Counters.Scrubs.Load()}
-		return
-	}
-	if err != nil {
+	if err := verifyFiles(s.fs); err != nil {
 		w.fail("server %d overlooks damage: %v (replace-what-is-damaged)", s.id, err)
 	}
 	w.trace("server %d is whole again", s.id)

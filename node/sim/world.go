@@ -39,12 +39,13 @@ type World struct {
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
 
-	faulty   bool // faults may happen now
-	calm     bool // everything has healed, so no request may fail any more
-	events   int
-	crashed  int
-	faults   map[string]int
-	slowness []int64 // additional delay of each server's steps in µs, in Priority mode
+	faulty    bool  // faults may happen now
+	calm      bool  // everything has healed, so no request may fail any more
+	calmSince int64 // a request that was held through earlier faults gets its time from then on
+	events    int
+	crashed   int
+	faults    map[string]int
+	slowness  []int64 // additional delay of each server's steps in µs, in Priority mode
 }
 
 // Result is the result of a run.

@@ -23,7 +23,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// drawing is an ensemble as somebody might have set it up, and how it is replaced. Empty fields stand for ZooKeeper's defaults.
+// drawing is an ensemble as an operator might have set it up, and how it is replaced. Empty fields stand for ZooKeeper's defaults.
 type drawing struct {
 	Version   string
 	Numbers   []int // of the voters; nil for a standalone server

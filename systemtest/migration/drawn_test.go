@@ -427,7 +427,7 @@ func (u *users) write(k *client.Client) {
 	}
 }
 
-// during makes random changes, so many that each ZooKeeper takes a snapshot meanwhile, and calls a function when most are done.
+// during makes random changes, so many that each ZooKeeper takes a snapshot among them, and calls a function when most are done.
 func (u *users) during(interrupt func()) {
 	var most, all sync.WaitGroup
 	for range 4 {

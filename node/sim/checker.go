@@ -27,21 +27,22 @@ type checker struct {
 	applies   map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
 	expiries  map[zxid.Zxid]uint64        // the records in which a leader expires a session
 
-	committed   entry   // the highest commit point of all servers
-	order       entries // all committed records: the global order
-	sharedAcked int     // highest acknowledged version of the shared counter
-	writes      int     // answered operations
-	newestWrite zxid.Zxid
-	claimed     claim
-	established int
-	leading     zxid.ServerID // the last established leader
-	successor   zxid.ServerID // the one that this leader has handed over to
-	deposed     []zxid.ServerID
-	leftBehind  []leftBehind
-	snapshots   int
-	newestState zxid.Zxid // of any server
-	absences    []absence
-	dismissals  []dismissal
+	committed      entry   // the highest commit point of all servers
+	order          entries // all committed records: the global order
+	sharedAcked    int     // highest acknowledged version of the shared counter
+	writes         int     // answered operations
+	newestWrite    zxid.Zxid
+	claimed        claim
+	established    int
+	leading        zxid.ServerID // the last established leader
+	successor      zxid.ServerID // the one that this leader has handed over to
+	deposed        []zxid.ServerID
+	leftBehind     []leftBehind
+	snapshots      int
+	newestState    zxid.Zxid // of any server
+	leasesEndUntil int64     // a broken leader has just been replaced, which may have taken too long for short sessions
+	absences       []absence
+	dismissals     []dismissal
 
 	unnoticed      bool // clients must not notice a change of leader
 	snapshotSentAt int64
@@ -183,6 +184,9 @@ func (k *checker) leads(s *server, e zxid.Epoch) {
 	}
 	k.leaders[e] = s.id
 	if s.id != k.leading {
+		if k.leading != 0 && k.w.servers[k.leading-1].broken {
+			k.leasesEndUntil = k.w.sched.now + 100_000
+		}
 		if k.leading != 0 && s.id != k.successor {
 			k.deposed = append(k.deposed, k.leading)
 		}

@@ -141,7 +141,7 @@ func (c *client) disconnected(k *socket) {
 	if c.conn != k {
 		return
 	}
-	if c.welcomed && !k.lost && !c.closing && c != c.w.holder && k.s.reliable() {
+	if c.welcomed && !k.lost && !c.closing && c != c.w.holder && k.s.reliable() && c.w.sched.now > c.w.check.leasesEndUntil {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
 	}
 	if c.welcomed && !c.closing {

@@ -101,3 +101,11 @@ func (n *network) occupy(from *server, l *simLink, size int64) int64 {
 	}
 	return *busy
 }
+
+// roundTripUs returns the longest round trip between two servers.
+func (c *conditions) roundTripUs() (longest int64) {
+	for _, oneWay := range c.oneWayUs {
+		longest = max(longest, 2*oneWay)
+	}
+	return longest
+}

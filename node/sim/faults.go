@@ -155,6 +155,9 @@ func (w *World) restartLater(s *server, us int64) {
 // lets a minority of the directories be lost at a time, and the next one only after the cluster
 // has admitted the replacement of the last one.
 func (w *World) maySpare(s *server) bool {
+	if w.sched.now < w.reconfiguresUntil {
+		return false
+	}
 	for _, o := range w.servers {
 		if o == s {
 			continue

@@ -34,6 +34,7 @@ func (w *World) reconfigure(s *server, r *rand.Rand) {
 		Leaving: []byte(strings.Join(leaving, ",")), ConfigID: -1}
 	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReconfig, Settings: tree.SettingOperator,
 		Origin: s.id, Request: tree.RequestNumber(s.run, s.requests), Body: req.Append(nil)})
+	w.reconfiguresUntil = w.sched.now + 4*w.conditions.roundTripUs()
 	w.trace("server %d is asked to let %v join and %v leave", s.id, joining, leaving)
 	s.operate(func(r *replica.Replica) { r.Submit(txn) })
 }

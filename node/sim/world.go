@@ -39,6 +39,8 @@ type World struct {
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
 
+	reconfiguresUntil int64 // a request for other members may be on its way to the logs until then
+
 	faulty    bool  // faults may happen now
 	calm      bool  // everything has healed, so no request may fail any more
 	calmSince int64 // a request that was held through earlier faults gets its time from then on

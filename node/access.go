@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
@@ -15,7 +16,7 @@ import (
 
 // Commands returns a handler for ZooKeeper's admin commands below a path.
 func (n *Node) Commands(path string, trees monitor.Trees) http.Handler {
-	return n.monitor.Commands(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
+	return n.monitor.CommandsFrom(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
 }
 
 // Handler serves metrics and health checks, for a caller that has the port for them.
@@ -27,6 +28,18 @@ func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 // ReadLog returns encoded records of this server's log that follow after. The last ones may not be committed.
 func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return n.disk.ReadLog(after, maxBytes)
+}
+
+// Connect returns the client's end of a new connection to this server, without a socket. The server treats
+// the client as coming from the address host.
+func (n *Node) Connect(host string) (net.Conn, error) {
+	address, err := netip.ParseAddr(host)
+	if err != nil {
+		return nil, err
+	}
+	ours, theirs := net.Pipe()
+	n.serveClient(ours, plain, auth.Connection{Address: address.Unmap().WithZone("").String()}, host)
+	return theirs, nil
 }
 
 // ConnectInternal returns the client's end of a new connection for this process itself, which is always admitted.

@@ -9,7 +9,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
-	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -86,7 +85,7 @@ func (r proxies) close(o *node.Options, starts bool) {
 
 // standInAdmin answers the admin commands. The web page needs a node.
 func standInAdmin(m *monitor.Monitor, path string) http.Handler {
-	commands := m.Commands(path, monitor.Trees{}, func(*http.Request) auth.Connection { return auth.Connection{} })
+	commands := m.Commands(path, monitor.Trees{})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, path) {
 			http.Error(w, monitor.ErrStandIn.Error(), http.StatusServiceUnavailable)

@@ -44,13 +44,6 @@ func (t *topCommand) complete(c *cobra.Command, text func(*top.Answer) string) *
 	return c
 }
 
-func counted(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}
-
 func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpOwner}}
 	return t.complete(&cobra.Command{
@@ -61,7 +54,7 @@ func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 	}, func(a *top.Answer) string {
 		o := a.Owner
 		return fmt.Sprintf("session %s: %s\nIts timeout is %v, and it has %s.", o.Session, cluster.OwnerText(o),
-			time.Duration(o.TimeoutMs)*time.Millisecond, counted(o.Ephemerals, "ephemeral znode"))
+			time.Duration(o.TimeoutMs)*time.Millisecond, console.Plural(o.Ephemerals, "ephemeral znode"))
 	})
 }
 
@@ -78,7 +71,7 @@ a new session; 'zabkeeper top slow' holds those back.
 
 Exit status: 0 if all have ended, 1 if none matches or a server has not confirmed its part.`,
 		Example: "  zabkeeper top end 0x100000004\n  zabkeeper top end 10.0.0.7\n  zabkeeper top end digest:alice",
-	}, func(a *top.Answer) string { return "Ended " + counted(a.Count, "session") + "." })
+	}, func(a *top.Answer) string { return "Ended " + console.Plural(a.Count, "session") + "." })
 }
 
 func newSlowCommand(env *cluster.Environment) *cobra.Command {
@@ -109,7 +102,7 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 			rate = "1 request"
 		}
 		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), rate,
-			duration, counted(confirmed, "server"), counted(a.Count, "connection"))
+			duration, console.Plural(confirmed, "server"), console.Plural(a.Count, "connection"))
 	})
 	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")
 	c.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
@@ -124,6 +117,6 @@ func newReleaseCommand(env *cluster.Environment) *cobra.Command {
 		Long:    "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
 		Example: "  zabkeeper top release 10.0.0.7",
 	}, func(a *top.Answer) string {
-		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), counted(a.Count, "server"))
+		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), console.Plural(a.Count, "server"))
 	})
 }

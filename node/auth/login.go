@@ -24,9 +24,14 @@ type Login struct {
 	known        bool // the identities were returned
 }
 
-// Respond answers a client's token and returns the new identities when the login is complete. It always
+// Respond is RespondFrom for a client whose address is unknown.
+func (p *Providers) Respond(l *Login, token []byte) ([]byte, []tree.Identity, error) {
+	return p.RespondFrom(l, token, &Connection{})
+}
+
+// RespondFrom answers a client's token and returns the new identities when the login is complete. It always
 // answers null if the server has no SASL users, or if the login failed and KeepRefused is set.
-func (p *Providers) Respond(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
+func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
 	if len(p.opt.Mechanisms) == 0 || l.failed {
 		return nil, nil, nil
 	}

@@ -5,11 +5,25 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 // Operators are the addresses of clients that may manage the cluster without a login. Loopback addresses stand for this
 // machine. Its clients must also run as root or as the server's user, and vouch for their connection.
 type Operators []netip.Prefix
+
+// Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.
+func (o Operators) Include(c *Connection, ids []tree.Identity) bool {
+	return IsSuper(ids) || o.Refuse(c) == ""
+}
+
+// Refuse returns why a client may not manage the cluster without a login, or "" if it may.
+func (o Operators) Refuse(c *Connection) string {
+	if refusal := (Gate{Operators: o}).Admit(Manage, c, nil); refusal != nil {
+		return refusal.Error()
+	}
+	return ""
+}
 
 func (o Operators) refuse(c *Connection) *RefusalError {
 	a, err := netip.ParseAddr(c.Address)

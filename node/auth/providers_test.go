@@ -130,11 +130,11 @@ func TestLogin(t *testing.T) {
 	o := Options{SASL: true, Mechanisms: []sasl.Mechanism{sasl.NewDigestMD5(map[string]string{"bob": "pw", "root": "x"})}, SASLSuperUsers: []string{"root"}}
 	log := func(p *Providers, user, password string) (*Login, []byte, []tree.Identity, error) {
 		l := new(Login)
-		challenge, ids, err := p.Respond(l, []byte{}, &Connection{})
+		challenge, ids, err := p.Respond(l, []byte{})
 		if err != nil || ids != nil {
 			t.Fatalf("challenge: %v, %v", ids, err)
 		}
-		token, ids, err := p.Respond(l, answer(t, user, password, challenge), &Connection{})
+		token, ids, err := p.Respond(l, answer(t, user, password, challenge))
 		return l, token, ids, err
 	}
 	p := providers(t, o)
@@ -144,7 +144,7 @@ func TestLogin(t *testing.T) {
 		if got := texts(ids); err != nil || !slices.Equal(got, want) || !strings.HasPrefix(string(token), "rspauth=") {
 			t.Errorf("%s: got %q, %q, %v", user, token, got, err)
 		}
-		if token, ids, err := p.Respond(l, nil, &Connection{}); !errors.Is(err, ErrRefused) || ids != nil || token != nil {
+		if token, ids, err := p.Respond(l, nil); !errors.Is(err, ErrRefused) || ids != nil || token != nil {
 			t.Errorf("after the login: %q, %v, %v", token, ids, err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestLogin(t *testing.T) {
 	if err != nil || token != nil || ids != nil {
 		t.Errorf("a wrong password that is allowed: %q, %v, %v", token, ids, err)
 	}
-	if token, ids, err := p.Respond(l, []byte{}, &Connection{}); err != nil || token != nil || ids != nil {
+	if token, ids, err := p.Respond(l, []byte{}); err != nil || token != nil || ids != nil {
 		t.Errorf("a second attempt: %q, %v, %v", token, ids, err)
 	}
 	o.Enforce = []string{"sasl"}
@@ -167,7 +167,7 @@ func TestLogin(t *testing.T) {
 	}
 
 	// Without users the answer is null.
-	if token, ids, err := providers(t, Options{SASL: true}).Respond(new(Login), []byte("x"), &Connection{}); token != nil || ids != nil || err != nil {
+	if token, ids, err := providers(t, Options{SASL: true}).Respond(new(Login), []byte("x")); token != nil || ids != nil || err != nil {
 		t.Errorf("without users: %q, %v, %v", token, ids, err)
 	}
 }

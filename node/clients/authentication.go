@@ -102,7 +102,7 @@ func (c *Conn) login(body []byte) (token []byte, code wire.ErrorCode, answered b
 	if p.Decode(&r); !r.OK() || p.Token == nil {
 		return nil, wire.ErrMarshalling, false
 	}
-	token, ids, err := c.s.opt.Auth.Respond(&c.saslLogin, p.Token, &c.from)
+	token, ids, err := c.s.opt.Auth.RespondFrom(&c.saslLogin, p.Token, &c.from)
 	if err == nil {
 		err = c.addIdentities(ids)
 	}

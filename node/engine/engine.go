@@ -278,7 +278,7 @@ func (e *Engine) tick() {
 	}
 	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
 	e.noteHealth()
-	for _, x := range e.replica.Expired() {
+	for _, x := range e.replica.Expiries() {
 		if x.SilenceMs > 0 {
 			e.Counters.Expired.Add(1)
 		}

@@ -99,9 +99,14 @@ var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp
 
 func nothing(*Monitor, *http.Request) (object, error) { return nil, nil }
 
-// Commands returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only
+// Commands is CommandsFrom for a caller that knows nothing about its clients, so that only a login gives them rights.
+func (m *Monitor) Commands(path string, trees Trees) http.Handler {
+	return m.CommandsFrom(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
+}
+
+// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only
 // once. sender describes the client behind a request.
-func (m *Monitor) Commands(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
+func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
 	m.trees = trees
 	path = strings.TrimRight(path, "/")
 	mux := http.NewServeMux()

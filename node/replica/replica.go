@@ -101,7 +101,7 @@ type Replica struct {
 	grants  []zab.Grant   // read rounds that wait for records to be applied
 	asked   uint64        // the newest read round
 	expiry  *expiry       // nil unless serving as leader
-	expired []tree.Expiry // since the last call of Expired
+	expired []tree.Expiry // since the last call of Expiries
 	reaper  reaper
 	out     Ready
 	forward []byte   // clients' transactions to send to the leader
@@ -329,13 +329,6 @@ func (r *Replica) attaches(encoded []byte) {
 
 // expireMax limits the sessions that one tick expires. The next ticks expire the rest.
 const expireMax = 1000
-
-// Expired returns the expiries that this server should report, since the last call.
-func (r *Replica) Expired() []tree.Expiry {
-	ended := r.expired
-	r.expired = nil
-	return ended
-}
 
 func (r *Replica) expire() {
 	if _, taken, _ := r.state.Tree.Mirror().Successor(); taken || !r.core.CanPropose() {

@@ -71,7 +71,7 @@ func TestChangesOfLeader(t *testing.T) {
 // any client may lose its connection, but no write may be lost or carried out twice.
 func TestUpgrade(t *testing.T) {
 	if *oldFlag == "" {
-		t.Skip("needs -old")
+		t.Skip("needs the binary of an earlier release: -old PATH")
 	}
 	network.Need(t)
 	r := start(t, startLibraries(t), layouts[0], *oldFlag)

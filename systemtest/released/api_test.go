@@ -5,6 +5,7 @@ import (
 	"io"
 	"iter"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/serve"
@@ -14,6 +15,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/monitor"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -499,3 +505,14 @@ var _ = func(f *serve.Follower) {
 	_ = []any{serve.Commands, serve.LoadRunning, serve.NewLogQueue, serve.NewLogger, serve.AwaitOwnName, serve.Invite, serve.TokenVariable,
 		serve.Flags{Join: "", Host: "", TLS: ""}.Follow, f.AwaitEverything, f.Close, f.Node, page.New(page.Options{Dial: nil}).Close}
 }
+
+// Parts of a server.
+var (
+	_ func(*node.Node, string) (net.Conn, error)                                  = (*node.Node).Connect
+	_ func(*auth.Providers, *auth.Login, []byte) ([]byte, []tree.Identity, error) = (*auth.Providers).Respond
+	_ func(auth.Operators, *auth.Connection, []tree.Identity) bool                = auth.Operators.Include
+	_ func(auth.Operators, *auth.Connection) string                               = auth.Operators.Refuse
+	_ func(*clients.Service, string, []byte, *auth.Connection) (bool, error)      = (*clients.Service).Governs
+	_ func(*monitor.Monitor, string, monitor.Trees) http.Handler                  = (*monitor.Monitor).Commands
+	_ func(*replica.Replica) []uint64                                             = (*replica.Replica).Expired
+)

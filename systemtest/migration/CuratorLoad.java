@@ -6,8 +6,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
+import org.apache.curator.RetryLoop;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.cache.CuratorCache;
@@ -119,6 +121,16 @@ public class CuratorLoad {
     }
   }
 
+  /** Waits until the client's server has applied what other servers have acknowledged. Curator's own sync does not wait. */
+  static void sync(CuratorFramework curator) throws Exception {
+    RetryLoop.callWithRetry(curator.getZookeeperClient(), () -> {
+      CompletableFuture<KeeperException.Code> done = new CompletableFuture<>();
+      curator.getZookeeperClient().getZooKeeper().sync("/", (code, path, context) -> done.complete(KeeperException.Code.get(code)), null);
+      if (done.get() != KeeperException.Code.OK) throw KeeperException.create(done.get());
+      return null;
+    });
+  }
+
   public static void main(String[] args) throws Exception {
     pace = Long.parseLong(args[2]);
     List<Client> clients = new ArrayList<>();
@@ -144,7 +156,9 @@ public class CuratorLoad {
     stopping = true;
     for (Client c : clients) c.join();
 
+    sync(curator);
     Set<String> names = new HashSet<>(curator.getChildren().forPath("/curator/sequence"));
+    Set<String> acknowledged = new HashSet<>();
     long counted = 0, unknown = 0, answered = 0;
     for (Client c : clients) {
       Stat stat = curator.checkExists().forPath("/curator/" + c.getName());
@@ -153,6 +167,7 @@ public class CuratorLoad {
       }
       for (String path : c.created) {
         if (!names.contains(path.substring(path.lastIndexOf('/') + 1))) problems.add(path + " was acknowledged, but is missing");
+        if (!acknowledged.add(path)) problems.add(path + " was acknowledged twice, so the first write was lost");
       }
       counted += c.counted;
       unknown += c.unknown;

@@ -7,6 +7,7 @@ an answer since the last such line. On any other line, it stops, and checks that
 was lost, and that no two clients held a lock at the same time. To detect that, each holder also locks a file in
 DIRECTORY. Each client waits MS between two writes.
 """
+import collections
 import fcntl
 import os
 import sys
@@ -108,10 +109,13 @@ def main():
 
     for c in counters + writers:
         c.check()
+    zk.retry(zk.sync, "/")  # the last writes went through other servers
     names = set(zk.get_children("/kazoo/sequence"))
-    lost = [path for c in writers for path in c.created if path.rsplit("/", 1)[1] not in names]
+    acknowledged = collections.Counter(path for c in writers for path in c.created)
+    # The next create gets the name of a lost one.
+    lost = [path for path, times in acknowledged.items() if times > 1 or path.rsplit("/", 1)[1] not in names]
     if lost:
-        problems.append("%d acknowledged writes are missing, such as %s" % (len(lost), lost[0]))
+        problems.append("%d acknowledged names are missing or were given twice, such as %s" % (len(lost), lost[0]))
     value = int(zk.get("/kazoo/counter")[0])
     counted, unknown = sum(c.counted for c in counters), sum(c.unknown for c in counters)
     if not counted <= value <= counted + unknown:

@@ -168,7 +168,10 @@ func (l *load) stop(t *testing.T, k *client.Client) {
 			t.Fatal(err)
 		}
 		slices.Sort(names)
-		for _, created := range w.created {
+		for j, created := range w.created {
+			if j > 0 && created <= w.created[j-1] { // the next create gets the name of a lost one
+				t.Errorf("%s was acknowledged after %s, so a write was lost", created, w.created[j-1])
+			}
 			if _, ok := slices.BinarySearch(names, strings.TrimPrefix(created, path+"/")); !ok {
 				t.Errorf("%s was acknowledged, but is missing", created)
 			}

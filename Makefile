@@ -3,6 +3,7 @@ SHELL := /bin/bash
 VERSION := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cli/console/version.go)
 LINT_VERSION := 2.12.2
 VULNCHECK_VERSION := v1.11.0
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 NFPM_VERSION := v2.47.0
 GORELEASER_VERSION := v2.17.0
 GO_BUILD := CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X github.com/zabkeeper/zabkeeper/cli/console.release=$(VERSION)"
@@ -30,7 +31,7 @@ faults cycles failover: ROUNDS ?= 1
 migrations: ROUNDS ?= 20
 bench-compare: ROUNDS ?= 5
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint vulncheck coverage site fuzz bench bench-compare mutants faults cycles failover migrations applications upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare mutants faults cycles failover migrations applications upstream run stop clients clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z][a-z -]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -114,6 +115,12 @@ $(TOOLS)/golangci-lint:
 # The linter's cache remembers absolute paths, so each checkout has its own.
 lint: $(TOOLS)/golangci-lint ## run golangci-lint with .golangci.yml
 	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint" $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
+
+$(TOOLS)/apidiff:
+	$(GO_INSTALL) golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+
+exports: $(TOOLS)/apidiff ## check that Go programs written for the last release still compile
+	./systemtest/released/compare_exports.sh $(TOOLS)/apidiff
 
 vulncheck: ## look for known vulnerabilities in dependencies at vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...

@@ -279,16 +279,14 @@ func hostOf(a net.Addr) string {
 
 // direct describes a client that has connected without a proxy. ends is only called if the client wants to manage the cluster.
 func (n *Node) direct(address string, ends func() (theirs, ours netip.AddrPort)) auth.Connection {
+	program := sync.OnceValue(func() socket.Program { return socket.LocalProgram(ends()) })
 	return auth.Connection{Address: address,
 		SameAddress: func() bool {
 			theirs, ours := ends()
 			return theirs.IsValid() && theirs.Addr() == ours.Addr()
 		},
-		Program: sync.OnceValue(func() socket.Program {
-			p := socket.LocalProgram(ends())
-			p.Vouches = p.Vouches || n.opt.NoOperatorProof
-			return p
-		})}
+		Program:    func() (found, trusted bool) { return program().Found, program().Trusted },
+		MayForward: func() bool { return !n.opt.NoOperatorProof && !program().Vouches }}
 }
 
 // accept accepts connections until the listener closes.

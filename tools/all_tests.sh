@@ -14,6 +14,9 @@ downloads=$!
 make --no-print-directory lint
 wait $downloads
 
+step "exported Go names of the last release"
+make --no-print-directory exports
+
 step "unit tests with the race detector"
 # The simulator runs each seed in one goroutine, and the layout test only reads.
 CGO_ENABLED=1 go test -vet=off -race -p 3 -timeout 15m $(unit_packages | grep -vE '/(sim|layout)$')

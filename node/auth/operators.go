@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -35,16 +34,16 @@ func (o Operators) refuse(c *Connection) *RefusalError {
 	if !slices.ContainsFunc(o, func(p netip.Prefix) bool { return p.Contains(a) || here && p.Addr().IsLoopback() }) {
 		return ErrAddress
 	}
-	var p socket.Program
+	found, trusted := false, false
 	if c.Program != nil {
-		p = c.Program() // a local client can use any address of the machine
+		found, trusted = c.Program() // a local client can use any address of the machine
 	}
 	switch {
-	case !here && !p.Found:
+	case !here && !found:
 		return nil
-	case !p.Trusted:
+	case !trusted:
 		return ErrOtherUser
-	case !p.Vouches:
+	case c.MayForward != nil && c.MayForward():
 		return ErrForwarder
 	}
 	return nil

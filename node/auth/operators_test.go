@@ -4,17 +4,15 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 func TestOperators(t *testing.T) {
 	own := Operators{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	more := append(own, netip.MustParsePrefix("10.0.0.0/24"), netip.MustParsePrefix("fe80::/10"))
-	is := func(p socket.Program) func() socket.Program { return func() socket.Program { return p } }
-	trusted, forwarder := is(socket.Program{Found: true, Trusted: true, Vouches: true}), is(socket.Program{Found: true, Trusted: true})
-	other, elsewhere := is(socket.Program{Found: true}), is(socket.Program{})
-	same := func() bool { return true }
+	trusted, other := func() (bool, bool) { return true, true }, func() (bool, bool) { return true, false }
+	elsewhere := func() (bool, bool) { return false, false }
+	yes, no := func() bool { return true }, func() bool { return false }
 	super := []tree.Identity{{Scheme: "super", ID: "CN=anna"}}
 	for _, c := range []struct {
 		what string
@@ -23,14 +21,14 @@ func TestOperators(t *testing.T) {
 		ids  []tree.Identity
 		want bool
 	}{
-		{"the server's user", own, Connection{Address: "127.0.0.9", Program: trusted}, nil, true},
+		{"the server's user", own, Connection{Address: "127.0.0.9", Program: trusted, MayForward: no}, nil, true},
 		{"the same, in the IPv6 form", own, Connection{Address: "::ffff:127.0.0.1", Program: trusted}, nil, true},
-		{"root's forwarder", own, Connection{Address: "127.0.0.1", Program: forwarder}, nil, false},
-		{"the same, from an address in operators", more, Connection{Address: "10.0.0.3", Program: forwarder}, nil, false},
+		{"root's forwarder", own, Connection{Address: "127.0.0.1", Program: trusted, MayForward: yes}, nil, false},
+		{"the same, from an address in operators", more, Connection{Address: "10.0.0.3", Program: trusted, MayForward: yes}, nil, false},
 		{"another user", own, Connection{Address: "127.0.0.9", Program: other}, nil, false},
 		{"an unknown user", own, Connection{Address: "127.0.0.9"}, nil, false},
-		{"the server's user, through the machine's address", own, Connection{Address: "10.0.0.3", SameAddress: same, Program: trusted}, nil, true},
-		{"another user there", more, Connection{Address: "10.0.0.3", SameAddress: same, Program: other}, nil, false},
+		{"the server's user, through the machine's address", own, Connection{Address: "10.0.0.3", SameAddress: yes, Program: trusted}, nil, true},
+		{"another user there", more, Connection{Address: "10.0.0.3", SameAddress: yes, Program: other}, nil, false},
 		{"another user, through another address of the machine", more, Connection{Address: "10.0.0.3", Program: other}, nil, false},
 		{"a machine in operators", more, Connection{Address: "10.0.0.4", Program: elsewhere}, nil, true},
 		{"a machine in operators, with a zone", more, Connection{Address: "fe80::1%eth0", Program: elsewhere}, nil, true},

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -38,9 +37,11 @@ type Connection struct {
 
 	// SameAddress reports whether both ends have the same address, so that the client runs on this machine.
 	SameAddress func() bool
-	// Program looks for the client on this machine, which takes milliseconds. Both functions are nil if the client comes
-	// through a proxy.
-	Program func() socket.Program
+	// Program looks for the client on this machine, and reports whether it runs there as root or as this server's user. That
+	// takes milliseconds. Both functions are nil if the client comes through a proxy.
+	Program func() (found, trusted bool)
+	// MayForward reports whether that program does not vouch for what it sends. It is nil if no such proof is demanded.
+	MayForward func() bool
 }
 
 // Provider authenticates clients with one scheme.

@@ -15,42 +15,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
-
-// Clients is the event loop's view of client connections.
-type Clients interface {
-	// Reply, WatchEvent, SessionMoved and SessionClosed are called with the state locked.
-	replica.Sink
-	replica.Waiters
-	// ReadIndexReached answers every sync up to this round. The state is read-locked.
-	ReadIndexReached(round uint64)
-	// Flush sends the pending replies. busy reports that another batch is waiting.
-	Flush(busy bool)
-	// SetMode changes which clients are served. If gracefully is set, connections deliver their pending
-	// replies before they close.
-	SetMode(mode state.Mode, gracefully bool)
-	// Hold makes the clients wait for a leader, until SetMode.
-	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. Others may have served for as long as stranded.
-	// alone reports that this server hears no quorum.
-	LimitHold(stranded time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. Calls of dismiss, one at every tick, disconnect the others after their last answers.
-	TurnAway() (dismiss func() (left, inDoubt int))
-	// Relieve closes some connections because the machine has run out of file descriptors or memory. It returns
-	// how many.
-	Relieve() int
-	// Sweep is called periodically. It returns the sessions whose clients were active.
-	Sweep(every time.Duration) []uint64
-	// Expired logs an expiry.
-	Expired(x *tree.Expiry)
-	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
-	EndLeases(patience time.Duration)
-}
 
 // Peers sends messages to other servers. No method waits.
 type Peers interface {
@@ -156,7 +125,7 @@ type Engine struct {
 	disk     *disk.Disk
 	state    *state.Shared
 	replica  *replica.Replica
-	clients  Clients
+	clients  Holder
 	peers    Peers
 	wake     func(now bool)
 	Counters Counters
@@ -219,8 +188,8 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 // Start connects the engine to its clients. wake must make the engine step again; if now is set, it does so
 // on the caller's goroutine if possible.
 func (e *Engine) Start(clients Clients, wake func(now bool)) {
-	e.clients, e.wake = clients, wake
-	e.replica.SetWaiters(clients)
+	e.clients, e.wake = asHolder(clients), wake
+	e.replica.SetWaiters(e.clients)
 	e.log.wake = e.host.Start("log writer", &e.log)
 }
 

@@ -62,13 +62,6 @@ func (m *machine) Spent() int                                               { re
 func (m *machine) ReadIndexReached(uint64)                                  {}
 func (m *machine) Flush(bool)                                               {}
 func (m *machine) Sweep(time.Duration) []uint64                             { m.swept++; return nil }
-func (m *machine) EndLeases(time.Duration)                                  {}
-func (*machine) Expired(*tree.Expiry)                                       {}
-func (m *machine) Hold()                                                    { m.state.SetMode(state.Closed) }
-func (m *machine) TurnAway() func() (int, int)                              { return nil }
-func (m *machine) LimitHold(time.Duration, bool)                            {}
-func (m *machine) Awaited(*tree.Transaction) bool                           { return true }
-func (m *machine) Abandon(*tree.Transaction)                                {}
 func (m *machine) Relieve() int                                             { m.relieved++; return 1 }
 func (m *machine) SetMode(mode state.Mode, _ bool) {
 	m.modes = append(m.modes, mode)

@@ -30,7 +30,7 @@ func (w *witness) ReadIndexReached(uint64) { w.saw = append(w.saw, "answer") }
 func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = time.Hour }, Member{ID: 1, Voter: true})
 	w := &witness{machine: m}
-	m.e.clients = w
+	m.e.clients = asHolder(w)
 	m.run(1100 * time.Millisecond) // shortly after a periodic report
 	m.e.Do(func(r *replica.Replica) { r.CallElection() })
 	if m.settle(); !m.e.hold.active {

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"io"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -94,6 +96,28 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 				t.Error("the tree differs after a restart")
 			}
 		})
+	}
+}
+
+// With slow syncs, new records are always waiting when the log writer returns from the last ones.
+func TestBusyWriterTrimsAndMends(t *testing.T) {
+	fsys := vfs.NewMemory()
+	m, _ := used(t, fsys)
+	oldest := stored(t, fsys, "/data/log log.", 0)
+	if err := fsys.Corrupt("/data/identity", 20); err != nil {
+		t.Fatal(err)
+	}
+	for end := m.now + 2*scrubPauseMin; m.now < end; m.now += TickEvery {
+		m.create(6)
+		for m.e.Step().State == worker.Again {
+		}
+		m.workers = slices.DeleteFunc(m.workers, func(w worker.Worker) bool { return w.Step().State == worker.Done })
+	}
+	if stored(t, fsys, "/data/log log.", 0) == oldest {
+		t.Errorf("%s was not removed", oldest)
+	}
+	if err := m.e.disk.Damage().Err; err != nil || m.e.Counters.Scrubs.Load() == 0 {
+		t.Errorf("after %d scrubs: %v", m.e.Counters.Scrubs.Load(), err)
 	}
 }
 

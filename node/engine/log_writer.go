@@ -182,6 +182,7 @@ func (w *logWriter) execute() error {
 	}
 	w.sealAt = now + sealAfter
 	w.e.wake(true)
+	w.trim() // with slow syncs, the worker may never be idle
 	w.findRoom()
 	return nil
 }

@@ -115,6 +115,8 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 			leader, epoch := s.core().Leader()
 			w.trace("server %d does not serve: role %d, phase %q, leader %d of epoch %d", s.id, s.core().Role(),
 				s.core().Phase(), leader, epoch)
+		} else if s.up && s.damaged {
+			w.trace("server %d has not replaced its damaged files: %v", s.id, s.disk.Damage().Err)
 		}
 	}
 	w.fail("not all servers serve %d s after the faults stopped", recoverySecondsMax)

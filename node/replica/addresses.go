@@ -147,6 +147,9 @@ func (g *Greeter) voter(id zxid.ServerID) *zab.Member {
 
 // displaces reports whether a server may replace the connection of another data directory with the same number.
 func (g *Greeter) displaces(in *Introduction) bool {
+	if !g.member(in.Server) && g.guests[in.Server].stranger && in.Cluster != [16]byte{} {
+		return true
+	}
 	bound := g.bound(in.Server)
 	return bound == in.Incarnation || bound != in.Present && g.found(in.Server, in.Incarnation) && !g.found(in.Server, in.Present)
 }

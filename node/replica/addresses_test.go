@@ -83,6 +83,26 @@ func TestMembersDisplaceStrangers(t *testing.T) {
 	}
 }
 
+// An empty server may connect while a guest with the same number is reconnecting. It must not keep the guest out.
+func TestGuestsDisplaceStrangers(t *testing.T) {
+	g, cfg := production()
+	guest := Introduction{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
+	stranger := Introduction{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
+	if _, err := g.Greet(&stranger); err != nil {
+		t.Fatal(err)
+	}
+	guest.Present, stranger.Present = stranger.Incarnation, guest.Incarnation
+	if v, err := g.Greet(&guest); err != nil || !v.Replace {
+		t.Errorf("the guest after the stranger: %+v, %v", v, err)
+	}
+	if _, err := g.Greet(&stranger); err == nil {
+		t.Error("the stranger has displaced the guest")
+	}
+	if known, _ := g.Guest(5); known.At.Host != "a5" {
+		t.Errorf("the guest is dialled at %s", known.At.Host)
+	}
+}
+
 // While servers are restarted with an edited table, the leader may be the last one to get it.
 func TestTableOfAnotherMemberGivesData(t *testing.T) {
 	g, cfg := production()

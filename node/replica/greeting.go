@@ -46,6 +46,8 @@ type Guest struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
 	Incarnation zab.Incarnation
+
+	stranger bool // it has neither permission nor data of this cluster
 }
 
 // Introduction is what another server says about itself, and how it connected.
@@ -259,6 +261,8 @@ func (g *Greeter) admit(in *Introduction) (fresh bool, err error) {
 		return false, g.elsewhere(in)
 	case in.Follows:
 		return false, &UninvitedError{Introduction: in, Redeems: in.Standing == Invited}
+	default:
+		guest.stranger = in.Cluster == [16]byte{}
 	}
 	return g.AddGuest(in.Server, guest)
 }

@@ -72,7 +72,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		t.FailNow()
 	}
 	if m.kill == killAtTheEnd {
-		leader := new.Leader()
+		leader := new.AwaitLeader()
 		leader.Kill()
 		new.Start(leader)
 		leader = new.AwaitLeader()

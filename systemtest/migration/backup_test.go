@@ -69,7 +69,7 @@ func TestBackup(t *testing.T) {
 	if _, err := k.Create(t.Context(), "/second", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	leader := c.Leader()
+	leader := c.AwaitLeader()
 	if out, err := processes.Run("backup", "restore", "--at", between, leader.Data, c.Addresses()[0]); err == nil {
 		t.Errorf("a cluster in use was replaced without a word: %s", out)
 	}

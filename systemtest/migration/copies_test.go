@@ -143,12 +143,12 @@ func noDifference(t *testing.T, after, a, b string) {
 	t.Logf("after %s: %s", after, out)
 }
 
-// newest returns the directory of the server that has the most transactions.
-func (o *original) newest(t *testing.T) (dir string) {
+// newest returns the directory of the server of an ensemble that has the most transactions.
+func newest(t *testing.T, ensemble string) (dir string) {
 	t.Helper()
 	last := int64(-1)
-	for i := range o.servers {
-		d := filepath.Join(o.dir, fmt.Sprint(i+1))
+	for i := range compatibility.EnsembleSize {
+		d := filepath.Join(ensemble, fmt.Sprint(i+1))
 		f, err := files.Find(filepath.Join(d, "data"), filepath.Join(d, "logs"))
 		if err != nil {
 			t.Fatal(err)
@@ -166,7 +166,7 @@ func (o *original) newest(t *testing.T) (dir string) {
 func (o *original) importFiles(t *testing.T) string {
 	t.Helper()
 	from := t.TempDir()
-	if err := os.CopyFS(from, os.DirFS(o.newest(t))); err != nil {
+	if err := os.CopyFS(from, os.DirFS(newest(t, o.dir))); err != nil {
 		t.Fatal(err)
 	}
 	// In a slow start, the servers elect a second leader before the first transaction, and the log cannot show that there
@@ -218,7 +218,7 @@ func (o *original) logFolder() string {
 // restart starts one of the servers on its own, with the data that it has. It deletes no containers.
 func (o *original) restart(t *testing.T) *compatibility.Server {
 	t.Helper()
-	s, err := compatibility.StartZooKeeper(o.newest(t), processes.FreePorts(t, 1)[0],
+	s, err := compatibility.StartZooKeeper(newest(t, o.dir), processes.FreePorts(t, 1)[0],
 		compatibility.Configuration{Jars: o.jars, Logs: o.logs,
 			Java: append(quickJava, fmt.Sprintf("-Djute.maxbuffer=%d", longRequest)), Lines: "maxSessionTimeout=600000\n"})
 	if err != nil {

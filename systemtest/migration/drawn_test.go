@@ -287,18 +287,6 @@ func readZnode(t *testing.T, k *client.Client, p string) (text string, children 
 	return text, children
 }
 
-// persist repeats a request while connections break.
-func persist(t *testing.T, request func(context.Context) error) error {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), sessionTimeout)
-	defer cancel()
-	for {
-		if err := request(ctx); !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
-			return err
-		}
-	}
-}
-
 // compare compares the tree of each server with ZooKeeper's.
 func (e *drawn) compare(want map[string]string, when string) {
 	e.t.Helper()
@@ -421,7 +409,7 @@ func (u *users) write(k *client.Client) {
 		writing.Wait()
 		var names []string
 		err := persist(u.t, func(ctx context.Context) (err error) { names, err = k.Children(ctx, "/written"); return err })
-		if lost := slices.DeleteFunc(slices.Clone(acknowledged), func(n string) bool { return slices.Contains(names, n) }); err != nil || len(lost) > 0 {
+		if lost := lostWrites(acknowledged, names); err != nil || len(lost) > 0 {
 			u.t.Errorf("of %d acknowledged writes, %q are lost: %v", len(acknowledged), lost, err)
 		}
 	}

@@ -145,6 +145,23 @@ func (l *load) pauses(t *testing.T) string {
 	return fmt.Sprintf("%s; %.0f writes/s by Go", strings.Join(all, ", "), rate)
 }
 
+// lostWrites returns the acknowledged sequential znodes that are not among their parent's children, or were acknowledged twice:
+// the next create gets the name of a lost one.
+func lostWrites(acknowledged, children []string) (lost []string) {
+	unclaimed := make(map[string]bool)
+	for _, name := range children {
+		unclaimed[name] = true
+	}
+	for _, path := range acknowledged {
+		name := path[strings.LastIndexByte(path, '/')+1:]
+		if !unclaimed[name] {
+			lost = append(lost, path)
+		}
+		delete(unclaimed, name)
+	}
+	return lost
+}
+
 // stop ends the load, and checks through k that nothing was lost.
 func (l *load) stop(t *testing.T, k *client.Client) {
 	t.Helper()
@@ -168,13 +185,8 @@ func (l *load) stop(t *testing.T, k *client.Client) {
 			t.Fatal(err)
 		}
 		slices.Sort(names)
-		for j, created := range w.created {
-			if j > 0 && created <= w.created[j-1] { // the next create gets the name of a lost one
-				t.Errorf("%s was acknowledged after %s, so a write was lost", created, w.created[j-1])
-			}
-			if _, ok := slices.BinarySearch(names, strings.TrimPrefix(created, path+"/")); !ok {
-				t.Errorf("%s was acknowledged, but is missing", created)
-			}
+		if lost := lostWrites(w.created, names); len(lost) > 0 {
+			t.Errorf("%d acknowledged writes are lost, such as %s", len(lost), lost[0])
 		}
 		changed, maybe := w.answered.Load()-int64(len(w.created)), w.maybeChanged.Load()
 		stat, _, err := k.Exists(t.Context(), path)

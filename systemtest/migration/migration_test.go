@@ -2,7 +2,6 @@
 package migration
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -59,10 +58,35 @@ func dial(t *testing.T, o client.Options) *client.Client {
 		defer cancel()
 		_ = k.Close(ctx)
 	})
-	if err := k.AddAuth(ctx, "digest", []byte(compatibility.SuperPassword)); err != nil {
+	// A cluster closes all connections when a copy begins.
+	if err := persist(t, func(ctx context.Context) error { return k.AddAuth(ctx, "digest", []byte(compatibility.SuperPassword)) }); err != nil {
 		t.Fatal(err)
 	}
 	return k
+}
+
+// persist repeats a request while connections break.
+func persist(t *testing.T, request func(context.Context) error) error {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), sessionTimeout)
+	defer cancel()
+	for {
+		if err := request(ctx); !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// acceptsWrites changes a znode through a server that may not have applied the takeover yet, at which it closes all connections.
+func acceptsWrites(t *testing.T, k *client.Client, path string) {
+	t.Helper()
+	err := persist(t, func(ctx context.Context) error {
+		_, err := k.Set(ctx, path, []byte("new"), client.AnyVersion)
+		return err
+	})
+	if err != nil {
+		t.Errorf("the cluster has taken over, but lacks a znode or accepts no writes: %v", err)
+	}
 }
 
 // change runs random operations that ZooKeeper also has. There are only a few paths, so nodes are often created and
@@ -220,11 +244,16 @@ func TestFollow(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = follow.Process.Kill() })
 	feed := exec.Command(processes.Binary, "follow", "--json", addresses(old)[0])
-	var fed bytes.Buffer
-	feed.Stdout = &fed
+	fed, err := os.Create(filepath.Join(t.TempDir(), "feed"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fed.Close()
+	feed.Stdout = fed
 	if err := feed.Start(); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = feed.Process.Kill() })
 	for round := range 2 {
 		change(t, r, k, 500)
 		if round%2 == 0 {
@@ -236,7 +265,7 @@ func TestFollow(t *testing.T) {
 				}
 			}
 		} else {
-			leader := new.Leader()
+			leader := new.AwaitLeader()
 			leader.Kill()
 			change(t, r, k, 200)
 			new.Start(leader)
@@ -252,10 +281,14 @@ func TestFollow(t *testing.T) {
 		return err == nil && ok
 	})
 	same(t, k, copied)
+	timesFed := func() int {
+		text, _ := os.ReadFile(fed.Name()) // otherwise, it has nothing
+		return strings.Count(string(text), `"path":"/last"`)
+	}
+	processes.Eventually(t, "the feed has the last write", func() bool { return timesFed() > 0 })
 	_ = feed.Process.Signal(os.Interrupt)
-	if err := feed.Wait(); err != nil || strings.Count(fed.String(), `"path":"/last"`) != 1 {
-		t.Errorf("the feed has %d lines, and ended with the error %v: %.300s",
-			strings.Count(fed.String(), "\n"), err, fed.String()[max(0, fed.Len()-300):])
+	if err := feed.Wait(); err != nil || timesFed() != 1 {
+		t.Errorf("the feed has the last write %d times, and ended with the error %v", timesFed(), err)
 	}
 	if _, err := copied.Create(t.Context(), "/own", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNotReadOnly) {
 		t.Errorf("a write to the copy: %v", err)
@@ -271,30 +304,12 @@ func TestFollow(t *testing.T) {
 		t.Fatal(err)
 	}
 	kill(old)
-	finish := []string{"migrate", "--finish", newestLog(t, dir), strings.Join(new.Addresses(), ",")}
+	finish := []string{"migrate", "--finish", filepath.Join(newest(t, dir), "data"), strings.Join(new.Addresses(), ",")}
 	if out, err := processes.Run(finish...); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if _, err := copied.Set(t.Context(), last, []byte("new"), client.AnyVersion); err != nil {
-		t.Errorf("after --finish, the cluster does not have the last node, or does not accept writes: %v", err)
-	}
+	acceptsWrites(t, copied, last)
 	if out, err := processes.Run(finish...); err == nil || !strings.Contains(out, "already taken over") {
 		t.Errorf("--finish again: %v\n%s", err, out)
 	}
-}
-
-// newestLog returns the data directory of the ZooKeeper server that wrote to its log last.
-func newestLog(t *testing.T, ensemble string) (dir string) {
-	t.Helper()
-	logs, err := filepath.Glob(ensemble + "/*/data/version-2/log.*")
-	var newest time.Time
-	for _, l := range logs {
-		if i, err := os.Stat(l); err == nil && i.ModTime().After(newest) {
-			newest, dir = i.ModTime(), filepath.Dir(l)
-		}
-	}
-	if dir == "" {
-		t.Fatalf("no logs in %s: %v", ensemble, err)
-	}
-	return dir
 }

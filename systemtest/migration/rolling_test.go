@@ -203,16 +203,8 @@ func missing(t *testing.T, k *client.Client, acknowledged []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	has, lost := make(map[string]bool), 0
-	for _, name := range names {
-		has["/"+name] = true
-	}
-	for _, path := range acknowledged {
-		if !has[path] {
-			lost++
-		}
-	}
-	if t.Logf("%d writes were acknowledged", len(acknowledged)); lost > 0 || len(acknowledged) == 0 {
-		t.Errorf("%d of %d acknowledged writes are lost", lost, len(acknowledged))
+	lost := lostWrites(acknowledged, names)
+	if t.Logf("%d writes were acknowledged", len(acknowledged)); len(lost) > 0 || len(acknowledged) == 0 {
+		t.Errorf("%d of %d acknowledged writes are lost: %.200s", len(lost), len(acknowledged), strings.Join(lost, " "))
 	}
 }

@@ -75,9 +75,7 @@ func TestSecuredEnsemble(t *testing.T) {
 		t.Errorf("migrate --dry-run: %v\n%s", err, output)
 	}
 	runMigrate(t, old, new, func() {}, secured...)
-	if _, err := copied.Create(t.Context(), "/own", nil, client.CreateOptions{}); err != nil {
-		t.Errorf("the new cluster does not accept writes: %v", err)
-	}
+	acceptsWrites(t, copied, "/last")
 }
 
 // serveObservers restarts a follower so that it accepts observers, and returns the port.

@@ -39,7 +39,7 @@ var quoted = regexp.MustCompile(`'[^']*'`)
 var started = regexp.MustCompile(`serving clients|not serving yet|zabkeeper: |^{"address":`)
 
 // looking are commands that a reader repeats until they show what the page shows, because servers need a moment.
-var looking = regexp.MustCompile(`^(ssh \S+ )?(zabkeeper (status|node list|ls|get|elect --list|backup verify)|curl [^-]|promtool)`)
+var looking = regexp.MustCompile(`^(ssh \S+ )?(zabkeeper (status|node list|ls|get|elect --list|backup verify|diff)|(bin/)?zabkeeper history|messages |curl [^-]|promtool)`)
 
 // attention is the time for that. An alert takes a minute.
 const attention = 5 * time.Minute
@@ -201,14 +201,16 @@ func (r *reader) do(c command) {
 	c.text = measuring.ReplaceAllString(c.text, "$0 --duration 100ms ")
 	status, output := r.session.patiently(c.text)
 	r.starts(c, output)
-	for missing(c.shown, text(r.session, output)) != "" && looking.MatchString(c.text) && time.Since(begin) < attention {
+	// A command may fail if the page shows how.
+	differs := func() bool {
+		return missing(c.shown, text(r.session, output)) != "" || status != 0 && len(c.shown) == 0
+	}
+	for differs() && looking.MatchString(c.text) && time.Since(begin) < attention {
 		time.Sleep(100 * time.Millisecond)
 		status, output = r.session.enter(c.text, false)
 	}
-	printed := text(r.session, output)
-	line := missing(c.shown, printed)
-	// A command may fail if the page shows how.
-	if line != "" || status != 0 && len(c.shown) == 0 {
-		r.Errorf("%s:%d: %s\nexit status %d, and the output lacks %q:\n%s", r.page, c.line, c.text, status, line, printed)
+	if differs() {
+		printed := text(r.session, output)
+		r.Errorf("%s:%d: %s\nexit status %d, and the output lacks %q:\n%s", r.page, c.line, c.text, status, missing(c.shown, printed), printed)
 	}
 }

@@ -37,3 +37,6 @@ END
 	$java $dir/zoo.cfg >$dir/log 2>&1 &
 done
 until zabkeeper create --server zk1:2181,zk2:2181,zk3:2181 /app 'from ZooKeeper' 2>/dev/null; do sleep 0.2; done
+for n in 1 2 3; do
+	until zabkeeper get --server zk$n:2181 /app >/dev/null 2>&1; do sleep 0.2; done
+done

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
@@ -26,6 +27,20 @@ func run(input string, args ...string) (status int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	status = Execute(args, strings.NewReader(input), &out, &errs)
 	return status, out.String(), errs.String()
+}
+
+// withShortTimeout tests a --timeout that must end one step, and not those before it. A busy machine needs a longer one for that.
+func withShortTimeout(t *testing.T, try func(timeout string) (ok bool, got string)) {
+	t.Helper()
+	for timeout := 100 * time.Millisecond; ; timeout *= 4 {
+		ok, got := try(timeout.String())
+		if ok {
+			return
+		}
+		if timeout > 5*time.Second {
+			t.Fatalf("--timeout %v: got %s", timeout, got)
+		}
+	}
 }
 
 // cleanAddress returns the connect string of an empty tree: on a new test

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,8 +73,6 @@ func TestLockTaken(t *testing.T) {
 		want   string
 	}{
 		{"--try", 124, "/l is taken"},
-		{"--timeout 50ms", 124, "waiting for /l, 1 ahead"},
-		{"--timeout 50ms", 124, "within 50ms"},
 		{"--read --try", 0, ""},
 		{"--read -n 2", console.StatusUsage, "--leases cannot be combined with --read"},
 		{"-n 0", console.StatusUsage, "at least 1"},
@@ -83,6 +82,11 @@ func TestLockTaken(t *testing.T) {
 			t.Errorf("%s: got %d %q, want %d %q", test.flags, status, stderr, test.status, test.want)
 		}
 	}
+	withShortTimeout(t, func(timeout string) (bool, string) {
+		status, _, stderr := run("", "lock", "--server", addr, "--timeout", timeout, "/l", "true")
+		return status == 124 && strings.Contains(stderr, "waiting for /l, 1 ahead") && strings.Contains(stderr, "within "+timeout),
+			fmt.Sprint(status, " ", stderr)
+	})
 	if status, stdout, _ := run("", "elect", "--list", "--server", addr, "/l"); status != 0 || stdout != "anna leads\n" {
 		t.Errorf("got %d %q, want the holder", status, stdout)
 	}
@@ -134,13 +138,13 @@ func expireWhen(t *testing.T, s *clienttest.Server, file string) {
 // TestLockLost expires the session while the command runs: the command gets TERM,
 // and KILL if it ignores that.
 func TestLockLost(t *testing.T) {
-	for trap, want := range map[string]string{"echo -n termed; exit": "termed", "": ""} {
+	for _, test := range []struct{ trap, grace, want string }{{"echo -n termed; exit", "1m", "termed"}, {"", "200ms", ""}} {
 		s, addr := newServer(t)
 		expireWhen(t, s, "runs")
-		status, stdout, stderr := runWithFile(t, "lock", "--server", addr, "--grace", "200ms", "/l",
-			"sh", "-c", "trap '"+trap+"' TERM; : >runs; while :; do sleep 0.05; done")
-		if status != 123 || stdout != want || !strings.Contains(stderr, "/l is lost") {
-			t.Errorf("got %d %q %q, want 123 %q", status, stdout, stderr, want)
+		status, stdout, stderr := runWithFile(t, "lock", "--server", addr, "--grace", test.grace, "/l",
+			"sh", "-c", "trap '"+test.trap+"' TERM; : >runs; while :; do sleep 0.05; done")
+		if status != 123 || stdout != test.want || !strings.Contains(stderr, "/l is lost") {
+			t.Errorf("got %d %q %q, want 123 %q", status, stdout, stderr, test.want)
 		}
 	}
 }

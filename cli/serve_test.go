@@ -58,7 +58,7 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 	}
 	const (
 		nowhere = "--client-address=192.0.2.1:1" // a server that starts after all ends there
-		three   = "server.1=localhost:21601:21602\nserver.2=h2:1:2\nserver.3=h3:1:2\n"
+		three   = "server.1=localhost:9601:9602\nserver.2=h2:1:2\nserver.3=h3:1:2\n"
 		damaged = "the file is too short"
 		advice  = "ZooKeeper's data, and clients would find an empty tree"
 	)

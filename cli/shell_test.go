@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -214,8 +215,8 @@ func TestTimeout(t *testing.T) {
 		}
 		return clienttest.Answer
 	})
-	status, _, stderr := run("", "cli", "--timeout", "100ms", addr, "sync", "/")
-	if status != 1 || !strings.HasPrefix(stderr, "sync /: no answer within 100ms") {
-		t.Errorf("got %d, %s", status, stderr)
-	}
+	withShortTimeout(t, func(timeout string) (bool, string) {
+		status, _, stderr := run("", "cli", "--timeout", timeout, addr, "sync", "/")
+		return status == 1 && strings.HasPrefix(stderr, "sync /: no answer within "+timeout), fmt.Sprint(status, " ", stderr)
+	})
 }

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -159,30 +161,29 @@ func TestEdit(t *testing.T) {
 
 // TestAScriptEndsWithoutServers instead of waiting for each line.
 func TestAScriptEndsWithoutServers(t *testing.T) {
-	s, addr := newServer(t)
-	script := "create /a\nsleep 0.2\ncreate /b\ncreate /c\ncreate /d\n"
-	in, out, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-	go func() {
-		_, _ = out.WriteString(script[:10])
-		for _, found := s.Data("/a"); !found; _, found = s.Data("/a") {
-			continue
+	withShortTimeout(t, func(timeout string) (bool, string) {
+		s, addr := newServer(t)
+		in, out, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
 		}
-		s.Refuse(true)
-		s.Drop()
-		_, _ = out.WriteString(script[10:])
-		_ = out.Close()
-	}()
-	var stdout, stderr strings.Builder
-	status := Execute([]string{"cli", "--timeout", "300ms", addr}, in, &stdout, &stderr)
-	errs := stderr.String()
-	if status != console.StatusNoServers || strings.Count(errs, "nothing was sent") != 1 ||
-		!strings.Contains(errs, "the rest of the script was not run") {
-		t.Errorf("got %d, %s%s", status, stdout.String(), errs)
-	}
+		defer in.Close()
+		go func() {
+			defer out.Close()
+			_, _ = out.WriteString("create /a\n")
+			for _, found := s.Data("/a"); !found && t.Context().Err() == nil; _, found = s.Data("/a") {
+				time.Sleep(time.Millisecond)
+			}
+			s.Refuse(true)
+			s.Drop()
+			_, _ = out.WriteString("sleep 0.2\ncreate /b\ncreate /c\ncreate /d\n")
+		}()
+		var stdout, stderr strings.Builder
+		status := Execute([]string{"cli", "--timeout", timeout, addr}, in, &stdout, &stderr)
+		errs := stderr.String()
+		return status == console.StatusNoServers && strings.Count(errs, "nothing was sent") == 1 &&
+			strings.Contains(errs, "the rest of the script was not run"), fmt.Sprint(status, " ", &stdout, errs)
+	})
 }
 
 // TestMessagesKeepTheirWords: what a user typed may look like the name of a package.

@@ -37,20 +37,24 @@ func quick(w Workload, servers []string) Options {
 	return o
 }
 
-// mustRun is Run with a generous timeout. A busy machine may do nothing in a short time, so that takes longer then.
+// mustRun is Run with a generous timeout. A busy machine may do too little in a short time, so that takes longer then.
 func mustRun(t *testing.T, o Options) *Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+	least := int64(1)
+	if o.Workload == Set || o.Workload == Mixed {
+		least = 50 // for both kinds of operations, and for tests that break a later one
+	}
 	for {
 		res, err := Run(ctx, o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if res.Operations > 0 || len(res.Errors) > 0 {
+		if res.Operations >= least || len(res.Errors) > 0 {
 			return res
 		}
-		o.Duration *= 4
+		o.Duration, o.Timeline = 4*o.Duration, 4*o.Timeline
 	}
 }
 

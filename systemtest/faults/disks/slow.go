@@ -61,6 +61,8 @@ func (s *Slow) Close() {
 	_ = unix.Close(s.listener)
 }
 
+const filterFlags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV // a signal must not restart the delay
+
 // installFilter makes syncs wait for the listener. It refuses asynchronous I/O, whose syncs are no system calls.
 func (s *Slow) installFilter() error {
 	const refuse = unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)
@@ -75,9 +77,8 @@ func (s *Slow) installFilter() error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return err
 	}
-	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV // a signal must not restart the delay
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	fd, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
+	fd, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, filterFlags, uintptr(unsafe.Pointer(&program)))
 	if e != 0 {
 		return e
 	}

@@ -3,17 +3,27 @@
 package disks
 
 import (
+	"errors"
 	"os/exec"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The test only has a lower bound for the time, which no load on the machine can break.
 func TestSlowDelaysSyncs(t *testing.T) {
 	Need(t)
+	// A kernel that knows the flags complains about the missing filter.
+	if _, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, filterFlags, 0); e != unix.EFAULT {
+		t.Skipf("skipped: no seccomp of Linux 5.19: %v", e)
+	}
 	s, err := NewSlow()
+	if errors.Is(err, unix.EBUSY) {
+		t.Skip("skipped: the container engine has the only seccomp listener")
+	}
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	defer s.Close()
 	const delay = 300 * time.Millisecond

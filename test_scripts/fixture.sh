@@ -14,8 +14,8 @@ free() {
     if (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then return 1; fi
   done
 }
-# Below the ports that Linux gives to outgoing connections.
-until first=$((12000 + RANDOM % 20000)) && free "$first" $((first + 14)); do :; done
+# Below the ports of the tests in Go, and those that Linux gives to outgoing connections.
+until first=$((10000 + RANDOM % 1980)) && free "$first" $((first + 14)); do :; done
 for n in 0 1 2 3 4; do echo "$((n + 1)) 127.0.0.1 $((first + 3 * n)) $((first + 3 * n + 1)) $((first + 3 * n + 2))"; done >"$table.five"
 head -n 3 "$table.five" >"$table"
 

@@ -251,6 +251,12 @@ public final class ClientRows {
         say("W11", once.take(1));
         other.setData(ROOT + "/changes", null, -1);
         say("W18", once.take(1), lasting.take(1), once.none(zk));
+        // Otherwise, it would soon connect again, and take the session back.
+        zk.register(e -> {
+            if (e.getState() == Watcher.Event.KeeperState.Disconnected) {
+                zk.getTestable().injectSessionExpiration();
+            }
+        });
         ZooKeeper again = new ZooKeeper(hosts, 20000, new Events(), id, zk.getSessionPasswd());
         sync(again);
         say("S10", again.getSessionId() == id, text(again.exists(ROOT + "/live", false), id));

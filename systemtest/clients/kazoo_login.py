@@ -5,7 +5,7 @@ Prints "finished" if the login works, gives access to the user's node, and a wro
 import sys
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import AuthFailedError, NoAuthError
+from kazoo.exceptions import AuthFailedError, ConnectionClosedError, NoAuthError
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.security import make_acl
 
@@ -35,7 +35,7 @@ stranger.stop()
 try:
     login("wrong").get("/kazoo")
     raise AssertionError("a wrong password was accepted")
-except (AuthFailedError, KazooTimeoutError):
-    pass  # which of the two it is depends on the timing of kazoo's threads
+except (AuthFailedError, ConnectionClosedError, KazooTimeoutError):
+    pass  # which one it is depends on the timing of kazoo's threads
 bob.stop()
 print("finished", flush=True)

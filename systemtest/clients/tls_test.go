@@ -120,7 +120,7 @@ func TestClientsWithTLS(t *testing.T) {
 	})
 	t.Run("without TLS, while a server restarts", func(t *testing.T) {
 		k := c.Connect(t)
-		c.Restart(c.Leader())
+		c.Restart(c.AwaitLeader())
 		if _, err := k.Create(t.Context(), "/plain", nil, client.CreateOptions{}); err != nil {
 			t.Error(err)
 		}

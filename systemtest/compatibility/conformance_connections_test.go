@@ -170,7 +170,7 @@ var connectionRows = []row{
 		wantClosed(t, "a zxid ahead of the server's", c)
 	}},
 	{"C13", "", func(t *testing.T, s *Server) {
-		c, begin := dial(t, s), time.Now()
+		begin, c := time.Now(), dial(t, s)
 		wantClosed(t, "a silent connection", c)
 		if d := time.Since(begin); d < 1500*time.Millisecond || d > 8*time.Second {
 			t.Errorf("closed after %v, want 2 s", d)

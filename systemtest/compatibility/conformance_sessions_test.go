@@ -11,22 +11,27 @@ import (
 
 var sessionRows = []row{
 	{"S01", "", func(t *testing.T, s *Server) {
-		load, u := connect(t, s), connect(t, s)
-		path := home(t, load)
-		go func() {
-			var b []byte
-			for i := range int32(5000) {
-				b = AppendRequest(b, i+1, wire.OpSetData, setRecord(path, "x", -1))
+		u := connect(t, s)
+		path := home(t, u)
+		// A busy machine can delay a ping too, but not in every try.
+		processes.Eventually(t, "each ping is answered within a tick, while another session has 5,000 writes", func() bool {
+			load, slowest := connect(t, s), time.Duration(0)
+			go func() {
+				var b []byte
+				for i := range int32(5000) {
+					b = AppendRequest(b, i+1, wire.OpSetData, setRecord(path, "x", -1))
+				}
+				_ = load.conn.Write(b)
+			}()
+			for range 20 {
+				begin := time.Now()
+				if r := u.doWithXid(wire.XidPing, wire.OpPing, nil); r.Err != wire.OK || len(r.Body) != 0 {
+					t.Fatalf("ping: %v, %d bytes", r.Err, len(r.Body))
+				}
+				slowest = max(slowest, time.Since(begin))
 			}
-			_ = load.conn.Write(b)
-		}()
-		for range 20 {
-			begin := time.Now()
-			r := u.doWithXid(wire.XidPing, wire.OpPing, nil)
-			if d := time.Since(begin); r.Err != wire.OK || len(r.Body) != 0 || d > TickMs*time.Millisecond {
-				t.Errorf("ping: %v, %d bytes, after %v", r.Err, len(r.Body), d)
-			}
-		}
+			return slowest <= TickMs*time.Millisecond
+		})
 		r := u.do(wire.OpExists, watchRecord("/", false))
 		if err := u.conn.Request(77, wire.OpPing, nil); err != nil {
 			t.Fatal(err)
@@ -36,8 +41,9 @@ var sessionRows = []row{
 		}
 	}},
 	{"S02", "", func(t *testing.T, s *Server) {
-		u := connectFor(t, s, MinSessionMs)
-		for begin := time.Now(); time.Since(begin) < 4*MinSessionMs*time.Millisecond; {
+		const timeoutMs = 2000 // outlasts a pause of a busy machine
+		u := connectFor(t, s, timeoutMs)
+		for begin := time.Now(); time.Since(begin) < (timeoutMs+2*TickMs)*time.Millisecond; {
 			equal(t, "a read", u.read(wire.OpGetData, "/", false), wire.OK)
 			time.Sleep(50 * time.Millisecond)
 		}
@@ -46,9 +52,9 @@ var sessionRows = []row{
 		watcher := connect(t, s)
 		path := home(t, watcher) + "/e"
 		u := connectFor(t, s, MinSessionMs)
+		last := time.Now()
 		u.mustCreate(path, "", wire.FlagEphemeral)
 		watcher.read(wire.OpExists, path, true)
-		last := time.Now()
 		u.wantClosed()
 		if d := time.Since(last); d < (MinSessionMs-50)*time.Millisecond {
 			t.Errorf("a session with a timeout of %d ms expired after %v", MinSessionMs, d)

@@ -128,7 +128,7 @@ func (e *execution) step(s *step) error {
 		e.dump(s.slot)
 	}
 	if slices.ContainsFunc(s.requests, func(r request) bool { return r.ends }) {
-		e.awaitEnd(s.slot)
+		e.awaitEnd(s.slot, s.has(wire.OpDeleteContainer))
 	}
 	if s.writes() {
 		for i := range e.clients {
@@ -140,18 +140,23 @@ func (e *execution) step(s *step) error {
 	return nil
 }
 
-// awaitEnd waits briefly for the server to close the connection, and then closes it.
-func (e *execution) awaitEnd(slot int) {
+// awaitEnd waits for the server to close the connection, and then closes it.
+func (e *execution) awaitEnd(slot int, unanswered bool) {
 	c := &e.clients[slot]
 	if c.conn == nil {
 		return
 	}
-	_, err := c.conn.ReadReplyWithin(shortTimeout)
+	_, err := c.conn.ReadReplyWithin(e.timeout(unanswered))
 	e.lost(slot, err)
 }
 
-// shortTimeout is for answers that ZooKeeper may never send.
-const shortTimeout = 200 * time.Millisecond
+// timeout is short only for answers that ZooKeeper may never send.
+func (e *execution) timeout(unanswered bool) time.Duration {
+	if unanswered && e.server.Name == ZooKeeper {
+		return 200 * time.Millisecond
+	}
+	return replyTimeout
+}
 
 // restartServer closes every connection, and may also kill and start the server.
 func (e *execution) restartServer(kill bool) error {
@@ -307,11 +312,7 @@ var pingRequest = request{xid: wire.XidPing, op: wire.OpPing, text: "barrier"}
 // read reads one reply or event. It reports whether the connection is still open.
 func (e *execution) read(slot int) bool {
 	c := &e.clients[slot]
-	timeout := replyTimeout
-	if c.pending[0].tags&tagUnanswered != 0 {
-		timeout = shortTimeout
-	}
-	r, err := c.conn.ReadReplyWithin(timeout)
+	r, err := c.conn.ReadReplyWithin(e.timeout(c.pending[0].tags&tagUnanswered != 0))
 	if err != nil {
 		e.lost(slot, err)
 		return false

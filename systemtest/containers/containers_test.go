@@ -84,6 +84,7 @@ func TestComposeFiles(t *testing.T) {
 			address := func(i int) string { return specs[i].Host + ":2181" }
 			use(t, address(0), address(1), "/first")
 			for i, c := range all {
+				processes.Eventually(t, address(i)+" serves", func() bool { return processes.Status(address(i), "Mode") != "" })
 				if got := uid(t, c.PID()); got != test.uid {
 					t.Errorf("server %d runs as user %s, want %s", i+1, got, test.uid)
 				}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"syscall"
 )
 
 // Browser is a headless Chromium with one page. The DevTools protocol controls it through a pipe.
@@ -36,6 +37,7 @@ func StartBrowser(chromium, dir string) (*Browser, error) {
 	b := &Browser{in: bufio.NewReader(read), out: write}
 	b.cmd = exec.Command(chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
 		"--remote-debugging-pipe", "--user-data-dir="+dir)
+	b.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	b.cmd.ExtraFiles = []*os.File{theirIn, theirOut}
 	if err := b.cmd.Start(); err != nil {
 		return nil, err
@@ -53,9 +55,9 @@ func StartBrowser(chromium, dir string) (*Browser, error) {
 	return b, err
 }
 
-// Close kills the browser.
+// Close kills the browser with its helper processes, which also write to its directory.
 func (b *Browser) Close() {
-	_ = b.cmd.Process.Kill()
+	_ = syscall.Kill(-b.cmd.Process.Pid, syscall.SIGKILL)
 	_ = b.cmd.Wait()
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,6 +39,7 @@ type Load struct {
 	written   chan *part // parts that a client has just written
 	workers   []*worker
 	running   sync.WaitGroup
+	answered  atomic.Int64 // operations so far
 }
 
 // Start starts clients that run until Stop, even if servers fail.

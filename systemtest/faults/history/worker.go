@@ -45,6 +45,9 @@ func newWorker(l *Load, index int) *worker {
 func (w *worker) note(o *operation) {
 	o.client = w.index
 	w.journal = append(w.journal, o)
+	if o.kind.answerable() && o.outcome != outcomeUnknown {
+		w.load.answered.Add(1)
+	}
 	if o.kind == kindExpired || o.kind == kindClosed {
 		w.load.owned.end(w.mine)
 		w.mine, w.lock = nil, nil

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/zabkeeper/zabkeeper/internal/spelling"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // The limits of a node table.
@@ -53,7 +54,7 @@ func (r *Row) ClientAddress() string {
 
 // ClientHost returns the host for clients, which can be another one than for servers.
 func (r *Row) ClientHost() string {
-	if a, err := netip.ParseAddr(r.clientHost); r.clientHost == "" || err == nil && a.IsUnspecified() {
+	if r.clientHost == "" || (wire.EnsembleAddress{Host: r.clientHost}).Anywhere() {
 		return r.Host
 	}
 	return r.clientHost
@@ -61,9 +62,21 @@ func (r *Row) ClientHost() string {
 
 // anywhere reports whether the row has an unspecified address, such as 0.0.0.0, which others cannot
 // dial.
-func (r *Row) anywhere() bool {
-	a, err := netip.ParseAddr(r.Host)
-	return err == nil && a.IsUnspecified()
+func (r *Row) anywhere() bool { return wire.EnsembleAddress{Host: r.Host}.Anywhere() }
+
+// RowOf returns the row of a server line. It and Server are the only conversions between the two.
+func RowOf(s *wire.EnsembleServer) Row {
+	return Row{ID: s.Number, Host: s.Host, ServerPort: s.ElectionPort, LeaderPort: s.QuorumPort, Observer: s.Observer,
+		ClientPort: s.ClientPort, clientHost: s.ClientHost, secureHost: s.SecureHost, securePort: s.SecurePort, Weight: 1, valid: true}
+}
+
+// Server returns the row as in ZooKeeper's server.N lines and /zookeeper/config.
+func (r *Row) Server() *wire.EnsembleServer {
+	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
+	if r.ClientPort != 0 {
+		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
+	}
+	return s
 }
 
 func (r *Row) address(port uint16) string { return net.JoinHostPort(r.Host, strconv.Itoa(int(port))) }

@@ -49,10 +49,8 @@ func (z *zooCfg) server(p property, number string) {
 		_, more, _ := strings.Cut(p.value, "|")
 		z.warn(p, "only the first address is used; ignored: "+more, "")
 	}
-	r := Row{ID: s.Number, Host: s.Host, ServerPort: s.ElectionPort, LeaderPort: s.QuorumPort, Observer: s.Observer,
-		ClientPort: s.ClientPort, clientHost: s.ClientHost, secureHost: s.SecureHost, securePort: s.SecurePort,
-		Weight: 1, Line: p.line, valid: true}
-	if !r.anywhere() { // common in containers, where every server writes 0.0.0.0 for itself
+	r := RowOf(&s)
+	if r.Line = p.line; !r.anywhere() { // common in containers, where every server writes 0.0.0.0 for itself
 		r.Host = parseHost(p.file, p.line, s.Host, &z.problems)
 	}
 	if before := z.row(r.ID); before != nil && r.ID == wire.NumberOfZero {

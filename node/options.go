@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -15,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -153,8 +155,8 @@ func setDefault[T comparable](v *T, d T) {
 	}
 }
 
-// own returns this server's row of the node table, or the row with which it joins.
-func (o *Options) own() engine.Member {
+// Own returns this server's row of the node table, or the row with which it joins.
+func (o *Options) Own() engine.Member {
 	for _, m := range o.Members {
 		if m.ID == o.ID {
 			return m
@@ -163,8 +165,14 @@ func (o *Options) own() engine.Member {
 	return o.Joining
 }
 
+// Disk returns the options of the data directory, which a stand-in creates and a node opens.
+func (o *Options) Disk() disk.Options {
+	return disk.Options{FS: cmp.Or[vfs.FS](o.FS, vfs.OS{}), Dir: o.DataDir, Server: o.ID, Program: o.Program,
+		SegmentBytes: o.SegmentBytes, SnapshotsKept: o.SnapshotsKept}
+}
+
 // tableless reports whether this server was started without a node table.
-func (o *Options) tableless() bool { return o.own().ServerAddress == "" }
+func (o *Options) tableless() bool { return o.Own().ServerAddress == "" }
 
 // others reports whether the node table has other voters.
 func (o *Options) others() bool {

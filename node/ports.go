@@ -40,7 +40,7 @@ func (p *ports) close() (err error) {
 // listen opens the ports, and completes this server's own row with them.
 func (n *Node) listen(rec *zab.Recovered) error {
 	if n.opt.Helper {
-		n.self = n.opt.own()
+		n.self = n.opt.Own()
 		return n.openForServers()
 	}
 	err := n.listenForClients()
@@ -88,7 +88,7 @@ const anyLoopback = "127.0.0.1:0"
 // on its own machine can reach: followers for backups, and servers that join. When it gets other members, its address is
 // stored in the log, and it keeps it.
 func (n *Node) listenForServers(rec *zab.Recovered) error {
-	n.self = n.opt.own()
+	n.self = n.opt.Own()
 	if n.self.ServerAddress != "" {
 		return n.openForServers()
 	}

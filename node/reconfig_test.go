@@ -150,7 +150,7 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 		return code == 503 && strings.Contains(why, "not a member")
 	})
 	// It can join again with its data.
-	row := c.opts[leader].own().Row
+	row := c.opts[leader].Own().Row
 	back := fmt.Sprintf("server.%d=%s", leader+1, row)
 	processes.Eventually(t, "the server is a member again", func() bool {
 		_, err := reconfig(t, other, client.Reconfig{Joining: []string{back}, IfConfig: client.AnyConfig})

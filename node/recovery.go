@@ -22,9 +22,9 @@ const foundAlone = 1000
 // recover opens the data directory.
 func (n *Node) recover() (zab.Recovered, error) {
 	began := time.Now()
-	d, recovered, rec, found, err := disk.Open(disk.Options{FS: n.opt.FS, Dir: n.opt.DataDir, Server: n.opt.ID,
-		Incarnation: newIncarnation(), Program: n.opt.Program, SegmentBytes: n.opt.SegmentBytes, SnapshotsKept: n.opt.SnapshotsKept,
-		Others: n.opt.others(), Together: together, State: n.opt.State})
+	o := n.opt.Disk()
+	o.Incarnation, o.Others, o.Together, o.State = newIncarnation(), n.opt.others(), together, n.opt.State
+	d, recovered, rec, found, err := disk.Open(o)
 	n.opt.State = nil // a later copy of the leader's replaces it
 	if err != nil {
 		return rec, err

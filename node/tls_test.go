@@ -192,7 +192,7 @@ func TestHostileHandshakes(t *testing.T) {
 	c.awaitServing()
 	var ports []string
 	for _, o := range c.opts {
-		own := o.own()
+		own := o.Own()
 		ports = append(ports, own.ServerAddress, own.LeaderAddress, o.ClientAddress)
 	}
 	hello := clientHello(t)

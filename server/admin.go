@@ -45,6 +45,18 @@ func serveAdmin(port *httpPort, c *config.Config, n *node.Node, confined bool) e
 	return nil
 }
 
+// standInAdmin answers the admin commands. The web page needs a node.
+func standInAdmin(m *monitor.Monitor, path string) http.Handler {
+	commands := m.Commands(path, monitor.Trees{})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, path) {
+			http.Error(w, monitor.ErrStandIn.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		commands.ServeHTTP(w, r)
+	})
+}
+
 // localOnly protects a server on loopback from DNS rebinding: another site could make its name point to this
 // machine, and then read through a local browser what only this machine may read. A login makes no difference, because
 // such a site can make one up. The names in the server's own addresses are the operator's.

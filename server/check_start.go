@@ -15,7 +15,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
-	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
@@ -69,7 +68,7 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 			note(&mistakes, dir, err, "make it writable for the server's user")
 		}
 	}
-	own := ownMember(&o)
+	own := o.Own()
 	if host := listensOn(own); host != "" {
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
 			note(&warnings, host, err, "the server waits until its own name has an address")
@@ -119,16 +118,6 @@ func Writable(dir string) error {
 		}
 		dir = parent
 	}
-}
-
-// ownMember returns this server's row.
-func ownMember(o *node.Options) engine.Member {
-	for _, m := range o.Members {
-		if m.ID == o.ID {
-			return m
-		}
-	}
-	return engine.Member{}
 }
 
 // listensOn returns the host name or address at which a server expects others, or "" for all addresses.

@@ -88,8 +88,7 @@ func findLog(c *config.Config) (logPlace, error) {
 	if c.DataLogDir == "" || files.Same(c.DataLogDir, c.Data) || files.Same(own, c.Data) || isBelow(c.DataLogDir, p.name) {
 		return p, nil
 	}
-	target, err := filepath.Abs(filepath.Join(own, "log"))
-	return logPlace{p.name, target, true}, err
+	return logPlace{p.name, filepath.Join(own, "log"), true}, nil
 }
 
 // isBelow reports whether a path is a directory or lies in it.

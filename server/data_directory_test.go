@@ -84,6 +84,9 @@ func TestPlacesOfTheLog(t *testing.T) {
 		t.Chdir(t.TempDir())
 		c := config.Defaults()
 		c.Data, c.DataLogDir = test.data, test.logs
+		if err := makeAbsolute(c); err != nil {
+			t.Fatal(err)
+		}
 		name := filepath.Join(c.Data, "log")
 		if test.link != "" {
 			if err := errors.Join(os.Mkdir("disk", 0o750), os.Mkdir(c.Data, 0o750), os.Symlink(test.link, name)); err != nil {

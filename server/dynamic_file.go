@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -106,8 +105,7 @@ func withMembers(text string, members []wire.EnsembleServer) string {
 		}
 		m := left[i]
 		left = slices.Delete(left, i, i+1)
-		ip := net.ParseIP(old.Host)
-		sameHost := old.Host == m.Host || ip != nil && ip.IsUnspecified()
+		sameHost := old.Host == m.Host || old.Addresses()[0].Anywhere()
 		samePorts := old.QuorumPort == m.QuorumPort && old.ElectionPort == m.ElectionPort
 		if sameHost && samePorts && old.Observer == m.Observer {
 			b.WriteString(line)

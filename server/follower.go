@@ -68,20 +68,15 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, 
 	if err != nil {
 		return nil, nil, err
 	}
-	c, t := p.Config, p.Table
 	if f.ServerTLS != nil {
-		c.ServerTLS = *f.ServerTLS
+		p.Config.ServerTLS = *f.ServerTLS
 	}
-	log := zerolog.New(zerolog.ConsoleWriter{Out: stderr, NoColor: true}).Level(zerolog.ErrorLevel)
-	t.Row(c.ID).ClientPort = 0 // the others must not send clients here
-	o := p.nodeOptions(log)
+	p.own().ClientPort = 0 // the others must not send clients here
+	o, err := p.options(zerolog.New(zerolog.ConsoleWriter{Out: stderr, NoColor: true}).Level(zerolog.ErrorLevel))
+	if err != nil {
+		return nil, nil, err
+	}
 	o.Helper = true
-	if err := f.asJoining(&o); err != nil {
-		return nil, nil, err
-	}
-	if err := (&encryption{c: c, log: log}).apply(&o, t); err != nil {
-		return nil, nil, err
-	}
 	n, err := node.Open(o)
 	return n, &o, err
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -17,7 +16,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // joinedTable returns the node table that the server stored when it joined, or nil. Its first row is the server's own.
@@ -129,16 +127,16 @@ func reachable(ctx context.Context, self *remote.Self) error {
 
 // writeTable writes the node table of a server that joins for the first time.
 func (f Flags) writeTable(ctx context.Context, self *remote.Self, c *config.Config) error {
-	servers := self.Ensemble()
-	own := wire.EnsembleServer{Number: f.ID}
-	if own.Number == 0 { // without an invitation, none is reserved
-		own.Number = freeNumber(ctx, self)
+	own := config.Row{ID: f.ID, Weight: 1}
+	if own.ID == 0 { // without an invitation, none is reserved
+		own.ID = freeNumber(ctx, self)
 	}
-	for _, s := range servers {
-		if s.Number == own.Number {
-			return fmt.Errorf("--id %d: this number belongs to server %s; omit --id to get a free one",
-				own.Number, s.String())
+	var others []config.Row
+	for _, s := range self.Ensemble() {
+		if s.Number == own.ID {
+			return fmt.Errorf("--id %d: this number belongs to server %s; omit --id to get a free one", own.ID, s.String())
 		}
+		others = append(others, config.RowOf(&s))
 	}
 	if err := f.chooseAddress(self, &own); err != nil {
 		return err
@@ -148,28 +146,11 @@ func (f Flags) writeTable(ctx context.Context, self *remote.Self, c *config.Conf
 		if err != nil {
 			return fmt.Errorf("--data is required, because there is no home directory: %w", err)
 		}
-		c.Data = filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", own.Number))
+		c.Data = filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", own.ID))
 	}
-	var b bytes.Buffer
-	writeRow(&b, &own)
-	for _, s := range servers {
-		writeRow(&b, &s)
-	}
-	b.WriteString("# Written when this server joined its cluster. The first row is its own.\n" +
-		"# Once it is a member, the configuration in the log applies instead.\n")
-	return joinedTable.write(c.Data, b.Bytes())
-}
-
-func writeRow(b *bytes.Buffer, s *wire.EnsembleServer) {
-	client := "-"
-	if s.ClientPort != 0 {
-		client = strconv.Itoa(int(s.ClientPort))
-	}
-	fmt.Fprintf(b, "%d %s %d %d %s", s.Number, s.Host, s.ElectionPort, s.QuorumPort, client)
-	if s.Observer {
-		b.WriteString(" role=observer")
-	}
-	b.WriteString("\n")
+	t := config.Table{Rows: append([]config.Row{own}, others...)}
+	return joinedTable.write(c.Data, []byte(t.Text()+"# Written when this server joined its cluster. The first row is its own.\n"+
+		"# Once it is a member, the configuration in the log applies instead.\n"))
 }
 
 // freeNumber returns a number above those of all members and joined servers.
@@ -193,7 +174,7 @@ func freeNumber(ctx context.Context, self *remote.Self) uint32 {
 
 // chooseAddress chooses the address and ports of the new server. Without flags, it uses the address from which this
 // machine reaches the cluster, and the ports of the cluster's servers, or free ones if those are taken.
-func (f Flags) chooseAddress(self *remote.Self, own *wire.EnsembleServer) error {
+func (f Flags) chooseAddress(self *remote.Self, own *config.Row) error {
 	servers := self.Ensemble()
 	own.Host = f.Host
 	if own.Host == "" {
@@ -204,7 +185,6 @@ func (f Flags) chooseAddress(self *remote.Self, own *wire.EnsembleServer) error 
 		own.Host, _, _ = net.SplitHostPort(conn.LocalAddr().String())
 		_ = conn.Close()
 	}
-	own.ClientHost = own.Host
 	ports := f.Ports
 	if len(ports) == 0 {
 		ports = []int{0, 0, 0}
@@ -219,7 +199,7 @@ func (f Flags) chooseAddress(self *remote.Self, own *wire.EnsembleServer) error 
 	if len(ports) != 3 {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
-	for i, chosen := range []*uint16{&own.ElectionPort, &own.QuorumPort, &own.ClientPort} {
+	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
 		port, err := bindable(own.Host, ports[i], len(f.Ports) > 0)
 		if err != nil {
 			return err
@@ -241,7 +221,5 @@ func bindable(host string, port int, asked bool) (uint16, error) {
 			return 0, fmt.Errorf("--host %s: %w", host, err)
 		}
 	}
-	_, text, _ := net.SplitHostPort(l.Addr().String())
-	got, err := strconv.ParseUint(text, 10, 16)
-	return uint16(got), errors.Join(err, l.Close())
+	return l.Addr().(*net.TCPAddr).AddrPort().Port(), l.Close()
 }

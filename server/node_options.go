@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -24,7 +23,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -82,7 +80,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		r := &t.Rows[i]
 		m := engine.Member{ID: zxid.ServerID(r.ID), Voter: !r.Observer, Vote: quorum.Vote{Weight: uint16(r.Weight), Group: uint16(r.Group)}}
 		if r.ServerPort != 0 && r.LeaderPort != 0 {
-			m.ServerAddress, m.LeaderAddress, m.Row = r.ServerAddress(), r.LeaderAddress(), zooServer(r).String()
+			m.ServerAddress, m.LeaderAddress, m.Row = r.ServerAddress(), r.LeaderAddress(), r.Server().String()
 		}
 		if c.ListenOnAll && r.ID == c.ID && m.ServerAddress != "" {
 			m.ServerAddress = net.JoinHostPort("", strconv.Itoa(int(r.ServerPort)))
@@ -94,7 +92,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		o.Members = append(o.Members, m)
 	}
 	// Without a table, or if the members follow a StatefulSet, there is nothing that servers could compare.
-	if ownMember(&o).ServerAddress != "" && c.StatefulSet == "" {
+	if o.Own().ServerAddress != "" && c.StatefulSet == "" {
 		o.TableHash, o.TableText = t.Hash(), t.Text()
 		o.TableRewritten = c.DynamicFile != ""
 		o.TableDiffers = func(server zxid.ServerID, text string) error {
@@ -115,13 +113,8 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 // leaveTable removes this server from the members: it follows the cluster, but
 // has no vote until it is added.
 func leaveTable(o *node.Options) {
-	o.TableHash, o.TableText, o.TableDiffers = 0, "", nil
-	o.Members = slices.DeleteFunc(o.Members, func(m engine.Member) bool {
-		if m.ID == o.ID {
-			o.Joining = m
-		}
-		return m.ID == o.ID
-	})
+	o.TableHash, o.TableText, o.TableDiffers, o.Joining = 0, "", nil, o.Own()
+	o.Members = slices.DeleteFunc(o.Members, func(m engine.Member) bool { return m.ID == o.ID })
 }
 
 func treeSettings(c *config.Config) (all tree.Settings) {
@@ -169,15 +162,6 @@ func timing(t *config.Timing) (zab.Timing, election.Timing) {
 			Standby: ms(t.Standby), PenaltyMin: ms(t.PenaltyMin), PenaltyMax: ms(t.PenaltyMax), BackoffMax: ms(t.BackoffMax)}
 }
 
-// zooServer returns a server as in ZooKeeper's server.N lines and /zookeeper/config.
-func zooServer(r *config.Row) *wire.EnsembleServer {
-	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
-	if r.ClientPort != 0 {
-		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
-	}
-	return s
-}
-
 // own returns this server's row.
 func (p *Plan) own() *config.Row { return p.Table.Row(p.Config.ID) }
 
@@ -194,7 +178,7 @@ func (p *Plan) clientAddress() string {
 func (p *Plan) clientAddresses(r *config.Row) (plain, encrypted string) {
 	_, port, _ := net.SplitHostPort(p.clientAddress())
 	if plain = net.JoinHostPort(r.Host, port); r.ClientPort != 0 {
-		plain = zooServer(r).ClientAddress()
+		plain = r.Server().ClientAddress()
 	}
 	_, port, _ = net.SplitHostPort(p.Config.TLS.Address)
 	return plain, net.JoinHostPort(r.Host, port)
@@ -212,7 +196,7 @@ func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
 		number = 0 // as ZooKeeper
 	}
 	lines := []string{"clientPort=" + port, "secureClientPort=" + securePort,
-		"dataDir=" + absolute(o.DataDir), "dataLogDir=" + absolute(cmp.Or(c.DataLogDir, o.DataDir)),
+		"dataDir=" + o.DataDir, "dataLogDir=" + cmp.Or(c.DataLogDir, o.DataDir),
 		fmt.Sprintf("tickTime=%d", o.TickMs), fmt.Sprintf("maxClientCnxns=%d", o.ClientsPerHost),
 		fmt.Sprintf("minSessionTimeout=%d", o.MinSessionMs), fmt.Sprintf("maxSessionTimeout=%d", o.MaxSessionMs),
 		"clientPortListenBacklog=-1", fmt.Sprintf("serverId=%d", number)}
@@ -228,13 +212,6 @@ func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
 		fmt.Sprintf("syncLimit=%d", ticks(c.Timing.SyncLimit)), "electionAlg=3",
 		fmt.Sprintf("electionPort=%d", own.ServerPort), fmt.Sprintf("quorumPort=%d", own.LeaderPort),
 		fmt.Sprintf("peerType=%d", peerType))
-}
-
-func absolute(dir string) string {
-	if whole, err := filepath.Abs(dir); err == nil {
-		return whole
-	}
-	return dir
 }
 
 // announcedVersion starts with the version of ZooKeeper whose protocol this server speaks,

@@ -11,11 +11,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
@@ -28,28 +27,34 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// proxy has the port for clients until the server can serve them. It answers four-letter words, so that health checks
+// proxy has the ports for clients until the server can serve them. It answers four-letter words, so that health checks
 // and 'zabkeeper status' know what the server waits for. It passes clients on to a ZooKeeper, lets them wait, or turns them away.
 type proxy struct {
+	monitor  *monitor.Monitor
+	self     wire.ServerStatus
+	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
+	rights   addressRights
+	why      atomic.Pointer[string]
+	upstream atomic.Pointer[upstream] // nil if there is none
+	clients  atomic.Int64             // that were passed on
+	refusals *refusals
+	ports    []*proxyPort // only the goroutine that starts the server uses the list
+
+	mu        sync.Mutex
+	kept      map[*proxyPort][]net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
+	keepUntil time.Time
+}
+
+// proxyPort is the usual port for clients, or the one for TLS.
+type proxyPort struct {
+	*proxy
 	address    string
 	listener   *socket.Listener
 	ended      chan struct{} // no more clients are accepted
 	tls        *tls.Config   // nil if no client uses TLS here
 	tlsOnly    bool
-	monitor    *monitor.Monitor
-	self       wire.ServerStatus
-	tree       atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
-	rights     addressRights
-	why        atomic.Pointer[string]
 	slots      chan struct{}
-	handshakes chan struct{}            // so that clients with TLS that are turned away leave the slots to probes
-	upstream   atomic.Pointer[upstream] // nil if there is none
-	clients    atomic.Int64             // that were passed on
-	refusals   *refusals
-
-	mu        sync.Mutex
-	kept      []net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
-	keepUntil time.Time
+	handshakes chan struct{} // so that clients with TLS that are turned away leave the slots to probes
 }
 
 // waitsFor returns what the server waits for.
@@ -81,21 +86,30 @@ const (
 	leaderSoon   = 3 * time.Second        // after that, also if the servers found a cluster with a large tree
 )
 
-func openProxy(address string, w *proxy, o monitor.Options) (_ *proxy, err error) {
-	if w.listener, err = socket.Listen(address); err != nil {
-		return nil, err
-	}
-	w.address, w.ended = address, make(chan struct{})
-	w.slots, w.handshakes = make(chan struct{}, waitingMax), make(chan struct{}, waitingMax)
-	if w.refusals == nil {
-		w.refusals = newRefusals(zerolog.Nop())
-	}
-	if w.monitor == nil {
-		w.monitor = monitor.ForStandIn(o, w.status)
-	}
+func newProxy(self wire.ServerStatus, o monitor.Options) *proxy {
+	w := &proxy{self: self, refusals: newRefusals(o.Log), kept: make(map[*proxyPort][]net.Conn)}
+	w.monitor = monitor.ForStandIn(o, w.status)
 	w.say("reading ZooKeeper's data")
-	go w.run()
-	return w, nil
+	return w
+}
+
+// listen opens a port. With secured, it accepts TLS; with tlsOnly, nothing else.
+func (w *proxy) listen(address string, secured *tls.Config, tlsOnly bool) error {
+	l, err := socket.Listen(address)
+	if err != nil {
+		return err
+	}
+	port := &proxyPort{proxy: w, address: address, listener: l, ended: make(chan struct{}), tls: secured, tlsOnly: tlsOnly,
+		slots: make(chan struct{}, waitingMax), handshakes: make(chan struct{}, waitingMax)}
+	w.ports = append(w.ports, port)
+	go port.run()
+	return nil
+}
+
+// changed takes note of ZooKeeper's tree.
+func (w *proxy) changed(s replace.Summary) {
+	w.tree.Store(&s)
+	w.rights.set(s.Networks)
 }
 
 // say sets what the server waits for.
@@ -121,21 +135,22 @@ func (w *proxy) passOnTo(next *upstream) {
 // dispatchAll decides again about the clients that wait.
 func (w *proxy) dispatchAll() {
 	w.mu.Lock()
-	kept := w.kept
-	w.kept = nil
-	w.mu.Unlock()
-	for _, c := range kept {
-		go w.dispatch(c)
+	defer w.mu.Unlock()
+	for port, kept := range w.kept {
+		for _, c := range kept {
+			go port.dispatch(c)
+		}
 	}
+	clear(w.kept)
 }
 
 // dispatch passes a client on, lets it wait, or turns it away.
-func (w *proxy) dispatch(c net.Conn) {
+func (w *proxyPort) dispatch(c net.Conn) {
 	w.mu.Lock()
 	to := w.upstream.Load()
-	waits := to == nil && time.Now().Before(w.keepUntil) && len(w.kept) < passedOnMax
+	waits := to == nil && time.Now().Before(w.keepUntil) && len(w.kept[w]) < passedOnMax
 	if waits {
-		w.kept = append(w.kept, c)
+		w.kept[w] = append(w.kept[w], c)
 	}
 	w.mu.Unlock()
 	if waits {
@@ -160,7 +175,7 @@ func (w *proxy) dispatch(c net.Conn) {
 }
 
 // answerWithTLS shows this server's own certificate, and answers a four-letter word. It returns false if the connection is a client's.
-func (w *proxy) answerWithTLS(c net.Conn) bool {
+func (w *proxyPort) answerWithTLS(c net.Conn) bool {
 	select {
 	case w.handshakes <- struct{}{}:
 		defer func() { <-w.handshakes }()
@@ -172,27 +187,33 @@ func (w *proxy) answerWithTLS(c net.Conn) bool {
 	return c.SetDeadline(time.Now().Add(forwardTime)) != nil || w.answerWord(secured)
 }
 
-// close ends the proxy. If the server starts, it returns the port, which accepts the clients that wait once more.
-func (w *proxy) close(starts bool) *socket.Listener {
-	w.listener.Interrupt()
-	<-w.ended
+// close ends the proxy. It returns the ports with these addresses open, and they accept the clients that wait once more.
+func (w *proxy) close(handOn ...string) map[string]*socket.Listener {
+	for _, port := range w.ports {
+		port.listener.Interrupt()
+		<-port.ended
+	}
 	w.passOnTo(nil)
 	w.mu.Lock()
-	kept := w.kept
-	w.kept, w.keepUntil = nil, time.Time{}
-	w.mu.Unlock()
-	if starts {
-		w.listener.Continue(kept)
-		return w.listener
+	defer w.mu.Unlock()
+	opened := make(map[string]*socket.Listener)
+	for _, port := range w.ports {
+		if slices.Contains(handOn, port.address) {
+			port.listener.Continue(w.kept[port])
+			opened[port.address] = port.listener
+			continue
+		}
+		for _, c := range w.kept[port] {
+			_ = c.Close()
+		}
+		_ = port.listener.Close()
 	}
-	for _, c := range kept {
-		_ = c.Close()
-	}
-	_ = w.listener.Close()
-	return nil
+	clear(w.kept)
+	w.keepUntil = time.Time{}
+	return opened
 }
 
-func (w *proxy) run() {
+func (w *proxyPort) run() {
 	defer close(w.ended)
 	for {
 		c, err := w.listener.Accept()
@@ -220,7 +241,7 @@ func (w *proxy) run() {
 }
 
 // answer answers a four-letter word, or silence. It returns false, and reads nothing, if a client has sent a request.
-func (w *proxy) answer(c net.Conn) bool {
+func (w *proxyPort) answer(c net.Conn) bool {
 	if c.SetDeadline(time.Now().Add(waitingBrief)) != nil {
 		return true
 	}
@@ -272,7 +293,7 @@ func (w *proxy) status() monitor.Status {
 }
 
 // relay connects a client to the ZooKeeper until one of them hangs up, or another ZooKeeper serves the clients.
-func (w *proxy) relay(c net.Conn, to *upstream) {
+func (w *proxyPort) relay(c net.Conn, to *upstream) {
 	defer w.clients.Add(-1)
 	if w.clients.Add(1) > passedOnMax {
 		w.refusals.tooMany.note(c, nil)

@@ -42,7 +42,7 @@ type fromAddress struct{ net.Conn }
 func (fromAddress) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP("192.0.2.1"), Port: 1} }
 
 // connectVia returns a client's connection, and a channel that is closed when the proxy has let go of it.
-func connectVia(w *proxy, to *upstream) (net.Conn, <-chan struct{}) {
+func connectVia(w *proxyPort, to *upstream) (net.Conn, <-chan struct{}) {
 	near, far := net.Pipe()
 	ended := make(chan struct{})
 	go func() { w.relay(fromAddress{far}, to); _ = far.Close(); close(ended) }()
@@ -61,7 +61,7 @@ func isPassedOn(c net.Conn, request []byte) bool {
 func TestProxiedClientsKeepTheirRights(t *testing.T) {
 	for network, passes := range map[string]bool{"127.0.0.0/8": false, "192.0.2.0/24": false, "0.0.0.0/0": true, "10.0.0.0/8": true} {
 		var log bytes.Buffer
-		w, to := &proxy{refusals: newRefusals(zerolog.New(zerolog.SyncWriter(&log)))}, openUpstream(echoing(t))
+		w, to := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(zerolog.SyncWriter(&log))}), openUpstream(echoing(t))
 		before, beforeEnded := connectVia(w, to)
 		if !isPassedOn(before, []byte{0}) {
 			t.Fatal("a client is turned away without a reason")
@@ -88,36 +88,31 @@ func openUpstream(address string) *upstream {
 }
 
 // besideLeader returns server 1 with its proxy, and a plan in which server 2 has the same ports at another address.
-func besideLeader(t *testing.T, secured *tls.Config) (*Plan, proxies) {
+func besideLeader(t *testing.T, secured *tls.Config) (*Plan, *proxyPort) {
 	t.Helper()
-	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	w, err := openProxy(address, &proxy{self: wire.ServerStatus{Voter: true}, tls: secured}, monitor.Options{Words: []string{"*"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { w.close(false) })
+	w := startProxy(t, wire.ServerStatus{Voter: true}, secured, monitor.Options{Words: []string{"*"}})
 	election := uint16(listening(t).Addr().(*net.TCPAddr).Port)
 	p := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
 		{ID: 2, Host: "127.0.0.1", ServerPort: election}}}}
-	p.Config.ID, p.Config.ClientAddress = 1, address
-	return p, proxies{open: w, tls: secured}
+	p.Config.ID, p.Config.ClientAddress = 1, w.address
+	return p, w
 }
 
 // leadAt lets the server behind a listener be server 2, and the leader.
-func leadAt(p *Plan, r proxies, address string) {
+func leadAt(p *Plan, r *proxyPort, address string) {
 	p.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
-	r.passOn(p, 2)
-	<-r.open.upstream.Load().known
+	r.passOnTo(p.upstream(2, r.tls))
+	<-r.upstream.Load().known
 }
 
 // TestNotTheLeader: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
 func TestNotTheLeader(t *testing.T) {
 	p, r := besideLeader(t, nil)
 	closed := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	for address, want := range map[string]string{r.open.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads"} {
+	for address, want := range map[string]string{r.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads"} {
 		leadAt(p, r, address)
-		if w := r.open; w.status().Mode == state.ReadWrite || !strings.Contains(w.waitsFor(), want) {
-			t.Errorf("it serves: %t, and says %q, want %q", w.status().Mode == state.ReadWrite, w.waitsFor(), want)
+		if r.status().Mode == state.ReadWrite || !strings.Contains(r.waitsFor(), want) {
+			t.Errorf("it serves: %t, and says %q, want %q", r.status().Mode == state.ReadWrite, r.waitsFor(), want)
 		}
 	}
 	p.Table.Rows[1].ClientPort = 0
@@ -133,12 +128,12 @@ func TestKerberosClientsAreTurnedAway(t *testing.T) {
 	for principal, away := range map[string]bool{"zookeeper/zk1.example.org@R": true, "zookeeper@R": false} {
 		p.Config.SASL.Principal = principal
 		leadAt(p, r, echoing(t))
-		c, err := net.Dial("tcp", r.open.address)
+		c, err := net.Dial("tcp", r.address)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if isPassedOn(c, []byte{0, 0, 0, 45}) == away || r.open.status().Mode != state.ReadWrite {
-			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.open.waitsFor())
+		if isPassedOn(c, []byte{0, 0, 0, 45}) == away || r.status().Mode != state.ReadWrite {
+			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.waitsFor())
 		}
 		_ = c.Close()
 		refused, _ := p.duringReplacement(t.Context(), &replace.Survey{}, false)
@@ -176,7 +171,7 @@ func TestCertificatesOfTheLeader(t *testing.T) {
 		}()
 		leadAt(p, r, l.Addr().String())
 		processes.Eventually(t, "a client that verifies the server's name gets "+want, func() bool {
-			c, err := keepers["own"].Dial(t.Context(), "tcp", r.open.address)
+			c, err := keepers["own"].Dial(t.Context(), "tcp", r.address)
 			if err != nil {
 				return false
 			}

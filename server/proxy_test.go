@@ -2,7 +2,9 @@ package server
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -23,19 +25,25 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func TestProxy(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Number: 2, Mode: "looking"}}, monitor.Options{Words: []string{"srvr", "ruok"}})
-	if err != nil {
+// startProxy returns a proxy with one port, which ends with the test.
+func startProxy(t *testing.T, self wire.ServerStatus, secured *tls.Config, o monitor.Options) *proxyPort {
+	t.Helper()
+	w := newProxy(self, o)
+	if err := w.listen(fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0]), secured, false); err != nil {
 		t.Fatal(err)
 	}
-	defer w.close(false)
-	address := w.listener.Addr().String()
+	t.Cleanup(func() { w.close() })
+	return w.ports[0]
+}
+
+func TestProxy(t *testing.T) {
+	w := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking"}, nil, monitor.Options{Words: []string{"srvr", "ruok"}})
 	w.say("waiting for server 1")
-	if s, err := client.Status(t.Context(), client.DefaultDialer, address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
+	if s, err := client.Status(t.Context(), client.DefaultDialer, w.address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
 		t.Errorf("got %+v, %v", s, err)
 	}
 	for word, want := range map[string]string{"ruok": "imok", "srvr": "This ZooKeeper instance is not currently serving requests\n", "stat": "stat is not executed because it is not in the whitelist.\n", "none": ""} {
-		if got, _ := client.FourLetterWord(t.Context(), address, word); got != want {
+		if got, _ := client.FourLetterWord(t.Context(), w.address, word); got != want {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
@@ -44,32 +52,19 @@ func TestProxy(t *testing.T) {
 // TestPassOn: while a ZooKeeper leads, it serves the clients of a server that has replaced another one.
 func TestPassOn(t *testing.T) {
 	first, second := embedded.Start(t), embedded.Start(t)
-	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}}, monitor.Options{Words: []string{"*"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.close(false)
-	address := w.listener.Addr().String()
+	w := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}, nil, monitor.Options{Words: []string{"*"}})
 	w.passOnTo(openUpstream(first))
-	k, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = k.Close(t.Context()) }) // the servers end with the test
+	k := processes.Connect(t, client.Options{Servers: []string{w.address}})
 	if _, err := k.Create(t.Context(), "/a", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for word, want := range map[string]string{"srvr": "\nMode: follower\n", "mntr": "zk_server_state\tfollower\n", "isro": "rw"} {
-		if got, _ := client.FourLetterWord(t.Context(), address, word); !strings.Contains(got, want) {
+		if got, _ := client.FourLetterWord(t.Context(), w.address, word); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
 	w.passOnTo(openUpstream(second)) // another leader: the clients connect again
-	other, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = other.Close(t.Context()) }) // the servers end with the test
+	other := processes.Connect(t, client.Options{Servers: []string{w.address}})
 	if _, exists, err := other.Exists(t.Context(), "/a"); exists || err != nil {
 		t.Errorf("the first server still serves new clients: %t, %v", exists, err)
 	}
@@ -82,7 +77,7 @@ func TestPassOn(t *testing.T) {
 		}
 		ended <- err
 	}()
-	if got, _ := client.FourLetterWord(t.Context(), address, "srvr"); strings.Contains(got, "Mode") {
+	if got, _ := client.FourLetterWord(t.Context(), w.address, "srvr"); strings.Contains(got, "Mode") {
 		t.Errorf("without a leader: %q", got)
 	}
 	w.passOnTo(openUpstream(second))
@@ -93,12 +88,9 @@ func TestPassOn(t *testing.T) {
 
 // TestClientsWaitForServer: a client that connects before the server can serve it is not sent away.
 func TestClientsWaitForServer(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{}, monitor.Options{Words: []string{"*"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Words: []string{"*"}})
 	w.passOnTo(nil)
-	client, err := net.Dial("tcp", w.listener.Addr().String())
+	client, err := net.Dial("tcp", w.address)
 	if err == nil {
 		_, err = client.Write([]byte{0, 0, 0, 45})
 	}
@@ -109,11 +101,9 @@ func TestClientsWaitForServer(t *testing.T) {
 	processes.Eventually(t, "the client waits", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return len(w.kept) == 1
+		return len(w.kept[w]) == 1
 	})
-	port := w.close(true)
-	defer port.Close()
-	c, err := port.Accept()
+	c, err := w.close(w.address)[w.address].Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,11 +118,7 @@ func TestClientsWaitForServer(t *testing.T) {
 // TestRefusals: the log says why clients are refused, once a minute for each reason.
 func TestRefusals(t *testing.T) {
 	var log bytes.Buffer
-	w, err := openProxy("127.0.0.1:0", &proxy{refusals: newRefusals(zerolog.New(&log))}, monitor.Options{Words: []string{"*"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.close(false)
+	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(&log)})
 	closed, silent := listening(t), listening(t)
 	_ = closed.Close()
 	go func() {
@@ -182,11 +168,7 @@ func listening(t *testing.T) net.Listener {
 
 // TestProbesOfAStandIn: probes and metrics work while a ZooKeeper serves the clients.
 func TestProbesOfAStandIn(t *testing.T) {
-	w, err := openProxy("127.0.0.1:0", &proxy{}, monitor.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.close(false)
+	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{})
 	w.say("no leader")
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
@@ -208,13 +190,8 @@ func TestProbesOfAStandIn(t *testing.T) {
 // TestStandInAnswersOperators asks for every word and admin command, with and without a ZooKeeper that leads.
 func TestStandInAnswersOperators(t *testing.T) {
 	const line = "server.2=b:1:2:participant;b:3"
-	w, err := openProxy("127.0.0.1:0", &proxy{self: wire.ServerStatus{Voter: true, Members: []string{line}}},
-		monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.close(false)
-	proxies{open: w}.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
+	w := startProxy(t, wire.ServerStatus{Voter: true, Members: []string{line}}, nil, monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
+	w.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
 	leader := openUpstream("127.0.0.1:1")
 	leader.id = 2
 	admin := standInAdmin(w.monitor, "/commands")
@@ -236,7 +213,7 @@ func TestStandInAnswersOperators(t *testing.T) {
 			if q[0] == '/' {
 				got = get(q)
 			} else {
-				got, _ = client.Ask(t.Context(), client.DefaultDialer, w.listener.Addr().String(), q)
+				got, _ = client.Ask(t.Context(), client.DefaultDialer, w.address, q)
 			}
 			if got == "" || to != nil && !strings.Contains(got, want[q]) {
 				t.Errorf("%q, with a leader: %t: got %q, want %q", q, to != nil, got, want[q])

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"sync/atomic"
 	"time"
 
@@ -40,6 +41,21 @@ func newUpstream(address string, ask func(context.Context) passage) *upstream {
 		}
 	}()
 	return u
+}
+
+// upstream returns the ZooKeeper with a number; nil for 0. own has this server's certificate; nil without TLS.
+func (p *Plan) upstream(id zxid.ServerID, own *tls.Config) *upstream {
+	m := p.Table.Row(uint32(id))
+	if m == nil {
+		return nil
+	}
+	row := *m
+	plain, encrypted := p.clientAddresses(m)
+	to := newUpstream(plain, func(ctx context.Context) passage { return p.passageTo(ctx, &row, own, true) })
+	if to.id = id; p.Config.TLS.Address != "" {
+		to.secureAddress = encrypted
+	}
+	return to
 }
 
 // reached reports whether the ZooKeeper was found at its address.

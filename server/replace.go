@@ -18,9 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
-	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/peer"
-	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -53,28 +51,18 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *por
 	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
 		return err
 	}
-	own := ownMember(o)
-	for _, address := range []string{o.ClientAddress, own.ServerAddress, own.LeaderAddress} {
-		if address == "" {
-			continue
+	front := newProxy(p.status(), o.Monitor())
+	defer func() {
+		if err != nil {
+			front.close()
+		} else {
+			o.Opened = front.close(o.ClientAddress, o.TLS.Address)
 		}
-		if err := portIsFree(ctx, address); errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("ZooKeeper still runs, or another program uses the port of %s; stop it first. Nothing was changed", address)
-		} else if err != nil {
-			return err
-		}
-	}
-	if len(o.Members) == 1 { // which does not start without that port
-		if err := ports.admin.open(); err != nil {
-			return fmt.Errorf("ZooKeeper's data was not changed: %w", err)
-		}
-	}
-	r := p.replacement(o)
-	front, err := p.openProxies(o, ports)
-	defer func() { front.close(o, err == nil) }()
-	if err != nil {
+	}()
+	if err := p.takePorts(ctx, o, ports, front); err != nil {
 		return err
 	}
+	r := p.replacement(o)
 	if len(o.Members) == 1 {
 		err = r.Standalone()
 	} else {
@@ -87,10 +75,42 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *por
 	return nil
 }
 
+// takePorts lets the proxy answer at ZooKeeper's ports. Those for other servers stay closed until the stand-in can answer there.
+func (p *Plan) takePorts(ctx context.Context, o *node.Options, ports *ports, front *proxy) error {
+	secured := o.TLS.Config
+	if !o.TLS.Required && !o.TLS.Unified {
+		secured = nil
+	}
+	address, err := o.ClientAddress, front.listen(o.ClientAddress, secured, o.TLS.Required)
+	for _, next := range []string{o.Own().ServerAddress, o.Own().LeaderAddress} {
+		if err == nil && next != "" {
+			address, err = next, portIsFree(ctx, next)
+		}
+	}
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("ZooKeeper still runs, or another program uses the port of %s; stop it first. Nothing was changed", address)
+	}
+	if err == nil && o.TLS.Address != "" {
+		err = front.listen(o.TLS.Address, o.TLS.Config, true)
+	}
+	if err == nil {
+		err = ports.metrics.serve(front.monitor.Handler())
+	}
+	if err != nil {
+		return err
+	}
+	if err := ports.admin.serve(standInAdmin(front.monitor, p.Config.Admin.Commands)); err != nil && len(o.Members) == 1 {
+		return fmt.Errorf("ZooKeeper's data was not changed: %w", err) // a lone server does not start without that port
+	} else if err != nil {
+		o.Log.Error().Err(err).Msg("the server runs without its admin commands, because the ensemble needs it")
+	}
+	return nil
+}
+
 // replaceMember takes the place of an ensemble's server. If the others know this one by another address than its zoo.cfg, it
 // continues with that one.
-func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Options, front proxies) error {
-	c := p.Config
+func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Options, front *proxy) error {
+	c, secured := p.Config, o.TLS.Config
 	for {
 		e := p.ensemble(o)
 		if c.ServerZero {
@@ -99,8 +119,8 @@ func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Op
 		e.InitLimit, e.SyncLimit, e.Changed = c.Timing.InitLimit, c.Timing.SyncLimit, front.changed
 		e.Waiting = func(why string) { front.say(why); tellSystemd(why) }
 		if p.OneByOne {
-			e.Leader = func(id zxid.ServerID) { front.passOn(p, id) }
-			e.Unserved = front.open.unserved
+			e.Leader = func(id zxid.ServerID) { front.passOnTo(p.upstream(id, secured)) }
+			e.Unserved = front.unserved
 		}
 		err := r.Ensemble(ctx, e)
 		known, is := errors.AsType[*config.KnownAsError](err)
@@ -150,7 +170,7 @@ func (p *Plan) status() wire.ServerStatus {
 		if r.ServerPort == 0 {
 			continue
 		}
-		line := zooServer(&r).Line()
+		line := r.Server().Line()
 		if plain, _ := p.clientAddresses(&r); r.ClientPort == 0 { // so that 'zabkeeper status' finds it
 			line += ";" + plain
 		}
@@ -161,29 +181,23 @@ func (p *Plan) status() wire.ServerStatus {
 
 // ensemble describes the other servers.
 func (p *Plan) ensemble(o *node.Options) *replace.Ensemble {
-	own := ownMember(o)
-	e := &replace.Ensemble{Encrypt: o.PeerListener, TableDiffers: o.TableDiffers, Tick: time.Duration(o.TickMs) * time.Millisecond}
+	own := o.Own()
+	e := &replace.Ensemble{Encrypt: o.PeerListener, TableDiffers: o.TableDiffers, Tick: p.Config.TickTime,
+		Network: peer.Options{Self: o.ID, TableHash: o.TableHash, TableText: o.TableText, Row: own.Line(), Dial: o.DialPeer, Log: o.Log,
+			ServerListen: own.ServerAddress, LeaderListen: own.LeaderAddress}}
 	for _, m := range o.Members {
 		e.Members = append(e.Members, m.Recorded())
 		if m.ID != o.ID {
 			e.Network.Peers = append(e.Network.Peers, peer.Peer{ID: m.ID, Places: []peer.Place{{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}}})
 		}
 	}
-	n := &e.Network
-	n.Self, n.TableHash, n.TableText, n.Row = o.ID, o.TableHash, o.TableText, own.Line()
-	n.Dial, n.Log = o.DialPeer, o.Log
-	n.ServerListen, n.LeaderListen = own.ServerAddress, own.LeaderAddress
 	return e
 }
 
 // replacement describes this server as one that takes ZooKeeper's place.
 func (p *Plan) replacement(o *node.Options) replace.Options {
-	own := ownMember(o)
-	return replace.Options{Place: placeOf(p.Config), Log: o.Log, Startable: p.startable,
-		Disk: disk.Options{FS: vfs.OS{}, Dir: o.DataDir, Server: o.ID, Program: o.Program, SegmentBytes: o.SegmentBytes,
-			SnapshotsKept: o.SnapshotsKept},
-		Table:           o.TableHash,
-		Member:          own.Recorded(),
+	own := o.Own()
+	return replace.Options{Place: placeOf(p.Config), Disk: o.Disk(), Member: own.Recorded(), Table: o.TableHash, Log: o.Log, Startable: p.startable,
 		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: p.Config.PurgeInterval}
 }
 

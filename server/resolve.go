@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/names"
@@ -35,7 +36,7 @@ type Flags struct {
 	helper    bool              // the server is a Follower
 }
 
-// Plan is what a server would do with its files and flags.
+// Plan is what a server would do with its files and flags. The paths to which it writes are absolute.
 type Plan struct {
 	Flags
 	Config   *config.Config
@@ -55,11 +56,29 @@ func Resolve(f Flags) (p *Plan, err error) {
 	if err == nil && p.Table != nil && f.TLS != "" {
 		err = f.useTLS(p.Config, p.Table)
 	}
+	if err == nil {
+		err = makeAbsolute(p.Config)
+	}
 	if err == nil && p.Config.FIPSMode && !fips140.Enabled() {
 		p.Warnings = append(p.Warnings, config.Problem{Value: "fips_mode = true", What: "the validated cryptography is not in use",
 			Fix: "start the server with GODEBUG=fips140=on in its environment"})
 	}
 	return p, err
+}
+
+// makeAbsolute is not filepath.Abs, which would take ".." for the parent of a link in $PWD.
+func makeAbsolute(c *config.Config) error {
+	for _, path := range []*string{&c.Data, &c.DataLogDir, &c.DynamicFile, &c.AuditLog, &c.Log.File} {
+		if *path == "" || filepath.IsAbs(*path) {
+			continue
+		}
+		here, err := syscall.Getwd()
+		if err != nil {
+			return fmt.Errorf("%s is relative, and the working directory is unknown: %w", *path, err)
+		}
+		*path = filepath.Join(here, *path)
+	}
+	return nil
 }
 
 func (p *Plan) readZooCfg() (err error) {

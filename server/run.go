@@ -131,7 +131,7 @@ func start(ctx context.Context, p Plan, log zerolog.Logger) error {
 		Int("servers", len(o.Members)).Msg("starting")
 	memory.LimitCollector(machine.Memory())
 	memory.TightenCollector()
-	AwaitOwnName(ctx, listensOn(ownMember(&o)), net.DefaultResolver.LookupHost, log)
+	AwaitOwnName(ctx, listensOn(o.Own()), net.DefaultResolver.LookupHost, log)
 	ports := p.listen(&o)
 	defer ports.close()
 	lock, err := p.prepare(ctx, &o, ports)

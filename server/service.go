@@ -90,5 +90,5 @@ func (r *reloader) reload() {
 	if changed := config.Changed(r.plan.Config, c, "log.level"); len(changed) > 0 {
 		r.log.Warn().Str("settings", strings.Join(changed, ", ")).Msg("restart the server to apply changed settings")
 	}
-	r.log.Info().Str("level", c.Log.Level).Msg("settings reloaded")
+	r.log.Info().Str("log_level", c.Log.Level).Msg("settings reloaded")
 }

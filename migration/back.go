@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -101,10 +102,7 @@ func (b *HandOver) handOver(ctx context.Context) (last wire.MirrorResponse, err 
 		b.Log("clients that use Curator will not find the ensemble, because its servers could not be announced: %v", err)
 	}
 	b.Log("telling clients about the ZooKeeper servers; they have %v to notice", learner.ReadingTime)
-	select {
-	case <-time.After(learner.ReadingTime):
-	case <-ctx.Done():
-	}
+	wait.For(learner.ReadingTime, ctx.Done())
 	if err := b.awaitUpToDate(ctx); err != nil {
 		return last, err
 	}

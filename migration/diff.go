@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // Difference describes a znode that differs between two clusters.
@@ -102,9 +103,7 @@ func (c *Comparison) node(ctx context.Context, path string) (r compared) {
 			}
 			return r
 		}
-		select {
-		case <-time.After(attemptPause):
-		case <-ctx.Done():
+		if !wait.For(attemptPause, ctx.Done()) {
 			r.err = ctx.Err()
 			return r
 		}

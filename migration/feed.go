@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -48,10 +49,7 @@ func (f *Feed) Follow(ctx context.Context, l *learner.Learner, lost func(error))
 			return err
 		}
 		lost(err)
-		select {
-		case <-time.After(rejoinPause):
-		case <-ctx.Done():
-		}
+		wait.For(rejoinPause, ctx.Done())
 	}
 }
 

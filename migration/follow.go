@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -53,10 +54,7 @@ func (c *Copier) Follow(l *learner.Learner, lost func(error)) error {
 		}
 		_ = c.awaitBatch()
 		c.batch = c.batch[:0] // the next leader sends it again
-		select {
-		case <-time.After(rejoinPause):
-		case <-c.ctx.Done():
-		}
+		wait.For(rejoinPause, c.ctx.Done())
 	}
 }
 

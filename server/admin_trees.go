@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/migration/files"
@@ -42,9 +43,7 @@ func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Lo
 	defer cancel()
 	state, err := backup.LoadCommitted(data)
 	for err != nil || state.Zxid < applied {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !wait.For(50*time.Millisecond, ctx.Done()) {
 			return state, errors.Join(fmt.Errorf("the log does not mark everything up to %s as committed yet; try again", applied), err)
 		}
 		state, err = backup.LoadCommitted(data) // the server may have deleted a file in the meantime

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -49,10 +50,8 @@ func (s *statefulSet) founders(ctx context.Context, c *config.Config, t *config.
 			s.log.Warn().Err(err).Msg("the data directory is empty, and other pods may have the cluster's data: " +
 				"waiting until Kubernetes says how many there are")
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(replicasEvery, ctx.Done()) {
 			return nil, ctx.Err()
-		case <-time.After(replicasEvery):
 		}
 	}
 }
@@ -87,12 +86,7 @@ func (s *statefulSet) scaled(ended <-chan struct{}, dir string) <-chan struct{} 
 	}
 	changed := make(chan struct{})
 	go func() {
-		for {
-			select {
-			case <-ended:
-				return
-			case <-time.After(replicasEvery):
-			}
+		for wait.For(replicasEvery, ended) {
 			now, err := s.pods(context.Background())
 			if inCluster(dir) {
 				return

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
@@ -143,10 +144,7 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 		if attempt == 0 {
 			log.Warn().Err(err).Msg("waiting until this server's own name has an address")
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(nameRetry):
-		}
+		wait.For(nameRetry, ctx.Done())
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -25,15 +26,8 @@ var errEdited = errors.New("someone has edited it; it counts when the servers ar
 // updateDynamicFile writes changes of the membership to the dynamic file of a zoo.cfg until the
 // server ends. Kubernetes operators read the members there, and so does the next start.
 func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
-	tick := time.NewTicker(membersEvery)
-	defer tick.Stop()
 	file := dynamicFile{c.DynamicFile, c.DynamicText, c.ServerZero}
-	for seen, said := "", ""; ; {
-		select {
-		case <-n.Done():
-			return
-		case <-tick.C:
-		}
+	for seen, said := "", ""; wait.For(membersEvery, n.Done()); {
 		now := n.Members()
 		if now == seen || now == "" || n.TableWaits() != "" { // an operator has edited the file
 			continue

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -26,21 +27,14 @@ const confirmEvery = time.Second
 // KeepConfirming calls confirmed about once a second while a quorum answers, until ctx ends. It keeps its session, so an idle cluster
 // gets no transactions.
 func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Proof)) {
-	pause := func() bool {
-		select {
-		case <-time.After(confirmEvery):
-		case <-ctx.Done():
-		}
-		return ctx.Err() == nil
-	}
-	for again := true; again; again = pause() {
+	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
 		k, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 		if err != nil {
 			continue
 		}
 		for asked := time.Now(); k.Sync(ctx, "/") == nil; asked = time.Now() {
 			confirmed(backup.Proof{Zxid: f.Applied(), At: asked})
-			pause()
+			wait.For(confirmEvery, ctx.Done())
 		}
 		remote.Close(k)
 	}

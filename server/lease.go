@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -55,9 +56,7 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 				return
 			}
 			for k, err = admit(ctx, to, token); err != nil; k, err = admit(ctx, to, token) {
-				select {
-				case <-time.After(leasePause):
-				case <-ctx.Done():
+				if !wait.For(leasePause, ctx.Done()) {
 					return
 				}
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -55,12 +56,7 @@ const searchTime = 5 * time.Second
 // warnOfOtherEncryption logs why a server that joins finds no leader. Members need no such warning: their connections come
 // from both sides, and one of the two notices.
 func warnOfOtherEncryption(o *node.Options, n *node.Node, log zerolog.Logger) {
-	select {
-	case <-n.Done():
-		return
-	case <-time.After(searchTime):
-	}
-	if n.Admitted() {
+	if !wait.For(searchTime, n.Done()) || n.Admitted() {
 		return
 	}
 	if err := otherEncryption(context.Background(), o); err != nil {

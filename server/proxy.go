@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
@@ -314,10 +315,8 @@ func (w *proxyPort) relay(c net.Conn, to *upstream) {
 	if turnedAway || err == nil && answered.is {
 		return
 	}
-	select {
-	case <-to.ctx.Done(): // the ZooKeeper has just stopped
+	if !wait.For(noticeWithin, to.ctx.Done()) { // the ZooKeeper has just stopped
 		return
-	case <-time.After(noticeWithin):
 	}
 	if err != nil {
 		w.refusals.unreachable.note(c, err)

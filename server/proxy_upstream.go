@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -31,13 +32,8 @@ func newUpstream(address string, ask func(context.Context) passage) *upstream {
 	go func() {
 		u.passage.Store(new(ask(u.ctx)))
 		close(u.known)
-		for pause := waitingBrief; u.passage.Load().retry; pause = min(2*pause, askAgainMax) {
-			select {
-			case <-time.After(pause):
-				u.passage.Store(new(ask(u.ctx)))
-			case <-u.ctx.Done():
-				return
-			}
+		for pause := waitingBrief; u.passage.Load().retry && wait.For(pause, u.ctx.Done()); pause = min(2*pause, askAgainMax) {
+			u.passage.Store(new(ask(u.ctx)))
 		}
 	}()
 	return u

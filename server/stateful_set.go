@@ -21,6 +21,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -94,15 +95,7 @@ func (s *statefulSet) follow(n *node.Node) {
 	if s == nil {
 		return
 	}
-	tick := time.NewTicker(replicasEvery)
-	defer tick.Stop()
-	said := time.Time{}
-	for {
-		select {
-		case <-n.Done():
-			return
-		case <-tick.C:
-		}
+	for said := (time.Time{}); wait.For(replicasEvery, n.Done()); {
 		if err := s.align(n); err != nil && time.Since(said) > time.Minute {
 			said = time.Now()
 			s.log.Warn().Err(err).Msg("the members do not follow the number of replicas at the moment; trying again")

@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
@@ -180,18 +181,11 @@ const expiryEvery = 24 * time.Hour
 
 // warnOfExpiry logs which certificates must be renewed, until done is closed.
 func warnOfExpiry(all func() []certificates.Expiry, done <-chan struct{}, log zerolog.Logger) {
-	tick := time.NewTicker(expiryEvery)
-	defer tick.Stop()
-	for {
+	for again := true; again; again = wait.For(expiryEvery, done) {
 		for _, x := range all() {
 			if x.Due {
 				log.Warn().Str("file", x.File).Time("expires", x.At).Msg(x.String())
 			}
-		}
-		select {
-		case <-done:
-			return
-		case <-tick.C:
 		}
 	}
 }

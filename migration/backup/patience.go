@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // patience says how failures of a store are handled.
@@ -81,9 +83,7 @@ func (b *bucket) insist(ctx context.Context, forever bool, what string, request 
 		if time.Since(began) >= p.grace {
 			b.trouble.complain(err.Error())
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.For(pause, ctx.Done()) {
 			return err
 		}
 	}

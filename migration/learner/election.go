@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -29,10 +30,7 @@ func (v *voter) joinElections(ctx context.Context, addresses []string) {
 			stop()
 			_ = conn.Close()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(electionPause):
-		}
+		wait.For(electionPause, ctx.Done())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -35,10 +36,8 @@ func (v *voter) followLeaders(ctx context.Context) error {
 		if err := v.Follow(ctx, v.last, v); errors.Is(err, ErrStartAgain) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(electionPause, ctx.Done()) {
 			return context.Cause(ctx)
-		case <-time.After(electionPause):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -173,15 +174,8 @@ func (e *Ensemble) during(what string, do func() error) error {
 	ended := make(chan struct{})
 	var telling sync.WaitGroup
 	telling.Go(func() {
-		tick := time.NewTicker(sayEvery)
-		defer tick.Stop()
-		for e.Waiting != nil {
-			select {
-			case <-tick.C:
-				e.Waiting(what)
-			case <-ended:
-				return
-			}
+		for e.Waiting != nil && wait.For(sayEvery, ended) {
+			e.Waiting(what)
 		}
 	})
 	defer telling.Wait()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -174,12 +175,7 @@ func (o *Options) startable() error {
 
 // keepRehearsing lets the advice to operators follow what happens to directories, keys and znodes, until the stand-in ends.
 func (s *server) keepRehearsing() {
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-time.After(retryEvery):
-		}
+	for wait.For(retryEvery, s.ctx.Done()) {
 		if !s.obstructed.Load() && s.needs.Load().unusable == nil && time.Since(*s.rehearsed.Load()) < rehearseEvery {
 			continue
 		}

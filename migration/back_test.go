@@ -20,11 +20,8 @@ import (
 // TestFailedHandOver checks that the cluster serves clients again, with all its data, if a ZooKeeper server does
 // not get the last transactions.
 func TestFailedHandOver(t *testing.T) {
-	address := embedded.Start(t)
-	dial := func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-	}
-	k, err := dial(t.Context())
+	from := copierFor(t, embedded.Start(t))
+	k, err := from.dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,8 +51,6 @@ func TestFailedHandOver(t *testing.T) {
 		Number: 1, Timeout: time.Minute}
 	go func() { _ = l.Follow(served, 0, NewFeed(io.Discard)) }()
 
-	from := NewCopier(t.Context(), dial)
-	defer from.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	back := HandOver{From: from, To: leader, Log: func(format string, args ...any) {
 		if t.Logf(format, args...); strings.Contains(format, "turning clients away now") {
@@ -78,10 +73,7 @@ func TestFailedHandOver(t *testing.T) {
 // ZooKeeper servers get new copies.
 func TestInterruptedHandOver(t *testing.T) {
 	address := embedded.Start(t)
-	from := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-	})
-	defer from.Close()
+	from := copierFor(t, address)
 	if _, err := from.do(&wire.MirrorRequest{Step: wire.MirrorHandOver}); err != nil {
 		t.Fatal(err)
 	}

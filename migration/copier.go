@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -163,6 +164,28 @@ func (c *Copier) Begin() error {
 		return err
 	}
 	return c.clear(false)
+}
+
+// Load replaces the cluster's tree by the files of a stopped ZooKeeper, as Check has found them, and lets the cluster take over.
+func (c *Copier) Load(dir *files.Directory, found *files.Found) error {
+	if _, err := c.begin(); err != nil {
+		return err
+	}
+	if err := c.load(false, found.Zxid, func() error { return dir.Read(found, c) }); err != nil {
+		return fmt.Errorf("the import failed, and the cluster does not serve clients; fix this and import again: %w", err)
+	}
+	return nil
+}
+
+// load completes a copy that has begun: fill passes everything up to last. After an error, the cluster serves no clients.
+func (c *Copier) load(endSessions bool, last int64, fill func() error) error {
+	if err := c.clear(endSessions); err != nil {
+		return err
+	}
+	if err := fill(); err != nil {
+		return err
+	}
+	return c.TakeOver(last)
 }
 
 // begin makes the tree an unfinished copy. It returns MirrorResponse.LeaseMs.

@@ -12,17 +12,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
+// copierFor returns a Copier that ends with the test.
+func copierFor(t *testing.T, servers ...string) *Copier {
+	c := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
+		return client.Dial(ctx, client.Options{Servers: servers, ReadOnly: true})
+	})
+	t.Cleanup(c.Close)
+	return c
+}
+
 // TestCopiersDoNotInterruptEachOther: 'follow' continues while 'migrate' runs, and both may need a new copy.
 func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 	address := embedded.Start(t)
-	newCopier := func() *Copier {
-		c := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-			return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-		})
-		t.Cleanup(c.Close)
-		return c
-	}
-	first, second, third := newCopier(), newCopier(), newCopier()
+	first, second, third := copierFor(t, address), copierFor(t, address), copierFor(t, address)
 	if err := first.Begin(); err != nil {
 		t.Fatal(err)
 	}
@@ -49,18 +51,13 @@ func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 
 // TestCopyOfAFuzzySnapshot: a znode gets the ACL that the snapshot lacks from the transaction that creates it.
 func TestCopyOfAFuzzySnapshot(t *testing.T) {
-	address := embedded.Start(t)
-	dial := func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-	}
-	c := NewCopier(t.Context(), dial)
-	defer c.Close()
+	c := copierFor(t, embedded.Start(t))
 	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermRead)), Created: 1}
 	if err := errors.Join(c.Begin(), c.Node(&wire.MirrorNode{Path: create.Path, ACL: zookeeper.PlaceholderACL(), ACLLost: true}), c.Copied(1),
 		c.Transaction(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, []zookeeper.Change{create})), c.TakeOver(2)); err != nil {
 		t.Fatal(err)
 	}
-	k, err := dial(t.Context())
+	k, err := c.dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ type Change struct {
 
 // Feed writes every new change of an ensemble as a line of JSON.
 type Feed struct {
-	zookeeper.Discard
+	learner.Discard
 	enc   *json.Encoder
 	last  int64 // the last transaction written; 0 before the ensemble's snapshot has arrived
 	ended error // why the feed cannot continue
@@ -69,9 +69,6 @@ func (f *Feed) Copied(zxid int64) error {
 	f.last = zxid
 	return nil
 }
-
-// Flush implements learner.Receiver.
-func (f *Feed) Flush() error { return nil }
 
 var feedNames = map[wire.OpCode]string{
 	wire.OpCreate: "create", wire.OpCreate2: "create", wire.OpCreateContainer: "create", wire.OpCreateTTL: "create",

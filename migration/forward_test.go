@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -16,10 +15,7 @@ import (
 // TestForward checks that clients of a copy that they may not read reach the original, and stay there until it ends.
 func TestForward(t *testing.T) {
 	original, copied := embedded.Start(t), embedded.Start(t)
-	to := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{copied}, ReadOnly: true})
-	})
-	defer to.Close()
+	to := copierFor(t, copied)
 	to.Forward = []string{"127.0.0.1:1", original} // the first one is down
 	if err := to.Begin(); err != nil {
 		t.Fatal(err)
@@ -53,10 +49,7 @@ func TestForward(t *testing.T) {
 // TestClientsWaitForTheTakeOver: when the original has ended, its clients stay connected until the copy has taken over.
 func TestClientsWaitForTheTakeOver(t *testing.T) {
 	copied := embedded.Start(t)
-	to := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{copied}, ReadOnly: true})
-	})
-	defer to.Close()
+	to := copierFor(t, copied)
 	ended, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 )
@@ -32,9 +31,7 @@ func (l lingering) Close() error {
 // ensemble that does not answer.
 func TestInterruptedMove(t *testing.T) {
 	address := embedded.Start(t)
-	to := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-	})
+	to := copierFor(t, address)
 	ctx, interrupt := context.WithCancelCause(t.Context())
 	interrupted, ended := errors.New("interrupted"), make(chan struct{})
 	silent := func(context.Context, string, string) (net.Conn, error) {

@@ -9,13 +9,12 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
-	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // Rehearsal reads a complete copy of an ensemble as Move does, but stores nothing. Only Progress is safe for
 // concurrent use.
 type Rehearsal struct {
-	zookeeper.Discard
+	learner.Discard
 	// ShortestTimeout is that of all sessions, or 0 if there are none.
 	ShortestTimeout time.Duration
 	// Warnings are problems that only matter if the ensemble's leader crashes during the switch.
@@ -59,9 +58,6 @@ func (r *Rehearsal) Progress() Progress {
 	return Progress{Sessions: r.sessions.Load(), Nodes: r.nodes.Load()}
 }
 
-// Begin implements learner.Receiver.
-func (r *Rehearsal) Begin() error { return nil }
-
 // Session implements learner.Receiver.
 func (r *Rehearsal) Session(s *wire.MirrorSession) error {
 	timeout := time.Duration(s.TimeoutMs) * time.Millisecond
@@ -82,6 +78,3 @@ func (r *Rehearsal) Node(n *wire.MirrorNode) error {
 
 // Copied implements learner.Receiver.
 func (r *Rehearsal) Copied(int64) error { return errRehearsed }
-
-// Flush implements learner.Receiver.
-func (r *Rehearsal) Flush() error { return nil }

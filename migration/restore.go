@@ -51,7 +51,23 @@ func (c *Copier) Restore(r *Restoration) error {
 	case wait > 0:
 		r.say(fmt.Sprintf("clients stay out for %s, until the sessions that may hold locks have run out", wait))
 	}
-	if err := c.refill(r.Fill, time.After(wait), int64(floor)); err != nil {
+	waited := time.After(wait)
+	err = c.load(true, int64(floor), func() error {
+		err := r.Fill(c)
+		if err == nil {
+			err = c.Flush()
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-waited:
+			return c.Copied(int64(floor)) // the cluster begins an epoch above it
+		case <-c.ctx.Done():
+			return c.ctx.Err()
+		}
+	})
+	if err != nil {
 		return fmt.Errorf("the restore failed, and the cluster serves no clients until another one has replaced its tree: %w", err)
 	}
 	return nil
@@ -61,27 +77,6 @@ func (r *Restoration) say(text string) {
 	if r.Say != nil {
 		r.Say(text)
 	}
-}
-
-func (c *Copier) refill(fill func(zookeeper.Receiver) error, waited <-chan time.Time, floor int64) error {
-	if err := c.clear(true); err != nil {
-		return err
-	}
-	if err := fill(c); err != nil {
-		return err
-	}
-	if err := c.Flush(); err != nil {
-		return err
-	}
-	select {
-	case <-waited:
-	case <-c.ctx.Done():
-		return c.ctx.Err()
-	}
-	if err := c.Copied(floor); err != nil { // the cluster begins an epoch above it
-		return err
-	}
-	return c.TakeOver(floor)
 }
 
 // floor returns a zxid above all that clients have seen. The lost cluster's last epoch is not known, so this skips more epochs than

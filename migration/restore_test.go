@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -24,10 +23,7 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 	if _, err := holder.Create(ctx, "/leader", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
-	c := NewCopier(ctx, func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: servers, ReadOnly: true})
-	})
-	defer c.Close()
+	c := copierFor(t, servers...)
 	c.Replace = true
 	var said []string
 	seen := int64(zxid.New(70_000, 5))
@@ -59,11 +55,7 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 
 // TestRestoreKeepsASessionWithTheIDOfItsOwn: the end of the command must not end that session.
 func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
-	ctx, servers := t.Context(), []string{embedded.Start(t)}
-	dial := func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: servers, ReadOnly: true})
-	}
-	c := NewCopier(ctx, dial)
+	ctx, c := t.Context(), copierFor(t, embedded.Start(t))
 	err := c.Restore(&Restoration{Fill: func(to zookeeper.Receiver) error {
 		id := uint64(c.client.SessionID())
 		return errors.Join(to.Session(&wire.MirrorSession{ID: id, TimeoutMs: 600_000}),
@@ -72,7 +64,7 @@ func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
 	if c.Close(); err != nil {
 		t.Fatal(err)
 	}
-	k, err := dial(ctx)
+	k, err := c.dial(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

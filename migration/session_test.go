@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -9,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -19,10 +17,7 @@ import (
 // session's id is the number of the server that created it.
 func TestSessionsContinue(t *testing.T) {
 	address := embedded.Start(t)
-	to := NewCopier(t.Context(), func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: []string{address}, ReadOnly: true})
-	})
-	defer to.Close()
+	to := copierFor(t, address)
 	to.Readable = true
 	servers := []uint64{0, 1, 127, 128, 191, 192, 254}
 	err := to.Begin()

@@ -65,7 +65,7 @@ func (t *Tree) ZooKeeperContents(last zxid.Zxid, config []byte, keep func(sessio
 	return &zookeeper.Contents{Zxid: int64(last),
 		Sessions: func(yield func(*wire.MirrorSession) bool) {
 			for s := range t.SessionsAfter(0) {
-				if (keep == nil || keep(s.ID)) && !yield(&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs}) {
+				if (keep == nil || keep(s.ID)) && !yield(&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs, Password: s.Password}) {
 					return
 				}
 			}

@@ -77,16 +77,10 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 			console.Plural(found.Sessions, "session"))
 		return nil
 	}
-	if err := to.Begin(); err != nil {
-		return console.Exit(console.StatusFailed, err)
-	}
 	shown := console.ShowProgress(out, func() string { return console.Copied(to.Progress().Counts()) })
-	if err = dir.Read(&found, to); err == nil {
-		err = to.TakeOver(found.Zxid)
-	}
+	err = to.Load(dir, &found)
 	if shown(); err != nil {
-		return console.Exit(console.StatusFailed,
-			fmt.Errorf("the import failed, and the cluster does not serve clients; fix this and import again: %w", err))
+		return console.Exit(console.StatusFailed, err)
 	}
 	_, _ = fmt.Fprintf(out, "%s and %s, up to transaction 0x%x\nThe cluster now serves clients, and they keep their sessions.\n",
 		console.Plural(int(to.Progress().Nodes), "node"), console.Plural(found.Sessions, "session"), found.Zxid)

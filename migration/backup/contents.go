@@ -6,7 +6,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
@@ -21,17 +20,13 @@ func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 
 // Fill is Pass without the last call, of Copied.
 func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
-	if sessions {
-		for s := range t.SessionsAfter(0) {
-			if err := to.Session(&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs, Password: s.Password}); err != nil {
-				return err
-			}
+	c := t.ZooKeeperContents(0, nil, func(uint64) bool { return sessions })
+	for s := range c.Sessions {
+		if err := to.Session(s); err != nil {
+			return err
 		}
 	}
-	for n := range t.MirrorNodes {
-		if n.Kind == wire.NodeEphemeral && !sessions {
-			continue
-		}
+	for n := range c.Nodes {
 		if err := to.Node(n); err != nil {
 			return err
 		}

@@ -3,32 +3,90 @@ package learner
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// Conversation is a connection between a ZooKeeper and a server that has the place of another one. Package standin decides
-// what that server says.
+type packet = zookeeper.Packet
+
+// Dialer opens connections to the ensemble's servers.
+type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
+
+const (
+	// dialTime is the timeout for connecting to a server, and for each login.
+	dialTime = 2 * time.Second
+	// packetBytesMax is more than a hundred times ZooKeeper's default limit for a transaction.
+	packetBytesMax = 128 << 20
+	// questionMax is the length of a packet from a follower. Only the acknowledgement of an epoch and its introduction have data.
+	questionMax = 1 << 12
+)
+
+// Conversation is a connection on a quorum port, at either end. Learners, leaders and stand-ins decide what to say there.
+// One goroutine may receive while others send.
 type Conversation struct {
-	link    *link
-	sending time.Duration // how long it may take
+	conn    net.Conn
+	r       *bufio.Reader // reads through timed
+	silence time.Duration // how long the other server may send nothing
+	longest int32         // bytes of a packet that the other server may send
+	epoch   int64         // of the leader, after a handshake in this package
+
+	sending  sync.Mutex
+	sendTime time.Duration // how long one write may take
+}
+
+func newConversation(conn net.Conn, timeout time.Duration, longest int32) *Conversation {
+	c := &Conversation{conn: conn, silence: timeout, sendTime: timeout, longest: longest}
+	c.r = bufio.NewReaderSize(timed{c}, 1<<18)
+	return c
+}
+
+// timed reads and writes with the time limits of a Conversation, which apply to each call.
+type timed struct{ *Conversation }
+
+func (c timed) Read(p []byte) (int, error) {
+	if err := c.conn.SetReadDeadline(time.Now().Add(c.silence)); err != nil {
+		return 0, err
+	}
+	return c.conn.Read(p)
+}
+
+func (c timed) Write(b []byte) (int, error) {
+	c.sending.Lock()
+	defer c.sending.Unlock()
+	if err := c.conn.SetWriteDeadline(time.Now().Add(c.sendTime)); err != nil {
+		return 0, err
+	}
+	return c.conn.Write(b)
+}
+
+func (l *Learner) dial(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTime)
+	defer cancel()
+	return l.Dialer(ctx, "tcp", address)
 }
 
 // Converse connects to the port for followers of a ZooKeeper, where only a leader listens.
 func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, error) {
-	k, err := dial(ctx, l.Dialer, address, l.Timeout)
+	conn, err := l.dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.logIn(k.conn); err != nil {
-		return nil, errors.Join(err, k.conn.Close())
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if err := l.logIn(conn); err != nil {
+		_ = conn.Close()
+		return nil, err
 	}
-	return &Conversation{k, l.Timeout}, nil
+	return newConversation(conn, l.Timeout, packetBytesMax), nil
+}
+
+// Answer returns the Conversation on a connection that another server has opened. It may be silent for this long.
+func Answer(conn net.Conn, silence time.Duration) *Conversation {
+	return newConversation(conn, silence, questionMax)
 }
 
 // Send sends packets in one write.
@@ -37,53 +95,40 @@ func (c *Conversation) Send(all []zookeeper.Packet) error {
 	for _, p := range all {
 		b = p.Append(b)
 	}
-	return c.link.write(b, c.sending)
+	_, err := timed{c}.Write(b)
+	return err
 }
+
+func (c *Conversation) send(all ...packet) error { return c.Send(all) }
 
 // Receive waits for a packet. The tree follows after a packet of the kind Snapshot.
 func (c *Conversation) Receive() (zookeeper.Packet, error) {
-	return zookeeper.ReadPacket(c.link.r, c.link.longest)
+	return zookeeper.ReadPacket(c.r, c.longest)
 }
 
 // HasMore reports whether a part of another packet has already arrived.
-func (c *Conversation) HasMore() bool { return c.link.r.Buffered() > 0 }
+func (c *Conversation) HasMore() bool { return c.r.Buffered() > 0 }
 
 // ReceiveTree passes a tree to a Receiver, and writes its bytes to a file.
 func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error {
-	return zookeeper.ReadSentTree(c.link.r, to, file)
+	return zookeeper.ReadSentTree(c.r, to, file)
 }
 
 // SetSilence sets how long the other server may send nothing. At first, this is the Learner's Timeout.
-func (c *Conversation) SetSilence(max time.Duration) { c.link.timeout = max }
+func (c *Conversation) SetSilence(max time.Duration) { c.silence = max }
 
 // Close ends the connection.
-func (c *Conversation) Close() error { return c.link.conn.Close() }
-
-// questionMax is the length of a packet from a follower. Only the acknowledgement of an epoch and its introduction have data.
-const questionMax = 1 << 12
-
-// Answer returns the Conversation on a connection that another server has opened. It may be silent for this long.
-func Answer(conn net.Conn, silence time.Duration) *Conversation {
-	k := newLink(conn, silence)
-	k.longest = questionMax
-	return &Conversation{k, silence}
-}
+func (c *Conversation) Close() error { return c.conn.Close() }
 
 // SendTree sends a tree that has all transactions up to last. It has the format of zookeeper.WriteTree.
 func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
-	err := c.link.send(&packet{Kind: zookeeper.Snapshot, Zxid: last})
-	if err != nil {
+	if err := c.send(packet{Kind: zookeeper.Snapshot, Zxid: last}); err != nil {
 		return err
 	}
-	b := bufio.NewWriterSize(partWriter{c}, 1<<18)
+	b := bufio.NewWriterSize(timed{c}, 1<<18)
 	if err := write(b); err != nil {
 		return err
 	}
 	_, _ = b.Write(wire.AppendString(nil, zookeeper.TreeEnd)) // Flush returns the error
 	return b.Flush()
 }
-
-// partWriter writes to a server that may need time for each part.
-type partWriter struct{ *Conversation }
-
-func (p partWriter) Write(b []byte) (int, error) { return len(b), p.link.write(b, p.sending) }

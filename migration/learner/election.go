@@ -24,7 +24,7 @@ const (
 // addresses.
 func (v *voter) joinElections(ctx context.Context, addresses []string) {
 	for i := 0; ctx.Err() == nil; i++ {
-		if conn, err := v.dialElection(ctx, addresses[i%len(addresses)]); err == nil {
+		if conn, err := v.dial(ctx, addresses[i%len(addresses)]); err == nil {
 			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 			v.echoVotes(conn)
 			stop()
@@ -32,12 +32,6 @@ func (v *voter) joinElections(ctx context.Context, addresses []string) {
 		}
 		wait.For(electionPause, ctx.Done())
 	}
-}
-
-func (v *voter) dialElection(ctx context.Context, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTime)
-	defer cancel()
-	return v.Dialer(ctx, "tcp", address)
 }
 
 // echoVotes introduces the voter, and returns every vote as its own until the connection ends.

@@ -39,8 +39,8 @@ type Fence struct {
 	stop         context.CancelCauseFunc
 	voters       [2]*voter
 	all          sync.WaitGroup
-	leader       *link // the first voter's
-	secondJoined bool  // the second voter has a leader too
+	leader       *Conversation // the first voter's
+	secondJoined bool          // the second voter has a leader too
 }
 
 // Entry is a transaction in the format of ZooKeeper's log.
@@ -58,7 +58,7 @@ var ErrReconfigDisabled = errors.New("the ensemble does not allow changes of its
 func (f *Fence) Prepare(ctx context.Context) error {
 	f.ctx, f.stop = context.WithCancelCause(ctx)
 	for i := range f.voters {
-		v := &voter{ready: make(chan *link, 1), done: make(chan outcome, 1), last: f.Last}
+		v := &voter{ready: make(chan *Conversation, 1), done: make(chan outcome, 1), last: f.Last}
 		e := f.Ensemble
 		v.Learner = Learner{Leaders: e.Leaders, Dialer: e.Dialer, User: e.User, Password: e.Password,
 			Timeout: e.Timeout, Number: e.Number + int64(i), voter: v}

@@ -56,7 +56,7 @@ const (
 
 // observer is a ZooKeeper server that follows.
 type observer struct {
-	*link
+	*Conversation
 	wake chan struct{}
 
 	// Protected by the leader's lock:
@@ -90,7 +90,7 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 			defer stop()
 			defer func() { _ = conn.Close() }()
-			k := newLink(conn, observerTimeout)
+			k := newConversation(conn, observerTimeout, packetBytesMax)
 			if first, err := k.r.Peek(4); err == nil && int32(binary.BigEndian.Uint32(first)) == -1 {
 				l.answerVotes(k)
 			} else if err == nil {
@@ -173,11 +173,11 @@ func (l *Leader) Release(version int64) {
 
 // answerVotes answers a ZooKeeper server that is looking for a leader. Before Release, the answer is that this Leader
 // leads; afterwards it contains the new configuration.
-func (l *Leader) answerVotes(k *link) {
+func (l *Leader) answerVotes(k *Conversation) {
 	if _, err := zookeeper.ReadIntroduction(k.r); err != nil {
 		return
 	}
-	k.timeout = math.MaxInt64 // it only votes when it has lost its leader
+	k.silence = math.MaxInt64 // it only votes when it has lost its leader
 	for {
 		vote, err := zookeeper.ReadVote(k.r)
 		if err != nil {
@@ -200,13 +200,13 @@ func (l *Leader) answerVotes(k *link) {
 }
 
 // serveObserver serves one ZooKeeper server until it disconnects.
-func (l *Leader) serveObserver(k *link) {
+func (l *Leader) serveObserver(k *Conversation) {
 	number, err := l.handshake(k)
 	if err != nil {
 		l.Log("a ZooKeeper server was rejected: %v", err)
 		return
 	}
-	o := &observer{link: k, wake: make(chan struct{}, 1)}
+	o := &observer{Conversation: k, wake: make(chan struct{}, 1)}
 	err = l.lead(o, number)
 	l.mu.Lock()
 	if l.observers[number] == o {
@@ -223,22 +223,22 @@ func (l *Leader) serveObserver(k *link) {
 func (l *Leader) lead(o *observer, number int64) error {
 	last, err := l.sendCopy(o, number)
 	if err == nil {
-		err = o.send(&packet{Kind: zookeeper.NewLeader, Zxid: o.epoch << 32})
+		err = o.send(packet{Kind: zookeeper.NewLeader, Zxid: o.epoch << 32})
 	}
 	if err != nil {
 		return err
 	}
-	if ack, err := o.receive(); err != nil || ack.Kind != zookeeper.Acknowledge {
+	if ack, err := o.Receive(); err != nil || ack.Kind != zookeeper.Acknowledge {
 		return errors.Join(err, zookeeper.ErrPacket)
 	}
-	if err := o.send(&packet{Kind: zookeeper.UpToDate, Zxid: -1}); err != nil {
+	if err := o.send(packet{Kind: zookeeper.UpToDate, Zxid: -1}); err != nil {
 		return err
 	}
 	l.Log("ZooKeeper server %d follows from transaction 0x%x", number, last)
 	l.confirm(o, last)
 	go l.sendRecent(o)
 	for {
-		p, err := o.receive()
+		p, err := o.Receive()
 		if err != nil {
 			return err
 		}
@@ -266,8 +266,8 @@ func (l *Leader) confirm(o *observer, zxid int64) {
 }
 
 // handshake reads a ZooKeeper server's introduction, and sends it the epoch.
-func (l *Leader) handshake(k *link) (number int64, err error) {
-	hello, err := k.receive()
+func (l *Leader) handshake(k *Conversation) (number int64, err error) {
+	hello, err := k.Receive()
 	if err != nil {
 		return 0, err
 	}
@@ -287,10 +287,10 @@ func (l *Leader) handshake(k *link) (number int64, err error) {
 			number, accepted, k.epoch)
 	}
 	info := packet{Kind: zookeeper.LeaderInfo, Zxid: k.epoch << 32, Data: wire.AppendInt(nil, zookeeper.ProtocolVersion)}
-	if err := k.send(&info); err != nil {
+	if err := k.send(info); err != nil {
 		return 0, err
 	}
-	ack, err := k.receive()
+	ack, err := k.Receive()
 	if err != nil {
 		return 0, err
 	}
@@ -318,10 +318,7 @@ func (l *Leader) sendCopy(o *observer, number int64) (at int64, err error) {
 		err = errors.New("the cluster has begun a new epoch")
 	}
 	if err == nil {
-		err = o.send(&packet{Kind: zookeeper.Snapshot, Zxid: at})
-	}
-	if err == nil {
-		err = o.write(wire.AppendString(tree.Bytes(), zookeeper.TreeEnd), observerTimeout)
+		err = o.SendTree(at, func(to io.Writer) error { _, err := tree.WriteTo(to); return err })
 	}
 	return at, err
 }
@@ -348,11 +345,11 @@ func (l *Leader) sendRecent(o *observer) {
 		o.next += len(missing)
 		l.mu.Unlock()
 		for i := range missing {
-			if o.send(&missing[i]) != nil {
+			if o.send(missing[i]) != nil {
 				return
 			}
 		}
-		if o.send(&packet{Kind: zookeeper.Ping, Zxid: last}) != nil {
+		if o.send(packet{Kind: zookeeper.Ping, Zxid: last}) != nil {
 			return
 		}
 		select {

@@ -125,19 +125,19 @@ func TestAppliedTransactions(t *testing.T) {
 	defer all.Wait()
 	defer stop()
 	all.Go(func() { leader.Serve(ctx, listener) })
-	k, err := dial(ctx, new(net.Dialer).DialContext, listener.Addr().String(), time.Minute)
+	k, err := (&Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}).Converse(ctx, listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	send := func(p packet) {
 		t.Helper()
-		if err := k.send(&p); err != nil {
+		if err := k.send(p); err != nil {
 			t.Fatal(err)
 		}
 	}
-	receive := func(want zookeeper.PacketKind) *packet {
+	receive := func(want zookeeper.PacketKind) packet {
 		t.Helper()
-		p, err := k.receive()
+		p, err := k.Receive()
 		if err != nil || p.Kind != want {
 			t.Fatalf("got %+v, %v, want a packet of kind %d", p, err, want)
 		}
@@ -166,7 +166,7 @@ func TestAppliedTransactions(t *testing.T) {
 	expect := func(want string) {
 		t.Helper()
 		for {
-			p, err := k.receive()
+			p, err := k.Receive()
 			switch {
 			case err != nil || p.Kind != zookeeper.Ping && string(p.Data) != want:
 				t.Fatalf("got %+v, %v, want transaction %q", p, err, want)

@@ -27,6 +27,15 @@ type Receiver interface {
 	Flush() error
 }
 
+// Discard is a Receiver that ignores everything. Those that need only a part embed it.
+type Discard struct{ zookeeper.Discard }
+
+// Begin implements Receiver.
+func (Discard) Begin() error { return nil }
+
+// Flush implements Receiver.
+func (Discard) Flush() error { return nil }
+
 // Learner follows an ensemble. Its fields are set before Follow.
 type Learner struct {
 	// Leaders are the addresses where the servers accept followers, with the first port in server.N. Only the leader
@@ -70,15 +79,17 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 	for _, address := range l.Leaders {
 		k, err := l.join(ctx, address)
 		if err != nil {
-			failed = append(failed, err)
+			if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+				err = ErrHungUp
+			}
+			failed = append(failed, fmt.Errorf("%s: %w", address, err))
 			continue
 		}
-		stop := context.AfterFunc(ctx, func() { _ = k.conn.Close() })
-		defer stop()
-		defer func() { _ = k.conn.Close() }()
+		defer context.AfterFunc(ctx, func() { _ = k.Close() })()
+		defer func() { _ = k.Close() }()
 		l.joined.Store(&address)
 		defer l.joined.Store(nil)
-		f := follower{Learner: l, link: k, to: to, pending: make(map[int64][]byte)}
+		f := follower{Learner: l, Conversation: k, to: to, pending: make(map[int64][]byte)}
 		err = f.run(last)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -89,29 +100,22 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 }
 
 // join introduces this server to the server at address, and waits for an answer that only a leader sends.
-func (l *Learner) join(ctx context.Context, address string) (*link, error) {
-	k, err := dial(ctx, l.Dialer, address, dialTime)
+func (l *Learner) join(ctx context.Context, address string) (*Conversation, error) {
+	k, err := l.Converse(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = k.conn.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = k.Close() })()
 	role := zookeeper.ObserverInfo
 	if l.voter != nil {
 		role = zookeeper.FollowerInfo
 	}
-	if err = l.logIn(k.conn); err == nil {
-		err = k.send(&packet{Kind: role, Data: zookeeper.LearnerInfo(l.Number)})
-	}
-	if err == nil {
-		k.timeout = l.Timeout
+	if err = k.send(packet{Kind: role, Data: zookeeper.LearnerInfo(l.Number)}); err == nil {
 		err = k.expectLeader()
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		err = ErrHungUp
-	}
 	if err != nil {
-		_ = k.conn.Close()
-		return nil, fmt.Errorf("%s: %w", address, err)
+		_ = k.Close()
+		return nil, err
 	}
 	return k, nil
 }
@@ -121,8 +125,8 @@ var ErrHungUp = errors.New("the server closed the connection; it may require TLS
 	"or a login (quorum.auth.enableSasl, see --quorum-auth)")
 
 // expectLeader waits for the leader's epoch. This can take a while after an election.
-func (l *link) expectLeader() error {
-	p, err := l.receive()
+func (c *Conversation) expectLeader() error {
+	p, err := c.Receive()
 	switch {
 	case err != nil:
 		return err
@@ -134,7 +138,7 @@ func (l *link) expectLeader() error {
 		return fmt.Errorf("the server uses version 0x%x of ZooKeeper's protocol between servers, "+
 			"but zabkeeper only supports 0x%x", v, zookeeper.ProtocolVersion)
 	}
-	l.epoch = p.Zxid >> 32
+	c.epoch = p.Zxid >> 32
 	return nil
 }
 
@@ -144,7 +148,7 @@ var ErrStartAgain = errors.New("the ensemble does not have the last transaction 
 // follower is one connection to a leader.
 type follower struct {
 	*Learner
-	*link
+	*Conversation
 	to      Receiver
 	pending map[int64][]byte // proposed, but not committed
 	joined  bool             // the leader counts on this server
@@ -155,12 +159,12 @@ func (f *follower) run(last int64) error {
 		return err
 	}
 	for {
-		if f.r.Buffered() == 0 {
+		if !f.HasMore() {
 			if err := f.to.Flush(); err != nil {
 				return err
 			}
 		}
-		p, err := f.receive()
+		p, err := f.Receive()
 		if err != nil {
 			return err
 		}
@@ -176,10 +180,10 @@ func (f *follower) synchronize(last int64) error {
 	if int64(accepted) == f.epoch {
 		accepted = -1 // this server has already accepted the leader's epoch
 	}
-	if err := f.send(&packet{Kind: zookeeper.AckEpoch, Zxid: last, Data: wire.AppendInt(nil, accepted)}); err != nil {
+	if err := f.send(packet{Kind: zookeeper.AckEpoch, Zxid: last, Data: wire.AppendInt(nil, accepted)}); err != nil {
 		return err
 	}
-	p, err := f.receive()
+	p, err := f.Receive()
 	switch {
 	case err != nil:
 		return err
@@ -198,30 +202,30 @@ func (f *follower) synchronize(last int64) error {
 	if p.Kind == zookeeper.Diff {
 		return f.to.Copied(0) // all transactions follow, beginning with the first
 	}
-	if err := zookeeper.ReadSentTree(f.r, f.to, io.Discard); err != nil {
+	if err := f.ReceiveTree(f.to, io.Discard); err != nil {
 		return err
 	}
 	return f.to.Copied(p.Zxid)
 }
 
-func (f *follower) handle(p *packet) error {
+func (f *follower) handle(p packet) error {
 	switch p.Kind {
 	case zookeeper.Ping:
 		f.proposed.Store(p.Zxid)
-		return f.send(&packet{Kind: zookeeper.Ping, Zxid: p.Zxid, Data: []byte{}})
+		return f.send(packet{Kind: zookeeper.Ping, Zxid: p.Zxid, Data: []byte{}})
 	case zookeeper.NewLeader:
 		f.joined = true
-		return f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
+		return f.send(packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
 	case zookeeper.UpToDate:
-		err := f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: f.epoch << 32})
+		err := f.send(packet{Kind: zookeeper.Acknowledge, Zxid: f.epoch << 32})
 		if f.voter != nil {
-			f.voter.upToDate(f.link)
+			f.voter.upToDate(f.Conversation)
 		}
 		return err
 	case zookeeper.Proposal:
 		f.pending[p.Zxid] = p.Data
 		if f.voter != nil && f.joined { // even if it is not up to date yet, or the leader closes the connection
-			return f.send(&packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
+			return f.send(packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
 		}
 	case zookeeper.Commit, zookeeper.CommitAndActivate:
 		data, ok := f.pending[p.Zxid]

@@ -21,11 +21,11 @@ func TestTruncatedByLeader(t *testing.T) {
 		got, followed := recorder{make(chan string, 10)}, make(chan error)
 		ctx, stop := context.WithCancel(t.Context())
 		l := new(Learner)
-		leader := lead(ctx, l, test.epoch, func() { followed <- l.Follow(ctx, last, got) })
-		_ = leader.send(&packet{Kind: zookeeper.Truncate, Zxid: last - 1})
+		leader := lead(l, test.epoch, func() { followed <- l.Follow(ctx, last, got) })
+		_ = leader.send(packet{Kind: zookeeper.Truncate, Zxid: last - 1})
 		if test.want == context.Canceled {
-			_ = leader.send(&packet{Kind: zookeeper.Proposal, Zxid: last, Data: []byte("again")})
-			_ = leader.send(&packet{Kind: zookeeper.Commit, Zxid: last})
+			_ = leader.send(packet{Kind: zookeeper.Proposal, Zxid: last, Data: []byte("again")})
+			_ = leader.send(packet{Kind: zookeeper.Commit, Zxid: last})
 			if line := <-got.lines; line != "300000007: again" {
 				t.Errorf("got %q", line)
 			}
@@ -44,25 +44,25 @@ func TestVoterAcknowledgesAtOnce(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	l := &Learner{voter: &voter{}}
-	leader := lead(ctx, l, 3, func() { _ = l.Follow(ctx, 3<<32|7, l.voter) })
-	_ = leader.send(&packet{Kind: zookeeper.Diff, Zxid: 3<<32 | 7})
+	leader := lead(l, 3, func() { _ = l.Follow(ctx, 3<<32|7, l.voter) })
+	_ = leader.send(packet{Kind: zookeeper.Diff, Zxid: 3<<32 | 7})
 	for _, p := range []packet{{Kind: zookeeper.NewLeader, Zxid: 3 << 32}, {Kind: zookeeper.Proposal, Zxid: 3<<32 | 8}} {
-		_ = leader.send(&p)
-		if ack, err := leader.receive(); err != nil || ack.Kind != zookeeper.Acknowledge || ack.Zxid != p.Zxid {
+		_ = leader.send(p)
+		if ack, err := leader.Receive(); err != nil || ack.Kind != zookeeper.Acknowledge || ack.Zxid != p.Zxid {
 			t.Errorf("the answer to 0x%x is %+v, %v", p.Zxid, ack, err)
 		}
 	}
 }
 
 // lead connects l to a leader of this epoch, calls follow, and returns the leader's side after the handshake.
-func lead(ctx context.Context, l *Learner, epoch int64, follow func()) *link {
+func lead(l *Learner, epoch int64, follow func()) *Conversation {
 	ours, theirs := net.Pipe()
 	l.Leaders, l.Timeout = []string{"leader"}, time.Minute
 	l.Dialer = func(context.Context, string, string) (net.Conn, error) { return ours, nil }
 	go follow()
-	leader, _ := dial(ctx, func(context.Context, string, string) (net.Conn, error) { return theirs, nil }, "", 10*time.Second)
-	_, _ = leader.receive()
-	_ = leader.send(&packet{Kind: zookeeper.LeaderInfo, Zxid: epoch << 32, Data: []byte{0, 1, 0, 0}})
-	_, _ = leader.receive()
+	leader := Answer(theirs, 10*time.Second)
+	_, _ = leader.Receive()
+	_ = leader.send(packet{Kind: zookeeper.LeaderInfo, Zxid: epoch << 32, Data: []byte{0, 1, 0, 0}})
+	_, _ = leader.Receive()
 	return leader
 }

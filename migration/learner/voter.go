@@ -13,10 +13,10 @@ import (
 // voter is one of the servers that replace the ensemble's voters.
 type voter struct {
 	Learner
-	zookeeper.Discard
+	Discard // it needs only the transactions
 	session int64
-	ready   chan *link   // receives the link each time a leader reports that the voter is up to date
-	done    chan outcome // receives the outcome of the request
+	ready   chan *Conversation // receives the link each time a leader reports that the voter is up to date
+	done    chan outcome       // receives the outcome of the request
 	last    int64
 	entries []Entry
 	synced  bool  // the current leader has reported that the voter is up to date
@@ -50,7 +50,7 @@ const (
 
 // requestChange sends the change to a leader, on behalf of a session and as the super user. Leaders trust the
 // identities that their followers send. If the link fails, reconfigure repeats the request with the next leader.
-func (v *voter) requestChange(l *link, cxid int32, change []byte) {
+func (v *voter) requestChange(l *Conversation, cxid int32, change []byte) {
 	const session = 10 * time.Second
 	for _, r := range []struct {
 		cxid int32
@@ -62,12 +62,12 @@ func (v *voter) requestChange(l *link, cxid int32, change []byte) {
 	} {
 		data := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, v.session), r.cxid), int32(r.op))
 		p := packet{Kind: zookeeper.Request, Zxid: -1, Data: append(data, r.body...)}
-		_ = l.write(p.Append(nil, wire.ID{Scheme: "super"}), l.timeout)
+		_, _ = timed{l}.Write(p.Append(nil, wire.ID{Scheme: "super"}))
 	}
 }
 
 // upToDate is called when the leader on this link reports that the voter is up to date.
-func (v *voter) upToDate(l *link) {
+func (v *voter) upToDate(l *Conversation) {
 	v.synced = true
 	if v.answer.Data != nil {
 		v.report(v.answer)
@@ -78,11 +78,6 @@ func (v *voter) upToDate(l *link) {
 	}
 	v.ready <- l
 }
-
-// A voter only needs the transactions, and ignores the rest.
-
-func (v *voter) Begin() error { return nil }
-func (v *voter) Flush() error { return nil }
 
 func (v *voter) Transaction(zxid int64, data []byte) error {
 	if zxid <= v.last {

@@ -14,7 +14,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -103,7 +102,7 @@ func (in *incoming) Finish() error {
 	if _, err := in.ReadAt(begin[:], 0); err == nil && files.IsLog(begin[:]) {
 		return in.finishTail()
 	}
-	l := &reader{Loader: tree.NewLoader(), log: zerolog.Nop()}
+	l := newReader(zerolog.Nop())
 	_, err := files.ReadSnapshot(in.reader(), l)
 	if err == nil {
 		err = in.Sync()
@@ -117,19 +116,13 @@ func (in *incoming) Finish() error {
 		return err
 	}
 	in.links.post(func(s *server) {
-		if s.links.expected.Load() == nil {
+		if s.links.expected.Swap(nil) == nil {
 			in.Abort()
-			return
-		}
-		s.links.expected.Store(nil)
-		if err := s.install(in.draft, in.want.disk.Last); err != nil {
+		} else if err := s.install(&received{in.draft, newState(t), in.want.disk.Last, l.members, l.survey}); err != nil {
 			s.links.fail(err)
-			return
+		} else {
+			s.copied(s.state)
 		}
-		state := newState(t)
-		s.replaceState(state, in.want.disk.Last)
-		s.members = l.members
-		s.copied(state)
 	})
 	return nil
 }
@@ -145,10 +138,9 @@ func (in *incoming) finishTail() error {
 		return err
 	}
 	in.links.post(func(s *server) {
-		if s.links.expected.Load() == nil {
+		if s.links.expected.Swap(nil) == nil {
 			return
 		}
-		s.links.expected.Store(nil)
 		s.background.Go(func() {
 			same, err := s.extend(all, &in.want.disk)
 			s.links.post(func(s *server) {
@@ -179,18 +171,4 @@ func (s *server) extend(all []standin.Transaction, want *standin.Disk) (same boo
 	}
 	err = s.append(all, 0)
 	return err == nil && s.state.Tree.Digest() == want.Digest, err
-}
-
-// install replaces ZooKeeper's history in this server's files.
-func (s *server) install(f *draft, last zxid.Zxid) error {
-	s.abortSnapshot()
-	s.logged = logged{}
-	if err := errors.Join(s.log.Close(), f.keep(last)); err != nil {
-		return err
-	}
-	own, err := s.Find()
-	if err != nil || s.last <= last {
-		return err
-	}
-	return own.Undo(int64(last))
 }

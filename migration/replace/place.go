@@ -100,31 +100,26 @@ func (o *Options) discard() error {
 // NoteFounding notes beside ZooKeeper's files that this server has a data directory of its own. If that is lost later, the
 // server joins the others like one with an empty disk (rule founders-begin-once).
 func (p Place) NoteFounding() error {
-	file := filepath.Join(folder(p.Data), currentEpochFile)
-	text, err := os.ReadFile(file)
-	if err != nil || !exists(filepath.Join(p.Data, datadir.IdentityFile)) {
-		return nil //nolint:nilerr // the server has not replaced an ensemble's ZooKeeper
-	}
 	var d standin.Disk
-	if _, err := d.ReadCurrentEpoch(text); err != nil || d.Founding == nil {
-		return nil //nolint:nilerr // ZooKeeper's file, or noted already
+	if _, err := d.ReadCurrentEpoch(p.currentEpoch()); err != nil || d.Founding == nil || !exists(filepath.Join(p.Data, datadir.IdentityFile)) {
+		return nil //nolint:nilerr // the server has not replaced an ensemble's ZooKeeper, or has noted it already
 	}
+	file := filepath.Join(folder(p.Data), currentEpochFile)
 	return vfs.WriteFile(asOwner{vfs.OS{}, folder(p.Data)}, file, d.JoinedFile())
 }
 
-// epochIsClosed reports whether the servers of an ensemble have closed ZooKeeper's files together.
-func (p Place) epochIsClosed() bool {
-	text, err := os.ReadFile(filepath.Join(folder(p.Data), currentEpochFile))
-	return err == nil && standin.IsClosed(text)
+// currentEpoch returns the content of that file; nil if it cannot be read.
+func (p Place) currentEpoch() []byte {
+	text, _ := os.ReadFile(filepath.Join(folder(p.Data), currentEpochFile))
+	return text
 }
+
+// epochIsClosed reports whether the servers of an ensemble have closed ZooKeeper's files together.
+func (p Place) epochIsClosed() bool { return standin.IsClosed(p.currentEpoch()) }
 
 // joined reports whether this server belongs to a cluster, even if its own directory is empty.
 func (p Place) joined() bool {
-	text, err := os.ReadFile(filepath.Join(folder(p.Data), currentEpochFile))
-	if err != nil {
-		return false
-	}
-	joined, err := new(standin.Disk).ReadCurrentEpoch(text)
+	joined, err := new(standin.Disk).ReadCurrentEpoch(p.currentEpoch())
 	return joined && err == nil
 }
 

@@ -206,7 +206,7 @@ func TestMembersAreLent(t *testing.T) {
 	if _, err := zookeeper.WriteTree(&sent, s.contents()); err != nil {
 		t.Fatal(err)
 	}
-	got := &reader{Loader: tree.NewLoader(), log: s.Log}
+	got := newReader(s.Log)
 	if err := zookeeper.ReadTree(&sent, got); err != nil || got.members != s.members {
 		t.Errorf("it gets %q, %v", got.members, err)
 	}

@@ -17,8 +17,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
-	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -140,11 +138,9 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 	}
 	o.Log.Info().Str("from", folder(o.Data)).Msg("reading ZooKeeper's data")
 	var to *reader
-	var survey *surveyor
 	found, err := dir.Load(func() zookeeper.Receiver {
-		to = &reader{Loader: tree.NewLoader(), log: o.Log}
-		survey = newSurveyor(to)
-		return survey
+		to = newReader(o.Log)
+		return to
 	})
 	for _, skipped := range found.Skipped {
 		o.Log.Warn().Str("what", skipped).Msg("skipped, as ZooKeeper does")
@@ -157,46 +153,13 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)
 	}
 	// Once the files are closed, or the ensemble counts on this server, it has to go on.
-	if err := errors.Join(survey.verdict(), found.CheckACLs()); err != nil && o.survey == nil && !o.epochIsClosed() && !exists(o.closing()) {
+	if err := errors.Join(to.survey.verdict(), found.CheckACLs()); err != nil && o.survey == nil && !o.epochIsClosed() && !exists(o.closing()) {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed: %w", err)
 	} else if err != nil {
 		o.Log.Error().Err(err).Msg("clients cannot use all znodes")
 	}
-	survey.Receiver = nil // it would keep this tree alive
-	o.members, o.logged, o.survey = to.members, to.logged, survey
+	o.members, o.logged, o.survey = to.members, to.logged, to.survey
 	return newState(to.Tree()), found, nil
-}
-
-// reader reports the progress, and notes the ensemble's members.
-type reader struct {
-	*tree.Loader
-	log     zerolog.Logger
-	nodes   int
-	members string // the content of membersPath
-	logged  logged
-}
-
-// reportEvery is a number of znodes.
-const reportEvery = 500_000
-
-// Node implements zookeeper.Receiver.
-func (r *reader) Node(n *wire.MirrorNode) error {
-	if r.nodes++; r.nodes%reportEvery == 0 {
-		r.log.Info().Int("znodes", r.nodes).Msg("reading ZooKeeper's data")
-	}
-	if string(n.Path) == membersPath {
-		r.members = string(n.Data)
-	}
-	return r.Loader.Node(n)
-}
-
-// Transaction implements zookeeper.Receiver.
-func (r *reader) Transaction(z int64, entry []byte) error {
-	if changed := membersIn(entry); changed != "" {
-		r.members = changed
-	}
-	r.logged.add(entry)
-	return r.Loader.Transaction(z, entry)
 }
 
 // epochs returns the promises of a server whose history ends with last.

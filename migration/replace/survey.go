@@ -1,10 +1,13 @@
 package replace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -22,38 +25,59 @@ type Survey struct {
 	Schemes map[string]string
 }
 
-// surveyor passes everything on, and notes what matters for a replacement.
+// reader builds the tree from ZooKeeper's data, whether that comes from files, a leader or another stand-in. It reports the progress,
+// and notes what a replacement needs to know.
+type reader struct {
+	*tree.Loader
+	log     zerolog.Logger
+	nodes   int
+	members string // the content of membersPath
+	logged  logged
+	survey  *surveyor
+}
+
+func newReader(log zerolog.Logger) *reader {
+	return &reader{Loader: tree.NewLoader(), log: log, survey: &surveyor{large: map[string]bool{}, schemes: map[string]string{}}}
+}
+
+// reportEvery is a number of znodes.
+const reportEvery = 500_000
+
+// Node implements zookeeper.Receiver.
+func (r *reader) Node(n *wire.MirrorNode) error {
+	if r.nodes++; r.nodes%reportEvery == 0 {
+		r.log.Info().Int("znodes", r.nodes).Msg("reading ZooKeeper's data")
+	}
+	if string(n.Path) == membersPath {
+		r.members = string(n.Data)
+	}
+	r.survey.noteData(n.Path, n.Data)
+	r.survey.noteACL(n.Path, n.ACL)
+	if n.ACL.Len() > tree.ACLEntriesMax {
+		r.survey.longACL = string(n.Path)
+	}
+	return r.Loader.Node(n)
+}
+
+// Transaction implements zookeeper.Receiver.
+func (r *reader) Transaction(zxid int64, entry []byte) error {
+	r.members = cmp.Or(membersIn(entry), r.members)
+	r.logged.add(entry)
+	r.survey.note(entry)
+	return r.Loader.Transaction(zxid, entry)
+}
+
+// surveyor notes what clients could not use after a replacement.
 type surveyor struct {
-	zookeeper.Receiver
 	large   map[string]bool
 	schemes map[string]string
 	longACL string // a znode with such a list
 }
 
-func newSurveyor(to zookeeper.Receiver) *surveyor {
-	return &surveyor{Receiver: to, large: map[string]bool{}, schemes: map[string]string{}}
-}
-
-// Node implements zookeeper.Receiver.
-func (s *surveyor) Node(n *wire.MirrorNode) error {
-	s.noteData(n.Path, n.Data)
-	s.noteACL(n.Path, n.ACL)
-	if n.ACL.Len() > tree.ACLEntriesMax {
-		s.longACL = string(n.Path)
-	}
-	return s.Receiver.Node(n)
-}
-
-// Transaction implements zookeeper.Receiver.
-func (s *surveyor) Transaction(zxid int64, entry []byte) error {
-	s.note(entry)
-	return s.Receiver.Transaction(zxid, entry)
-}
-
 func (s *surveyor) note(entry []byte) {
 	var txn zookeeper.Transaction
 	if !txn.Decode(entry) {
-		return // the Receiver reports it
+		return // the Loader reports it
 	}
 	for c := range txn.Changes {
 		if c.Op != wire.OpSetACL && c.Op != wire.OpCheck {

@@ -2,6 +2,7 @@ package replace
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,7 +27,7 @@ func (s *server) carryOut(w *standin.Work) error {
 	var err error
 	switch {
 	case w.Snapshot:
-		err = s.takeOver(s.received)
+		err = s.install(s.received)
 	case w.Truncate:
 		err = s.truncate(w.Disk.Last)
 	}
@@ -58,9 +59,7 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 			return err
 		}
 		s.last = t.Zxid
-		if changed := membersIn(t.Data); changed != "" {
-			s.members = changed
-		}
+		s.members = cmp.Or(membersIn(t.Data), s.members)
 		s.logged.add(t.Data)
 		if s.survey != nil && (len(t.Data) > dataBytesMax || len(s.survey.large) > 0) {
 			s.survey.note(t.Data)
@@ -117,7 +116,7 @@ func (s *server) promise(w *standin.Work) error {
 	return nil
 }
 
-// received is a tree that a leader has sent.
+// received is a tree that a leader or another stand-in has sent.
 type received struct {
 	file  *draft
 	state *replica.State
@@ -133,17 +132,15 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 	if err != nil {
 		return err
 	}
-	l := &reader{Loader: tree.NewLoader(), log: s.Log}
-	survey := newSurveyor(l)
-	err = files.WriteTree(f, func(w io.Writer) error { return c.ReceiveTree(survey, w) })
-	survey.Receiver = nil
+	l := newReader(s.Log)
+	err = files.WriteTree(f, func(w io.Writer) error { return c.ReceiveTree(l, w) })
 	if err == nil {
 		err = errors.Join(l.Copied(last), f.Sync())
 	}
 	if err != nil {
 		return errors.Join(err, f.discard())
 	}
-	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members, survey}
+	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members, l.survey}
 	s.links.post(func(s *server) {
 		if s.received != nil { // from a connection that has ended
 			_ = s.received.file.discard()
@@ -153,9 +150,18 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 	return nil
 }
 
-// takeOver replaces this server's history by the tree that a leader has sent.
-func (s *server) takeOver(r *received) error {
-	if err := s.install(r.file, r.last); err != nil {
+// install replaces this server's history, in its files and in memory, by a tree that it has received.
+func (s *server) install(r *received) error {
+	s.abortSnapshot()
+	s.logged = logged{}
+	if err := errors.Join(s.log.Close(), r.file.keep(r.last)); err != nil {
+		return err
+	}
+	own, err := s.Find()
+	if err == nil && s.last > r.last {
+		err = own.Undo(int64(r.last))
+	}
+	if err != nil {
 		return err
 	}
 	s.survey = r.survey

@@ -1,11 +1,16 @@
 package process
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // Process is a program that Start has started. A nil Process does not run.
@@ -65,6 +70,24 @@ func (p *Process) Ended() bool { return !p.Running() }
 
 // Wait waits until the program has ended.
 func (p *Process) Wait() { <-p.ended }
+
+// ErrEnded means that a program has ended by itself.
+var ErrEnded = errors.New("the program has ended")
+
+// Await polls until holds returns true, the program ends, or the limit is reached. Errors have the end of its log.
+func (p *Process) Await(ctx context.Context, limit time.Duration, holds func() bool) error {
+	for deadline := time.Now().Add(limit); !holds(); {
+		switch {
+		case p.Ended():
+			return fmt.Errorf("%w: %s", ErrEnded, p.LogTail())
+		case time.Now().After(deadline):
+			return fmt.Errorf("not in %v: %s", limit, p.LogTail())
+		case !wait.For(10*time.Millisecond, ctx.Done()):
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
 
 // Signal sends a signal; a program that has ended gets none.
 func (p *Process) Signal(s os.Signal) { _ = p.cmd.Process.Signal(s) }

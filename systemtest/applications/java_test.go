@@ -52,14 +52,6 @@ func runJava(t *testing.T, jars string, args ...string) {
 	processes.Must(t, slices.Concat([]string{"java"}, quickJava, []string{"-cp", jars}, args)...)
 }
 
-// compile compiles files in Java, and returns a class path with them and the jars.
-func compile(t *testing.T, jars string, files ...string) (classPath string) {
-	t.Helper()
-	classes := t.TempDir()
-	processes.Must(t, append([]string{"javac", "-cp", jars, "-d", classes}, files...)...)
-	return classes + ":" + jars
-}
-
 // write writes a file for a program.
 func write(t *testing.T, name, text string) (file string) {
 	t.Helper()
@@ -79,7 +71,7 @@ type clientWork struct {
 // startWork compiles and starts a client, and waits until it is ready.
 func startWork(t *testing.T, jars, class string, args ...string) work {
 	t.Helper()
-	jars = compile(t, jars, "Work.java", class+".java")
+	jars = processes.Compile(t, jars, "Work.java", class+".java")
 	return startClient(t, class, slices.Concat([]string{"java"}, quickJava, []string{"-cp", jars, class}, args)...)
 }
 
@@ -91,17 +83,7 @@ func startClient(t *testing.T, name string, command ...string) work {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	var log strings.Builder
 	cmd.Stderr = &log
-	requests, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	answers, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	requests, answers := processes.Pipes(t, cmd)
 	t.Cleanup(func() {
 		if _ = cmd.Wait(); t.Failed() {
 			t.Logf("%s:\n%s", name, log.String()[max(0, log.Len()-2000):])

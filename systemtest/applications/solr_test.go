@@ -37,7 +37,7 @@ func startSolr(t *testing.T, jars, servers string) work {
 			t.Fatal(err)
 		}
 	}
-	classes := compile(t, jars, "SolrNode.java")
+	classes := processes.Compile(t, jars, "SolrNode.java")
 	for _, port := range processes.FreePorts(t, 2) {
 		home := filepath.Dir(write(t, "solr.xml", fmt.Sprintf(solrNode, port)))
 		startJava(t, classes, "-DzkHost="+servers, "-Dbootstrap_confdir="+config, "-Dcollection.configName=documents",

@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"errors"
-	"os"
 	"testing"
 	"time"
 
@@ -15,8 +14,6 @@ import (
 
 // TestCuratorTakesTurnsWithOurLocks runs Curator's locks and elections on one path with ours.
 func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
-	_, err := os.Stat(curatorJars[0])
-	processes.Need(t, "Curator", err == nil)
 	c := processes.New(t, 1)
 	k := c.Connect(t)
 	acquire := func(ctx context.Context, kind string, o recipes.LockOptions) (*recipes.Held, error) {
@@ -26,7 +23,8 @@ func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
 		}[kind](ctx)
 	}
 	var held *recipes.Held
-	serve(t, command(t, "java", java(compile(t, "CuratorLocks.java", curatorJars...), "CuratorLocks", c.Addresses()[0])...), map[string]func(string){
+	var err error
+	serve(t, command(t, "java", java(compile(t, "CuratorLocks.java"), "CuratorLocks", c.Addresses()[0])...), map[string]func(string){
 		"hold": func(kind string) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

@@ -43,17 +43,7 @@ func mustFinish(t *testing.T, cmd *exec.Cmd) {
 func serve(t *testing.T, cmd *exec.Cmd, requests map[string]func(argument string)) (rows []string) {
 	t.Helper()
 	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	in, out := processes.Pipes(t, cmd)
 	last := ""
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		last = lines.Text()
@@ -105,27 +95,13 @@ func wantAll(t *testing.T, output string, want ...string) {
 	}
 }
 
-// zooKeeperJars are Debian's ZooKeeper client and its dependencies, with those for TLS.
-var zooKeeperJars = func() []string {
-	netty, _ := filepath.Glob("/usr/share/java/netty-*.jar")
-	return append(netty, "/usr/share/java/zookeeper.jar", "/usr/share/java/zookeeper-jute.jar",
-		"/usr/share/java/slf4j-simple.jar")
-}()
-
 // java returns the arguments of java for a class that compile has compiled, or that a library has.
 func java(classPath string, args ...string) []string {
 	return append([]string{"-cp", classPath, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}, args...)
 }
 
 // compile compiles a Java program and returns its class path.
-func compile(t *testing.T, source string, jars ...string) (classPath string) {
+func compile(t *testing.T, source string) (classPath string) {
 	t.Helper()
-	javac := processes.NeedProgram(t, "javac")
-	classes := t.TempDir()
-	classPath = strings.Join(slices.Concat(jars, zooKeeperJars, []string{classes}), ":")
-	out, err := command(t, javac, "-Xlint:-options", "-cp", classPath, "-d", classes, source).CombinedOutput()
-	if err != nil {
-		t.Fatalf("javac %s: %v\n%s", source, err, out)
-	}
-	return classPath
+	return processes.Compile(t, processes.NeedJavaClients(t), source)
 }

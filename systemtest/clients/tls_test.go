@@ -73,7 +73,7 @@ k.stop()
 // covers: X01, X02, X03
 func TestClientsWithTLS(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
-	processes.NeedProgram(t, "java")
+	jars := processes.NeedJavaClients(t)
 	c, dir := secured(t)
 	servers := strings.Join(c.Addresses(), ",")
 	t.Run("kazoo", func(t *testing.T) { mustFinish(t, command(t, python, "-c", kazooSecure, servers, dir)) })
@@ -84,7 +84,7 @@ func TestClientsWithTLS(t *testing.T) {
 	t.Run("Java", func(t *testing.T) {
 		args := append(secureJava(dir), "org.apache.zookeeper.ZooKeeperMain", "-waitforconnection", "-timeout", "30000",
 			"-server", servers)
-		shell := command(t, "java", java(strings.Join(zooKeeperJars, ":"), args...)...)
+		shell := command(t, "java", java(jars, args...)...)
 		wantAll(t, typeInto(t, shell, "create /java data", "whoami"), "Created /java", "CN=client")
 	})
 	t.Run("Curator", func(t *testing.T) { testCurator(t, c, secureJava(dir)...) })

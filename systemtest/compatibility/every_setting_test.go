@@ -189,11 +189,7 @@ func newSettingsServer(t *testing.T) *settingsServer {
 	if err != nil {
 		t.Skipf("no ZooKeeper %s: %v", comparedVersion, err)
 	}
-	classes := t.TempDir()
-	if out, err := exec.Command("javac", "-d", classes, "SettingsServer.java").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	z := &settingsServer{classes: classes, jars: strings.TrimSpace(string(jars))}
+	z := &settingsServer{classes: processes.Compile(t, ".", "SettingsServer.java"), jars: strings.TrimSpace(string(jars))}
 	z.begin(t)
 	t.Cleanup(func() { z.end() })
 	return z
@@ -202,17 +198,7 @@ func newSettingsServer(t *testing.T) *settingsServer {
 func (z *settingsServer) begin(t *testing.T) {
 	t.Helper()
 	c := exec.Command("java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", z.classes, "SettingsServer", z.jars)
-	in, err := c.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := c.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	in, out := processes.Pipes(t, c)
 	z.starts, z.in, z.out = 0, in, bufio.NewReader(out)
 	z.end = func() {
 		_ = c.Process.Kill()

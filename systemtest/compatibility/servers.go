@@ -2,6 +2,7 @@ package compatibility
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -10,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,14 +25,9 @@ const (
 	ZooKeeper = "ZooKeeper"
 )
 
-// zooKeeperJars are Debian's. The first one's manifest names its dependencies, except for the last two
-// jars, which the admin server and TLS between servers need.
-var zooKeeperJars = []string{"/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-simple.jar",
-	"/usr/share/java/servlet-api.jar", "/usr/share/java/netty-codec.jar"}
-
 // ZooKeeperInstalled reports whether there is a ZooKeeper to compare with.
 func ZooKeeperInstalled() bool {
-	_, err := os.Stat(zooKeeperJars[0])
+	_, err := os.Stat(filepath.SplitList(processes.ZooKeeperJars)[0])
 	_, java := exec.LookPath("java")
 	return err == nil && java == nil
 }
@@ -143,7 +138,7 @@ func StartZabkeeper(dir string, port int, c Configuration) (*Server, error) {
 
 // Java returns the command that runs ZooKeeper, except for its zoo.cfg. Without jars, it is Debian's.
 func Java(jars string, flags ...string) []string {
-	return slices.Concat([]string{"java"}, flags, []string{"-cp", cmp.Or(jars, strings.Join(zooKeeperJars, ":")),
+	return slices.Concat([]string{"java"}, flags, []string{"-cp", cmp.Or(jars, processes.ZooKeeperJars),
 		"org.apache.zookeeper.server.quorum.QuorumPeerMain"})
 }
 
@@ -224,14 +219,9 @@ func (s *Server) Launch() (err error) {
 }
 
 func (s *Server) await() error {
-	for deadline := time.Now().Add(s.within); s.mode() == ""; time.Sleep(20 * time.Millisecond) {
-		if s.Ended() {
-			return fmt.Errorf("%s ended at once: %s", s.Name, s.LogTail())
-		}
-		if time.Now().After(deadline) {
-			s.Kill()
-			return fmt.Errorf("%s does not serve after %v: %s", s.Name, s.within, s.LogTail())
-		}
+	if err := s.Await(context.Background(), s.within, func() bool { return s.mode() != "" }); err != nil {
+		s.Kill()
+		return fmt.Errorf("%s does not serve: %w", s.Name, err)
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,18 +50,12 @@ type witnesses struct {
 
 func startLibraries(t *testing.T) *witnesses {
 	t.Helper()
-	python, java := processes.NeedPython(t, "kazoo"), processes.NeedProgram(t, "java")
-	_, err := os.Stat("/usr/share/java/curator-recipes.jar")
-	processes.Need(t, "Curator", err == nil)
-	jars, _ := filepath.Glob("/usr/share/java/netty-*.jar")
-	for _, name := range strings.Fields("curator-recipes curator-framework curator-client guava zookeeper zookeeper-jute slf4j-api slf4j-nop") {
-		jars = append([]string{"/usr/share/java/" + name + ".jar"}, jars...)
-	}
+	python, jars := processes.NeedPython(t, "kazoo"), processes.NeedJavaClients(t)
 	ws := &witnesses{programs: map[string]io.Writer{}, byName: map[string]*witness{}}
 	ws.run(t, "kazoo", python, "kazoo_witness.py")
-	ws.run(t, "curator", java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dzookeeper.sasl.client=false",
+	ws.run(t, "curator", "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dzookeeper.sasl.client=false",
 		"-Djdk.net.hosts.file=/dev/null", // or each connection with TLS waits for a name server
-		"-cp", strings.Join(jars, ":"), "CuratorWitness.java")
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", jars, "CuratorWitness.java")
 	return ws
 }
 
@@ -71,17 +64,7 @@ func (ws *witnesses) run(t *testing.T, library, program string, args ...string) 
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stderr = os.Stderr
 	process.EndWithParent(cmd)
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	in, out := processes.Pipes(t, cmd)
 	ws.programs[library] = in
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)

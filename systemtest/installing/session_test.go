@@ -30,17 +30,7 @@ func (m *machine) open(dir string, environment ...string) *session {
 	s.shell.Env = append(os.Environ(), environment...)
 	s.shell.Stderr = os.Stderr
 	s.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // nsenter and bash
-	in, err := s.shell.StdinPipe()
-	if err != nil {
-		m.Fatal(err)
-	}
-	out, err := s.shell.StdoutPipe()
-	if err != nil {
-		m.Fatal(err)
-	}
-	if err := s.shell.Start(); err != nil {
-		m.Fatal(err)
-	}
+	in, out := processes.Pipes(m, s.shell)
 	s.in, s.statuses = in, bufio.NewReader(out)
 	m.Cleanup(func() {
 		s.close()

@@ -35,13 +35,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 	at := fmt.Sprintf("127.0.0.1:%d:%d", ports[2*len(old)], ports[2*len(old)+1])
 	args := []string{"lead", "--at", at, file, new.Addresses()[0]}
 	lead := exec.Command(processes.Binary, args...)
-	out, err := lead.StdoutPipe()
-	if err == nil {
-		err = lead.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, out := processes.Pipes(t, lead)
 	defer func() { _ = lead.Process.Kill() }()
 	classes, observing := jars(t, m.version), "initLimit=200\nsyncLimit=10\n"
 	for s := bufio.NewScanner(out); s.Scan(); {

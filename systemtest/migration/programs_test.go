@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // program is a load generator in another language. When it stops, it checks that nothing it wrote was lost.
@@ -25,14 +26,11 @@ type program struct {
 // startPrograms runs load with kazoo, and with Curator, which uses ZooKeeper's own Java client.
 func startPrograms(t *testing.T, servers []string) []*program {
 	t.Helper()
-	const jars = "/usr/share/java/"
 	return startLoads(t, servers, []string{"kazoo", "/usr/bin/python3", "kazoo_load.py"},
 		[]string{"Curator", "java", quickJava[0], quickJava[1], "-Xmx256m",
 			"-Djute.maxbuffer=10000000", // for a list of all znodes that a long test creates
 			"-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
-			"-cp", jars + strings.Join([]string{"curator-recipes.jar", "curator-framework.jar", "curator-client.jar",
-				"guava.jar", "zookeeper.jar", "slf4j-simple.jar"}, ":"+jars),
-			"CuratorLoad.java"})
+			"-cp", processes.NeedJavaClients(t), "CuratorLoad.java"})
 }
 
 // startLoads starts programs, each described by its name and its command.
@@ -44,19 +42,10 @@ func startLoads(t *testing.T, servers []string, all ...[]string) (programs []*pr
 	for _, c := range all {
 		p := &program{name: c[0], cmd: exec.CommandContext(ctx, c[1], append(c[2:], strings.Join(servers, ","), dir, fmt.Sprint(pace().Milliseconds()))...)}
 		programs = append(programs, p)
-		out, err := p.cmd.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if p.input, err = p.cmd.StdinPipe(); err != nil {
-			t.Fatal(err)
-		}
 		p.cmd.Stderr = &p.stderr
 		process.EndWithParent(p.cmd)
-		p.lines = bufio.NewScanner(out)
-		if err := p.cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		in, out := processes.Pipes(t, p.cmd)
+		p.input, p.lines = in, bufio.NewScanner(out)
 	}
 	for _, p := range programs {
 		if !p.lines.Scan() || p.lines.Text() != "ready" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -100,11 +99,7 @@ func startProgram(t *testing.T, root string, servers []string, command ...string
 	cmd := exec.Command(command[0], append(command[1:], strings.Join(servers, ","), root)...)
 	process.EndWithParent(cmd)
 	cmd.Stderr = t.Output()
-	in, _ := cmd.StdinPipe() // Start reports what is wrong
-	out, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	in, out := processes.Pipes(t, cmd)
 	a := &application{t: t, root: root, tell: func(command string) { _, _ = io.WriteString(in, command+"\n") }}
 	var reading sync.WaitGroup
 	reading.Go(func() {
@@ -123,16 +118,8 @@ func startProgram(t *testing.T, root string, servers []string, command ...string
 // curatorCommand compiles the application on Curator.
 func curatorCommand(t *testing.T) []string {
 	t.Helper()
-	classes := t.TempDir()
-	classPath := classes
-	for _, name := range []string{"curator-recipes", "curator-framework", "curator-client", "guava", "zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop"} {
-		jar := "/usr/share/java/" + name + ".jar"
-		_, err := os.Stat(jar)
-		processes.Need(t, jar, err == nil)
-		classPath += ":" + jar
-	}
-	processes.Must(t, processes.NeedProgram(t, "javac"), "-cp", classPath, "-d", classes, "CuratorApplication.java")
-	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "CuratorApplication"}
+	classPath := processes.Compile(t, processes.NeedJavaClients(t), "CuratorApplication.java")
+	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "CuratorApplication"}
 }
 
 // goApplication is the application on this module's client.

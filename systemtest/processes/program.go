@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -61,6 +62,17 @@ func Command(input string, args ...string) (string, error) {
 		err = fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, out)
 	}
 	return string(out), err
+}
+
+// Pipes starts a program, and returns its input and output. The caller waits for its end.
+func Pipes(t testing.TB, cmd *exec.Cmd) (in io.WriteCloser, out io.Reader) {
+	t.Helper()
+	in, noInput := cmd.StdinPipe()
+	out, noOutput := cmd.StdoutPipe()
+	if err := errors.Join(noInput, noOutput, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	return in, out
 }
 
 // Prepared runs a script that downloads or builds something once, and returns the path that it prints. It sets no time limit.

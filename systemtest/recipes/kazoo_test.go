@@ -43,17 +43,7 @@ func startKazoo(t *testing.T, hosts string) *kazoo {
 	t.Helper()
 	cmd := exec.Command(processes.NeedPython(t, "kazoo"), "-c", kazooServant, hosts)
 	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	in, out := processes.Pipes(t, cmd)
 	stop := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() })
 	t.Cleanup(func() {
 		_ = in.Close()

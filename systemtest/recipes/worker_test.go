@@ -123,13 +123,7 @@ func startWorker(t *testing.T, c *processes.Cluster, path string, settings ...st
 	w.cmd.Env = append(append(os.Environ(), workerServers+"="+strings.Join(c.Addresses(), ","),
 		workerPath+"="+path), settings...)
 	w.cmd.Stderr = os.Stderr
-	out, err := w.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := w.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	_, out := processes.Pipes(t, w.cmd)
 	go func() {
 		defer close(w.ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
 // TestOneRoundWithRealServers runs the whole program on three servers.
@@ -83,7 +85,7 @@ func TestAServerThatDoesNotStartSaysWhy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := e.start(t.Context()); !errors.Is(err, errEnded) || !strings.Contains(err.Error(), "no disk left") {
+	if err := e.start(t.Context()); !errors.Is(err, process.ErrEnded) || !strings.Contains(err.Error(), "no disk left") {
 		t.Errorf("got %v", err)
 	}
 	if err := e.remove(); err != nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // The peers.
@@ -95,15 +95,7 @@ func etcdCommand(e *ensemble, s *server) ([]string, error) {
 // askTimeout is how long a query to a server may take.
 const askTimeout = 2 * time.Second
 
-// word sends a four-letter word and returns the answer, or "" if the server cannot be reached.
-func word(address, w string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	defer cancel()
-	answer, _ := client.FourLetterWord(ctx, address, w)
-	return answer
-}
-
-func modeOf(s *server) string { return client.Line(word(s.client, "srvr"), "Mode: ") }
+func modeOf(s *server) string { return processes.Status(s.client, "Mode") }
 
 var askHTTP = &http.Client{Timeout: askTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // sizes are the numbers of znodes with which servers are measured. Only zabkeeper gets the last one.
@@ -64,7 +64,7 @@ func (l *lab) atSize(ctx context.Context, e *ensemble, n int, add func(values)) 
 	}
 	return l.inRounds(add, func() (values, error) {
 		for _, s := range e.servers {
-			s.kill()
+			s.Kill()
 		}
 		d, err := e.firstAnswer(ctx)
 		if err != nil {
@@ -94,7 +94,7 @@ func takeCatchUp(ctx context.Context, l *lab, e *ensemble, add func(values)) err
 	if !known {
 		return errors.New("the follower does not report its zxid")
 	}
-	f.kill()
+	f.Kill()
 	if err := l.fill(ctx, e, million); err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func catchUp(ctx context.Context, e *ensemble, f *server, was uint64) (float64, 
 
 // zxidOf returns the zxid of the last transaction that a server has applied.
 func zxidOf(s *server) (uint64, bool) {
-	hex, found := strings.CutPrefix(client.Line(word(s.client, "srvr"), "Zxid: "), "0x")
+	hex, found := strings.CutPrefix(processes.Status(s.client, "Zxid"), "0x")
 	z, err := strconv.ParseUint(hex, 16, 64)
 	return z, found && err == nil
 }

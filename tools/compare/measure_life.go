@@ -60,7 +60,7 @@ func (l *lab) gap(ctx context.Context, e *ensemble) (float64, error) {
 		if err != nil {
 			return err
 		}
-		leader.kill()
+		leader.Kill()
 		if err := pause(ctx, gapRestart-gapKill); err != nil {
 			return err
 		}

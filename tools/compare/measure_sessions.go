@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 const (
@@ -89,7 +90,7 @@ func (l *lab) withSessions(ctx context.Context, e *ensemble, n int) (values, err
 // openSessions returns how many connections the servers have.
 func openSessions(e *ensemble) (sum int) {
 	for _, s := range e.servers {
-		n, _ := strconv.Atoi(client.Line(word(s.client, "mntr"), "zk_num_alive_connections"))
+		n, _ := strconv.Atoi(client.Line(processes.Word(s.client, "mntr"), "zk_num_alive_connections"))
 		sum += n
 	}
 	return sum

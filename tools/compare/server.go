@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // server is one process of an ensemble.
@@ -38,41 +38,16 @@ func (s *server) launch(command []string) (err error) {
 	return nil
 }
 
-// kill ends the server at once.
-func (s *server) kill() {
-	if s.Running() {
-		_ = syscall.Kill(s.PID(), syscall.SIGKILL)
-		s.Wait()
-	}
-}
-
-// errEnded means that the server's process has ended.
-var errEnded = errors.New("the server has ended")
-
 // await polls until holds returns true, the server ends, or the limit is reached.
 func (s *server) await(ctx context.Context, what string, limit time.Duration, holds func() bool) error {
-	for deadline := time.Now().Add(limit); ; {
-		if holds() {
-			return nil
-		}
-		if !s.Running() {
-			return fmt.Errorf("server %d: %s: %w: %s", s.number, what, errEnded, s.LogTail())
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("server %d: %s: not in %v: %s", s.number, what, limit, s.LogTail())
-		}
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
-			return err
-		}
+	if err := s.Await(ctx, limit, holds); err != nil {
+		return fmt.Errorf("server %d: %s: %w", s.number, what, err)
 	}
+	return nil
 }
 
 // pause waits for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	wait.For(d, ctx.Done())
+	return context.Cause(ctx)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -15,10 +16,10 @@ import (
 // lease is the permission of a server to follow a cluster while this process runs. It belongs to a session, so it
 // leaves nothing in the tree, even if this process is killed.
 type lease struct {
-	token  string // empty if the cluster does not allow leases to this user
-	denied error  // why there is no token
-	cancel context.CancelFunc
-	ended  chan struct{}
+	token    string // empty if the cluster does not allow leases to this user
+	denied   error  // why there is no token
+	cancel   context.CancelFunc
+	renewing sync.WaitGroup
 }
 
 // leasePause is the pause before the next attempt to renew the permission after its session has expired.
@@ -28,11 +29,10 @@ const leasePause = time.Second
 // in another way: earlier versions do not know leases.
 func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	l := &lease{cancel: cancel, ended: make(chan struct{})}
+	l := &lease{cancel: cancel}
 	given, err := f.givenToken()
 	if err != nil || given != "" {
 		l.token = given
-		close(l.ended)
 		return l, err
 	}
 	var token replica.Token
@@ -42,12 +42,10 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 		if l.denied = err; errors.Is(err, client.ErrNoAuth) {
 			l.denied = remote.NotOperator(err)
 		}
-		close(l.ended)
 		return l, nil //nolint:nilerr // see above
 	}
 	l.token = token.String()
-	go func() {
-		defer close(l.ended)
+	l.renewing.Go(func() {
 		for {
 			select {
 			case <-k.Done():
@@ -61,7 +59,7 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 				}
 			}
 		}
-	}()
+	})
 	return l, nil
 }
 
@@ -85,5 +83,5 @@ func admit(ctx context.Context, to remote.Cluster, token replica.Token) (*client
 // end takes the permission back.
 func (l *lease) end() {
 	l.cancel()
-	<-l.ended
+	l.renewing.Wait()
 }

@@ -2,9 +2,10 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"net"
 	"net/http"
-	"sync"
+	"slices"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
@@ -16,14 +17,16 @@ import (
 // comes first opens them: clients must not wait at a server that reads its data.
 type ports struct {
 	metrics, admin httpPort
+	cancel         context.CancelFunc
 }
 
 // listen opens the ports; requests wait there until a phase serves them. That also reports a port that is in use, because a locked
 // directory, or a ZooKeeper that still runs, explains it better.
 func (p *Plan) listen(o *node.Options) *ports {
-	all := &ports{
-		metrics: httpPort{plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: make(chan struct{})},
-		admin:   httpPort{plain: p.Config.Admin.Address, local: true, log: o.Log, ended: make(chan struct{})},
+	ctx, cancel := context.WithCancel(context.Background())
+	all := &ports{cancel: cancel,
+		metrics: httpPort{plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: ctx.Done()},
+		admin:   httpPort{plain: p.Config.Admin.Address, local: true, log: o.Log, ended: ctx.Done()},
 	}
 	all.admin.secure, all.admin.unusable = (&encryption{c: p.Config, log: o.Log}).https(&p.Config.AdminTLS)
 	_, _ = all.metrics.open(), all.admin.open()
@@ -31,8 +34,10 @@ func (p *Plan) listen(o *node.Options) *ports {
 }
 
 func (p *ports) close() {
-	p.metrics.close()
-	p.admin.close()
+	p.cancel()
+	for _, l := range slices.Concat(p.metrics.listeners, p.admin.listeners) {
+		_ = l.Close() // at once, because the server may start again
+	}
 }
 
 // httpPort is a plain address and one with TLS, either of which may be empty. One goroutine opens and serves it.
@@ -45,8 +50,7 @@ type httpPort struct {
 
 	listeners []net.Listener
 	handler   atomic.Pointer[http.Handler] // nil until it serves
-	ended     chan struct{}
-	closing   sync.Once
+	ended     <-chan struct{}
 }
 
 func (h *httpPort) open() (err error) {
@@ -69,11 +73,4 @@ func (h *httpPort) serve(next http.Handler) error {
 		go node.ServeHTTP(l, current, h.log, h.ended)
 	}
 	return nil
-}
-
-func (h *httpPort) close() {
-	h.closing.Do(func() { close(h.ended) })
-	for _, l := range h.listeners {
-		_ = l.Close() // at once, because the server may start again
-	}
 }

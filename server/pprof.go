@@ -2,14 +2,14 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node"
 )
 
 // servePprof serves profiles of this process at an address until ctx ends. It is off by default,
@@ -25,13 +25,7 @@ func servePprof(ctx context.Context, address string, log zerolog.Logger) error {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	s := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	context.AfterFunc(ctx, func() { _ = s.Close() })
-	go func() {
-		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			log.Warn().Err(err).Msg("profiles are no longer served")
-		}
-	}()
+	go node.ServeHTTP(l, mux, log, ctx.Done())
 	log.Info().Str("url", fmt.Sprintf("http://%s/debug/pprof/", l.Addr())).Msg("serving profiles")
 	return nil
 }

@@ -58,14 +58,6 @@ type proxyPort struct {
 	handshakes chan struct{} // so that clients with TLS that are turned away leave the slots to probes
 }
 
-// waitsFor returns what the server waits for.
-func (w *proxy) waitsFor() string {
-	if err := w.unserved(); err != nil {
-		return err.Error()
-	}
-	return *w.why.Load()
-}
-
 // unserved returns an error unless the ZooKeeper that leads was found at its address for clients. It is nil without a leader.
 func (w *proxy) unserved() error {
 	to := w.upstream.Load()
@@ -280,7 +272,10 @@ func (w *proxy) status() monitor.Status {
 	if tree := w.tree.Load(); tree != nil {
 		s.Applied, s.Znodes = tree.Last, tree.Znodes
 	}
-	s.Self.Why = w.waitsFor()
+	s.Self.Why = *w.why.Load()
+	if err := w.unserved(); err != nil {
+		s.Self.Why = err.Error()
+	}
 	s.Role = engine.Role{Mode: "looking", Why: s.Self.Why}
 	if to := w.upstream.Load(); to != nil && to.reached() {
 		s.Mode, s.Waiting = state.ReadWrite, s.Self.Why

@@ -111,8 +111,8 @@ func TestNotTheLeader(t *testing.T) {
 	closed := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	for address, want := range map[string]string{r.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads"} {
 		leadAt(p, r, address)
-		if r.status().Mode == state.ReadWrite || !strings.Contains(r.waitsFor(), want) {
-			t.Errorf("it serves: %t, and says %q, want %q", r.status().Mode == state.ReadWrite, r.waitsFor(), want)
+		if r.status().Mode == state.ReadWrite || !strings.Contains(r.status().Self.Why, want) {
+			t.Errorf("it serves: %t, and says %q, want %q", r.status().Mode == state.ReadWrite, r.status().Self.Why, want)
 		}
 	}
 	p.Table.Rows[1].ClientPort = 0
@@ -133,7 +133,7 @@ func TestKerberosClientsAreTurnedAway(t *testing.T) {
 			t.Fatal(err)
 		}
 		if isPassedOn(c, []byte{0, 0, 0, 45}) == away || r.status().Mode != state.ReadWrite {
-			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.waitsFor())
+			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.status().Self.Why)
 		}
 		_ = c.Close()
 		refused, _ := p.duringReplacement(t.Context(), &replace.Survey{}, false)

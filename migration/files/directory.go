@@ -243,14 +243,8 @@ func (d *Directory) Replay(after int64, to zookeeper.Receiver) (Found, error) {
 }
 
 func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) error {
-	first := 0
-	for i, f := range d.logs {
-		if f.zxid <= after+1 {
-			first = i
-		}
-	}
 	last, seen := after, int64(0)
-	for _, f := range d.logs[min(first, len(d.logs)):] {
+	for _, f := range d.logsFrom(after + 1) {
 		seen = max(seen, f.zxid-1)
 		torn, err := d.readLog(f.path, func(_ *logReader, zxid int64, entry []byte) error {
 			if seen = max(seen, zxid); zxid <= last {
@@ -274,6 +268,15 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 		return fmt.Errorf("%w: there is no log of those after 0x%x", ErrMissing, after)
 	}
 	return nil
+}
+
+// logsFrom returns the log that can have a transaction, and all later ones.
+func (d *Directory) logsFrom(zxid int64) []file {
+	logs := d.logs
+	for len(logs) > 1 && logs[1].zxid <= zxid {
+		logs = logs[1:]
+	}
+	return logs
 }
 
 // contents passes everything on, and notes which sessions exist, and the newest transaction in a snapshot.

@@ -12,15 +12,9 @@ import (
 
 // CopyTail writes a log with all transactions after the zxid after. It returns ErrMissing if the directory does not have that one.
 func (d *Directory) CopyTail(to io.Writer, after int64) error {
-	first := 0
-	for i, f := range d.logs {
-		if f.zxid <= after {
-			first = i
-		}
-	}
 	w, last := bufio.NewWriter(to), int64(0)
 	_, _ = w.Write(appendLogHeader(nil)) // Flush returns the error
-	for _, f := range d.logs[min(first, len(d.logs)):] {
+	for _, f := range d.logsFrom(after) {
 		_, err := d.readLog(f.path, func(l *logReader, zxid int64, _ []byte) error {
 			if zxid == after {
 				last = max(last, after)

@@ -106,6 +106,15 @@ func (c *Conversation) Receive() (zookeeper.Packet, error) {
 	return zookeeper.ReadPacket(c.r, c.longest)
 }
 
+// expect is Receive in a handshake, where only one kind can follow.
+func (c *Conversation) expect(kind zookeeper.PacketKind) (packet, error) {
+	p, err := c.Receive()
+	if err == nil && p.Kind != kind {
+		err = zookeeper.ErrPacket
+	}
+	return p, err
+}
+
 // HasMore reports whether a part of another packet has already arrived.
 func (c *Conversation) HasMore() bool { return c.r.Buffered() > 0 }
 

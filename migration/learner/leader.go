@@ -225,11 +225,11 @@ func (l *Leader) lead(o *observer, number int64) error {
 	if err == nil {
 		err = o.send(packet{Kind: zookeeper.NewLeader, Zxid: o.epoch << 32})
 	}
+	if err == nil {
+		_, err = o.expect(zookeeper.Acknowledge)
+	}
 	if err != nil {
 		return err
-	}
-	if ack, err := o.Receive(); err != nil || ack.Kind != zookeeper.Acknowledge {
-		return errors.Join(err, zookeeper.ErrPacket)
 	}
 	if err := o.send(packet{Kind: zookeeper.UpToDate, Zxid: -1}); err != nil {
 		return err
@@ -290,14 +290,8 @@ func (l *Leader) handshake(k *Conversation) (number int64, err error) {
 	if err := k.send(info); err != nil {
 		return 0, err
 	}
-	ack, err := k.Receive()
-	if err != nil {
-		return 0, err
-	}
-	if ack.Kind != zookeeper.AckEpoch {
-		return 0, zookeeper.ErrPacket
-	}
-	return number, nil
+	_, err = k.expect(zookeeper.AckEpoch)
+	return number, err
 }
 
 // sendCopy sends a copy of the tree to a ZooKeeper server, and registers it for the transactions that follow.

@@ -135,13 +135,11 @@ func TestAppliedTransactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	receive := func(want zookeeper.PacketKind) packet {
+	receive := func(want zookeeper.PacketKind) {
 		t.Helper()
-		p, err := k.Receive()
-		if err != nil || p.Kind != want {
+		if p, err := k.expect(want); err != nil {
 			t.Fatalf("got %+v, %v, want a packet of kind %d", p, err, want)
 		}
-		return p
 	}
 	send(packet{Kind: zookeeper.ObserverInfo, Data: zookeeper.LearnerInfo(5)})
 	receive(zookeeper.LeaderInfo)

@@ -126,12 +126,9 @@ var ErrHungUp = errors.New("the server closed the connection; it may require TLS
 
 // expectLeader waits for the leader's epoch. This can take a while after an election.
 func (c *Conversation) expectLeader() error {
-	p, err := c.Receive()
-	switch {
-	case err != nil:
+	p, err := c.expect(zookeeper.LeaderInfo)
+	if err != nil {
 		return err
-	case p.Kind != zookeeper.LeaderInfo:
-		return zookeeper.ErrPacket
 	}
 	version := wire.NewReader(p.Data)
 	if v := version.Int(); v != zookeeper.ProtocolVersion {

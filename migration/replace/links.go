@@ -32,9 +32,7 @@ const eventsMax = 100
 // events on.
 type links struct {
 	transport *peer.Transport
-	self      zxid.ServerID
 	newDraft  func() (*draft, error) // for incoming histories
-	peers     []peer.Peer
 	events    chan func(*server)
 	failed    chan error
 	ended     chan struct{}
@@ -57,10 +55,9 @@ type expected struct {
 // open opens the ports and connects to the other servers.
 func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	o := e.Network
-	l.self, l.peers, l.newDraft = o.Self, o.Peers, newDraft
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
 	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]string)
-	o.Handler, o.Greet, l.table = l, l.greet, e
+	o.Handler, o.Greet, l.table, l.newDraft = l, l.greet, e, newDraft
 	l.transport, err = peer.Start(o)
 	return err
 }
@@ -96,10 +93,10 @@ func (l *links) dial(isZooKeeper func(zxid.ServerID) bool) {
 		return
 	}
 	l.dialled = time.Now()
-	others := slices.DeleteFunc(slices.Clone(l.peers), func(p peer.Peer) bool { return isZooKeeper(p.ID) })
+	others := slices.DeleteFunc(slices.Clone(l.table.Network.Peers), func(p peer.Peer) bool { return isZooKeeper(p.ID) })
 	l.transport.SetPeers(others)
 	for _, p := range others {
-		if _, is := l.linked[p.ID]; !is && p.ID > l.self {
+		if _, is := l.linked[p.ID]; !is && p.ID > l.table.Network.Self {
 			l.transport.Dial(p.ID)
 		}
 	}
@@ -133,7 +130,7 @@ func (l *links) Refused(id zxid.ServerID) {
 
 // greet accepts the members of the ensemble. They must agree about who these are.
 func (l *links) greet(h *peer.Hello) (replace bool, err error) {
-	if !slices.ContainsFunc(l.peers, func(p peer.Peer) bool { return p.ID == h.Server }) {
+	if l.table.places(h.Server) == nil {
 		return false, fmt.Errorf("server %d is not a member of the ensemble", h.Server)
 	}
 	// Each of two servers compares when it has connected to the other one, whose address it knows then.

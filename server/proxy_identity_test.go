@@ -109,7 +109,9 @@ func leadAt(p *Plan, r *proxyPort, address string) {
 func TestNotTheLeader(t *testing.T) {
 	p, r := besideLeader(t, nil)
 	closed := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	for address, want := range map[string]string{r.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads"} {
+	idle := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Words: []string{"srvr"}}) // answers like a leader with leaderServes=no
+	for address, want := range map[string]string{r.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads",
+		idle.address: "leaderServes=no"} {
 		leadAt(p, r, address)
 		if r.status().Mode == state.ReadWrite || !strings.Contains(r.status().Self.Why, want) {
 			t.Errorf("it serves: %t, and says %q, want %q", r.status().Mode == state.ReadWrite, r.status().Self.Why, want)

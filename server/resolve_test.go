@@ -1,0 +1,47 @@
+package server
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+)
+
+// resolveZooCfg returns the plan of a zoo.cfg in the working directory.
+func resolveZooCfg(t *testing.T, text string) *Plan {
+	t.Helper()
+	if err := os.WriteFile("zoo.cfg", []byte("clientPort=2181\n"+text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p, err := Resolve(Flags{ZooCfg: "zoo.cfg"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// TestPathsAreAbsolute: in a directory that a link leads to, ".." is its real parent, as for ZooKeeper.
+func TestPathsAreAbsolute(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err := errors.Join(err, os.MkdirAll(dir+"/real/bin", 0o700), os.Symlink("real/bin", dir+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir + "/link")
+	if c := resolveZooCfg(t, "dataDir=../data\ndataLogDir=logs\n").Config; c.Data != dir+"/real/data" || c.DataLogDir != dir+"/real/bin/logs" {
+		t.Errorf("got %s and %s", c.Data, c.DataLogDir)
+	}
+}
+
+// TestLeaderThatServesNoClients: the proxy would have no server for its clients, whatever they know.
+func TestLeaderThatServesNoClients(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for value, refused := range map[string]bool{"no": true, "yes": false} {
+		mistakes, _ := resolveZooCfg(t, "dataDir=data\nleaderServes="+value).duringReplacement(t.Context(), &replace.Survey{}, true)
+		if strings.Contains(mistakes.Error(), "which would serve none") != refused {
+			t.Errorf("leaderServes=%s: config check says %q", value, mistakes)
+		}
+	}
+}

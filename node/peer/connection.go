@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -37,7 +38,7 @@ func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connecti
 	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimes.Next(to))
 	defer cancel()
 	started := time.Now()
-	raw, err := t.opt.Dial(ctx, "tcp", address)
+	raw, err := t.opt.Dial(ctx, "tcp", t.locate(to, address))
 	t.dialTimes.Note(to, time.Since(started), err)
 	if err != nil {
 		t.opt.Lack(err)
@@ -57,6 +58,23 @@ func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connecti
 		return nil, h, errors.Join(err, raw.Close())
 	}
 	return c, h, nil
+}
+
+// locate replaces an unspecified host, such as 0.0.0.0, by the one from which the server has connected. A server in a container often
+// has no other address for itself, and dialling that would reach this machine.
+func (t *Transport) locate(id zxid.ServerID, address string) string {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || !at.Addr().IsUnspecified() {
+		return address
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.hearing[id]; c != nil {
+		if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
+			return netip.AddrPortFrom(from.Addr(), at.Port()).String()
+		}
+	}
+	return address
 }
 
 // closeWithTransport closes conn when the transport is closed, which interrupts pending reads and writes,

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -85,5 +87,25 @@ func TestUnknownHostIsReported(t *testing.T) {
 	s[0].start(t)
 	if h := <-s[0].hellos; h.Server != 2 || !errors.As(h.Refused, new(*UnknownHostError)) {
 		t.Errorf("%+v", h)
+	}
+}
+
+// TestPeerWithoutAnAddress: a new server that has 0.0.0.0 in its own line is dialled where it has connected from.
+func TestPeerWithoutAnAddress(t *testing.T) {
+	s := cluster(t, 2)
+	anywhere := strings.Replace(s[1].opt.ServerListener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
+	s[0].opt.Peers = []Peer{{ID: 2, Places: []Place{{anywhere, anywhere}}}}
+	s[0].opt.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == anywhere { // as if it ran on another machine
+			return nil, net.ErrClosed
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	s[0].start(t)
+	s[1].start(t)
+	for deadline := time.Now().Add(time.Minute); !s[1].Hears(1); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("server 1 does not connect to server 2")
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,7 +92,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		if err != nil {
 			return console.Exit(console.StatusFailed, err)
 		}
-		at, err := wire.ParseEnsembleServer(self.Row)
+		at, err := lineOf(self)
 		if err != nil {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
 		}
@@ -211,6 +212,27 @@ func (f *memberFlags) addressesOf(ctx context.Context, env *cluster.Environment,
 		addresses[i] = known[at].Clients
 	}
 	return addresses, nil
+}
+
+// lineOf returns the line with which a server becomes a member. If it has 0.0.0.0 for itself, as in many containers, the line gets
+// the host at which it has answered.
+func lineOf(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
+	at, err := wire.ParseEnsembleServer(self.Row)
+	if err != nil || !at.Addresses()[0].Anywhere() {
+		return at, err
+	}
+	local := func(host string) bool {
+		return host == "localhost" || net.ParseIP(host).IsLoopback() || net.ParseIP(host).IsUnspecified()
+	}
+	host, _, _ := net.SplitHostPort(self.Address)
+	if local(host) && slices.ContainsFunc(self.Ensemble(), func(m wire.EnsembleServer) bool { return !local(m.Host) }) {
+		return at, fmt.Errorf("server %d has the address %s in its own settings; name it by an address at which the others reach it", at.Number, at.Host)
+	}
+	if at.ClientHost == at.Host {
+		at.ClientHost = host
+	}
+	at.Host = host
+	return at, nil
 }
 
 // quorumPatience is how long servers may take to find a newly elected leader. Until then the leader counts

@@ -35,7 +35,7 @@ func StartCluster(t TB, size int) *Cluster {
 	if size < 1 || size > sizeMax {
 		t.Fatal(fmt.Sprintf("a cluster has 1 to %d servers, not %d", sizeMax, size))
 	}
-	ports, err := process.FreePorts(3 * size)
+	ports, err := process.FreeHighPorts(3 * size)
 	if err != nil {
 		t.Fatal(err)
 	}

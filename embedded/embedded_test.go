@@ -56,7 +56,7 @@ func TestADirectoryKeepsTheData(t *testing.T) {
 
 // TestClientOutlivesAServerInMemory: the new server has never seen the client's last transaction.
 func TestClientOutlivesAServerInMemory(t *testing.T) {
-	ports, err := process.FreePorts(1)
+	ports, err := process.FreeHighPorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

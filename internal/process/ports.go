@@ -11,8 +11,9 @@ import (
 // Servers listen below the ports that Linux gives to outgoing connections. While a server is down,
 // one of those could take its port.
 const (
-	portMin = 12_000
-	portMax = 32_000
+	portMin  = 12_000
+	portHigh = 22_000
+	portMax  = 32_000
 )
 
 // ErrNoPorts says that all ports are taken.
@@ -22,10 +23,16 @@ var ErrNoPorts = errors.New("no free ports")
 var handedOut sync.Map
 
 // FreePorts returns free ports of loopback, each of them only once while this program runs.
-func FreePorts(n int) ([]int, error) {
+// System tests agree among themselves who may use such a port while its server is down.
+func FreePorts(n int) ([]int, error) { return freePorts(n, portMin, portHigh) }
+
+// FreeHighPorts is FreePorts for programs that are not part of that agreement. It returns other ports.
+func FreeHighPorts(n int) ([]int, error) { return freePorts(n, portHigh, portMax) }
+
+func freePorts(n, first, end int) ([]int, error) {
 	var ports []int
 	for range 100 * n {
-		port := portMin + rand.IntN(portMax-portMin)
+		port := first + rand.IntN(end-first)
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
 			continue
@@ -38,5 +45,5 @@ func FreePorts(n int) ([]int, error) {
 			return ports, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %d of %d from %d to %d", ErrNoPorts, len(ports), n, portMin, portMax)
+	return nil, fmt.Errorf("%w: %d of %d from %d to %d", ErrNoPorts, len(ports), n, first, end)
 }

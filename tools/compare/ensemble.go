@@ -44,7 +44,7 @@ func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
 	if o.size == 0 {
 		o.size = ensembleSize
 	}
-	ports, err := process.FreePorts(3 * o.size)
+	ports, err := process.FreeHighPorts(3 * o.size)
 	if err != nil {
 		return nil, err
 	}

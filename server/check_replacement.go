@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,7 +68,7 @@ func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, kno
 		s := p.passageTo(ctx, m, o.TLS.Config, false)
 		if s.lost == nil {
 			plain, encrypted = cmp.Or(plain, s.plain), cmp.Or(encrypted, s.encrypted)
-		} else if accepts(ctx, m.ServerAddress()) {
+		} else if reach(ctx, m.ServerAddress(), "", false) == nil {
 			mistakes = append(mistakes, config.Problem{What: s.lost.Error(), Fix: addClientAddresses})
 		} else {
 			warnings = append(warnings, config.Problem{Value: m.ServerAddress(), Fix: "start it, and check again before you stop this one",
@@ -121,10 +120,4 @@ func (p *Plan) startable() error {
 		return fmt.Errorf("the audit log %s cannot be written: %w", c.AuditLog, err)
 	}
 	return nil
-}
-
-// accepts reports whether a program listens at an address.
-func accepts(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: askOthers}).DialContext(ctx, "tcp", address)
-	return err == nil && conn.Close() == nil
 }

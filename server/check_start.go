@@ -27,22 +27,17 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 	note := func(all *config.Problems, place string, err error, fix string) {
 		*all = append(*all, config.Problem{Value: place, What: err.Error(), Fix: fix})
 	}
-	if _, err := authOptions(c); err != nil {
-		note(&mistakes, "", err, "")
-	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption{c: c, log: zerolog.Nop(), strict: true}
-	if err := files.apply(&o, t); err != nil {
-		note(&mistakes, "", err, "")
-	}
-	if _, err := files.https(&c.AdminTLS); err != nil {
-		note(&mistakes, "", err, "")
+	_, noLogins := authOptions(c)
+	_, noAdmin := files.https(&c.AdminTLS)
+	log, noLog := findLog(c)
+	for _, err := range []error{noLogins, files.apply(&o, t), noAdmin, noLog} {
+		if err != nil {
+			note(&mistakes, "", err, "")
+		}
 	}
 	dirs := []string{c.Data, c.DataLogDir}
-	log, err := findLog(c)
-	if err != nil {
-		note(&mistakes, "", err, "")
-	}
 	warnings = append(warnings, sharedLog(c)...)
 	for _, dir := range append(placeOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
 		if info, err := os.Stat(dir); dir != "." && err == nil && info.IsDir() && !slices.Contains(dirs, dir) {
@@ -135,7 +130,8 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 	for attempt := 0; host != "" && ctx.Err() == nil; attempt++ {
 		addresses, err := lookup(ctx, host)
 		if err == nil {
-			if attempt == 0 && net.ParseIP(host) == nil && host != "localhost" && allLoopback(addresses) {
+			reachable := slices.ContainsFunc(addresses, func(a string) bool { return !net.ParseIP(a).IsLoopback() })
+			if attempt == 0 && net.ParseIP(host) == nil && host != "localhost" && !reachable {
 				log.Warn().Str("host", host).Strs("addresses", addresses).Msg("this server's own name is a loopback address, at " +
 					"which other machines cannot reach it: correct /etc/hosts, or set " + wording.ListenOnAll)
 			}
@@ -146,13 +142,4 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 		}
 		wait.For(nameRetry, ctx.Done())
 	}
-}
-
-func allLoopback(addresses []string) bool {
-	for _, a := range addresses {
-		if !net.ParseIP(a).IsLoopback() {
-			return false
-		}
-	}
-	return true
 }

@@ -5,17 +5,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
-	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // TestLease checks that the permission to follow ends with the program that needs it.
 func TestLease(t *testing.T) {
 	c := clusterAt{embedded.Start(t)}
-	k, err := c.Connect(t.Context(), client.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer remote.Close(k)
+	k := processes.Connect(t, client.Options{Servers: c})
 	invitations := func() int {
 		names, err := k.Children(t.Context(), "/zookeeper/config")
 		if err != nil {

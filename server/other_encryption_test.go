@@ -26,11 +26,7 @@ func TestOtherEncryption(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, encrypts := range []bool{true, false} {
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
+		l := listening(t)
 		if encrypts {
 			l = k.Listener(l, false)
 		}

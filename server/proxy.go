@@ -80,7 +80,8 @@ const (
 )
 
 func newProxy(self wire.ServerStatus, o monitor.Options) *proxy {
-	w := &proxy{self: self, refusals: newRefusals(o.Log), kept: make(map[*proxyPort][]net.Conn)}
+	w := &proxy{self: self, refusals: newRefusals(o.Log), kept: make(map[*proxyPort][]net.Conn),
+		rights: addressRights{routes: make(map[*route]bool)}}
 	w.monitor = monitor.ForStandIn(o, w.status)
 	w.say("reading ZooKeeper's data")
 	return w

@@ -42,9 +42,6 @@ func (a *addressRights) check(r *route) bool {
 func (a *addressRights) add(r *route) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.routes == nil {
-		a.routes = make(map[*route]bool)
-	}
 	a.routes[r] = true
 	return a.check(r)
 }

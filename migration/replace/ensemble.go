@@ -63,12 +63,6 @@ const (
 	repeatEvery = time.Second
 )
 
-// history is ZooKeeper's, as it is in this server's files.
-type history struct {
-	state *replica.State
-	last  zxid.Zxid
-}
-
 // server is a stand-in with its connections and files. The goroutine of run owns it; others change it through links.post.
 // The exception is the history: while busy is set, one background goroutine owns that.
 type server struct {
@@ -96,7 +90,7 @@ type server struct {
 	// While ZooKeepers run, too:
 	elections *elections
 	following *following
-	received  *received
+	received  *history
 	borrowers map[uint64]*borrower
 	borrowed  atomic.Uint64 // the number of the last one
 	borrowing atomic.Int32  // how many there are
@@ -154,7 +148,7 @@ func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
 	}
 	err, closeErr := s.run(ctx), s.close()
 	if closeErr == nil && !s.doubtful && s.misnamed != nil && errors.Is(err, s.misnamed) {
-		o.kept = &history{s.state, s.last}
+		o.kept = &history{state: s.state, last: s.last}
 	}
 	if err = errors.Join(err, closeErr); err != nil {
 		return err
@@ -218,7 +212,7 @@ func (s *server) read() (d standin.Disk, err error) {
 		if err != nil {
 			return d, fmt.Errorf("%w. If the other servers have their data, move %s away, and this one gets a copy from them", err, folder(s.Data))
 		}
-		h = &history{state, zxid.Zxid(found.Zxid)}
+		h = &history{state: state, last: zxid.Zxid(found.Zxid)}
 	}
 	s.replaceState(h.state, h.last)
 	s.log = files.Log{FS: s.beside(s.logs()), Folder: s.logs()}

@@ -118,7 +118,7 @@ func (in *incoming) Finish() error {
 	in.links.post(func(s *server) {
 		if s.links.expected.Swap(nil) == nil {
 			in.Abort()
-		} else if err := s.install(&received{in.draft, newState(t), in.want.disk.Last, l.members, l.survey}); err != nil {
+		} else if err := s.install(&history{newState(t), in.want.disk.Last, in.draft, l.members, l.survey}); err != nil {
 			s.links.fail(err)
 		} else {
 			s.copied(s.state)

@@ -116,12 +116,13 @@ func (s *server) promise(w *standin.Work) error {
 	return nil
 }
 
-// received is a tree that a leader or another stand-in has sent.
-type received struct {
-	file  *draft
+// history is ZooKeeper's tree, from this server's files, a leader or another stand-in.
+type history struct {
 	state *replica.State
 	last  zxid.Zxid
 
+	// Only of one that was received:
+	file    *draft
 	members string // the content of membersPath
 	survey  *surveyor
 }
@@ -140,7 +141,7 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 	if err != nil {
 		return errors.Join(err, f.discard())
 	}
-	r := &received{f, newState(l.Tree()), zxid.Zxid(last), l.members, l.survey}
+	r := &history{newState(l.Tree()), zxid.Zxid(last), f, l.members, l.survey}
 	s.links.post(func(s *server) {
 		if s.received != nil { // from a connection that has ended
 			_ = s.received.file.discard()
@@ -151,7 +152,7 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 }
 
 // install replaces this server's history, in its files and in memory, by a tree that it has received.
-func (s *server) install(r *received) error {
+func (s *server) install(r *history) error {
 	s.abortSnapshot()
 	s.logged = logged{}
 	if err := errors.Join(s.log.Close(), r.file.keep(r.last)); err != nil {

@@ -47,17 +47,7 @@ func connectTo(t *testing.T, at *atomic.Pointer[string]) *client.Client {
 
 func dial(t *testing.T, o client.Options) *client.Client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	k, err := client.Dial(ctx, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_ = k.Close(ctx)
-	})
+	k := processes.Connect(t, o)
 	// A cluster closes all connections when a copy begins.
 	if err := persist(t, func(ctx context.Context) error { return k.AddAuth(ctx, "digest", []byte(compatibility.SuperPassword)) }); err != nil {
 		t.Fatal(err)

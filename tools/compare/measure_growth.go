@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -135,9 +134,8 @@ func catchUp(ctx context.Context, e *ensemble, f *server, was uint64) (float64, 
 
 // zxidOf returns the zxid of the last transaction that a server has applied.
 func zxidOf(s *server) (uint64, bool) {
-	hex, found := strings.CutPrefix(processes.Status(s.client, "Zxid"), "0x")
-	z, err := strconv.ParseUint(hex, 16, 64)
-	return z, found && err == nil
+	z, err := strconv.ParseUint(processes.Status(s.client, "Zxid"), 0, 64)
+	return z, err == nil
 }
 
 // takeFive alternates a load between three and five servers.

@@ -99,6 +99,29 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 	}
 }
 
+// Until a snapshot has its records, the rest of a damaged segment is the only copy on this disk.
+func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
+	memory, broken := vfs.NewMemory(), false
+	m, _ := used(t, vfs.Faulty{Base: memory, Hook: func(op vfs.Op, name string) error {
+		if broken && op == vfs.OpCreate && strings.Contains(name, "/snap") {
+			return syscall.EIO
+		}
+		return nil
+	}})
+	broken = true
+	file := stored(t, memory, "/data/log log.", -1)
+	if err := memory.Corrupt(file, 600); err != nil {
+		t.Fatal(err)
+	}
+	m.run(3 * scrubPauseMin)
+	if _, err := memory.Stat(file); err != nil || m.e.disk.Damage().Err == nil {
+		t.Fatalf("without a snapshot: %v, damage %v", err, m.e.disk.Damage().Err)
+	}
+	broken = false
+	m.run(3 * scrubPauseMin)
+	checkFiles(t, memory)
+}
+
 // With slow syncs, new records are always waiting when the log writer returns from the last ones.
 func TestBusyWriterTrimsAndMends(t *testing.T) {
 	fsys := vfs.NewMemory()

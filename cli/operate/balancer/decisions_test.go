@@ -103,6 +103,13 @@ func TestMarkedConnections(t *testing.T) {
 				t.Errorf("%q, %q: marked %v, %v, want %v", c.srvr, c.self, !c.marked, h.err, c.marked)
 			}
 		}
+		r, _ := b.connect(nil, hello{}, map[*backend]bool{})
+		if r == nil {
+			t.Fatalf("%q, %q: no connection", c.srvr, c.self)
+		}
+		if _ = r.server.Close(); r.marked != c.marked {
+			t.Errorf("%q, %q: a client's connection is marked: %v", c.srvr, c.self, r.marked)
+		}
 	}
 }
 

@@ -124,9 +124,10 @@ func (c *Core) consider() {
 }
 
 // considerGivingUp lets the second of two winners give up: another server is already established in
-// a higher epoch, and waiting for promises would only delay this server's clients.
+// a higher epoch, and waiting for promises would only delay this server's clients. The heartbeats of the leader that it has just
+// replaced may arrive late, so those count only if the others follow them (rule heartbeats-may-be-late).
 func (c *Core) considerGivingUp() {
-	if id, epoch := c.knownLeader(); id != 0 && epoch > c.local.LeaderEpoch {
+	if id, epoch := c.knownLeader(); id != 0 && epoch > c.local.LeaderEpoch && (epoch > c.local.Last.Epoch() || !c.quorum(c.available)) {
 		c.ready.Suggestion = &Suggestion{Follow: id,
 			Reason: fmt.Sprintf("server %d was established in epoch %d first", id, epoch)}
 	} else if rival := c.rival(); rival != 0 {
@@ -135,14 +136,16 @@ func (c *Core) considerGivingUp() {
 	}
 }
 
+// available reports whether a server follows this one, or still may.
+func (c *Core) available(id zxid.ServerID) bool {
+	p := c.peers[id]
+	return id == c.opt.Self || c.up(id) && (p.last.Role == Looking || p.last.Leader == c.opt.Self)
+}
+
 // rival returns another winner with a higher rank, if too many servers follow others for this winner to get a quorum. With an
 // even number of voters, each may have half of them, and both would wait until their time runs out.
 func (c *Core) rival() zxid.ServerID {
-	available := func(id zxid.ServerID) bool {
-		p := c.peers[id]
-		return id == c.opt.Self || c.up(id) && (p.last.Role == Looking || p.last.Leader == c.opt.Self)
-	}
-	if c.local.LeaderEpoch != 0 || c.quorum(available) {
+	if c.local.LeaderEpoch != 0 || c.quorum(c.available) {
 		return 0
 	}
 	for _, id := range c.local.Peers {

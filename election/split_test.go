@@ -42,3 +42,31 @@ func TestLeadingEndsThePenalty(t *testing.T) {
 		t.Error("the server may not stand")
 	}
 }
+
+// Server 1 has won after a cut. Then the heartbeats arrive that server 3 sent as a leader.
+func TestWinnerOutlastsLateHeartbeats(t *testing.T) {
+	for name, c := range map[string]struct {
+		epoch         zxid.Epoch
+		secondFollows zxid.ServerID
+		gives         bool
+	}{
+		"the former leader":            {1, 0, false},
+		"which still has its follower": {1, 3, true},
+		"a later leader":               {2, 0, true},
+	} {
+		v := newVoter(3)
+		local := v.local
+		local.Role, local.Leader, local.Live, local.Last = Leading, 1, true, zxid.New(1, 5)
+		v.SetLocal(local)
+		second, third := v.others[0], v.others[1]
+		if c.secondFollows != 0 {
+			second.Role, second.Leader, second.Live = Following, c.secondFollows, true
+		}
+		third.Role, third.Leader, third.LeaderEpoch, third.Established, third.Live = Leading, 3, c.epoch, true, true
+		v.Step(&second)
+		v.Step(&third)
+		if s := v.Ready().Suggestion; (s != nil && s.Follow == 3) != c.gives {
+			t.Errorf("%s: suggestion %+v", name, s)
+		}
+	}
+}

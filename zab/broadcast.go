@@ -130,7 +130,7 @@ func (c *Core) maybeUpToDate(l *link) {
 	if c.committed > l.matched+upToDateLag {
 		return
 	}
-	l.stage = upToDate
+	l.stage, l.serveFrom = upToDate, c.committed
 	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})
 	c.rebind(l)
 }

@@ -18,7 +18,7 @@ func (c *Core) Doubt(id zxid.ServerID, z zxid.Zxid) string {
 		switch {
 		case !c.answers(l):
 			return "does not answer"
-		case l.stage != upToDate:
+		case !l.caughtUp():
 			return "is catching up"
 		case !c.synced(l):
 			return "is not in sync"

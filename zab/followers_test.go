@@ -105,3 +105,23 @@ func TestMembersOfAnotherClusterAreIgnored(t *testing.T) {
 		}
 	}
 }
+
+// A few large records take long on a narrow link. Operators must not stop the next server in the meantime.
+func TestReturningFollowerIsNotSyncedYet(t *testing.T) {
+	s := servingLeader(t)
+	s.ahead(10)
+	had := zxid.New(3, 0)
+	s.LinkDown(3)
+	s.LinkUp(3, 3, Incarnation{3})
+	s.Step(3, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: had})
+	s.run()
+	s.Step(3, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(3).offer, Vote: true, Zxid: had,
+		Spans: []record.Span{{Epoch: 2, Last: 1}, {Epoch: 3}}})
+	s.run()
+	if s.acks(had, 3); s.lead.link(3).stage != upToDate || s.Synced(3) {
+		t.Errorf("without its last ten records: stage %v, synced %v", s.lead.link(3).stage, s.Synced(3))
+	}
+	if s.acks(s.Last(), 3); !s.Synced(3) {
+		t.Error("a follower that has everything is not synced")
+	}
+}

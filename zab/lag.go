@@ -91,8 +91,11 @@ func (c *Core) timeFollowers() {
 // synced reports whether l's server is up to date, answers, and gets new records on its disk in time
 // (rule synced-means-durable).
 func (c *Core) synced(l *link) bool {
-	return l.stage == upToDate && c.answers(l) && l.lag.at(c.now) <= c.patience(2*c.opt.Timing.Disk, l.peer)
+	return l.caughtUp() && c.answers(l) && l.lag.at(c.now) <= c.patience(2*c.opt.Timing.Disk, l.peer)
 }
+
+// caughtUp reports whether l's server has what it missed. On a narrow link, the last records may take long.
+func (l *link) caughtUp() bool { return l.stage == upToDate && l.matched >= l.serveFrom }
 
 // checkLag stops serving clients while this follower is far behind its leader (rule laggards-send-clients-away). With a stuck
 // disk it will not catch up, so it does not wait long.
@@ -128,6 +131,11 @@ func (c *Core) Lagging() bool { return c.follow.lagging }
 func (c *Core) Synced(id zxid.ServerID) bool {
 	l := c.lead.peer(id)
 	return l != nil && c.synced(l)
+}
+
+// Prompt reports whether id is synced, and its disk not much slower than this leader's.
+func (c *Core) Prompt(id zxid.ServerID) bool {
+	return c.Synced(id) && c.lead.peer(id).lag.at(c.now) <= c.patience(c.opt.Timing.Peer, id)+2*c.disk.usual
 }
 
 // WritesWait reports whether this server leads, and has waited too long for a quorum to get the next record on its disks.

@@ -139,7 +139,7 @@ func (c *Core) tickLeader() {
 		if !c.quorumHeard() {
 			// The others may still be able to elect a leader. Let them try first, because this
 			// server's leader_port may be the problem (rule failed-leader-waits).
-			reason := fmt.Sprintf("no quorum answered for %d ms", c.opt.Timing.Quorum)
+			reason := fmt.Sprintf("no quorum answered for %d ms", grown(c.opt.Timing.Quorum, roundTripsExtra*c.farthest(), c.opt.Timing.SyncLimit))
 			c.event(Event{Kind: LeaderFailed, Epoch: c.epoch, Detail: reason})
 			c.becomeLooking(reason)
 			return

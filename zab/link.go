@@ -33,6 +33,7 @@ type link struct {
 	windowBytes int
 	windowCount int
 
+	serveFrom zxid.Zxid // upToDate: what was committed when that stage began
 	leaderHas zxid.Zxid // what the leader has acknowledged on this link
 
 	heard   clock.Millis // when the last bytes arrived

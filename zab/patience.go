@@ -50,10 +50,15 @@ func (c *Core) Alive(id zxid.ServerID) {
 	}
 }
 
-// Disagrees reports a heartbeat which says that id has another leader, or none.
+// Disagrees reports a heartbeat which says that id has another leader, or none. If this server has only just chosen to follow id, that
+// was on outdated news, and the two may even follow each other (rule heartbeats-may-be-late).
 func (c *Core) Disagrees(id zxid.ServerID) {
-	if id == c.leader {
-		c.follow.alive = 0
+	if c.role != Following || id != c.leader {
+		return
+	}
+	c.follow.alive = 0
+	if c.epoch == 0 && c.now >= c.follow.askAgain {
+		c.becomeLooking(fmt.Sprintf("server %d does not lead", id))
 	}
 }
 

@@ -233,3 +233,17 @@ func TestFollowerFarBehindServesNoClients(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowerLeavesOnADenial(t *testing.T) {
+	chosen, named, serving := newTestCore(2), newTestCore(2), servingFollower(t).Core
+	chosen.Follow(1)
+	named.FollowSuccessor(1) // which may not know yet
+	for c, want := range map[*Core]Role{chosen: Looking, named: Following, serving: Following} {
+		if c.Disagrees(3); c.Role() != Following {
+			t.Error("a third server's heartbeat has counted")
+		}
+		if c.Disagrees(1); c.Role() != want {
+			t.Errorf("got %v, want %v", c.Role(), want)
+		}
+	}
+}

@@ -137,7 +137,7 @@ func (c *Core) Followers() []FollowerStatus {
 	for _, l := range c.lead.links {
 		cfg := c.members.newest()
 		out = append(out, FollowerStatus{Server: l.peer, Member: cfg != nil && cfg.Member(l.peer) != nil,
-			Voter: c.isVoter(l.peer), UpToDate: c.synced(l), Behind: l.stage == upToDate && !c.synced(l),
+			Voter: c.isVoter(l.peer), UpToDate: c.synced(l), Behind: l.caughtUp() && !c.synced(l),
 			Lag:     l.lag.at(c.now),
 			Matched: l.matched, InFlight: l.windowBytes})
 	}

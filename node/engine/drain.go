@@ -13,6 +13,7 @@ type drain struct {
 	limit      time.Duration
 	dismiss    func() (left, inDoubt int)
 	dismissing bool
+	leadsOn    bool // until its clients have left, because a change of leader may take all the time
 }
 
 const (
@@ -21,7 +22,9 @@ const (
 	// dismissTime is what a drain needs without any wait for other servers: for all groups of clients to begin to leave, and for
 	// the last one to hang up.
 	dismissTime = 2 * time.Second
-	stopping    = "this server is stopping"
+	// leaveTime is what a leader keeps for telling the others that it leaves.
+	leaveTime = 500 * time.Millisecond
+	stopping  = "this server is stopping"
 )
 
 // Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when it has the
@@ -32,8 +35,9 @@ func (e *Engine) Drain(done func(complete bool)) {
 		return
 	}
 	e.Post(func() {
-		limit := min(dismissTime+4*millis(e.replica.Core().JoinTime()), DrainMax)
-		e.drain = drain{done: done, since: e.host.Now(), limit: limit, dismiss: e.clients.TurnAway()}
+		needs := dismissTime + 4*millis(e.replica.Core().JoinTime())
+		e.drain = drain{done: done, since: e.host.Now(), limit: min(needs, DrainMax), dismiss: e.clients.TurnAway(),
+			leadsOn: needs > DrainMax && e.replica.Core().IsLeader()}
 		e.continueDrain()
 	})
 }
@@ -44,9 +48,15 @@ func (e *Engine) Stopping() bool { return e.stopping.Load() }
 // continueDrain runs at every tick of a drain. Clients stay until the others have a leader, because they could not connect there
 // before. In the meantime this server's vote helps.
 func (e *Engine) continueDrain() {
-	e.replica.Retire()
 	d := &e.drain
 	took := e.host.Now() - d.since
+	if d.leadsOn && took < d.limit-leaveTime {
+		if left, _ := d.dismiss(); left > 0 {
+			return
+		}
+	}
+	d.leadsOn = false
+	e.replica.Retire()
 	changing := e.replica.Election().RoomElsewhere() && (e.replica.Core().Role() == zab.Leading || e.hold.active)
 	if d.dismissing = d.dismissing || !changing || took > d.limit/2; !d.dismissing {
 		return

@@ -50,7 +50,7 @@ func (r *Replica) prefer(m *election.Message) {
 		p = &preferred{}
 		r.preferred[m.From] = p
 	}
-	if !m.Eligible || !m.Connected || !r.core.Synced(m.From) {
+	if !m.Eligible || !m.Connected || !r.core.Prompt(m.From) {
 		p.fitAt = 0
 		return
 	}

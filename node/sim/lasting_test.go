@@ -123,3 +123,41 @@ func TestToldBeforeExpiry(t *testing.T) {
 		})
 	}
 }
+
+// A server that needs seconds for a sync counts as synced, but could not establish an epoch in time.
+func TestPriorityNeedsAPromptDisk(t *testing.T) {
+	w := apart(t, 1, 2_000, 9, 0, 0)
+	w.conditions.syncUs = []int64{1_900_000, 5_000, 5_000}
+	before := w.check.established
+	if w.check.leading == 1 {
+		t.Fatal("server 1 leads from the start")
+	}
+	w.run(25_000_000)
+	if report(t, Result{Err: w.err, Trace: w.lines}); w.check.established != before {
+		t.Errorf("%d changes of leader", w.check.established-before)
+	}
+}
+
+func TestDrainOfASlowLeader(t *testing.T) {
+	w := apart(t, 1, 500_000)
+	w.conditions.syncUs = []int64{900_000, 900_000, 900_000}
+	w.run(10_000_000)
+	leader, c := w.leader(), w.clients[0]
+	w.await(t, "the leader has the client", func() bool {
+		if c.welcomed && c.conn.s != leader {
+			c.leave()
+		}
+		return c.welcomed && len(c.calls) > 0
+	})
+	ended := false
+	leader.engine.Drain(func(complete bool) {
+		if ended = true; !complete || leader.core().IsLeader() {
+			t.Errorf("complete %v, still leads %v", complete, leader.core().IsLeader())
+		}
+	})
+	w.await(t, "the client has left", func() bool { return !leader.hasClients() })
+	if _, epoch := leader.core().Leader(); epoch != leader.core().Last().Epoch() || len(w.check.deposed) > 0 {
+		t.Errorf("the client has waited for a change of leader: epoch %d, deposed %v", epoch, w.check.deposed)
+	}
+	w.await(t, "the drain ends", func() bool { return ended })
+}

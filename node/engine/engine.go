@@ -264,7 +264,9 @@ func (e *Engine) tick() {
 		}
 	}
 	if e.lastTick-e.lastSweep >= e.sweepEvery {
-		e.lastSweep = e.lastTick
+		if e.lastSweep = e.lastTick; e.lastTick-was >= e.sweepEvery {
+			e.lastSweep -= e.sweepEvery - 2*TickEvery // the pings that arrived during the pause are still unread
+		}
 		e.sweep()
 		e.noteMissing()
 		e.noteTable()

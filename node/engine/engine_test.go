@@ -125,6 +125,16 @@ func (m *machine) create(n int) {
 	}
 }
 
+// After a pause, sessions have little time left, and their pings are read only after the first report.
+func TestSessionsAreReportedSoonAfterAPause(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
+	m.run(time.Second)
+	m.now, m.swept = m.now+time.Second, 0
+	if m.run(10 * TickEvery); m.swept != 2 {
+		t.Errorf("%d reports, want 2", m.swept)
+	}
+}
+
 // TestTimeComesFirst: a server must give up expired authority before it handles any input.
 func TestTimeComesFirst(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})

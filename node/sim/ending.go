@@ -104,7 +104,7 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 		}
 		healed := true
 		for _, s := range healthy {
-			healed = healed && s.upToDate() && !s.damaged && w.moved(s) && w.ledByHealthy(s)
+			healed = healed && s.upToDate() && !s.engine.Stopping() && !s.damaged && w.moved(s) && w.ledByHealthy(s)
 		}
 		if healed {
 			return true

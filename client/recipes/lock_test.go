@@ -65,6 +65,27 @@ func (w *world) dialInto(clients *[]*client.Client) *client.Client {
 	return (*clients)[len(*clients)-1]
 }
 
+// A read proves nothing: the leader may have ended the session already.
+func TestLockNeedsTheLeadersConfirmation(t *testing.T) {
+	inWorld(t, func(w *world) {
+		c := w.dial()
+		read := false
+		w.server.Decide(func(r clienttest.Request) clienttest.Action {
+			if read {
+				return clienttest.Ignore
+			}
+			read = r.Op == wire.OpGetData && strings.Contains(r.Path, "__lock__")
+			return clienttest.Answer
+		})
+		if _, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.within(time.Second)); err == nil || !read {
+			t.Errorf("got %v, want an error after the znode was read (%v)", err, read)
+		}
+		w.server.Decide(nil)
+		w.server.Drop()
+		w.close(c)
+	})
+}
+
 func TestLockAfterALostAnswer(t *testing.T) {
 	for _, action := range []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter} {
 		inWorld(t, func(w *world) {

@@ -39,8 +39,9 @@ step "the README's lines in zsh"
 ./test_scripts/ordered_test.sh
 
 step "real processes and other clients"
-# 'make test' has run all of members and released. Servers mostly wait, so three packages run at a time.
-go test -vet=off -count=1 -timeout 15m -p 3 $(go list ./systemtest/... ./tools/... | grep -vE 'systemtest/(faults|members|released)$')
+# 'make test' has run all of members and released, and recipes but for kazoo. Servers mostly wait, so three packages run at a time.
+go test -vet=off -count=1 -timeout 15m -p 3 $(go list ./systemtest/... ./tools/... | grep -vE 'systemtest/(faults|members|recipes|released)$')
+go test -vet=off -count=1 -run Kazoo ./systemtest/recipes
 
 step "some of the own tests of ZooKeeper's client and of go-zookeeper"
 make --no-print-directory upstream ONLY=zookeeper,go-zookeeper \

@@ -62,6 +62,9 @@ func (w *World) demandProgress(healthy []*server) {
 
 // breakMinority ends some servers, or stops their disks for good. It returns the others, which are a quorum.
 func (w *World) breakMinority(r *rand.Rand) []*server {
+	if w.reconfiguresUntil != 0 { // a change of the members may wait behind large writes, and need another quorum
+		w.run(max(0, w.reconfiguresUntil+5_000_000-w.sched.now))
+	}
 	if !w.awaitServing(w.servers, r) {
 		return nil
 	}

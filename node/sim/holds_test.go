@@ -96,7 +96,7 @@ func TestHoldEnds(t *testing.T) {
 		o := w.clients[s.id-1]
 		o.patient = true
 		w.network.cutOff(s, true, true, c.ports...)
-		if ms := w.await(t, "the hold ends", func() bool { return o.surprises > 0 }) / 1000; ms < c.fromMs || ms > c.toMs {
+		if ms := w.await(t, "the hold ends", func() bool { return !o.welcomed }) / 1000; ms < c.fromMs || ms > c.toMs {
 			t.Errorf("%+v: disconnected after %d ms", c, ms)
 		}
 	}
@@ -107,7 +107,7 @@ func TestEndlessElectionEndsTheHold(t *testing.T) {
 	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.localSessions = true })
 	o := w.clients[0]
 	o.patient, w.network.dead[leaderPort] = true, true
-	if ms := w.await(t, "the hold ends", func() bool { return o.surprises > 0 }) / 1000; ms < 10_000 || ms > 13_000 {
+	if ms := w.await(t, "the hold ends", func() bool { return !o.welcomed }) / 1000; ms < 10_000 || ms > 13_000 {
 		t.Errorf("disconnected after %d ms", ms)
 	}
 }

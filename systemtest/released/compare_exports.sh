@@ -10,7 +10,12 @@ module=$(go list -m)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git archive "$commit" | tar -x -C "$work"
-(cd "$work" && "$apidiff" -m -w exports "$module")
-# A function that has become a variable is called as before.
-breaks=$("$apidiff" -m -incompatible "$work/exports" "$module" | sed '/^Ignoring internal package/d; /changed from func to var/d')
+{
+  (cd "$work" && "$apidiff" -m -w exports "$module") && "$apidiff" -m -incompatible "$work/exports" "$module" >"$work/changes"
+} 2>"$work/errors" || { cat "$work/errors" >&2; exit 1; }
+
+# Two changes break nothing: a function that has become a variable, and a type that has moved and left an alias. So types are
+# compared without their packages. ServerSelf is the only one that has another name at its new place.
+breaks=$(sed -E "/: changed from func to var/d; s#$module/[a-z/]+\.##g; s#ServerSelf#Self#g" "$work/changes" |
+  grep -vE ': changed from (.*) to \1$' || true)
 [ -z "$breaks" ] || { printf '%s\n' "Programs written for $commit would break. Bring these back:" "$breaks" >&2; exit 1; }

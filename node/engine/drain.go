@@ -46,7 +46,7 @@ func (e *Engine) Drain(done func(complete bool)) {
 func (e *Engine) Stopping() bool { return e.stopping.Load() }
 
 // continueDrain runs at every tick of a drain. Clients stay until the others have a leader, because they could not connect there
-// before. In the meantime this server's vote helps.
+// before. In the meantime this server's vote helps. Only a slow leader dismisses them first; see leadsOn.
 func (e *Engine) continueDrain() {
 	d := &e.drain
 	took := e.host.Now() - d.since

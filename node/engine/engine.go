@@ -265,7 +265,7 @@ func (e *Engine) tick() {
 	}
 	if e.lastTick-e.lastSweep >= e.sweepEvery {
 		if e.lastSweep = e.lastTick; e.lastTick-was >= e.sweepEvery {
-			e.lastSweep -= e.sweepEvery - 2*TickEvery // the pings that arrived during the pause are still unread
+			e.lastSweep -= max(0, e.sweepEvery-2*TickEvery) // the pings that arrived during the pause are still unread
 		}
 		e.sweep()
 		e.noteMissing()

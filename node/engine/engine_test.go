@@ -135,6 +135,15 @@ func TestSessionsAreReportedSoonAfterAPause(t *testing.T) {
 	}
 }
 
+func TestShortestSessionsAreReportedAtEveryTick(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = 4 * TickEvery }, Member{ID: 1, Voter: true})
+	m.run(time.Second)
+	m.swept = 0
+	if m.run(10 * TickEvery); m.swept != 10 {
+		t.Errorf("%d reports, want 10", m.swept)
+	}
+}
+
 // TestTimeComesFirst: a server must give up expired authority before it handles any input.
 func TestTimeComesFirst(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})

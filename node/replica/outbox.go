@@ -15,6 +15,9 @@ type outbox struct {
 	framed []byte // in order of arrival
 	head   int    // the bytes before it are applied
 	sent   int    // the bytes before it were given to a leader
+	// tickets[next:] describe framed[head:sent], which has left the processor's caches by the time it is applied.
+	tickets []ticket
+	next    int
 
 	broken  bool   // nothing is sent until the fate of those is known
 	barrier uint64 // the request number of the barrier that was sent since the last break; 0 for none
@@ -22,6 +25,11 @@ type outbox struct {
 	fenced bool
 	// sifting is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not be sent.
 	sifting bool
+}
+
+type ticket struct {
+	request uint64
+	bytes   int
 }
 
 // outboxKeep is the largest buffer that an empty outbox keeps.
@@ -59,14 +67,18 @@ func (r *Replica) SubmitAwaited(framed []byte) {
 func (o *outbox) add(framed []byte) {
 	if len(o.framed)+len(framed) > cap(o.framed) && o.head > len(o.framed)/2 {
 		o.framed = o.framed[:copy(o.framed, o.framed[o.head:])]
-		o.head, o.sent = 0, o.sent-o.head
+		o.tickets = o.tickets[:copy(o.tickets, o.tickets[o.next:])]
+		o.head, o.sent, o.next = 0, o.sent-o.head, 0
 	}
 	o.framed = append(o.framed, framed...)
 }
 
 func (r *Replica) sendRest() {
 	o := &r.outbox
-	tree.EachFramed(o.framed[o.sent:], r.Submit)
+	tree.EachFramed(o.framed[o.sent:], func(txn []byte) {
+		o.tickets = append(o.tickets, ticket{tree.TransactionRequest(txn), tree.FramedBytes(txn)})
+		r.Submit(txn)
+	})
 	o.sent = len(o.framed)
 }
 
@@ -118,18 +130,20 @@ func (r *Replica) applied(txn *tree.Transaction) {
 		return
 	}
 	// It is the first one, unless a snapshot contained that, or a leader of an earlier release lost it.
-	for first, rest, ok := tree.CutFramed(o.framed[o.head:o.sent]); ok; first, rest, ok = tree.CutFramed(rest) {
-		if tree.TransactionRequest(first) == txn.Request {
-			end := o.sent - len(rest)
-			r.abandon(end - tree.FramedBytes(first))
-			o.head = end
+	for i, start := o.next, o.head; i < len(o.tickets); i++ {
+		t := o.tickets[i]
+		if t.request == txn.Request {
+			r.abandon(start)
+			o.head, o.next = start+t.bytes, i+1
 			break
 		}
+		start += t.bytes
 	}
 	if o.head == len(o.framed) {
 		o.framed, o.head, o.sent = o.framed[:0], 0, 0
+		o.tickets, o.next = o.tickets[:0], 0
 		if cap(o.framed) > outboxKeep {
-			o.framed = nil
+			o.framed, o.tickets = nil, nil
 		}
 	}
 }
@@ -140,7 +154,7 @@ func (r *Replica) passBarrier() {
 	if !o.fenced {
 		r.abandon(o.sent)
 	}
-	o.sent = o.head
+	o.sent, o.tickets, o.next = o.head, o.tickets[:0], 0
 }
 
 // abandon gives up the transactions before end.

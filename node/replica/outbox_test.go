@@ -198,7 +198,7 @@ func TestOutboxDoesNotGrow(t *testing.T) {
 		o.step(n + 1)
 		o.commit(sent...)
 	}
-	if size := cap(o.outbox.framed); size > 1000 {
-		t.Errorf("%d bytes for two writes in flight", size)
+	if size, tickets := cap(o.outbox.framed), cap(o.outbox.tickets); size > 1000 || tickets > 100 {
+		t.Errorf("%d bytes and %d tickets for two writes in flight", size, tickets)
 	}
 }

@@ -1,9 +1,6 @@
 package tree
 
-import (
-	"encoding/binary"
-	"math/bits"
-)
+import "math/bits"
 
 // Each part of a digest has its own seed, so that equal bytes in different parts do not cancel out.
 const (
@@ -41,9 +38,11 @@ func hashBytes[T ~string | ~[]byte](seed uint64, s T) uint64 {
 		s = s[8:]
 	}
 	if len(s) > 0 {
-		var tail [8]byte
-		copy(tail[:], s)
-		h = mix(h, binary.LittleEndian.Uint64(tail[:]))
+		tail := uint64(0)
+		for i := len(s) - 1; i >= 0; i-- {
+			tail = tail<<8 | uint64(s[i])
+		}
+		h = mix(h, tail)
 	}
 	return h
 }

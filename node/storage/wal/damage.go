@@ -14,6 +14,7 @@ import (
 type Place struct {
 	generation uint64
 	off        int64
+	cursor     *cursor // for its buffers: a server that makes garbage does not count as idle, and keeps its memory
 }
 
 // Check reads about size bytes of the log from the disk, and notes damage for Damage. It returns where to continue and how much
@@ -27,26 +28,29 @@ func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 	}
 	s, end := l.segs[i], l.segs[i].end
 	if s.generation != from.generation {
-		from = Place{generation: s.generation}
+		from.generation, from.off = s.generation, 0
+	}
+	if from.cursor == nil {
+		from.cursor = new(cursor)
 	}
 	err := l.open(s)
 	l.mu.Unlock()
 	off := end
 	if err == nil {
-		if off, err = l.check(s, from.off, end, size); err != nil { // a disk may fail to read once
-			off, err = l.check(s, from.off, end, size)
+		if off, err = l.check(s, from.cursor, from.off, end, size); err != nil { // a disk may fail to read once
+			off, err = l.check(s, from.cursor, from.off, end, size)
 		}
 		l.release(s)
 	}
 	l.noteDamage(s, err)
 	if err != nil || off >= end {
-		return Place{generation: s.generation + 1}, max(1, off-from.off)
+		return Place{s.generation + 1, 0, from.cursor}, max(1, off-from.off)
 	}
-	return Place{s.generation, off}, off - from.off
+	return Place{s.generation, off, from.cursor}, off - from.off
 }
 
 // check reads the frames of s from one offset on, and its header if that is 0. It returns the offset of the next frame.
-func (l *Log) check(s *segment, from, end, size int64) (int64, error) {
+func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error) {
 	vfs.Evict(s.f, from, min(end-from, size+windowSize))
 	if from == 0 {
 		if _, err := l.fs.Stat(l.path(s.name)); err != nil { // an open file stays readable after it was deleted
@@ -56,7 +60,7 @@ func (l *Log) check(s *segment, from, end, size int64) (int64, error) {
 			return end, &CorruptError{File: s.name, After: s.base, Reason: errHeader.Error()}
 		}
 	}
-	c := s.cursor(max(from, segmentHeader), end)
+	c.move(s, max(from, segmentHeader), end)
 	err := s.walk(c, s.base, func([]record.Record) (bool, error) { return c.off-from < size, nil })
 	return c.off, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -118,6 +119,7 @@ func (w *window) at(off int64, n int) ([]byte, error) {
 type cursor struct {
 	w       window
 	blocks  unpacker
+	recs    []record.Record // for walk
 	segment header
 	at      int64 // offset of the frame that next returned last
 	off     int64 // offset of the following frame

@@ -139,7 +139,14 @@ func (s *segment) seek(after zxid.Zxid) int64 {
 }
 
 func (s *segment) cursor(from, end int64) *cursor {
-	return &cursor{w: window{f: s.f, limit: end}, segment: s.header, off: from}
+	c := new(cursor)
+	c.move(s, from, end)
+	return c
+}
+
+// move makes c read a part of s. It keeps its buffers, but not their content.
+func (c *cursor) move(s *segment, from, end int64) {
+	c.w, c.segment, c.off = window{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
 }
 
 // walk calls fn for the cursor's records that follow after, frame by frame, until fn returns false. Records are
@@ -149,7 +156,8 @@ func (s *segment) cursor(from, end int64) *cursor {
 // walk also checks the number and the order of a frame's records.
 func (s *segment) walk(c *cursor, after zxid.Zxid, fn func([]record.Record) (bool, error)) error {
 	var last zxid.Zxid // 0: not known yet
-	var recs []record.Record
+	recs := c.recs
+	defer func() { c.recs = recs }()
 	for {
 		b, count, err := c.next()
 		if err == nil && b == nil {

@@ -50,15 +50,12 @@ func (l *lab) atSize(ctx context.Context, e *ensemble, n int, add func(values)) 
 		if err != nil {
 			return nil, err
 		}
-		return values{rowOf("cpu", n): r.Use.CPUPerOperation}, nil
+		if err := pause(ctx, settle); err != nil {
+			return nil, err
+		}
+		return values{rowOf("cpu", n): r.Use.CPUPerOperation}, addMemory(e, rowOf("memory", n), add)
 	})
 	if err != nil {
-		return err
-	}
-	if err := pause(ctx, settle); err != nil {
-		return err
-	}
-	if err := addMemory(e, rowOf("memory", n), add); err != nil {
 		return err
 	}
 	return l.inRounds(add, func() (values, error) {

@@ -76,19 +76,11 @@ func (l *lab) warm(ctx context.Context, e *ensemble) error {
 }
 
 // takeFresh measures the memory of servers that have just started.
-func takeFresh(ctx context.Context, l *lab, peer string, add func(values)) error {
-	for range l.plan.rounds {
-		err := l.with(ctx, peer, options{}, func(e *ensemble) error {
-			if err := pause(ctx, time.Second); err != nil {
-				return err
-			}
-			return addMemory(e, "memory-fresh", add)
-		})
-		if err != nil {
-			return err
-		}
+func takeFresh(ctx context.Context, _ *lab, e *ensemble, add func(values)) error {
+	if err := pause(ctx, time.Second); err != nil {
+		return err
 	}
-	return nil
+	return addMemory(e, "memory-fresh", add)
 }
 
 func takeLoaded(_ context.Context, l *lab, peer string, add func(values)) error {

@@ -28,19 +28,27 @@ func sessionsPossible() (int, error) {
 	return int(min(sessionsWanted, limit.Max-filesReserved)), nil
 }
 
-// takeSessions opens many sessions on fresh servers to measure the memory for a session. Then it opens them
-// on warm servers, round by round, to measure how fast that is and how they affect writes.
+// takeIdleSessions opens many sessions on fresh servers to measure the memory for a session.
+func takeIdleSessions(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
+	n, err := sessionsPossible()
+	if err != nil {
+		return err
+	}
+	r, err := l.load(ctx, e, "--workload", "sessions", "--connections", strconv.Itoa(n), "--duration",
+		settle.String())
+	if err != nil {
+		return err
+	}
+	add(values{"sessions-open": float64(n), "memory-session": r.Sessions.KBPerSession})
+	return nil
+}
+
+// takeSessions opens many sessions on warm servers, round by round, to measure how fast that is and how they affect writes.
 func takeSessions(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
 	n, err := sessionsPossible()
 	if err != nil {
 		return err
 	}
-	first, err := l.load(ctx, e, "--workload", "sessions", "--connections", strconv.Itoa(n), "--duration",
-		settle.String())
-	if err != nil {
-		return err
-	}
-	add(values{"sessions-open": float64(n), "memory-session": first.Sessions.KBPerSession})
 	if err := l.warm(ctx, e); err != nil {
 		return err
 	}

@@ -27,6 +27,19 @@ func onOwn(take func(ctx context.Context, l *lab, e *ensemble, add func(values))
 	}
 }
 
+// onFresh is onOwn with a new ensemble for each round.
+func onFresh(take func(ctx context.Context, l *lab, e *ensemble, add func(values)) error) func(context.Context, *lab,
+	string, func(values)) error {
+	return func(ctx context.Context, l *lab, peer string, add func(values)) error {
+		for range l.plan.rounds {
+			if err := onOwn(take)(ctx, l, peer, add); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // zooKeepers speak ZooKeeper's protocol.
 var zooKeepers = []string{zabkeeper, zooKeeper}
 
@@ -54,12 +67,13 @@ var measures = []measure{
 	{id: "distance", title: "writes and a lock at a distance", alone: true, peers: zooKeepers, take: takeDistance},
 	{id: "slow-sync", title: "writes with slow syncs", alone: true, peers: zooKeepers, take: takeSlowSyncs},
 	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", alone: true, peers: zooKeepers, take: takeSnapshot},
-	{id: "fresh", title: "resident memory of servers that have done nothing", alone: true, take: takeFresh},
+	{id: "fresh", title: "resident memory of servers that have done nothing", alone: true, take: onFresh(takeFresh)},
 	{id: "start", title: "cold start of empty servers", alone: true, take: takeStart},
 	{id: "gap", title: "kill -9 of the leader", alone: true, take: onOwn(takeGap)},
+	{id: "idle-sessions", title: "memory of idle sessions", alone: true, peers: zooKeepers, take: onFresh(takeIdleSessions)},
 	{id: "sessions", title: "many open sessions", alone: true, peers: zooKeepers, take: onOwn(takeSessions)},
 	{id: "growth", title: "more and more znodes", alone: true, peers: zooKeepers, take: onOwn(takeGrowth)},
-	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", alone: true, peers: ours, take: onOwn(takeCatchUp)},
+	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", alone: true, peers: ours, take: onFresh(takeCatchUp)},
 	{id: "five", title: "five servers against three", alone: true, peers: ours, take: onOwn(takeFive)},
 }
 

@@ -63,7 +63,7 @@ var sections = []section{
 	{"Resident memory of a server", "memory", []tableRow{
 		{id: "memory-fresh", measure: "fresh", title: "fresh", unit: "MB", digits: 1, less: true},
 		{id: "memory-load", measure: "loaded", title: "after the load", unit: "MB", digits: 1, less: true},
-		{id: "memory-session", measure: "sessions", title: "an idle session, all servers", unit: "KB", digits: 2, less: true},
+		{id: "memory-session", measure: "idle-sessions", title: "an idle session, all servers", unit: "KB", digits: 2, less: true},
 	}},
 	{"Start and failover", "time", []tableRow{
 		{id: "start-empty", measure: "start", title: "cold start to first write, empty", unit: "s", digits: 3, less: true},
@@ -72,7 +72,7 @@ var sections = []section{
 			digits: 3, less: true},
 	}},
 	{"Many sessions", "sessions", []tableRow{
-		{id: "sessions-open", measure: "sessions", title: "sessions open", unit: ""},
+		{id: "sessions-open", measure: "idle-sessions", title: "sessions open", unit: ""},
 		{id: "sessions-rate", measure: "sessions", title: "sessions opened", unit: perSecondUnit},
 		{id: "sessions-without", measure: "sessions", title: "set 50x10 without them", unit: perSecondUnit},
 		{id: "sessions-with", measure: "sessions", title: "set 50x10 with them", unit: perSecondUnit},

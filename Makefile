@@ -137,7 +137,7 @@ fuzz: ## run every fuzz target for FUZZTIME (10s)
 bench: ## run the Go benchmarks of the hot paths, with allocations
 	go test -run '^$$' -bench . -benchmem ./zab/... ./tree/... ./wire/... ./node/storage/wal/... ./node/peer/...
 
-bench-compare: ## measure ZooKeeper, etcd and zabkeeper in turn; writes docs/benchmarks.md (needs Debian; about an hour)
+bench-compare: ## measure ZooKeeper, etcd and zabkeeper in turn; writes docs/benchmarks.md (needs Debian; about two hours)
 	./tools/compare/install_servers.sh
 	go run ./tools/compare --rounds $(ROUNDS) --seconds $(SECONDS) --only "$(ONLY)" --peers "$(PEERS)" $(if $(WARM),--warm $(WARM)) $(if $(OUT),--out "$(OUT)")
 

@@ -104,6 +104,23 @@ func TestCommitted(t *testing.T) {
 	}
 }
 
+// TestKeepsWhatWasCounted: a server that returns to its leader removes nothing that this leader has sent.
+func TestKeepsWhatWasCounted(t *testing.T) {
+	for _, p := range []Packet{{Kind: Truncate}, {Kind: Snapshot}} {
+		for epoch, want := range map[zxid.Epoch]zxid.Zxid{6: zxid.New(6, 9), 7: zxid.New(6, 4)} {
+			c, k := joining(t, Disk{Accepted: 6, Current: 6, Last: zxid.New(6, 9)})
+			c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(epoch)})
+			finish(c)
+			p.Zxid = int64(zxid.New(6, 4))
+			c.Receive(k, p)
+			if finish(c); c.self.Disk.Last != want || c.Target().Server != 1 {
+				t.Errorf("%v in epoch %d: its log ends with %s, want %s; it follows %d", p.Kind, epoch, c.self.Disk.Last, want,
+					c.Target().Server)
+			}
+		}
+	}
+}
+
 // TestMissingEnd: a server that lacks the transaction with which its log should end asks for a copy, and changes nothing before.
 func TestMissingEnd(t *testing.T) {
 	log := Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 9)}

@@ -2,6 +2,7 @@ package containers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -148,10 +149,18 @@ func write(t *testing.T, k *client.Client) (stop func() (acknowledged []string, 
 	return func() ([]string, string) {
 		cancel()
 		all := <-done
-		has, err := k.Children(t.Context(), "/")
-		if err != nil {
-			t.Fatal(err)
-		}
+		var has []string
+		// The servers close their connections once more when they become a cluster of their own, and the next one may lag.
+		processes.Eventually(t, "the list of znodes", func() bool {
+			err := k.Sync(t.Context(), "/")
+			if err == nil {
+				has, err = k.Children(t.Context(), "/")
+			}
+			if err != nil && !errors.Is(err, client.ErrConnectionLoss) {
+				t.Fatal(err)
+			}
+			return err == nil
+		})
 		for _, path := range all {
 			if !slices.Contains(has, strings.TrimPrefix(path, "/")) {
 				return all, path

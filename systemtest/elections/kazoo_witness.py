@@ -15,6 +15,8 @@ def witness(stop, name, address, tls=None):
         os.write(1, (" ".join(map(str, (name, *words))) + "\n").encode())
 
     def changed(state):
+        if state == "CONNECTED":  # start() can return before the first is announced; any later one follows SUSPENDED or LOST
+            return
         if not stop.is_set():
             say("problem", state)
         stop.set()

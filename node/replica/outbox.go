@@ -19,7 +19,7 @@ type outbox struct {
 	tickets []ticket
 	next    int
 
-	broken  bool   // nothing is sent until the fate of those is known
+	broken  bool   // nothing is sent until the fate of framed[head:sent] is known
 	barrier uint64 // the request number of the barrier that was sent since the last break; 0 for none
 	// fenced is set if their leader obeys the last rule above. Releases up to 0.3.0 do not.
 	fenced bool

@@ -132,7 +132,18 @@ func (w *World) changeUnnoticed(r *rand.Rand) {
 // mustKeepClients reports whether a server must keep its clients although it has no leader. A snapshot ends a hold.
 func (s *server) mustKeepClients() bool {
 	k := s.w.check
-	return k.unnoticed && s.w.sched.now-k.snapshotSentAt > 3_000_000
+	return k.unnoticed && s.w.sched.now-k.snapshotSentAt > 3_000_000 && s.welcomeEverywhere()
+}
+
+// welcomeEverywhere reports whether every leader must let this server follow. A guest that has used no token depends on the
+// leader's node table (rule one-token-one-server).
+func (s *server) welcomeEverywhere() bool {
+	cfg := s.w.newestMembers()
+	if cfg == nil || !s.up || cfg.Member(s.id) != nil ||
+		s.state.Current().Standing(zab.Incarnation(s.identity()), nil, s.WallMs()) == replica.LetIn {
+		return true
+	}
+	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool { return s.w.servers[m.ID-1].table.row(s.id) == nil })
 }
 
 // hasClients reports whether this server keeps the connection of a client with a session.

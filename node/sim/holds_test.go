@@ -139,6 +139,56 @@ func TestSnapshotEndsTheHold(t *testing.T) {
 	w.awaitAnswers(t, w.clients)
 }
 
+// A guest's token is in the log, so the next leader knows it.
+func TestGuestWithATokenKeepsItsClients(t *testing.T) {
+	w := busy(t, 1, 3, 18_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
+	guest, o := w.servers[3], w.clients[3]
+	for range 3 {
+		w.handOver(t, w.servers[w.leader().id%3])
+		w.awaitAnswers(t, w.clients)
+	}
+	if !guest.welcomeEverywhere() || o.surprises > 0 {
+		t.Errorf("welcome everywhere: %v; its client was disconnected %d times", guest.welcomeEverywhere(), o.surprises)
+	}
+}
+
+// Without a token, only a leader whose node table has the guest may give it data. Its clients must move on, and not wait there.
+func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
+	w := busy(t, 1, 3, 2_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
+	host, guest, o := w.servers[0], w.servers[3], w.clients[3]
+	r := w.split(8)
+	afterInvitations := func() { w.run(1_000_001 - w.sched.now%1_000_000) } // the next ones come in a second
+	w.restartWith(host, w.tableOf(w.servers), r)
+	w.awaitServing(w.servers, r)
+	w.handOver(t, host)
+	afterInvitations()
+	w.crash(guest, r)
+	w.replaceDirectory(guest)
+	guest.token = replica.Token{}
+	guest.start()
+	w.await(t, "the guest serves", guest.serving)
+	w.awaitAnswers(t, w.clients)
+	if guest.welcomeEverywhere() {
+		t.Fatal("the guest has got a token")
+	}
+
+	afterInvitations()
+	o.patient = true
+	w.handOver(t, w.servers[1])
+	last := guest.core().Last()
+	w.await(t, "the hold ends", func() bool { return !o.welcomed })
+	if guest.core().Last() != last || !strings.Contains(guest.engine.Why(), "has no token") {
+		t.Errorf("the guest's log went from %s to %s, and it says %q", last, guest.core().Last(), guest.engine.Why())
+	}
+}
+
+func (w *World) handOver(t *testing.T, to *server) {
+	t.Helper()
+	w.faulty = false // or the offer may be lost with its link
+	w.leader().operate(func(r *replica.Replica) { r.HandOver(to.id) })
+	w.await(t, "the successor serves", func() bool { return w.leader() == to })
+}
+
 // The first leader has writes in its queue while a barrier is committed elsewhere. If it is of an old release, it orders them later.
 func TestRenewalBesideAnotherLeader(t *testing.T) {
 	for old, happens := range map[bool]string{false: "another server has led in the meantime", true: "adopts the history"} {

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -35,7 +37,7 @@ func (w *World) await(t *testing.T, what string, done func() bool) int64 {
 	start := w.sched.now
 	for !done() {
 		if w.run(1000); w.err != nil || w.sched.now-start > 60_000_000 {
-			report(t, Result{Err: fmt.Errorf("%s: not within a minute, or %w", what, w.err), Trace: w.lines})
+			report(t, Result{Err: fmt.Errorf("%s: %w", what, cmp.Or(w.err, errors.New("not within a minute"))), Trace: w.lines})
 		}
 	}
 	return w.sched.now - start

@@ -182,6 +182,9 @@ func (c *Core) addPersist(op PersistOp) {
 // persist operation.
 func (c *Core) flushAppends() {
 	if records := c.appended; len(records) > 0 {
+		if cap(c.spare) == 0 { // the next batch will probably be as long
+			c.spare = make([]record.Record, 0, min(len(records), reuse.CapacityMax))
+		}
 		c.appended, c.spare = c.spare, nil
 		c.addPersist(PersistOp{Kind: PersistAppend, Records: records, Committed: c.committed,
 			Zxid: records[len(records)-1].Zxid})

@@ -95,7 +95,7 @@ func (q *queue) pop() {
 	*r = request{}
 	q.head++
 	switch {
-	case q.head == len(q.items) && cap(q.items) > 128:
+	case q.head == len(q.items) && cap(q.items) > 256:
 		q.items, q.head, q.looked = nil, 0, 0
 	case q.head == len(q.items):
 		q.items, q.head, q.looked = q.items[:0], 0, 0

@@ -158,8 +158,8 @@ type Engine struct {
 	setback       setback
 	linked        map[zab.LinkID]zxid.ServerID // the server at the other end
 	receivedAt    uint64                       // Counters.Received when this server chose its leader
-	send          map[zab.LinkID][]zab.Message
-	sendOrder     []zab.LinkID
+	send          []zab.Message
+	sentTo        []zab.LinkID
 	round         taken
 	stopping      atomic.Bool
 	ending        atomic.Bool
@@ -170,7 +170,7 @@ type Engine struct {
 // New returns the engine of a server that has recovered its state. Call Start next.
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
 	e := &Engine{opt: o, host: host, disk: d, state: shared, peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
-		send: make(map[zab.LinkID][]zab.Message), linked: make(map[zab.LinkID]zxid.ServerID),
+		linked:     make(map[zab.LinkID]zxid.ServerID),
 		roundTrips: make(map[zxid.ServerID]*roundTrip),
 		// The shortest session's lease must have time left for the leader's answer to a report.
 		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second))}
@@ -309,7 +309,8 @@ func (e *Engine) carryOut() (more bool) {
 	for !more {
 		rd := e.replica.Ready()
 		if o := e.opt.Observer; o != nil {
-			o.Ready(&rd)
+			seen := rd // so that rd stays on the stack
+			o.Ready(&seen)
 		}
 		e.noteDecisions(&rd)
 		if rd.Resent > 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -23,27 +24,34 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 		}
 		e.peers.SendElection(o.To, &o.M)
 	}
-	for _, o := range rd.Send {
-		if len(e.send[o.Link]) == 0 {
-			e.sendOrder = append(e.sendOrder, o.Link)
+	e.sentTo = e.sentTo[:0]
+	for i := range rd.Send {
+		if id := rd.Send[i].Link; !slices.Contains(e.sentTo, id) {
+			e.sentTo = append(e.sentTo, id)
+			e.sendOn(id, rd.Send[i:])
 		}
-		e.send[o.Link] = append(e.send[o.Link], o.M)
 	}
-	for _, id := range e.sendOrder {
-		if e.Busy() {
-			e.peers.Send(id, e.send[id])
-		} else {
-			e.peers.SendNow(id, e.send[id])
-		}
-		delete(e.send, id)
-	}
-	e.sendOrder = e.sendOrder[:0]
 	for _, id := range rd.Close {
 		e.peers.CloseLink(id)
 	}
 	if rd.Dial != 0 {
 		e.peers.Dial(rd.Dial)
 	}
+}
+
+// sendOn sends those messages that are for one link.
+func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
+	for i := range messages {
+		if messages[i].Link == id {
+			e.send = append(e.send, messages[i].M)
+		}
+	}
+	if e.Busy() {
+		e.peers.Send(id, e.send)
+	} else {
+		e.peers.SendNow(id, e.send)
+	}
+	e.send = reuse.Emptied(e.send)
 }
 
 // ElectionMessage implements peer.Handler.

@@ -210,13 +210,16 @@ func (m *mutant) notice(t *testing.T) string {
 	return ""
 }
 
-// run runs a command in the module's directory. One that hangs fails after ten minutes.
+// run runs a command in the module's directory. It gives up after ten minutes.
 func run(t *testing.T, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = "../.."
 	out, err := c.CombinedOutput()
+	if ctx.Err() != nil {
+		t.Fatalf("%s %s has not ended in ten minutes, which proves nothing on a busy machine", name, args[0])
+	}
 	return string(out), err
 }
 

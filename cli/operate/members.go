@@ -118,10 +118,18 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	return printMembers(env, text)
 }
 
+// A server that cannot catch up says why. The wait for it is reported after 2 s, and then every 30 s.
+const (
+	pollEvery   = 200 * time.Millisecond
+	reportFirst = 10
+	reportEvery = 150
+)
+
 // awaitUpToDate waits until the server at address has joined and caught up.
 func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string) (*cluster.ServerSelf, error) {
 	var number uint32 // 0 until it has answered
-	for {
+	says := ""
+	for polls := 0; ; polls++ {
 		self, err := cluster.AskSelf(ctx, address)
 		switch {
 		case number != 0 && errors.Is(err, context.DeadlineExceeded): // it is busy with a snapshot, or its link is full
@@ -135,10 +143,16 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 			number = self.Number
 			_, _ = fmt.Fprintf(env.Stderr, "server %d at %s is not up to date yet; waiting\n", number, address)
 		}
+		if err == nil && self.Why != "" {
+			says = "; it says: " + self.Why
+		}
+		if polls%reportEvery == reportFirst {
+			_, _ = fmt.Fprintf(env.Stderr, "still waiting for server %d%s\n", number, says)
+		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("server %d at %s is still not up to date", number, address)
-		case <-time.After(200 * time.Millisecond):
+			return nil, fmt.Errorf("server %d at %s is still not up to date%s", number, address, says)
+		case <-time.After(pollEvery):
 		}
 	}
 }

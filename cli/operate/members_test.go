@@ -1,10 +1,15 @@
 package operate
 
 import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
 	"strings"
 	"testing"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -25,5 +30,42 @@ func TestNewMemberWithoutAnAddress(t *testing.T) {
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
+	}
+}
+
+// twoLines is an output that ends a command at its second line.
+type twoLines struct {
+	text strings.Builder
+	end  func()
+}
+
+func (w *twoLines) Write(b []byte) (int, error) {
+	if w.text.Len() > 0 {
+		w.end()
+	}
+	return w.text.Write(b)
+}
+
+// TestAddSaysWhyItWaits: a server that the leader refuses never catches up.
+func TestAddSaysWhyItWaits(t *testing.T) {
+	const why = "hello refused by server 2"
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_, _ = io.ReadFull(c, make([]byte, len("self")))
+			_ = json.NewEncoder(c).Encode(wire.ServerStatus{Number: 4, Row: "server.4=d:1:2", Leader: 2, Phase: "discovery", Why: why})
+			_ = c.Close()
+		}
+	}()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	out := &twoLines{end: cancel}
+	_, err = new(memberFlags).awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String())
+	if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(out.text.String(), why) {
+		t.Errorf("it printed %q, and returned: %v", out.text.String(), err)
 	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -71,6 +72,11 @@ func (e *Engine) logEvent(ev *zab.Event) {
 	}
 	if ev.Detail != "" {
 		l = l.Str("why", ev.Detail)
+	}
+	if ev.Kind == zab.BecameLooking {
+		if why := e.members.broken[fmt.Sprint(e.Role().Leader)].why; why != "" { // a leader that refuses this server seems silent
+			l = l.Str("connection", why)
+		}
 	}
 	if ev.Count != 0 {
 		l = l.Int(how.count, ev.Count)

@@ -118,6 +118,9 @@ func (s *server) join() {
 	if cfg := s.w.newestMembers(); cfg != nil {
 		s.table = slices.Clone(cfg.Members)
 	}
+	if only := &s.table[0]; only.Address == "" { // a standalone server gives its own line
+		only.Address = s.w.servers[only.ID-1].home().String()
+	}
 	s.table, s.rewritten = slices.DeleteFunc(s.table, func(m zab.Member) bool { return m.ID == s.id }), nil
 }
 

@@ -173,6 +173,9 @@ func (c *Core) Tick(now clock.Millis) {
 			p.lastHeard += gap
 		}
 	}
+	if c.now < c.penaltyUntil && c.anotherTries() {
+		c.penaltyUntil += now - c.now
+	}
 	c.lastTick, c.now = now, now
 	if now >= c.nextBeat {
 		c.beat()
@@ -181,6 +184,15 @@ func (c *Core) Tick(now clock.Millis) {
 		c.peers[id].expire(now, c.opt.Timing.LinkTimeout)
 	}
 	c.consider()
+}
+
+// anotherTries reports whether another server has won and is not established yet. That time does not count towards a
+// penalty, or two servers that cannot lead would take turns (rule failed-leader-waits).
+func (c *Core) anotherTries() bool {
+	return slices.ContainsFunc(c.local.Peers, func(id zxid.ServerID) bool {
+		p := c.peers[id]
+		return p.inbound && p.last.Role == Leading && !p.last.Established
+	})
 }
 
 func (c *Core) rank() Rank { return Rank{c.local.Last, c.opt.Self} }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -112,6 +113,27 @@ func TestEndlessElectionEndsTheHold(t *testing.T) {
 	}
 }
 
+// Rule failed-leader-waits: servers with a blocked leader_port do not take turns, so the others elect a leader within the hold.
+func TestSeveralBlockedLeaderPorts(t *testing.T) {
+	for _, seed := range []uint64{1, 2, 4, 5, 6} { // without weights
+		w := busy(t, seed, 5, 30_000)
+		w.handOver(t, w.servers[4])
+		w.awaitAnswers(t, w.clients)
+		w.faulty, w.lines = true, nil
+		for _, s := range w.servers[3:] {
+			w.network.cutOff(s, true, true, leaderPort)
+		}
+		w.await(t, "one of the others leads", func() bool { return slices.Contains(w.servers[:3], w.leader()) })
+		if trace := strings.Join(w.lines, "\n"); strings.Count(trace, "4 wants to lead") > 1 || strings.Count(trace, "5 wants to lead") > 1 {
+			report(t, Result{Err: errors.New("a server has tried twice"), Trace: w.lines})
+		}
+		w.awaitAnswers(t, w.clients[:3])
+		if slices.ContainsFunc(w.clients[:3], func(o *client) bool { return o.surprises > 0 }) {
+			report(t, Result{Err: errors.New("a client of the others has noticed"), Trace: w.lines})
+		}
+	}
+}
+
 // A server whose disk is stuck cannot follow the next leader.
 func TestStuckServerHoldsNoClients(t *testing.T) {
 	w := busy(t, 1, 3, 60_000)
@@ -185,7 +207,9 @@ func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
 func (w *World) handOver(t *testing.T, to *server) {
 	t.Helper()
 	w.faulty = false // or the offer may be lost with its link
-	w.leader().operate(func(r *replica.Replica) { r.HandOver(to.id) })
+	if w.leader() != to {
+		w.leader().operate(func(r *replica.Replica) { r.HandOver(to.id) })
+	}
 	w.await(t, "the successor serves", func() bool { return w.leader() == to })
 }
 

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -73,7 +74,8 @@ func (e *Engine) Why() string {
 	if lost := e.replica.Core().LostVotes(); lost != "" {
 		return lost
 	}
-	for _, other := range slices.Sorted(maps.Keys(e.members.broken)) {
+	leader, _ := e.replica.Core().Leader() // it matters most, and others may have refused this server when they led
+	for _, other := range append([]string{fmt.Sprint(leader)}, slices.Sorted(maps.Keys(e.members.broken))...) {
 		if why := e.members.broken[other].why; why != "" {
 			return strings.TrimPrefix(e.why+"; "+why, "; ")
 		}

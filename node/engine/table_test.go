@@ -89,13 +89,19 @@ func TestWaitingServerSaysWhatIsBroken(t *testing.T) {
 // A leader that refuses the link says nothing on it, which must not look like a fault of the network.
 func TestRefusalIsLoggedWithTheLostLeader(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2))
-	m.e.Post(func() { m.e.replica.Core().Follow(2) })
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2), row(3))
+	m.e.Post(func() { m.e.replica.Core().Follow(3) })
 	for range refusalsQuiet + 1 {
-		m.e.PeerHello(peer.Hello{Server: 2, Dialled: true, Refused: fmt.Errorf("%w by server 2: no token", peer.ErrHello)})
+		for _, id := range []zxid.ServerID{2, 3} {
+			m.e.PeerHello(peer.Hello{Server: id, Dialled: true, Refused: fmt.Errorf("%w by server %d: no token", peer.ErrHello, id)})
+		}
+	}
+	m.settle()
+	if why := m.e.Role().Why; !strings.Contains(why, "by server 3") {
+		t.Errorf("it does not name its leader's refusal: %s", why)
 	}
 	m.run(5 * time.Second)
-	if want := `"why":"leader 2 is silent","connection":"hello refused by server 2: no token"`; !strings.Contains(log.String(), want) {
+	if want := `"why":"leader 3 is silent","connection":"hello refused by server 3: no token"`; !strings.Contains(log.String(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, &log)
 	}
 }

@@ -174,7 +174,7 @@ func (c *Core) Tick(now clock.Millis) {
 		}
 	}
 	if c.now < c.penaltyUntil && c.anotherTries() {
-		c.penaltyUntil += now - c.now
+		c.penaltyUntil = max(c.penaltyUntil, now+c.opt.Timing.PenaltyMin/2+3*c.farthest())
 	}
 	c.lastTick, c.now = now, now
 	if now >= c.nextBeat {
@@ -186,8 +186,8 @@ func (c *Core) Tick(now clock.Millis) {
 	c.consider()
 }
 
-// anotherTries reports whether another server has won and is not established yet. That time does not count towards a
-// penalty, or two servers that cannot lead would take turns (rule failed-leader-waits).
+// anotherTries reports whether another server has won and is not established yet. A penalty outlasts that attempt and the
+// election after it, or two servers that cannot lead would take turns (rule failed-leader-waits).
 func (c *Core) anotherTries() bool {
 	return slices.ContainsFunc(c.local.Peers, func(id zxid.ServerID) bool {
 		p := c.peers[id]

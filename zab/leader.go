@@ -15,8 +15,8 @@ import (
 //     then is the epoch offered to others.
 //   - established is true once a quorum has promised epoch, and the epoch record is in this server's log.
 //     Only a renewal takes it back.
-//   - renewing is true from there until the new epoch's first record is committed. Clients' writes wait,
-//     but the server still leads and serves reads.
+//   - renewing is true from there until the new epoch's first record is committed. Clients' writes and read
+//     indexes wait, but the server still leads and serves local reads.
 //   - serving follows established, when the epoch record is applied, and then stays.
 //   - donor is set only in phase Pull, and foundation only before the first epoch of a new cluster.
 type leadership struct {

@@ -51,10 +51,11 @@ func (c *Core) addRead(from LinkID, round uint64) {
 	c.lead.reads = append(reads, pendingRead{link: from, round: round})
 }
 
-// sendReads sends the ping that new rounds wait for.
+// sendReads sends the ping that new rounds wait for. A leader that renews its epoch does not know yet whether another one has
+// committed in the meantime (rule confirm-before-reading).
 func (c *Core) sendReads() {
 	n := len(c.lead.reads)
-	if !c.lead.serving || n == 0 || c.lead.reads[n-1].seq != 0 {
+	if !c.lead.serving || c.lead.renewing || n == 0 || c.lead.reads[n-1].seq != 0 {
 		return
 	}
 	c.ping()

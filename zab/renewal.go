@@ -38,6 +38,9 @@ func (c *Core) renew() bool {
 		l.stage, l.matched = connected, 0
 		c.send(l.id, Message{Kind: AskInfo})
 	}
+	for i := range c.lead.reads {
+		c.lead.reads[i].seq = 0 // confirm them in the new epoch
+	}
 	c.event(Event{Kind: RenewalStarted, Zxid: c.last})
 	c.maybeChooseEpoch()
 	return true

@@ -56,10 +56,7 @@ func (w *World) finish() {
 
 // demandAnswers runs a cluster that has recovered. It must answer its clients, and keep its leader.
 func (w *World) demandAnswers(healthy []*server) {
-	done := 0
-	for _, c := range w.clients {
-		done += c.done
-	}
+	done := w.answers()
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
@@ -72,12 +69,20 @@ func (w *World) demandAnswers(healthy []*server) {
 			w.fail("server %d lost the lead because of servers outside its healthy quorum (leader-stays)", id)
 		}
 	}
+	// A lone client may have waited on a broken server, and then tried only those that were removed.
+	for extra := 0; w.err == nil && w.answers() == done && len(w.clients) > 0; extra++ {
+		if extra == recoverySecondsMax || !slices.ContainsFunc(healthy, (*server).serving) {
+			w.fail("no client was answered in %d s after the faults stopped", 8+extra)
+		}
+		w.run(1_000_000)
+	}
+}
+
+func (w *World) answers() (n int) {
 	for _, c := range w.clients {
-		done -= c.done
+		n += c.done
 	}
-	if w.err == nil && done == 0 && len(w.clients) > 0 {
-		w.fail("no client was answered in 8 s after the faults stopped")
-	}
+	return n
 }
 
 // awaitServing runs until all healthy servers serve.

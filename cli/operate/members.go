@@ -118,7 +118,8 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	return printMembers(env, text)
 }
 
-// A server that cannot catch up says why. The wait for it is reported after 2 s, and then every 30 s.
+// A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,
+// if it answers at once.
 const (
 	pollEvery   = 200 * time.Millisecond
 	reportFirst = 10

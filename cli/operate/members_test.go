@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
@@ -61,7 +62,7 @@ func TestAddSaysWhyItWaits(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out := &twoLines{end: cancel}
 	_, err = new(memberFlags).awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String())

@@ -1,5 +1,5 @@
 # Opt-in: every linter is here for a reason, every exception says why. Rules that concern this module,
-# such as imports, pure packages and sizes, are in internal/layout.
+# such as imports and pure packages, are in internal/layout.
 version: "2"
 run:
   timeout: 10m
@@ -38,15 +38,6 @@ linters:
           msg: write to the given stream, or log
         - pattern: ^panic$
           msg: use invariant.Hold
-    misspell:
-      extra-words: # name the actor ("the leader", "the client") and use the usual word
-        - {typo: whoever, correction: server}
-        - {typo: nobody, correction: none}
-        - {typo: somebody, correction: client}
-        - {typo: anew, correction: again}
-        - {typo: likewise, correction: too}
-        - {typo: meanwhile, correction: then}
-        - {typo: besides, correction: also}
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -100,7 +100,7 @@ check: ## run the quick checks: vet, format, layout and unit tests; no root, no 
 	go vet ./...
 	go test -p 4 $$(go list ./... | grep -vE '/(systemtest|tools)/')
 
-layout: ## check imports, pure packages, names, sizes, package comments, and the rules of docs/rules.md
+layout: ## check imports, pure packages, names, package comments, and the rules of docs/rules.md
 	go test -count=1 ./internal/layout
 
 $(TOOLS)/golangci-lint:

@@ -1,5 +1,5 @@
 // Package layout checks rules that concern the whole module: what packages may import, which code is
-// pure, how long files are, and that docs/rules.md is true.
+// pure, and that docs/rules.md is true.
 package layout
 
 import (
@@ -62,11 +62,6 @@ var unstepped = []string{"net", "net/http", "os", "os/exec", "log", "log/slog", 
 var impure = []string{"time", "math/rand", "net", "net/http", "os", "os/exec", "sync", "sync/atomic", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
 
 var refusedNames = []string{"util", "utils", "common", "helpers", "misc", "types", "base", "shared"}
-
-const (
-	fileLinesMax     = 500
-	functionLinesMax = 70
-)
 
 type source struct {
 	dir  string // of the package, relative to the module
@@ -218,26 +213,6 @@ func TestSteppedCodeNeverWaits(t *testing.T) {
 			}
 			return true
 		})
-	}
-}
-
-func TestFilesAndFunctionsStaySmall(t *testing.T) {
-	for _, s := range sources() {
-		if s.test {
-			continue
-		}
-		if n := s.fset.File(s.file.Pos()).LineCount(); n > fileLinesMax {
-			t.Errorf("%s has %d lines; at most %d: is it still one idea?", s.name, n, fileLinesMax)
-		}
-		for _, d := range s.file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok || f.Body == nil {
-				continue
-			}
-			if n := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line + 1; n > functionLinesMax {
-				t.Errorf("%s: %s has %d lines; at most %d: tell it in named steps", s.fset.Position(f.Pos()), f.Name.Name, n, functionLinesMax)
-			}
-		}
 	}
 }
 

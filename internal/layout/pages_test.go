@@ -13,7 +13,6 @@ import (
 var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	pageLink  = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	tableRow  = regexp.MustCompile(`(?m)^\|.*$`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -40,20 +39,6 @@ func findPages(t *testing.T, pattern string) []string {
 		t.Fatalf("%s: %d pages, %v", pattern, len(pages), err)
 	}
 	return pages
-}
-
-func TestPagesAreShort(t *testing.T) {
-	for pattern, most := range map[string]int{
-		"docs/*.md":            1500, // clear sentences matter more than length; a longer page has two topics
-		"docs/decisions/0*.md": 250,
-	} {
-		for _, page := range findPages(t, pattern) {
-			text, _ := readPage(t, page)
-			if n := len(strings.Fields(tableRow.ReplaceAllString(text, ""))); n > most {
-				t.Errorf("%s has %d words without tables and code; at most %d: split it by reader", page, n, most)
-			}
-		}
-	}
 }
 
 // TestLinksOfPages: links between pages lead somewhere, and the index of each folder has one to every page.

@@ -259,12 +259,11 @@ func (c *Core) founders() (missing []zxid.ServerID, history bool) {
 func (c *Core) considerWin() {
 	supported := func(id zxid.ServerID) bool { return id == c.opt.Self || slices.Contains(c.supporters, id) }
 	if c.quorum(supported) && (c.allUpAnswered() || c.now-c.roundStarted >= c.opt.Timing.Settle+c.farthest()) {
-		c.phase = probing
-		c.standAfter = 0
 		c.ready.Suggestion = &Suggestion{Lead: true, Supporters: len(c.supporters) + 1,
 			Reason: fmt.Sprintf("elected with %s in round %d, last record %s", votes(len(c.supporters)+1), c.round,
 				c.local.Last)}
 		c.broadcast(Message{Kind: Coordinator, Round: c.round})
+		c.becomeProbing(0)
 		return
 	}
 	if c.now-c.roundStarted >= c.roundLength() {
@@ -307,16 +306,12 @@ func (c *Core) strike(id zxid.ServerID) {
 }
 
 func (c *Core) becomeProbing(wait clock.Millis) {
-	c.phase = probing
-	c.vetoedBy = 0
-	c.standAfter = c.now + wait
+	c.candidacy = candidacy{phase: probing, standAfter: c.now + wait}
 }
 
 func (c *Core) becomeStanding() {
-	c.phase = standing
+	c.candidacy = candidacy{phase: standing, roundStarted: c.now}
 	c.round++
-	c.roundStarted = c.now
-	c.supporters, c.vetoedBy = c.supporters[:0], 0
 	for _, id := range c.local.Peers {
 		if c.voter(id) {
 			c.send(id, Message{Kind: Election, Round: c.round})
@@ -329,9 +324,8 @@ func (c *Core) becomeStandingBy(expected zxid.ServerID) {
 	if c.vetoedBy != expected {
 		c.ready.Expected = expected
 	}
-	c.phase = standingBy
-	c.vetoedBy = expected
-	c.standbyUntil = c.now + 3*c.farthest() + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
+	wait := 3*c.farthest() + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
+	c.candidacy = candidacy{phase: standingBy, vetoedBy: expected, standbyUntil: c.now + wait}
 }
 
 // FollowFailed reports that the suggested leader did not answer on its leader_port. The election

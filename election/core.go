@@ -86,6 +86,20 @@ const (
 	standingBy // expecting another candidate to win
 )
 
+// candidacy is where a server without a leader stands in the election. Each change of phase replaces the
+// whole value, and so does a change of the server's role. Every field belongs to one phase, and is zero in the others.
+type candidacy struct {
+	phase phase
+
+	standAfter clock.Millis // probing: the earliest time to stand
+
+	roundStarted clock.Millis    // standing: when this server asked for support
+	supporters   []zxid.ServerID // standing: the other servers that have supported this round
+
+	vetoedBy     zxid.ServerID // standingBy: the server that is expected to win
+	standbyUntil clock.Millis  // standingBy: by when it must have won
+}
+
 // Core is one server's side of the election. It is not safe for concurrent use.
 type Core struct {
 	opt     Options
@@ -95,16 +109,11 @@ type Core struct {
 	peers   map[zxid.ServerID]*peer
 	ready   Ready
 
-	phase        phase
-	round        uint64
-	roundStarted clock.Millis
-	supporters   []zxid.ServerID
-	vetoedBy     zxid.ServerID
-	standAfter   clock.Millis // earliest time to stand
-	standbyUntil clock.Millis
-	failures     int // consecutive candidacies that did not win
-	penalties    int
-	penaltyUntil clock.Millis
+	candidacy
+	round        uint64       // number of times this server has stood; answers name it
+	failures     int          // consecutive candidacies that did not win
+	penalties    int          // consecutive wins after which this server could not lead
+	penaltyUntil clock.Millis // it does not stand before this time
 	nextBeat     clock.Millis
 	lastTick     clock.Millis
 	handedOver   zxid.Epoch // the leader of this epoch has named its successor
@@ -134,7 +143,7 @@ func (c *Core) SetLocal(l Local) {
 			c.peers[p] = &peer{}
 		}
 	}
-	if old.Role != l.Role && l.Role == Looking {
+	if old.Role != l.Role {
 		c.becomeProbing(0)
 	}
 	if old.Role != l.Role || old.Leader != l.Leader || old.Live != l.Live || old.Established != l.Established ||

@@ -37,18 +37,19 @@ func (c *Core) Propose(fill func(dst []byte) []byte) zxid.Zxid {
 // its whole buffer alive.
 const chunkBytes = 128 << 10
 
-// propose encodes a record once; the log and all followers share the bytes.
+// propose encodes a record once; the log and all followers share the bytes. A record that does not fit into
+// the rest of the chunk gets a buffer of its own, which is never reused (rule bounded-buffers).
 func (c *Core) propose(z zxid.Zxid, kind record.Kind, fill func(dst []byte) []byte) {
-	if cap(c.chunk)-len(c.chunk) < chunkBytes/8 {
+	if cap(c.chunk) < chunkBytes/8 {
 		c.chunk = make([]byte, 0, chunkBytes)
 	}
-	start := len(c.chunk)
-	b := record.Begin(c.chunk)
-	b = fill(b)
-	b = record.Finish(b, start, c.lastChain, z, kind)
-	// A record that outgrew the chunk has moved to a new one. Earlier records keep the old one.
-	c.chunk = b
-	c.appendRecord(record.View(b[start:]))
+	raw := record.Begin(c.chunk)
+	raw = fill(raw)
+	raw = record.Finish(raw, 0, c.lastChain, z, kind)
+	if n := len(raw); n <= cap(c.chunk) {
+		c.chunk = c.chunk[n:n]
+	}
+	c.appendRecord(record.View(raw))
 }
 
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {

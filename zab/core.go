@@ -79,7 +79,7 @@ type Core struct {
 	tail           history
 	members        membership
 
-	chunk      []byte // the leader encodes new records here
+	chunk      []byte // empty; the leader encodes new records into its spare capacity
 	appended   []record.Record
 	persist    persistQueue
 	unsynced   int // bytes of records that this server's disk does not have yet
@@ -183,7 +183,6 @@ func (c *Core) LinkDown(id LinkID) {
 		c.dropLink(id)
 	case Following:
 		if l := c.follow.link; l != nil && l.id == id {
-			c.follow.link = nil
 			c.redial()
 		}
 	}
@@ -203,7 +202,6 @@ func (c *Core) Persisted(seq uint64) {
 }
 
 func (c *Core) persisted(op PersistOp) {
-	l := c.link(op.Link)
 	switch op.Kind {
 	case PersistAppend:
 		c.durable = op.Zxid
@@ -216,15 +214,15 @@ func (c *Core) persisted(op PersistOp) {
 	case PersistInstall:
 		c.durable = op.Zxid
 		c.installing--
-		if c.role == Following && l != nil {
+		if c.role == Following && c.link(op.Link) != nil {
 			c.checkServing()
 		}
 	case PersistPromise, PersistBarrier:
 		if c.role == Leading && op.Epoch == c.epoch {
 			c.promiseDurable()
 		}
-		if c.role == Following && l != nil && op.Epoch == c.epoch {
-			c.answerEpoch(l)
+		if op.Seq == c.follow.answerAfter {
+			c.answerEpoch(c.follow.link)
 		}
 	case PersistMark:
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 func (c *Core) onFollowerInfo(l *link, m *Message) {
-	l.stage, l.accepted, l.blank, l.table, l.last = introduced, m.Accepted, m.Blank, m.Table, m.Zxid
+	l.introduction = introduction{accepted: m.Accepted, blank: m.Blank, table: m.Table}
+	l.exchange = exchange{stage: introduced}
 	if c.epoch == 0 {
 		c.maybeChooseEpoch()
 		return
@@ -39,9 +40,9 @@ func (c *Core) maybeChooseEpoch() {
 		return
 	}
 	c.epoch = highest + 1
-	c.accepted, c.promisedTo, c.lead.promised = c.epoch, c.opt.Self, false
+	c.accepted = c.epoch
+	c.promisedTo = c.opt.Self
 	c.addPersist(PersistOp{Kind: PersistPromise, Epoch: c.epoch, To: c.opt.Self})
-	c.lead.answered = nil
 	c.progress()
 	c.event(Event{Kind: EpochChosen, Epoch: c.epoch})
 }
@@ -95,7 +96,7 @@ func (c *Core) promiseDurable() {
 // the answer, so the answer describes its log as it is when synchronization begins.
 func (c *Core) offerEpoch(l *link) {
 	c.lead.offers++
-	l.stage, l.offer = asked, c.lead.offers
+	l.exchange = exchange{stage: asked, offer: c.lead.offers}
 	c.send(l.id, Message{Kind: NewEpoch, Epoch: c.epoch, Seq: l.offer})
 }
 
@@ -105,13 +106,14 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	if m.Epoch != c.epoch || c.epoch == 0 || l.stage != asked || m.Seq != l.offer {
 		return
 	}
-	l.stage, l.answer, l.last = promised, *m, m.Zxid
+	l.stage = promised
+	l.answer = *m
 	// A follower that keeps reconnecting is no progress.
-	if !slices.Contains(c.lead.answered, l.peer) {
+	if c.phase != Broadcast && !slices.Contains(c.lead.answered, l.peer) {
 		c.lead.answered = append(c.lead.answered, l.peer)
 		c.progress()
 	}
-	if c.lead.established && c.phase >= Synchronization {
+	if c.phase >= Synchronization {
 		c.startSync(l)
 		return
 	}
@@ -174,14 +176,20 @@ func (c *Core) mustRestartDiscovery() bool {
 	if !restart {
 		return false
 	}
-	for _, l := range c.lead.links {
-		if l.stage >= introduced {
-			l.stage, l.accepted = introduced, max(l.accepted, c.epoch)
-		}
-	}
-	c.epoch, c.lead.promised = 0, false
+	c.abandonEpoch(introduced)
 	c.maybeChooseEpoch()
 	return true
+}
+
+// abandonEpoch forgets the leader's epoch and everything that was asked, answered or sent in it. No link
+// remains beyond stage furthest.
+func (c *Core) abandonEpoch(furthest stage) {
+	c.enter(Discovery)
+	c.epoch = 0
+	c.lead.attempt = attempt{}
+	for _, l := range c.lead.links {
+		l.exchange = exchange{stage: min(l.stage, furthest)}
+	}
 }
 
 // isVoter reports whether id is a voter, whatever its data directory.

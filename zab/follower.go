@@ -10,27 +10,49 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// followership is the state of a follower.
+// followership is the state of a follower, from Follow until it looks for a leader again. It has three
+// lifetimes, one inside the other: the leader, the link to it (attachment), and the leader's latest offer
+// of an epoch on that link (offer). Each value is replaced as a whole when its lifetime ends, so nothing
+// that was true of one attempt can be taken for true of the next.
 type followership struct {
-	link          *link
-	lastContact   clock.Millis
-	alive         clock.Millis // the leader's last heartbeat that counted
-	progressAt    clock.Millis // when synchronization last advanced
-	patience      clock.Millis // the leader counts as lost after this long without a message
-	redialAt      clock.Millis // 0: nothing to dial
-	vote          bool         // whether answerEpoch gives this server's vote
-	offer         uint64       // Seq of the newest new_epoch
-	acknowledged  zxid.Zxid    // on this link
-	aligned       bool         // this log is a prefix of the leader's
-	upToDate      bool
-	serveFrom     zxid.Zxid
-	adoptsNothing bool // the leader has said so
-	serving       bool
-	leaderCommit  zxid.Zxid    // as of its last ping
-	lag           lag          // of the delivered records behind leaderCommit
-	lagging       bool         // it serves no clients until it has caught up
-	connected     bool         // a link to this leader has been up
-	askAgain      clock.Millis // until then, the leader may not know yet that it leads
+	attachment
+
+	patience    clock.Millis // the leader counts as lost after this long without a message
+	lastContact clock.Millis // when its last message arrived, on any link
+	alive       clock.Millis // its last heartbeat that counted
+	connected   bool         // a link to it has been up, and it has neither denied that it leads nor misbehaved
+	askAgain    clock.Millis // until then, it may not know yet that it leads
+	redialAt    clock.Millis // when to dial again if there is no link; 0 for never
+
+	adoptsNothing bool      // it has said that it obeys rule renewal-adopts-nothing
+	leaderCommit  zxid.Zxid // its commit point as of its last ping; only for measuring lag
+	lag           lag       // behind leaderCommit
+	lagging       bool      // this server serves no clients until it has caught up
+}
+
+// attachment is what a follower knows through one link to its leader. The zero value means that there is
+// no link. A renewal of the epoch keeps the link, and so the follower keeps its clients.
+type attachment struct {
+	offer
+
+	link       *link
+	progressAt clock.Millis // when synchronization last advanced
+	upToDate   bool         // the leader has sent up_to_date, and no snapshot since
+	serveFrom  zxid.Zxid    // what that message named: the record to apply before serving clients
+	serving    bool         // it is up to date, has delivered serveFrom, and does not lag
+}
+
+// offer is a follower's state under one new_epoch message. After every such message the leader may adopt
+// another history, so whatever the follower knew about the leader's log ends with the offer.
+type offer struct {
+	seq         uint64 // of the message; the answer repeats it
+	vote        bool   // this server has promised the epoch to this leader, and not to another
+	answerAfter uint64 // the persist operation that the answer waits for
+
+	// aligned says that this log is a prefix of the log with which the leader leads this epoch. Only what the
+	// leader has sent shows that: a proposal that continues this log, or a snapshot.
+	aligned      bool
+	acknowledged zxid.Zxid // the last record that this server has reported as durable
 }
 
 // linkToLeader introduces this server on a link that it dialled.
@@ -43,8 +65,8 @@ func (c *Core) linkToLeader(l *link) {
 		return
 	}
 	// An open connection does not prove that there is a leader; only its messages do.
-	c.follow.link, c.follow.connected = l, true
-	c.follow.aligned, c.follow.acknowledged, c.follow.progressAt = false, 0, c.now
+	c.follow.attachment = attachment{link: l, progressAt: c.now}
+	c.follow.connected = true
 	c.ready.Dial = 0 // another link would replace this one, whose end would cause the next dial
 	c.sendInfo(l)
 }
@@ -72,13 +94,14 @@ func (c *Core) DialFailed(id zxid.ServerID, refused bool) {
 // redial connects to the leader again, whose process may still run. Messages in flight were lost
 // with the link, so this server stops serving clients until it is synchronized again.
 func (c *Core) redial() {
-	c.follow.upToDate, c.follow.serving = false, false
+	c.follow.attachment = attachment{}
 	c.enter(Discovery)
 	c.ready.Dial = c.leader
 }
 
 func (c *Core) tickFollower() {
-	if c.checkLeader(); c.role != Following {
+	c.checkLeader()
+	if c.role != Following {
 		return
 	}
 	c.checkLag()
@@ -123,13 +146,17 @@ func (c *Core) stepFollower(l *link, m *Message) {
 	case Ping:
 		c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
 		c.follow.leaderCommit = m.Commit
-		c.learnCommit(l, m.Commit)
+		// A ping may have overtaken the offer of its epoch, and then speaks of a log that this server does not know.
+		if m.Epoch == c.epoch {
+			c.learnCommit(l, m.Commit)
+		}
 	case ReadGrant:
 		c.ready.Grants = append(c.ready.Grants, Grant{Round: m.Seq, Zxid: m.Zxid})
 	case Goodbye:
 		if c.epoch == 0 && c.now < c.follow.askAgain {
 			c.closeLink(l.id)
-			c.follow.link, c.follow.redialAt = nil, c.now+max(1, c.opt.Timing.Ping/5)
+			c.follow.attachment = attachment{}
+			c.follow.redialAt = c.now + max(1, c.opt.Timing.Ping/5)
 			return
 		}
 		if c.epoch == 0 {
@@ -151,18 +178,20 @@ func (c *Core) onNewEpoch(l *link, m *Message) {
 		return
 	}
 	c.epoch = m.Epoch
-	c.follow.offer = m.Seq
+	c.follow.offer = offer{seq: m.Seq}
+	l.exchange = exchange{}
 	c.follow.vote = m.Epoch > c.accepted || c.promisedTo == l.peer
 	if m.Epoch > c.accepted {
 		c.accepted, c.promisedTo = m.Epoch, l.peer
 		c.addPersist(PersistOp{Kind: PersistPromise, Epoch: m.Epoch, To: l.peer, Link: l.id})
-		return
+	} else {
+		c.addPersist(PersistOp{Kind: PersistBarrier, Epoch: m.Epoch, Link: l.id})
 	}
-	c.addPersist(PersistOp{Kind: PersistBarrier, Epoch: m.Epoch, Link: l.id})
+	c.follow.answerAfter = c.persist.next
 }
 
 func (c *Core) answerEpoch(l *link) {
-	m := Message{Kind: AckEpoch, Epoch: c.epoch, Seq: c.follow.offer, Vote: c.follow.vote, Zxid: c.last,
+	m := Message{Kind: AckEpoch, Epoch: c.epoch, Seq: c.follow.seq, Vote: c.follow.vote, Zxid: c.last,
 		Spans: slices.Clone(c.spans), Base: c.base,
 		ConfigZxid: c.members.committed.at}
 	if cfg := c.members.committed.c; cfg != nil {

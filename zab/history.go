@@ -1,8 +1,10 @@
 package zab
 
 import (
+	"slices"
 	"sort"
 
+	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -18,18 +20,28 @@ type history struct {
 }
 
 func (h *history) reset(after zxid.Zxid) {
-	clear(h.records)
-	h.records, h.head, h.after, h.bytes = h.records[:0], 0, after, 0
+	*h = history{after: after}
 }
 
 func (h *history) append(r record.Record) {
-	if h.head > 4096 && h.head*2 > len(h.records) {
-		n := copy(h.records, h.records[h.head:])
-		clear(h.records[n:])
-		h.records, h.head = h.records[:n], 0
+	if h.head > reuse.CapacityMax && h.head*2 > len(h.records) {
+		h.compact()
 	}
 	h.records = append(h.records, r)
 	h.bytes += len(r.Raw)
+}
+
+// compact moves the records to the front. It gives up the room that a long backlog has needed.
+func (h *history) compact() {
+	held := h.records[h.head:]
+	h.head = 0
+	if cap(h.records) > 4*max(len(held), reuse.CapacityMax) {
+		h.records = slices.Clone(held)
+		return
+	}
+	n := copy(h.records, held)
+	clear(h.records[n:])
+	h.records = h.records[:n]
 }
 
 // index returns the position of the first record after z.

@@ -9,38 +9,43 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// leadership is the state of a leader, from Lead until it looks for a leader again. What always holds:
-//
-//   - promised is false while epoch is 0, and until this server's own promise of epoch is durable. Only
-//     then is the epoch offered to others.
-//   - established is true once a quorum has promised epoch, and the epoch record is in this server's log.
-//     Only a renewal takes it back.
-//   - renewing is true from there until the new epoch's first record is committed. Clients' writes and read
-//     indexes wait, but the server still leads and serves local reads.
-//   - serving follows established, when the epoch record is applied, and then stays.
-//   - donor is set only in phase Pull, and foundation only before the first epoch of a new cluster.
+// leadership is the state of a leader, from Lead until it looks for a leader again. In that time it may
+// try several epochs, because discovery restarts or because it renews its epoch. What is true of one
+// epoch only is in attempt, and in the exchange of each link; abandonEpoch replaces them all.
 type leadership struct {
-	links    []*link      // by server number; one per follower
-	deadline clock.Millis // by when it must be established
-	nextPing clock.Millis
-	pingSeq  uint64
-	offers   uint64 // number of new_epoch messages sent
+	attempt
 
-	foundation   *Configuration // set while a cluster is being founded: the body of its first epoch record
-	promised     bool           // the leader's own promise is durable
-	established  bool
-	answered     []zxid.ServerID // servers that have answered this epoch's new_epoch
-	donor        LinkID          // Pull: the link that the history comes from; 0 once it is closed
-	donorLast    zxid.Zxid
-	renewing     bool
-	above        zxid.Epoch   // the next epoch must be higher than this
-	serving      bool         // the epoch record is applied
-	leaving      bool         // the newest configuration does not count this leader (rule removed-leader-hands-over)
-	freeNext     clock.Millis // earliest time of the next renewal for a stuck follower
-	reads        []pendingRead
-	acknowledged zxid.Zxid // to any follower, which may have committed it
+	links    []*link                      // by server number; one per follower
+	heard    map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
+	deadline clock.Millis                 // outside phase Broadcast, the leader gives up at this time
+	nextPing clock.Millis
+
+	// These only grow, so that an answer names one question of this leadership.
+	pingSeq uint64 // number of rounds of pings sent
+	offers  uint64 // number of new_epoch messages sent
+
+	// serving is true from the delivery of this leadership's first epoch record on.
+	serving bool
+	// renewing is true from the start of a renewal until the new epoch's first record is committed. Clients'
+	// writes and read indexes wait, but the server still leads and serves local reads.
+	renewing bool
+	above    zxid.Epoch   // every further epoch must be higher than this
+	freeNext clock.Millis // earliest time of the next renewal for a stuck follower
+
+	reads        []pendingRead // in the order of their arrival
+	acknowledged zxid.Zxid     // the last record acknowledged to any follower, which may have committed it
 	commitLag    lag
-	heard        map[Incarnation]clock.Millis // when each voter last answered, by data directory; outlives the link
+}
+
+// attempt is a leader's state in one epoch. While Core.epoch is 0, only foundation may be set. The leader is
+// established from phase Synchronization on: a quorum has promised the epoch, and the epoch record is in its log.
+type attempt struct {
+	pull
+
+	foundation *Configuration  // of a new cluster, until the leader is established: the body of its first epoch record
+	promised   bool            // the leader's own promise is durable; only then does it offer the epoch to others
+	answered   []zxid.ServerID // the servers that answered the offer before phase Broadcast, on any link
+	leaving    bool            // established, but the newest configuration does not count this leader (rule removed-leader-hands-over)
 }
 
 func (ld *leadership) link(id LinkID) *link {
@@ -84,8 +89,9 @@ func (c *Core) acceptLink(l *link) {
 // so far, and the next tick looks for the longest history again: the donor may have reconnected.
 func (c *Core) dropLink(id LinkID) {
 	c.lead.links = slices.DeleteFunc(c.lead.links, func(l *link) bool { return l.id == id })
+	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
 	if c.phase == Pull && id == c.lead.donor {
-		c.lead.donor, c.lead.donorLast = 0, c.last
+		c.lead.pull = pull{donorLast: c.last}
 	}
 }
 
@@ -135,7 +141,7 @@ func (c *Core) stepLeader(l *link, m *Message) {
 // (rule step-down-without-quorum). It runs before any queued message is handled, so a leader that
 // slept too long sends nothing more in its epoch (rules sleep-is-not-silence, time-first).
 func (c *Core) tickLeader() {
-	if c.lead.established || c.lead.renewing {
+	if c.Established() {
 		if !c.quorumHeard() {
 			// The others may still be able to elect a leader. Let them try first, because this
 			// server's leader_port may be the problem (rule failed-leader-waits).
@@ -167,6 +173,7 @@ func (c *Core) tickLeader() {
 		c.finishPull()
 	}
 	if c.now >= c.lead.nextPing {
+		c.forgetSilent()
 		c.ping()
 		c.followTable()
 	}

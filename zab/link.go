@@ -6,39 +6,55 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// link is one replication connection: a leader has one per follower, a follower
-// has one to its leader.
+// link is one replication connection: a leader has one per follower, a follower has one to its leader.
+// Its own fields last as long as the connection. The values inside it are replaced as a whole.
 type link struct {
+	introduction
+	exchange
+
 	id          LinkID
 	peer        zxid.ServerID
 	incarnation Incarnation
-	stage       stage
+	heard       clock.Millis // when the last bytes arrived
+	pongSeq     uint64       // the newest ping that the follower has answered
+}
 
-	// The follower's latest answers. Each is set from the named stage on.
-	accepted zxid.Epoch // introduced
-	blank    bool
-	table    uint64
-	last     zxid.Zxid
-	offer    uint64  // asked: Seq of the newest new_epoch
-	answer   Message // promised: its ack_epoch
+// introduction is what a follower has said about itself in its latest follower_info.
+type introduction struct {
+	accepted zxid.Epoch // the follower has accepted at least this epoch; its later answers may raise it
+	blank    bool       // it had no history and no cluster
+	table    uint64     // the hash of the node table that it was started with
+}
 
-	// The cursor, from stage copying on: records up to sent were sent, and records up to matched
-	// are durable at the other end.
-	sent        zxid.Zxid
-	matched     zxid.Zxid
-	commitSent  zxid.Zxid
-	reading     bool      // waiting for a LogRead
-	limit       zxid.Zxid // donor: the last record to send; 0 for no limit
+// exchange is what has happened on a link since the latest offer of an epoch. Both ends replace it with
+// every offer, and the leader also when it abandons its epoch.
+type exchange struct {
+	cursor
+
+	stage  stage
+	offer  uint64  // from stage asked on: Seq of the new_epoch message
+	answer Message // from stage promised on: the ack_epoch message, which describes the follower's log at that time
+
+	// leaderHas is the last record that the leader has acknowledged to the follower. It is on the leader's disk. If
+	// it is of the current epoch, the two servers are a quorum for it (rule a-pair-commits).
+	leaderHas zxid.Zxid
+}
+
+// cursor is the position of one transfer of records, from a leader to a follower or from a donor to its
+// leader. It is zero before stage copying.
+type cursor struct {
+	sent       zxid.Zxid // the other log ends here once it has everything that is on the way
+	matched    zxid.Zxid // the follower has reported that its disk has this log up to here
+	commitSent zxid.Zxid // the last commit point sent
+	limit      zxid.Zxid // donor: the last record to send; 0 for no limit
+	reading    bool      // a LogRead for the records after sent is under way
+	serveFrom  zxid.Zxid // from stage upToDate on: what was committed when that stage began
+	lag        lag       // of the acknowledgements
+
+	// The proposals that are not acknowledged yet, and their sums.
 	window      []sentBatch
 	windowBytes int
 	windowCount int
-
-	serveFrom zxid.Zxid // upToDate: what was committed when that stage began
-	leaderHas zxid.Zxid // what the leader has acknowledged on this link
-
-	heard   clock.Millis // when the last bytes arrived
-	lag     lag          // of its acknowledgements
-	pongSeq uint64
 }
 
 // stage is how far a leader has synchronized a follower. These functions change it, and no others:
@@ -50,8 +66,8 @@ type link struct {
 //	                              -> copying     the same, but the log does not reach back far enough
 //	SnapshotSent      copying     -> streaming
 //	maybeUpToDate     streaming   -> upToDate    the follower has nearly everything that is committed
-//	mustRestartDiscovery, onStuckFollower: later stages -> introduced, because another epoch is needed
-//	renew             any stage   -> connected   a new epoch begins; the follower introduces itself again
+//	abandonEpoch      later stages -> introduced  another epoch is needed
+//	                  any stage   -> connected   the same, in a renewal: the follower introduces itself again
 //
 // Before promised, the leader sends no records, so the answer describes the follower's log as it is. A
 // follower's own link has a stage only while the follower sends its history to the leader (donate).

@@ -2,6 +2,7 @@ package zab
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
@@ -110,6 +111,13 @@ func (c *Core) hangUp() {
 			c.dropLink(l.id)
 		}
 	}
+}
+
+// forgetSilent forgets the data directories whose last answer is too old for any timeout. Guests come and go.
+func (c *Core) forgetSilent() {
+	t := &c.opt.Timing
+	oldest := c.now - max(t.Quorum, t.Peer, t.SyncLimit)
+	maps.DeleteFunc(c.lead.heard, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
 }
 
 // farthest returns the longest round trip to a voter.

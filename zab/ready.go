@@ -151,6 +151,7 @@ func (q *persistQueue) complete(seq uint64) (PersistOp, bool) {
 		return PersistOp{}, false
 	}
 	op := q.ops[0]
+	q.ops[0] = PersistOp{} // or the array would keep its records alive
 	q.ops = q.ops[1:]
 	return op, true
 }

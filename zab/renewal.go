@@ -15,10 +15,7 @@ func (c *Core) onStuckFollower(l *link) {
 		return
 	}
 	if c.phase == Discovery && c.epoch != 0 && c.countedSomewhere(l) {
-		c.epoch, c.lead.promised = 0, false
-		for _, o := range c.lead.links {
-			o.stage = min(o.stage, introduced)
-		}
+		c.abandonEpoch(introduced)
 		c.maybeChooseEpoch()
 	}
 }
@@ -30,12 +27,10 @@ func (c *Core) renew() bool {
 	if c.phase != Broadcast || c.lead.renewing || c.members.pending() {
 		return false
 	}
-	c.lead.renewing, c.lead.established = true, false
-	c.enter(Discovery)
-	c.epoch, c.lead.promised = 0, false
+	c.lead.renewing = true
+	c.abandonEpoch(connected)
 	c.progress()
 	for _, l := range c.lead.links {
-		l.stage, l.matched = connected, 0
 		c.send(l.id, Message{Kind: AskInfo})
 	}
 	for i := range c.lead.reads {

@@ -21,8 +21,7 @@ func (c *Core) Leader() (zxid.ServerID, zxid.Epoch) { return c.leader, c.epoch }
 
 // Established reports whether the current leader is known to have a quorum's promises.
 func (c *Core) Established() bool {
-	return c.role == Leading && (c.lead.established || c.lead.renewing) ||
-		c.role == Following && c.phase >= Synchronization
+	return c.phase >= Synchronization || c.lead.renewing
 }
 
 // Durable returns the last record that is durable on this server.

@@ -19,7 +19,7 @@ func (c *Core) establish() {
 		body = AppendConfiguration(nil, c.lead.foundation)
 	}
 	c.enter(Synchronization)
-	c.lead.established, c.lead.leaving = true, c.lead.foundation == nil && c.leaving()
+	c.lead.leaving = c.lead.foundation == nil && c.leaving()
 	c.lead.foundation = nil
 	for _, l := range c.lead.links {
 		if l.stage == promised && l.answer.Vote {
@@ -49,8 +49,8 @@ func (c *Core) startSync(l *link) {
 // openCursor places l's cursor after the last common record. It sends a Truncate first if the other log has
 // more, or a snapshot if this log does not reach back far enough. It returns ZooKeeper's word for what it did.
 func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) string {
-	l.stage, l.reading, l.matched, l.commitSent = streaming, false, 0, 0
-	l.window, l.windowBytes, l.windowCount = l.window[:0], 0, 0
+	l.stage = streaming
+	l.cursor = cursor{}
 	cp, shared := commonPoint(spans, c.spans)
 	fromStart := c.base == 0 && base == 0 // both logs begin at the start of history
 	if (!shared && !fromStart) || cp < c.base || cp < base {
@@ -118,13 +118,7 @@ func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 // delivered state, newer than the other server's log can be, or of another cluster, or the installation of
 // an earlier one is not complete. A correct server sends none before that, because it waits for an answer.
 func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
-	l, limit := c.link(id), zxid.New(c.epoch, zxid.CounterMax)
-	if c.role == Leading {
-		limit = c.lead.donorLast
-	}
-	if l == nil || (c.role == Leading && (c.phase != Pull || c.lead.donor != id)) || s.Zxid < c.delivered ||
-		s.Zxid > limit || c.epoch == 0 || c.installing > 0 ||
-		c.members.committed.c != nil && c.foreign(s.Config) { // otherwise it replaces a founding that was never committed
+	if !c.expectsSnapshot(id, &s) {
 		c.closeLink(id)
 		return false
 	}
@@ -148,4 +142,22 @@ func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
 	}
 	c.addPersist(PersistOp{Kind: PersistInstall, Zxid: s.Zxid, Link: id})
 	return true
+}
+
+// expectsSnapshot reports whether a correct server can have sent s on link id now.
+func (c *Core) expectsSnapshot(id LinkID, s *Snapshot) bool {
+	if c.link(id) == nil || c.epoch == 0 {
+		return false
+	}
+	if c.installing > 0 || s.Zxid < c.delivered {
+		return false
+	}
+	// Without a committed configuration, the snapshot may replace a founding that never succeeded.
+	if c.members.committed.c != nil && c.foreign(s.Config) {
+		return false
+	}
+	if c.role == Leading {
+		return id == c.lead.donor && s.Zxid <= c.lead.donorLast
+	}
+	return s.Zxid.Epoch() <= c.epoch
 }

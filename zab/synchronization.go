@@ -104,6 +104,13 @@ type Snapshot struct {
 	ConfigZxid zxid.Zxid
 }
 
+// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller asks right before it
+// sends one: any other snapshot would replace records that the receiver may have acknowledged.
+func (c *Core) AwaitsSnapshot(id LinkID) bool {
+	l := c.link(id)
+	return l != nil && l.stage == copying
+}
+
 // SnapshotSent reports that the snapshot as of z was sent on link id. The records after z follow it.
 func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 	if l := c.link(id); l != nil && l.stage == copying {

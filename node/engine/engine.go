@@ -178,6 +178,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
 	o.Replica.Zab.AtAddress = e.atAddress
 	e.replica = replica.New(o.Replica, rec, shared.Current())
+	e.sending.awaits = e.replica.Core().AwaitsSnapshot
 	e.inbox.read = 1
 	e.log.init(e)
 	e.members.init(e)

@@ -328,7 +328,7 @@ func TestFollowerGetsNewSnapshot(t *testing.T) {
 	m.run(3 * time.Second)
 	m.create(10)
 	m.run(time.Second)
-	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(2 * time.Second)
 	if !slices.Equal(p.sent, []zab.LinkID{7}) {
 		t.Errorf("snapshots were sent on links %v, want 7", p.sent)

@@ -171,6 +171,36 @@ func (p *receiver) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, siz
 	done(p.err)
 }
 
+// askForSnapshot acts like the core of a leader whose follower on this link needs a snapshot.
+func (m *machine) askForSnapshot(id zab.LinkID) {
+	m.e.sending.awaits = func(link zab.LinkID) bool { return link == id }
+	m.e.sendSnapshot(id)
+}
+
+// A follower that has got records in the meantime would lose them to the snapshot.
+func TestSnapshotIsSentOnlyWhileItIsAwaited(t *testing.T) {
+	var m *machine
+	opens, opensMax := 0, 0
+	m, _ = used(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
+		if op != vfs.OpOpen || !strings.Contains(name, "/snap/") {
+			return nil
+		}
+		opens++
+		if opens == opensMax {
+			m.e.sending.awaits = func(zab.LinkID) bool { return false }
+		}
+		return nil
+	}})
+	p := &receiver{}
+	m.e.SetTransport(p)
+	opensMax = opens + 2 // the first one checks the file
+	m.e.Post(func() { m.askForSnapshot(7) })
+	m.run(time.Second)
+	if opens != opensMax || len(p.files) != 0 || len(m.e.sending.waiting) != 0 {
+		t.Errorf("%d of %d opens, %d transfers, %d links wait", opens, opensMax, len(p.files), len(m.e.sending.waiting))
+	}
+}
+
 func TestDamagedSnapshotIsNotSent(t *testing.T) {
 	fsys := vfs.NewMemory()
 	m, _ := used(t, fsys)
@@ -179,7 +209,7 @@ func TestDamagedSnapshotIsNotSent(t *testing.T) {
 	if err := fsys.Corrupt(stored(t, fsys, "/data/snap snapshot.", -1), 500); err != nil {
 		t.Fatal(err)
 	}
-	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
 	checkFiles(t, fsys)
 	good, err := vfs.ReadFile(fsys, stored(t, fsys, "/data/snap snapshot.", -1), 1<<30)
@@ -194,7 +224,7 @@ func TestFailingTransfersBackOff(t *testing.T) {
 	m.e.SetTransport(p)
 	for end := m.now + time.Minute; m.now < end; m.run(2 * TickEvery) {
 		if len(m.e.sending.waiting) == 0 { // the follower asks again at once
-			m.e.Post(func() { m.e.sendSnapshot(7) })
+			m.e.Post(func() { m.askForSnapshot(7) })
 		}
 	}
 	if sent, lines := len(p.files), strings.Count(log.String(), "\n"); sent < 5 || sent > 15 || lines < 1 || lines > 5 {
@@ -215,7 +245,7 @@ func TestFollowerWaitsForAFailingSnapshot(t *testing.T) {
 	p := &receiver{}
 	m.e.SetTransport(p)
 	m.run(time.Second)
-	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Minute)
 	broken = false
 	if m.run(snapshotRetry); tried < 2 || tried > 8 || len(p.files) != 1 {

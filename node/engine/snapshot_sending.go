@@ -1,9 +1,12 @@
 package engine
 
 import (
+	"io"
 	"slices"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -14,6 +17,7 @@ type sending struct {
 	checking   bool                    // the newest snapshot is being read for them
 	transfers  map[zxid.ServerID]retry // to servers whose last one has failed
 	handOverAt time.Duration
+	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
 }
 
 // recipient is a link that waits for a snapshot. Pings keep it open in the meantime.
@@ -40,7 +44,7 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 // is read first, because a server that gets a damaged one can only ask again.
 func (e *Engine) serveRecipients(good zxid.Zxid) {
 	s, now := &e.sending, e.host.Now()
-	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return e.linked[r.link] != r.server })
+	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return !s.awaits(r.link) })
 	due := func(r recipient) bool { return now >= s.transfers[r.server].at }
 	if !slices.ContainsFunc(s.waiting, due) {
 		return
@@ -51,7 +55,12 @@ func (e *Engine) serveRecipients(good zxid.Zxid) {
 			e.snapshots.writer.urgent.Store(true)
 		}
 	case z == good:
-		s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return due(r) && e.transfer(r) })
+		for _, r := range s.waiting {
+			if due(r) {
+				e.host.Start("snapshot opener", &snapshotOpener{e, r})
+			}
+		}
+		s.waiting = slices.DeleteFunc(s.waiting, due)
 	case !s.checking:
 		s.checking = true
 		e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: func(int64) {
@@ -62,21 +71,51 @@ func (e *Engine) serveRecipients(good zxid.Zxid) {
 	}
 }
 
-// transfer begins to send the newest snapshot, and reports whether it could.
-func (e *Engine) transfer(r recipient) bool {
+// snapshotOpener is the worker that opens the newest snapshot for a recipient, because a disk may block in open.
+type snapshotOpener struct {
+	e  *Engine
+	to recipient
+}
+
+func (w *snapshotOpener) Step() worker.Next {
+	e := w.e
 	z, raw, err := e.disk.OpenSnapshot()
 	if err != nil {
 		e.Lack(err)
-		e.transferEnded(r.server, err)
-		return false
+		e.Post(func() {
+			e.transferEnded(w.to.server, err)
+			e.sending.waiting = append(e.sending.waiting, w.to)
+		})
+		return worker.Next{State: worker.Done}
+	}
+	e.Post(func() { e.transfer(w.to, z, raw) })
+	return worker.Next{State: worker.Done}
+}
+
+// transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no longer
+// continue the snapshot. Then serveRecipients decides again.
+func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
+	if !e.sending.awaits(r.link) || z < e.replica.Core().Base() {
+		e.closeLater(raw)
+		e.sending.waiting = append(e.sending.waiting, r)
+		return
 	}
 	e.traceSnapshot(e.opt.Self.ID, r.server, z)
 	e.peers.SendSnapshot(r.link, z, raw, raw.Size, func(err error) {
-		_ = raw.Close()
+		_ = raw.Close() // on a goroutine of the transport
 		e.Post(func() { e.transferEnded(r.server, err) })
 	})
 	e.replica.Core().SnapshotSent(r.link, z)
-	return true
+}
+
+// closeLater closes a file on a worker of its own, because a disk may block in close, too.
+func (e *Engine) closeLater(file io.Closer) { e.host.Start("snapshot closer", closer{file}) }
+
+type closer struct{ file io.Closer }
+
+func (w closer) Step() worker.Next {
+	_ = w.file.Close() // it was only read
+	return worker.Next{State: worker.Done}
 }
 
 func (e *Engine) transferEnded(to zxid.ServerID, err error) {

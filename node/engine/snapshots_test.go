@@ -107,7 +107,7 @@ func TestFollowerDoesNotWaitForRests(t *testing.T) {
 		m.run(TickEvery)
 	}
 	m.perCall = paceWork
-	m.e.Post(func() { m.e.sendSnapshot(7) })
+	m.e.Post(func() { m.askForSnapshot(7) })
 	for range 3 {
 		m.settle()
 	}

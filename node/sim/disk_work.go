@@ -21,6 +21,7 @@ func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true,
 
 // hook decides whether an operation on the disk fails.
 func (s *server) hook(op vfs.Op, name string) error {
+	s.checkLoopIsFree(name)
 	if s.power.happened {
 		return vfs.ErrPowerCut
 	}
@@ -43,6 +44,19 @@ func (s *server) hook(op vfs.Op, name string) error {
 		return syscall.EMFILE
 	}
 	return nil
+}
+
+// checkLoopIsFree is called in every file operation, which must not hold up the event loop.
+func (s *server) checkLoopIsFree(name string) {
+	switch {
+	case !s.up || !s.loop.alive():
+	case s.loop.running:
+		s.w.fail("the event loop of server %d uses the file %s (no-disk-under-a-lock)", s.id, name)
+	case !s.state.TryLock():
+		s.w.fail("server %d uses the file %s while its state is locked (no-disk-under-a-lock)", s.id, name)
+	default:
+		s.state.Unlock()
+	}
 }
 
 // died reports whether the power failed during the last step. If so, it ends the process.

@@ -97,7 +97,7 @@ func (t *task) delay() int64 {
 }
 
 func (t *task) usesDisk() bool {
-	return strings.HasPrefix(t.name, "log") || t.name == "snapshot writer" || t.name == "scrubber"
+	return strings.HasPrefix(t.name, "log") || strings.HasPrefix(t.name, "snapshot") || t.name == "scrubber"
 }
 
 func (t *task) step() {

@@ -232,7 +232,11 @@ func (t *transport) Dial(to zxid.ServerID) {
 func (t *transport) CloseLink(id zab.LinkID) { t.s.w.network.finish(t.s, id) }
 
 func (t *transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
+	// The real transport reads the file on a goroutine of its own, and keeps later messages behind it. Here it is read at once.
 	s := t.s
+	wasRunning := s.loop.running
+	s.loop.running = false
+	defer func() { s.loop.running = wasRunning }()
 	b := make([]byte, size)
 	_, err := file.ReadAt(b, 0)
 	done(nil)

@@ -33,8 +33,9 @@ func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 	if from.cursor == nil {
 		from.cursor = new(cursor)
 	}
-	err := l.open(s)
+	s.users++
 	l.mu.Unlock()
+	err := l.open(s)
 	off := end
 	if err == nil {
 		if off, err = l.check(s, from.cursor, from.off, end, size); err != nil { // a disk may fail to read once

@@ -59,7 +59,9 @@ type Log struct {
 	spares     []string // further files for segments
 	spareCount int      // number for the next spare's name
 
-	mu     sync.Mutex // guards the fields below, which only the writer changes
+	// mu guards the fields below, which only the writer changes. A server's event loop takes it, so it is never held during a
+	// file operation (rule no-disk-under-a-lock).
+	mu     sync.Mutex
 	segs   []*segment // oldest first, never empty; the last is the active one
 	closed bool
 	spans  []record.Span

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
-	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -12,6 +11,19 @@ import (
 // locate returns the segment with the record after z and holds it until release. It returns
 // nil if z is the last record.
 func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
+	s, from, end, err = l.reserve(z)
+	if s == nil {
+		return nil, 0, 0, err
+	}
+	if err := l.open(s); err != nil {
+		l.noteDamage(s, err)
+		return nil, 0, 0, err
+	}
+	return s, from, end, nil
+}
+
+// reserve is the part of locate that needs the lock. It counts the caller among the users of the segment that it returns.
+func (l *Log) reserve(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if base := l.segs[0].base; z < base {
@@ -27,12 +39,7 @@ func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	if l.closed {
 		return nil, 0, 0, ErrClosed
 	}
-	if err := l.open(s); err != nil {
-		if !vfs.Lacks(err) && s.damage == nil {
-			s.damage = err
-		}
-		return nil, 0, 0, err
-	}
+	s.users++
 	return s, s.seek(z), s.end, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"sort"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
@@ -92,29 +93,59 @@ type segment struct {
 // hold keeps the file of s open until release. So the number of open files does not grow with the log.
 func (l *Log) hold(s *segment) error {
 	l.mu.Lock()
-	defer l.mu.Unlock()
+	s.users++
+	l.mu.Unlock()
 	return l.open(s)
 }
 
-// open is hold with Log.mu held.
+// open opens the file of s for a caller that has counted itself among the users. After an error, the caller no longer counts.
+//
+// A disk may block in open, so Log.mu is free during that call (rule no-disk-under-a-lock). If the segment leaves the log in the
+// meantime, its name may belong to another file or to none, and open returns ErrTrimmed.
 func (l *Log) open(s *segment) error {
-	if s.f == nil {
-		f, err := l.fs.OpenWrite(l.path(s.name))
-		if err != nil {
-			return err
-		}
-		s.f = f
+	l.mu.Lock()
+	isOpen := s.f != nil
+	l.mu.Unlock()
+	if isOpen {
+		return nil
 	}
-	s.users++
-	return nil
+	f, err := l.fs.OpenWrite(l.path(s.name))
+	opened := err == nil
+
+	l.mu.Lock()
+	kept := false
+	switch {
+	case s.f != nil: // another user was faster
+		err = nil
+	case !slices.Contains(l.segs, s):
+		err = fmt.Errorf("%w: %s was removed", ErrTrimmed, s.name)
+	case opened:
+		s.f = f
+		kept = true
+	}
+	if err != nil {
+		s.users--
+	}
+	l.mu.Unlock()
+
+	if opened && !kept {
+		_ = f.Close() // it was not used
+	}
+	return err
 }
 
+// release ends a use of s. The last user closes the file.
 func (l *Log) release(s *segment) {
+	var unused vfs.File
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s.users--; s.users == 0 {
-		_ = s.f.Close() // everything in it is durable, or nothing needs it
+	s.users--
+	if s.users == 0 {
+		unused = s.f
 		s.f = nil
+	}
+	l.mu.Unlock()
+	if unused != nil {
+		_ = unused.Close() // everything in it is durable, or nothing needs it
 	}
 }
 

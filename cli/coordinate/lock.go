@@ -79,8 +79,9 @@ session timeout.
 
 If the lock is lost, the command and all that it has started get TERM, and KILL after
 --grace. If no server answers, KILL comes before another holder can start, which leaves a
-fifth of --session-timeout at most. Programs that outlive the command are ended in the
-same way before the lock is released.
+fifth of --session-timeout at most. If the command is terminated, its programs are
+ended in the same way before the lock is released. If it exits by itself, what it has
+left in the background keeps running, without the lock.
 
 Exit status: the command's own (128+N if signal N ended it), or
   123  the lock was lost, and the command was stopped
@@ -175,8 +176,23 @@ func (l *lockedCommand) runOnce(ctx context.Context) error {
 // stop is called: they end the waiting, or are passed on to the command.
 func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
-	signal.Notify(l.signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	return func() { signal.Stop(l.signals) }
+	catch(l.signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	brokenPipes := make(chan os.Signal, 1) // a message that has no reader must not end the holder
+	catch(brokenPipes, syscall.SIGPIPE)
+	return func() {
+		signal.Stop(l.signals)
+		signal.Stop(brokenPipes)
+	}
+}
+
+// catch is signal.Notify for those of the signals that are not ignored, as HUP is under nohup. The command inherits that they are ignored.
+// Go's runtime keeps that only for HUP, INT and the signals of job control. It replaces the other handlers before any of our code runs.
+func catch(to chan<- os.Signal, signals ...os.Signal) {
+	for _, s := range signals {
+		if !signal.Ignored(s) {
+			signal.Notify(to, s)
+		}
+	}
 }
 
 // waitContext returns a context that ends at a signal and after --timeout.

@@ -55,13 +55,10 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	if held.Err() != nil { // this process has stalled
 		return statusLost, true, fmt.Errorf("%s was lost before the command could start: %w", l.path, held.Err())
 	}
-	_, onTerminal := console.Terminal(l.env.Stdin)
-	cmd := exec.Command(l.args[0], l.args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = l.env.Stdin, l.env.Stdout, l.env.Stderr
-	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
-	cmd.Env = append(os.Environ(), fencing)
-	cmd.WaitDelay = time.Second // some children keep the streams open
-	j, err := job.Start(cmd, job.Options{OnTerminal: onTerminal, Mark: fencing})
+	cmd, j, err := l.start(held, l.args)
+	if errors.Is(err, syscall.ENOEXEC) { // a script without "#!", which shells and flock also run
+		cmd, j, err = l.start(held, append([]string{"/bin/sh", cmd.Path}, l.args[1:]...))
+	}
 	if err != nil {
 		return startStatus(err), false, err
 	}
@@ -71,7 +68,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	for {
 		select {
 		case err := <-done:
-			if j.Running() {
+			terminated := l.stopSignal != nil || endedBySignal(err)
+			if terminated && j.Running() {
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
 			}
 			status, err := commandStatus(cmd, err)
@@ -80,9 +78,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			if s == syscall.SIGTERM {
 				l.stopSignal = s
 			}
-			if !onTerminal || s != syscall.SIGINT { // the terminal sends Ctrl-C to the command, too
-				j.Signal(s.(syscall.Signal))
-			}
+			j.Forward(s.(syscall.Signal))
 		case <-held.Lost():
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
 				<-done // the exit status of a command that was stopped does not matter
@@ -90,6 +86,23 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			return statusLost, true, nil
 		}
 	}
+}
+
+// start starts a command with the descriptors of this process, so that nothing stands between it and its reader or terminal.
+func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *job.Job, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	if errors.Is(cmd.Err, exec.ErrDot) { // the user has put this directory into PATH
+		cmd.Err = nil
+	}
+	cmd.Stdin = l.env.Stdin
+	cmd.Stdout = console.Direct(l.env.Stdout)
+	cmd.Stderr = l.env.Stderr
+	cmd.WaitDelay = time.Second // only for streams that are no files, which a daemon would keep open
+	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
+	cmd.Env = append(os.Environ(), fencing)
+	_, onTerminal := console.Terminal(l.env.Stdin)
+	j, err := job.Start(cmd, job.Options{OnTerminal: onTerminal, Mark: fencing})
+	return cmd, j, err
 }
 
 // end sends TERM to all processes of the job, and KILL after --grace or shortly before another holder can start, whichever comes
@@ -120,6 +133,11 @@ func startStatus(err error) int {
 		return 127
 	}
 	return 126
+}
+
+func endedBySignal(err error) bool {
+	failed, ok := errors.AsType[*exec.ExitError](err)
+	return ok && !failed.Exited()
 }
 
 // commandStatus returns the exit status for the way the command ended.

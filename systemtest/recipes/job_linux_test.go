@@ -25,9 +25,9 @@ import (
 // stubborn starts a child that ignores TERM and has an environment of its own, and one that is an orphan. They write their numbers.
 const stubborn = `env -i sh -c 'trap "" TERM; echo $$ >child; while :; do sleep 0.1; done' &
 (sh -c 'trap "" TERM; echo $$ >orphan; while :; do sleep 0.1; done' &)
-until [ -e finish ]; do sleep 0.05; done`
+until [ -e crash ]; do sleep 0.05; done; kill -KILL $$`
 
-// TestLockEndsTheWholeJob: however a holder ends, none of its processes stays.
+// TestLockEndsTheWholeJob: however a holder is stopped, none of its processes stays.
 func TestLockEndsTheWholeJob(t *testing.T) {
 	c := processes.New(t, 1)
 	k := c.Connect(t)
@@ -35,10 +35,11 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 		how        string
 		onTerminal bool
 		status     int
-	}{{"deleted", false, 123}, {"deleted", true, 123}, {"finished", false, 0}, {"term", false, 143}, {"term", true, 143}, {"kill", false, -1}} {
+	}{{"deleted", false, 123}, {"deleted", true, 123}, {"crashed", false, 137}, {"term", false, 143}, {"term", true, 143}, {"kill", false, -1}} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
 			dir, path := t.TempDir(), fmt.Sprint("/", test.how, test.onTerminal)
 			cmd := exec.Command(processes.Binary, "lock", "--server", c.Addresses()[0], "--grace", "100ms", path, "sh", "-c", stubborn)
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without the terminal on which the tests may run
 			if cmd.Dir = dir; test.onTerminal {
 				cmd.Stdin = openTerminal(t)
 			}
@@ -52,8 +53,8 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 			switch test.how {
 			case "deleted":
 				_, err = k.DeleteAll(t.Context(), path, 10)
-			case "finished":
-				err = os.WriteFile(filepath.Join(dir, "finish"), nil, 0o600)
+			case "crashed":
+				err = os.WriteFile(filepath.Join(dir, "crash"), nil, 0o600)
 			case "term":
 				err = cmd.Process.Signal(syscall.SIGTERM)
 			case "kill":
@@ -173,6 +174,13 @@ func runs(pid int) bool {
 // openTerminal returns the program's end of a new terminal.
 func openTerminal(t *testing.T) *os.File {
 	t.Helper()
+	_, program := terminalEnds(t)
+	return program
+}
+
+// terminalEnds returns both ends of a new terminal.
+func terminalEnds(t *testing.T) (user, program *os.File) {
+	t.Helper()
 	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
 		t.Skipf("no terminals here: %v", err)
@@ -182,10 +190,10 @@ func openTerminal(t *testing.T) *os.File {
 	if err = errors.Join(err, unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
 		t.Fatal(err)
 	}
-	program, err := os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	program, err = os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = program.Close() })
-	return program
+	return user, program
 }

@@ -4,13 +4,13 @@
 // also finds descendants in groups of their own, such as timeout(1), if their parents still run. A program that leaves the session, as a
 // daemon does, is no part of the job.
 //
-// A command on a terminal stays in the group of this process, or it could not read from the terminal. On Linux, its job is then found
+// If this process has a terminal, the command stays in its group, or it could not use the terminal. On Linux, its job is then found
 // by parentage and by Options.Mark; on other Unix systems it is only the command. If this process is killed, Linux ends only the command.
 package job
 
 // Options say how a job is started.
 type Options struct {
-	// OnTerminal is set if the command reads from a terminal.
+	// OnTerminal is set if the command reads from a terminal. A controlling terminal has the same effect.
 	OnTerminal bool
 	// Mark is an entry of the command's environment, NAME=VALUE, that no other job has.
 	Mark string

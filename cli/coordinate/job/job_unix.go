@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -19,17 +18,18 @@ type Job struct {
 	first    *os.Process
 	known    map[int]uint64 // when the processes that were found last have started
 	watchdog *watchdog
-	suspend  chan os.Signal
 }
 
 // Start starts cmd. The caller waits for it, and closes the Job.
 func Start(cmd *exec.Cmd, o Options) (*Job, error) {
-	j := &Job{o: o, suspend: make(chan os.Signal, 1)}
+	if _, hasTerminal := foregroundGroup(); hasTerminal { // the command may open it, as ssh does for a password
+		o.OnTerminal = true
+	}
+	j := &Job{o: o}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !o.OnTerminal}
 	process.EndWithParent(cmd)
 	if !o.OnTerminal {
 		j.watchdog = startWatchdog()
-		signal.Notify(j.suspend, syscall.SIGTSTP) // Ctrl-Z would suspend this process, but not the job
 	}
 	if err := cmd.Start(); err != nil {
 		j.Close()
@@ -66,11 +66,8 @@ func (j *Job) Running() bool {
 	return !j.o.OnTerminal || j.first.Signal(syscall.Signal(0)) == nil
 }
 
-// Close stops guarding the job.
-func (j *Job) Close() {
-	signal.Stop(j.suspend)
-	j.watchdog.dismiss()
-}
+// Close stops guarding the job. What is left of it keeps running.
+func (j *Job) Close() { j.watchdog.dismiss() }
 
 // watchdog is a shell that kills a process group if this process dies, which it learns from the end of its input. It is nil on a machine
 // without a shell.

@@ -23,10 +23,7 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 		return nil, fmt.Errorf("create a job object: %w", err)
 	}
 	j := &Job{object: object}
-	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
-	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
-	_, err = windows.SetInformationJobObject(object, windows.JobObjectExtendedLimitInformation,
-		uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
+	err = j.limit(windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE)
 	if !o.OnTerminal { // a group of its own would not get Ctrl-C
 		cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 	}
@@ -44,6 +41,14 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 		j.group = uint32(cmd.Process.Pid)
 	}
 	return j, nil
+}
+
+func (j *Job) limit(flags uint32) error {
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = flags
+	_, err := windows.SetInformationJobObject(j.object, windows.JobObjectExtendedLimitInformation,
+		uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits)))
+	return err
 }
 
 func (j *Job) adopt(cmd *exec.Cmd) error {
@@ -73,6 +78,9 @@ func (j *Job) Signal(s syscall.Signal) {
 	}
 }
 
+// Forward passes on a signal that this process has received, unless the terminal has sent it to the job, too.
+func (j *Job) Forward(s syscall.Signal) { j.Signal(s) }
+
 // Running reports whether any process of the job runs.
 func (j *Job) Running() bool {
 	var counts struct { // JOBOBJECT_BASIC_ACCOUNTING_INFORMATION
@@ -85,5 +93,8 @@ func (j *Job) Running() bool {
 	return err != nil || counts.active > 0
 }
 
-// Close ends what is left of the job.
-func (j *Job) Close() { _ = windows.CloseHandle(j.object) }
+// Close stops guarding the job. What is left of it keeps running.
+func (j *Job) Close() {
+	_ = j.limit(0) // if this fails, the rest of the job ends
+	_ = windows.CloseHandle(j.object)
+}

@@ -1,0 +1,31 @@
+//go:build unix
+
+package job
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// foregroundGroup returns the process group that gets the keys of this process's controlling terminal, if it has one.
+func foregroundGroup() (group int, hasTerminal bool) {
+	terminal, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return 0, false
+	}
+	defer func() { _ = unix.Close(terminal) }()
+	group, err = unix.IoctlGetInt(terminal, unix.TIOCGPGRP)
+	return group, err == nil
+}
+
+// Forward passes on a signal that this process has received, unless the terminal has sent it to the job, too.
+func (j *Job) Forward(s syscall.Signal) {
+	if s == syscall.SIGINT || s == syscall.SIGQUIT {
+		group, hasTerminal := foregroundGroup()
+		if hasTerminal && group == syscall.Getpgrp() {
+			return
+		}
+	}
+	j.Signal(s)
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -17,6 +18,7 @@ type pull struct {
 // The donor's log does not change in the meantime, because it promised this epoch.
 func (c *Core) pullFrom(l *link) {
 	c.enter(Pull)
+	c.meet(deviation.Pull)
 	c.lead.pull = pull{donor: l.id, donorLast: l.answer.Zxid}
 	c.event(Event{Kind: HistoryAdopted, Server: l.peer, Zxid: l.answer.Zxid})
 	c.send(l.id, Message{Kind: HistoryPull, Epoch: c.epoch, Zxid: c.last, Spans: slices.Clone(c.spans), Base: c.base})
@@ -37,6 +39,7 @@ func (c *Core) adopt(l *link, m *Message) {
 	c.progress()
 	switch m.Kind {
 	case Truncate:
+		c.meet(deviation.PullTruncation)
 		if !c.truncateTo(m.Zxid) {
 			c.refuse(l, lacksCommitted(m.Zxid))
 		}

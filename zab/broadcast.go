@@ -3,6 +3,7 @@ package zab
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -80,6 +81,9 @@ func (c *Core) advanceCommit() {
 		return
 	}
 	c.setCommitted(z)
+	if z > c.durable {
+		c.meet(deviation.AheadOfDisk)
+	}
 	if c.phase == Synchronization {
 		c.enter(Broadcast)
 		c.lead.renewing = false
@@ -150,6 +154,7 @@ func (c *Core) rebind(l *link) {
 	}
 	next := Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: cfg.Table}
 	next.Member(l.peer).Incarnation = l.incarnation
+	c.meet(deviation.NewDirectory)
 	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, &next) })
 }
 

@@ -156,6 +156,11 @@ func (c *Configuration) voter(id zxid.ServerID) bool {
 	return m != nil && m.Voter
 }
 
+// weighted reports whether the voters of c have weights or groups.
+func (c *Configuration) weighted() bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.Voter && !m.Vote.Equal(quorum.Vote{}) })
+}
+
 // binds reports whether c counts the votes of server id with data directory inc.
 func (c *Configuration) binds(id zxid.ServerID, inc Incarnation) bool {
 	m := c.Member(id)

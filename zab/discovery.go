@@ -3,6 +3,7 @@ package zab
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -108,6 +109,9 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	}
 	l.stage = promised
 	l.answer = *m
+	if !m.Vote {
+		c.meet(deviation.NoVote)
+	}
 	// A follower that keeps reconnecting is no progress.
 	if c.phase != Broadcast && !slices.Contains(c.lead.answered, l.peer) {
 		c.lead.answered = append(c.lead.answered, l.peer)
@@ -176,9 +180,15 @@ func (c *Core) mustRestartDiscovery() bool {
 	if !restart {
 		return false
 	}
+	c.restartDiscovery()
+	return true
+}
+
+// restartDiscovery chooses a higher epoch, and asks all followers again.
+func (c *Core) restartDiscovery() {
+	c.meet(deviation.Restart)
 	c.abandonEpoch(introduced)
 	c.maybeChooseEpoch()
-	return true
 }
 
 // abandonEpoch forgets the leader's epoch and everything that was asked, answered or sent in it. No link

@@ -38,8 +38,8 @@ type attachment struct {
 	link       *link
 	progressAt clock.Millis // when synchronization last advanced
 	upToDate   bool         // the leader has sent up_to_date, and no snapshot since
-	serveFrom  zxid.Zxid    // what that message named: the record to apply before serving clients
-	serving    bool         // it is up to date, has delivered serveFrom, and does not lag
+	serveFrom  zxid.Zxid    // what the latest such message named: the record to apply before it begins to serve
+	serving    bool         // it is up to date, and does not lag; it began to serve when it had delivered serveFrom
 }
 
 // offer is a follower's state under one new_epoch message. After every such message the leader may adopt

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -35,6 +36,8 @@ type leadership struct {
 	reads        []pendingRead // in the order of their arrival
 	acknowledged zxid.Zxid     // the last record acknowledged to any follower, which may have committed it
 	commitLag    lag
+
+	met deviation.Set // for tests that measure their reach
 }
 
 // attempt is a leader's state in one epoch. While Core.epoch is 0, only foundation may be set. The leader is
@@ -92,6 +95,7 @@ func (c *Core) dropLink(id LinkID) {
 	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
 	if c.phase == Pull && id == c.lead.donor {
 		c.lead.pull = pull{donorLast: c.last}
+		c.meet(deviation.DonorLost)
 	}
 }
 

@@ -2,6 +2,7 @@ package zab
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -102,6 +103,9 @@ func (c *Core) link(id LinkID) *link {
 }
 
 func (c *Core) pumpAll() {
+	if len(c.lead.reads) > 0 {
+		c.meet(deviation.ReadIndex)
+	}
 	c.sendReads()
 	for _, l := range c.lead.links {
 		if l.stage >= copying {

@@ -1,6 +1,9 @@
 package zab
 
-import "github.com/zabkeeper/zabkeeper/internal/clock"
+import (
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
+)
 
 // A follower that is a quorum together with its leader counts the two acknowledgements itself, which saves its clients a
 // round trip (rule a-pair-commits, decision 31).
@@ -17,7 +20,9 @@ func (c *Core) acknowledgeTo(l *link) {
 	if c.phase != Broadcast || c.members.pending() || !c.quorumOfLinks(true, func(o *link) bool { return o == l }) {
 		return
 	}
-	l.leaderHas, c.lead.acknowledged = c.durable, c.durable
+	l.leaderHas = c.durable
+	c.lead.acknowledged = c.durable
+	c.meet(deviation.Pair)
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 

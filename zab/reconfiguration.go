@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -34,7 +35,19 @@ func (c *Core) Reconfigure(members []Member, origin zxid.ServerID, request uint6
 
 func (c *Core) orderMembers(next *Configuration) {
 	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, next) })
+	c.meet(deviation.Change)
+	c.leadMembers()
+}
+
+// leadMembers notes what the newest configuration means for this established leader.
+func (c *Core) leadMembers() {
 	c.lead.leaving = c.leaving()
+	if c.lead.leaving {
+		c.meet(deviation.LeaderRemoved)
+	}
+	if c.members.any((*Configuration).weighted) {
+		c.meet(deviation.Weights)
+	}
 }
 
 // CheckReconfigure returns the error that Reconfigure would return, and changes nothing.

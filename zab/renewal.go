@@ -1,6 +1,9 @@
 package zab
 
-import "github.com/zabkeeper/zabkeeper/zab/zxid"
+import (
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
 
 // onStuckFollower implements rule free-stuck-followers: a server that promised a higher epoch to a
 // failed leader cannot take part in this one. Renewing the epoch frees it.
@@ -15,8 +18,7 @@ func (c *Core) onStuckFollower(l *link) {
 		return
 	}
 	if c.phase == Discovery && c.epoch != 0 && c.countedSomewhere(l) {
-		c.abandonEpoch(introduced)
-		c.maybeChooseEpoch()
+		c.restartDiscovery()
 	}
 }
 
@@ -28,6 +30,7 @@ func (c *Core) renew() bool {
 		return false
 	}
 	c.lead.renewing = true
+	c.meet(deviation.Renewal)
 	c.abandonEpoch(connected)
 	c.progress()
 	for _, l := range c.lead.links {

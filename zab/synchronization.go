@@ -3,6 +3,7 @@ package zab
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -17,9 +18,12 @@ func (c *Core) establish() {
 	var body []byte
 	if c.lead.foundation != nil {
 		body = AppendConfiguration(nil, c.lead.foundation)
+		c.meet(deviation.Founding)
+	}
+	if c.members.pending() {
+		c.meet(deviation.InheritedChange)
 	}
 	c.enter(Synchronization)
-	c.lead.leaving = c.lead.foundation == nil && c.leaving()
 	c.lead.foundation = nil
 	for _, l := range c.lead.links {
 		if l.stage == promised && l.answer.Vote {
@@ -27,6 +31,8 @@ func (c *Core) establish() {
 		}
 	}
 	c.propose(zxid.New(c.epoch, 0), record.Epoch, func(dst []byte) []byte { return append(dst, body...) })
+	c.meet(deviation.EpochRecord)
+	c.leadMembers()
 	c.progress()
 	n := 1
 	for _, l := range c.lead.links {
@@ -43,6 +49,14 @@ func (c *Core) establish() {
 func (c *Core) startSync(l *link) {
 	a := &l.answer
 	how := c.openCursor(l, a.Spans, a.Zxid, a.Base)
+	if l.stage == copying {
+		c.meet(deviation.Snapshot)
+	} else if l.sent != a.Zxid {
+		c.meet(deviation.Truncation)
+	}
+	if !c.members.votes(l.peer) {
+		c.meet(deviation.Observer)
+	}
 	c.event(Event{Kind: SyncStarted, Server: l.peer, Zxid: l.sent, Detail: how})
 }
 
@@ -146,6 +160,8 @@ func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
 		c.enter(Synchronization)
 		c.follow.aligned = true
 		c.follow.upToDate, c.follow.serving = false, false // rule clients-see-every-change
+	} else {
+		c.meet(deviation.PullSnapshot)
 	}
 	c.addPersist(PersistOp{Kind: PersistInstall, Zxid: s.Zxid, Link: id})
 	return true

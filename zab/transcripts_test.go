@@ -46,9 +46,14 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-func playScript(t *testing.T, path string) {
+func newTranscript(t *testing.T) *transcript {
 	s := &transcript{walk: newWalk(t, 1, 0, 0), held: map[*walkServer]bool{}, away: map[*walkServer]bool{}}
 	s.scripted = true
+	return s
+}
+
+func playScript(t *testing.T, path string) {
+	s := newTranscript(t)
 	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 		s.t, s.out = t, strings.Builder{}
 		s.play(d)

@@ -240,6 +240,7 @@ func (w *walk) find(id LinkID) *walkLink {
 // pump carries out a core's Ready.
 func (w *walk) pump(s *walkServer) {
 	rd := s.core.Ready()
+	w.audit()
 	s.pending = append(s.pending, rd.Persist...)
 	for _, e := range rd.Events {
 		w.note("%d %s", s.id, happened(&e))
@@ -289,6 +290,18 @@ func (w *walk) pump(s *walkServer) {
 		} else if l != nil {
 			w.closeLink(l)
 		}
+	}
+}
+
+func (w *walk) audit() {
+	var cores []*Core
+	for _, s := range w.servers {
+		if s.up {
+			cores = append(cores, s.core)
+		}
+	}
+	if err := Audit(cores); err != nil {
+		w.fail("%v", err)
 	}
 }
 

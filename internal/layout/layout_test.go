@@ -26,7 +26,7 @@ var rings = map[string][]string{
 	"zab/zxid":                    {},
 	"zab/record":                  {"zab/zxid"},
 	"zab/quorum":                  {"zab/zxid"},
-	"zab":                         {"zab"},
+	"zab":                         {"internal/deviation", "zab"},
 	"election":                    {"zab/zxid", "zab/quorum"},
 	"wire":                        {},
 	"wire/zookeeper":              {"wire"},
@@ -51,7 +51,7 @@ var rings = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"zab", "zab/zxid", "zab/record", "zab/quorum", "election", "tree", "wire", "wire/zookeeper", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "election", "tree", "wire", "wire/zookeeper", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

@@ -1,0 +1,81 @@
+package deviation
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Tally counts how often leaderships have reached each situation and each pair. The zero value is ready to use.
+type Tally struct {
+	reached [count][count]int // symmetric; the diagonal has the single situations
+}
+
+// Note counts what one server has newly reached in a step. before and after are what it had met before and after that step.
+func (t *Tally) Note(before, after Set) {
+	if before&^after != 0 {
+		before = 0 // another leadership has begun
+	}
+	for fresh := after &^ before; fresh != 0; fresh &= fresh - 1 {
+		i := fresh.first()
+		t.reached[i][i]++
+		for rest := before; rest != 0; rest &= rest - 1 {
+			t.reached[i][rest.first()]++
+			t.reached[rest.first()][i]++
+		}
+		before |= 1 << i
+	}
+}
+
+// Add adds the counts of another tally.
+func (t *Tally) Add(other *Tally) {
+	for i := range count {
+		for j := range count {
+			t.reached[i][j] += other.reached[i][j]
+		}
+	}
+}
+
+// Missing returns the situations and pairs that were never reached.
+func (t *Tally) Missing() []Set {
+	var missing []Set
+	for i := range count {
+		for j := range i + 1 {
+			if t.reached[i][j] == 0 {
+				missing = append(missing, 1<<i|1<<j)
+			}
+		}
+	}
+	return missing
+}
+
+// String returns a triangular table. Each row ends with the count of its own situation, after its pairs with those above.
+func (t *Tally) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%-23s", "")
+	for j := range count {
+		fmt.Fprintf(&b, "%5d", j+1)
+	}
+	for i := range count {
+		fmt.Fprintf(&b, "\n%2d %-20s", i+1, names[i])
+		for j := range i + 1 {
+			fmt.Fprintf(&b, "%5s", brief(t.reached[i][j]))
+		}
+	}
+	return b.String()
+}
+
+// brief writes a count in at most four characters, rounded down.
+func brief(n int) string {
+	switch {
+	case n == 0:
+		return "-"
+	case n < 10_000:
+		return strconv.Itoa(n)
+	case n < 1_000_000:
+		return strconv.Itoa(n/1000) + "k"
+	case n < 1_000_000_000:
+		return strconv.Itoa(n/1_000_000) + "M"
+	}
+	return strconv.Itoa(n/1_000_000_000) + "G"
+}

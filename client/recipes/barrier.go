@@ -66,7 +66,8 @@ func (b *DoubleBarrier) Enter(ctx context.Context) error {
 }
 
 func (b *DoubleBarrier) enter(ctx context.Context) error {
-	if err := (create{dir: b.path, names: []string{b.own}, data: b.o.Identifier}).enroll(ctx, b.c); err != nil {
+	own := create{dir: b.path, names: []string{b.own}, data: b.o.Identifier}
+	if err := own.enroll(ctx, b.c); err != nil {
 		return err
 	}
 	if err := b.closeIfAbandoned(ctx); err != nil {

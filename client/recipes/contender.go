@@ -22,6 +22,7 @@ type contender struct {
 	id     string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
 	name   string // of its znode; empty before the znode exists
 	unsure bool   // the answer to a create was lost, so there may be a znode that name does not tell
+	grown  string // the znode below which it has created the lock's path, or ""
 }
 
 // enter puts the contender into the queue exactly once, even if answers are lost.
@@ -34,6 +35,8 @@ func (q *contender) enter(ctx context.Context) error {
 		path, err := r.do(ctx, q.c)
 		if err == nil {
 			q.name = wire.Base(path)
+			q.grown = r.grown
+			tidy(ctx, q.c, q.grown) // also now, because the end of a session releases without leave
 			return nil
 		}
 		q.unsure = q.unsure || mayHaveHappened(err)
@@ -67,6 +70,7 @@ func (q *contender) own(ctx context.Context) ([]string, error) {
 
 // leave deletes all znodes that the contender may have.
 func (q *contender) leave(ctx context.Context) error {
+	defer tidy(ctx, q.c, q.grown)
 	if q.name != "" {
 		if err := remove(ctx, q.c, child(q.path, q.name)); err != nil {
 			return err

@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// create creates ephemeral znodes below dir, all or none, and returns the path of the first. It creates missing parents as
-// containers, which the servers delete when they are empty. That happens in the same transaction, because a container that never had
-// a child stays. dirData is the data of a new dir, and guard a znode that must exist, or "".
+// create creates ephemeral znodes below dir, all or none, and returns the path of the first. It creates missing parents in the
+// same transaction, so that they are never idle before their first use (see tidy).
+// dirData is the data of a new dir, and guard a znode that must exist, or "".
 type create struct {
 	dir     string
 	names   []string
@@ -20,10 +20,12 @@ type create struct {
 	mode    client.CreateMode
 	dirData []byte
 	guard   string
+
+	grown string // after do: the znode below which it has created a new path, or ""
 }
 
 // do sends the create. It does not repeat a request whose outcome is unknown.
-func (r create) do(ctx context.Context, c *client.Client) (path string, err error) {
+func (r *create) do(ctx context.Context, c *client.Client) (path string, err error) {
 	var missing []string // the outermost first
 	for {
 		ops := new(client.Ops)
@@ -35,7 +37,11 @@ func (r create) do(ctx context.Context, c *client.Client) (path string, err erro
 			if parent == r.dir {
 				data = r.dirData
 			}
-			ops.Create(parent, data, client.CreateOptions{Mode: client.ModeContainer})
+			o := client.CreateOptions{ACL: madeByRecipe()}
+			if parent == "/" { // the chroot is the program's
+				o.ACL = nil
+			}
+			ops.Create(parent, data, o)
 		}
 		first := ops.Len()
 		for _, name := range r.names {
@@ -54,6 +60,9 @@ func (r create) do(ctx context.Context, c *client.Client) (path string, err erro
 		}
 		switch {
 		case err == nil:
+			if len(missing) > 0 {
+				r.grown = next
+			}
 			return path, nil
 		case failed == 0 && r.guard != "":
 			return "", fmt.Errorf("%w: %w", ErrLost, err)
@@ -68,7 +77,7 @@ func (r create) do(ctx context.Context, c *client.Client) (path string, err erro
 }
 
 // enroll carries out the create of one znode with a unique name, even if answers are lost.
-func (r create) enroll(ctx context.Context, c *client.Client) error {
+func (r *create) enroll(ctx context.Context, c *client.Client) error {
 	r.mode = client.ModeEphemeral
 	err := again(func() error {
 		_, err := r.do(ctx, c)
@@ -77,5 +86,6 @@ func (r create) enroll(ctx context.Context, c *client.Client) error {
 	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its answer was lost
 		return nil
 	}
+	tidy(ctx, c, r.grown)
 	return err
 }

@@ -14,8 +14,9 @@
 //   - When the session expires, the participant loses everything it held. With
 //     client.Options.RenewSession, calls that wait or watch continue in the new session.
 //     Without it they return client.ErrSessionExpired.
-//   - Missing parents of ephemeral znodes are created as containers, which the servers delete
-//     some time after their last child. Queue, Counter, Barrier and Room create persistent ones.
+//   - Missing parents are created as persistent znodes. If more than eight paths that recipes have
+//     created for ephemeral znodes lie idle below one parent, the least recently used ones are
+//     deleted. A path in which a program has stored data, an ACL or a znode stays.
 //   - Znodes are named as in kazoo (Room has no counterpart there), so programs that
 //     use kazoo can take part on the same paths.
 //

@@ -40,7 +40,7 @@ const (
 const victimTimeout = 2 * time.Second
 
 // TestFaults strikes a participant of every recipe before and after its requests, on real servers. The stories check their recipe's
-// guarantee, and that it works afterwards. Then no znode and no watch may be left, although the sessions live on.
+// guarantee, and that it works afterwards. Then no ephemeral znode and no watch may be left, although the sessions live on.
 func TestFaults(t *testing.T) {
 	var cluster *embedded.Cluster
 	servers, faults := strings.Split(*otherServers, ","), []fault{cancelCall, disconnect, overtake}
@@ -77,13 +77,6 @@ func TestFaults(t *testing.T) {
 			t.Logf("%d faults at %d requests", cases, requests)
 		})
 	}
-	if *otherServers != "" { // they may take minutes
-		return
-	}
-	eventually(t, "the servers have deleted all containers", func() bool {
-		_, exists, err := rival.Exists(t.Context(), "/faults")
-		return err == nil && !exists
-	})
 }
 
 func dialRenewing(t *testing.T, o client.Options) *client.Client {

@@ -60,7 +60,8 @@ func (g *Group) Join(ctx context.Context) error {
 	g.joined = true
 	g.mu.Unlock()
 	err := inSessions(ctx, g.c, func(ctx context.Context) error {
-		return create{dir: g.path, names: []string{g.own}, data: g.identifier}.enroll(ctx, g.c)
+		own := create{dir: g.path, names: []string{g.own}, data: g.identifier}
+		return own.enroll(ctx, g.c)
 	})
 	if err != nil && !joined {
 		g.leave(ctx).linger()

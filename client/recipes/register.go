@@ -18,10 +18,10 @@ func Register(ctx context.Context, c *client.Client, path string, data []byte) e
 	if wire.CheckPath(path) != wire.OK || path == "/" {
 		return &client.OpError{Op: "register", Path: path, Err: client.ErrBadArguments}
 	}
-	own := create{dir: wire.Parent(path), names: []string{wire.Base(path)}, data: string(data)}
 	return inSessions(ctx, c, func(ctx context.Context) error {
 		defer func() { cleanUp(ctx, c, func(ctx context.Context) error { return removeOwn(ctx, c, path) }).linger() }()
 		for {
+			own := create{dir: wire.Parent(path), names: []string{wire.Base(path)}, data: string(data)}
 			if err := own.enroll(ctx, c); err != nil {
 				return err
 			}

@@ -7,12 +7,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
 // ErrLeases means that the participants do not agree on the number of leases.
 var ErrLeases = errors.New("the semaphore has a different number of leases")
+
+// numberKept is how long a new semaphore keeps its number of leases although nobody uses it, so that short jobs notice if they disagree.
+var numberKept = time.Minute
 
 // Semaphore lets a limited number of participants in at a time, in the order in which they
 // arrived. It is compatible with kazoo's Semaphore: the leases are znodes below path, and
@@ -88,6 +92,9 @@ func (s *Semaphore) agree(ctx context.Context) error {
 		if text := strings.TrimSpace(string(data)); text != "" {
 			n, err := strconv.Atoi(text)
 			if err == nil && n != s.leases { // ignore data that is not a number, as kazoo does
+				if s.giveUpNumber(ctx, stat) {
+					continue
+				}
 				return fmt.Errorf("%w: %s has %d, this participant wants %d; "+
 					"use the same number everywhere, or delete %s first", ErrLeases, s.path, n, s.leases, s.path)
 			}
@@ -98,6 +105,17 @@ func (s *Semaphore) agree(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// giveUpNumber deletes the semaphore's znode if it is old and idle, and reports whether it did.
+func (s *Semaphore) giveUpNumber(ctx context.Context, stat client.Stat) bool {
+	if stat.Ctime == 0 { // a server for tests has no clock
+		return false
+	}
+	if time.Since(time.UnixMilli(stat.Ctime)) < numberKept {
+		return false
+	}
+	return deleteIfIdle(ctx, s.c, s.path)
 }
 
 func (s *Semaphore) number() []byte { return strconv.AppendInt(nil, int64(s.leases), 10) }
@@ -135,8 +153,12 @@ func (s *Semaphore) awaitFree(ctx context.Context, try bool) error {
 // take creates a lease, provided that the participant's znode at the head of the queue still exists.
 func (s *Semaphore) take(ctx context.Context, head string) (held *Held, err error) {
 	id := newID()
-	leave := func(ctx context.Context) error { return remove(ctx, s.c, child(s.path, id)) }
-	err = create{dir: s.path, names: []string{id}, data: s.o.Identifier, dirData: s.number(), guard: head}.enroll(ctx, s.c)
+	lease := create{dir: s.path, names: []string{id}, data: s.o.Identifier, dirData: s.number(), guard: head}
+	leave := func(ctx context.Context) error {
+		defer tidy(ctx, s.c, lease.grown)
+		return remove(ctx, s.c, child(s.path, id))
+	}
+	err = lease.enroll(ctx, s.c)
 	if err == nil {
 		held, err = hold(ctx, s.c, child(s.path, id), leave)
 	}

@@ -75,18 +75,6 @@ func (r *trial) clear() {
 	})
 }
 
-// parents creates containers for a story whose recipe would create persistent parents.
-func (r *trial) parents() {
-	r.insist(func() error {
-		held, err := recipes.NewLock(r.rival, r.path, recipes.LockOptions{}).Acquire(r.calm)
-		if err == nil {
-			_, err = r.rival.Create(r.calm, r.path+"/keep", nil, client.CreateOptions{})
-			_ = held.Release(r.calm)
-		}
-		return err
-	})
-}
-
 // section checks that holders take turns.
 type section struct {
 	r      *trial
@@ -177,7 +165,6 @@ func (t *tally) add(err error) {
 }
 
 func queueStory(r *trial) {
-	r.parents()
 	defer r.clear()
 	q, other := recipes.NewQueue(r.victim, r.path+"/q"), recipes.NewQueue(r.rival, r.path+"/q")
 	var put, taken tally
@@ -194,7 +181,6 @@ func queueStory(r *trial) {
 }
 
 func counterStory(r *trial) {
-	r.parents()
 	defer r.clear()
 	var added tally
 	for range 2 {
@@ -228,7 +214,6 @@ func groupStory(r *trial) {
 }
 
 func barrierStory(r *trial) {
-	r.parents()
 	defer r.clear()
 	b := recipes.NewBarrier(r.victim, r.path+"/b")
 	var lifted atomic.Bool
@@ -276,7 +261,6 @@ func doubleBarrierStory(r *trial) {
 
 // watchersStory runs all recipes that follow the tree. Unless they were canceled, they end with the latest state.
 func watchersStory(r *trial) {
-	r.parents()
 	defer r.clear()
 	var mu sync.Mutex
 	seen := map[string]string{}

@@ -1,0 +1,13 @@
+package recipes
+
+import (
+	"testing"
+	"time"
+)
+
+// KeepNumbersFor changes numberKept until the test ends.
+func KeepNumbersFor(t *testing.T, d time.Duration) {
+	before := numberKept
+	numberKept = d
+	t.Cleanup(func() { numberKept = before })
+}

@@ -1,0 +1,148 @@
+package recipes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// Recipes create missing paths as persistent znodes, because programs store data and ACLs in them, and the servers would delete a
+// container with both. So that ever new paths leave no pile, recipes delete the idle ones themselves (docs/locks-and-recipes.md).
+const (
+	// idleMax is how many idle paths a parent may have. Beyond that, all but the idleKept most recently used ones are deleted.
+	idleMax  = 8
+	idleKept = 4
+	// idleNodesMax is the size of the largest subtree that can count as one idle path.
+	idleNodesMax = 16
+)
+
+// madeByRecipe returns the ACL that marks the znodes which recipes have created as parents. The second entry adds no permission.
+func madeByRecipe() []client.ACL { return append(client.OpenACL(), client.ReadACL()...) }
+
+// idlePath is a subtree that recipes have created, that no participant uses, and in which no program has stored anything.
+type idlePath struct {
+	nodes    []Node // children before their parents
+	lastUsed int64  // a zxid
+}
+
+func (p *idlePath) root() string { return p.nodes[len(p.nodes)-1].Path }
+
+// tidy deletes idle paths below parent if they pile up. An empty parent stands for none. Failures are left to the next participant.
+func tidy(ctx context.Context, c *client.Client, parent string) {
+	if parent == "" {
+		return
+	}
+	cleanUp(ctx, c, func(ctx context.Context) error {
+		stat, _, err := c.Exists(ctx, parent)
+		if err != nil || stat.NumChildren <= idleMax {
+			return nil //nolint:nilerr // not worth another attempt
+		}
+		// A parent with many children in use is listed rarely, so that a new path costs the same on average.
+		if rand.Int32N(stat.NumChildren) < 2*idleMax {
+			sweep(ctx, c, parent)
+		}
+		return nil
+	}).linger()
+}
+
+// sweep goes through the children of parent, and deletes the idle paths that are too many.
+func sweep(ctx context.Context, c *client.Client, parent string) {
+	var idle []*idlePath
+	for o := (client.PageOptions{Limit: readBatch, Stats: true}); ; {
+		page, err := c.ListPage(ctx, parent, o)
+		if err != nil {
+			return
+		}
+		idle = append(idle, idleAmong(ctx, c, parent, page.Children)...)
+		if len(idle) > idleMax {
+			slices.SortFunc(idle, func(a, b *idlePath) int { return cmp.Compare(b.lastUsed, a.lastUsed) })
+			var all sync.WaitGroup
+			for _, p := range idle[idleKept:] {
+				all.Go(func() { deleteIfIdle(ctx, c, p.root()) })
+			}
+			all.Wait()
+			idle = idle[:idleKept]
+		}
+		if !page.More {
+			return
+		}
+		o.After = page.Children[len(page.Children)-1].Name
+	}
+}
+
+// idleAmong inspects children of parent concurrently, and returns the idle ones.
+func idleAmong(ctx context.Context, c *client.Client, parent string, children []client.Child) []*idlePath {
+	found := make([]*idlePath, len(children))
+	var all sync.WaitGroup
+	for i, entry := range children {
+		if !entry.HasStat || !untouched(entry.Stat) {
+			continue
+		}
+		all.Go(func() {
+			p := new(idlePath)
+			if p.add(ctx, c, child(parent, entry.Name), 1) {
+				found[i] = p
+			}
+		})
+	}
+	all.Wait()
+	return slices.DeleteFunc(found, func(p *idlePath) bool { return p == nil })
+}
+
+// untouched reports whether a znode may be a parent that only recipes have used.
+func untouched(stat client.Stat) bool {
+	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
+		return false
+	}
+	// Recipes delete an idle path as a whole. If a child above the participants was deleted, a program may count on the sequence numbers.
+	return stat.NumChildren == 0 || stat.Cversion == stat.NumChildren
+}
+
+// add adds a znode and all below it, and reports whether they are idle.
+func (p *idlePath) add(ctx context.Context, c *client.Client, path string, depth int) bool {
+	acl, stat, err := c.GetACL(ctx, path)
+	if err != nil || !untouched(stat) || !slices.Equal(acl, madeByRecipe()) {
+		return false
+	}
+	if len(p.nodes)+depth+int(stat.NumChildren) > idleNodesMax {
+		return false
+	}
+	if stat.NumChildren > 0 {
+		names, err := c.Children(ctx, path)
+		if err != nil {
+			return false
+		}
+		for _, name := range names {
+			if !p.add(ctx, c, child(path, name), depth+1) {
+				return false
+			}
+		}
+	}
+	p.nodes = append(p.nodes, Node{Path: path, Stat: stat})
+	p.lastUsed = max(p.lastUsed, stat.Pzxid)
+	return true
+}
+
+// deleteIfIdle deletes a path in one transaction, which fails if data or a child has arrived. The protocol cannot make it depend on
+// the ACL, so that is read again just before.
+func deleteIfIdle(ctx context.Context, c *client.Client, path string) (deleted bool) {
+	var p idlePath
+	if c.Sync(ctx, path) != nil || !p.add(ctx, c, path, 1) {
+		return false
+	}
+	var checked, plain client.Ops
+	for _, n := range p.nodes {
+		checked.CheckCzxid(n.Path, n.Stat.Czxid, 0).Delete(n.Path, 0)
+		plain.Delete(n.Path, 0)
+	}
+	_, err := c.Multi(ctx, &checked)
+	if errors.Is(err, client.ErrUnsupported) {
+		_, err = c.Multi(ctx, &plain)
+	}
+	return err == nil
+}

@@ -1,0 +1,152 @@
+package recipes_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/embedded"
+)
+
+// users take part in a recipe at a path, and return how to leave it.
+var users = map[string]func(w *world, c *client.Client, path string) (leave func(context.Context) error){
+	"lock": func(w *world, c *client.Client, path string) func(context.Context) error {
+		held, err := recipes.NewLock(c, path, recipes.LockOptions{}).Acquire(w.Context())
+		w.must(err)
+		return held.Release
+	},
+	"semaphore": func(w *world, c *client.Client, path string) func(context.Context) error {
+		held, err := recipes.NewSemaphore(c, path, 2, recipes.LockOptions{}).Acquire(w.Context())
+		w.must(err)
+		return held.Release
+	},
+	"group": func(w *world, c *client.Client, path string) func(context.Context) error {
+		g := recipes.NewGroup(c, path, "")
+		w.must(g.Join(w.Context()))
+		return g.Leave
+	},
+}
+
+func TestNewPathsLeaveNoPile(t *testing.T) {
+	for name, use := range users {
+		for _, form := range []string{"/top/%d", "/top/%d/deep/lock"} {
+			for _, crash := range []bool{false, true} {
+				inWorld(t, func(w *world) {
+					for i := range 300 {
+						c := w.dial()
+						leave := use(w, c, fmt.Sprintf(form, i))
+						if !crash {
+							w.must(leave(w.Context()))
+						}
+						w.close(c)
+					}
+					c := w.dial()
+					defer w.close(c)
+					if left := w.names(c, "/top"); len(left) > 12 {
+						w.Errorf("%s at %s, crash %v: %d paths are left", name, form, crash, len(left))
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestBurstOfLocksLeavesNoPile(t *testing.T) {
+	inWorld(t, func(w *world) {
+		c := w.dial()
+		defer w.close(c)
+		var leaves []func(context.Context) error
+		for i := range 500 {
+			leaves = append(leaves, users["lock"](w, c, fmt.Sprint("/top/", i)))
+		}
+		if held := w.names(c, "/top"); len(held) != len(leaves) {
+			w.Fatalf("%d of %d held locks exist", len(held), len(leaves))
+		}
+		for _, leave := range leaves {
+			w.must(leave(w.Context()))
+		}
+		if left := w.names(c, "/top"); len(left) > len(leaves)/2 {
+			w.Errorf("%d paths are left", len(left))
+		}
+	})
+}
+
+// TestRecipesDeleteNothingOfAProgram runs on a real server, which would also delete containers.
+func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
+	servers := embedded.StartCluster(t, 1).Addresses()
+	w, ctx := &world{T: t}, t.Context()
+	c := dialRenewing(t, client.Options{Servers: servers})
+	create := func(path string, mode client.CreateMode) error {
+		_, err := c.Create(ctx, path, nil, client.CreateOptions{Mode: mode})
+		return err
+	}
+	stores := map[string]func(path string) error{
+		"data": func(path string) error {
+			_, err := c.Set(ctx, path, []byte("4711"), client.AnyVersion)
+			return err
+		},
+		"acl": func(path string) error {
+			_, err := c.SetACL(ctx, path, client.OpenACL(), client.AnyVersion)
+			return err
+		},
+		"child": func(path string) error { return create(path+"/result", client.ModePersistent) },
+	}
+	var kept []string
+	w.must(create("/top", client.ModePersistent))
+	for name, use := range users {
+		for what, store := range stores {
+			for i, where := range []string{"", "/lock"} {
+				top := fmt.Sprintf("/top/%s-%s-%d", name, what, i)
+				leave := use(w, c, top+"/lock")
+				w.must(store(top + where))
+				w.must(leave(ctx))
+				kept = append(kept, top+where)
+			}
+		}
+		own, chroot := "/top/own-"+name, "/top/chroot-"+name
+		w.must(create(own, client.ModePersistent))
+		w.must(use(w, c, own)(ctx))
+		w.must(use(w, dialRenewing(t, client.Options{Servers: servers, Chroot: chroot}), "/lock")(ctx))
+		kept = append(kept, own, chroot)
+	}
+	w.must(create("/container", client.ModeContainer))
+	w.must(create("/container/child", client.ModePersistent))
+	w.must(c.Delete(ctx, "/container/child", 0))
+	w.must(users["lock"](w, c, "/top/idle")(ctx))
+	next := 0
+	eventually(t, "the container and the idle path are deleted", func() bool {
+		next++
+		w.must(users["lock"](w, c, fmt.Sprint("/top/new-", next))(ctx))
+		return !slices.Contains(w.names(c, "/"), "container") && !slices.Contains(w.names(c, "/top"), "idle")
+	})
+	for _, path := range kept {
+		if _, exists, err := c.Exists(ctx, path); err != nil || !exists {
+			t.Errorf("%s is gone: %v", path, err)
+		}
+	}
+}
+
+func TestUnusedSemaphoreTakesAnotherNumber(t *testing.T) {
+	w := &world{T: t}
+	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})
+	three := recipes.NewSemaphore(c, "/s", 3, recipes.LockOptions{})
+	recipes.KeepNumbersFor(t, time.Hour)
+	w.must(users["semaphore"](w, c, "/s")(t.Context()))
+	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
+		t.Errorf("a new semaphore: got %v", err)
+	}
+	recipes.KeepNumbersFor(t, 0)
+	leave := users["semaphore"](w, c, "/s")
+	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
+		t.Errorf("beside a holder: got %v", err)
+	}
+	w.must(leave(t.Context()))
+	held, err := three.Acquire(t.Context())
+	w.must(err)
+	w.must(held.Release(t.Context()))
+}

@@ -28,8 +28,8 @@ type Change struct {
 // Cache is a copy of a znode and everything below it, in memory. Run keeps it up to date, and any goroutine may read it.
 //
 // Guarantees: the copy follows the servers, and catches up after lost connections and expired sessions. During an outage it
-// keeps the last state. It may skip states that follow each other quickly, and shows the changes of a multi one by one. Znodes that
-// the client may not read are missing.
+// keeps the last state. It may skip states that follow each other quickly, but never returns to an earlier one. It shows the changes of
+// a multi one by one. Znodes that the client may not read are missing.
 type Cache struct {
 	c     *client.Client
 	path  string
@@ -113,10 +113,12 @@ func (k *Cache) follow(ctx context.Context, events <-chan client.Event, changed 
 				case e.Type == client.EventResync:
 					return nil
 				}
-				paths = append(paths, e.Path)
+				if !slices.Contains(paths, e.Path) { // of two concurrent reads, the later one in the list could be the older
+					paths = append(paths, e.Path)
+				}
 			}
 		}
-		if _, err := k.refresh(ctx, slices.Compact(paths), false, changed); err != nil {
+		if _, err := k.refresh(ctx, paths, false, changed); err != nil {
 			return err
 		}
 	}
@@ -144,7 +146,7 @@ func (k *Cache) reload(ctx context.Context, changed func(Change)) error {
 	return nil
 }
 
-// refresh reads znodes concurrently, and updates the cache in their order. With list, it returns the paths of their children.
+// refresh reads different znodes concurrently, and updates the cache in their order. With list, it returns the paths of their children.
 func (k *Cache) refresh(ctx context.Context, paths []string, list bool, changed func(Change)) (below []string, err error) {
 	nodes, names, errs := make([]Node, len(paths)), make([][]string, len(paths)), make([]error, len(paths))
 	var all sync.WaitGroup

@@ -1,0 +1,49 @@
+package recipes_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/embedded"
+)
+
+// TestCacheNeverGoesBack: two znodes are set in turn, so that the events of each are not adjacent.
+func TestCacheNeverGoesBack(t *testing.T) {
+	o := client.Options{Servers: []string{embedded.Start(t)}}
+	writer := dialRenewing(t, o)
+	paths := []string{"/app/a", "/app/b"}
+	for _, path := range paths {
+		if _, err := writer.Create(t.Context(), path, nil, client.CreateOptions{Parents: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, stop := context.WithTimeout(t.Context(), patience)
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop()
+	for n := range 16 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = writer.Set(ctx, paths[n%2], []byte("v"), client.AnyVersion)
+			}
+		})
+	}
+	seen, changes := map[string]int32{}, 0
+	const enough = 3000
+	err := recipes.NewCache(dialRenewing(t, o), "/app").Run(ctx, func(c recipes.Change) {
+		if c.Stat.Version < seen[c.Path] {
+			t.Errorf("%s went from version %d back to %d", c.Path, seen[c.Path], c.Stat.Version)
+		}
+		seen[c.Path] = c.Stat.Version
+		changes++
+		if changes == enough {
+			stop()
+		}
+	})
+	if changes < enough {
+		t.Errorf("the cache ended after %d changes: %v", changes, err)
+	}
+}

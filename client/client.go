@@ -49,6 +49,7 @@ type Client struct {
 	xid       int32
 	batchSent time.Time // when the writer took the last batch
 
+	answered        bool // a request of the program, on this connection; only run's goroutine uses it
 	limited         bool // send nothing until the server knows the limit on replies
 	extensionsAsked bool // on this connection
 	extensionsKnown bool // the server of this connection has listed its extensions

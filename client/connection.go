@@ -26,7 +26,6 @@ type connection struct {
 	server   string
 	timeout  time.Duration // of the session, as granted
 	readOnly bool          // the server has no leader
-	answered bool          // the server sent at least one reply
 	release  func() bool   // detaches nc from the client's context
 	withdraw func()        // stops vouching for nc
 
@@ -90,6 +89,7 @@ func (c *Client) connect(server string, limit time.Duration) (*connection, error
 	c.mu.Lock()
 	c.sessionID, c.password, c.timeout, c.guest = answer.SessionID, answer.Password, conn.timeout, answer.ReadOnly
 	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pings = false, false, 0, 0
+	c.answered = false
 	c.lease.begin(conn.opened, conn.timeout)
 	c.mu.Unlock()
 	if err := c.logInAgain(conn); err != nil {
@@ -222,7 +222,6 @@ func (c *Client) read(conn *connection) error {
 		if err = c.receive(body); err != nil {
 			return err
 		}
-		conn.answered = true
 	}
 }
 
@@ -289,6 +288,9 @@ func (c *Client) receive(body []byte) error {
 	// setWatches sent after the first of them must still deliver the others.
 	c.lastZxid = max(c.lastZxid, h.Zxid)
 	c.lease.note(req.sent, c.timeout)
+	if req.phase != phaseNew {
+		c.answered = true
+	}
 	c.finish(req, r.Rest(), h.Err.Err())
 	return c.final
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -79,6 +80,7 @@ func (c *Client) askExtensions(dst []byte) []byte {
 		}
 		if errors.Is(err, ErrAuthRequired) { // the server hangs up and executes nothing that was sent after the probe
 			c.failSent(&c.sent, err)
+			c.failUntilLogin(err)
 			return
 		}
 		c.extensionsKnown = true
@@ -93,6 +95,17 @@ func (c *Client) askExtensions(dst []byte) []byte {
 		c.wakeWriter()
 	}
 	return c.send(dst, c.framed(req))
+}
+
+// failUntilLogin fails the queued requests that no login precedes, because the next connection would refuse them, too. The caller
+// holds c.mu.
+func (c *Client) failUntilLogin(err error) {
+	n := 0
+	for n < len(c.queue) && !aboutTheSession(c.queue[n].op) {
+		c.finish(c.queue[n], nil, err)
+		n++
+	}
+	c.queue = slices.Delete(c.queue, 0, n)
 }
 
 // Mirror carries out one step of copying another cluster into this one. Only operators may do

@@ -12,9 +12,8 @@ const (
 	connectTimeoutMax = 20 * time.Second
 	backoffMin        = 50 * time.Millisecond
 	backoffMax        = time.Second
-	// steadyTime is how long a connection without a single reply must last to
-	// count as a success. Without it, the client would retry a server that accepts
-	// and hangs up in a tight loop.
+	// steadyTime is how long a connection must last to count as a success. Without it, a
+	// request at which servers hang up would be retried in a tight loop.
 	steadyTime = time.Second
 )
 
@@ -34,8 +33,11 @@ func (c *Client) run() {
 			stopReport()
 			err = c.serve(conn)
 			away, stopReport = outage{since: time.Now()}, c.report()
-			if conn.answered || time.Since(started) >= steadyTime {
+			switch {
+			case time.Since(started) >= steadyTime:
 				failures = -1
+			case c.answered:
+				failures %= len(c.servers) // the shortest pause follows each round
 			}
 		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&away, server, limit) {
 			err = fmt.Errorf("%s has older data than the session has seen: %w", server, ErrSessionExpired)

@@ -324,3 +324,29 @@ func TestDialSaysWhyItWaits(t *testing.T) {
 		t.Errorf("logged %q, want one line with the reason", text)
 	}
 }
+
+// TestHangUpsAreNotRetriedAtOnce: the server answers other requests, but always hangs up at one.
+func TestHangUpsAreNotRetriedAtOnce(t *testing.T) {
+	for _, answered := range []bool{false, true} {
+		inWorld(t, client.Options{}, func(w *world) {
+			w.server.Decide(func(r clienttest.Request) clienttest.Action {
+				if r.Op == wire.OpDelete {
+					return clienttest.DropBefore
+				}
+				return clienttest.Answer
+			})
+			began := time.Now() // of the test's own clock
+			for range 100 {
+				if answered {
+					w.must(w.client.Sync(w.Context(), "/"))
+				}
+				if err := w.client.Delete(w.Context(), "/a", 0); !errors.Is(err, client.ErrConnectionLoss) {
+					w.Fatalf("got %v, want a lost connection", err)
+				}
+			}
+			if took := time.Since(began); took < time.Second {
+				w.Errorf("100 attempts took %v", took)
+			}
+		})
+	}
+}

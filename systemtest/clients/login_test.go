@@ -85,3 +85,22 @@ func TestOwnClientLogsIn(t *testing.T) {
 		t.Errorf("cli without a login: %v\n%s", err, out)
 	}
 }
+
+// TestCommandsWithoutLoginEnd: also those whose first request waits for the list of the server's extensions.
+func TestCommandsWithoutLoginEnd(t *testing.T) {
+	c := processes.NewWith(t, 1, "enforce_auth = [\"sasl\"]\n"+users)
+	server, folder := c.Addresses()[0], t.TempDir()
+	processes.Must(t, processes.Binary, "backup", "create", "--auth", "sasl:bob:pw", folder, server)
+	for _, args := range [][]string{
+		{"get", "--server", server, "/app"},
+		{"deleteall", "--server", server, "/app"},
+		{"create", "-p", "--server", server, "/a/b"},
+		{"lock", "--server", server, "/l", "true"},
+		{"backup", "restore", "--replace", folder, server},
+	} {
+		out, err := command(t, processes.Binary, args...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "authenticat") {
+			t.Errorf("%s: got %v, %s", args, err, out)
+		}
+	}
+}

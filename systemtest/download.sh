@@ -9,6 +9,6 @@ debian=$!
 make -C .. --no-print-directory -s bin/tools/nfpm
 clients/build_c_client.sh >/dev/null
 for version in 3.4.14 3.8.6 3.9.6; do compatibility/zookeeper_jars.sh $version >/dev/null; done
-for version in 0.1.0 0.2.0 0.3.0; do upgrades/build_release.sh $version >/dev/null; done
+for version in 0.1.0 0.2.0 0.3.0 0.4.0; do upgrades/build_release.sh $version >/dev/null; done
 go test -count=1 -timeout 0 -run TestDownload ./applications -applications Dubbo,tooz
 wait $debian

@@ -157,7 +157,7 @@ spec:
               app.kubernetes.io/instance: zabkeeper
       containers:
         - name: zabkeeper
-          image: "zabkeeper:0.4.0"
+          image: "zabkeeper:0.5.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/zabkeeper]
           args:

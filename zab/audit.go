@@ -172,8 +172,6 @@ func (c *Core) auditAgainst(other *Core) error {
 // auditFollower checks what a leader believes about the server at the other end of l.
 func (c *Core) auditFollower(l *link, follower *Core) error {
 	switch {
-	case l.accepted > follower.accepted:
-		return fmt.Errorf("it believes that epoch %d was accepted, but that is only %d", l.accepted, follower.accepted)
 	case l.stage < promised:
 		return nil
 	case follower.accepted < c.epoch:

@@ -22,7 +22,7 @@ type link struct {
 
 // introduction is what a follower has said about itself in its latest follower_info.
 type introduction struct {
-	accepted zxid.Epoch // the follower has accepted at least this epoch; its later answers may raise it
+	accepted zxid.Epoch // the highest epoch that it has claimed, here or later; it may not be durable, and only raises the next epoch
 	blank    bool       // it had no history and no cluster
 	table    uint64     // the hash of the node table that it was started with
 }

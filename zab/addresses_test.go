@@ -15,7 +15,7 @@ func TestNewDirectoryVotesOnlyAtTheVotersAddress(t *testing.T) {
 	s.run()
 	s.acks(s.Committed(), link)
 	for _, there = range []bool{false, true} {
-		s.ping()
+		s.review()
 		if got := s.members.newest().binds(2, emptied); got != there {
 			t.Errorf("it is at the address: %v; it gets the vote: %v", there, got)
 		}

@@ -88,6 +88,8 @@ func (c *Core) auditLeadership() error {
 		return fmt.Errorf("it is in phase %s of epoch %d with the commit point %s", c.phase, c.epoch, c.committed)
 	case c.phase == Broadcast && ld.renewing:
 		return errors.New("renewing is left over")
+	case c.phase != Broadcast && slices.ContainsFunc(ld.reads, func(r pendingRead) bool { return r.seq != 0 }):
+		return errors.New("a read has an index from before the epoch was committed")
 	case ld.leaving != (established && c.leaving()):
 		return fmt.Errorf("leaving is %v, and the newest configuration says otherwise", ld.leaving)
 	}

@@ -19,7 +19,9 @@ type leadership struct {
 	links    []*link                      // by server number; one per follower
 	heard    map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
 	deadline clock.Millis                 // outside phase Broadcast, the leader gives up at this time
-	nextPing clock.Millis
+
+	nextPing   clock.Millis // a ping for reads postpones it
+	nextReview clock.Millis // when to look for changes that this leader should begin
 
 	// These only grow, so that an answer names one question of this leadership.
 	pingSeq uint64 // number of rounds of pings sent
@@ -33,7 +35,7 @@ type leadership struct {
 	above    zxid.Epoch   // every further epoch must be higher than this
 	freeNext clock.Millis // earliest time of the next renewal for a stuck follower
 
-	reads        []pendingRead // in the order of their arrival
+	reads        []pendingRead // in the order of their arrival; only in phase Broadcast does one have its ping and index
 	acknowledged zxid.Zxid     // the last record acknowledged to any follower, which may have committed it
 	commitLag    lag
 
@@ -177,10 +179,29 @@ func (c *Core) tickLeader() {
 		c.finishPull()
 	}
 	if c.now >= c.lead.nextPing {
-		c.forgetSilent()
 		c.ping()
-		c.followTable()
 	}
+	if c.now >= c.lead.nextReview {
+		c.review()
+	}
+}
+
+// review begins the changes of members or of the epoch that are due. An earlier try may have failed because another
+// change was pending.
+func (c *Core) review() {
+	c.lead.nextReview = c.now + c.opt.Timing.Ping
+	c.forgetSilent()
+	for _, l := range c.lead.links {
+		if l.stage == upToDate {
+			c.rebind(l)
+		}
+	}
+	for _, l := range c.lead.links {
+		if (l.stage == introduced || l.stage == asked) && l.accepted > c.epoch {
+			c.onStuckFollower(l)
+		}
+	}
+	c.followTable()
 }
 
 // quorumHeard reports whether a quorum of every configuration in force has answered lately. A
@@ -198,19 +219,13 @@ func (c *Core) quorumHeard() bool {
 	return true
 }
 
+// ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in which
+// their ping was sent (rule confirm-before-reading).
 func (c *Core) ping() {
 	c.lead.nextPing = c.now + c.opt.Timing.Ping
 	c.lead.pingSeq++
 	for _, l := range c.lead.links {
 		c.pingLink(l)
-		if l.stage == upToDate {
-			c.rebind(l)
-		}
-	}
-	for _, l := range c.lead.links {
-		if (l.stage == introduced || l.stage == asked) && l.accepted > c.epoch {
-			c.onStuckFollower(l) // try again: a pending configuration may have prevented it
-		}
 	}
 }
 

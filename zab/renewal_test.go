@@ -39,6 +39,41 @@ func TestRenewalConfirmsNoReads(t *testing.T) {
 	}
 }
 
+// stuckFollower makes server 3 reconnect to a leader that may not renew its epoch yet. It has accepted a later epoch.
+func stuckFollower(s *script) {
+	s.lead.freeNext = s.now + 1
+	s.LinkUp(7, 3, Incarnation{3})
+	s.Step(7, &Message{Kind: FollowerInfo, Accepted: 4})
+	s.Step(7, &Message{Kind: NackEpoch, Accepted: 4})
+}
+
+// The ping for a read once began a renewal that was due, and the read kept its index of the old epoch.
+func TestReadBeginsNoRenewal(t *testing.T) {
+	s := servingLeader(t)
+	s.Tick(s.now)
+	stuckFollower(s)
+	s.Tick(s.now + 1)
+	s.ReadIndex(1)
+	s.run()
+	if s.Phase() != Broadcast {
+		t.Errorf("phase %v after a read, which waits with %+v", s.Phase(), s.lead.reads)
+	}
+}
+
+func TestReadsDoNotPostponeARenewal(t *testing.T) {
+	s := servingLeader(t)
+	s.Tick(s.now)
+	stuckFollower(s)
+	for round := range uint64(s.opt.Timing.Ping) {
+		s.ReadIndex(round + 1)
+		s.run()
+		s.Tick(s.now + 1)
+	}
+	if !s.lead.renewing {
+		t.Error("the stuck follower is still waiting")
+	}
+}
+
 func TestReadsAreAnsweredAfterARenewal(t *testing.T) {
 	s := servingLeader(t)
 	s.ReadIndex(1)

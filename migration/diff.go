@@ -113,6 +113,7 @@ func (c *Comparison) node(ctx context.Context, path string) (r compared) {
 // nodeView is what a client sees of a znode.
 type nodeView struct {
 	absent bool
+	top    bool // of what is compared
 	data   []byte
 	stat   client.Stat
 	acl    []client.ACL
@@ -120,6 +121,7 @@ type nodeView struct {
 }
 
 func view(ctx context.Context, k *client.Client, path string) (v nodeView, err error) {
+	v.top = path == "/"
 	if v.data, v.stat, err = k.Get(ctx, path); err == nil {
 		v.acl, _, err = k.GetACL(ctx, path)
 	}
@@ -144,6 +146,8 @@ func (c *Comparison) difference(a, b *nodeView) string {
 	var what []string
 	if string(a.data) != string(b.data) {
 		what = append(what, fmt.Sprintf("different data, of %d and %d bytes", len(a.data), len(b.data)))
+	} else if (a.data == nil) != (b.data == nil) && !a.top { // an import leaves that as it is
+		what = append(what, "no data in one, and empty data in the other")
 	}
 	if !slices.Equal(a.acl, b.acl) {
 		what = append(what, fmt.Sprintf("access lists %v and %v", a.acl, b.acl))

@@ -13,7 +13,8 @@ const pageBytesMax = wire.FrameBytesMax
 // appendPage answers OpListPage. A page has at least one child if there is one. It costs a search
 // and the children on it, however many others there are.
 func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]byte, wire.ErrorCode) {
-	if req.Path == nil || req.Limit < 0 || req.Flags&^wire.PageStats != 0 {
+	knownFlags := req.Flags == 0 || req.Flags&^wire.PageKinds == wire.PageStats
+	if req.Path == nil || req.Limit < 0 || !knownFlags {
 		return dst, wire.ErrBadArguments
 	}
 	n, code := t.readable(req.Path, q)
@@ -63,7 +64,24 @@ func (t *Tree) appendPageEntry(dst []byte, child *znode, name string, flags int3
 	dst = wire.AppendBool(wire.AppendString(dst, name), known)
 	if known {
 		stat := child.stat()
+		if flags&wire.PageKinds != 0 {
+			stat.EphemeralOwner = child.pageKind()
+		}
 		dst = stat.Append(dst)
 	}
 	return dst
+}
+
+// pageKind returns the node's kind as wire.PageKinds describes it.
+func (n *znode) pageKind() int64 {
+	switch n.kind {
+	case kindEphemeral:
+		return wire.PageKindEphemeral
+	case kindContainer:
+		return wire.PageKindContainer
+	case kindTTL:
+		return int64(n.owner())
+	default:
+		return 0
+	}
 }

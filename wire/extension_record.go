@@ -18,6 +18,16 @@ func (l *LinearizableRequest) Decode(r *Reader) { l.Op, l.Body = OpCode(r.Int())
 // PageStats asks for the Stat of every child in a page.
 const PageStats int32 = 1
 
+// PageKinds, with PageStats, asks for the kind of every child in place of its EphemeralOwner: 0 if it is persistent, its time to live in
+// milliseconds, or one of the following. Servers up to 0.4.0 answer ErrBadArguments.
+const PageKinds int32 = 2
+
+// The kinds of PageKinds.
+const (
+	PageKindEphemeral int64 = -1
+	PageKindContainer int64 = -2
+)
+
 // ListPageRequest is the record of OpListPage: the children of Path whose names begin with Prefix and
 // sort after After. Limit is the maximum number of children; 0 means as many as fit into a reply.
 type ListPageRequest struct {

@@ -30,6 +30,7 @@ type importer struct {
 func newImportCommand(env *cluster.Environment) *cobra.Command {
 	im := &importer{out: env.Stdout}
 	var from zooKeeperFiles
+	var counters subtree.Counters
 	c := &cobra.Command{
 		Use:   "import [DIRECTORY | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Import ZooKeeper's data directory, or the output of 'export'",
@@ -51,6 +52,9 @@ nodes. If an import is interrupted, run it again to continue.`,
 				from.data, from.dry = args[0], im.dry
 				return importZooKeeper(c.Context(), env, from, args[1:], env.Stderr)
 			}
+			if counters.StepsMax < 0 {
+				return errors.New("--counter-steps cannot be negative")
+			}
 			in, args, err := exported(env, args)
 			if err != nil {
 				return err
@@ -64,7 +68,6 @@ nodes. If an import is interrupted, run it again to continue.`,
 				return console.Exit(console.StatusNoServers, err)
 			}
 			defer cluster.Close(im.k)
-			var counters subtree.Counters
 			err = counters.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
 				return im.apply(c.Context(), changes)
 			})
@@ -78,12 +81,16 @@ nodes. If an import is interrupted, run it again to continue.`,
 				summary = "would create %d, change %d, and keep %d that are different\n"
 			}
 			_, _ = fmt.Fprintf(env.Stderr, summary, im.created, im.changed, im.kept)
-			return console.Failed(err)
+			if err != nil { // it may quote the input
+				return console.Failed(errors.New(printable.Line(console.PlainWords(err))))
+			}
+			return nil
 		},
 	}
 	c.Flags().StringVar(&from.logs, "logs", "", "ZooKeeper's dataLogDir, if it is not DIRECTORY")
 	c.Flags().BoolVar(&from.incomplete, "incomplete", false, "import DIRECTORY even if its last transactions are missing")
 	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite nodes that have other data")
+	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential nodes by at most this much in all (default: 50000, and 100 for each node)")
 	c.Flags().BoolVar(&im.dry, "dry-run", false, "check everything and print what would be done, but do nothing")
 	return c
 }
@@ -129,7 +136,7 @@ func (im *importer) apply(ctx context.Context, changes []*subtree.Change) error 
 		default: // the usual case, which is only counted
 			continue
 		}
-		if _, err := fmt.Fprintln(im.out, verb, c.Path); err != nil {
+		if _, err := fmt.Fprintln(im.out, verb, printable.Line(c.Path)); err != nil {
 			return err
 		}
 	}

@@ -32,12 +32,21 @@ func (r *restorer) part(ctx context.Context, state backup.Loaded) error {
 	} else if err != nil {
 		return err
 	}
+	say := sayBackup(r.env)
 	out, count := bufio.NewWriter(r.env.Stdout), map[subtree.Action]int{}
 	err = saved.Restore(ctx, k, r.dry, func(a subtree.Action, path string) {
-		if count[a]++; a == subtree.CounterLow {
-			sayBackup(r.env)(fmt.Sprintf("warning: the counter of %s was too high to restore; its next sequential children get numbers that were used before",
+		count[a]++
+		switch {
+		case a == subtree.CounterLow:
+			say(fmt.Sprintf("warning: the counter of %s was too high to restore; its next sequential children get numbers that were used before",
 				printable.Line(path)))
-		} else if r.dry || a != subtree.Created { // the usual case is only counted
+		case a == subtree.KindKept:
+			say(fmt.Sprintf("warning: %s is now another kind of znode, and cannot be replaced while clients use it", printable.Line(path)))
+		case a == subtree.KindUnknown && count[a] == 1:
+			say(fmt.Sprintf("warning: %s, and perhaps others, were created again since then, and these servers do not tell of which kind; "+
+				"they delete containers once these are empty", printable.Line(path)))
+		case a == subtree.KindUnknown:
+		case r.dry || a != subtree.Created: // the usual case is only counted
 			_, _ = fmt.Fprintln(out, a, printable.Line(path))
 		}
 	})
@@ -48,7 +57,7 @@ func (r *restorer) part(ctx context.Context, state backup.Loaded) error {
 	_, _ = fmt.Fprintf(out, summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
 		count[subtree.Deleted], count[subtree.Kept])
 	if err != nil && !r.dry {
-		err = fmt.Errorf("%s is not fully restored; run this again to do the rest: %w", r.path, err)
+		err = fmt.Errorf("%s is not fully restored: %w; run this again to do the rest", r.path, err)
 	}
 	return errors.Join(err, out.Flush())
 }

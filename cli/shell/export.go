@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 )
 
 func newExportCommand(env *cluster.Environment) *cobra.Command {
@@ -19,8 +20,8 @@ func newExportCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Write a subtree to standard output, as JSON",
 		Long: `Write the data and ACLs of a subtree as JSON, one node per line, parents first.
 'zabkeeper import' reads it. Ephemeral nodes and /zookeeper are left out. Containers and
-nodes with a TTL become ordinary nodes, because clients cannot tell them apart. If you
-may not read a node, its path is printed on standard error, and the exit status is 1.
+nodes with a TTL become ordinary nodes. If you may not read a node, its path is printed
+on standard error, and the exit status is 1.
 
 The output is not a snapshot: if nodes change while this runs, it may have the old data
 of one and the new data of another. The command also works with ZooKeeper, so you can
@@ -42,7 +43,7 @@ copy a tree from one cluster to another:
 				return enc.Encode(n)
 			}, func(path string) {
 				denied++
-				_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", path)
+				_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", printable.Line(path))
 			})
 			if errors.Is(err, client.ErrNoNode) && nodes == 0 {
 				return console.Exit(console.StatusFailed, errors.New("the node to export does not exist"))

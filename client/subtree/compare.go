@@ -100,12 +100,17 @@ func compare(ctx context.Context, k *client.Client, root string, n *input) (*Cha
 			c.acl = append(c.acl, entry)
 		}
 		return c, nil
-	case err != nil || bytes.Equal(before, c.After):
+	case err != nil || sameData(before, c.After):
 		return nil, err
+	case n.Path == "/" && len(before) == 0 && len(c.After) == 0: // it is often a root, or was created only as a place for the import
+		return nil, nil
 	}
 	c.Before, c.Version = before, stat.Version
 	return c, nil
 }
+
+// sameData keeps no data apart from empty data.
+func sameData(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
 // AddTo adds the change to a transaction, which fails if the node has changed since.
 func (c *Change) AddTo(o *client.Ops) {
@@ -135,7 +140,7 @@ func Apply(ctx context.Context, k *client.Client, changes []*Change) (int, error
 	for i, c := range changes {
 		_, err = Apply(ctx, k, changes[i:i+1])
 		if lost && (errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)) {
-			if data, _, e := k.Get(ctx, c.Path); e == nil && bytes.Equal(data, c.After) {
+			if data, _, e := k.Get(ctx, c.Path); e == nil && sameData(data, c.After) {
 				err = nil // the transaction was carried out, and only its answer was lost
 			}
 		}

@@ -1,7 +1,9 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -60,6 +62,9 @@ func raise(ctx context.Context, k *client.Client, parent string, next int64) err
 				ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
 			}
 			_, err := k.Multi(ctx, &ops)
+			if errors.Is(err, client.ErrNoNode) {
+				return nil // an empty container was deleted, which the next round sees
+			}
 			return err
 		}); err != nil {
 			return err
@@ -73,19 +78,26 @@ const lostMax = 10
 // Counters makes sequential creates go on after imported nodes. Without it, a queue's next entry would get the name of an imported
 // one, and fail for ever. The zero value is ready to use.
 type Counters struct {
-	next map[string]int64 // by parent
+	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit follows the size of the input, because a
+	// name may end with ten digits for another reason.
+	StepsMax int64
+
+	next  map[string]int64 // by parent
+	nodes int64            // of the input
 }
 
 const (
-	// guessedMax limits how far Counters goes for a name, which may end with ten digits for another reason.
-	guessedMax = 10_000_000
-	// timesFrom is where such numbers are times in seconds.
+	// The usual limit of steps: for any input, and for each of its nodes.
+	stepsAlways  = 50_000
+	stepsPerNode = 100
+	// timesFrom is where numbers in names are times in seconds.
 	timesFrom = 1_000_000_000
 )
 
 // CompareBatches is the function of that name. It also notes the sequential nodes of the input, whether or not they are new.
 func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
 	return compareBatches(ctx, k, root, newReader(in), func(n *input) {
+		c.nodes++
 		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timesFrom {
 			if c.next == nil {
 				c.next = map[string]int64{}
@@ -96,25 +108,35 @@ func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root st
 	}, fn)
 }
 
-// Raise raises the counters above the nodes that were noted. If it cannot raise one, it calls warn and goes on.
+// Raise raises the counters above the nodes that were noted, those that need the fewest steps first. If it cannot raise one, it calls
+// warn and goes on.
 func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)) error {
-	for _, parent := range slices.Sorted(maps.Keys(c.next)) {
-		next := c.next[parent]
+	parents := slices.Sorted(maps.Keys(c.next))
+	steps := make(map[string]int64, len(parents))
+	for _, parent := range parents {
 		stat, _, err := k.Exists(ctx, parent)
 		if err != nil {
 			return err
 		}
-		if next-counterOf(&stat) > guessedMax {
-			err = fmt.Errorf("the limit is %d steps", guessedMax)
-		} else {
-			err = raise(ctx, k, parent, next)
+		steps[parent] = max(0, c.next[parent]-counterOf(&stat))
+	}
+	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
+	left := cmp.Or(c.StepsMax, stepsAlways+stepsPerNode*c.nodes)
+	for _, parent := range parents {
+		var err error
+		if steps[parent] > left {
+			err = fmt.Errorf("that takes %d steps, and %d are left; if these children are sequential, run 'zabkeeper import' with a higher --counter-steps",
+				steps[parent], left)
+		} else if steps[parent] > 0 {
+			left -= steps[parent]
+			err = raise(ctx, k, parent, c.next[parent])
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
 			warn(fmt.Errorf("the counter of %s was not raised to %d, so new sequential children will sort before the imported ones, "+
-				"and may collide with them: %w", parent, next, err))
+				"and may collide with them: %w", parent, c.next[parent], err))
 		}
 	}
 	return nil

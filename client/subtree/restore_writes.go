@@ -3,8 +3,6 @@ package subtree
 import (
 	"context"
 	"errors"
-	"path"
-	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -17,42 +15,16 @@ type restoration struct {
 
 	waiting []write
 	bytes   int
+
+	early   map[*saved]bool // were created before their turn, to keep their parents from being deleted
+	revived map[*saved]bool // were deleted during the restore, usually by the servers, and created again
+	unsafe  error           // about the first node that the servers will delete
 }
 
 // write creates, sets or deletes a node.
 type write struct {
 	Action
 	*saved
-}
-
-// mend makes a node what it was, without its children.
-func (r *restoration) mend(ctx context.Context, v *visit) (err error) {
-	switch {
-	case v.missing:
-		err = r.add(ctx, write{Created, v.saved})
-	case v.stat.EphemeralOwner != 0:
-		r.did(Kept, v.path)
-		return nil
-	case v.above:
-	default:
-		if v.otherData {
-			err = r.add(ctx, write{DataSet, v.saved})
-		}
-		if v.newACL && err == nil {
-			err = r.setACL(ctx, v.saved)
-		}
-	}
-	next, reached := v.wantedCounter()
-	if !reached {
-		r.did(CounterLow, v.path)
-	}
-	if err != nil || r.dry || next <= counterOf(&v.stat) {
-		return err
-	}
-	if err := r.flush(ctx); err != nil {
-		return err
-	}
-	return raise(ctx, r.k, v.path, next)
 }
 
 func (r *restoration) setACL(ctx context.Context, s *saved) error {
@@ -63,44 +35,14 @@ func (r *restoration) setACL(ctx context.Context, s *saved) error {
 			return err
 		})
 	}
+	if errors.Is(err, client.ErrNoNode) {
+		r.revived[s] = true
+		return r.add(ctx, write{Created, s})
+	}
 	if err == nil {
 		r.did(ACLSet, s.path)
 	}
 	return err
-}
-
-// remove deletes these nodes and all below them, except ephemeral ones and their parents.
-func (r *restoration) remove(ctx context.Context, paths []string) error {
-	var all []*visit // parents first
-	for _, p := range paths {
-		all = append(all, &visit{saved: &saved{path: p}})
-	}
-	for done := 0; done < len(all); {
-		batch := all[done:min(done+batchNodesMax, len(all))]
-		if err := each(batch, func(v *visit) error { return v.look(ctx, r.k) }); err != nil {
-			return err
-		}
-		for _, v := range batch {
-			for _, p := range v.extra() {
-				all = append(all, &visit{saved: &saved{path: p}})
-			}
-		}
-		done += len(batch)
-	}
-	inUse := map[string]bool{}
-	for _, v := range slices.Backward(all) {
-		switch {
-		case v.missing:
-		case v.stat.EphemeralOwner != 0 || inUse[v.path]:
-			inUse[path.Dir(v.path)] = true
-			r.did(Kept, v.path)
-		default:
-			if err := r.add(ctx, write{Deleted, v.saved}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 func (r *restoration) add(ctx context.Context, w write) error {
@@ -124,7 +66,9 @@ func (r *restoration) add(ctx context.Context, w write) error {
 // flush makes the waiting writes. If other clients have changed the nodes in the meantime, it makes one after another.
 func (r *restoration) flush(ctx context.Context) error {
 	writes := r.waiting
-	if r.waiting, r.bytes = nil, 0; len(writes) == 0 {
+	r.waiting = nil
+	r.bytes = 0
+	if len(writes) == 0 {
 		return nil
 	}
 	together := r.send(ctx, writes...) == nil
@@ -149,23 +93,62 @@ func (r *restoration) alone(ctx context.Context, w write) (Action, error) {
 	case w.Action == Deleted && errors.Is(err, client.ErrNotEmpty):
 		return Kept, nil
 	case w.Action == DataSet && errors.Is(err, client.ErrNoNode):
-		return Created, r.send(ctx, write{Created, w.saved})
+		r.revived[w.saved] = true
+		return r.alone(ctx, write{Created, w.saved})
+	case w.Action == Created && errors.Is(err, client.ErrNoNode):
+		return Created, r.createWithParents(ctx, w.saved)
 	case w.Action == Created && errors.Is(err, client.ErrNodeExists): // by another client, or only the answer was lost
-		v := visit{saved: w.saved}
-		if err = insist(func() error { return v.look(ctx, r.k) }); err != nil || v.above {
-			return Created, err
-		}
-		if v.stat.EphemeralOwner != 0 {
-			return Kept, nil
-		}
-		if v.otherData {
-			err = r.send(ctx, write{DataSet, w.saved})
-		}
-		if v.newACL && err == nil {
-			_, err = r.k.SetACL(ctx, w.path, w.create.ACL, client.AnyVersion)
-		}
+		return r.adopt(ctx, w.saved)
 	}
 	return w.Action, err
+}
+
+// createWithParents creates a node whose parent was deleted in the meantime. It takes one transaction, so that no container is empty.
+func (r *restoration) createWithParents(ctx context.Context, s *saved) (err error) {
+	for range lostMax {
+		writes := []write{{Created, s}}
+		for p := s.parent; p != nil; p = p.parent {
+			_, found, err := r.k.Exists(ctx, p.path)
+			if err != nil {
+				return err
+			}
+			if found {
+				break
+			}
+			r.revived[p] = true
+			writes = append([]write{{Created, p}}, writes...)
+		}
+		err = r.send(ctx, writes...)
+		if !errors.Is(err, client.ErrNoNode) && !errors.Is(err, client.ErrNodeExists) {
+			return err
+		}
+	}
+	return err
+}
+
+// adopt makes a node what it was, although it has appeared since the survey.
+func (r *restoration) adopt(ctx context.Context, s *saved) (Action, error) {
+	v := visit{saved: s}
+	err := insist(func() error { return errors.Join(v.look(ctx, r.k), v.lookAtKind(ctx, r.k)) })
+	switch {
+	case err != nil:
+		return Created, err
+	case v.missing:
+		return Created, r.createWithParents(ctx, s)
+	case v.above:
+		return Created, nil
+	case v.isEphemeral():
+		return Kept, nil
+	case v.otherKind:
+		r.keepKind(&v)
+	}
+	if v.otherData {
+		err = r.send(ctx, write{DataSet, s})
+	}
+	if v.newACL && err == nil {
+		_, err = r.k.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
+	}
+	return Created, err
 }
 
 func (r *restoration) send(ctx context.Context, writes ...write) error {

@@ -17,7 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// Node is an exported node. In a file, each has a line of JSON.
+// Node is an exported node. In a file, each has a line of JSON. A node with neither Text nor Bytes has no data, which clients can
+// tell from empty data.
 type Node struct {
 	Path  string   `json:"path"`            // relative to the exported node, which is "/"
 	Text  *string  `json:"text,omitempty"`  // the data, if it is text
@@ -89,9 +90,11 @@ func read(ctx context.Context, k *client.Client, root, path string) (*Node, []st
 	if err != nil {
 		return nil, nil, err
 	}
-	if text := string(data); utf8.Valid(data) {
-		n.Text = &text
-	} else {
+	switch {
+	case data == nil:
+	case utf8.Valid(data):
+		n.Text = new(string(data))
+	default:
 		n.Bytes = data
 	}
 	acl, _, err := k.GetACL(ctx, full)

@@ -48,6 +48,8 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 		return nil, err
 	}
 	opened := &Follower{n, v}
+	members := func() []string { return opened.Addresses(from.Addresses()) }
+	v.members.Store(&members)
 	if err = awaitLeader(ctx, n.Admitted, func() error { return otherEncryption(ctx, o) }, n.DialInternal); err == nil {
 		err = opened.AwaitEverything(ctx)
 	}

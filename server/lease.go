@@ -4,13 +4,18 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"net"
+	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // lease is the permission of a server to follow a cluster while this process runs. It belongs to a session, so it
@@ -20,6 +25,10 @@ type lease struct {
 	denied   error  // why there is no token
 	cancel   context.CancelFunc
 	renewing sync.WaitGroup
+
+	// members returns further addresses of the cluster, once the follower knows them.
+	members atomic.Pointer[func() []string]
+	dials   atomic.Uint32
 }
 
 // leasePause is the pause before the next attempt to renew the permission after its session has expired.
@@ -37,7 +46,7 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 	}
 	var token replica.Token
 	_, _ = rand.Read(token[:]) // never fails
-	k, err := admit(ctx, to, token)
+	k, err := l.admit(ctx, to, token)
 	if err != nil {
 		if l.denied = err; errors.Is(err, client.ErrNoAuth) {
 			l.denied = remote.NotOperator(err)
@@ -53,7 +62,7 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 				remote.Close(k)
 				return
 			}
-			for k, err = admit(ctx, to, token); err != nil; k, err = admit(ctx, to, token) {
+			for k, err = l.admit(ctx, to, token); err != nil; k, err = l.admit(ctx, to, token) {
 				if !wait.For(leasePause, ctx.Done()) {
 					return
 				}
@@ -64,8 +73,8 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 }
 
 // admit creates the invitation, which lasts as long as the session of the client that it returns.
-func admit(ctx context.Context, to remote.Cluster, token replica.Token) (*client.Client, error) {
-	k, err := to.Connect(ctx, client.Options{Operator: true})
+func (l *lease) admit(ctx context.Context, to remote.Cluster, token replica.Token) (*client.Client, error) {
+	k, err := to.Connect(ctx, client.Options{Operator: true, Dialer: l.dial})
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +87,60 @@ func admit(ctx context.Context, to remote.Cluster, token replica.Token) (*client
 		return nil, err
 	}
 	return k, nil
+}
+
+// leaseDialTime is short, so that the session has time to try other servers.
+const leaseDialTime = 2 * time.Second
+
+// dial tries the members in turn with the address that the user gave, so that the invitation outlives any one server. Only an operator
+// can create it, but any server continues its session.
+func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	members := l.members.Load()
+	if members == nil {
+		return client.DefaultDialer(ctx, network, address)
+	}
+	others := slices.DeleteFunc((*members)(), func(a string) bool { return a == address })
+	all := append(others, address) //nolint:gocritic // others is not used again
+	turn := l.dials.Add(1) - 1
+	ctx, cancel := context.WithTimeout(ctx, leaseDialTime)
+	defer cancel()
+	return client.DefaultDialer(ctx, network, all[turn%uint32(len(all))])
+}
+
+// Addresses returns the given addresses for clients, and those of all members that the follower knows.
+func (f *Follower) Addresses(given []string) []string {
+	members, _ := wire.ParseEnsemble(f.Members()) // the node has written them
+	return addMembers(given, members)
+}
+
+// addMembers adds the members to the given addresses. Their rows lack the port for TLS, so a given port that is in no row is tried too.
+func addMembers(given []string, members []wire.EnsembleServer) []string {
+	all := slices.Clone(given)
+	add := func(address string) {
+		if address != "" && !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	var otherPorts []string
+	for _, address := range given {
+		_, port, err := net.SplitHostPort(address)
+		inRow := slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return strconv.Itoa(int(m.ClientPort)) == port })
+		if err == nil && !inRow {
+			otherPorts = append(otherPorts, port)
+		}
+	}
+	for _, m := range members {
+		if m.Number >= replica.HelperNumbers {
+			continue
+		}
+		for _, port := range otherPorts {
+			add(net.JoinHostPort(m.Host, port))
+		}
+		if !m.OnlyLocal(members) {
+			add(m.ClientAddress())
+		}
+	}
+	return all
 }
 
 // end takes the permission back.

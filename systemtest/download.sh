@@ -3,11 +3,12 @@
 # A test that runs alone calls the script that it needs itself.
 set -euo pipefail
 cd "$(dirname "$0")"
-echo "Downloading a minimal Debian (60 MB), ZooKeeper's releases and C client, Dubbo, tooz and nfpm, unless they are there"
+echo "Downloading a minimal Debian (60 MB), ZooKeeper's releases and C client, MinIO, Dubbo, tooz and nfpm, unless they are there"
 installing/make_debian.sh >/dev/null &
 debian=$!
 make -C .. --no-print-directory -s bin/tools/nfpm
 clients/build_c_client.sh >/dev/null
+migration/minio.sh >/dev/null
 for version in 3.4.14 3.8.6 3.9.6; do compatibility/zookeeper_jars.sh $version >/dev/null; done
 for version in 0.1.0 0.2.0 0.3.0 0.4.0; do upgrades/build_release.sh $version >/dev/null; done
 go test -count=1 -timeout 0 -run TestDownload ./applications -applications Dubbo,tooz

@@ -27,6 +27,8 @@ type ServerStatus struct {
 	LagMs      int64       `json:"lag_ms,omitempty"`      // how long a follower takes to apply what is committed
 	Clients    ClientRules `json:"clients,omitzero"`
 	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves, since 0.4.0
+
+	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not tell.

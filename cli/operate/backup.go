@@ -2,10 +2,10 @@ package operate
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -71,10 +71,21 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 				}
 				_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Address, backup.FormatTime(k.Made), console.ByteText(k.Bytes), k.Zxid, current)
 			}
-			if err := w.Flush(); err != nil || ageMax == 0 || slices.ContainsFunc(list, func(k backup.Kept) bool { return time.Since(k.Current) <= ageMax }) {
+			if err := w.Flush(); err != nil {
 				return err
 			}
-			return console.Failed(fmt.Errorf("no backup in %s was current within the last %s; see the messages of 'backup create'", args[0], ageMax))
+			for _, k := range list {
+				if k.IsAhead(time.Now()) {
+					sayBackup(env)(fmt.Sprintf("warning: %s is dated in the future; check the clocks of the servers and of the machine that made it", k.Address))
+				}
+			}
+			if ageMax == 0 {
+				return nil
+			}
+			if err := backup.CheckAge(list, time.Now(), ageMax); err != nil {
+				return console.Failed(fmt.Errorf("%s: %w", args[0], err))
+			}
+			return nil
 		},
 	}
 	c.Flags().DurationVar(&ageMax, "max-age", 0, "fail unless a backup was current within this time")
@@ -88,6 +99,9 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 		Args:  expect(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := backup.Read(c.Context(), args[0], time.Time{}, sayBackup(env))
+			if err == nil {
+				err = s.Missing
+			}
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
@@ -96,6 +110,15 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 			return err
 		},
 	}
+}
+
+// readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best that there is.
+func readBackup(ctx context.Context, env *cluster.Environment, address string, until time.Time) (backup.Loaded, error) {
+	state, err := backup.Read(ctx, address, until, sayBackup(env))
+	if state.Missing != nil {
+		sayBackup(env)("warning: " + state.Missing.Error())
+	}
+	return state, err
 }
 
 // shownNode is a znode of a snapshot with all its numbers.
@@ -127,7 +150,7 @@ directory of a server it is the state as of the last transaction in its log; the
 may be running. 'zabkeeper history' prints the transactions themselves.`,
 		Args: expect(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := backup.Read(c.Context(), args[0], time.Time{}, sayBackup(env))
+			s, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
@@ -165,7 +188,7 @@ the cluster's clients, make a backup, copy the directory to each server of an en
 as its dataDir, add the file myid, and start the ensemble.`,
 		Args: expect(backupArgument, directoryArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := backup.Read(c.Context(), args[0], time.Time{}, sayBackup(env))
+			s, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err == nil {
 				err = backup.ZooKeeper(args[1], s.State)
 			}

@@ -28,6 +28,8 @@ type archiver struct {
 	adding  chan added // nil unless the next backup is being written
 	pruning sync.WaitGroup
 	pruned  sync.Mutex
+	// pruneAt is how far current must have got before older backups are deleted, so that it has the newest state; 0 if that is done.
+	pruneAt zxid.Zxid
 	urged   bool      // the next backup does not wait until it is due
 	said    time.Time // when the last local problem was printed
 }
@@ -35,8 +37,10 @@ type archiver struct {
 type archive struct {
 	*backup.Archive
 	nodes   int
+	end     zxid.Zxid // the last transaction that the folder can get of it
 	printed bool
-	torn    bool // the follower no longer has the transactions after its end
+	torn    bool      // it cannot go on, and a new backup must take its place
+	failing time.Time // since when transactions cannot be added; zero while they can
 }
 
 type added struct {
@@ -51,6 +55,8 @@ const (
 	waitingMax = 1 << 30
 	// addAgain is the pause after the next backup could not be added.
 	addAgain = time.Minute
+	// failingMax is how long an archive may fail on this machine before a new backup takes its place.
+	failingMax = time.Minute
 )
 
 // archive follows the cluster until ctx or the follower ends.
@@ -64,18 +70,22 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 	if a.follower, err = m.join.Follow(ctx, m.env, m.source, a.data); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, a.follower.Close()) }()
+	defer func() {
+		m.learnMembers(a.follower)
+		err = errors.Join(err, a.follower.Close())
+	}()
 	// After ctx has ended, there is some time for what is not in the folder yet.
 	last, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer a.pruning.Wait()
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastTime, cancel) })()
 
-	first := a.add(ctx, last, true)
+	first := a.add(ctx, last)
 	if first.err != nil {
 		return first.err
 	}
 	a.current = first.archive
+	a.pruneAt = first.Zxid
 	a.current.Explain()
 	a.currency.note(backup.Proof{Zxid: first.Zxid, At: first.Current})
 	running, stop := context.WithCancel(ctx)
@@ -89,7 +99,10 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 			a.next = late.archive
 		}
 	}
-	return errors.Join(err, a.finish(ctx, last))
+	if finished := a.finish(ctx, last); !errors.Is(err, backup.ErrRefused) { // otherwise it says the same
+		err = errors.Join(err, finished)
+	}
+	return err
 }
 
 // run archives until ctx ends.
@@ -98,7 +111,10 @@ func (a *archiver) run(ctx, last context.Context) error {
 	defer second.Stop()
 	defer due.Stop()
 	for {
-		if whole := a.follow(last); !whole && !a.urged && a.adding == nil {
+		if err := a.follow(last); err != nil {
+			return err
+		}
+		if a.current.torn && !a.urged && a.adding == nil && a.next == nil {
 			a.urged = true
 			due.Reset(0)
 		}
@@ -113,13 +129,16 @@ func (a *archiver) run(ctx, last context.Context) error {
 				break
 			}
 			a.adding = make(chan added, 1)
-			go func(done chan<- added, torn bool) { done <- a.addNext(ctx, last, torn) }(a.adding, a.current.torn)
+			go func(done chan<- added) { done <- a.add(ctx, last) }(a.adding)
 		case next := <-a.adding:
 			a.adding, a.next, a.urged = nil, next.archive, false
 			due.Reset(a.every)
+			if a.current.torn && errors.Is(next.err, backup.ErrRefused) {
+				return next.err
+			}
 			if next.err != nil {
 				a.urged = true
-				sayBackup(a.env)(fmt.Sprintf("the next backup could not be added, and the current one goes on; next try in %s: %v", addAgain, next.err))
+				sayBackup(a.env)(fmt.Sprintf("the next backup could not be added; next try in %s: %v", addAgain, next.err))
 				due.Reset(addAgain)
 			}
 		case <-a.follower.Done():
@@ -130,89 +149,105 @@ func (a *archiver) run(ctx, last context.Context) error {
 	}
 }
 
-// addNext adds the next backup. Unless the current one is torn, it first waits until the folder works, because both would
-// have to send everything that was written in the meantime.
-func (a *archiver) addNext(ctx, last context.Context, torn bool) added {
-	if !torn {
-		if _, err := a.folder.List(ctx); err != nil {
-			return added{err: err}
-		}
+// add writes a backup to which transactions can be added, as soon as a quorum has confirmed that the follower is current. The folder
+// must work, because otherwise two archives would have to send everything that is written in the meantime.
+func (a *archiver) add(ctx, last context.Context) added {
+	list, err := a.list(ctx)
+	if err != nil {
+		return added{err: err}
 	}
-	return a.add(ctx, last, false)
-}
-
-// add writes a backup to which transactions can be added, as soon as a quorum has confirmed that the follower is current.
-func (a *archiver) add(ctx, last context.Context, first bool) added {
 	proof, err := a.follower.Confirm(ctx)
 	if err != nil {
 		return added{err: err}
 	}
 	state, err := serve.LoadRunning(ctx, a.data, proof.Zxid)
-	if err == nil && first { // the follower stays with its cluster
-		_, err = a.check(ctx, state)
-	}
 	if err != nil {
 		return added{err: err}
 	}
 	state.Confirmed = proof.At
+	if err := a.admit(ctx, &state, list); err != nil {
+		return added{err: err}
+	}
 	begun, err := a.folder.Begin(last, state)
 	if err != nil {
 		return added{err: err}
 	}
-	return added{archive: &archive{Archive: begun, nodes: state.Tree.NodeCount()}}
+	return added{archive: &archive{Archive: begun, nodes: state.Tree.NodeCount(), end: math.MaxInt64}}
 }
 
-// follow archives what is new, and goes on with the next backup if it can. It returns false if the current backup
-// cannot go on, because its folder has failed for too long.
-func (a *archiver) follow(last context.Context) (whole bool) {
-	proof := a.currency.latest()
+// follow archives what is new, and goes on with the next backup if it can. It returns an error if no backup can go on.
+func (a *archiver) follow(last context.Context) error {
 	for _, to := range []*archive{a.current, a.next} {
 		if to == nil || to.torn {
 			continue
 		}
-		err := to.Follow(a.follower, waitingMax)
-		if err == nil {
-			err = to.Confirm(proof.Proof)
-		}
-		to.torn = errors.Is(err, wal.ErrTrimmed)
-		a.report(to, err)
-		if !to.printed && to.Sent() != 0 {
-			to.printed = true
-			a.made(to.Kept, to.nodes)
-			a.pruning.Go(func() {
-				if a.pruned.TryLock() { // otherwise, the store is slow, and the next backup tries it again
-					defer a.pruned.Unlock()
-					a.prune(last)
-				}
-			})
+		if err := a.extend(to); err != nil {
+			return err
 		}
 	}
 	if a.next != nil && a.next.torn {
 		_ = a.next.Leave() // there will be another one
 		a.next = nil
 	}
-	// The old backup must reach the beginning of the next one, so that no time is missing.
-	if a.next != nil && a.next.Sent() != 0 && a.current.Sent() >= min(a.next.Zxid, a.current.end()) {
+	// The old backup must reach the beginning of the next one if it can, so that no time is missing.
+	if a.next != nil && a.next.Sent() != 0 && a.current.Sent() >= min(a.next.Zxid, a.current.end) {
+		a.pruneAt = max(a.next.Zxid, a.current.Sent())
 		_ = a.current.Leave() // the folder has all of it
-		a.current, a.next = a.next, nil
+		a.current = a.next
+		a.next = nil
 		a.current.Explain()
 	}
-	return !a.current.torn
+	if a.pruneAt != 0 && a.current.Sent() >= a.pruneAt {
+		a.pruneAt = 0
+		made := a.current.Kept
+		a.pruning.Go(func() {
+			if a.pruned.TryLock() { // otherwise, the store is slow, and the next backup tries it again
+				defer a.pruned.Unlock()
+				a.prune(last, made)
+			}
+		})
+	}
+	return nil
 }
 
-// end returns the last transaction that the archive can get.
-func (a *archive) end() zxid.Zxid {
-	if a.torn {
-		return a.Last()
+// extend adds the new transactions to an archive, or gives it up. It returns an error if a new one would not help.
+func (a *archiver) extend(to *archive) error {
+	err := to.Follow(a.follower, waitingMax)
+	if err == nil {
+		err = to.Confirm(a.currency.latest().Proof)
 	}
-	return math.MaxInt64
+	if !to.printed && to.Sent() != 0 {
+		to.printed = true
+		a.made(to.Kept, to.nodes)
+	}
+	if err == nil || errors.Is(err, backup.ErrFull) { // the latter passes when the store works again
+		to.failing = time.Time{}
+	} else if to.failing.IsZero() {
+		to.failing = time.Now()
+	}
+	switch {
+	case errors.Is(err, backup.ErrRefused):
+		return err
+	case errors.Is(err, wal.ErrTrimmed):
+		a.giveUp(to, to.Last(), fmt.Errorf("the folder or the cluster was out of reach for so long that transactions after %s are not archived", to.Last()))
+	case errors.Is(err, backup.ErrDeleted), !to.failing.IsZero() && time.Since(to.failing) > failingMax:
+		a.giveUp(to, 0, err)
+	default:
+		a.report(to, err)
+	}
+	return nil
+}
+
+// giveUp lets a new backup take the place of an archive, once the folder has that up to end.
+func (a *archiver) giveUp(to *archive, end zxid.Zxid, why error) {
+	to.torn = true
+	to.end = end
+	sayBackup(a.env)(fmt.Sprintf("%v; a new backup begins", why))
 }
 
 // report says once in a while that transactions cannot be archived on this machine, and when they are again.
 func (a *archiver) report(to *archive, err error) {
 	switch {
-	case to.torn && to == a.current:
-		sayBackup(a.env)(fmt.Sprintf("the folder or the cluster was out of reach for so long that transactions after %s are not archived; a new backup begins", to.Last()))
 	case err != nil && time.Since(a.said) > time.Minute:
 		a.said = time.Now()
 		sayBackup(a.env)(fmt.Sprintf("new transactions are not archived, but the follower keeps some time of them: %v; trying again", err))
@@ -232,9 +267,10 @@ func (a *archiver) finish(ctx, last context.Context) error {
 		if proof, err = a.follower.Confirm(last); err == nil {
 			a.currency.note(proof)
 		}
-		for a.follow(last); err == nil && a.current.Last() < proof.Zxid; a.follow(last) {
+		err = errors.Join(err, a.follow(last))
+		for err == nil && a.current.Last() < proof.Zxid {
 			time.Sleep(time.Millisecond) // the follower's disk may not have them yet
-			err = last.Err()
+			err = errors.Join(a.follow(last), last.Err())
 		}
 	}
 	err = errors.Join(err, a.current.Close(last))

@@ -19,13 +19,16 @@ import (
 )
 
 type backupMaker struct {
-	data   string // directory of a server on this machine, or empty
-	source *cluster.Cluster
-	join   serve.Flags // of the follower
+	data   string           // directory of a server on this machine, or empty
+	given  *cluster.Cluster // as the user has named it
+	source *cluster.Cluster // the same, with the addresses of all members that are known
+	join   serve.Flags      // of the follower
 	env    *cluster.Environment
 	folder *backup.Folder
 	every  time.Duration
 	keep   int
+
+	continuous bool
 }
 
 // How long a continuous backup waits.
@@ -36,7 +39,7 @@ const (
 
 func newBackupCreateCommand(env *cluster.Environment) *cobra.Command {
 	m := backupMaker{env: env}
-	continuous, zooCfg, settings := false, "", ""
+	var zooCfg, settings string
 	c := &cobra.Command{
 		Use:   "create FOLDER [HOST:PORT[,HOST:PORT...]]",
 		Short: "Add a backup to a folder, once, on a schedule or continuously",
@@ -67,6 +70,7 @@ other machine can follow it. For a server that does not run, name its data direc
 			if m.source, err = cluster.WholeCluster(env, args[1:]); err != nil {
 				return err
 			}
+			m.given = m.source
 			if zooCfg != "" || settings != "" {
 				if err := m.join.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
 					return console.Failed(err)
@@ -76,7 +80,7 @@ other machine can follow it. For a server that does not run, name its data direc
 				return console.Exit(console.StatusFailed, err)
 			}
 			defer m.folder.Close() //nolint:errcheck // temporary files
-			if !continuous {
+			if !m.continuous {
 				return m.repeat(ctx, m.every, m.create)
 			}
 			if m.every == 0 {
@@ -92,8 +96,8 @@ other machine can follow it. For a server that does not run, name its data direc
 	c.MarkFlagsMutuallyExclusive("tls", "zoocfg", "config")
 	c.Flags().StringVar(&m.join.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
 	c.Flags().DurationVar(&m.every, "every", 0, "keep running, and add a backup this often (default with --continuous: 24h)")
-	c.Flags().IntVar(&m.keep, "keep", 0, "delete all but this many of the newest backups (default: keep all)")
-	c.Flags().BoolVar(&continuous, "continuous", false, "keep running, and also archive every transaction")
+	c.Flags().IntVar(&m.keep, "keep", 0, "delete all but this many of the cluster's newest backups (default: keep all)")
+	c.Flags().BoolVar(&m.continuous, "continuous", false, "keep running, and also archive every transaction")
 	c.MarkFlagsMutuallyExclusive("continuous", "data")
 	env.Cluster.AddNames(c)
 	env.Cluster.AddCertificates(c)
@@ -109,6 +113,8 @@ func (m *backupMaker) repeat(ctx context.Context, pause time.Duration, work func
 			return nil
 		case err != nil && (pause == 0 || ctx.Err() != nil):
 			return console.Exit(console.StatusFailed, err)
+		case m.continuous && errors.Is(err, backup.ErrRefused): // a service manager shows that, and a restart reads new credentials
+			return console.Exit(console.StatusFailed, err)
 		case err != nil:
 			sayBackup(m.env)(fmt.Sprintf("backup failed, next try in %s: %v", pause, err))
 		case pause == 0:
@@ -123,12 +129,15 @@ func (m *backupMaker) repeat(ctx context.Context, pause time.Duration, work func
 }
 
 func (m *backupMaker) create(ctx context.Context) error {
+	list, err := m.list(ctx)
+	if err != nil {
+		return err
+	}
 	state, err := m.load(ctx)
 	if err != nil {
 		return err
 	}
-	list, err := m.check(ctx, state)
-	if err != nil {
+	if err := m.admit(ctx, &state, list); err != nil {
 		return err
 	}
 	// No quorum vouches for a data directory. If its server is dead, copies of one state would displace the other backups.
@@ -142,7 +151,7 @@ func (m *backupMaker) create(ctx context.Context) error {
 		return err
 	}
 	m.made(k, state.Tree.NodeCount())
-	m.prune(ctx)
+	m.prune(ctx, k)
 	return nil
 }
 
@@ -153,11 +162,11 @@ func (m *backupMaker) made(k backup.Kept, nodes int) {
 
 // prune deletes the oldest backups. Those who may write backups are often not allowed to delete them, so a failure is
 // only a warning, and the next backup tries it again.
-func (m *backupMaker) prune(ctx context.Context) {
+func (m *backupMaker) prune(ctx context.Context, made backup.Kept) {
 	if m.keep == 0 {
 		return
 	}
-	deleted, err := m.folder.Prune(ctx, m.keep)
+	deleted, err := m.folder.PruneAfter(ctx, made, m.keep)
 	for _, old := range deleted {
 		_, _ = fmt.Fprintf(m.env.Stdout, "%s  deleted\n", old.Address)
 	}

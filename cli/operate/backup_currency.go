@@ -49,12 +49,12 @@ func (a *archiver) checkCurrency(ctx context.Context) error {
 	if time.Since(c.warned) > time.Minute {
 		c.warned = time.Now()
 		say(fmt.Sprintf("warning: the backup is not current: no quorum of %s has answered since %s; no backup is added or removed until one does",
-			a.source, backup.FormatTime(last.At)))
+			a.given, backup.FormatTime(last.At)))
 	}
 	if time.Since(c.asked) < askEvery {
 		return nil
 	}
-	if c.asked = time.Now(); !a.follower.Stranded(ctx, a.source.Servers) {
+	if c.asked = time.Now(); !a.follower.Stranded(ctx, a.follower.Addresses(a.source.Servers)) {
 		c.stranded = 0
 	} else if c.stranded++; c.stranded == strandedMax {
 		return errors.New("the servers have a leader, but the follower cannot follow it: they may be a new cluster, or have moved")

@@ -115,7 +115,7 @@ func (r *restorer) checkFlags(given func(name string) bool) error {
 // read returns the state to restore.
 func (r *restorer) read(ctx context.Context, from string, until time.Time) (backup.Loaded, error) {
 	if !r.salvage {
-		state, err := backup.Read(ctx, from, until, sayBackup(r.env))
+		state, err := readBackup(ctx, r.env, from, until)
 		if backup.IsDamaged(err) && backup.IsState(from) {
 			err = fmt.Errorf("%w; --salvage restores everything before the damage", err)
 		}
@@ -130,6 +130,9 @@ func (r *restorer) read(ctx context.Context, from string, until time.Time) (back
 
 // whole replaces the cluster's tree.
 func (r *restorer) whole(ctx context.Context, state backup.Loaded) error {
+	if err := checkRoom(ctx, r.target, state.Tree.Bytes()); err != nil {
+		return err
+	}
 	to := migration.NewCopier(ctx, cluster.DialOperator(r.target))
 	to.Replace = r.replace
 	defer to.Close()

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
@@ -27,6 +28,7 @@ func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
 		return l, err
 	}
 	proof, err := f.Confirm(ctx)
+	m.learnMembers(f)
 	if err = errors.Join(err, f.Close()); err != nil { // first, so that there is only one tree in memory
 		return l, err
 	}
@@ -37,18 +39,32 @@ func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
 	return l, err
 }
 
-// check returns the folder's backups, and an error if a backup of the state could displace those of a lost cluster.
-func (m *backupMaker) check(ctx context.Context, state backup.Loaded) ([]backup.Kept, error) {
+// list returns the folder's backups, none if it does not exist yet.
+func (m *backupMaker) list(ctx context.Context) ([]backup.Kept, error) {
 	list, err := m.folder.List(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err = state.Follows(list); err != nil && m.every == 0 && m.keep == 0 {
-		sayBackup(m.env)(fmt.Sprintf("warning: %v; name the backup when you restore one", backup.ErrOtherCluster))
-		return list, nil
-	}
 	return list, err
+}
+
+// admit returns an error if the state must not be added to a folder with these backups. It only warns if the folder has backups of
+// this cluster already, or if a person asks for a single backup.
+func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []backup.Kept) error {
+	err := m.folder.Admit(ctx, state, list)
+	single := m.every == 0 && m.keep == 0
+	if single && errors.Is(err, backup.ErrOtherCluster) {
+		err = backup.ErrOtherCluster // without the advice to restore first
+	} else if !errors.Is(err, backup.ErrSeveralClusters) {
+		return err
+	}
+	sayBackup(m.env)(fmt.Sprintf("warning: %v; name the backup when you restore one", err))
+	return nil
+}
+
+// learnMembers lets later attempts use every member, so that the backup does not depend on the server that it was given.
+func (m *backupMaker) learnMembers(f *serve.Follower) {
+	if known := f.Addresses(m.given.Servers); len(known) > len(m.given.Servers) {
+		m.source = m.given.At(known)
+	}
 }

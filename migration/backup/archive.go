@@ -3,10 +3,15 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"sync"
+	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -46,7 +51,7 @@ type Archive struct {
 // Begin adds a state as a backup, and returns the archive of the transactions after it. ctx ends the sending to
 // a store.
 func (f *Folder) Begin(ctx context.Context, l Loaded) (*Archive, error) {
-	k, err := f.write(ctx, l)
+	k, err := f.write(ctx, l, true)
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +78,8 @@ func (a *Archive) open() error {
 }
 
 // openLog opens a log that continues after the transaction z. After an error, no file is open.
-func openLog(fs vfs.FS, dir string, z zxid.Zxid, chain uint64) (*wal.Log, error) {
-	log, _, err := wal.Open(fs, wal.Options{Dir: dir, SegmentBytes: segmentBytes, Create: true})
+func openLog(fsys vfs.FS, dir string, z zxid.Zxid, chain uint64) (*wal.Log, error) {
+	log, _, err := wal.Open(fsys, wal.Options{Dir: dir, SegmentBytes: segmentBytes, Create: true})
 	if err == nil && log.Last() < z {
 		if err = log.Rebase(z, chain); err != nil {
 			err = errors.Join(err, log.Close())
@@ -86,9 +91,27 @@ func openLog(fs vfs.FS, dir string, z zxid.Zxid, chain uint64) (*wal.Log, error)
 // ErrFull says that a store has failed for so long that no more transactions may wait for it.
 var ErrFull = errors.New("too many transactions wait for the store; further ones are not archived for now")
 
-// Follow archives what has been committed since the last call. After an error it can be called again, and goes on
-// where it was. At most about waitingMax bytes wait for a store on this machine.
+// ErrDeleted says that the folder no longer has a backup that was being written. Begin a new one.
+var ErrDeleted = errors.New("the backup was deleted while it was being written")
+
+// check returns an error if nothing that is added to the archive would reach the folder.
+func (a *Archive) check() error {
+	if a.sender != nil {
+		return a.sender.failure()
+	}
+	_, err := os.Stat(filepath.Join(a.folder.dir, a.name, snapshots, snapshot.Name(a.Zxid)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s: %w", a.Address, ErrDeleted)
+	}
+	return err
+}
+
+// Follow archives what has been committed since the last call. After an error other than ErrDeleted and ErrRefused it
+// can be called again, and goes on where it was. At most about waitingMax bytes wait for a store on this machine.
 func (a *Archive) Follow(from Server, waitingMax int64) error {
+	if err := a.check(); err != nil {
+		return err
+	}
 	if a.log == nil {
 		if err := a.open(); err != nil {
 			return err
@@ -168,7 +191,7 @@ func (a *Archive) Explain() {
 // Close ends the archive. A store gets the last transactions until ctx ends.
 func (a *Archive) Close(ctx context.Context) error {
 	if a.sender == nil {
-		return a.Leave()
+		return errors.Join(a.check(), a.Leave())
 	}
 	return errors.Join(a.sender.finish(ctx), a.Leave())
 }
@@ -181,10 +204,28 @@ func (a *Archive) Leave() (err error) {
 	if a.log != nil {
 		err = errors.Join(err, a.log.Close())
 	}
+	a.noteClosed()
 	if a.sender != nil {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(a.folder.dir, a.name)))
 	}
 	return err
+}
+
+// closeTime is how long a store may take to note that an archive is closed.
+const closeTime = 2 * time.Second
+
+// noteClosed allows the backup to be pruned at once. If that fails, it is pruned after quietMin.
+func (a *Archive) noteClosed() {
+	if a.check() != nil {
+		return
+	}
+	if a.sender == nil {
+		_ = os.WriteFile(filepath.Join(a.folder.dir, a.name, snapshots, closedFile), markContent, 0o600)
+	} else if a.sender.stored() {
+		ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+		defer cancel()
+		_ = a.folder.bucket.put(ctx, false, path.Join(a.name, snapshots, closedFile), markContent)
+	}
 }
 
 // growing is the operating system's file system without preallocation: a backup is as large as its

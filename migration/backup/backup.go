@@ -72,6 +72,10 @@ type Loaded struct {
 	Confirmed time.Time
 	// Highest is the highest zxid of the backups beside the one that Read took the state from, or 0.
 	Highest zxid.Zxid
+	// Missing is set if Read has found that later transactions were archived, and that their files are lost.
+	Missing error
+	// stranger: the state does not continue the folder's backups; see Folder.Admit.
+	stranger bool
 	// ended: the log has no transaction after the time that was asked for.
 	ended bool
 }

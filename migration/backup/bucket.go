@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // S3 identifies content by it
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +20,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 )
 
 // scheme begins the address of a folder in an S3-compatible store.
@@ -31,7 +31,8 @@ func remote(address string) bool { return strings.HasPrefix(address, scheme) }
 
 // bucket is a prefix in an S3-compatible store.
 type bucket struct {
-	client       *minio.Core
+	client       *minio.Client
+	creds        *credentials.Credentials
 	name, prefix string
 	patience     patience
 	trouble      trouble
@@ -39,6 +40,10 @@ type bucket struct {
 
 // requestsMax is how many objects are read or deleted at the same time.
 const requestsMax = 16
+
+// triesMax is how often the library sends a request whose error it takes for a passing one. It is low, because insist reports the
+// trouble only afterwards.
+const triesMax = 4
 
 // openBucket takes endpoint, region and credentials from the places where other programs look for
 // them.
@@ -65,16 +70,16 @@ func openBucket(address string, say func(string)) (*bucket, error) {
 		creds: credentials.NewChainCredentials([]credentials.Provider{
 			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
 		})}
-	o := &minio.Options{Creds: c.creds, Secure: u.Scheme != "http", Region: c.region, Transport: c, MaxRetries: 1}
+	o := &minio.Options{Creds: c.creds, Secure: u.Scheme != "http", Region: c.region, Transport: c, MaxRetries: triesMax}
 	if c.path != "" {
 		c.region = cmp.Or(c.region, "us-east-1")
 		o.Region, o.BucketLookup = c.region, minio.BucketLookupPath
 	}
-	client, err := minio.NewCore(u.Host, o)
+	client, err := minio.New(u.Host, o)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
-	return &bucket{client: client, name: name, prefix: prefix, patience: usualPatience,
+	return &bucket{client: client, creds: c.creds, name: name, prefix: prefix, patience: usualPatience,
 		trouble: trouble{say: say, standing: func() string { return "" }, remind: usualPatience.remind}}, nil
 }
 
@@ -92,102 +97,75 @@ func (b *bucket) putFile(ctx context.Context, forever bool, key, file string) er
 	if err != nil {
 		return err
 	}
-	content := make([]byte, min(info.Size(), pieceBytes))
-	if info.Size() > pieceBytes {
-		return b.putPieces(ctx, forever, key, f, content)
-	}
-	if _, err := io.ReadFull(f, content); err != nil {
-		return err
-	}
-	return b.put(ctx, forever, key, content)
+	return b.upload(ctx, forever, key, f, info.Size())
 }
 
 // put stores an object.
 func (b *bucket) put(ctx context.Context, forever bool, key string, content []byte) error {
-	tag, sum := sums(content)
+	return b.upload(ctx, forever, key, bytes.NewReader(content), int64(len(content)))
+}
+
+// upload stores an object. After a failure it first looks for the object, because only the answer may have been lost, and a store refuses
+// to complete an upload in pieces twice. If the object is missing, the upload begins again.
+func (b *bucket) upload(ctx context.Context, forever bool, key string, content io.ReaderAt, size int64) error {
+	// The checksum is MD5, which buckets with an object lock require. The courier could not sign chunks with SHA-256 again.
+	options := minio.PutObjectOptions{PartSize: pieceBytes, SendContentMd5: true, DisableContentSha256: true}
 	tried := false
-	return b.insist(ctx, forever, b.storing(key), func(ctx context.Context) error {
+	return b.insist(ctx, forever, fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
 		if tried {
-			if stored, err := b.has(ctx, key, len(content)); stored || err != nil {
+			stored, err := b.has(ctx, key, size)
+			if stored {
+				return nil
+			}
+			if err != nil && !refusal(err) { // a store that still fails gets no content in vain
 				return err
 			}
 		}
 		tried = true
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(content), int64(len(content)), tag, sum,
-			minio.PutObjectOptions{DisableContentSha256: true}) // sum is in the request already
+		_, err := b.client.PutObject(ctx, b.name, b.prefix+key, io.NewSectionReader(content, 0, size), size, options)
+		if !refusal(err) {
+			return err
+		}
+		if stored, _ := b.has(ctx, key, size); stored { // a store may refuse the library's second try, which would overwrite the first
+			return nil
+		}
 		return err
 	})
 }
 
-// has reports whether the store has an object. A store that still fails says so here, and gets no content in vain.
-func (b *bucket) has(ctx context.Context, key string, size int) (bool, error) {
-	for o := range b.client.Client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + key}) {
-		switch {
-		case refusal(o.Err):
-			return false, nil // this user may only write
-		case o.Err != nil:
+// has reports whether the store has an object of this size.
+func (b *bucket) has(ctx context.Context, key string, size int64) (bool, error) {
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + key}) {
+		if o.Err != nil {
 			return false, o.Err
-		case o.Key == b.prefix+key:
-			return o.Size == int64(size), nil
+		}
+		if o.Key == b.prefix+key {
+			return o.Size == size, nil
 		}
 	}
-	return false, nil
+	return false, ctx.Err() // the library may end the list without an error
 }
 
-func (b *bucket) storing(key string) string {
-	return fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name)
-}
-
-func sums(content []byte) (md5Base64, sha256Hex string) {
-	tag, sum := md5.Sum(content), sha256.Sum256(content) //nolint:gosec // see above
-	return base64.StdEncoding.EncodeToString(tag[:]), hex.EncodeToString(sum[:])
-}
-
-// putPieces stores a large object.
-func (b *bucket) putPieces(ctx context.Context, forever bool, key string, from io.Reader, piece []byte) (err error) {
-	upload := ""
-	if err := b.insist(ctx, forever, b.storing(key), func(ctx context.Context) (err error) {
-		upload, err = b.client.NewMultipartUpload(ctx, b.name, b.prefix+key, minio.PutObjectOptions{})
-		return err
-	}); err != nil {
-		return err
-	}
-	defer func() {
+// start returns the first bytes of an object.
+func (b *bucket) start(ctx context.Context, key string, size int64) (content []byte, err error) {
+	err = b.insist(ctx, false, fmt.Sprintf("read %s from bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
+		var options minio.GetObjectOptions
+		if err := options.SetRange(0, size-1); err != nil {
+			return err
+		}
+		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+key, options)
 		if err != nil {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.patience.silence)
-			defer cancel()
-			err = errors.Join(err, b.client.AbortMultipartUpload(ctx, b.name, b.prefix+key, upload))
-		}
-	}()
-	var parts []minio.CompletePart
-	for {
-		n, err := io.ReadFull(from, piece)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		tag, sum := sums(piece[:n])
-		number := len(parts) + 1
-		if err := b.insist(ctx, forever, b.storing(key), func(ctx context.Context) error {
-			part, err := b.client.PutObjectPart(ctx, b.name, b.prefix+key, upload, number, bytes.NewReader(piece[:n]), int64(n),
-				minio.PutObjectPartOptions{Md5Base64: tag, Sha256Hex: sum, DisableContentSha256: true})
-			parts = append(parts[:number-1], minio.CompletePart{PartNumber: number, ETag: part.ETag})
-			return err
-		}); err != nil {
-			return err
-		}
-	}
-	return b.insist(ctx, forever, b.storing(key), func(ctx context.Context) error {
-		_, err := b.client.CompleteMultipartUpload(ctx, b.name, b.prefix+key, upload, parts, minio.PutObjectOptions{})
-		return err
+		content, err = io.ReadAll(io.LimitReader(body, size))
+		return errors.Join(err, body.Close())
 	})
+	return content, err
 }
 
-// list returns the objects below a path with their sizes. It lists the backups at the same time, because
+// list returns the objects below a path. It lists the backups at the same time, because
 // each can have many objects.
-func (b *bucket) list(ctx context.Context, under string) (map[string]int64, error) {
+func (b *bucket) list(ctx context.Context, under string) (map[string]object, error) {
 	files, folders, err := b.entries(ctx, under, under != "")
 	if err != nil {
 		return nil, err
@@ -197,28 +175,26 @@ func (b *bucket) list(ctx context.Context, under string) (map[string]int64, erro
 		more, _, err := b.entries(ctx, folder, true)
 		mu.Lock()
 		defer mu.Unlock()
-		for file, size := range more {
-			files[file] = size
-		}
+		maps.Copy(files, more)
 		return err
 	})
 	return files, err
 }
 
-func (b *bucket) entries(ctx context.Context, under string, all bool) (files map[string]int64, folders []string, err error) {
+func (b *bucket) entries(ctx context.Context, under string, all bool) (files map[string]object, folders []string, err error) {
 	err = b.insist(ctx, false, "list bucket "+b.name, func(ctx context.Context) error {
-		files, folders = map[string]int64{}, nil
-		for o := range b.client.Client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + under, Recursive: all}) {
+		files, folders = map[string]object{}, nil
+		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + under, Recursive: all}) {
 			if o.Err != nil {
 				return o.Err
 			}
 			if name := strings.TrimPrefix(o.Key, b.prefix); strings.HasSuffix(name, "/") {
 				folders = append(folders, name)
 			} else {
-				files[name] = o.Size
+				files[name] = object{o.Size, o.LastModified}
 			}
 		}
-		return nil
+		return ctx.Err() // the library may end the list without an error
 	})
 	return files, folders, err
 }
@@ -270,21 +246,26 @@ func (b *bucket) fetch(ctx context.Context, under, dir string) error {
 }
 
 // remove deletes a backup, its snapshot first: without one it is not listed. If the store refuses that, the
-// backup stays whole.
+// backup stays whole. The marks go last, because they say whose remains these are.
 func (b *bucket) remove(ctx context.Context, name string) error {
 	files, err := b.list(ctx, name+"/")
 	if err != nil {
 		return err
 	}
-	var first, others []string
+	var first, others, marks []string
 	for file := range files {
-		if strings.HasPrefix(file, name+"/"+snapshots+"/") {
+		_, isSnapshot := snapshot.ParseName(path.Base(file))
+		_, isMark := parseMark(path.Base(file))
+		switch {
+		case isSnapshot:
 			first = append(first, file)
-		} else {
+		case isMark:
+			marks = append(marks, file)
+		default:
 			others = append(others, file)
 		}
 	}
-	for _, part := range [][]string{first, others} {
+	for _, part := range [][]string{first, others, marks} {
 		if err := inParallel(part, func(file string) error {
 			return b.insist(ctx, false, fmt.Sprintf("delete %s from bucket %s", b.prefix+file, b.name), func(ctx context.Context) error {
 				return b.client.RemoveObject(ctx, b.name, b.prefix+file, minio.RemoveObjectOptions{})

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -16,7 +15,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Folder holds several backups: a directory, or a prefix in an S3-compatible store.
@@ -105,21 +103,6 @@ func own(dir string) bool {
 	return user == os.Getuid()
 }
 
-// Kept is one of the backups in a folder.
-type Kept struct {
-	Address string
-	Made    time.Time
-	Zxid    zxid.Zxid // of its snapshot
-	Bytes   int64
-	// Current is the latest time up to which the backup is known to have every write; zero for those of versions before 0.4.0.
-	Current time.Time
-	name    string
-	cluster string    // see mark; empty if Current is zero
-	reach   zxid.Zxid // as of Current
-}
-
-func (k *Kept) mark() mark { return mark{Proof{k.reach, k.Current}, k.cluster} }
-
 // layout names backups so that they sort by time.
 const layout = "2006-01-02T15-04-05Z"
 
@@ -131,7 +114,7 @@ func IsName(name string) bool {
 
 // Add writes a state as a new backup. Its name is the time at which the state was last known to be current.
 func (f *Folder) Add(ctx context.Context, l Loaded) (Kept, error) {
-	k, err := f.write(ctx, l)
+	k, err := f.write(ctx, l, false)
 	if err != nil || f.bucket == nil {
 		return k, err
 	}
@@ -139,7 +122,7 @@ func (f *Folder) Add(ctx context.Context, l Loaded) (Kept, error) {
 }
 
 // write writes a state as a new backup on this machine.
-func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
+func (f *Folder) write(ctx context.Context, l Loaded, continuous bool) (Kept, error) {
 	if err := l.Complete(); err != nil {
 		return Kept{}, err
 	}
@@ -152,11 +135,18 @@ func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
 	if err != nil {
 		return Kept{}, err
 	}
-	// Nothing in a backup is later than its name, so a restore to a time can choose by name.
 	m := l.mark()
+	k := Kept{Zxid: l.Zxid, Bytes: info.Bytes, Current: m.At, cluster: m.cluster, end: l.Zxid, continuous: continuous, stranger: l.stranger}
+	for _, name := range k.notes() {
+		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(part, "backup", snapshots, name), markContent); err != nil {
+			return Kept{}, err
+		}
+	}
+	// The snapshot is not later than the backup's name, so a restore to a time can choose by name.
 	made := m.At.Add(time.Second - 1).UTC().Truncate(time.Second)
 	for ; ; made = made.Add(time.Second) { // several machines may make backups at the same time
-		k := Kept{Made: made, Zxid: l.Zxid, Bytes: info.Bytes, Current: m.At, name: made.Format(layout), cluster: m.cluster, reach: l.Zxid}
+		k.Made = made
+		k.name = made.Format(layout)
 		k.Address = f.address + "/" + k.name
 		if f.bucket != nil {
 			if taken, err := f.bucket.list(ctx, k.name+"/"); err != nil {
@@ -173,122 +163,27 @@ func (f *Folder) write(ctx context.Context, l Loaded) (Kept, error) {
 	}
 }
 
-// send stores the snapshot of a backup. The times come first, because a backup with a snapshot is listed.
+// notes returns the files that say what kind of backup a new one is.
+func (k *Kept) notes() (names []string) {
+	if k.continuous {
+		names = append(names, continuousFile)
+	}
+	if k.stranger {
+		names = append(names, strangerFile)
+	}
+	return names
+}
+
+// mark returns the first mark of a new backup.
+func (k *Kept) mark() mark { return mark{Proof{k.Zxid, k.Current}, k.cluster} }
+
+// send stores a new backup. The snapshot comes last, because a backup with a snapshot is listed.
 func (f *Folder) send(ctx context.Context, forever bool, k Kept) error {
-	for _, name := range []string{timeName(k.Zxid), k.mark().String(), snapshot.Name(k.Zxid)} {
+	for _, name := range slices.Concat([]string{k.mark().String(), timeName(k.Zxid)}, k.notes(), []string{snapshot.Name(k.Zxid)}) {
 		file := path.Join(k.name, snapshots, name)
 		if err := f.bucket.putFile(ctx, forever, file, filepath.Join(f.dir, filepath.FromSlash(file))); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// List returns the backups, the newest first.
-func (f *Folder) List(ctx context.Context) ([]Kept, error) {
-	list, _, err := f.list(ctx)
-	return list, err
-}
-
-// list returns the backups, the newest first, and the remains of deleted ones.
-func (f *Folder) list(ctx context.Context) (list, remains []Kept, err error) {
-	files, err := f.files(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	found := map[string]*Kept{}
-	for file, size := range files {
-		name, rest, _ := strings.Cut(file, "/")
-		made, err := time.Parse(layout, name)
-		if err != nil {
-			continue
-		}
-		k := found[name]
-		if k == nil {
-			k = &Kept{Address: f.address + "/" + name, Made: made, name: name}
-			found[name] = k
-		}
-		k.Bytes += size
-		if z, ok := snapshot.ParseName(path.Base(rest)); ok {
-			k.Zxid = z
-		}
-		if m, ok := parseMark(path.Base(rest)); ok && m.At.After(k.Current) {
-			k.Current, k.cluster, k.reach = m.At, m.cluster, m.Zxid
-		}
-	}
-	for _, k := range found {
-		if k.Zxid != 0 {
-			list = append(list, *k)
-		} else {
-			remains = append(remains, *k)
-		}
-	}
-	slices.SortFunc(list, func(a, b Kept) int { return b.Made.Compare(a.Made) })
-	return list, remains, nil
-}
-
-// files returns the files of all backups with their sizes.
-func (f *Folder) files(ctx context.Context) (map[string]int64, error) {
-	if f.bucket != nil {
-		return f.bucket.list(ctx, "")
-	}
-	files := map[string]int64{}
-	err := filepath.WalkDir(f.dir, func(name string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			if name == f.dir {
-				return fmt.Errorf("there is no folder %s: %w", f.address, fs.ErrNotExist)
-			}
-			return nil // deleted in the meantime
-		}
-		if err != nil {
-			return err
-		}
-		file, err := filepath.Rel(f.dir, name)
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() {
-			if _, err := time.Parse(layout, file); filepath.Dir(file) == "." && file != "." && err != nil {
-				return fs.SkipDir // not a backup
-			}
-			return nil
-		}
-		if info, err := entry.Info(); err == nil {
-			files[filepath.ToSlash(file)] = info.Size()
-		}
-		return nil
-	})
-	return files, err
-}
-
-// Prune deletes all but the newest backups, as many as keep says, and the oldest ones first, until the folder refuses
-// one. It returns what it has deleted, also with an error.
-func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error) {
-	list, remains, err := f.list(ctx)
-	if err != nil || len(list) <= keep {
-		return nil, err
-	}
-	for _, old := range slices.Backward(list[keep:]) {
-		if err := f.Remove(ctx, old); err != nil {
-			return deleted, err
-		}
-		deleted = append(deleted, old)
-	}
-	for _, old := range remains {
-		if !old.Made.Before(list[keep-1].Made) { // it may be in the making
-			continue
-		}
-		if err := f.Remove(ctx, old); err != nil {
-			return deleted, err
-		}
-	}
-	return deleted, nil
-}
-
-// Remove deletes a backup.
-func (f *Folder) Remove(ctx context.Context, k Kept) error {
-	if f.bucket != nil {
-		return f.bucket.remove(ctx, k.name)
-	}
-	return os.RemoveAll(filepath.Join(f.dir, k.name))
 }

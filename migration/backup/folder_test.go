@@ -101,7 +101,7 @@ func TestFolder(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		s := storetest.Start(t)
 		testFolder(t, "s3://bucket/some/prefix")
-		if s.Puts > 13 || len(s.Replaced) > 0 { // three snapshots with their times and marks, and the logs of two
+		if s.Puts > 17 || len(s.Replaced) > 0 { // three snapshots with their times and marks, and the logs and notes of two
 			t.Errorf("the store has received %d files, and %v again", s.Puts, s.Replaced)
 		}
 	})

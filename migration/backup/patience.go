@@ -21,7 +21,7 @@ type patience struct {
 	pause    time.Duration // before the second attempt; each further one doubles it
 	pauseMax time.Duration
 	parts    time.Duration // between the first parts of an archive, if all is well
-	command  time.Duration // after which a command gives up, unless it makes a continuous backup
+	command  time.Duration // after which a command gives up; a continuous backup only if the store refuses it
 }
 
 var usualPatience = patience{grace: 2 * time.Second, remind: time.Minute, silence: 30 * time.Second,
@@ -65,11 +65,15 @@ func (t *trouble) over() {
 
 var errSilent = errors.New("the store does not answer")
 
-// insist repeats a request until it succeeds. It gives up when ctx ends and, unless forever is set, if the store
-// refuses the request or fails for long.
+// ErrRefused says that a store refuses requests, and that only an operator can change that.
+var ErrRefused = errors.New("the store refuses this; check the bucket, the credentials and their rights")
+
+// insist repeats a request until it succeeds. It gives up when ctx ends, and if the store refuses the request or fails for long. With
+// forever, only a refusal that lasts makes it give up.
 func (b *bucket) insist(ctx context.Context, forever bool, what string, request func(context.Context) error) error {
 	p := &b.patience
 	began := time.Now()
+	notRefused := began
 	for pause := p.pause; ; pause = min(2*pause, p.pauseMax) {
 		err := b.attempt(ctx, began, what, request)
 		if err == nil {
@@ -77,7 +81,15 @@ func (b *bucket) insist(ctx context.Context, forever bool, what string, request 
 			return nil
 		}
 		err = fmt.Errorf("%s: %w", what, err)
-		if ctx.Err() != nil || !forever && (refusal(err) || time.Since(began) > p.command) {
+		switch {
+		case ctx.Err() != nil:
+			return err
+		case !refusal(err):
+			notRefused = time.Now()
+		case !forever || time.Since(notRefused) > p.command:
+			return b.refused(err)
+		}
+		if !forever && time.Since(began) > p.command {
 			return err
 		}
 		if time.Since(began) >= p.grace {
@@ -119,15 +131,24 @@ func (b *bucket) attempt(ctx context.Context, began time.Time, what string, requ
 	return err
 }
 
-// refusal reports whether a store will answer the same again.
+// refusal reports whether a store will answer the same again. The library has already repeated what it takes for passing errors.
 func refusal(err error) bool {
 	answer, ok := errors.AsType[minio.ErrorResponse](err)
-	if !ok {
+	switch {
+	case !ok:
 		return false
-	}
-	switch answer.StatusCode {
-	case http.StatusRequestTimeout, http.StatusTooManyRequests:
+	case answer.Code == minio.NoSuchUpload, answer.Code == "RequestTimeout": // a new upload can succeed
+		return false
+	case answer.StatusCode == http.StatusRequestTimeout, answer.StatusCode == http.StatusTooManyRequests:
 		return false
 	}
 	return answer.StatusCode >= 400 && answer.StatusCode < 500
+}
+
+// refused explains a refusal. The library sends requests unsigned if it finds no credentials, and does not say so.
+func (b *bucket) refused(err error) error {
+	if who, _ := b.creds.GetWithContext(nil); who.AccessKeyID == "" {
+		return fmt.Errorf("%w; %w: neither AWS_ACCESS_KEY_ID, ~/.aws/credentials nor the machine's role gave any", err, ErrRefused)
+	}
+	return fmt.Errorf("%w; %w", err, ErrRefused)
 }

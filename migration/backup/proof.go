@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,41 +81,4 @@ func (a *Archive) Confirm(p Proof) error {
 	}
 	a.marked = next
 	return nil
-}
-
-// ErrOtherCluster says that a state does not continue the backups in a folder.
-var ErrOtherCluster = errors.New("the folder has the backups of another cluster, and this one was not restored from them")
-
-// restoredEpochs is the least number of epochs that a restore skips.
-const restoredEpochs = 1000
-
-// Follows returns ErrOtherCluster unless a state comes from the cluster of the newest backup in list, or from one that was restored
-// from it. After a disaster, an empty cluster answers at the old addresses, and its backups must not displace the good ones.
-func (l *Loaded) Follows(list []Kept) error {
-	if len(list) == 0 {
-		return nil
-	}
-	switch newest := list[0]; {
-	case newest.cluster == l.mark().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+restoredEpochs:
-	case newest.cluster == "" && l.Zxid >= newest.Zxid: // earlier versions did not note the cluster
-	default:
-		return fmt.Errorf("%w; restore %s first, or name another folder", ErrOtherCluster, newest.Address)
-	}
-	return nil
-}
-
-// Has reports whether the backup begins with this state.
-func (k *Kept) Has(l Loaded) bool { return k.Zxid == l.Zxid && k.cluster == l.mark().cluster }
-
-// highest returns the highest zxid that the folder's backups are known to reach, or 0.
-func (f *Folder) highest(ctx context.Context) (z zxid.Zxid) {
-	list, _ := f.List(ctx) // a user may be allowed to read only one backup
-	return highestOf(list)
-}
-
-func highestOf(list []Kept) (z zxid.Zxid) {
-	for _, k := range list {
-		z = max(z, k.Zxid, k.reach)
-	}
-	return z
 }

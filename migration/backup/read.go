@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // ErrGap says that a folder lacks transactions before the time that was asked for.
@@ -28,27 +30,43 @@ func Read(ctx context.Context, address string, until time.Time, say func(string)
 		return l, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if name != "" {
+	list, err := f.List(ctx) // before a backup is read, so that it has what the list says
+	switch {
+	case name != "": // even if the list has failed: a user may be allowed to read only one backup
 		dir, err := f.fetch(ctx, name)
 		if err != nil {
 			return l, err
 		}
-		l, err = Load(dir, until)
-		l.Highest = f.highest(ctx)
-		return l, err
-	}
-	list, err := f.List(ctx)
-	switch {
+		if l, err = Load(dir, until); err != nil {
+			return l, err
+		}
+		l.Highest = highestOf(list)
+		list = slices.DeleteFunc(list, func(k Kept) bool { return k.name != name })
 	case err != nil:
 		return l, err
 	case len(list) > 0:
-		l, err = f.read(ctx, list, until)
+		if l, err = f.read(ctx, list, until); err != nil {
+			return l, err
+		}
 		l.Highest = highestOf(list)
-		return l, err
 	case f.bucket != nil:
 		return l, fmt.Errorf("%s holds no backup: %w", address, fs.ErrNotExist)
+	default:
+		return Load(address, until)
 	}
-	return Load(address, until)
+	if marked := highestOf(list); until.IsZero() && l.Zxid < marked {
+		l.Missing = fmt.Errorf("%s ends at %s of %s, but transactions up to %s were archived: their files are missing",
+			address, l.Zxid, FormatTime(l.At), marked)
+	}
+	return l, nil
+}
+
+// highestOf returns the highest zxid that these backups are known to have reached, or 0.
+func highestOf(list []Kept) (z zxid.Zxid) {
+	for _, k := range list {
+		z = max(z, k.end, k.marked)
+	}
+	return z
 }
 
 // fetch returns the local directory of a backup, and copies it from the store if there is one.
@@ -62,7 +80,11 @@ func (f *Folder) fetch(ctx context.Context, name string) (string, error) {
 
 // read is Read for a folder with these backups, the newest first.
 func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (l Loaded, err error) {
-	from := slices.IndexFunc(list, func(k Kept) bool { return until.IsZero() || !k.Made.After(until) })
+	isLater := func(k Kept) bool { return !until.IsZero() && k.Made.After(until) }
+	if err := checkOneHistory(slices.DeleteFunc(slices.Clone(list), isLater), time.Now()); err != nil {
+		return l, err
+	}
+	from := slices.IndexFunc(list, func(k Kept) bool { return !isLater(k) })
 	if from < 0 {
 		return l, f.outside(ctx, list, until)
 	}
@@ -109,7 +131,8 @@ func (f *Folder) outside(ctx context.Context, list []Kept, until time.Time) erro
 	if err != nil {
 		return err
 	}
-	return &OutsideError{f.address, until, list[len(list)-1].Made, latest(newest.last, list[len(list)-1].Made)}
+	first := slices.MinFunc(list, func(a, b Kept) int { return a.Made.Compare(b.Made) }).Made
+	return &OutsideError{f.address, until, first, latest(newest.last, first)}
 }
 
 func latest(a, b time.Time) time.Time {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -24,6 +25,7 @@ type sender struct {
 	last    zxid.Zxid // the last transaction in the store
 	at      time.Time // when last was ordered
 	ending  bool
+	failed  error // why the sender has given up
 	// newest is the latest mark, next the one that waits for its transactions to be stored, and marked the time of the last one that was.
 	newest, next mark
 	marked       time.Time
@@ -38,17 +40,58 @@ func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 		storing: true, last: a.Zxid, at: at, marked: a.Current}
 	go func() {
 		defer close(s.ended)
-		if a.folder.send(ctx, true, a.Kept) != nil {
-			return // only because ctx has ended
-		}
-		s.mu.Lock()
-		s.storing = false
-		s.mu.Unlock()
-		for n := 0; s.sendNext(ctx); n++ {
-			s.pause(ctx, pace(a.folder.bucket.patience.parts, n))
+		err := s.run(ctx)
+		if ctx.Err() == nil {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.failed = err
 		}
 	}()
 	return s
+}
+
+// run sends until the archive ends, ctx ends, or it makes no sense to try again.
+func (s *sender) run(ctx context.Context) error {
+	a := s.archive
+	if err := a.folder.send(ctx, true, a.Kept); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.storing = false
+	s.mu.Unlock()
+	for n := 0; ; n++ {
+		more, err := s.sendNext(ctx)
+		if err != nil {
+			return err
+		}
+		if !more {
+			return s.checkKept(ctx)
+		}
+		s.pause(ctx, pace(a.folder.bucket.patience.parts, n))
+	}
+}
+
+// failure returns why the sender has given up, or nil.
+func (s *sender) failure() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed
+}
+
+// checkKept returns ErrDeleted if the store has lost the snapshot, without which the transactions are useless. A rule of the bucket
+// that expires old objects can do that, or an earlier version that prunes the folder.
+func (s *sender) checkKept(ctx context.Context) error {
+	a := s.archive
+	key := path.Join(a.name, snapshots, snapshot.Name(a.Zxid))
+	found := false
+	err := a.folder.bucket.insist(ctx, true, "list bucket "+a.folder.bucket.name, func(ctx context.Context) (err error) {
+		found, err = a.folder.bucket.has(ctx, key, a.Bytes)
+		return err
+	})
+	if err == nil && !found {
+		return fmt.Errorf("%s: %w", a.Address, ErrDeleted)
+	}
+	return err
 }
 
 // pace returns how long to wait after an object. The pause grows, so that a cluster that writes all the time
@@ -58,22 +101,22 @@ func pace(first time.Duration, objects int) time.Duration {
 }
 
 // sendNext waits for transactions and stores them. It returns false at the end.
-func (s *sender) sendNext(ctx context.Context) bool {
+func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 	for {
 		ending := s.isEnding() // first, because the last transactions and mark come before it
-		if !s.sendMark(ctx) {
-			return false
+		if err := s.sendMark(ctx); err != nil {
+			return false, err
 		}
 		if records := s.read(); len(records) > 0 {
-			return s.send(ctx, records)
+			return true, s.send(ctx, records)
 		}
 		if ending {
-			return false
+			return false, nil
 		}
 		select {
 		case <-s.news:
 		case <-ctx.Done():
-			return false
+			return false, ctx.Err()
 		}
 	}
 }
@@ -88,7 +131,7 @@ func (s *sender) confirm(m mark) {
 }
 
 // sendMark stores a mark if one is due, and the store has its transactions.
-func (s *sender) sendMark(ctx context.Context) bool {
+func (s *sender) sendMark(ctx context.Context) error {
 	s.mu.Lock()
 	m, pause := s.next, markEvery
 	if s.ending {
@@ -99,7 +142,13 @@ func (s *sender) sendMark(ctx context.Context) bool {
 		s.marked = m.At
 	}
 	s.mu.Unlock()
-	return !due || s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshots, m.String()), markContent) == nil
+	if !due {
+		return nil
+	}
+	if err := s.checkKept(ctx); err != nil {
+		return err
+	}
+	return s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshots, m.String()), markContent)
 }
 
 // read returns the next transactions for the store.
@@ -118,14 +167,14 @@ func (s *sender) read() []byte {
 	return raw
 }
 
-func (s *sender) send(ctx context.Context, raw []byte) bool {
+func (s *sender) send(ctx context.Context, raw []byte) error {
 	records, err := record.DecodeAll(raw, nil)
 	if err != nil {
-		return false // the log has checked them
+		return err
 	}
 	p := part{s.lastSent(), records[len(records)-1].Zxid}
 	if err := s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, logs, p.String()), packPart(raw)); err != nil {
-		return false // only because ctx has ended
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +184,7 @@ func (s *sender) send(ctx context.Context, raw []byte) bool {
 			s.at = at
 		}
 	}
-	return true
+	return nil
 }
 
 // pause waits before the next object, unless there is enough for a full one, or it is time to end.
@@ -208,6 +257,9 @@ func (s *sender) finish(ctx context.Context) error {
 	case <-s.ended:
 	case <-ctx.Done():
 		s.stop()
+	}
+	if err := s.failure(); err != nil {
+		return err
 	}
 	if !s.stored() {
 		return errors.New("the store has nothing of the last backup")

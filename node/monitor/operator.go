@@ -118,6 +118,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		Epoch: uint32(role.Epoch), Zxid: m.state.Applied().String(), Serving: m.state.Mode() == state.ReadWrite,
 		Version: m.opt.Version, Clients: m.opt.ClientRules, Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait(),
 		LagMs: int64(core.Lag())}
+	d.TreeBytesMax = r.TreeBytesMax()
 	if own.Row != "" {
 		d.Row = own.Line()
 	}

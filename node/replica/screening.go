@@ -109,3 +109,6 @@ func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 	r.stampAndPropose(wrap.Skip)
 	return nil, true
 }
+
+// TreeBytesMax returns Options.TreeBytesMax.
+func (r *Replica) TreeBytesMax() int64 { return r.opt.TreeBytesMax }

@@ -155,3 +155,25 @@ func TestPathIsRestoredWhateverItsACLs(t *testing.T) {
 		t.Errorf("another client: %v", err)
 	}
 }
+
+// TestRestoreMustFit: a tree that is too large for the cluster is refused before anything is deleted.
+func TestRestoreMustFit(t *testing.T) {
+	t.Parallel()
+	large := newSite(t, 1)
+	k := large.Connect(t)
+	for range 4 {
+		if _, err := k.Create(t.Context(), "/n", make([]byte, 500_000), client.CreateOptions{Mode: client.ModePersistentSequential}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	small := processes.NewWith(t, 1, "tree_bytes_max = 1000000\n")
+	small.StartAll()
+	large.run("create", "--server", small.Addresses()[0], "/precious")
+	for _, flag := range []string{"--dry-run", "--dry-run=false"} {
+		_, err := processes.Run("backup", "restore", "--replace", flag, large.Servers[0].Data, small.Addresses()[0])
+		if err == nil || !strings.Contains(err.Error(), "tree_bytes_max") {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+	large.run("get", "--server", small.Addresses()[0], "/precious")
+}

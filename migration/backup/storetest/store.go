@@ -26,8 +26,9 @@ type Store struct {
 	Replaced []string          // objects that were stored again
 	Received int               // bytes of the bodies of all requests, also of refused ones
 
-	mu   sync.Mutex
-	fail Failure
+	mu       sync.Mutex
+	fail     Failure
+	modified map[string]time.Time
 }
 
 // Failure answers a request instead of the store if it returns true. It may wait.
@@ -38,6 +39,20 @@ func (s *Store) Fail(how Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fail = how
+}
+
+// Rename gives every object the name that to returns for its bucket and key.
+func (s *Store) Rename(to func(name string) string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	objects := map[string][]byte{}
+	modified := map[string]time.Time{}
+	for name, content := range s.Objects {
+		objects[to(name)] = content
+		modified[to(name)] = s.modified[name]
+	}
+	s.Objects = objects
+	s.modified = modified
 }
 
 // Error is a failure that S3 reports.
@@ -99,6 +114,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			s.Replaced = append(s.Replaced, name)
 		}
 		s.Puts++
+		if s.modified == nil {
+			s.modified = map[string]time.Time{}
+		}
+		s.modified[name] = time.Now()
 		s.Objects[name] = sent
 		w.Header().Set("ETag", fmt.Sprintf(`"%x"`, md5.Sum(sent)))
 	case !found:
@@ -138,8 +157,9 @@ func content(r *http.Request) ([]byte, error) {
 
 func (s *Store) list(w io.Writer, bucket, prefix, delimiter string) {
 	type object struct {
-		Key  string
-		Size int
+		Key          string
+		Size         int
+		LastModified time.Time
 	}
 	type folder struct{ Prefix string }
 	var result struct {
@@ -158,7 +178,7 @@ func (s *Store) list(w io.Writer, bucket, prefix, delimiter string) {
 			}
 			continue
 		}
-		result.Contents = append(result.Contents, object{key, len(body)})
+		result.Contents = append(result.Contents, object{key, len(body), s.modified[name]})
 	}
 	slices.SortFunc(result.Contents, func(a, b object) int { return strings.Compare(a.Key, b.Key) })
 	_ = xml.NewEncoder(w).Encode(&result) // the client notices

@@ -45,6 +45,23 @@ func Salvage(fsys vfs.FS, dir string, fn func(record.Record) error) (damage []*C
 	return damage, nil
 }
 
+// LastRecord returns the last readable record of a log, or its base. It reads only the newest segment, even while it is written.
+func LastRecord(fsys vfs.FS, dir string) (zxid.Zxid, error) {
+	names, err := segmentNames(fsys, dir)
+	if err != nil || len(names) == 0 {
+		return 0, err
+	}
+	name := names[len(names)-1]
+	f, err := fsys.Open(path.Join(dir, name))
+	if err != nil {
+		return 0, err
+	}
+	base, _ := vfs.ParseNumberedName(segmentPrefix, name)
+	s := salvager{name: name, last: zxid.Zxid(base), fn: func(record.Record) error { return nil }}
+	err = errors.Join(s.read(patchedFile{f}, 0), f.Close())
+	return s.last, err
+}
+
 // salvager reads one segment for Salvage.
 type salvager struct {
 	name   string

@@ -1,0 +1,210 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file decides which clusters continue a folder's history, and whether the folder has one newest state (decision 36).
+
+var (
+	// ErrOtherCluster says that a state does not continue the backups in a folder.
+	ErrOtherCluster = errors.New("the folder has the backups of another cluster, and this one was not restored from them")
+	// ErrSeveralClusters says that a folder has no newest state, because no cluster continues the history of all others.
+	ErrSeveralClusters = errors.New("the folder has the backups of several clusters")
+
+	errWentBack = errors.New("the cluster is behind its own backups, so its servers' disks were set back")
+)
+
+// Admit checks that a state continues the backups in list, which must have been listed before a quorum confirmed the state. After a
+// disaster, an empty cluster answers at the old addresses, and its backups must not be taken for the newest ones.
+//
+// It returns ErrOtherCluster if the state does not continue them, or ErrSeveralClusters if the folder also has backups of its cluster
+// already. The state can be added nevertheless, and its backup then says so.
+func (f *Folder) Admit(ctx context.Context, l *Loaded, list []Kept) error {
+	cluster := l.mark().cluster
+	own := ofCluster(list, cluster)
+	if len(own) > 0 && !l.Confirmed.IsZero() && l.Zxid.Epoch() < own[0].end.Epoch() {
+		return fmt.Errorf("%w: it is at %s, and %s at %s; restore that backup, or name another folder", errWentBack, l.Zxid, own[0].Address, own[0].end)
+	}
+	history := slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return k.stranger || k.cluster == "" })
+	if len(history) == 0 || history[0].cluster == cluster {
+		return nil
+	}
+	restored, err := f.wasRestored(ctx, l, ofCluster(history, history[0].cluster))
+	if restored || err != nil {
+		return err
+	}
+	l.stranger = true
+	if len(own) > 0 {
+		return fmt.Errorf("%w; %s is of another one", ErrSeveralClusters, history[0].Address)
+	}
+	return otherCluster(history[0])
+}
+
+func otherCluster(newest Kept) error {
+	return fmt.Errorf("%w; restore %s first, or name another folder", ErrOtherCluster, newest.Address)
+}
+
+// wasRestored reports whether a state descends from these backups of another cluster. A restore keeps the zxid and the time at which each
+// znode was created, so the state's oldest znode shows where it comes from.
+func (f *Folder) wasRestored(ctx context.Context, l *Loaded, from []Kept) (bool, error) {
+	if l.Zxid.Epoch() <= from[0].end.Epoch() {
+		return false, nil
+	}
+	oldest := oldestZnode(l.Tree)
+	candidates := []Kept{from[0]}
+	for _, k := range slices.Backward(from[1:]) { // the znode may have been deleted by the mistake that the restore has undone
+		if k.end >= oldest.created {
+			candidates = append(candidates, k)
+			break
+		}
+	}
+	for i, k := range candidates {
+		dir, err := f.fetch(ctx, k.name)
+		if err != nil {
+			return false, err
+		}
+		saved, err := Load(dir, time.Time{})
+		if f.bucket != nil {
+			_ = os.RemoveAll(dir) // Close removes it at the latest
+		}
+		if err != nil {
+			continue // damage may be why another backup was restored
+		}
+		if oldest.isIn(saved.Tree) {
+			return true, nil
+		}
+		if i == 0 && oldestZnode(saved.Tree) == (birth{}) && l.Follows(from) == nil {
+			return true, nil // an empty tree leaves no trace, but there was a restore
+		}
+	}
+	return false, nil
+}
+
+// birth identifies a znode in all clusters to which it was copied.
+type birth struct {
+	path    string
+	created zxid.Zxid
+	timeMs  int64
+}
+
+// oldestZnode returns the first znode that clients created and that a restore keeps; the zero value for none.
+func oldestZnode(t *tree.Tree) (oldest birth) {
+	for n := range t.MirrorNodes {
+		if n.Czxid == 0 || n.Kind == wire.NodeEphemeral || bytes.HasPrefix(n.Path, []byte("/zookeeper/")) {
+			continue
+		}
+		if created := zxid.Zxid(n.Czxid); oldest.created == 0 || created < oldest.created {
+			oldest = birth{string(n.Path), created, n.Ctime}
+		}
+	}
+	return oldest
+}
+
+func (b birth) isIn(t *tree.Tree) bool {
+	for n := range t.MirrorNodes {
+		if string(n.Path) == b.path {
+			return zxid.Zxid(n.Czxid) == b.created && n.Ctime == b.timeMs
+		}
+	}
+	return false
+}
+
+// restoredEpochs is the least number of epochs that a restore skips.
+const restoredEpochs = 1000
+
+// Follows returns ErrOtherCluster unless a state comes from the cluster of the newest backup in list, or from one whose zxids are as high
+// as after a restore. It reads no backup, so it cannot tell what was restored; Folder.Admit does.
+func (l *Loaded) Follows(list []Kept) error {
+	if len(list) == 0 {
+		return nil
+	}
+	switch newest := list[0]; {
+	case newest.cluster == l.mark().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+restoredEpochs:
+		return nil
+	case newest.cluster == "" && l.Zxid >= newest.Zxid:
+		return nil
+	default:
+		return otherCluster(newest)
+	}
+}
+
+// Has reports whether the backup begins with this state.
+func (k *Kept) Has(l Loaded) bool { return k.Zxid == l.Zxid && k.cluster == l.mark().cluster }
+
+// ofCluster returns the backups of one cluster. One whose cluster is not known belongs to none.
+func ofCluster(list []Kept, cluster string) []Kept {
+	return slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return k.cluster != cluster || cluster == "" })
+}
+
+// clocksDiffer is more than the difference between two clocks that are not wrong.
+const clocksDiffer = 10 * time.Minute
+
+// checkOneHistory returns ErrSeveralClusters unless the cluster of the newest backup has taken the place of all others.
+func checkOneHistory(list []Kept, now time.Time) error {
+	var heads []Kept // the newest backup of each cluster
+	for _, k := range list {
+		if k.cluster != "" && len(ofCluster(heads, k.cluster)) == 0 {
+			heads = append(heads, k)
+		}
+	}
+	if len(heads) < 2 {
+		return nil
+	}
+	hasStranger := slices.ContainsFunc(heads, func(k Kept) bool { return k.stranger })
+	if !hasStranger && !outlived(list, heads[0], now) {
+		return nil
+	}
+	var names []string
+	for _, k := range heads {
+		names = append(names, k.Address)
+	}
+	return fmt.Errorf("%w, whose newest ones are %s; name a backup, or give each cluster a folder of its own",
+		ErrSeveralClusters, strings.Join(names, " and "))
+}
+
+// outlived reports whether another cluster was still backed up after that of newest had taken its place.
+func outlived(list []Kept, newest Kept, now time.Time) bool {
+	since := newest.Made
+	for _, k := range ofCluster(list, newest.cluster) {
+		if !k.stranger && k.Made.Before(since) {
+			since = k.Made
+		}
+	}
+	return slices.ContainsFunc(list, func(k Kept) bool {
+		alive := k.Current
+		if alive.IsZero() {
+			alive = k.Made
+		}
+		other := k.cluster != newest.cluster && k.cluster != ""
+		return other && alive.After(since) && alive.Before(now.Add(clocksDiffer))
+	})
+}
+
+// CheckAge returns an error unless the folder with these backups has one newest state, and that was current within ageMax. A time
+// further in the future comes from a wrong clock, and proves nothing.
+func CheckAge(list []Kept, now time.Time, ageMax time.Duration) error {
+	if err := checkOneHistory(list, now); err != nil {
+		return err
+	}
+	for _, k := range list {
+		if k.cluster == list[0].cluster && now.Sub(k.Current).Abs() <= ageMax {
+			return nil
+		}
+	}
+	return fmt.Errorf("no backup was current within the last %s; see the messages of 'backup create'", ageMax)
+}
+
+// IsAhead reports whether a clock that was ahead has dated the backup.
+func (k *Kept) IsAhead(now time.Time) bool { return latest(k.Made, k.Current).Sub(now) > clocksDiffer }

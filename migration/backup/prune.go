@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// quietMin is how long no file of a backup must have been written before it counts as abandoned. A running archive writes a mark at
+// least every markEvery.
+const quietMin = 10 * time.Minute
+
+// Prune is PruneAfter for the newest backup.
+func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error) {
+	list, err := f.List(ctx)
+	if err != nil || len(list) == 0 {
+		return nil, err
+	}
+	return f.PruneAfter(ctx, list[0], keep)
+}
+
+// PruneAfter deletes the oldest backups of the cluster of a backup that was just made, until keep are left or the folder refuses one. It
+// returns what it has deleted, also with an error. It never deletes that backup, the newest state, an archive that is being written, or
+// the backups of another cluster (decision 36).
+func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
+	list, remains, err := f.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	own := ofCluster(list, made.cluster)
+	i := slices.IndexFunc(own, func(k Kept) bool { return k.name == made.name })
+	if i < 0 {
+		return nil, nil // another command has deleted it, so nothing shows that the others are not needed
+	}
+	now := own[i].touched // by the same clock as the times of the other files
+	for _, old := range slices.Backward(own[min(max(keep, 1), len(own)):]) {
+		if old.name == made.name || old.beingWritten(now) {
+			continue
+		}
+		if err := f.Remove(ctx, old); err != nil {
+			return deleted, err
+		}
+		deleted = append(deleted, old)
+	}
+	for _, old := range ofCluster(remains, made.cluster) {
+		if now.Sub(old.touched) < uploadMax {
+			continue
+		}
+		if err := f.Remove(ctx, old); err != nil {
+			return deleted, err
+		}
+	}
+	return deleted, nil
+}
+
+// uploadMax is how long files without a snapshot stay, because it may still be on its way.
+const uploadMax = 24 * time.Hour
+
+func (k *Kept) beingWritten(now time.Time) bool {
+	return k.continuous && !k.closed && now.Sub(k.touched) < quietMin
+}
+
+// Remove deletes a backup. If it is interrupted, the backup is either whole or no longer listed.
+func (f *Folder) Remove(ctx context.Context, k Kept) error {
+	if f.bucket != nil {
+		return f.bucket.remove(ctx, k.name)
+	}
+	trash, remove, err := f.Unfinished()
+	if err != nil {
+		return os.RemoveAll(filepath.Join(f.dir, k.name)) // the disk may be full, and this makes room
+	}
+	defer remove()
+	err = os.Rename(filepath.Join(f.dir, k.name), filepath.Join(trash, k.name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // another command was faster
+	}
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(filepath.Join(trash, k.name))
+}

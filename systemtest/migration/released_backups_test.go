@@ -1,0 +1,84 @@
+package migration
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// TestBackupsOfReleases restores what each released program has left: its data directory, a single backup and a continuous one. Then this
+// program goes on with the folder.
+func TestBackupsOfReleases(t *testing.T) {
+	for _, version := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0"} {
+		t.Run(version, func(t *testing.T) {
+			old := processes.Prepare(t, processes.Loopback(t, 1), "")
+			old.Program = processes.Prepared(t, "../upgrades/build_release.sh", version)
+			old.StartAll()
+			k := old.Connect(t)
+			create := func(path string) {
+				if _, err := k.Create(t.Context(), path, []byte(version), client.CreateOptions{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			create("/first")
+			folder := filepath.Join(t.TempDir(), "link")
+			processes.Must(t, "ln", "-s", t.TempDir(), folder)
+			sources := map[string]string{old.Servers[0].Data: "/first"} // the last write that each one has
+			single := ""
+			if version != "0.1.0" { // which had no backups
+				processes.Must(t, old.Program, "backup", "create", folder, old.Addresses()[0])
+				made, _ := filepath.Glob(folder + "/2*")
+				single = made[0]
+				archiveWith(t, old, folder, func() { create("/second") })
+				sources = map[string]string{old.Servers[0].Data: "/second", folder: "/second", single: "/first"}
+			}
+			old.Servers[0].End(time.Minute)
+
+			target := processes.New(t, 1)
+			target.StartAll()
+			for source, path := range sources {
+				run(t, target, "backup", "verify", source)
+				run(t, target, "backup", "restore", "--replace", source, target.Addresses()[0])
+				if data, _, err := target.Connect(t).Get(t.Context(), path); string(data) != version {
+					t.Errorf("from %s, %s has %q, %v", source, path, data, err)
+				}
+			}
+			if single == "" {
+				return
+			}
+
+			old.Program = processes.Binary
+			old.StartAll()
+			if out := run(t, old, "backup", "create", "--keep", "2", folder, old.Addresses()[0]); !strings.Contains(out, single+"  deleted") {
+				t.Errorf("the upgraded cluster does not prune its own oldest backup: %s", out)
+			}
+			if out := run(t, target, "backup", "create", "--keep", "1", folder, target.Addresses()[0]); strings.Contains(out, "deleted") {
+				t.Errorf("the restored cluster prunes the backups of the first one: %s", out)
+			}
+		})
+	}
+}
+
+// archiveWith calls write while the cluster's own program makes a continuous backup.
+func archiveWith(t *testing.T, c *processes.Cluster, folder string, write func()) {
+	p, err := process.Start(exec.Command(c.Program, "backup", "create", "--continuous", folder, c.Addresses()[0]), filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Kill()
+	processes.Eventually(t, "the continuous backup has begun", func() bool { return strings.Contains(p.LogTail(), "up to") })
+	write()
+	processes.Eventually(t, "the write is archived", func() bool {
+		out, _ := processes.Run("backup", "show", folder)
+		return strings.Contains(out, "/second")
+	})
+	p.Signal(syscall.SIGTERM)
+	p.Wait()
+}

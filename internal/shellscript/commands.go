@@ -24,6 +24,9 @@ func (r *run) call(c *syntax.CallExpr) status {
 		return succeeded
 	}
 	args := r.fields(c.Args)
+	for _, a := range c.Assigns { // they last only for this command, unlike what their values assign
+		r.forgetAssigned(a, at)
+	}
 	if len(args) > 1 && args[0] == "command" && !strings.HasPrefix(args[1], "-") {
 		args = args[1:]
 	}
@@ -65,9 +68,12 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 				delete(r.functions, variable)
 			} else if r.mayChange(variable, at) {
 				r.variables[variable] = nil
+				r.exported[variable] = false
 			}
 		}
 		return succeeded
+	case "set":
+		r.setOptions(args)
 	case "return":
 		r.returned = true
 		return status{unknown: &at}
@@ -86,6 +92,22 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 	return r.skip(c)
 }
 
+// setOptions notes whether the command set turns the export of all assigned variables on or off.
+func (r *run) setOptions(args []string) {
+	for i, arg := range args {
+		if arg == "--" {
+			return
+		}
+		if !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+") {
+			continue
+		}
+		byName := strings.HasSuffix(arg, "o") && i+1 < len(args) && args[i+1] == "allexport"
+		if byName || strings.Contains(arg, "a") {
+			r.exportsAll = arg[0] == '-'
+		}
+	}
+}
+
 // declare evaluates export, readonly and the like. As for any command, all arguments are expanded before the first takes effect.
 func (r *run) declare(c *syntax.DeclClause) {
 	if c.Variant.Value == "local" {
@@ -93,7 +115,11 @@ func (r *run) declare(c *syntax.DeclClause) {
 	}
 	var effects []func()
 	readOnly := c.Variant.Value == "readonly"
+	exports := c.Variant.Value == "export"
 	for _, a := range c.Args {
+		if a.Name == nil && a.Value != nil && slices.Contains([]string{"-x", "-rx", "-xr", "-gx"}, a.Value.Lit()) {
+			exports = true
+		}
 		variable := ""
 		if a.Name != nil {
 			variable = a.Name.Value
@@ -101,6 +127,10 @@ func (r *run) declare(c *syntax.DeclClause) {
 			readOnly = true
 		}
 		switch {
+		case hasBraces(a.Value) && isSplit(a.Value):
+			r.fail(r.place(c), "this command can set any variable")
+		case a.Name != nil && hasBraces(a.Value):
+			effects = append(effects, func() { r.set(variable, r.mark(r.place(a)), r.place(a)) })
 		case a.Name != nil && !a.Naked:
 			effects = append(effects, r.assignment(a))
 		case a.Name != nil, a.Value != nil && slices.Contains([]string{"-x", "-r", "-g", "-rx", "-xr", "-gx", "--"}, a.Value.Lit()):
@@ -109,10 +139,13 @@ func (r *run) declare(c *syntax.DeclClause) {
 			name, value, assigns := strings.Cut(word, "=")
 			if !syntax.ValidName(name) || len(r.fields([]*syntax.Word{a.Value})) != 1 {
 				r.fail(r.place(c), "this command can set any variable")
-			} else if assigns {
+			} else if assigns && r.mayChange(name, r.place(a)) {
 				effects = append(effects, func() { r.set(name, value, r.place(a)) })
 			}
 			variable = name
+		}
+		if exports {
+			effects = append(effects, func() { r.exported[variable] = true })
 		}
 		if readOnly {
 			effects = append(effects, func() { r.readOnly = append(r.readOnly, variable) })

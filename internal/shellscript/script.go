@@ -62,6 +62,7 @@ type Outcome struct {
 	machine   *Machine
 	choices   []choice
 	variables map[string]*string // nil if a script has unset it
+	exported  map[string]bool    // only those for which a script has changed it
 	unknown   []Place
 }
 
@@ -80,7 +81,8 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 	var all []*Outcome
 	var exited error
 	for plan, n := []choice(nil), 1; ; n++ {
-		r := &run{Outcome: &Outcome{machine: m, variables: map[string]*string{}}, plan: plan, functions: map[string]*syntax.Stmt{}}
+		r := &run{Outcome: &Outcome{machine: m, variables: map[string]*string{}, exported: map[string]bool{}},
+			plan: plan, functions: map[string]*syntax.Stmt{}}
 		for _, file := range files {
 			r.source(file, Place{File: file})
 		}
@@ -119,9 +121,10 @@ var succeeded = status{ok: true}
 // run evaluates the scripts once.
 type run struct {
 	*Outcome
-	plan      []choice // the first choices; later conditions hold
-	functions map[string]*syntax.Stmt
-	readOnly  []string
+	plan       []choice // the first choices; later conditions hold
+	functions  map[string]*syntax.Stmt
+	readOnly   []string
+	exportsAll bool // after set -a
 
 	file, text   string // being evaluated
 	depth, steps int

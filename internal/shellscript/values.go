@@ -20,6 +20,16 @@ func (o *Outcome) Value(name string) string {
 	return value
 }
 
+// Exported reports whether the programs that a script starts at its end get a variable, if it is set.
+func (o *Outcome) Exported(name string) bool {
+	if exported, changed := o.exported[name]; changed {
+		return exported
+	}
+	_, inherited, _ := o.machine.Variable(name)
+	_, assigned := o.variables[name]
+	return inherited || !assigned
+}
+
 // Unknown returns the text before the first mark in a value, and what the mark stands for, or nil if there is none.
 func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	at := strings.IndexFunc(value, isMark)
@@ -64,6 +74,9 @@ func (r *run) set(name, value string, at Place) {
 		return
 	}
 	r.variables[name] = &value
+	if r.exportsAll {
+		r.exported[name] = true
+	}
 }
 
 // environment lets package expand read and write the variables for a word.
@@ -88,87 +101,6 @@ func (e environment) Set(name string, v expand.Variable) error {
 }
 
 func (environment) Each(func(string, expand.Variable) bool) {}
-
-// prepare replaces the parts of a word that cannot be known by marks, and returns what expands it.
-func (r *run) prepare(w *syntax.Word) *expand.Config {
-	at := r.place(w)
-	replace := func(parts []syntax.WordPart) {
-		for i, part := range parts {
-			if at := r.place(part); !r.canExpand(part, at) {
-				parts[i] = &syntax.Lit{ValuePos: part.Pos(), ValueEnd: part.End(), Value: r.mark(at)}
-			}
-		}
-	}
-	syntax.Walk(w, func(n syntax.Node) bool {
-		switch n := n.(type) {
-		case *syntax.Word:
-			replace(n.Parts)
-		case *syntax.DblQuoted:
-			replace(n.Parts)
-		}
-		return true
-	})
-	return &expand.Config{Env: environment{r, at}}
-}
-
-// canExpand reports whether a part has the right value, with marks where its variables have them.
-func (r *run) canExpand(part syntax.WordPart, at Place) bool {
-	switch p := part.(type) {
-	case *syntax.Lit, *syntax.SglQuoted, *syntax.DblQuoted:
-		return true
-	case *syntax.ParamExp:
-		if p.Param == nil || p.Excl || p.Index != nil {
-			return false
-		}
-		value, _ := r.lookUp(p.Param.Value, at)
-		switch {
-		case p.Length || p.Slice != nil || p.Repl != nil || p.Exp != nil && !isConditional(p.Exp.Op):
-			return r.usesOnlyKnown(p, at)
-		case p.Exp != nil: // it must be certain whether the value is empty
-			return value == "" || strings.TrimFunc(value, isMark) != ""
-		}
-		return isKnown(value) || r.variables[p.Param.Value] != nil
-	case *syntax.ArithmExp:
-		return r.usesOnlyKnown(p, at)
-	}
-	return false
-}
-
-func isConditional(op syntax.ParExpOperator) bool {
-	switch op {
-	case syntax.AlternateUnset, syntax.AlternateUnsetOrNull, syntax.DefaultUnset, syntax.DefaultUnsetOrNull,
-		syntax.ErrorUnset, syntax.ErrorUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
-		return true
-	default:
-		return false
-	}
-}
-
-// usesOnlyKnown reports whether all that a computation needs is known.
-func (r *run) usesOnlyKnown(part syntax.WordPart, at Place) bool {
-	_, arithmetic := part.(*syntax.ArithmExp)
-	known := true
-	need := func(name string) {
-		value, _ := r.lookUp(name, at)
-		known = known && isKnown(value)
-	}
-	syntax.Walk(part, func(n syntax.Node) bool {
-		switch n := n.(type) {
-		case *syntax.CmdSubst, *syntax.ProcSubst:
-			known = false
-		case *syntax.ParamExp:
-			if n.Param != nil {
-				need(n.Param.Value)
-			}
-		case *syntax.Word:
-			if arithmetic && syntax.ValidName(n.Lit()) {
-				need(n.Lit())
-			}
-		}
-		return known
-	})
-	return known
-}
 
 // expanded calls a function of package expand, which panics at some expansions that it lacks.
 func (r *run) expanded(w *syntax.Word, do func(*expand.Config) error) {
@@ -202,6 +134,11 @@ func (r *run) fields(words []*syntax.Word) (all []string) {
 			for _, part := range w.Parts {
 				if l, is := part.(*syntax.Lit); is && strings.ContainsAny(l.Value, "*?") && len(more) > 0 {
 					more[0] += r.mark(r.place(w))
+				}
+			}
+			if isSplit(w) && hasEmptyQuotes(w) {
+				if whole, _ := expand.Literal(c, w); strings.ContainsAny(whole, " \t\n") {
+					more = append(more, r.mark(r.place(w)))
 				}
 			}
 			all = append(all, more...)

@@ -1,0 +1,326 @@
+package shellscript
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/expand"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// Package expand differs from bash in many corners. It only gets what this file knows to be the same; the rest becomes a mark.
+// TestAgainstBash compares the two.
+
+// prepare rewrites a word for package expand, and returns what expands it.
+func (r *run) prepare(w *syntax.Word) *expand.Config {
+	at := r.place(w)
+	w.Parts = r.prepareParts(w.Parts, outside)
+	return &expand.Config{Env: environment{r, at}}
+}
+
+// quoting is where a part of a word stands.
+type quoting int
+
+const (
+	outside         quoting = iota // of quotation marks
+	inQuotes                       // between double quotes
+	inQuotedDefault                // in the word of "${name:-word}" or its like
+)
+
+func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []syntax.WordPart) {
+	for i, part := range parts {
+		at := r.place(part)
+		if !r.canExpand(part, q, at) || q != inQuotes && hasOtherTilde(parts, i) {
+			r.forgetAssigned(part, at)
+			prepared = append(prepared, &syntax.Lit{ValuePos: part.Pos(), ValueEnd: part.End(), Value: safeBeginning(part, q) + r.mark(at)})
+			continue
+		}
+		switch p := part.(type) {
+		case *syntax.Lit:
+			if q == outside {
+				prepared = append(prepared, withoutBackslashes(p)...)
+				continue
+			}
+		case *syntax.DblQuoted:
+			p.Parts = r.prepareParts(p.Parts, inQuotes)
+		case *syntax.ParamExp:
+			if p.Exp == nil || p.Exp.Word == nil || !isConditional(p.Exp.Op) {
+				break
+			}
+			if assigns(p.Exp.Word) { // package expand would assign even if the word is not used
+				r.forgetAssigned(p.Exp.Word, at)
+				p.Exp.Word.Parts = []syntax.WordPart{&syntax.Lit{ValuePos: p.Pos(), ValueEnd: p.End(), Value: r.mark(at)}}
+			}
+			inner := inQuotedDefault
+			if q == outside {
+				inner = outside
+			}
+			p.Exp.Word.Parts = r.prepareParts(p.Exp.Word.Parts, inner)
+		}
+		prepared = append(prepared, part)
+	}
+	return prepared
+}
+
+// forgetAssigned makes the variables unknown that expansions assign, as in ${a:=b} and $((a++)).
+func (r *run) forgetAssigned(expansions syntax.Node, at Place) {
+	syntax.Walk(expansions, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.CmdSubst, *syntax.ProcSubst:
+			return false
+		case *syntax.ParamExp:
+			if isAssigning(n) {
+				r.set(n.Param.Value, r.mark(at), at)
+			}
+		case *syntax.UnaryArithm:
+			if n.Op == syntax.Inc || n.Op == syntax.Dec {
+				r.forgetOperand(n.X, at)
+			}
+		case *syntax.BinaryArithm:
+			if op := n.Op.String(); strings.HasSuffix(op, "=") && !slices.Contains([]string{"==", "!=", "<=", ">="}, op) {
+				r.forgetOperand(n.X, at)
+			}
+		}
+		return true
+	})
+}
+
+func isAssigning(p *syntax.ParamExp) bool {
+	return p.Param != nil && p.Exp != nil && (p.Exp.Op == syntax.AssignUnset || p.Exp.Op == syntax.AssignUnsetOrNull)
+}
+
+// assigns reports whether a word has an expansion like ${a:=b}.
+func assigns(w *syntax.Word) (found bool) {
+	syntax.Walk(w, func(n syntax.Node) bool {
+		if p, is := n.(*syntax.ParamExp); is && isAssigning(p) {
+			found = true
+		}
+		return !found
+	})
+	return found
+}
+
+// isSplit reports whether a word has a variable outside quotation marks, of which bash can make several arguments.
+func isSplit(w *syntax.Word) bool {
+	return slices.ContainsFunc(w.Parts, func(part syntax.WordPart) bool {
+		_, is := part.(*syntax.ParamExp)
+		return is
+	})
+}
+
+// hasEmptyQuotes reports whether a word has "" or ”, which package expand loses next to a blank in a variable.
+func hasEmptyQuotes(w *syntax.Word) bool {
+	return slices.ContainsFunc(w.Parts, func(part syntax.WordPart) bool {
+		switch p := part.(type) {
+		case *syntax.SglQuoted:
+			return p.Value == ""
+		case *syntax.DblQuoted:
+			return len(p.Parts) == 0
+		}
+		return false
+	})
+}
+
+// hasBraces reports whether bash would make several arguments of a word, as of a{b,c}.
+func hasBraces(w *syntax.Word) bool {
+	if w == nil {
+		return false
+	}
+	unquoted := ""
+	for _, part := range w.Parts {
+		if l, is := part.(*syntax.Lit); is {
+			unquoted += l.Value
+		}
+	}
+	return braces.MatchString(unquoted)
+}
+
+var braces = regexp.MustCompile(`\{.*(,|\.\.).*\}`)
+
+// safeBeginning returns the text before the first special character of a literal, which tells whether it can be a setting.
+func safeBeginning(part syntax.WordPart, q quoting) string {
+	l, is := part.(*syntax.Lit)
+	if !is || q != outside || strings.Contains(l.Value, `\`) {
+		return ""
+	}
+	before, _, _ := strings.Cut(l.Value, "~")
+	return before
+}
+
+// hasOtherTilde reports whether bash may expand a tilde in a part, other than a plain ~ or ~/ at the beginning of the word.
+func hasOtherTilde(parts []syntax.WordPart, i int) bool {
+	l, is := parts[i].(*syntax.Lit)
+	switch {
+	case !is:
+		return false
+	case strings.Contains(l.Value, ":~"):
+		return true
+	case i > 0 || !strings.HasPrefix(l.Value, "~"):
+		return false
+	}
+	return !strings.HasPrefix(l.Value, "~/") && (l.Value != "~" || len(parts) > 1)
+}
+
+// withoutBackslashes puts each character after a backslash into quotation marks instead.
+func withoutBackslashes(l *syntax.Lit) (parts []syntax.WordPart) {
+	for text := l.Value; text != ""; {
+		before, after, found := strings.Cut(text, `\`)
+		if !found || after == "" {
+			return append(parts, &syntax.Lit{ValuePos: l.Pos(), ValueEnd: l.End(), Value: text})
+		}
+		if before != "" {
+			parts = append(parts, &syntax.Lit{ValuePos: l.Pos(), ValueEnd: l.End(), Value: before})
+		}
+		if after[0] != '\n' {
+			parts = append(parts, &syntax.SglQuoted{Left: l.Pos(), Right: l.End(), Value: after[:1]})
+		}
+		text = after[1:]
+	}
+	return parts
+}
+
+// usualEscapes matches the text of $'...' if it has only the usual escapes.
+var usualEscapes = regexp.MustCompile(`^([^\\]|\\[ntr\\'"]|\\x[2-7][0-9a-fA-F])*$`)
+
+// canExpand reports whether a part has the right value, with marks where its variables have them.
+func (r *run) canExpand(part syntax.WordPart, q quoting, at Place) bool {
+	switch p := part.(type) {
+	case *syntax.Lit:
+		return q != inQuotedDefault || !strings.Contains(p.Value, `\`) && !strings.HasPrefix(p.Value, "~")
+	case *syntax.SglQuoted:
+		return q == outside && (!p.Dollar || usualEscapes.MatchString(p.Value))
+	case *syntax.DblQuoted:
+		return q != inQuotedDefault || !strings.Contains(at.Text, `\`) && !p.Dollar
+	case *syntax.ParamExp:
+		return r.canExpandParameter(p, at)
+	case *syntax.ArithmExp:
+		return r.isPlainArithmetic(p.X, at)
+	}
+	return false
+}
+
+func (r *run) canExpandParameter(p *syntax.ParamExp, at Place) bool {
+	if p.Param == nil || p.Excl || p.Index != nil {
+		return false
+	}
+	value, set := r.lookUp(p.Param.Value, at)
+	switch {
+	case p.Exp != nil && isConditional(p.Exp.Op): // it must be certain whether the value is empty
+		return value == "" || strings.TrimFunc(value, isMark) != ""
+	case !p.Length && p.Slice == nil && p.Repl == nil && p.Exp == nil:
+		return isKnown(value) || r.variables[p.Param.Value] != nil
+	case !isKnown(value):
+		return false
+	case p.Length:
+		return isASCII(value) // otherwise it depends on the locale
+	case p.Slice != nil:
+		return isASCII(value) && isDecimal(p.Slice.Offset) && (p.Slice.Length == nil || isDecimal(p.Slice.Length))
+	case p.Repl != nil:
+		pattern, plain := r.plainText(p.Repl.Orig, at)
+		with, plainWith := r.plainText(p.Repl.With, at)
+		anchored := strings.HasPrefix(pattern, "#") || strings.HasPrefix(pattern, "%")
+		if p.Repl.With != nil && strings.Contains(r.place(p.Repl.With).Text, `\`) {
+			return false
+		}
+		if !plain || !plainWith || anchored || pattern == "" || strings.Contains(with, "&") {
+			return false
+		}
+		return set && value != "" || !strings.Contains(pattern, "*")
+	}
+	pattern, plain := r.plainText(p.Exp.Word, at)
+	switch p.Exp.Op {
+	case syntax.RemSmallPrefix, syntax.RemLargePrefix, syntax.RemSmallSuffix, syntax.RemLargeSuffix:
+		return plain
+	case syntax.UpperFirst, syntax.UpperAll, syntax.LowerFirst, syntax.LowerAll:
+		return p.Exp.Word == nil && pattern == "" && isASCII(value)
+	default:
+		return false
+	}
+}
+
+func isASCII(text string) bool {
+	return !strings.ContainsFunc(text, func(c rune) bool { return c > '~' })
+}
+
+// escapedPunctuation matches what stands for itself in a pattern.
+var escapedPunctuation = regexp.MustCompile(`\\[/ .,:=-]`)
+
+// plainText returns the outline of a pattern or a replacement, and whether it is known and has no special quoting.
+func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {
+	if w == nil {
+		return "", true
+	}
+	for _, part := range w.Parts {
+		special := `\~()'"`
+		if quoted, is := part.(*syntax.DblQuoted); is && len(quoted.Parts) == 1 && !quoted.Dollar {
+			part = quoted.Parts[0]
+			special += "*?[]"
+		}
+		piece := ""
+		switch p := part.(type) {
+		case *syntax.Lit:
+			piece = escapedPunctuation.ReplaceAllString(p.Value, "_")
+		case *syntax.ParamExp:
+			if p.Param == nil || p.Excl || p.Length || p.Index != nil || p.Slice != nil || p.Repl != nil || p.Exp != nil {
+				return "", false
+			}
+			piece, _ = r.lookUp(p.Param.Value, at)
+		default:
+			return "", false
+		}
+		if !isKnown(piece) || strings.ContainsAny(piece, special) {
+			return "", false
+		}
+		text += piece
+	}
+	return text, true
+}
+
+func isConditional(op syntax.ParExpOperator) bool {
+	switch op {
+	case syntax.AlternateUnset, syntax.AlternateUnsetOrNull, syntax.DefaultUnset, syntax.DefaultUnsetOrNull,
+		syntax.ErrorUnset, syntax.ErrorUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
+		return true
+	default:
+		return false
+	}
+}
+
+// decimal matches a number that is not octal, and small enough for any system.
+var decimal = regexp.MustCompile(`^(0|[1-9][0-9]{0,14})$`)
+
+func isDecimal(x syntax.ArithmExpr) bool {
+	w, is := x.(*syntax.Word)
+	return is && decimal.MatchString(w.Lit())
+}
+
+// isPlainArithmetic reports whether an expression only computes with decimal numbers. For bash, a variable can hold an expression.
+func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at Place) bool {
+	switch x := x.(type) {
+	case *syntax.ParenArithm:
+		return r.isPlainArithmetic(x.X, at)
+	case *syntax.UnaryArithm:
+		if x.Op == syntax.Minus || x.Op == syntax.Plus {
+			return r.isPlainArithmetic(x.X, at)
+		}
+	case *syntax.BinaryArithm:
+		switch x.Op {
+		case syntax.Add, syntax.Sub, syntax.Mul, syntax.Quo, syntax.Rem, syntax.Shl, syntax.Shr, syntax.Pow,
+			syntax.Lss, syntax.Gtr, syntax.Leq, syntax.Geq, syntax.Eql, syntax.Neq, syntax.TernQuest, syntax.TernColon:
+			return r.isPlainArithmetic(x.X, at) && r.isPlainArithmetic(x.Y, at)
+		default:
+		}
+	case *syntax.Word:
+		return r.isPlainNumber(x, at)
+	}
+	return false
+}
+
+func (r *run) isPlainNumber(w *syntax.Word, at Place) bool {
+	if name := w.Lit(); syntax.ValidName(name) {
+		value, _ := r.lookUp(name, at)
+		return value == "" || decimal.MatchString(strings.TrimPrefix(value, "-"))
+	}
+	return decimal.MatchString(strings.TrimPrefix(r.value(w), "-"))
+}

@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -18,9 +17,9 @@ import (
 // mark is the byte order mark in UTF-8.
 const mark = "\xef\xbb\xbf"
 
-// Read returns the decoded content of a file.
+// Read returns the decoded content of a file of at most BytesMax.
 func Read(path string) ([]byte, error) {
-	b, err := os.ReadFile(path)
+	b, err := ReadBytes(path, BytesMax)
 	return Decode(b), err
 }
 

@@ -205,7 +205,7 @@ func TestRefusals(t *testing.T) {
 func TestNewMistakes(t *testing.T) {
 	m, _ := realmOf(t, Options{})
 	for want, o := range map[string]Options{
-		"must look like":              {Keytab: m.opt.Keytab, Principal: "zookeeper/localhost"},
+		"must look like":              {Keytab: m.opt.Keytab, Principal: "zookeeper/localhost@"},
 		"has no key of zookeeper/x@R": {Keytab: m.opt.Keytab, Principal: "zookeeper/x@R"},
 		"no such file or directory":   {Keytab: m.opt.Keytab + "x", Principal: server + "@R"},
 	} {

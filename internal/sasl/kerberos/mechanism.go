@@ -31,7 +31,7 @@ var ErrKeytab = errors.New("keytab")
 // Options are the settings of the mechanism.
 type Options struct {
 	Keytab    string // name of the file
-	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG
+	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG; without a realm, the keytab tells
 	// RemoveHost and RemoveRealm shorten bob/host@REALM to bob@REALM and bob/host.
 	RemoveHost  bool
 	RemoveRealm bool
@@ -47,14 +47,20 @@ type Mechanism struct {
 
 // New reads the keytab, which must contain a key of the principal.
 func New(o Options) (*Mechanism, error) {
-	name, realm, ok := strings.Cut(o.Principal, "@")
-	if !ok || name == "" || realm == "" {
+	name, realm, hasRealm := strings.Cut(o.Principal, "@")
+	if name == "" || hasRealm && realm == "" {
 		return nil, fmt.Errorf("%w: principal %q must look like zookeeper/host.example.org@EXAMPLE.ORG", ErrKeytab,
 			o.Principal)
 	}
-	keys, err := keytab.Load(o.Keytab)
+	keys, err := readKeytab(o.Keytab)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrKeytab, o.Keytab, err)
+		return nil, fmt.Errorf("%w: %w", ErrKeytab, err)
+	}
+	if !hasRealm {
+		if realm = onlyRealm(keys, name); realm == "" {
+			return nil, fmt.Errorf("%w: %s must have keys of %s in exactly one realm; write the principal like zookeeper/host.example.org@EXAMPLE.ORG",
+				ErrKeytab, o.Keytab, name)
+		}
 	}
 	own := keys.Entries[:0]
 	for _, e := range keys.Entries {

@@ -26,7 +26,7 @@ func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
 	if client.IsValid() {
 		from = types.HostAddressFromNetIP(client.Unmap().AsSlice())
 	}
-	ok, err := req.Verify(m.keys, skewMax, from, &m.name)
+	ok, err := req.Verify(m.keysFor(&req.Ticket.EncPart), skewMax, from, &m.name)
 	ticket := &req.Ticket.DecryptedEncPart
 	if failed, is := errors.AsType[messages.KRBError](err); is && failed.ErrorCode == errorcode.KRB_AP_ERR_BADADDR {
 		return fmt.Errorf("%w: the ticket of %q is for other addresses than %v; behind NAT or a proxy, set noaddresses = true "+

@@ -54,6 +54,55 @@ func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPar
 	return b
 }
 
+// TestKeyVersions: as in Java, the newest key counts if none has the ticket's version.
+func TestKeyVersions(t *testing.T) {
+	for password, accepted := range map[string]bool{"secret": true, "another": false} {
+		m, keys := realmOf(t, Options{})
+		m.keys = keytab.New()
+		for version, password := range map[uint8]string{2: "old", 3: password} {
+			if err := m.keys.AddEntry(server, "R", password, time.Now(), version, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var token spnego.KRB5Token
+		if err := token.Unmarshal(issue(t, keys, func(*messages.EncTicketPart) {})); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.verify(&token.APReq, netip.Addr{}); (err == nil) != accepted {
+			t.Errorf("the newest key is from %q: got %v", password, err)
+		}
+	}
+}
+
+// TestDamagedKeytab cuts a keytab at every length, and changes every byte.
+func TestDamagedKeytab(t *testing.T) {
+	m, _ := realmOf(t, Options{})
+	whole, err := os.ReadFile(m.opt.Keytab)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range whole {
+		changed := bytes.Clone(whole)
+		changed[i] ^= 0x81
+		for _, b := range [][]byte{whole[:i], changed} {
+			if err := os.WriteFile(m.opt.Keytab, b, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			_, err := New(m.opt)
+			if err != nil && !strings.Contains(err.Error(), "is damaged") && !strings.Contains(err.Error(), "has no key of") {
+				t.Errorf("byte %d: the message is not this package's own: %q", i, err)
+			}
+		}
+	}
+}
+
+func TestPrincipalWithoutRealm(t *testing.T) {
+	m, _ := realmOf(t, Options{})
+	if m, err := New(Options{Keytab: m.opt.Keytab, Principal: server}); err != nil || m.realm != "R" {
+		t.Errorf("got %+v, %v", m, err)
+	}
+}
+
 func TestTickets(t *testing.T) {
 	m, keys := realmOf(t, Options{})
 	addresses := func(p *messages.EncTicketPart) {

@@ -1,0 +1,69 @@
+package kerberos
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/types"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// readKeytab reads a file. It never passes on an error of the library, because those quote the file with its keys.
+func readKeytab(file string) (keys *keytab.Keytab, err error) {
+	b, err := textfile.ReadBytes(file, textfile.BytesMax)
+	if err != nil {
+		return nil, err
+	}
+	damaged := fmt.Errorf("%s is damaged, or is no keytab; check it with 'klist -k', and copy it again", file)
+	defer func() {
+		if recover() != nil { // the library trusts some lengths in the file
+			keys = nil
+			err = damaged
+		}
+	}()
+	keys = keytab.New()
+	if keys.Unmarshal(b) != nil {
+		return nil, damaged
+	}
+	return keys, nil
+}
+
+// onlyRealm returns the realm in which a name has keys, or "" if there is none or more than one.
+func onlyRealm(keys *keytab.Keytab, name string) (realm string) {
+	for _, e := range keys.Entries {
+		if strings.Join(e.Principal.Components, "/") != name {
+			continue
+		}
+		if realm != "" && realm != e.Principal.Realm {
+			return ""
+		}
+		realm = e.Principal.Realm
+	}
+	return realm
+}
+
+// keysFor returns the keys with which to decrypt a ticket. If none has the ticket's version, that is the newest one of its type,
+// as in Java: keytabs for Active Directory often have the right key under another number. A wrong key decrypts nothing.
+func (m *Mechanism) keysFor(ticket *types.EncryptedData) *keytab.Keytab {
+	newest := -1
+	for i, e := range m.keys.Entries {
+		if e.Key.KeyType != ticket.EType {
+			continue
+		}
+		if e.KVNO == uint32(ticket.KVNO) {
+			return m.keys
+		}
+		if newest < 0 || e.KVNO > m.keys.Entries[newest].KVNO {
+			newest = i
+		}
+	}
+	if newest < 0 {
+		return m.keys
+	}
+	renumbered := keytab.New()
+	renumbered.Entries = append(renumbered.Entries, m.keys.Entries[newest])
+	renumbered.Entries[0].KVNO = uint32(ticket.KVNO)
+	return renumbered
+}

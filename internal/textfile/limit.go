@@ -1,0 +1,28 @@
+package textfile
+
+import (
+	"fmt"
+	"io"
+	"os"
+)
+
+// BytesMax limits the files that have no limit of their own.
+const BytesMax = 16 << 20
+
+// ReadBytes returns the content of a file as it is, or an error if it has more than limit bytes. It counts what it reads, because
+// pipes and devices have no size.
+func ReadBytes(path string, limit int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // it was only read
+	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > limit {
+		return nil, fmt.Errorf("%s has too many bytes, the limit is %d; is this the right file?", path, limit)
+	}
+	return b, nil
+}

@@ -51,17 +51,18 @@ func (s *SASL) Passwords() map[string]string {
 	return users
 }
 
-func (s *SASL) loadUsers(read func(string) ([]byte, error)) error {
+// loadUsers adds what JAASFile has. properties are those of Java's command line, if there is one.
+func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaProperties) (warnings Problems, err error) {
 	if s.JAASFile == "" {
-		return nil
+		return nil, nil
 	}
 	text, err := read(s.JAASFile)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	login, err := readJAAS(s.JAASFile, s.JAASSection, text)
+	login, err := readJAAS(s.JAASFile, s.JAASSection, text, properties)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	users := login.users
 	if login.keytab != "" {
@@ -78,7 +79,7 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error)) error {
 		s.Users = map[string]string{}
 	}
 	maps.Copy(s.Users, users)
-	return p.orNil()
+	return login.warnings, p.orNil()
 }
 
 // checkAuthentication finds contradictions between the settings. line returns the line of a key.
@@ -117,7 +118,7 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 		add("sasl.allow_failed", "sasl.allow_failed = true", "failed logins cannot be allowed while sasl is enforced",
 			"remove one of the settings")
 	}
-	if k := &c.SASL; k.Keytab != "" && !strings.Contains(k.Principal, "@") {
+	if k := &c.SASL; k.Keytab != "" && (k.Principal == "" || k.JAASFile == "" && !strings.Contains(k.Principal, "@")) {
 		add("sasl.keytab", "sasl.principal = "+k.Principal, "sasl.keytab needs the server's principal",
 			"write it like zookeeper/host.example.org@EXAMPLE.ORG")
 	}

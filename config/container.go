@@ -45,46 +45,82 @@ func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 
 // FromEnvironment translates the environment of the official ZooKeeper image, of Confluent's, or of Bitnami's if
 // bitnami is set or one of its variables is present. A variable NAME_FILE names a file with the value of NAME; read
-// returns its content.
+// returns its content. It goes by the names of variables alone; see ChooseContainer.
 func FromEnvironment(environment []string, bitnami bool, read func(string) ([]byte, error)) (*Container, error) {
+	e, err := readEnvironment(environment, read)
+	if err != nil {
+		return nil, err
+	}
+	e.place = e.imageByNames(bitnami)
+	e.obeys = func(string, string) bool { return true }
+	c, err := e.translate(e.place)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func readEnvironment(environment []string, read func(string) ([]byte, error)) (*containerEnvironment, error) {
 	e := &containerEnvironment{values: map[string]string{}, known: map[string]bool{}}
 	for _, line := range environment {
 		if name, value, _ := strings.Cut(line, "="); !serviceVariable.MatchString(line) {
 			e.values[name] = value
 		}
 	}
-	for name, file := range e.values {
+	for name, file := range maps.Clone(e.values) {
 		base, isFile := strings.CutSuffix(name, "_FILE")
-		if !isFile || file == "" || !strings.HasPrefix(name, "ZOO_") || strings.HasSuffix(base, "STORE") {
+		if !isFile || file == "" || !strings.HasPrefix(name, "ZOO_") {
+			continue
+		}
+		if strings.HasSuffix(base, "STORE") || slices.Contains(needlessVariables, name) { // the name of the file is the value
 			continue
 		}
 		text, err := read(file)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		e.values[base], e.known[name] = strings.TrimRight(string(text), "\r\n"), true
+		e.values[base] = strings.TrimRight(string(text), "\r\n")
+		e.known[name] = true
 	}
-	e.raw([]string{"# Written at every start from the container's environment."}, "")
-	var c *Container
-	var err error
+	return e, nil
+}
+
+// imageByNames returns the image that the names of the variables suggest.
+func (e *containerEnvironment) imageByNames(bitnami bool) *image {
 	switch {
 	case bitnami || e.hasAny(bitnamiOnly):
-		c, err = e.bitnami()
+		return bitnamiImage
 	case e.hasAny(confluentOnly) && !e.hasAny([]string{"ZOO_SERVERS", "ZOO_MY_ID"}):
+		return confluentImage
+	}
+	return officialImage
+}
+
+// movedNote is in the written file if the variables are those of an image whose directories the server does not use.
+func movedNote(i *image) string { return "# The variables are those of " + i.name + "." }
+
+// translate reads the variables of an image. It also returns a container with an error, which has the directories.
+func (e *containerEnvironment) translate(i *image) (c *Container, err error) {
+	e.raw([]string{"# Written at every start from the container's environment."}, "")
+	if i != e.place {
+		e.raw([]string{movedNote(i)}, "")
+	}
+	switch i {
+	case bitnamiImage:
+		c, err = e.bitnami()
+	case confluentImage:
 		c = e.confluent()
 	default:
 		c = e.official()
 	}
-	if err != nil {
-		return nil, err
-	}
-	c.Text, c.origins = e.text.String(), e.origins
+	c.Text = e.text.String()
+	c.origins = e.origins
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
 		if strings.HasPrefix(name, "ZOO_") && !e.known[name] && !slices.Contains(needlessVariables, name) {
 			c.Warnings.add("$"+name, 0, "", "unknown variable: it has no effect", "correct or remove it")
 		}
 	}
-	return c, nil
+	return c, err
 }
 
 // serviceVariable matches variables that Kubernetes sets for services, such as one with the name zookeeper-client.
@@ -101,6 +137,10 @@ type containerEnvironment struct {
 	known   map[string]bool // the image has this variable
 	text    strings.Builder
 	origins []string // by line
+
+	place *image // whose directories the server uses
+	// obeys decides whether a directory that a variable names, but the image ignores, replaces the usual one.
+	obeys func(named, usual string) bool
 }
 
 func (e *containerEnvironment) hasAny(names []string) bool {

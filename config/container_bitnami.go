@@ -9,9 +9,12 @@ import (
 	"strings"
 )
 
+// anonymousLogin lets Bitnami's image start without users.
+const anonymousLogin = "ALLOW_ANONYMOUS_LOGIN"
+
 // bitnamiOnly are variables that only Bitnami's image knows.
 var bitnamiOnly = []string{
-	"ALLOW_ANONYMOUS_LOGIN", "ZOO_SERVER_ID", "ZOO_PORT_NUMBER", "ZOO_ENABLE_AUTH", "ZOO_AUTOPURGE_INTERVAL",
+	anonymousLogin, "ZOO_SERVER_ID", "ZOO_PORT_NUMBER", "ZOO_ENABLE_AUTH", "ZOO_AUTOPURGE_INTERVAL",
 	"ZOO_ENABLE_PROMETHEUS_METRICS", "ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_QUORUM_ENABLE", "ZOO_LISTEN_ALLIPS_ENABLED",
 	"ZOO_RECONFIG_ENABLED",
 }
@@ -34,8 +37,7 @@ var bitnamiVariables = []imageVariable{
 }
 
 func (e *containerEnvironment) bitnami() (*Container, error) {
-	const volume = "/bitnami/zookeeper"
-	c := &Container{File: "zoo.cfg", Own: "/opt/bitnami/zookeeper/conf/zoo.cfg", Data: volume + "/data",
+	c := &Container{File: "zoo.cfg", Own: "/opt/bitnami/zookeeper/conf/zoo.cfg", Data: e.place.data,
 		Log: e.get("ZOO_DATA_LOG_DIR", ""), Number: e.get("ZOO_SERVER_ID", ""), User: 1001}
 	e.line("dataDir", c.Data, "")
 	e.lines(bitnamiVariables)
@@ -59,9 +61,7 @@ func (e *containerEnvironment) bitnami() (*Container, error) {
 	}
 	e.bitnamiServers()
 	e.bitnamiTLS()
-	if err := e.bitnamiUsers(c); err != nil {
-		return nil, err
-	}
+	err := e.bitnamiUsers(c)
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
 		if key, ok := strings.CutPrefix(name, "ZOO_CFG_"); ok {
 			e.line(strings.ReplaceAll(key, "_", "."), e.get(name, ""), name)
@@ -74,7 +74,7 @@ func (e *containerEnvironment) bitnami() (*Container, error) {
 		"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS"} {
 		e.known[name] = true
 	}
-	return c, nil
+	return c, err
 }
 
 // list splits a list as Bitnami's image does.

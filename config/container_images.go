@@ -24,9 +24,21 @@ var officialVariables = []imageVariable{
 
 func (e *containerEnvironment) official() *Container {
 	conf := e.get("ZOO_CONF_DIR", "/conf")
-	c := &Container{File: "zoo.cfg", Own: path.Join(conf, "zoo.cfg"), Data: e.get("ZOO_DATA_DIR", "/data"),
-		Log: e.get("ZOO_DATA_LOG_DIR", "/datalog"), Number: e.get("ZOO_MY_ID", ""), User: 1000}
-	e.lines(officialVariables)
+	c := &Container{File: "zoo.cfg", Own: path.Join(conf, "zoo.cfg"), Data: e.get("ZOO_DATA_DIR", officialImage.data),
+		Log: e.get("ZOO_DATA_LOG_DIR", e.place.log), Number: e.get("ZOO_MY_ID", ""), User: 1000}
+	if e.place != officialImage {
+		c.Data = e.place.data
+	}
+	for _, v := range officialVariables {
+		switch v.key {
+		case "dataDir":
+			e.line(v.key, c.Data, v.name)
+		case "dataLogDir":
+			e.line(v.key, c.Log, v.name)
+		default:
+			e.line(v.key, e.get(v.name, v.otherwise), v.name)
+		}
+	}
 	servers := strings.Fields(strings.NewReplacer(`"`, "", `'`, "").Replace( // quotes from a list in YAML
 		e.get("ZOO_SERVERS", "server.1=localhost:2888:3888;2181")))
 	more := strings.Fields(e.get("ZOO_CFG_EXTRA", ""))
@@ -50,9 +62,9 @@ const confluentPrefix = "ZOOKEEPER_"
 
 // confluent translates the environment of Confluent's image, in which ZOOKEEPER_TICK_TIME is tickTime, and so on.
 func (e *containerEnvironment) confluent() *Container {
-	const volume = "/var/lib/zookeeper"
-	c := &Container{File: "zookeeper.properties", Data: volume + "/data", Log: volume + "/log",
-		Number: e.get("ZOOKEEPER_SERVER_ID", ""), User: 1000}
+	c := &Container{File: "zookeeper.properties", Number: e.get("ZOOKEEPER_SERVER_ID", ""), User: 1000}
+	c.Data = e.confluentDirectory(c, "dataDir", e.place.data)
+	c.Log = e.confluentDirectory(c, "dataLogDir", e.place.log)
 	e.line("dataDir", c.Data, "")
 	e.line("dataLogDir", c.Log, "")
 	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
@@ -64,22 +76,40 @@ func (e *containerEnvironment) confluent() *Container {
 		key := keys[plainName(rest)]
 		switch {
 		case !ok, slices.Contains([]string{"SERVER_ID", "SERVERS", "GROUPS", "WEIGHTS"}, rest), strings.Contains(rest, "LOG4J"):
+		case key == "dataDir", key == "dataLogDir":
 		case strings.HasPrefix(rest, "AUTH_PROVIDER_"):
-			e.line("authProvider."+strings.ToLower(strings.TrimPrefix(rest, "AUTH_PROVIDER_")), e.values[name], name)
+			e.line("authProvider."+strings.ToLower(strings.TrimPrefix(rest, "AUTH_PROVIDER_")), e.get(name, ""), name)
 		case key == "" || strings.HasSuffix(key, "."):
 			c.Warnings.add("$"+name, 0, "", "unknown variable: it has no effect", "correct or remove it")
 		default:
-			e.line(key, e.values[name], name)
+			e.line(key, e.get(name, ""), name)
 		}
 	}
 	for variable, key := range map[string]string{"ZOOKEEPER_SERVERS": "server.", "ZOOKEEPER_GROUPS": "group.", "ZOOKEEPER_WEIGHTS": "weight."} {
 		number := 0
-		for value := range strings.SplitSeq(e.values[variable], ";") {
+		for value := range strings.SplitSeq(e.get(variable, ""), ";") {
 			number++
 			e.line(key+strconv.Itoa(number), strings.TrimSpace(value), variable)
 		}
 	}
 	return c
+}
+
+// confluentDirectory returns the directory for a key. Confluent's image has no variable for it, but earlier versions of this
+// server obeyed one.
+func (e *containerEnvironment) confluentDirectory(c *Container, key, usual string) string {
+	for _, name := range slices.Sorted(maps.Keys(e.values)) {
+		rest, ok := strings.CutPrefix(name, confluentPrefix)
+		if !ok || plainName(rest) != plainName(key) || e.values[name] == "" {
+			continue
+		}
+		named := path.Clean(e.get(name, ""))
+		if named == usual || e.obeys(named, usual) {
+			return named
+		}
+		c.Warnings.add("$"+name, 0, "", "ignored, as in Confluent's image", "remove it")
+	}
+	return usual
 }
 
 // plainName removes what differs between the names of variables and settings.

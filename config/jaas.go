@@ -3,11 +3,13 @@ package config
 import (
 	"bytes"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"text/scanner"
 )
 
-// The login modules of ZooKeeper's servers that this server supports.
+// The login modules for passwords and for Kerberos.
 const (
 	digestLoginModule   = "org.apache.zookeeper.server.auth.DigestLoginModule"
 	kerberosLoginModule = "com.sun.security.auth.module.Krb5LoginModule"
@@ -19,9 +21,19 @@ const userOption = "user_"
 type jaasLogin struct {
 	users             map[string]string
 	keytab, principal string
+	warnings          Problems
 }
 
-// missingSectionError is the error for a JAAS file without the server's section. ZooKeeper's servers accept such a file.
+// jaasModule is a login module of a section.
+type jaasModule struct {
+	class   string
+	line    int
+	options map[string]string
+	twice   []string // options that a later one has replaced
+}
+
+// missingSectionError is the error for a JAAS file without the section, or without users in it. ZooKeeper's servers accept such
+// a file.
 type missingSectionError struct{ Problems }
 
 func (m missingSectionError) Unwrap() error { return m.Problems }
@@ -33,42 +45,77 @@ func (m missingSectionError) Unwrap() error { return m.Problems }
 //	    user_bob="password";
 //	};
 //
-// It ignores other sections. Its errors never contain passwords.
-func readJAAS(name, section string, text []byte) (*jaasLogin, error) {
-	p := &jaasParser{file: name}
+// Like ZooKeeper, it takes the users of any module, such as Kafka's. Its errors never contain passwords.
+func readJAAS(name, section string, text []byte, properties javaProperties) (*jaasLogin, error) {
+	modules, err := parseJAAS(name, section, text, properties)
+	if err != nil {
+		return nil, err
+	}
+	login := &jaasLogin{users: map[string]string{}}
+	for _, m := range modules {
+		if m.class == kerberosLoginModule {
+			login.keytab = keytabPrefix.ReplaceAllString(m.options["keyTab"], "")
+			login.principal = m.options["principal"]
+			continue
+		}
+		if _, nameless := m.options[userOption]; nameless {
+			return nil, Problems{{name, m.line, userOption, "the user's name is missing", `write user_NAME="PASSWORD"`}}
+		}
+		for key, password := range m.options {
+			if user, isUser := strings.CutPrefix(key, userOption); isUser {
+				login.users[user] = password
+			}
+		}
+		for _, key := range m.twice {
+			if strings.HasPrefix(key, userOption) {
+				login.warnings.add(name, m.line, key, "this user appears twice, and has the later password", "remove one of them")
+			}
+		}
+		if !strings.HasSuffix(m.class, ".DigestLoginModule") && !strings.HasSuffix(m.class, ".PlainLoginModule") {
+			login.warnings.add(name, m.line, "", "this login module is not run: only its options user_NAME count", "use "+digestLoginModule)
+		}
+	}
+	if len(login.users) == 0 && login.keytab == "" {
+		empty := Problems{{name, 0, section, "this section has no users", `write user_NAME="PASSWORD" after ` + digestLoginModule + " required"}}
+		if login.principal != "" { // ZooKeeper takes the key from Java's default keytab or a ticket cache
+			empty[0].What = "this section has no keyTab"
+			empty[0].Fix = `write keyTab="FILE"`
+			return nil, empty
+		}
+		return nil, missingSectionError{empty}
+	}
+	return login, nil
+}
+
+// keytabPrefix matches the type that may precede the name of a keytab.
+var keytabPrefix = regexp.MustCompile(`^(?i)(file|any|srvtab):`)
+
+// parseJAAS returns the modules of a section, with Java's properties expanded in their options. It ignores other sections.
+func parseJAAS(name, section string, text []byte, properties javaProperties) (modules []jaasModule, err error) {
+	p := &jaasParser{file: name, properties: properties}
 	p.Init(bytes.NewReader(text))
 	p.Mode = scanner.ScanIdents | scanner.ScanStrings | scanner.ScanComments | scanner.SkipComments
 	p.Whitespace |= 1 << '\f'
 	p.IsIdentRune = func(r rune, _ int) bool { return jaasWord(r) }
 	p.Error = func(*scanner.Scanner, string) {} // the parser notices by itself
-	login := &jaasLogin{users: map[string]string{}}
 	found := false
 	for p.next(); p.token != "" && len(p.problems) == 0; p.next() {
-		at, line := p.token, p.line
+		wanted, line := p.token == section, p.line
 		p.inside = true
 		p.want("{")
-		wanted := at == section && !p.quoted
 		if wanted && found {
-			p.problems.add(name, line, at, "this section appears twice", "remove one of them")
+			p.problems.add(name, line, section, "this section appears twice", "remove one of them")
 		}
 		found = found || wanted
-		p.section(wanted, login)
+		modules = append(modules, p.section(wanted)...)
 		p.inside = false
 	}
-	switch {
-	case len(p.problems) > 0:
-	case !found:
+	if len(p.problems) == 0 && !found {
 		p.problems.add(name, 0, "", "section "+section+" is missing",
 			"write "+section+" { "+digestLoginModule+` required user_NAME="PASSWORD"; };`)
 		return nil, missingSectionError{p.problems}
-	case len(login.users) == 0 && login.keytab == "":
-		p.problems.add(name, 0, section, "this section has no users",
-			`write user_NAME="PASSWORD" after `+digestLoginModule+" required")
 	}
-	if err := p.problems.orNil(); err != nil {
-		return nil, err
-	}
-	return login, nil
+	return modules, p.problems.orNil()
 }
 
 // jaasParser reads the tokens of a JAAS file: words, quoted text and single characters.
@@ -80,52 +127,45 @@ type jaasParser struct {
 	quoted   bool
 	inside   bool // in a section, where the file must not end
 	problems Problems
+
+	properties javaProperties
 }
 
-// section reads the login modules up to the closing brace.
-func (p *jaasParser) section(wanted bool, login *jaasLogin) {
+// section reads the login modules up to the closing brace. It returns them if they are wanted.
+func (p *jaasParser) section(wanted bool) (modules []jaasModule) {
 	for p.next(); len(p.problems) == 0 && !p.is("}"); p.next() {
-		class, line := p.token, p.line
+		m := jaasModule{class: p.token, line: p.line}
 		p.next() // required, requisite, sufficient or optional
-		if wanted && class != digestLoginModule && class != kerberosLoginModule {
-			p.problems.add(p.file, line, class, "unsupported login module",
-				"use "+digestLoginModule+" or "+kerberosLoginModule)
-		}
 		for p.next(); len(p.problems) == 0 && !p.is(";"); p.next() {
-			p.option(wanted, class, login)
+			key := p.token
+			p.want("=")
+			p.next()
+			if wanted && len(p.problems) == 0 {
+				p.option(&m, key)
+			}
+		}
+		if wanted {
+			modules = append(modules, m)
 		}
 	}
 	p.want(";")
+	return modules
 }
 
-func (p *jaasParser) option(wanted bool, class string, login *jaasLogin) {
-	key, line := p.token, p.line
-	p.want("=")
-	p.next()
-	user, isUser := strings.CutPrefix(key, userOption)
-	if wanted && class == kerberosLoginModule {
-		switch key {
-		case "keyTab":
-			login.keytab = p.token
-		case "principal":
-			login.principal = p.token
-		}
-		return
+// option adds the current token to a module, as the value of key.
+func (p *jaasParser) option(m *jaasModule, key string) {
+	value, ok := p.properties.expand(p.token)
+	if !ok && (strings.HasPrefix(key, userOption) || slices.Contains([]string{"keyTab", "principal", "username", "password"}, key)) {
+		p.problems.add(p.file, p.line, key, "the value has a ${property} that is not defined",
+			"write the value itself, or define the property with -D on Java's command line")
 	}
-	users := login.users
-	if !wanted || !isUser || len(p.problems) > 0 {
-		return
+	if _, twice := m.options[key]; twice {
+		m.twice = append(m.twice, key)
 	}
-	_, twice := users[user]
-	switch {
-	case user == "":
-		p.problems.add(p.file, line, key, "the user's name is missing", `write user_NAME="PASSWORD"`)
-	case twice:
-		p.problems.add(p.file, line, key, "this user appears twice", "remove one of them")
-	case strings.Contains(p.token, "${"):
-		p.problems.add(p.file, line, key, "Java properties are not expanded", "write the password itself")
+	if m.options == nil {
+		m.options = map[string]string{}
 	}
-	users[user] = p.token
+	m.options[key] = value
 }
 
 func (p *jaasParser) is(token string) bool { return !p.quoted && p.token == token }
@@ -137,14 +177,9 @@ func (p *jaasParser) want(token string) {
 	}
 }
 
-// wrong reports a problem with the current token. It leaves out quoted text, which could be a
-// password.
+// wrong reports a problem with the current token. It does not quote it: after a mistake, any word can be a part of a password.
 func (p *jaasParser) wrong(what string) {
-	value := p.token
-	if p.quoted {
-		value = ""
-	}
-	p.problems.add(p.file, p.line, value, what, `write SECTION { CLASS required KEY="VALUE" ...; };`)
+	p.problems.add(p.file, p.line, "", what, `write SECTION { CLASS required KEY="VALUE" ...; };`)
 }
 
 // next reads the next token. The end of the file is a problem inside a section; between sections

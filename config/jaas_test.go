@@ -20,13 +20,13 @@ Server {
   user_super="admin \"pw\""
   user_bob = "p;}w" ; // done
 };`
-	login, err := readJAAS("jaas.conf", "Server", []byte(text))
+	login, err := readJAAS("jaas.conf", "Server", []byte(text), nil)
 	if want := map[string]string{"super": `admin "pw"`, "bob": "p;}w"}; err != nil || !maps.Equal(login.users, want) {
-		t.Errorf("got %q, %v, want %q", login, err, want)
+		t.Errorf("got %+v, %v, want %q", login, err, want)
 	}
 	text = "Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab=\"/etc/zk.keytab\" " +
 		"storeKey=true principal=\"zookeeper/h@R\"; };"
-	login, err = readJAAS("jaas.conf", "Server", []byte(text))
+	login, err = readJAAS("jaas.conf", "Server", []byte(text), nil)
 	if err != nil || login.keytab != "/etc/zk.keytab" || login.principal != "zookeeper/h@R" || len(login.users) > 0 {
 		t.Errorf("Kerberos: got %+v, %v", login, err)
 	}
@@ -39,11 +39,9 @@ func TestJAASMistakes(t *testing.T) {
 		{"Client { a.B required x=y; };", "section Server is missing"},
 		{"Server { " + module + "; };", "this section has no users"},
 		{"\nServer {\n" + module + `user_="x"; };`, `jaas:3: "user_": the user's name is missing`},
-		{"Server { " + module + "user_a=\"secret\"\nuser_a=\"secret\"; };",
-			`jaas:2: "user_a": this user appears twice`},
-		{"Server { " + module + `user_a="${secret}"; };`, "Java properties are not expanded"},
-		{"Server {\n com.sun.security.auth.module.LdapLoginModule required user_a=\"secret\"; };",
-			`jaas:2: "com.sun.security.auth.module.LdapLoginModule": unsupported login module`},
+		{"Server { " + module + `user_a="${secret}"; };`, "a ${property} that is not defined"},
+		{"Server { " + module + `user_a=top@secret; };`, `"=" is missing here`},
+		{"Server { " + module + `user_a="top"secret"; };`, "closing quote"},
 		{"Server { " + module + `user_a "secret"; };`, `"=" is missing here`},
 		{"Server " + module, `"{" is missing here`},
 		{"Server { " + module + `user_a="secret"; } Client {`, `";" is missing`},
@@ -51,9 +49,30 @@ func TestJAASMistakes(t *testing.T) {
 		{"Server { " + module + "user_a=\"secret\n\"; };", "jaas:1: the closing quote is missing"},
 		{"Server { " + module + `user_a="secret"; }; Server { ` + module + `user_b="secret"; };`, "twice"},
 	} {
-		_, err := readJAAS("jaas", "Server", []byte(test.text))
+		_, err := readJAAS("jaas", "Server", []byte(test.text), nil)
 		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want %s", test.text, err, test.want)
+		}
+	}
+}
+
+// TestJAASFilesThatJavaReads: in each, ZooKeeper finds ann with the password pw.
+func TestJAASFilesThatJavaReads(t *testing.T) {
+	const kafka = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+	for _, test := range []struct{ path, text, warning string }{
+		{"/jaas", "Server { " + kafka + `username="boss" password="other" user_ann="pw"; };`, ""},
+		{"file:/jaas", `"Server" { ` + kafka + `user_ann=pw; };`, ""},
+		{"file:///jaas", "Server { " + kafka + `user_ann="${first}w"; };`, ""},
+		{"=/jaas", "Server { " + kafka + `user_ann="old" user_ann="pw"; };`, "appears twice"},
+		{"${/}jaas", `Server { com.example.Module optional user_ann="pw" other="${undefined}"; };`, "is not run"},
+	} {
+		flags, _, _ := javaFlags("/zoo.cfg", nil, "JVMFLAGS=-Dfirst=p -D"+jaasKey+"="+test.path)
+		c, _, warnings, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), files(map[string]string{"/jaas": test.text}), flags)
+		if err != nil || !maps.Equal(c.SASL.Users, map[string]string{"ann": "pw"}) {
+			t.Errorf("%s %s: got %+v, %v", test.path, test.text, c, err)
+		}
+		if text := Problems(warnings).Error(); (text == "") != (test.warning == "") || !strings.Contains(text, test.warning) {
+			t.Errorf("%s: warnings %q, want %q", test.text, text, test.warning)
 		}
 	}
 }
@@ -66,7 +85,7 @@ func FuzzJAAS(f *testing.F) {
 		var err error
 		if n := allocation.Bytes(func() {
 			login, err = readJAAS("jaas", "Server",
-				[]byte(text))
+				[]byte(text), nil)
 		}); n > allocationCeiling(len(text)) {
 			t.Errorf("%d bytes allocated for an input of %d", n, len(text))
 		}

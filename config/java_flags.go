@@ -16,13 +16,31 @@ import (
 // the last one is Debian's.
 var shellFiles = []string{"zookeeper-env.sh", "java.env", "environment"}
 
-// flagVariables have Java's command line, in this order. Kafka's start script has others; its settings are in
-// zookeeper.properties.
-func flagVariables(path string) []string {
-	if filepath.Ext(path) == ".properties" {
-		return []string{"KAFKA_JMX_OPTS", "KAFKA_OPTS"}
+// debianDirectory has the settings of Debian's package, whose service also reads debianDefaults.
+const (
+	debianDirectory = "/etc/zookeeper/conf"
+	debianDefaults  = "/etc/default/zookeeper"
+)
+
+// The variables with Java's command line, in its order: in the start scripts of ZooKeeper and Debian, and in Kafka's.
+var (
+	zooKeeperVariables = []string{"JAVA_OPTS", "SERVER_JVMFLAGS", "JVMFLAGS", "ZOOMAIN"}
+	kafkaVariables     = []string{"KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS",
+		"KAFKA_OPTS", "EXTRA_ARGS"}
+)
+
+// variables returns the variables that have Java's options, of which later ones win, and those of the other start script. Kafka's
+// settings are in zookeeper.properties.
+func (e *javaEnvironment) variables() (own, others []string) {
+	if e.client {
+		return clientVariables, nil
 	}
-	return []string{"JAVA_OPTS", "SERVER_JVMFLAGS", "JVMFLAGS"}
+	own = zooKeeperVariables
+	others = kafkaVariables
+	if filepath.Ext(e.zoocfg) == ".properties" {
+		own, others = others, own
+	}
+	return slices.Concat([]string{toolOptions, launcherOptions}, own, []string{lastOptions}), others
 }
 
 // startScriptVariables are set by ZooKeeper's start script, from the place where it is installed.
@@ -31,10 +49,19 @@ var startScriptVariables = []string{"ZOOBIN", "ZOOBINDIR", "ZOOKEEPER_PREFIX"}
 // javaEnvironment is where the start script finds Java's command line.
 type javaEnvironment struct {
 	zoocfg string
+	dir    string // with the shell files; empty for $ZOOCFGDIR, or that of zoocfg
+	client bool   // the script is zkCli.sh
 	read   func(string) ([]byte, error)
 	lookUp func(string) (string, bool)
 
 	files, texts []string // that were read
+	// ignored are settings in variables that do not reach this ZooKeeper, and why.
+	ignored []ignoredOption
+}
+
+type ignoredOption struct {
+	property
+	why, fix string
 }
 
 // flags returns the options on Java's command line, as the start script composes it from the environment and the files in
@@ -44,7 +71,9 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 	all, skipped, doubt := e.evaluate(true)
 	if doubt != nil {
 		fix := `write lines like SERVER_JVMFLAGS="-Dzookeeper.KEY=VALUE" instead`
-		if doubt.Line == 0 {
+		if strings.HasPrefix(doubt.File, "$") {
+			fix = "correct the variable"
+		} else if doubt.Line == 0 {
 			fix = "make it readable for the server's user"
 		}
 		return nil, nil, Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
@@ -53,12 +82,38 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
 			"if the server needs their effect, run them before it starts")
 	}
+	inForce := settingsOf(all)
+	for _, o := range e.ignored {
+		if value, set := inForce[o.key]; set && value == o.value {
+			continue
+		}
+		report := &warnings
+		if asksForProtection(o.property) {
+			report = &mistakes
+		}
+		report.add(o.file, o.line, o.shown(), o.why, o.fix)
+	}
 	// ZooKeeper's service may have had another environment than this one.
 	if _, _, doubt = e.evaluate(false); doubt != nil {
 		warnings.add(doubt.File, doubt.Line, shownCommand(doubt.Text), "settings depend on a variable that is not set",
 			"if ZooKeeper had it in its environment, set it for this server, too")
 	}
-	return all, warnings, nil
+	return all, warnings, mistakes
+}
+
+// asksForProtection reports whether an option makes logins mandatory.
+func asksForProtection(p property) bool {
+	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
+	return (name == "sessionRequireClientSASLAuth" || name == "enforce.auth.enabled") && strings.EqualFold(p.value, "true")
+}
+
+// JavaSettings returns the options on Java's command line that have an effect on the server of a zoo.cfg, which need not exist.
+func JavaSettings(zoocfg string) (map[string]string, error) {
+	all, _, mistakes := (&javaEnvironment{zoocfg: zoocfg, read: readFile, lookUp: os.LookupEnv}).flags()
+	if mistakes != nil {
+		return nil, mistakes
+	}
+	return settingsOf(all), nil
 }
 
 // shownCommand returns how messages quote a piece of a script. They do not show passwords.
@@ -77,14 +132,14 @@ func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *
 	}
 	first := outcomes[0]
 	for _, o := range outcomes {
-		options, cause := e.options(o)
+		options, doubt := e.options(o)
+		if doubt != nil {
+			return nil, nil, doubt
+		}
 		if o == first {
 			all = options
-		} else if cause == nil && !maps.Equal(settingsOf(all), settingsOf(options)) {
-			cause = o.PartsFrom(first)
-		}
-		if cause != nil {
-			return nil, nil, &shellscript.Error{Place: *cause, Why: "ZooKeeper's settings depend on this, and this server cannot evaluate it"}
+		} else if !maps.Equal(e.settingsOf(all), e.settingsOf(options)) {
+			return nil, nil, cannotEvaluate(o.PartsFrom(first))
 		}
 		if skipped == nil && len(o.Skipped) > 0 {
 			skipped = &o.Skipped[0]
@@ -93,20 +148,29 @@ func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *
 	return all, skipped, nil
 }
 
+func cannotEvaluate(cause *shellscript.Place) *shellscript.Error {
+	return &shellscript.Error{Place: *cause, Why: "ZooKeeper's settings depend on this, and this server cannot evaluate it"}
+}
+
 // outcomes evaluates the files. Unless unsetIsEmpty, a variable that is not in the environment can have any value.
 func (e *javaEnvironment) outcomes(unsetIsEmpty bool) ([]*shellscript.Outcome, error) {
 	dir, _ := e.lookUp("ZOOCFGDIR")
-	dir, _ = filepath.Abs(cmp.Or(dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
+	dir, _ = filepath.Abs(cmp.Or(e.dir, dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
 	var files []string
 	for _, name := range shellFiles {
 		files = append(files, filepath.Join(dir, name))
 	}
+	if dir == debianDirectory && !e.client {
+		files = append(files, debianDefaults)
+	}
+	own, others := e.variables()
 	variable := func(name string) (value string, set, known bool) {
 		if name == "ZOOCFGDIR" {
 			return dir, true, true
 		}
 		value, set = e.lookUp(name)
-		return value, set, slices.Contains(flagVariables(e.zoocfg), name) || unsetIsEmpty && !slices.Contains(startScriptVariables, name)
+		known = unsetIsEmpty && !slices.Contains(startScriptVariables, name)
+		return value, set, known || slices.Contains(own, name) || slices.Contains(others, name)
 	}
 	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.script, Stat: os.Stat}, files...)
 }
@@ -143,50 +207,121 @@ func (e *javaEnvironment) script(file string) ([]byte, error) {
 	return text, err
 }
 
-// options returns the command line of an outcome, or the cause of an unknown part that could be a setting.
-func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, cause *shellscript.Place) {
-	for _, name := range flagVariables(e.zoocfg) {
-		for word := range strings.FieldsSeq(o.Value(name)) {
-			known, cause := o.Unknown(word)
-			p, complete := property{file: "$" + name}, false
-			p.key, p.value, complete = strings.Cut(known, "=")
-			forJava := complete && !isSetting(p.key) || len(known) > 1 && known[0] == '-' && known[1] != 'D'
-			if cause != nil && !forJava {
-				return nil, cause
+// options returns the command line of an outcome, or why a part that could be a setting is unknown. It notes what is ignored.
+func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, doubt *shellscript.Error) {
+	own, others := e.variables()
+	ignore := func(name, why, fix string) {
+		options, _ := e.optionsOf(o, name) // it has no effect anyway
+		for _, p := range options {
+			if e.isSetting(p.key) && !slices.ContainsFunc(e.ignored, func(o ignoredOption) bool { return o.property == p }) {
+				e.ignored = append(e.ignored, ignoredOption{p, why, fix})
 			}
-			for _, piece := range []string{p.key, known} {
-				for i, text := range e.texts {
-					if before, _, found := strings.Cut(text, piece); found {
-						p.file, p.line = e.files[i], strings.Count(before, "\n")+1
-					}
-				}
-			}
-			all = append(all, p)
 		}
+	}
+	for _, name := range own {
+		if isJVMVariable(name) && !o.Exported(name) {
+			ignore(name, name+" is not exported, so it does not reach Java", "write export "+name)
+			continue
+		}
+		options, doubt := e.optionsOf(o, name)
+		if doubt != nil {
+			return nil, doubt
+		}
+		all = append(all, options...)
+	}
+	for _, name := range others {
+		fix := "move the option to SERVER_JVMFLAGS, or unset the variable"
+		if slices.Contains(own, "KAFKA_OPTS") {
+			fix = "move the option to KAFKA_OPTS, or unset the variable"
+		}
+		ignore(name, name+" has no effect with a file that has the name "+filepath.Base(e.zoocfg), fix)
 	}
 	return all, nil
 }
 
-// isSetting reports whether an option like -Da can have an effect on this server.
-func isSetting(option string) bool {
-	name, defined := strings.CutPrefix(option, "-D")
-	key := zooNamed(strings.TrimPrefix(name, flagPrefix))
-	return defined && key != nil && key.here.needless == ""
+// optionsOf returns the options in a variable, and in the files that they name.
+func (e *javaEnvironment) optionsOf(o *shellscript.Outcome, name string) (all []property, doubt *shellscript.Error) {
+	wrong := func(err error) *shellscript.Error {
+		return &shellscript.Error{Place: shellscript.Place{File: "$" + name}, Why: err.Error()}
+	}
+	words := strings.Fields(o.Value(name))
+	if isJVMVariable(name) {
+		var err error
+		if words, err = splitJavaOptions(o.Value(name)); err != nil {
+			return nil, wrong(err)
+		}
+	}
+	for _, word := range words {
+		known, cause := o.Unknown(word)
+		if cause != nil && !e.isForJava(known) {
+			return nil, cannotEvaluate(cause)
+		}
+		p := property{file: "$" + name}
+		p.key, p.value, _ = strings.Cut(known, "=")
+		for _, piece := range []string{p.key, known} {
+			for i, text := range e.texts {
+				if before, _, found := strings.Cut(text, piece); found {
+					p.file, p.line = e.files[i], strings.Count(before, "\n")+1
+				}
+			}
+		}
+		more, err := e.optionsIn(known, false)
+		if err != nil {
+			return nil, wrong(err)
+		}
+		all = append(append(all, p), more...)
+	}
+	return all, nil
 }
 
-// settingsOf returns the options that can have an effect on this server.
-func settingsOf(options []property) map[string]string {
+// isForJava reports whether an option that begins with this text cannot be a setting, whatever follows.
+func (e *javaEnvironment) isForJava(beginning string) bool {
+	key, _, complete := strings.Cut(beginning, "=")
+	switch {
+	case strings.HasPrefix(beginning, "@"), strings.HasPrefix(beginning, optionsFile):
+		return false
+	case complete:
+		return !e.isSetting(key)
+	}
+	return len(beginning) > 1 && beginning[0] == '-' && beginning[1] != 'D'
+}
+
+func (e *javaEnvironment) isSetting(option string) bool {
+	if e.client {
+		return isClientSetting(option)
+	}
+	return isSetting(option)
+}
+
+// settingsOf returns the options that can have an effect on this server, or on the shell.
+func (e *javaEnvironment) settingsOf(options []property) map[string]string {
 	all := map[string]string{}
 	for _, p := range options {
-		if isSetting(p.key) {
+		if e.isSetting(p.key) {
 			all[p.key] = p.value
 		}
 	}
 	return all
 }
 
+// isSetting reports whether an option like -Da can have an effect on this server.
+func isSetting(option string) bool {
+	name, defined := strings.CutPrefix(option, "-D")
+	if defined && strings.HasPrefix(name, "javax.net.ssl.trustStore") {
+		return true
+	}
+	key := zooNamed(strings.TrimPrefix(name, flagPrefix))
+	return defined && key != nil && key.here.needless == ""
+}
+
+// settingsOf returns the options that can have an effect on this server.
+func settingsOf(options []property) map[string]string {
+	return new(javaEnvironment).settingsOf(options)
+}
+
 // collectFlags adds ZooKeeper's properties on Java's command line to the values.
 func (z *zooCfg) collectFlags(flags []property) {
+	z.system = systemProperties(flags)
 	for _, p := range flags {
 		name, defined := strings.CutPrefix(p.key, "-D")
 		short, prefixed := strings.CutPrefix(name, flagPrefix)
@@ -199,7 +334,7 @@ func (z *zooCfg) collectFlags(flags []property) {
 		case key == nil:
 			z.warn(p, "unknown key", "")
 		case key.place == inFile:
-			z.warn(p, "ZooKeeper and this server read this key only in zoo.cfg", "write "+short+"="+p.value+" there")
+			z.warn(p, "ZooKeeper and this server read this key only in zoo.cfg", "write "+property{key: short, value: p.value}.shown()+" there")
 		case key.place == asFlag && prefixed:
 			z.warn(p, "ZooKeeper and this server read this property only without the prefix", "write -D"+short)
 		case key.place == inBoth && !prefixed && key.here.needless == "":

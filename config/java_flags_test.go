@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -80,6 +81,57 @@ func TestJavaEnv(t *testing.T) {
 		if got := settingsOf(all)[option]; got != test.value || !says(warnings, test.warning) || !says(mistakes, test.mistake) {
 			t.Errorf("%.200s\ngot %q, warnings %q, mistakes %q", test.script, got, warnings.Error(), mistakes.Error())
 		}
+	}
+}
+
+// TestWaysToJava: each way in which an option reaches ZooKeeper is obeyed, or named in a refusal. In the texts, § is the setting.
+func TestWaysToJava(t *testing.T) {
+	const option = "-Dzookeeper.sessionRequireClientSASLAuth"
+	type way struct{ file, environment, script, argument, value, mistake string }
+	ways := []way{
+		{environment: "JAVA_TOOL_OPTIONS=§=false;JDK_JAVA_OPTIONS=§=true", value: "true"},
+		{environment: "JDK_JAVA_OPTIONS=§=false;JVMFLAGS=§=true", value: "true"},
+		{environment: "JVMFLAGS=§=false;_JAVA_OPTIONS=§=true", value: "true"},
+		{environment: `JAVA_TOOL_OPTIONS=-Da='b §=false' "§"='true'`, value: "true"},
+		{environment: `JAVA_TOOL_OPTIONS="§=true`, mistake: "$JAVA_TOOL_OPTIONS"},
+		{script: `export JAVA_TOOL_OPTIONS=§=true`, value: "true"},
+		{script: "set -a\n_JAVA_OPTIONS=§=true", value: "true"},
+		{script: `JAVA_TOOL_OPTIONS=§=true`, environment: "JAVA_TOOL_OPTIONS=-ea", value: "true"},
+		{script: `JAVA_TOOL_OPTIONS=§=true`, mistake: "not exported"},
+		{script: `SERVER_JVMFLAGS=§=true\ -ea`, value: "true"},
+		{environment: "JVMFLAGS=@/options", argument: "# §=false\n-ea \"§=\\\n  true\" # §=false", value: "true"},
+		{environment: "JDK_JAVA_OPTIONS=@/options", argument: "§=true", value: "true"},
+		{environment: "JVMFLAGS=-XX:VMOptionsFile=/options", argument: "-ea\n'§=true'", value: "true"},
+		{environment: "JVMFLAGS=@/missing", mistake: "$JVMFLAGS"},
+		{script: `JVMFLAGS=-XX:VMOptionsFile=$(pwd)/options`, mistake: "depend on this"},
+		{environment: "KAFKA_OPTS=§=true", mistake: "KAFKA_OPTS has no effect"},
+		{environment: "KAFKA_OPTS=§=true;JVMFLAGS=§=true", value: "true"},
+		{file: "zookeeper.properties", environment: "SERVER_JVMFLAGS=§=true", mistake: "SERVER_JVMFLAGS has no effect"},
+	}
+	for _, name := range strings.Fields("JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS ZOOMAIN") {
+		ways = append(ways, way{environment: name + "=§=true", value: "true"})
+	}
+	for _, name := range strings.Fields("JAVA_TOOL_OPTIONS KAFKA_HEAP_OPTS KAFKA_JVM_PERFORMANCE_OPTS KAFKA_GC_LOG_OPTS KAFKA_JMX_OPTS " +
+		"KAFKA_LOG4J_OPTS KAFKA_OPTS EXTRA_ARGS") {
+		ways = append(ways, way{file: "zookeeper.properties", environment: name + "=§=true", value: "true"})
+	}
+	dir := filepath.ToSlash(t.TempDir())
+	fill := strings.NewReplacer("§", option).Replace
+	for _, w := range ways {
+		all, _, mistakes := javaFlags(dir+"/"+cmp.Or(w.file, "zoo.cfg"), map[string]string{dir + "/java.env": fill(w.script), "/options": fill(w.argument)},
+			strings.Split(fill(w.environment), ";")...)
+		if got := settingsOf(all)[option]; got != w.value || (mistakes == nil) != (w.mistake == "") || !strings.Contains(mistakes.Error(), w.mistake) {
+			t.Errorf("%+v: got %q, mistakes %q", w, got, mistakes.Error())
+		}
+	}
+}
+
+// TestLaterOptionWins: as in Java, also for a property without ZooKeeper's prefix.
+func TestLaterOptionWins(t *testing.T) {
+	flags, _, _ := javaFlags("/zoo.cfg", nil, "JAVA_TOOL_OPTIONS=-Djute.maxbuffer=2000000", "JVMFLAGS=-Djute.maxbuffer=3000000")
+	c, _, _, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), files(nil), flags)
+	if err != nil || c.FrameBytesMax != 3000000 {
+		t.Errorf("got %+v, %v", c, err)
 	}
 }
 

@@ -45,21 +45,22 @@ func Load(path string) (*Config, error) {
 	c.Numbered, c.TLS.ClientsSet = lines["id"] > 0, lines["tls.clients"] > 0
 	resolve(path, []*string{&c.Nodes, &c.Log.File, &c.SASL.JAASFile, &c.SASL.Keytab, &c.ServerTLS.SecretFile},
 		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
-	if err := c.SASL.loadUsers(readFile); err != nil {
+	doubtful, err := c.SASL.loadUsers(readFile, nil)
+	if err != nil {
 		return nil, err
+	}
+	if doubtful != nil { // only a zoo.cfg must take whatever ZooKeeper takes
+		return nil, doubtful
 	}
 	return c, nil
 }
 
 func readFile(path string) ([]byte, error) {
-	s, err := os.Stat(path)
-	if err != nil {
+	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, errors.Unwrap(err)) // without the name of the system call
 	}
-	if s.Size() > fileBytesMax {
-		return nil, fmt.Errorf("%s has %d bytes, the limit is %d; is this the right file?", path, s.Size(), fileBytesMax)
-	}
-	return textfile.Read(path)
+	b, err := textfile.ReadBytes(path, fileBytesMax)
+	return textfile.Decode(b), err
 }
 
 // keyShownMax is how many bytes of a key a message shows.

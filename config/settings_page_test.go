@@ -57,6 +57,22 @@ The server reads ` + "`zookeeper-env.sh`, `java.env` and Debian's `environment` 
 its own environment: variables, ` + "`if`, `case`, `test`" + ` and included files. It runs no command, loop or function. If a setting
 depends on one, as in ` + "`-Dzookeeper.superUser=$(cat /etc/admin)`" + `, or if it cannot read a file, it does not start, and names the line.
 Options for Java itself, such as ` + "`-Xmx$(heap)`" + `, do no harm. It warns if a setting depends on a variable that is not set.
+Unusual expansions, such as ` + "`${A/#a/b}`" + `, count as commands.
+
+## Java's command line
+
+The server reads the options in these places. A later one wins.
+
+| Who reads it for ZooKeeper | Variables |
+|---|---|
+| Java, first | ` + "`JAVA_TOOL_OPTIONS`, `JDK_JAVA_OPTIONS`" + ` |
+| ZooKeeper's and Debian's scripts | ` + "`JAVA_OPTS`, `SERVER_JVMFLAGS`, `JVMFLAGS`, `ZOOMAIN`. For `/etc/zookeeper/conf`, also from `/etc/default/zookeeper`" + ` |
+| Kafka's script instead, if the file's name ends with ` + "`.properties` | `KAFKA_HEAP_OPTS`, `KAFKA_JVM_PERFORMANCE_OPTS`, `KAFKA_GC_LOG_OPTS`, `KAFKA_JMX_OPTS`, `KAFKA_LOG4J_OPTS`, `KAFKA_OPTS`, `EXTRA_ARGS`" + ` |
+| Java, last | ` + "`_JAVA_OPTIONS`" + ` |
+
+It also reads the files that ` + "`@FILE` and `-XX:VMOptionsFile=FILE` name, and trusts `javax.net.ssl.trustStore`" + ` if there is no other trust store.
+A setting in a variable of the other script, or in one of Java's that is not exported, has no effect and causes a warning. If it makes
+logins mandatory, the server does not start.
 `
 
 const pageKeys = `
@@ -70,7 +86,7 @@ const pageKeys = `
 - nowhere: the documentation of ZooKeeper names it, but its source does not read it
 
 The server finds Java's command line in [java.env](#javaenv),
-and in the variables ` + "`SERVER_JVMFLAGS` and `JVMFLAGS`" + `. The column "Here" has the setting in this
+and in [its environment](#javas-command-line). The column "Here" has the setting in this
 server's own ` + "`server.toml`" + ` with the same effect, or why none is needed.
 
 | Key | Here | Value | Default | Where | Since | Read by |

@@ -41,10 +41,16 @@ func TestZooCfgWithTLS(t *testing.T) {
 	if len(warnings) != 0 {
 		t.Errorf("warnings: %v", warnings)
 	}
+	c, _, warnings, err = parseZooCfg(file, []byte(three+"dataDir=/data\nclientPort=2181\nsecureClientPort=2281\n"), myid)
+	if err != nil || c.TLS.Enabled() || !strings.Contains(Problems(warnings).Error(), "stays closed") {
+		t.Errorf("a secure port without a certificate: got %v, %v", warnings, err)
+	}
+	if _, _, _, err = parseZooCfg(file, []byte(three+"dataDir=/data\nsecureClientPort=2281\n"), myid); err == nil {
+		t.Error("a server without any port that works was accepted")
+	}
 	for line, want := range map[string]string{
 		"sslQuorum=true":                "TLS needs a certificate",
 		"portUnification=true":          "TLS needs a certificate",
-		"secureClientPort=2281":         "TLS needs a certificate",
 		"ssl.crl=true":                  "revoked",
 		"quorum.auth.enableSasl=true":   "SASL",
 		"ssl.quorum.clientAuth=perhaps": "write need",

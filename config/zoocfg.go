@@ -39,7 +39,8 @@ type zooCfg struct {
 	problems Problems
 	warnings Problems
 	values   map[string]zooValue // by name
-	hosts    []string            // names and addresses of this machine
+	system   javaProperties
+	hosts    []string // names and addresses of this machine
 }
 
 func newZooCfg(name string) *zooCfg {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -59,10 +60,13 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 	}
 	jaas := z.values[jaasKey]
 	if jaas.value != "" {
-		c.SASL.JAASFile = jaas.value
+		properties := z.javaProperties()
+		file := jaasPath(jaas.value, properties)
+		c.SASL.JAASFile = file
 		locate(z.file, []*string{&c.SASL.JAASFile})
 		// read resolves the path itself.
-		err := c.SASL.loadUsers(func(string) ([]byte, error) { return read(jaas.value) })
+		warnings, err := c.SASL.loadUsers(func(string) ([]byte, error) { return read(file) }, properties)
+		z.warnings = append(z.warnings, warnings...)
 		if missing, ok := errors.AsType[missingSectionError](err); ok {
 			c.SASL.JAASFile = ""
 			z.warn(jaas.property, missing.Problems[0].What+", so no client can log in with SASL", missing.Problems[0].Fix)
@@ -90,6 +94,17 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 		"sasl.allow_failed": z.values["allowSaslFailedClients"].line, "fips_mode": z.values["fips-mode"].line,
 		"x509.super_user": z.values["X509AuthenticationProvider.superUser"].line}
 	c.checkAuthentication(z.file, func(key string) int { return lines[key] }, &z.problems)
+}
+
+// javaProperties returns the system properties of ZooKeeper, which makes some of the lines of zoo.cfg, too.
+func (z *zooCfg) javaProperties() javaProperties {
+	all := maps.Clone(z.system)
+	for name, v := range z.values {
+		if v.key.place == inBoth {
+			all[flagPrefix+name] = v.property
+		}
+	}
+	return all
 }
 
 func (z *zooCfg) ensembleNames() {

@@ -103,7 +103,7 @@ var zooAdminKeys = []zooKey{
 }
 
 var zooTLSKeys = []zooKey{
-	{"secureClientPort", "3.5", inFile, numberRule, "", "", by("`tls.address`")},
+	{"secureClientPort", "3.5", inFile, numberRule, "", "", by("`tls.address`").except("without a key store, the port stays closed")},
 	{"secureClientPortAddress", "3.5", inFile, textRule, "all addresses", "", by("`tls.address`")},
 	{"client.portUnification", "3.5", inBoth, trueRule, "false", "NettyServerCnxnFactory", sets("tls.unified")},
 	{"client.certReload", "3.7", inBoth, trueRule, "false", "NettyServerCnxnFactory",

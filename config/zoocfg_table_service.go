@@ -53,7 +53,7 @@ var zooRequests = []zooKey{
 		sets("connection_throttle.renew_session_weight").below(1, 2)},
 	{"enforceQuota", "3.7", inBoth, trueRule, "false", "ZooKeeperServer", sets("enforce_quota")},
 	{"extendedTypesEnabled", "3.5", inBoth, trueRule, "false", "EphemeralType.extendedEphemeralTypesEnabled",
-		sets("extended_types")},
+		sets("extended_types").except("without this key, znodes with a time to live are accepted; write `false` to refuse them")},
 	{"emulate353TTLNodes", "3.5", inBoth, trueRule, "false", "EphemeralType.get", needless(ownFormat)},
 	{"znode.container.checkIntervalMs", "3.5", asFlag, integerRule, "60000", "ContainerManager", setsTime("reap_interval")},
 	{"znode.container.maxPerMinute", "3.5", asFlag, integerRule, "10000", "ContainerManager", sets("reap_max")},

@@ -214,8 +214,8 @@ func TestZooCfgOfProduction(t *testing.T) {
 	if err != nil || len(warnings) != 2 || strings.Contains(Problems(warnings).Error(), "secret") {
 		t.Errorf("passwords: got %v, %v", warnings, err)
 	}
-	_, _, err = zooWith("minSessionTimeout=9000\nmaxSessionTimeout=1000\nsecureClientPort=2281\n")
-	for _, want := range []string{`z:3: "minSessionTimeout = 9s": `, `z: "ssl.keyStore.location": `} {
+	_, _, err = zooWith("minSessionTimeout=9000\nmaxSessionTimeout=1000\nsslQuorum=true\nserver.1=a:1:2\n")
+	for _, want := range []string{`z:3: "minSessionTimeout = 9s": `, `z: "ssl.quorum.keyStore.location": `} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"slices"
@@ -23,6 +24,12 @@ func (z *zooCfg) finishTLS() {
 	if r := z.own(); r != nil && r.securePort > 0 {
 		c.Address = net.JoinHostPort(r.secureHost, strconv.Itoa(int(r.securePort)))
 	}
+	if c.Address != "" && c.Certificate == "" && z.hasPlainPort() {
+		port := z.values["secureClientPort"].property
+		z.warnings.add(cmp.Or(port.file, z.file), port.line, "secureClientPort", "this port stays closed, because there is no certificate for clients",
+			"write ssl.keyStore.location=FILE")
+		c.Address = ""
+	}
 	if c.Unified && c.Address == "" && c.Certificate == "" {
 		z.warn(z.values["client.portUnification"].property, "no effect without a certificate", "write ssl.keyStore.location=FILE")
 		c.Unified = false
@@ -37,7 +44,21 @@ func (z *zooCfg) finishTLS() {
 	}
 	z.c.ServerTLS.VerifyHost = z.is("ssl.quorum.hostnameVerification")
 	z.c.ServerTLS.CheckHosts = z.c.ServerTLS.VerifyHost && z.is("ssl.quorum.clientHostnameVerification")
+	if c.Enabled() {
+		z.system.defaultTrust(&c.Certificates)
+	}
+	if s := &z.c.ServerTLS; s.Enabled || s.Unified {
+		z.system.defaultTrust(&s.Certificates)
+	}
 	locate(z.file, c.paths(), z.c.ServerTLS.paths())
+}
+
+// hasPlainPort reports whether clients can connect without TLS.
+func (z *zooCfg) hasPlainPort() bool {
+	if r := z.own(); r != nil && r.ClientPort > 0 {
+		return true
+	}
+	return z.text("clientPort") != ""
 }
 
 // protocols sets the versions of TLS and the cipher suites. used is set if this TLS is on.

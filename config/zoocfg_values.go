@@ -83,7 +83,7 @@ func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
 		switch {
 		case before.file == p.file && p.line > 0:
 			z.warn(p, fmt.Sprintf("replaces the value on line %d", before.line), "remove one")
-		case before.value != p.value && key.place == asFlag && strings.HasPrefix(before.property.key, "-D"):
+		case before.value != p.value && key.place == asFlag && isOption(before.property) && !isOption(p):
 			z.warn(p, "the value in "+before.file+" has precedence", "remove one")
 			return
 		case before.value != p.value:
@@ -112,6 +112,9 @@ func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
 	}
 	z.values[name] = v
 }
+
+// isOption reports whether a property is from Java's command line.
+func isOption(p property) bool { return strings.HasPrefix(p.key, "-D") }
 
 // text returns a value as the operator wrote it, or an empty string.
 func (z *zooCfg) text(name string) string { return z.values[name].value }
@@ -214,7 +217,7 @@ func (z *zooCfg) problem(p property, what, fix string) {
 // shown returns how messages quote the property. They do not show passwords.
 func (p property) shown() string {
 	key := strings.ToLower(p.key)
-	if strings.Contains(key, "password") && !strings.HasSuffix(key, "path") || strings.HasSuffix(key, "superdigest") {
+	if strings.Contains(key, "pass") && !strings.HasSuffix(key, "path") || strings.HasSuffix(key, "superdigest") {
 		return p.key
 	}
 	return p.key + "=" + p.value

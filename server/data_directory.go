@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -37,6 +38,20 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 		err = placeOf(c).NoteFounding()
 	}
 	return lock, err
+}
+
+// HoldsData reports whether a directory has the data of a server of this program, and of a ZooKeeper.
+func HoldsData(dir string) (own, zooKeepers bool, err error) {
+	info, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrPermission) {
+		return false, false, err
+	}
+	if err != nil || !info.IsDir() {
+		return false, false, nil //nolint:nilerr // then it has no data
+	}
+	found, err := replace.Place{Data: dir}.Folders()
+	_, missing := os.Stat(filepath.Join(dir, datadir.IdentityFile))
+	return missing == nil, len(found) > 0, err
 }
 
 // withOwner says what to do if a file belongs to another user, such as root, who tried the server by hand.

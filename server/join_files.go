@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 // joinedFile is what a joined server needs for its next start. It is in the data directory, which may be all that a container keeps.
@@ -50,7 +52,7 @@ func (j joinedFile) copyInside(data string) {
 	if _, err := os.Stat(j.inside(data)); err == nil {
 		return
 	}
-	if text, err := os.ReadFile(j.beside(data)); err == nil && os.MkdirAll(data, 0o700) == nil {
+	if text, err := textfile.ReadBytes(j.beside(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
 		_ = os.WriteFile(j.inside(data), text, j.mode) // the server reports a directory that it cannot use
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -51,8 +52,8 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 		return nil, nil
 	}
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
-	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
-	authority, unread := os.ReadFile(filepath.Join(account, "ca.crt"))
+	namespace, err := textfile.Read(filepath.Join(account, "namespace"))
+	authority, unread := textfile.Read(filepath.Join(account, "ca.crt"))
 	if err = errors.Join(err, unread); err != nil || host == "" {
 		return nil, errors.Join(errors.New("stateful_set: this server does not run in a pod with a service account"), err)
 	}
@@ -68,7 +69,7 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 
 // scale returns the number of pods that there should be, and that there are.
 func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error) {
-	token, err := os.ReadFile(s.tokenFile) // Kubernetes replaces it every hour
+	token, err := textfile.Read(s.tokenFile) // Kubernetes replaces it every hour
 	if err != nil {
 		return 0, 0, err
 	}

@@ -89,10 +89,19 @@ You can also put these flags before the command:
 
 // Flags are the flags of commands that are clients. All commands of a command line share one value.
 type Flags struct {
+	Defaults Defaults
+
 	server, name, auth string
 	tls                bool
 	ca, cert, key      string
 	encrypted          bool
+}
+
+// Defaults are a login and encryption from ZooKeeper's settings. They apply unless flags, clusters.toml or variables name others.
+type Defaults struct {
+	Auth    string // like --auth
+	NoLogin error  // why the login that the settings ask for is impossible
+	TLS     *certificates.Options
 }
 
 // Encrypted reports whether connections are encrypted. Find must have been called.
@@ -167,7 +176,11 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
-	if c.scheme, c.credentials, err = splitAuth(cmp.Or(f.auth, p.Auth, variable("ZABKEEPER_AUTH"))); err != nil {
+	auth := cmp.Or(f.auth, p.Auth, variable("ZABKEEPER_AUTH"), f.Defaults.Auth)
+	if auth == "" && f.Defaults.NoLogin != nil {
+		return nil, f.Defaults.NoLogin
+	}
+	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return nil, err
 	}
 	return c, f.encrypt(p)
@@ -217,7 +230,10 @@ func (f *Flags) encrypt(p profile) error {
 		Key:         cmp.Or(f.key, p.Key, variable("ZABKEEPER_KEY")),
 		Password:    variable("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: variable("ZABKEEPER_CA_PASSWORD"),
 	}
-	if !f.tls && !p.TLS && o.Trusted == "" && o.Certificate == "" {
+	named := o.Trusted != "" || o.Certificate != ""
+	if !named && f.Defaults.TLS != nil {
+		o = *f.Defaults.TLS
+	} else if !named && !f.tls && !p.TLS {
 		return nil
 	}
 	k, err := certificates.New(o)

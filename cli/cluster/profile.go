@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/BurntSushi/toml"
 
@@ -85,6 +86,9 @@ func loadFile(file string) (map[string]profile, error) {
 		return nil, err
 	}
 	metadata, err := toml.Decode(string(text), &profiles)
+	if wrong, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), wrong.Position.Line) { // it may quote the password
+		return nil, fmt.Errorf(`%s:%d: this line is not valid TOML; write auth = "SCHEME:CREDENTIALS"`, file, wrong.Position.Line)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -93,6 +97,12 @@ func loadFile(file string) (map[string]profile, error) {
 		return nil, fmt.Errorf("%s: unknown key %s%s", file, key, console.DidYouMean(last, profileKeys))
 	}
 	return profiles, nil
+}
+
+// hasLogin reports whether a line of a text, counted from 1, sets the key auth.
+func hasLogin(text string, line int) bool {
+	lines := strings.Split(text, "\n")
+	return line >= 1 && line <= len(lines) && strings.HasPrefix(strings.TrimSpace(lines[line-1]), "auth")
 }
 
 // checkPrivate returns an error if other users of the machine can read the file.

@@ -1,14 +1,12 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
@@ -30,11 +28,12 @@ volumes of the official ZooKeeper image (ZOO_MY_ID, ZOO_SERVERS, /data, ...), of
 Bitnami's (ZOO_SERVER_ID, ZOO_SERVERS, /bitnami/zookeeper, ...) and of Confluent's
 (ZOOKEEPER_SERVER_ID, ZOOKEEPER_SERVERS, /var/lib/zookeeper, ...). In a compose file
 that names its volumes, you only have to change the name of the image. Without a number,
-the server takes that of the server line with its name or address.
+the server takes that of the server line with its name or address. If the variables are
+those of several images, the volume that holds data decides.
 
-If it starts as root, it gives the volumes to the user of those images and continues as
-that user. 'container status' is a health check: its exit status is 0 while the server
-serves clients.`,
+If it starts as root in zabkeeper's image, it gives the volumes to the user of those images
+and continues as that user. Elsewhere it changes no owner. 'container status' is a health
+check: its exit status is 0 while the server serves clients.`,
 		DisableFlagParsing: true, // the arguments are commands of those images
 		RunE:               func(c *cobra.Command, args []string) error { return runContainer(c, strings.Join(args, " "), env) },
 	}
@@ -42,7 +41,7 @@ serves clients.`,
 
 // runContainer runs a command of ZooKeeper's images.
 func runContainer(c *cobra.Command, command string, env *cluster.Environment) error {
-	asked, err := config.FromEnvironment(os.Environ(), mounted("/bitnami"), textfile.Read)
+	asked, err := chooseContainer()
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
@@ -58,29 +57,10 @@ func runContainer(c *cobra.Command, command string, env *cluster.Environment) er
 	}
 }
 
-// mounted reports whether a volume is mounted at or below a directory.
-func mounted(dir string) bool {
-	mounts, _ := os.ReadFile("/proc/self/mountinfo")
-	return bytes.Contains(mounts, []byte(" "+dir+" ")) || bytes.Contains(mounts, []byte(" "+dir+"/"))
-}
-
-// hostVariables are variables of ZooKeeper's scripts, which also exist outside of containers.
-var hostVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG_FILE", "ZOO_LOG4J_PROP", "ZOO_NOEXEC", "ZOO_DATADIR_AUTOCREATE_DISABLE"}
-
-// inContainer guesses whether this process runs in a container. Anywhere else, the command would
-// change the owner of directories that belong to other programs.
-func inContainer() bool {
-	return os.Getpid() == 1 || slices.ContainsFunc(os.Environ(), func(v string) bool {
-		name, _, _ := strings.Cut(v, "=")
-		return strings.HasPrefix(name, "ZOO_") && !slices.Contains(hostVariables, name) || name == "ZOOKEEPER_CLIENT_PORT"
-	})
-}
-
 func serveContainer(ctx context.Context, c *config.Container, env *cluster.Environment) error {
-	if !inContainer() {
-		return console.Exit(console.StatusUsage, errors.New("this command is the entry point of the container image, and would change "+
-			"the owner of directories; to run a server here, use 'zabkeeper serve' or set the image's variables, "+
-			"such as ZOO_DATA_DIR"))
+	if !zkscripts.InOwnImage() && !hasContainerSigns() {
+		return console.Exit(console.StatusUsage, errors.New("this command is the entry point of the container image; "+
+			"to run a server here, use 'zabkeeper serve' or set the image's variables, such as ZOO_DATA_DIR"))
 	}
 	if err := prepareVolumes(c); err != nil {
 		return console.Exit(console.StatusFailed, err)
@@ -94,23 +74,25 @@ func serveContainer(ctx context.Context, c *config.Container, env *cluster.Envir
 	return serve(ctx, f, env.Stdout)
 }
 
-// prepareVolumes creates the directories. If this process is root, it gives them to the image's
-// user and becomes that user.
+// prepareVolumes creates the directories. If this process is root in zabkeeper's image, it gives them to the image's user and
+// becomes that user. Elsewhere they may belong to other programs, so it only becomes a user who owns them already.
 func prepareVolumes(c *config.Container) error {
 	isRoot := os.Getuid() == 0
+	usersOwn := true
 	for _, dir := range []string{c.Data, c.Log} {
 		if dir == "" {
 			continue
 		}
 		err := os.MkdirAll(dir, 0o755)
-		if err == nil && isRoot {
+		if err == nil && isRoot && zkscripts.InOwnImage() {
 			err = changeOwner(dir, c.User)
 		}
 		if err != nil {
 			return fmt.Errorf("volume: %w", err)
 		}
+		usersOwn = usersOwn && belongsTo(dir, c.User)
 	}
-	if !isRoot {
+	if !isRoot || !usersOwn && !zkscripts.InOwnImage() {
 		return nil
 	}
 	if err := becomeUser(c.User); err != nil {

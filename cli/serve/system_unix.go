@@ -4,11 +4,21 @@ package serve
 
 import (
 	"errors"
+	"os"
 	"syscall"
 )
 
 func becomeUser(user int) error {
 	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(user), syscall.Setuid(user))
+}
+
+func belongsTo(file string, user int) bool {
+	info, err := os.Stat(file)
+	if err != nil {
+		return false
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(stat.Uid) == user
 }
 
 // detached makes a program independent of the terminal.

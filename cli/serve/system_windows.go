@@ -9,6 +9,8 @@ import (
 
 func becomeUser(int) error { return errors.ErrUnsupported }
 
+func belongsTo(string, int) bool { return false }
+
 // detached makes a program independent of the console.
 func detached() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.DETACHED_PROCESS | windows.CREATE_NEW_PROCESS_GROUP}

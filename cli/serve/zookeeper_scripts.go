@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
@@ -30,41 +31,35 @@ func newServerScriptCommand(env *cluster.Environment) *cobra.Command {
 		Long: `This is what a link with the name zkServer.sh runs. It understands ZooKeeper's command
 line, and finds the zoo.cfg as ZooKeeper does: in --config, $ZOOCFGDIR, ../conf beside the
 link, or /etc/zookeeper.
-In a container it uses the variables of ZooKeeper's images.`,
+In a container without such a file, it uses the variables of ZooKeeper's images.`,
 		DisableFlagParsing: true,
 		RunE: func(c *cobra.Command, args []string) error {
 			dir := os.Getenv("ZOOCFGDIR")
 			if len(args) > 1 && args[0] == "--config" {
-				dir, args = args[1], args[2:]
+				dir = args[1]
+				args = args[2:]
 			}
-			if dir == "" && len(args) < 2 && inContainer() {
-				return runContainer(c, strings.Join(args, " "), env)
+			command := cluster.Address(args)
+			if dir == "" && len(args) < 2 {
+				container, err := linkRunsContainer(command, env)
+				if err != nil {
+					return console.Exit(console.StatusUsage, err)
+				}
+				if container {
+					return runContainer(c, command, env)
+				}
 			}
-			s := &serverScript{env: env, zoocfg: findZooCfg(dir, args[min(1, len(args)):])}
-			return s.run(c.Context(), cluster.Address(args))
+			file := cluster.Address(args[min(1, len(args)):])
+			zoocfg, err := findZooCfg(dir, file, env)
+			if err == nil && dir == "" && strings.Contains(command, "start") {
+				err = checkWorkingDirectory(zoocfg, file)
+			}
+			if err != nil {
+				return console.Exit(console.StatusUsage, err)
+			}
+			return (&serverScript{env: env, zoocfg: zoocfg}).run(c.Context(), command)
 		},
 	}
-}
-
-// findZooCfg returns the name of the file that ZooKeeper's script would use.
-func findZooCfg(dir string, file []string) string {
-	if len(file) > 0 && filepath.Base(file[0]) != file[0] {
-		return file[0]
-	}
-	name := "zoo.cfg"
-	if len(file) > 0 {
-		name = file[0]
-	}
-	if dir != "" {
-		return filepath.Join(dir, name)
-	}
-	link, _ := exec.LookPath(os.Args[0])
-	for _, dir := range []string{"conf", filepath.Join(link, "..", "..", "conf"), "/etc/zookeeper/conf", "/etc/zookeeper"} {
-		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			return filepath.Join(dir, name)
-		}
-	}
-	return filepath.Join("/etc/zookeeper", name)
 }
 
 // serverScript does what zkServer.sh does.
@@ -76,6 +71,9 @@ type serverScript struct {
 func (s *serverScript) run(ctx context.Context, command string) error {
 	switch command {
 	case "start-foreground":
+		if err := s.checkDataExists(); err != nil {
+			return err
+		}
 		return serve(ctx, withZooCfg(s.zoocfg), s.env.Stdout)
 	case "status":
 		return probeConfigured(ctx, s.zoocfg, s.env)
@@ -120,10 +118,34 @@ func (s *serverScript) variable(name string) string {
 	return value
 }
 
+// checkDataExists obeys the variable with which operators keep a server from starting empty, as when a disk is not mounted.
+func (s *serverScript) checkDataExists() error {
+	const name = "ZOO_DATADIR_AUTOCREATE_DISABLE"
+	if value, _ := config.StartScriptVariable(s.zoocfg, name); value == "" { // the server reports what is wrong with the files
+		return nil
+	}
+	p, err := server.Resolve(server.Flags{ZooCfg: s.zoocfg})
+	if err != nil {
+		return console.Exit(console.StatusUsage, err)
+	}
+	if own, _, _ := server.HoldsData(p.Config.Data); own {
+		return nil
+	}
+	for _, dir := range []string{p.Config.Data, p.Config.DataLogDir} {
+		if folder := filepath.Join(dir, "version-2"); dir != "" && !exists(folder) {
+			return console.Exit(console.StatusUsage, fmt.Errorf("%s is missing, and %s is set; mount the disk, or create the directory", folder, name))
+		}
+	}
+	return nil
+}
+
 // startTime is how long start waits to see whether the server ends at once.
 const startTime = time.Second
 
 func (s *serverScript) start() error {
+	if err := s.checkDataExists(); err != nil {
+		return err
+	}
 	file, logs, err := s.pidFile()
 	if err != nil {
 		return err
@@ -192,7 +214,7 @@ const stopPoll = 50 * time.Millisecond
 // running returns the server whose number is in a file, or nil if it has ended. Its number may belong to another
 // program then.
 func running(file string) *os.Process {
-	text, _ := os.ReadFile(file) // without a file, none runs
+	text, _ := textfile.Read(file) // without a file, none runs
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || pid <= 0 {
 		return nil

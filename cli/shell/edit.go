@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 func editCommand() *command {
@@ -47,7 +48,7 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err := sh.runEditor(file); err != nil {
 		return result{}, err
 	}
-	after, err := os.ReadFile(file)
+	after, err := textfile.ReadBytes(file, textfile.BytesMax)
 	if err != nil {
 		return result{}, err
 	}

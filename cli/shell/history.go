@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 // historyMax bounds how many lines are remembered.
@@ -38,7 +40,7 @@ func historyFile() string {
 // worth a message.
 func (h *history) open(file string) {
 	h.file = file
-	text, err := os.ReadFile(file)
+	text, err := textfile.ReadBytes(file, textfile.BytesMax)
 	if err != nil {
 		return
 	}

@@ -36,6 +36,9 @@ func (in *input) paged() bool {
 }
 
 func runList(ctx context.Context, sh *shell, in *input) (result, error) {
+	if sh.link.is && in.bool("recursive") && in.bool("watch") {
+		return watchSubtree(ctx, sh, in)
+	}
 	ways := 0
 	for _, set := range []bool{in.bool("recursive"), in.bool("watch"), in.bool("linearizable") || in.paged()} {
 		if set {
@@ -65,6 +68,22 @@ func runList(ctx context.Context, sh *shell, in *input) (result, error) {
 func listSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
 	err := sh.walk(ctx, in.args[0], func(n *node) error { return found.add(n.path, n.path) })
+	return found.result(), err
+}
+
+// watchSubtree is ZooKeeper's ls -R -w, which watches the children of every node that it lists.
+func watchSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
+	found := sh.newLines()
+	err := sh.walk(ctx, in.args[0], func(n *node) error {
+		if sh.mode != oneCommand && !n.denied { // with one command, ZooKeeper's shell ends before any event
+			_, _, events, err := sh.client.ChildrenW(ctx, n.path)
+			if err != nil && !errors.Is(err, client.ErrNoNode) {
+				return err
+			}
+			sh.printEvents(events)
+		}
+		return found.add(n.path, n.path)
+	})
 	return found.result(), err
 }
 

@@ -87,6 +87,9 @@ command line, 3 if no server could be reached.`,
 			if err != nil {
 				return err
 			}
+			if err := sh.useZooKeepersSettings(); err != nil {
+				return console.Exit(console.StatusUsage, err)
+			}
 			if sh.cluster, err = sh.flags.Find(address); err != nil {
 				return err
 			}
@@ -111,6 +114,7 @@ command line, 3 if no server could be reached.`,
 	f.BoolVarP(&sh.readOnly, "read-only", "r", false, "also accept a server without a leader, for reads")
 	f.Func("sasl", "USER:PASSWORD to log in with", func(user string) error { return f.Set("auth", "sasl:"+user) })
 	_ = f.MarkHidden("sasl") // the flag exists; --auth has replaced it
+	sh.link.addFlags(f)
 	sh.addTimeout(cmd)
 	sh.format.AddTo(cmd)
 	return cmd

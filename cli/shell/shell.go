@@ -43,6 +43,7 @@ type shell struct {
 	readOnly       bool
 	strict         bool
 	format         console.Format
+	link           link
 	mode           mode
 	bare           bool // JSON and YAML have the result alone, without the command's name and success
 
@@ -139,7 +140,7 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 var errInterrupted = errors.New("interrupted")
 
 func (sh *shell) connect(ctx context.Context) (err error) {
-	o := client.Options{SessionTimeout: sh.sessionTimeout, ReadOnly: sh.readOnly}
+	o := client.Options{SessionTimeout: sh.sessionTimeout, ReadOnly: sh.readOnly, FrameBytesMax: sh.link.frameBytesMax}
 	if sh.prompt != nil {
 		o.OnState = sh.prompt.showState(sh.cluster.String())
 	} else {
@@ -218,7 +219,11 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 
 // do parses the words after a command, and runs it like execute.
 func (sh *shell) do(ctx context.Context, c *command, words []string) error {
-	in, err := c.parse(words)
+	parse := (*command).parse
+	if sh.link.is {
+		parse = sh.parseAsZooKeeper
+	}
+	in, err := parse(c, words)
 	if errors.Is(err, errHelp) {
 		return sh.report(c.name, result{c.help(), c.help()})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 const dataHelp = "If DATA is -, it is read from standard input, except in scripts."
@@ -68,7 +69,7 @@ func (sh *shell) data(in *input) ([]byte, error) {
 	case sh.mode == oneCommand && (file == "-" || file == "" && text == "-"):
 		return io.ReadAll(io.LimitReader(sh.Stdin, cluster.OperatorFrameBytesMax))
 	case file != "":
-		return os.ReadFile(file)
+		return textfile.ReadBytes(file, cluster.OperatorFrameBytesMax)
 	case !ok:
 		if sh.mode == oneCommand && console.InputWaits(sh.Stdin) {
 			_, _ = fmt.Fprintln(sh.Stderr, "standard input is not stored; to store it, write - as DATA")

@@ -12,6 +12,14 @@ func ZooKeeperFlags(args []string) []string {
 		return args
 	}
 	out := []string{"cli"}
+	isLink := args[0] == "zkCli.sh"
+	if isLink {
+		out = append(out, "--"+linkFlag)
+	}
+	if isLink && len(args) > 2 && args[1] == "--config" {
+		out = append(out, "--"+linkDirFlag, args[2])
+		args = args[2:]
+	}
 	for i := 1; i < len(args); i++ {
 		value := args[min(i+1, len(args)-1)]
 		switch args[i] {
@@ -20,6 +28,12 @@ func ZooKeeperFlags(args []string) []string {
 			i++
 		case "-timeout": // in milliseconds
 			out = append(out, "--session-timeout", value+"ms")
+			i++
+		case "-" + linkFileFlag:
+			out = append(out, "--"+linkFileFlag, value)
+			i++
+		case "--auth", "--sasl", "--server", "--cluster", "-c", "--ca", "--cert", "--key", "--timeout", "--session-timeout": // their values are no commands
+			out = append(out, args[i:min(i+2, len(args))]...)
 			i++
 		case "-waitforconnection": // always
 		default:

@@ -28,7 +28,9 @@ type Options struct {
 	CheckClient func(c *x509.Certificate, address string) error
 	// AnyHost trusts every server with a certificate of a trusted authority. Otherwise the certificate must be
 	// valid for the host that the program connects to.
-	AnyHost    bool
+	AnyHost bool
+	// ByAddress also accepts a certificate for the address that Dial has reached, or for a name of that address, as ZooKeeper does.
+	ByAddress  bool
 	VersionMin uint16   // 0 for TLS 1.2
 	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
 

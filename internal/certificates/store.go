@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -29,16 +28,7 @@ type store struct {
 // errNoCertificate is returned for a file without certificates.
 var errNoCertificate = errors.New("it contains no certificate")
 
-func readFile(path string) ([]byte, error) {
-	s, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if s.Size() > storeBytesMax {
-		return nil, fmt.Errorf("%s has %d bytes; is this the right file?", path, s.Size())
-	}
-	return os.ReadFile(path)
-}
+func readFile(path string) ([]byte, error) { return textfile.ReadBytes(path, storeBytesMax) }
 
 // readStore reads a file. It recognizes the format by the content.
 func readStore(path, password string) (*store, error) {

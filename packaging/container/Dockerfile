@@ -5,10 +5,16 @@ WORKDIR /src
 COPY . .
 RUN GOFLAGS=-tags=timetzdata make build && install -D bin/zabkeeper /image/usr/bin/zabkeeper && \
     ln -s zabkeeper /image/usr/bin/zkServer.sh && ln -s zabkeeper /image/usr/bin/zkCli.sh && mkdir -m 1777 /image/tmp && \
-    install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
+    install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
+    cp packaging/container/etc/* /image/etc && \
+    mkdir -p /volumes/data /volumes/datalog /confluent/data /confluent/log /bitnami/zookeeper/data
 
 FROM scratch
 COPY --from=build /image /
+# New volumes get the owners of these directories, so the container also works with 'user: zookeeper'.
+COPY --from=build --chown=1000:1000 /volumes /
+COPY --from=build --chown=1000:1000 /confluent /var/lib/zookeeper
+COPY --from=build --chown=1001:1001 /bitnami /bitnami
 ENV ZOO_DATA_DIR=/data
 VOLUME ["/data", "/datalog"]
 EXPOSE 2181 2888 3888 7000 8080

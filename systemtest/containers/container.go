@@ -20,6 +20,7 @@ type Container struct {
 	Enter       []string // a command that runs a program in its network namespace
 	Environment []string
 	User        string // user:group by number; empty for root
+	Plain       bool   // without the variables that the Dockerfile sets
 
 	t    testing.TB
 	name string
@@ -29,11 +30,14 @@ type Container struct {
 func New(t testing.TB, root, name, hosts string) *Container {
 	t.Helper()
 	c := &Container{t: t, Root: root, name: name}
-	binary, err := os.ReadFile(processes.Binary)
-	if err != nil {
-		t.Fatal(err)
+	c.installProgram()
+	for _, name := range []string{"passwd", "group", "zabkeeper-image"} {
+		text, err := os.ReadFile(filepath.Join(imageFiles(), name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Write("etc/"+name, text, 0o644)
 	}
-	c.Write("usr/bin/zabkeeper", binary, 0o755)
 	c.Write("etc/hosts", []byte(hosts), 0o644)
 	for _, script := range []string{"zkServer.sh", "zkCli.sh"} {
 		if err := os.Symlink("zabkeeper", filepath.Join(root, "usr/bin", script)); err != nil {
@@ -50,6 +54,26 @@ func New(t testing.TB, root, name, hosts string) *Container {
 	})
 	return c
 }
+
+// installProgram links the program into the root directory, or copies it from another file system.
+func (c *Container) installProgram() {
+	c.t.Helper()
+	file := filepath.Join(c.Root, "usr/bin/zabkeeper")
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		c.t.Fatal(err)
+	}
+	if os.Link(processes.Binary, file) == nil {
+		return
+	}
+	binary, err := os.ReadFile(processes.Binary)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.Write("usr/bin/zabkeeper", binary, 0o755)
+}
+
+// imageFiles returns the directory that the Dockerfile copies to /etc. Tests run two levels below the project's root.
+func imageFiles() string { return filepath.Join("..", "..", "packaging", "container", "etc") }
 
 // Write adds a file.
 func (c *Container) Write(name string, text []byte, mode os.FileMode) {
@@ -71,8 +95,11 @@ func (c *Container) Command(args ...string) *exec.Cmd {
 	}
 	all = slices.Concat(all, []string{c.Root}, args)
 	cmd := exec.Command(all[0], all[1:]...)
-	// As in the Dockerfile.
-	cmd.Env = append([]string{"ZOO_DATA_DIR=/data", "PATH=" + os.Getenv("PATH")}, c.Environment...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
+	if !c.Plain {
+		cmd.Env = append(cmd.Env, "ZOO_DATA_DIR=/data")
+	}
+	cmd.Env = append(cmd.Env, c.Environment...)
 	return cmd
 }
 

@@ -1,0 +1,84 @@
+package serve
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/server"
+)
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+func chooseContainer() (*config.Container, error) {
+	return config.ChooseContainer(os.Environ(), config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData})
+}
+
+// mounted reports whether a directory is a mount point.
+func mounted(dir string) bool {
+	if isMountRoot(dir) {
+		return true
+	}
+	mounts, _ := textfile.Read("/proc/self/mountinfo") // without it, no volume is known
+	return bytes.Contains(mounts, []byte(" "+dir+" "))
+}
+
+// hostVariables are variables of ZooKeeper's scripts, which also exist outside of containers.
+var hostVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG_FILE", "ZOO_LOG4J_PROP", "ZOO_NOEXEC", "ZOO_DATADIR_AUTOCREATE_DISABLE"}
+
+// containerSigns returns the variables that look like those of ZooKeeper's images. They prove nothing.
+func containerSigns() (names []string) {
+	for _, v := range os.Environ() {
+		name, _, _ := strings.Cut(v, "=")
+		if strings.HasPrefix(name, "ZOO_") && !slices.Contains(hostVariables, name) || name == "ZOOKEEPER_CLIENT_PORT" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func hasContainerSigns() bool { return os.Getpid() == 1 || len(containerSigns()) > 0 }
+
+// linkRunsContainer decides whether zkServer.sh without a file or directory is the entry point of an image. A zoo.cfg has
+// precedence, unless an earlier version, which went by the variables, has kept its data in the directories of an image.
+func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
+	zoocfg, err := findZooCfg("", "", nil)
+	switch {
+	case zkscripts.InOwnImage() && !exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
+		return true, nil
+	case !hasContainerSigns():
+		return false, nil
+	}
+	guessed, invalid := config.FromEnvironment(os.Environ(), mounted("/bitnami") || mounted("/bitnami/zookeeper"), textfile.Read)
+	if invalid != nil {
+		return err == nil && !exists(zoocfg), nil
+	}
+	own, _, _ := server.HoldsData(guessed.Data)
+	ranThere := own && (exists(filepath.Join(guessed.Data, guessed.File)) || exists(guessed.Own))
+	if err == nil && !exists(zoocfg) {
+		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil // some variable has an effect
+	}
+	if !ranThere || command == "stop" || command == "version" {
+		return false, nil
+	}
+	if hasOwnData(zoocfg) {
+		return false, nil
+	}
+	conflict := fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+
+		"to use that file, set its dataDir to this directory, or move the data away", zoocfg, strings.Join(containerSigns(), ", "), guessed.Data)
+	if command == "start" || command == "restart" {
+		return false, conflict
+	}
+	_, _ = fmt.Fprintln(env.Stderr, "warning:", conflict)
+	return true, nil
+}

@@ -1,0 +1,129 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/server"
+)
+
+// findZooCfg returns the file that ZooKeeper's script would use. dir is from --config or $ZOOCFGDIR, and file from the command
+// line; both may be empty. Unless env is nil, it also sets the variables of that script, by which the server finds java.env.
+func findZooCfg(dir, file string, env *cluster.Environment) (zoocfg string, err error) {
+	if env != nil {
+		zkscripts.SetVariables()
+	}
+	if env != nil && dir != "" {
+		_ = os.Setenv("ZOOCFGDIR", dir) // the name is valid
+	}
+	if file != "" && filepath.Base(file) != file {
+		if env != nil && dir == "" {
+			err = useScriptsBesideLink(file)
+		}
+		return file, err
+	}
+	if dir != "" {
+		return fileIn(dir, file, env), nil
+	}
+	if beside := zkscripts.BesideLink(); beside != "" && exists(fileIn(beside, file, nil)) {
+		return fileIn(beside, file, env), nil
+	}
+	here := filepath.Join("conf", cmp.Or(file, "zoo.cfg")) // only earlier versions of this program looked there
+	for _, dir := range zkscripts.SystemDirectories {
+		if !exists(fileIn(dir, file, nil)) {
+			continue
+		}
+		zoocfg = fileIn(dir, file, env)
+		if exists(here) && !sameFile("conf", dir) {
+			return zoocfg, fmt.Errorf("both %s and %s exist; name the directory with --config", here, zoocfg)
+		}
+		return zoocfg, nil
+	}
+	if exists(here) {
+		return here, nil
+	}
+	return filepath.Join("/etc/zookeeper", cmp.Or(file, "zoo.cfg")), nil
+}
+
+// checkWorkingDirectory returns an error if a server would start without its data, because an earlier version has preferred conf in
+// the working directory to zoocfg. A directory with a link of its own is another installation.
+func checkWorkingDirectory(zoocfg, file string) error {
+	here := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
+	if file != "" && filepath.Base(file) != file {
+		return nil
+	}
+	if !exists(here) || sameFile("conf", filepath.Dir(zoocfg)) || exists(filepath.Join("bin", "zkServer.sh")) {
+		return nil
+	}
+	if hasOwnData(here) && !hasOwnData(zoocfg) {
+		return fmt.Errorf("this link belongs to %s, but it is %s in the working directory whose server has data; name the directory with --config",
+			zoocfg, here)
+	}
+	return nil
+}
+
+// hasOwnData reports whether this program has data in the dataDir of a zoo.cfg.
+func hasOwnData(zoocfg string) bool {
+	p, err := server.Resolve(server.Flags{ZooCfg: zoocfg})
+	if err != nil {
+		return false
+	}
+	own, _, _ := server.HoldsData(p.Config.Data)
+	return own
+}
+
+// fileIn returns the file with the settings in a directory: the one that the command line names, $ZOOCFG, or zoo.cfg. Unless env is
+// nil, it warns of a variable that it cannot obey.
+func fileIn(dir, file string, env *cluster.Environment) string {
+	usual := filepath.Join(dir, cmp.Or(file, "zoo.cfg"))
+	if file != "" {
+		return usual
+	}
+	named, _ := config.StartScriptVariable(usual, "ZOOCFG") // the server reports what is wrong with the files
+	switch {
+	case named == "":
+		return usual
+	case !filepath.IsAbs(named):
+		return filepath.Join(dir, named)
+	case sameFile(filepath.Dir(named), dir):
+		return named
+	}
+	if env != nil {
+		_, _ = fmt.Fprintf(env.Stderr, "warning: ZOOCFG names %s, which is not in %s; using %s\n", named, dir, usual)
+	}
+	return usual
+}
+
+// useScriptsBesideLink makes the server read the java.env of the link's installation, as ZooKeeper does for a zoo.cfg in another
+// directory. Earlier versions read the one beside that zoo.cfg, so that one still counts if it alone has settings.
+func useScriptsBesideLink(zoocfg string) error {
+	beside := zkscripts.BesideLink()
+	if beside == "" {
+		return nil
+	}
+	theirs, err := config.JavaSettings(filepath.Join(beside, filepath.Base(zoocfg)))
+	if err != nil {
+		return err
+	}
+	without, _ := config.JavaSettings(filepath.Join(beside, "no such directory", filepath.Base(zoocfg))) // the environment alone
+	if maps.Equal(theirs, without) {
+		return nil
+	}
+	ours, _ := config.JavaSettings(zoocfg) // if it cannot be read, no earlier version has started with it
+	if ours != nil && !maps.Equal(ours, without) && !maps.Equal(ours, theirs) {
+		return fmt.Errorf("java.env or zookeeper-env.sh has settings both in %s and in %s; name the directory with --config", beside, filepath.Dir(zoocfg))
+	}
+	return os.Setenv("ZOOCFGDIR", beside)
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}

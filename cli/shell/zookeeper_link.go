@@ -1,0 +1,148 @@
+package shell
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+)
+
+// link has what applies only under the name zkCli.sh, where scripts expect ZooKeeper's behaviour.
+type link struct {
+	is        bool
+	dir, file string // of --config and -client-configuration
+	// frameBytesMax is jute.maxbuffer; 0 for the default.
+	frameBytesMax int
+}
+
+// The hidden flags to which ZooKeeperFlags translates.
+const (
+	linkFlag     = "zkcli"
+	linkDirFlag  = "zkcli-config"
+	linkFileFlag = "client-configuration"
+)
+
+func (l *link) addFlags(f *pflag.FlagSet) {
+	f.BoolVar(&l.is, linkFlag, false, "behave as zkCli.sh")
+	f.StringVar(&l.dir, linkDirFlag, "", "directory with zookeeper-env.sh and java.env")
+	f.StringVar(&l.file, linkFileFlag, "", "file with the properties of ZooKeeper's client")
+	for _, name := range []string{linkFlag, linkDirFlag, linkFileFlag} {
+		_ = f.MarkHidden(name) // the flag exists
+	}
+}
+
+// settingsDirectory returns where zkCli.sh finds zookeeper-env.sh and java.env.
+func (l *link) settingsDirectory() string {
+	if dir := cmp.Or(l.dir, os.Getenv("ZOOCFGDIR"), zkscripts.BesideLink(), os.Getenv("ZOO_CONF_DIR")); dir != "" {
+		return dir
+	}
+	dirs := zkscripts.SystemDirectories
+	if zkscripts.InOwnImage() {
+		dirs = slices.Concat([]string{"/opt/bitnami/zookeeper/conf", "/conf"}, dirs)
+	}
+	for _, dir := range dirs {
+		if _, err := os.Stat(dir); err == nil {
+			return dir
+		}
+	}
+	return dirs[0]
+}
+
+// useZooKeepersSettings makes the shell log in and encrypt as ZooKeeper's would, unless zabkeeper's own flags say otherwise.
+func (sh *shell) useZooKeepersSettings() error {
+	if !sh.link.is && sh.link.file == "" {
+		return nil
+	}
+	zkscripts.SetVariables()
+	c, err := config.LoadZooClient(sh.link.settingsDirectory(), sh.link.file)
+	if err != nil {
+		return err
+	}
+	for _, w := range c.Warnings {
+		_, _ = fmt.Fprintln(sh.Stderr, "warning:", w)
+	}
+	if c.User == "" && slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(os.Getenv("ZOO_ENABLE_AUTH"))) { // Bitnami's image
+		c.User = os.Getenv("ZOO_CLIENT_USER")
+		c.Password = os.Getenv("ZOO_CLIENT_PASSWORD")
+	}
+	defaults := cluster.Defaults{NoLogin: c.Unsupported}
+	if c.User != "" {
+		defaults.Auth = "sasl:" + c.User + ":" + c.Password
+	}
+	if c.Secure {
+		own, trusted, err := c.TLS.Passwords()
+		if err != nil {
+			return err
+		}
+		defaults.TLS = &certificates.Options{Certificate: c.TLS.Certificate, Password: own, Trusted: c.TLS.Trusted, TrustedPassword: trusted,
+			AnyHost: c.AnyHost, VersionMin: c.TLS.Version(), Ciphers: c.TLS.CipherSuites(), ByAddress: true}
+	}
+	sh.flags.Defaults = defaults
+	if os.Getenv(cluster.FrameVariable) == "" && c.FrameBytes > zooKeeperFrameBytes { // ZooKeeper's client does not limit its requests
+		sh.link.frameBytesMax = c.FrameBytes
+	}
+	return nil
+}
+
+// zooKeeperFrameBytes is the default of jute.maxbuffer.
+const zooKeeperFrameBytes = 1 << 20
+
+// checkSlashes refuses what a path becomes if a variable in it is empty, as ZooKeeper's shell does. Without the slash, the command
+// would change another node.
+func checkSlashes(c *command, in *input) error {
+	if !c.changes || slices.Contains([]string{"create", "cp", "mv", "addWatch", "removewatches"}, c.name) {
+		return nil
+	}
+	if in.typed != "/" && (strings.HasSuffix(in.typed, "/") || strings.Contains(in.typed, "//")) {
+		return &usageError{"a name in this path is empty; is a variable not set? Nothing was changed"}
+	}
+	return nil
+}
+
+// parseAsZooKeeper is command.parse, but also understands the older forms that ZooKeeper's shell still runs.
+func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
+	in, err := c.parse(words)
+	if _, wrong := errors.AsType[*usageError](err); wrong && in != nil && len(in.args) == c.maxArgs+1 {
+		err = sh.olderForm(c, in, err)
+	}
+	if err != nil {
+		return in, err
+	}
+	return in, checkSlashes(c, in)
+}
+
+// olderForm removes the additional argument of an older form from in. It returns tooMany if this is none.
+func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
+	last := in.args[c.maxArgs]
+	switch c.name {
+	case "set", "delete":
+		if _, err := strconv.Atoi(last); err != nil {
+			return tooMany
+		}
+		_, _ = fmt.Fprintf(sh.Stderr, "warning: %s ignores the version %s in this place, as ZooKeeper's shell does; to check it, write -v %[2]s\n", c.name, last)
+	case "get", "ls", "stat":
+		if !slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last)) {
+			return tooMany
+		}
+		if sh.mode != oneCommand { // there, ZooKeeper's shell ends before any event
+			_ = in.flags.Set("watch", "true") // ZooKeeper's shell watches with any word
+		}
+	default:
+		return tooMany
+	}
+	in.args = in.args[:c.maxArgs]
+	if in.typed == "" {
+		return tooMany
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// asLink runs the shell under the name zkCli.sh, without the settings of this machine.
+func asLink(t *testing.T, address, input string, args ...string) (status int, stdout, stderr string) {
+	t.Helper()
+	t.Setenv("ZOOCFGDIR", t.TempDir())
+	return run(input, append([]string{"zkCli.sh", "-server", address}, args...)...)
+}
+
+// TestLinkWithEmptyVariable: like ZooKeeper's shell, it changes nothing if a name in the path is empty.
+func TestLinkWithEmptyVariable(t *testing.T) {
+	_, address := newServer(t)
+	run("create /topics data\ncreate /topics/orders\n", "cli", address)
+	for _, line := range []string{"deleteall /topics/", "deleteall //topics", "delete /topics/orders/", "set /topics/ other",
+		"set /topics/ other 0", "setAcl -R /topics/ world:anyone:r", "setquota -n 1 /topics/"} {
+		for _, input := range []string{"", line + "\n"} {
+			args := strings.Fields(line)
+			if input != "" {
+				args = nil
+			}
+			if status, _, stderr := asLink(t, address, input, args...); status == 0 || !strings.Contains(stderr, "is a variable not set?") {
+				t.Errorf("%s: got %d, %s", line, status, stderr)
+			}
+		}
+	}
+	if _, stdout, stderr := asLink(t, address, "get /topics/\nls /topics\nset / root\n"); stdout != "data\n[orders]\n" || stderr != "" {
+		t.Errorf("got %s%s", stdout, stderr)
+	}
+	if status, _, stderr := run("", "deleteall", "/topics/", "--server", address); status != 0 {
+		t.Errorf("zabkeeper's own command: got %d, %s", status, stderr)
+	}
+}
+
+func TestLinkWithOlderForms(t *testing.T) {
+	_, address := newServer(t)
+	run("create /a one\ncreate /a/b\ncreate /gone\n", "cli", address)
+	for _, test := range []struct{ line, stdout, stderr string }{
+		{"set /a two 7", "", "ignores the version 7"},
+		{"delete /gone 0", "", "ignores the version 0"},
+		{"get /a true", "two\n", ""},
+		{"ls /a true", "[b]\n", ""},
+		{"stat /a true", "numChildren = 1", ""},
+		{"ls -R -w /a", "/a\n/a/b\n", ""},
+	} {
+		status, stdout, stderr := asLink(t, address, test.line+"\n")
+		if status != 0 || !strings.Contains(stdout, test.stdout) || !strings.Contains(stderr, test.stderr) {
+			t.Errorf("%s: got %d, %s%s", test.line, status, stdout, stderr)
+		}
+		if status, _, _ := run(test.line+"\n", "cli", address); status == 0 {
+			t.Errorf("'zabkeeper cli' accepts %s", test.line)
+		}
+	}
+	if status, _, _ := asLink(t, address, "set /a two words\n"); status == 0 {
+		t.Error("a word of the data was dropped")
+	}
+}
+
+// TestLinkRefusesByName: the shell does not go on without what its settings ask for.
+func TestLinkRefusesByName(t *testing.T) {
+	_, address := newServer(t)
+	jaas := filepath.Join(t.TempDir(), "jaas.conf")
+	if err := os.WriteFile(jaas, []byte(`Client { com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true; };`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const login = "-Djava.security.auth.login.config="
+	for options, want := range map[string]string{
+		login + jaas: "$CLIENT_JVMFLAGS",
+		login + jaas + " -Dzookeeper.sasl.clientconfig=Other":     "section Other is missing",
+		login + jaas + " -Dzookeeper.sasl.client=false":           "",
+		"-Dzookeeper.client.secure=true -Dzookeeper.ssl.crl=true": "revoked",
+	} {
+		t.Setenv("CLIENT_JVMFLAGS", options)
+		if status, _, stderr := asLink(t, address, "", "ls", "/"); (status == 0) != (want == "") || !strings.Contains(stderr, want) {
+			t.Errorf("%s: got %d, %s", options, status, stderr)
+		}
+		if status, _, stderr := run("", "cli", address, "ls", "/"); status != 0 {
+			t.Errorf("'zabkeeper cli' with %s: %s", options, stderr)
+		}
+	}
+}

@@ -1,0 +1,335 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file decides which of ZooKeeper's images a container takes the place of; see docs/decisions/0038.
+
+// ContainerFiles shows ChooseContainer the files of a container.
+type ContainerFiles struct {
+	Read func(file string) ([]byte, error)
+	// Mounted reports whether a directory is the mount point of a volume.
+	Mounted func(dir string) bool
+	// Holds reports whether a directory has snapshots or logs of this server, and of ZooKeeper.
+	Holds func(dir string) (own, zooKeepers bool, err error)
+}
+
+// image is one of ZooKeeper's images.
+type image struct {
+	name      string
+	data, log string   // its directories, unless variables name others
+	volumes   []string // mount points that keep its data
+}
+
+var (
+	officialImage = &image{"the official image", "/data", "/datalog", []string{"/data"}}
+	bitnamiImage  = &image{"Bitnami's image", "/bitnami/zookeeper/data", "",
+		[]string{"/bitnami", "/bitnami/zookeeper", "/bitnami/zookeeper/data"}}
+	confluentImage = &image{"Confluent's image", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log",
+		[]string{"/var/lib/zookeeper", "/var/lib/zookeeper/data"}}
+
+	// images has the official one last, because its volumes prove the least: this program's image declares them, too.
+	images = []*image{bitnamiImage, confluentImage, officialImage}
+)
+
+// layout is one way to run a container: with the variables of an image, and usually in the directories of the same one.
+type layout struct {
+	*Container
+	image     *image
+	data, log string // in effect, after a zoo.cfg and the variables for extra settings
+	hasFile   bool   // the operator's own zoo.cfg exists
+	own, any  bool   // data holds this server's data; data or log holds any
+	used      map[string]bool
+	err       error // the variables are invalid for this image
+}
+
+// containerChoice has what ChooseContainer knows.
+type containerChoice struct {
+	files  ContainerFiles
+	values map[string]string
+	read   map[string]bool // variables that name files
+}
+
+// ChooseContainer is FromEnvironment for a container that may have variables of several images. Data decides which image
+// it stands for; without data, the list of servers, a zoo.cfg and the volumes do. It returns an error instead of a
+// container that would start empty beside data, or without its servers, logins or encryption. It changes nothing.
+func ChooseContainer(environment []string, files ContainerFiles) (*Container, error) {
+	e, err := readEnvironment(environment, files.Read)
+	if err != nil {
+		return nil, err
+	}
+	ch := &containerChoice{files: files, values: e.values, read: e.known}
+	named := e.imageByNames(ch.hasVolume(bitnamiImage))
+	l, err := ch.withData(named)
+	if err != nil {
+		return nil, err
+	}
+	if l == nil {
+		l = ch.withoutData(named)
+	}
+	// Earlier versions went by the names alone. Where that led to data, the server still starts, with warnings.
+	established := l.image == named && l.any
+	if err := ch.checkVariables(l, established); err != nil {
+		return nil, err
+	}
+	if l.err != nil {
+		return nil, l.err
+	}
+	return l.Container, ch.checkOtherPlaces(l)
+}
+
+func (ch *containerChoice) hasVolume(i *image) bool {
+	return slices.ContainsFunc(i.volumes, ch.files.Mounted)
+}
+
+// holds reports whether a directory has data. checkOtherPlaces reports one that cannot be read.
+func (ch *containerChoice) holds(dir string) bool {
+	if dir == "" {
+		return false
+	}
+	own, zooKeepers, _ := ch.files.Holds(dir)
+	return own || zooKeepers
+}
+
+// layout translates the variables of an image, for the directories of place.
+func (ch *containerChoice) layout(i, place *image) *layout {
+	e := &containerEnvironment{values: ch.values, known: maps.Clone(ch.read), place: place}
+	e.obeys = func(named, usual string) bool {
+		return ch.holds(named) || !ch.holds(usual) && !ch.hasVolume(place)
+	}
+	l := &layout{image: i}
+	l.Container, l.err = e.translate(i)
+	l.used = e.known
+	text := []byte(l.Text)
+	if l.Own != "" {
+		if own, err := ch.files.Read(l.Own); err == nil {
+			text = own
+			l.hasFile = true
+		}
+	}
+	for _, p := range parseProperties(text) {
+		switch p.key {
+		case "dataDir":
+			l.data = path.Clean(p.value)
+		case "dataLogDir":
+			l.log = path.Clean(p.value)
+		}
+	}
+	if l.data != "" {
+		l.own, _, _ = ch.files.Holds(l.data)
+	}
+	l.any = ch.holds(l.data) || ch.holds(l.log)
+	return l
+}
+
+// layoutIn returns the layout for the data in the directories of an image. That has the variables of another image if this
+// server has put the data there because of a volume.
+func (ch *containerChoice) layoutIn(place, named *image) *layout {
+	l := ch.layout(place, place)
+	if wanted := ch.imageWithoutData(named); l.own && !l.hasFile && wanted != place {
+		moved := ch.layout(wanted, place)
+		written, _ := ch.files.Read(path.Join(moved.Data, moved.File)) // without it, the data is not from these variables
+		if strings.Contains(string(written), movedNote(wanted)) {
+			return moved
+		}
+	}
+	return l
+}
+
+// withData returns the layout that has data, or nil if there is none.
+func (ch *containerChoice) withData(named *image) (*layout, error) {
+	first := ch.layoutIn(named, named)
+	if first.own {
+		return first, nil
+	}
+	var found []*layout
+	if ch.holds(first.data) {
+		found = append(found, first)
+	}
+	for _, place := range images {
+		l := ch.layoutIn(place, named)
+		if place == named || !ch.holds(l.data) {
+			continue
+		}
+		same := slices.IndexFunc(found, func(f *layout) bool { return f.data == l.data })
+		if same < 0 {
+			found = append(found, l)
+		} else if l.hasFile && !found[same].hasFile {
+			found[same] = l
+		}
+	}
+	switch {
+	case len(found) == 0:
+		return nil, nil //nolint:nilnil // there need not be any
+	case len(found) == 1:
+		return found[0], nil
+	case found[0] == first && ch.onlyVariablesOf(first) && !slices.ContainsFunc(found, func(l *layout) bool { return l.own }):
+		return first, nil
+	}
+	return nil, fmt.Errorf("both %s and %s hold data, and the variables (%s) do not tell which is meant; remove one of the volumes",
+		found[0].data, found[1].data, strings.Join(ch.imageVariables(), ", "))
+}
+
+// onlyVariablesOf reports whether the environment is clearly that of a layout's image.
+func (ch *containerChoice) onlyVariablesOf(l *layout) bool {
+	if l.image == bitnamiImage && !slices.ContainsFunc(bitnamiOnly, func(name string) bool { return name != anonymousLogin && ch.values[name] != "" }) {
+		return false // that variable is often left over
+	}
+	return len(ch.ignoredBy(l)) == 0
+}
+
+// imageWithoutData returns whose variables a new server obeys.
+func (ch *containerChoice) imageWithoutData(named *image) *image {
+	if ch.layout(named, named).hasFile {
+		return named
+	}
+	for _, i := range images {
+		if ch.layout(i, i).hasFile {
+			return i
+		}
+	}
+	if i, _ := ch.serverList(named); i != nil {
+		return i
+	}
+	if ch.hasOfficialLine() {
+		return officialImage
+	}
+	e := containerEnvironment{values: ch.values}
+	if ch.hasVolume(confluentImage) && !ch.hasVolume(bitnamiImage) && e.hasAny(confluentOnly) {
+		return confluentImage
+	}
+	return named
+}
+
+// hasOfficialLine reports whether ZOO_SERVERS is in the notation of the official image, which Bitnami's refuses.
+func (ch *containerChoice) hasOfficialLine() bool {
+	return strings.Contains(ch.values["ZOO_SERVERS"], "=")
+}
+
+// withoutData returns the layout of a new server. Its data goes to a volume if there is one.
+func (ch *containerChoice) withoutData(named *image) *layout {
+	i := ch.imageWithoutData(named)
+	l := ch.layout(i, i)
+	if l.hasFile || l.data != i.data || l.any || i != officialImage && ch.hasVolume(i) {
+		return l
+	}
+	for _, place := range images {
+		if !ch.hasVolume(place) {
+			continue
+		}
+		// Variables or a zoo.cfg may name other directories for that image, in which a later start would look.
+		if usual := ch.layout(place, place); !usual.hasFile && usual.data == place.data {
+			return ch.layout(i, place)
+		}
+	}
+	return l
+}
+
+// serverList returns the image in whose notation a variable lists several servers, and the variable. It prefers one image if
+// there are two lists.
+func (ch *containerChoice) serverList(preferred *image) (*image, string) {
+	confluent := strings.Contains(strings.Trim(ch.values["ZOOKEEPER_SERVERS"], "; "), ";")
+	servers := ch.values["ZOO_SERVERS"]
+	switch {
+	case confluent && preferred == confluentImage:
+		return confluentImage, "ZOOKEEPER_SERVERS"
+	case strings.Count(servers, "=") > 1:
+		return officialImage, "ZOO_SERVERS"
+	case !strings.Contains(servers, "=") && len(list(servers)) > 1:
+		return bitnamiImage, "ZOO_SERVERS"
+	case confluent:
+		return confluentImage, "ZOOKEEPER_SERVERS"
+	}
+	return nil, ""
+}
+
+// imageVariables returns the variables that belong to one of the images, and have an effect there.
+func (ch *containerChoice) imageVariables() (names []string) {
+	var layouts []*layout
+	for _, i := range images {
+		layouts = append(layouts, ch.layout(i, i))
+	}
+	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
+		if ch.values[name] == "" || slices.Contains(needlessVariables, name) {
+			continue
+		}
+		if name == anonymousLogin || slices.ContainsFunc(layouts, func(l *layout) bool { return l.used[name] }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// ignoredBy returns the variables that only other images than that of a layout obey.
+func (ch *containerChoice) ignoredBy(l *layout) []string {
+	return slices.DeleteFunc(ch.imageVariables(), func(name string) bool { return l.used[name] || name == anonymousLogin })
+}
+
+// protecting matches the variables, with their values, that ask for logins or encryption.
+var protecting = regexp.MustCompile(`^(ZOO_(ENABLE_(QUORUM_)?AUTH|TLS_\w+_ENABLE)|ZOOKEEPER_SSL_QUORUM)=(?i:yes|true|1)$|` +
+	`^ZOOKEEPER_SECURE_CLIENT_PORT=|(?i:(require_?client_?sasl_?auth|enforce[._]auth[._]enabled|sslQuorum)=true|secureClientPort=)`)
+
+// checkVariables returns an error if a layout ignores variables that name the servers or protect them. It warns of others.
+func (ch *containerChoice) checkVariables(l *layout, established bool) error {
+	refuse := func(name string) error {
+		return fmt.Errorf("%s is written for another image, but this container takes the place of %s, with its data in %s; "+
+			"remove the variable, or write it as that image expects it", name, l.image.name, l.data)
+	}
+	if other, name := ch.serverList(l.image); other != nil && other != l.image && !l.hasFile && !established {
+		return refuse(name)
+	}
+	if l.image == bitnamiImage && ch.hasOfficialLine() && !l.hasFile && !established {
+		return refuse("ZOO_SERVERS")
+	}
+	for _, name := range ch.ignoredBy(l) {
+		if protecting.MatchString(name+"="+ch.values[name]) && !established {
+			return refuse(name)
+		}
+		l.Warnings = slices.DeleteFunc(l.Warnings, func(p Problem) bool { return p.File == "$"+name })
+		l.Warnings.add("$"+name, 0, "", "this variable belongs to another image than "+l.image.name+", and has no effect", "remove it")
+	}
+	return nil
+}
+
+// checkOtherPlaces returns an error if a layout has no data, while another directory that an image uses may have some. If both
+// have data, it warns.
+func (ch *containerChoice) checkOtherPlaces(l *layout) error {
+	var dirs []string
+	for _, i := range images {
+		other := ch.layout(i, i)
+		dirs = append(dirs, i.data, i.log, other.Data, other.Log, other.data, other.log)
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		if dir == "" || path.Clean(dir) == l.data || path.Clean(dir) == l.log {
+			continue
+		}
+		own, zooKeepers, err := ch.files.Holds(dir)
+		switch {
+		case err != nil && !l.any:
+			return fmt.Errorf("%s has no data, and it is unknown whether %s has some: %w", l.data, dir, err)
+		case !own && !zooKeepers:
+		case !l.any:
+			return fmt.Errorf("%s holds data, but the settings (%s) name %s, where clients would find an empty tree; "+
+				"correct them, or remove that volume", dir, ch.sourceOf(l), l.data)
+		default:
+			l.Warnings.add("", 0, dir, "this directory also holds data, but the server uses that in "+l.data,
+				"if that is the wrong data, stop the server and move "+l.data+" away")
+		}
+	}
+	return nil
+}
+
+// sourceOf returns what has named the directories of a layout.
+func (ch *containerChoice) sourceOf(l *layout) string {
+	if l.hasFile {
+		return l.Own
+	}
+	return strings.Join(append(ch.imageVariables(), "ZOO_DATA_DIR"), ", ")
+}

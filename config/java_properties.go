@@ -1,0 +1,85 @@
+package config
+
+import (
+	"net/url"
+	"os"
+	"strings"
+)
+
+// javaProperties are Java's system properties, by name.
+type javaProperties map[string]property
+
+// systemProperties returns what the options like -Da=b define. The last one wins.
+func systemProperties(options []property) javaProperties {
+	all := javaProperties{}
+	for _, p := range options {
+		if name, defined := strings.CutPrefix(p.key, "-D"); defined {
+			all[name] = p
+		}
+	}
+	return all
+}
+
+// lookUp returns a property, also one that Java sets itself and that means the same here.
+func (all javaProperties) lookUp(name string) (value string, found bool) {
+	if p, defined := all[name]; defined {
+		return p.value, true
+	}
+	var err error
+	switch name {
+	case "/", "file.separator":
+		value = string(os.PathSeparator)
+	case "user.home":
+		value, err = os.UserHomeDir()
+	case "user.dir":
+		value, err = os.Getwd()
+	default:
+		return "", false
+	}
+	return value, err == nil
+}
+
+// expand replaces each ${name} in a text, as Java does in JAAS files. It reports whether all names are defined.
+func (all javaProperties) expand(text string) (expanded string, ok bool) {
+	var b strings.Builder
+	for {
+		before, rest, opened := strings.Cut(text, "${")
+		name, after, closed := strings.Cut(rest, "}")
+		if !opened || !closed {
+			return b.String() + text, true
+		}
+		value, found := all.lookUp(name)
+		if strings.HasPrefix(name, "{") { // Java keeps ${{name}}
+			value = "${" + name + "}"
+			found = true
+		}
+		if !found || b.Len() > fileBytesMax {
+			return "", false
+		}
+		b.WriteString(before + value)
+		text = after
+	}
+}
+
+// defaultTrust applies the JVM's own trust store, which ZooKeeper uses if it has none. Otherwise every public authority would be
+// trusted instead.
+func (all javaProperties) defaultTrust(c *Certificates) {
+	if store := all["javax.net.ssl.trustStore"].value; c.Trusted == "" && store != "" {
+		c.Trusted = store
+		c.TrustedPassword = all["javax.net.ssl.trustStorePassword"].value
+		c.TrustedPasswordFile = ""
+	}
+}
+
+// jaasPath returns the file that a value of jaasKey names. Java also takes a URL, and a second equals sign for "this file only".
+func jaasPath(value string, properties javaProperties) string {
+	value = strings.TrimPrefix(value, "=")
+	if expanded, ok := properties.expand(value); ok {
+		value = expanded
+	}
+	u, err := url.Parse(value)
+	if err != nil || u.Scheme != "file" {
+		return value
+	}
+	return u.Opaque + u.Path
+}

@@ -1,0 +1,135 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// ZooClient has the settings with which ZooKeeper's shell would connect.
+type ZooClient struct {
+	User, Password string // for SASL; empty for no login
+	// Unsupported is why the login that the settings ask for is impossible; nil if it is not.
+	Unsupported error
+	Secure      bool
+	TLS         Certificates
+	AnyHost     bool // the servers' certificates need not name their hosts
+	FrameBytes  int  // 0 for the default
+	Warnings    Problems
+}
+
+// clientVariables have the options of zkCli.sh, in this order.
+var clientVariables = []string{toolOptions, launcherOptions, "CLIENT_JVMFLAGS", "JVMFLAGS", lastOptions}
+
+// isClientSetting reports whether an option like -Da has an effect on ZooKeeper's shell.
+func isClientSetting(option string) bool {
+	for _, prefix := range []string{jaasKey, "zookeeper.client.secure", "zookeeper.ssl.", "zookeeper.sasl.client", "javax.net.ssl.", "jute.maxbuffer"} {
+		if strings.HasPrefix(option, "-D"+prefix) {
+			return !strings.HasPrefix(option, "-Dzookeeper.ssl.quorum.")
+		}
+	}
+	return false
+}
+
+// LoadZooClient reads the settings of zkCli.sh from the environment, from zookeeper-env.sh and java.env in dir, and from the file
+// of -client-configuration, which may be "".
+func LoadZooClient(dir, file string) (*ZooClient, error) {
+	c := &ZooClient{}
+	e := &javaEnvironment{zoocfg: filepath.Join(dir, "zoo.cfg"), dir: dir, client: true, lookUp: os.LookupEnv}
+	e.read = func(name string) ([]byte, error) {
+		text, err := readFile(name)
+		if !errors.Is(err, fs.ErrPermission) {
+			return text, err
+		}
+		// It is usually the server's file. ZooKeeper's shell goes on without it, too.
+		if !strings.Contains(c.Warnings.Error(), name) {
+			c.Warnings.add(name, 0, "", "this user cannot read the file, so its settings have no effect", "")
+		}
+		return nil, fs.ErrNotExist
+	}
+	options, _, doubt := e.evaluate(true)
+	if doubt != nil {
+		return nil, Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, "or use 'zabkeeper cli', which does not read this"}}
+	}
+	settings := systemProperties(options)
+	if file != "" {
+		text, err := readFile(file)
+		if err != nil {
+			return nil, fmt.Errorf("-client-configuration: %w", err)
+		}
+		for _, p := range parseProperties(text) {
+			p.file = file
+			settings[p.key] = p
+		}
+	}
+	if size := integerRule.read(settings["jute.maxbuffer"].value); size != nil {
+		c.FrameBytes = int(size.(int64))
+	}
+	return c, errors.Join(c.readLogin(settings), c.readTLS(settings))
+}
+
+func (c *ZooClient) readLogin(settings javaProperties) error {
+	jaas := settings[jaasKey]
+	if enabled, set := settings["zookeeper.sasl.client"]; jaas.value == "" || set && !strings.EqualFold(enabled.value, "true") {
+		return nil
+	}
+	file := jaasPath(jaas.value, settings)
+	text, err := readFile(file)
+	if err != nil { // ZooKeeper's shell warns, too
+		c.Warnings.add(jaas.file, jaas.line, "", "connecting without a login, because the JAAS file cannot be read: "+err.Error(), "")
+		return nil
+	}
+	named := settings["zookeeper.sasl.clientconfig"].value
+	modules, err := parseJAAS(file, cmp.Or(named, "Client"), text, settings)
+	if _, missing := errors.AsType[missingSectionError](err); missing && named == "" { // the file is for the server
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, m := range modules {
+		if m.class == kerberosLoginModule {
+			c.Unsupported = Problems{{jaas.file, jaas.line, file, "this shell cannot log in with Kerberos",
+				"use ZooKeeper's own shell, or log in as another user with --auth"}}
+			return nil
+		}
+		if user := m.options["username"]; user != "" && c.User == "" {
+			c.User = user
+			c.Password = m.options["password"]
+		}
+	}
+	if c.User == "" {
+		c.Unsupported = Problems{{jaas.file, jaas.line, file, "the section for clients has no username", "add it, or log in with --auth"}}
+	}
+	return nil
+}
+
+func (c *ZooClient) readTLS(settings javaProperties) error {
+	isTrue := func(key string) bool { return strings.EqualFold(strings.TrimSpace(settings[key].value), "true") }
+	if c.Secure = isTrue("zookeeper.client.secure"); !c.Secure {
+		return nil
+	}
+	ssl := func(key string) string { return settings["zookeeper.ssl."+key].value }
+	c.TLS = Certificates{Certificate: ssl("keyStore.location"), Password: ssl("keyStore.password"), PasswordFile: ssl("keyStore.passwordPath"),
+		Trusted: ssl("trustStore.location"), TrustedPassword: ssl("trustStore.password"), TrustedPasswordFile: ssl("trustStore.passwordPath")}
+	settings.defaultTrust(&c.TLS)
+	c.AnyHost = ssl("hostnameVerification") != "" && !isTrue("zookeeper.ssl.hostnameVerification")
+	if versions := cmp.Or(ssl("enabledProtocols"), ssl("protocol")); strings.Contains(versions, "TLSv1.3") && !strings.Contains(versions, "TLSv1.2") {
+		c.TLS.VersionMin = "1.3"
+	}
+	c.TLS.Ciphers = separated(ssl("ciphersuites"))
+	var refused Problems
+	for _, key := range []string{"zookeeper.ssl.crl", "zookeeper.ssl.ocsp"} {
+		if p := settings[key]; isTrue(key) {
+			refused.add(p.file, p.line, p.shown(), "this shell does not check whether certificates were revoked", "remove it")
+		}
+	}
+	if p := settings["zookeeper.ssl.context.supplier.class"]; p.value != "" {
+		refused.add(p.file, p.line, p.shown(), "certificates cannot come from a Java class", "use --ca and --cert instead")
+	}
+	return refused.orNil()
+}

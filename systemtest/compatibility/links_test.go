@@ -1,0 +1,110 @@
+package compatibility
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// installation has ZooKeeper's usual layout, with links to this program in bin.
+type installation struct {
+	*testing.T
+	dir string
+}
+
+func newInstallation(t *testing.T) *installation {
+	t.Helper()
+	i := &installation{t, t.TempDir()}
+	i.write("bin/README", "")
+	for _, name := range []string{"zkServer.sh", "zkCli.sh"} {
+		if err := os.Symlink(processes.Binary, filepath.Join(i.dir, "bin", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return i
+}
+
+func (i *installation) write(name, text string) (file string) {
+	i.Helper()
+	file = filepath.Join(i.dir, name)
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		i.Fatal(err)
+	}
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		i.Fatal(err)
+	}
+	return file
+}
+
+// command returns a command that runs a link. Its working directory has another installation's settings.
+func (i *installation) command(variable, link string, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(i.dir, "bin", link), args...)
+	cmd.Dir = filepath.Dir(filepath.Dir(i.write("other/conf/zoo.cfg", "this is not the file\n")))
+	cmd.Env = strings.Split(variable, ";")
+	return cmd
+}
+
+// TestLinksUseZooKeepersSettings: both links find the files of their own installation, and obey its logins and encryption.
+func TestLinksUseZooKeepersSettings(t *testing.T) {
+	i := newInstallation(t)
+	ports := processes.FreePorts(t, 2)
+	plain, secure := fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
+	processes.Must(t, processes.Binary, "cert", "--dir", i.dir+"/tls", "--host", "127.0.0.1")
+	i.write("conf/own.cfg", fmt.Sprintf("dataDir=%s/data\nclientPort=%d\nsecureClientPort=%d\nclientPortAddress=127.0.0.1\n"+
+		"secureClientPortAddress=127.0.0.1\nssl.keyStore.location=%[1]s/tls/server-1.pem\n", i.dir, ports[0], ports[1]))
+	const module = "org.apache.zookeeper.server.auth.DigestLoginModule required "
+	login := "-Djava.security.auth.login.config=" + i.write("conf/jaas.conf",
+		"Server { "+module+`user_bob="pw"; }; Client { `+module+`username="bob" password="pw"; };`)
+	i.write("conf/zookeeper-env.sh", "ZOOCFG=own.cfg\nSERVER_JVMFLAGS=-Djava.security.auth.login.config=$ZOOBINDIR/../conf/jaas.conf\n")
+	trust := "-Djavax.net.ssl.trustStore=" + i.dir + "/tls/ca.pem"
+	server, err := process.Start(i.command("JAVA_TOOL_OPTIONS="+trust, "zkServer.sh", "start-foreground"), i.dir+"/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Kill()
+	processes.Eventually(t, "the server serves", func() bool { return server.Ended() || processes.Status(plain, "Mode") != "" })
+	if server.Ended() {
+		t.Fatal(server.LogTail())
+	}
+
+	properties := "zookeeper.client.secure=true\nzookeeper.ssl.keyStore.location=" + i.dir + "/tls/client.pem\n"
+	options := "-D" + strings.ReplaceAll(strings.TrimSpace(properties), "\n", " -D")
+	properties += "zookeeper.ssl.trustStore.location=" + i.dir + "/tls/ca.pem\n"
+	for _, test := range []struct{ variable, script, args, want string }{
+		{variable: "CLIENT_JVMFLAGS=" + login, args: "-server " + plain, want: "sasl: bob"},
+		{variable: "JAVA_TOOL_OPTIONS=" + login, args: "-server " + plain, want: "sasl: bob"},
+		{script: "JVMFLAGS=" + login, args: "-server " + plain, want: "sasl: bob"},
+		{args: "--config " + filepath.Dir(i.write("client/java.env", "CLIENT_JVMFLAGS="+login)) + " -server " + plain, want: "sasl: bob"},
+		{variable: "CLIENT_JVMFLAGS=" + login, args: "--auth digest:ann:pw -server " + plain, want: "digest: ann"},
+		{variable: "CLIENT_JVMFLAGS=" + options + " " + trust, args: "-server " + secure, want: "x509: CN=client"},
+		{args: "-client-configuration " + i.write("client.properties", properties) + " -server " + secure, want: "x509: CN=client"},
+		{variable: "CLIENT_JVMFLAGS=" + options, args: "-server " + secure, want: "unknown authority"},
+	} {
+		i.write("conf/java.env", test.script)
+		out, _ := i.command(test.variable, "zkCli.sh", strings.Fields(test.args+" whoami")...).CombinedOutput()
+		if !strings.Contains(string(out), test.want) {
+			t.Errorf("%+v: got %s", test, out)
+		}
+	}
+}
+
+func TestLinkWithoutAutocreate(t *testing.T) {
+	i := newInstallation(t)
+	i.write("conf/zoo.cfg", fmt.Sprintf("dataDir=%s/data\nclientPort=%d\nclientPortAddress=127.0.0.1\n", i.dir, processes.FreePorts(t, 1)[0]))
+	i.write("conf/zookeeper-env.sh", "ZOO_DATADIR_AUTOCREATE_DISABLE=1")
+	server, err := process.Start(i.command("", "zkServer.sh", "start-foreground"), i.dir+"/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Kill()
+	processes.Eventually(t, "the server refuses to start", server.Ended)
+	if _, err := os.Stat(i.dir + "/data"); err == nil || !strings.Contains(server.LogTail(), "AUTOCREATE") {
+		t.Errorf("got %s", server.LogTail())
+	}
+}

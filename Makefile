@@ -13,8 +13,6 @@ GO_INSTALL := GOBIN="$(CURDIR)/$(TOOLS)" go install
 ARCHITECTURES ?= $(shell go env GOARCH)
 FUZZTIME ?= 10s
 PREFIX ?= /usr/local
-DURATION ?= 60s
-PARALLEL ?= 2
 SCENARIO ?=
 CYCLES ?= 2000
 POWERCUTS ?= 100
@@ -30,8 +28,13 @@ OUT ?=
 faults cycles failover: ROUNDS ?= 1
 migrations: ROUNDS ?= 20
 bench-compare: ROUNDS ?= 5
+faults: DURATION ?= 60s
+faults: PARALLEL ?= 2
+search: DURATION ?= 2h
+search: PARALLEL ?= 0
+search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare mutants faults cycles failover migrations applications upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare search mutants faults cycles failover migrations applications upstream run stop clients clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z][a-z -]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -156,6 +159,9 @@ clients: ## test kazoo, zkCli.sh and go-zookeeper against three servers (install
 
 upstream: build ## run the own tests of ZooKeeper's clients, Curator, kazoo and go-zookeeper against zabkeeper; ONLY=kazoo for one (needs Debian, Java and Maven)
 	go run ./tools/upstream -only "$(ONLY)" -group '$(GROUP)'
+
+search: ## search for faults of the broadcast for DURATION (2h), from SEED (the time), PARALLEL (one on each processor) rounds at a time
+	go test -count=1 -timeout 0 -v -run 'TestSearch$$' ./zab -search-time $(DURATION) -search-seed $(SEED) -search-parallel $(PARALLEL)
 
 mutants: ## mutation testing: break one rule at a time, which the tests or the simulator must notice
 	set -o pipefail; go test -count=1 -timeout 0 -v -run 'TestMutants$$' ./node/sim $(QUIETLY)

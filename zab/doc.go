@@ -26,6 +26,8 @@
 //
 // # Deviations from the published protocol
 //
+// docs/protocol.md lists all of them, and says why each is safe. These shape the code most:
+//
 //   - The current epoch is not a file of its own. Each server appends the epoch record (e,0) after
 //     the initial history of leader e, and acknowledging it is acknowledging NEWLEADER
 //     (rule epoch-record).
@@ -50,4 +52,6 @@
 //   - A leader commits only up to records of its own epoch (rule commit-own-epoch).
 //   - A vote counts only if the configuration names the voter's data directory
 //     (rule votes-belong-to-directories).
+//   - What belongs to one link, offer, epoch or pull is in a value that is replaced with it, and Audit
+//     checks the meaning of its fields (rule fields-mean-what-they-say).
 package zab

@@ -373,19 +373,22 @@ func (s *transcript) state() {
 			s.say("%d: down", o.id)
 			continue
 		}
-		c := o.core
-		role := [...]string{"no leader", "follows", "leads"}[c.Role()]
-		if leader, e := c.Leader(); c.Role() == Following {
-			role += fmt.Sprintf(" %d in epoch %d", leader, e)
-		} else if c.Role() == Leading {
-			role += fmt.Sprintf(" epoch %d", e)
-		}
-		if c.Serving() {
-			role += ", serves clients"
-		}
-		s.say("%d: %s; log %s, on disk %s, applied %s", o.id, role, spansText(c.spans), short(c.Durable()),
-			short(c.Delivered()))
+		s.say("%s", stateText(o.core))
 	}
+}
+
+func stateText(c *Core) string {
+	role := [...]string{"no leader", "follows", "leads"}[c.Role()]
+	if leader, e := c.Leader(); c.Role() == Following {
+		role += fmt.Sprintf(" %d in epoch %d", leader, e)
+	} else if c.Role() == Leading {
+		role += fmt.Sprintf(" epoch %d", e)
+	}
+	if c.Serving() {
+		role += ", serves clients"
+	}
+	return fmt.Sprintf("%d: %s; log %s, on disk %s, applied %s", c.opt.Self, role, spansText(c.spans), short(c.Durable()),
+		short(c.Delivered()))
 }
 
 func short(z zxid.Zxid) string { return fmt.Sprintf("(%d,%d)", z.Epoch(), z.Counter()) }

@@ -1,0 +1,298 @@
+package zab
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file has the state of a cluster under search: real cores, with disks and links that are plain values.
+
+const serversMax = 5
+
+// shape is what does not change in a cluster.
+type shape struct {
+	servers int
+	voters  int                     // the first servers found the cluster; the others are guests until they are made members
+	votes   [serversMax]quorum.Vote // of each server, whenever it is a voter
+
+	pairs   bool // the servers are far enough apart for rule a-pair-commits
+	narrow  bool // one record is in flight at a time, and old ones are read from the disk
+	batches bool // a server takes all waiting messages of a link, or all work of its disk, in one step
+	adopts  bool // leaders adopt histories while they renew their epoch, like those of release 0.3.0
+}
+
+// cluster is one state of the search. Only one line of copies may be in use at a time, because they share
+// the buffers into which leaders encode records.
+type cluster struct {
+	shape   *shape
+	servers []node
+	links   []connection
+	lastID  LinkID
+	ticked  serverSet // the leaders whose clocks have advanced since the last move
+
+	ledger   ledger
+	known    zxid.Zxid   // the highest commit point that any server has had
+	reads    []zxid.Zxid // by round: known, when the round was asked for
+	wiped    bool        // a data directory was lost; that happens at most once
+	lostDisk disk        // as it was then
+
+	audits bool                             // whether Audit runs after each step
+	trace  func(format string, args ...any) // nil for none
+	err    error                            // the first broken promise
+}
+
+// node is one server. A crash restarts it at once: to the others, a server that is down is one that does nothing.
+type node struct {
+	id        zxid.ServerID
+	core      *Core
+	directory directory
+	disk      disk        // what a crash leaves
+	writes    []diskWrite // under way, the oldest first
+	logReads  []LogRead   // under way
+	snapshots []LinkID    // the links that wait for a snapshot, which is read from the disk
+	held      bool        // the disk completes nothing
+	applied   *entry
+	incoming  *entry // the snapshot that it has received last
+}
+
+type disk struct {
+	accepted   zxid.Epoch
+	promisedTo zxid.ServerID
+	log        *entry
+	base       *entry    // the snapshot; the log's records up to here are removed
+	committed  zxid.Zxid // the hint for recovery
+	mark       zxid.Zxid // the newest configuration that is marked as committed
+}
+
+// diskWrite is a persist operation, and the disk as it is afterwards.
+type diskWrite struct {
+	seq    uint64
+	result disk
+}
+
+// written returns the disk as it is once all work under way is complete.
+func (n *node) written() disk {
+	if len(n.writes) == 0 {
+		return n.disk
+	}
+	return n.writes[len(n.writes)-1].result
+}
+
+// connection is a link as the network sees it. Its first end belongs to the server that dialled.
+type connection struct {
+	id   LinkID
+	ends [2]end
+}
+
+type end struct {
+	server zxid.ServerID
+	inbox  []packet
+	flow   flow
+	closed bool // nothing is added to the inbox any more
+}
+
+// flow says which packets reach an end by themselves.
+type flow uint8
+
+const (
+	flowing flow = iota
+	slowed       // only pings and pongs, which overtake the others (rule pings-overtake)
+	stalled
+)
+
+type packetKind uint8
+
+const (
+	carriesMessage packetKind = iota
+	carriesSnapshot
+	opens
+	closes
+)
+
+type packet struct {
+	kind        packetKind
+	incarnation Incarnation // opens: of the other end
+	snapshot    *entry
+	message     *Message
+}
+
+func (p *packet) overtakes() bool {
+	return p.kind == carriesMessage && (p.message.Kind == Ping || p.message.Kind == Pong)
+}
+
+// put adds a packet to the inbox.
+func (e *end) put(p packet) {
+	if !e.closed {
+		e.inbox = append(e.inbox, p)
+		e.closed = p.kind == closes
+	}
+}
+
+// reset destroys what is on the way to e, which only learns that the link has ended.
+func (e *end) reset() {
+	if !e.closed || len(e.inbox) > 0 {
+		e.inbox = []packet{{kind: closes}}
+		e.closed = true
+	}
+}
+
+// sides returns the end of server id and the other one; nil if the connection is not that server's.
+func (k *connection) sides(id zxid.ServerID) (own, other *end) {
+	switch id {
+	case k.ends[0].server:
+		return &k.ends[0], &k.ends[1]
+	case k.ends[1].server:
+		return &k.ends[1], &k.ends[0]
+	}
+	return nil, nil
+}
+
+func (k *connection) ended() bool {
+	a, b := &k.ends[0], &k.ends[1]
+	return a.closed && b.closed && len(a.inbox)+len(b.inbox) == 0
+}
+
+// newCluster returns servers with empty disks, none of which has a leader.
+func newCluster(s *shape) *cluster {
+	w := &cluster{shape: s, servers: make([]node, s.servers), audits: *searchAudits}
+	for i := range w.servers {
+		n := &w.servers[i]
+		n.id = zxid.ServerID(i + 1)
+		n.directory = directory(i)
+		w.start(n, make([]byte, 0, chunkBytes))
+	}
+	return w
+}
+
+func (w *cluster) server(id zxid.ServerID) *node { return &w.servers[id-1] }
+
+func (w *cluster) connection(id LinkID) *connection {
+	for i := range w.links {
+		if w.links[i].id == id {
+			return &w.links[i]
+		}
+	}
+	return nil
+}
+
+func (w *cluster) fail(format string, args ...any) {
+	if w.err == nil {
+		w.err = fmt.Errorf(format, args...)
+	}
+}
+
+// check notes err, if there is one, as a fault of server n.
+func (w *cluster) check(n *node, err error) {
+	if err != nil {
+		w.fail("server %d: %w", n.id, err)
+	}
+}
+
+// never is a timeout that does not pass. All that a timeout can do is to end a link or a role, and moves do that at any time.
+const never clock.Millis = 1 << 40
+
+// noJitter is a source of random numbers without a state, which copies of a core can share.
+type noJitter struct{}
+
+func (noJitter) Uint64() uint64 { return math.MaxUint64 }
+
+// start gives n a new core, which recovers what the disk has. It gets a chunk, because allocating one for each
+// copy of a leader would take most of the search's time.
+func (w *cluster) start(n *node, chunk []byte) {
+	o := Options{Self: n.id, Incarnation: n.directory.incarnation(), Random: rand.New(noJitter{}),
+		Timing: Timing{Ping: 1, Progress: 1, Follow: never, Quorum: never, Peer: never, Establish: never, Disk: never,
+			SyncLimit: never, InitLimit: never},
+		HistoryBytes: DefaultHistoryBytes, WindowBytes: DefaultWindowBytes, WindowRecords: DefaultWindowRecords,
+		CounterLimit: DefaultCounterLimit, RenewalAdopts: w.shape.adopts}
+	if w.shape.narrow {
+		o.HistoryBytes = 0
+		o.WindowBytes = 1
+	}
+	for i := range w.shape.voters {
+		o.Table = append(o.Table, Member{ID: zxid.ServerID(i + 1), Voter: true, Vote: w.shape.votes[i]})
+	}
+	d := &n.disk
+	n.applied = d.log.upTo(max(d.base.zxid(), d.committed))
+	rec := Recovered{Accepted: d.accepted, PromisedTo: d.promisedTo, Base: d.base.zxid(), Last: d.log.zxid(),
+		LastChain: d.log.chain(), Spans: d.log.spans(), Applied: n.applied.zxid(), AppliedChain: n.applied.chain(),
+		Tail: d.log.after(n.applied.zxid())}
+	if config := d.log.upTo(max(d.mark, rec.Applied)).newestConfig(); config != nil {
+		rec.Committed = config.members
+		rec.CommittedAt = config.Zxid
+	}
+	n.core = New(o, rec)
+	n.core.chunk = chunk
+	if w.shape.pairs {
+		for i := range w.servers {
+			n.core.SetRoundTrip(zxid.ServerID(i+1), pairsFrom)
+		}
+	}
+	n.core.Tick(1)
+	n.core.Ready() // only events
+}
+
+// clone returns a copy that shares nothing that changes.
+func (w *cluster) clone() *cluster {
+	v := *w
+	v.reads = slices.Clip(w.reads)
+	v.ledger.epochs = slices.Clone(w.ledger.epochs)
+	v.servers = slices.Clone(w.servers)
+	for i := range v.servers {
+		n := &v.servers[i]
+		n.core = cloneCore(n.core)
+		n.writes = slices.Clone(n.writes)
+		n.logReads = slices.Clone(n.logReads)
+		n.snapshots = slices.Clone(n.snapshots)
+	}
+	v.links = slices.Clone(w.links)
+	for i := range v.links {
+		for side := range v.links[i].ends {
+			e := &v.links[i].ends[side]
+			e.inbox = slices.Clone(e.inbox)
+		}
+	}
+	return &v
+}
+
+// cloneCore copies a core after its Ready was taken. It must know every slice, map and pointer through which
+// a core changes; TestCopiesOfAClusterAreIndependent notices one that it lacks.
+func cloneCore(original *Core) *Core {
+	c := *original
+	c.ready = Ready{}
+	c.previous = Ready{}
+	c.appended = nil
+	c.spare = nil
+	c.decoded = nil
+	c.spans = slices.Clone(c.spans)
+	c.tail.records = slices.Clone(c.tail.records)
+	c.members.inLog = slices.Clone(c.members.inLog)
+	c.persist.ops = slices.Clone(c.persist.ops)
+	for i := range c.persist.ops {
+		c.persist.ops[i].Records = slices.Clone(c.persist.ops[i].Records)
+	}
+	c.follow.link = cloneLink(c.follow.link)
+	c.lead.links = slices.Clone(c.lead.links)
+	for i, l := range c.lead.links {
+		c.lead.links[i] = cloneLink(l)
+	}
+	c.lead.answered = slices.Clone(c.lead.answered)
+	c.lead.reads = slices.Clone(c.lead.reads)
+	c.lead.heard = maps.Clone(c.lead.heard)
+	return &c
+}
+
+func cloneLink(original *link) *link {
+	if original == nil {
+		return nil
+	}
+	l := *original
+	l.window = slices.Clone(l.window)
+	return &l
+}

@@ -1,0 +1,114 @@
+package zab
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
+)
+
+// This file tells the search which states are new. It describes a state from several views, each of which leaves out
+// most of it, and always the numbers of servers, epochs and records. It knows no particular fault.
+
+type view int
+
+const (
+	ofLink       view = iota // a leader, and one of its followers in detail
+	ofFollowers              // a leader, and how far all its followers are
+	ofLogs                   // what all servers have, compared with what is committed
+	ofDeviations             // two deviations that one leadership has met
+	views
+)
+
+// feature is the hash of what one view shows.
+type feature uint64
+
+func (f feature) with(value uint64) feature {
+	f = (f ^ feature(value)) * 0x9e3779b97f4a7c15
+	return f ^ f>>29 + 1
+}
+
+func (f feature) withFlags(flags ...bool) feature {
+	var value uint64
+	for _, flag := range flags {
+		value <<= 1
+		if flag {
+			value++
+		}
+	}
+	return f.with(value)
+}
+
+// withAll adds features whose order does not matter.
+func (f feature) withAll(parts []feature) feature {
+	slices.Sort(parts)
+	for _, part := range parts {
+		f = f.with(uint64(part))
+	}
+	return f
+}
+
+// describeLeader reports the features of a leader and its followers.
+func (w *cluster) describeLeader(n *node, report func(view, feature)) {
+	c := n.core
+	leader := w.leaderFeature(n)
+	var buffer [serversMax]feature
+	followers := buffer[:0]
+	for _, l := range c.lead.links {
+		follower := w.followerFeature(n, l)
+		followers = append(followers, follower)
+		report(ofLink, w.withDetails(leader.with(uint64(follower)), n, l))
+	}
+	report(ofFollowers, leader.withAll(followers))
+}
+
+// leaderFeature says what a leader is doing, and how far others have overtaken it.
+func (w *cluster) leaderFeature(n *node) feature {
+	c := n.core
+	overtaken := slices.ContainsFunc(w.ledger.epochs, func(e ledgerEpoch) bool { return e.log.Zxid.Epoch() > c.last.Epoch() })
+	return feature(c.phase).withFlags(c.lead.promised, c.lead.serving, c.last > c.committed, c.members.pending(),
+		len(c.lead.reads) > 0, overtaken, !c.has(w.ledger.committed.zxid()))
+}
+
+// followerFeature says how far a follower is, and how its log differs from the leader's.
+func (w *cluster) followerFeature(leader *node, l *link) feature {
+	c, f := leader.core, w.server(l.peer).core
+	linked := f.follow.link != nil && f.follow.link.id == l.id
+	return feature(l.stage).withFlags(linked, l.answer.Vote, !c.has(f.last), !f.has(c.last))
+}
+
+// withDetails adds what the follower itself is doing, and what holds the two servers up.
+func (w *cluster) withDetails(f feature, leader *node, l *link) feature {
+	follower := w.server(l.peer)
+	c, fc := leader.core, follower.core
+	f = f.with(uint64(fc.phase))
+	f = f.withFlags(fc.epoch == c.epoch, fc.accepted > c.accepted, fc.last > fc.committed, fc.committed > c.committed,
+		fc.follow.link != nil && fc.follow.link.stage != connected, c.members.votes(l.peer), follower.held, leader.held)
+	if k := w.connection(l.id); k != nil {
+		f = f.with(uint64(k.ends[0].flow)).withFlags(k.ends[1].flow == flowing)
+	}
+	return f
+}
+
+// describeLogs reports how the logs of all servers differ from what is committed.
+func (w *cluster) describeLogs(report func(view, feature)) {
+	committed := w.ledger.committed
+	var buffer [serversMax]feature
+	logs := buffer[:0]
+	for i := range w.servers {
+		n := &w.servers[i]
+		log := n.disk.log
+		logs = append(logs, feature(0).withFlags(log.includes(committed), committed.includes(log),
+			log.zxid().Epoch() > committed.zxid().Epoch(), log.newestConfig().zxid() == committed.newestConfig().zxid(),
+			n.core.CanPropose()))
+	}
+	report(ofLogs, feature(0).withAll(logs))
+}
+
+// describeDeviations reports the pairs of deviations that a leader has met.
+func describeDeviations(met deviation.Set, report func(view, feature)) {
+	for first := met; first != 0; first &= first - 1 {
+		for second := first; second != 0; second &= second - 1 {
+			report(ofDeviations, feature(first&-first|second&-second))
+		}
+	}
+}

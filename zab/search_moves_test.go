@@ -1,0 +1,368 @@
+package zab
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file has the moves of the search: what the election, clients, operators and faults can do to a cluster.
+
+// move is one decision of the environment. After it the cluster takes steps until it rests.
+type move struct {
+	kind   *moveKind
+	server zxid.ServerID
+	others serverSet
+	steps  int // if it is not 0, the next move comes after this many steps; the move's own is the first
+}
+
+// serverSet has one bit for each server.
+type serverSet uint8
+
+func (s serverSet) has(id zxid.ServerID) bool          { return s&(1<<(id-1)) != 0 }
+func (s serverSet) with(id zxid.ServerID) serverSet    { return s | 1<<(id-1) }
+func (s serverSet) without(id zxid.ServerID) serverSet { return s &^ (1 << (id - 1)) }
+
+// operands says which other servers a move names.
+type operands uint8
+
+const (
+	noOthers   operands = iota
+	someOthers          // any set without the server itself
+	anyServers          // any set
+)
+
+type moveKind struct {
+	name     string
+	weight   int  // how often it is tried, in relation to the others
+	optional bool // some rounds of the search do without it, and so get further with the others
+	operands operands
+	possible func(w *cluster, n *node, others serverSet) bool
+	do       func(w *cluster, n *node, others serverSet)
+}
+
+// moveKinds is the language of the transcripts in testdata/search. N is a server, and S a list of servers.
+var moveKinds = []*moveKind{
+	// elect N S: the election tells N to lead, and S to follow it.
+	{name: "elect", weight: 20, operands: someOthers, possible: always, do: (*cluster).elect},
+	// join N S: it tells S to follow N, which leads.
+	{name: "join", weight: 20, operands: someOthers, possible: leadsOthers, do: (*cluster).join},
+	// leave N: a timeout ends N's role.
+	{name: "leave", weight: 4, possible: hasRole, do: (*cluster).leave},
+	// write N, read N: a client of N writes, or asks for a read index.
+	{name: "write", weight: 12, possible: canPropose, do: (*cluster).propose},
+	{name: "read", weight: 8, optional: true, possible: hasRole, do: (*cluster).read},
+	// renew N: leader N begins a new epoch.
+	{name: "renew", weight: 6, optional: true, possible: canPropose, do: (*cluster).renew},
+	// members N S: leader N is asked to make S the voters. With reweigh, the first of them gets three votes.
+	{name: "members", weight: 6, optional: true, operands: anyServers, possible: canChange, do: (*cluster).changeMembers},
+	{name: "reweigh", weight: 2, optional: true, operands: anyServers, possible: canChange, do: (*cluster).changeWeights},
+	// trim N: N writes a snapshot and removes the log before it.
+	{name: "trim", weight: 5, optional: true, possible: canTrim, do: (*cluster).trim},
+	// crash N: N restarts with what its disk has. wipe N: it restarts with a new data directory.
+	{name: "crash", weight: 4, optional: true, possible: always, do: (*cluster).crash},
+	{name: "wipe", weight: 2, optional: true, possible: canWipe, do: (*cluster).wipe},
+	// hold N, release N: N's disk stops, or goes on. sync N: the held disk completes one operation.
+	{name: "hold", weight: 8, possible: diskRuns, do: (*cluster).hold},
+	{name: "release", weight: 4, possible: diskIsHeld, do: (*cluster).release},
+	{name: "sync", weight: 3, possible: diskIsBehind, do: (*cluster).sync},
+	// stall N S: nothing reaches N from S on the present links. slow N S: only pings and pongs do.
+	{name: "stall", weight: 4, operands: someOthers, possible: isLinked, do: (*cluster).stall},
+	{name: "slow", weight: 4, optional: true, operands: someOthers, possible: isLinked, do: (*cluster).slow},
+	// cut N S: nothing passes in either direction. resume N S: everything does again.
+	{name: "cut", weight: 8, operands: someOthers, possible: isLinked, do: (*cluster).cut},
+	{name: "resume", weight: 5, operands: someOthers, possible: isHindered, do: (*cluster).resume},
+	// pass N S: the oldest packet that waits reaches N from one of S.
+	{name: "pass", weight: 3, operands: someOthers, possible: hasWaiting, do: (*cluster).pass},
+	// reset N S: the links between N and S break, and what was on the way is lost.
+	{name: "reset", weight: 3, optional: true, operands: someOthers, possible: isLinked, do: (*cluster).reset},
+	// wait N: nothing happens but a tick of the leaders' clocks, as after every move.
+	{name: "wait", weight: 1, possible: leads, do: func(*cluster, *node, serverSet) {}},
+}
+
+func moveKindNamed(name string) *moveKind {
+	for _, kind := range moveKinds {
+		if kind.name == name {
+			return kind
+		}
+	}
+	return nil
+}
+
+// stepsMax is far more than any move needs.
+const stepsMax = 5000
+
+func (w *cluster) allows(m move) bool { return m.kind.possible(w, w.server(m.server), m.others) }
+
+// play makes a move that the cluster allows. After each step it calls observe, unless that is nil, with the
+// number of steps so far and the server that took the last one.
+func (w *cluster) play(m move, observe func(steps int, n *node)) {
+	defer func() {
+		if p := recover(); p != nil {
+			w.fail("a server panics: %v", p)
+		}
+	}()
+	w.ticked = 0
+	n := w.server(m.server)
+	m.kind.do(w, n, m.others)
+	for steps := 1; n != nil && w.err == nil; steps++ {
+		if observe != nil {
+			observe(steps, n)
+		}
+		if steps == m.steps {
+			return
+		}
+		if steps == stepsMax {
+			w.fail("the servers never come to rest")
+			return
+		}
+		n = w.step()
+	}
+}
+
+func always(*cluster, *node, serverSet) bool             { return true }
+func leads(_ *cluster, n *node, _ serverSet) bool        { return n.core.IsLeader() }
+func leadsOthers(_ *cluster, n *node, s serverSet) bool  { return n.core.IsLeader() && s != 0 }
+func hasRole(_ *cluster, n *node, _ serverSet) bool      { return n.core.Role() != Looking }
+func canPropose(_ *cluster, n *node, _ serverSet) bool   { return n.core.CanPropose() }
+func canChange(_ *cluster, n *node, s serverSet) bool    { return n.core.CanPropose() && s != 0 }
+func diskRuns(_ *cluster, n *node, _ serverSet) bool     { return !n.held }
+func diskIsHeld(_ *cluster, n *node, _ serverSet) bool   { return n.held }
+func diskIsBehind(_ *cluster, n *node, _ serverSet) bool { return n.held && n.diskHasWork() }
+
+func canTrim(_ *cluster, n *node, _ serverSet) bool {
+	return n.applied.zxid() > n.written().base.zxid() && n.applied.Zxid <= n.core.Durable()
+}
+
+// canWipe keeps to what a cluster can survive: if no founder remembered it, they would found another one.
+func canWipe(w *cluster, n *node, _ serverSet) bool {
+	remembers := func(o node) bool { return o.id != n.id && o.disk.mark != 0 }
+	return !w.wiped && slices.ContainsFunc(w.servers[:w.shape.voters], remembers)
+}
+
+func isLinked(w *cluster, n *node, s serverSet) bool {
+	return w.anyLink(n, s, func(own, _ *end) bool { return !own.closed })
+}
+
+func isHindered(w *cluster, n *node, s serverSet) bool {
+	return w.anyLink(n, s, func(own, other *end) bool { return own.flow != flowing || other.flow != flowing })
+}
+
+func hasWaiting(w *cluster, n *node, s serverSet) bool {
+	return w.anyLink(n, s, func(own, _ *end) bool { return len(own.inbox) > 0 })
+}
+
+// linksOf iterates over the links between n and the servers of s, with n's end first.
+func (w *cluster) linksOf(n *node, s serverSet) iter.Seq2[*end, *end] {
+	return func(yield func(own, other *end) bool) {
+		for i := range w.links {
+			own, other := w.links[i].sides(n.id)
+			if own == nil || !s.has(other.server) {
+				continue
+			}
+			if !yield(own, other) {
+				return
+			}
+		}
+	}
+}
+
+func (w *cluster) anyLink(n *node, s serverSet, holds func(own, other *end) bool) bool {
+	for own, other := range w.linksOf(n, s) {
+		if holds(own, other) {
+			return true
+		}
+	}
+	return false
+}
+
+// everyone returns all servers of the cluster.
+func (w *cluster) everyone() serverSet { return 1<<len(w.servers) - 1 }
+
+func (w *cluster) elect(n *node, followers serverSet) {
+	n.core.Leave(byMove)
+	n.core.Lead()
+	w.carryOut(n)
+	w.join(n, followers)
+}
+
+func (w *cluster) join(leader *node, followers serverSet) {
+	for i := range w.servers {
+		if n := &w.servers[i]; followers.has(n.id) {
+			n.core.Leave(byMove)
+			n.core.Follow(leader.id)
+			w.carryOut(n)
+		}
+	}
+}
+
+func (w *cluster) leave(n *node, _ serverSet) {
+	n.core.Leave(byMove)
+	w.carryOut(n)
+}
+
+func (w *cluster) propose(n *node, _ serverSet) {
+	n.core.Propose(func(dst []byte) []byte { return append(dst, byte(n.id)) })
+	w.carryOut(n)
+}
+
+func (w *cluster) read(n *node, _ serverSet) {
+	w.reads = append(w.reads, w.known)
+	n.core.ReadIndex(uint64(len(w.reads)))
+	w.carryOut(n)
+}
+
+func (w *cluster) renew(n *node, _ serverSet) {
+	_, epoch := n.core.Leader()
+	n.core.RenewAbove(epoch)
+	w.carryOut(n)
+}
+
+func (w *cluster) members(voters serverSet) []Member {
+	var members []Member
+	for i := range w.servers {
+		if id := w.servers[i].id; voters.has(id) {
+			members = append(members, Member{ID: id, Voter: true, Vote: w.shape.votes[i]})
+		}
+	}
+	return members
+}
+
+func (w *cluster) changeMembers(n *node, voters serverSet) { w.reconfigure(n, w.members(voters)) }
+
+func (w *cluster) changeWeights(n *node, voters serverSet) {
+	members := w.members(voters)
+	members[0].Vote.Weight = 3
+	w.reconfigure(n, members)
+}
+
+func (w *cluster) reconfigure(n *node, members []Member) {
+	err := n.core.Reconfigure(members, 0, 0)
+	if err != nil && w.trace != nil {
+		w.trace("%d refuses: %v", n.id, err)
+	}
+	w.carryOut(n)
+}
+
+func (w *cluster) trim(n *node, _ serverSet) {
+	n.disk.base = n.applied
+	for i := range n.writes {
+		n.writes[i].result.base = n.applied
+	}
+	n.core.Rebased(n.applied.Zxid)
+}
+
+func (w *cluster) crash(n *node, _ serverSet) {
+	for own, other := range w.linksOf(n, w.everyone()) {
+		own.inbox = nil
+		own.closed = true
+		other.put(packet{kind: closes})
+	}
+	w.links = slices.DeleteFunc(w.links, func(k connection) bool { return k.ended() })
+	n.writes = nil
+	n.logReads = nil
+	n.snapshots = nil
+	n.held = false
+	w.start(n, n.core.chunk)
+	w.checkCores(n)
+}
+
+func (w *cluster) wipe(n *node, _ serverSet) {
+	w.wiped = true
+	w.lostDisk = n.disk
+	n.disk = disk{}
+	n.directory += serversMax
+	w.crash(n, 0)
+}
+
+func (w *cluster) hold(n *node, _ serverSet)    { n.held = true }
+func (w *cluster) release(n *node, _ serverSet) { n.held = false }
+func (w *cluster) sync(n *node, _ serverSet)    { w.work(n) }
+
+func (w *cluster) stall(n *node, from serverSet) {
+	for own := range w.linksOf(n, from) {
+		own.flow = stalled
+	}
+}
+
+func (w *cluster) slow(n *node, from serverSet) {
+	for own := range w.linksOf(n, from) {
+		own.flow = slowed
+	}
+}
+
+func (w *cluster) cut(n *node, from serverSet) {
+	for own, other := range w.linksOf(n, from) {
+		own.flow = stalled
+		other.flow = stalled
+	}
+}
+
+func (w *cluster) resume(n *node, from serverSet) {
+	for own, other := range w.linksOf(n, from) {
+		own.flow = flowing
+		other.flow = flowing
+	}
+}
+
+func (w *cluster) pass(n *node, from serverSet) {
+	for i := range w.links {
+		own, other := w.links[i].sides(n.id)
+		if own != nil && from.has(other.server) && len(own.inbox) > 0 {
+			w.receive(&w.links[i], own, 0)
+			return
+		}
+	}
+}
+
+func (w *cluster) reset(n *node, from serverSet) {
+	for own, other := range w.linksOf(n, from) {
+		own.reset()
+		other.reset()
+	}
+}
+
+// String returns the move as a line of a transcript.
+func (m move) String() string {
+	text := fmt.Sprintf("%s %d", m.kind.name, m.server)
+	for id := zxid.ServerID(1); id <= serversMax; id++ {
+		if m.others.has(id) {
+			text += fmt.Sprintf(" %d", id)
+		}
+	}
+	if m.steps > 0 {
+		text += fmt.Sprintf(" steps=%d", m.steps)
+	}
+	return text
+}
+
+// parseMove reads what move.String has written.
+func parseMove(line string) (move, error) {
+	var m move
+	line, steps, limited := strings.Cut(line, "steps=")
+	words := strings.Fields(line)
+	if len(words) < 2 || moveKindNamed(words[0]) == nil {
+		return m, fmt.Errorf("%q is not a move", line)
+	}
+	m.kind = moveKindNamed(words[0])
+	for i, word := range words[1:] {
+		id, err := strconv.Atoi(word)
+		if err != nil || id < 1 || id > serversMax {
+			return m, fmt.Errorf("%q is not a server", word)
+		}
+		if i == 0 {
+			m.server = zxid.ServerID(id)
+		} else {
+			m.others = m.others.with(zxid.ServerID(id))
+		}
+	}
+	var err error
+	if limited {
+		m.steps, err = strconv.Atoi(strings.TrimSpace(steps))
+	}
+	return m, err
+}

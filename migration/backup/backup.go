@@ -18,11 +18,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -39,7 +41,10 @@ const (
 // IsState reports whether a directory on this machine is a backup or the data directory of a server.
 func IsState(dir string) bool {
 	info, err := os.Stat(filepath.Join(dir, snapshots))
-	return err == nil && info.IsDir()
+	if err == nil && info.IsDir() {
+		return true
+	}
+	return datadir.IsUsed(vfs.OS{}, dir)
 }
 
 // save writes a state into dir, durably, and reads it back.
@@ -76,6 +81,8 @@ type Loaded struct {
 	Missing error
 	// stranger: the state does not continue the folder's backups; see Folder.Admit.
 	stranger bool
+	// spared is damage to files that the state does not need.
+	spared error
 	// ended: the log has no transaction after the time that was asked for.
 	ended bool
 }
@@ -83,6 +90,9 @@ type Loaded struct {
 // Load reads the newest state in dir or, if until is not zero, the state as of that time. Of a data directory, it reads
 // all that the server would recover if it led its cluster: that includes writes that were in flight.
 func Load(dir string, until time.Time) (Loaded, error) {
+	if until.IsZero() && datadir.IsUsed(vfs.OS{}, dir) {
+		return loadDirectory(dir, false)
+	}
 	l, times, err := source{dir: dir}.load(until)
 	if err == nil && l.ended && !times.reach(until) {
 		err = &OutsideError{dir, until, times.first, times.last}
@@ -92,8 +102,40 @@ func Load(dir string, until time.Time) (Loaded, error) {
 
 // LoadCommitted reads the newest state in a data directory that the server knows to be committed.
 func LoadCommitted(dir string) (Loaded, error) {
+	if datadir.IsUsed(vfs.OS{}, dir) {
+		return loadDirectory(dir, true)
+	}
 	l, _, err := source{dir: dir, committed: true}.load(time.Time{})
 	return l, err
+}
+
+// loadDirectory reads the newest state of a server's data directory.
+func loadDirectory(dir string, onlyCommitted bool) (Loaded, error) {
+	c, err := disk.Read(vfs.OS{}, dir, onlyCommitted)
+	if err != nil {
+		return Loaded{}, fmt.Errorf("%s: %w", dir, err)
+	}
+	if c.Zxid == 0 {
+		return Loaded{}, errNoState(dir)
+	}
+	return loaded(dir, c), nil
+}
+
+func loaded(dir string, c disk.Content) Loaded {
+	l := Loaded{State: c.State, At: time.UnixMilli(c.TimeMs), spared: c.Spared}
+	if c.TimeMs != 0 {
+		return l
+	}
+	l.At = time.Time{}
+	list, _ := snapshot.List(vfs.OS{}, filepath.Join(dir, snapshots)) // a young server has none, and no time either
+	if i := slices.IndexFunc(list, func(info snapshot.Info) bool { return info.Zxid <= c.Zxid }); i >= 0 {
+		l.At = savedAt(dir, list[i], time.Time{})
+	}
+	return l
+}
+
+func errNoState(dir string) error {
+	return fmt.Errorf("%s holds no state of a cluster: %w", dir, fs.ErrNotExist)
 }
 
 // ErrIncomplete refuses the state of a cluster whose tree was being replaced.
@@ -147,7 +189,7 @@ func (s source) load(until time.Time) (l Loaded, times timeline, err error) {
 	// A server that is young has all of its history in its log.
 	l = Loaded{State: replica.NewState()}
 	if err = l.replay(s, until); err == nil && l.Zxid == 0 {
-		err = fmt.Errorf("%s holds no state of a cluster: %w", dir, fs.ErrNotExist)
+		err = errNoState(dir)
 	}
 	return l, times, err
 }
@@ -158,7 +200,7 @@ var errOtherHistory = errors.New("the log has another history than the snapshot"
 // replay applies what a log has after the state.
 func (l *Loaded) replay(from source, until time.Time) error {
 	enough := errors.New("enough")
-	_, err := from.eachRecord(func(r record.Record) error {
+	base, err := from.eachRecord(func(r record.Record) error {
 		if r.Zxid <= l.Zxid {
 			return nil
 		}
@@ -183,6 +225,9 @@ func (l *Loaded) replay(from source, until time.Time) error {
 	l.ended = !errors.Is(err, enough)
 	if !l.ended {
 		return nil
+	}
+	if err == nil && base > l.Zxid { // the log has no record that would show the gap
+		return missing(l.Zxid, base+1)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 )
@@ -17,6 +18,9 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 	for range 10 {
 		h.create()
 	}
+	server, err := datadir.Open(vfs.OS{}, dir, datadir.Options{ServerID: 1})
+	must(t, err)
+	must(t, server.Close())
 	if _, err := save(dir, h.state(2)); err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +29,7 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	log.NoteCommitted(h.records[3].Zxid)
-	if err := errors.Join(log.Append(h.records), log.Close(), os.WriteFile(filepath.Join(dir, "identity"), nil, 0o600)); err != nil {
+	if err := errors.Join(log.Append(h.records), log.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if l, err := Load(dir, time.Time{}); err != nil || l.Tree.Digest() != h.state(10).Tree.Digest() {

@@ -52,7 +52,11 @@ func Read(ctx context.Context, address string, until time.Time, say func(string)
 	case f.bucket != nil:
 		return l, fmt.Errorf("%s holds no backup: %w", address, fs.ErrNotExist)
 	default:
-		return Load(address, until)
+		l, err = Load(address, until)
+		if l.spared != nil {
+			say(fmt.Sprintf("warning: %s has damaged files, but does not need them (lost: nothing): %v", address, l.spared))
+		}
+		return l, err
 	}
 	if marked := highestOf(list); until.IsZero() && l.Zxid < marked {
 		l.Missing = fmt.Errorf("%s ends at %s of %s, but transactions up to %s were archived: their files are missing",

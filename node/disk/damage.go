@@ -86,6 +86,26 @@ func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
 	return nil
 }
 
+// keepLog gives the log a file again if its active one was deleted or replaced (rule write-only-to-named-files).
+func (d *Disk) keepLog() error {
+	if !d.log.Unlinked() {
+		return nil
+	}
+	if err := d.dir.Reclaim(); err != nil {
+		return err
+	}
+	return d.log.Relink()
+}
+
+// noteMissingFolder lets mend create the folder of the snapshots, if an error says that it is missing.
+func (d *Disk) noteMissingFolder(err error) {
+	if errors.Is(err, fs.ErrNotExist) {
+		d.mu.Lock()
+		d.dirDamage = err
+		d.mu.Unlock()
+	}
+}
+
 // mend is the writer's part of replacing damage.
 func (d *Disk) mend() error {
 	d.mu.Lock()
@@ -98,6 +118,9 @@ func (d *Disk) mend() error {
 		d.mu.Lock()
 		d.dirDamage = nil
 		d.mu.Unlock()
+	}
+	if err := d.keepLog(); err != nil {
+		return err
 	}
 	if err := d.log.LeaveDamage(); err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
-	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -29,7 +28,7 @@ type shared struct {
 	trims   bool
 
 	damaged   map[zxid.Zxid]error // snapshots that could not be read
-	dirDamage error               // of the identity or the promises
+	dirDamage error               // of the identity, the promises, the lock or the folder of the snapshots
 }
 
 // Execute carries out ops and returns how many are done. Consecutive appends and marks share one sync.
@@ -38,6 +37,9 @@ type shared struct {
 //
 // If Lacks reports true for the error, nothing was lost, and the caller may execute the other operations later.
 func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
+	if err := d.keepLog(); err != nil {
+		return 0, err
+	}
 	for i := 0; i < len(ops); i++ {
 		begin, op := i, &ops[i]
 		switch op.Kind {
@@ -243,7 +245,7 @@ func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	if !asked {
 		return 0, false, nil
 	}
-	list, err := snapshot.List(d.opt.FS, d.dir.SnapDir())
+	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if err == nil && len(list) >= d.opt.SnapshotsKept && d.Damage().SnapshotFrom == 0 {
 		err = d.log.TrimThrough(list[len(list)-1].Zxid)
 	}

@@ -1,9 +1,11 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -60,18 +62,16 @@ type Disk struct {
 	torn uint32 // see TornRecords
 	shared
 
+	readOnly bool      // for Read
+	logFrom  zxid.Zxid // with readOnly, the base of the first segment after those that a start would remove
+
 	joined []record.Record // scratch space of append
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
-// or damaged, and never starts with an empty state if there was data.
+// or damaged, with a *DamageError, and never starts with an empty state if there was data.
 func Open(o Options) (*Disk, *replica.State, zab.Recovered, Found, error) {
-	if o.Together == nil {
-		o.Together = tree.OneByOne
-	}
-	d := &Disk{opt: o}
-	d.arrived = make(map[zab.LinkID]*replica.State)
-	d.good, d.damaged = make(map[string]bool), make(map[zxid.Zxid]error)
+	d := newDisk(o)
 	state, rec, found, err := d.restart()
 	if err == nil && o.Others {
 		var setAside string
@@ -84,12 +84,26 @@ func Open(o Options) (*Disk, *replica.State, zab.Recovered, Found, error) {
 	}
 	if err != nil {
 		_ = d.Close(false)
-		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrMissing) {
+		if isDamage(err) {
+			err = withLoss(o.FS, o.Dir, err)
+		}
+		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrMissing) || errors.Is(err, errNoSnapshot) {
 			err = fmt.Errorf("%w; %s", err, datadir.StartAgain(o.Dir))
 		}
 		return nil, nil, zab.Recovered{}, Found{}, err
 	}
 	return d, state, rec, found, nil
+}
+
+func newDisk(o Options) *Disk {
+	if o.Together == nil {
+		o.Together = tree.OneByOne
+	}
+	d := &Disk{opt: o}
+	d.arrived = make(map[zab.LinkID]*replica.State)
+	d.good = make(map[string]bool)
+	d.damaged = make(map[zxid.Zxid]error)
+	return d
 }
 
 func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, err error) {
@@ -99,30 +113,20 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	}
 	meta := d.dir.Meta()
 	found.Fresh = d.dir.Fresh()
-	if err = snapshot.RemoveTemporary(d.opt.FS, d.dir.SnapDir()); err != nil {
-		return nil, rec, found, err
-	}
-	list, err := snapshot.List(d.opt.FS, d.dir.SnapDir())
-	if err != nil {
+	stoppedAt, _ := d.dir.Stopped()
+	if err = d.tidySnapshots(); err != nil {
 		return nil, rec, found, err
 	}
 	if d.boot, err = d.dir.Boot(); err != nil {
 		return nil, rec, found, err
 	}
 	found.Boot = d.boot
-	var logErr error
-	d.opt.Together(func() { state, err = d.newestState(list, &found) }, func() { logErr = d.openLog(meta, list, &found) })
-	for err == nil && d.dropDamaged(logErr, state, &found) {
-		logErr = d.openLog(meta, list, &found)
-	}
-	if meta.Clean && errors.Is(logErr, wal.ErrCorrupt) { // otherwise, the next start would take the damage for an interrupted write
-		logErr = errors.Join(logErr, d.dir.SetClean(true))
+	state, err = d.load(meta, stoppedAt, &found)
+	if meta.Clean && isDamage(err) {
+		err = errors.Join(err, d.dir.Unboot(meta))
 	}
 	if err == nil {
-		err = logErr
-	}
-	if err == nil {
-		err = d.alignLog(state, found.Damaged)
+		err = d.alignLog(state)
 	}
 	if err != nil {
 		return nil, rec, found, err
@@ -134,13 +138,64 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	return state, rec, found, err
 }
 
+// tidySnapshots removes unfinished snapshots, and creates their folder if it was deleted. load decides whether any were needed.
+func (d *Disk) tidySnapshots() error {
+	err := snapshot.RemoveTemporary(d.opt.FS, d.dir.SnapDir())
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.Join(d.opt.FS.MkdirAll(d.dir.SnapDir()), d.opt.FS.SyncDir(d.opt.Dir))
+	}
+	return err
+}
+
+// listSnapshots is snapshot.List, but a folder that is missing has none.
+func listSnapshots(fsys vfs.FS, dir string) ([]snapshot.Info, error) {
+	list, err := snapshot.List(fsys, dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := fsys.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			return nil, nil
+		}
+	}
+	return list, err
+}
+
+// load decides what the directory holds, for a start and for Read (rule one-reader). It returns the state of the newest good snapshot, and
+// opens the log. stoppedAt is a record that the directory is known to have had, or 0.
+func (d *Disk) load(meta datadir.Meta, stoppedAt zxid.Zxid, found *Found) (state *replica.State, err error) {
+	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
+	if err != nil {
+		return nil, err
+	}
+	var logErr error
+	d.opt.Together(func() { state, err = d.newestState(list, found) }, func() { logErr = d.openLog(meta, list, found) })
+	for err == nil && d.dropDamaged(logErr, state, found) {
+		logErr = d.openLog(meta, list, found)
+	}
+	if err = cmp.Or(err, logErr); err != nil {
+		return nil, err
+	}
+	base, _ := d.log.Base()
+	switch {
+	case base > state.Zxid && found.Damaged != nil && state.Zxid == 0:
+		return nil, fmt.Errorf("%w in %s: %w", errNoSnapshot, d.dir.SnapDir(), found.Damaged)
+	case base > state.Zxid:
+		return nil, errors.Join(found.Damaged, fmt.Errorf("%w: it begins after %s, but the newest readable snapshot is of %s", wal.ErrMissing, base, state.Zxid))
+	case max(state.Zxid, d.log.Last()) < stoppedAt:
+		return nil, fmt.Errorf("%w: it ends with %s, but reached %s when the server stopped", wal.ErrMissing, d.log.Last(), stoppedAt)
+	}
+	return state, nil
+}
+
 // dropDamaged removes the log up to the damage that err reports, if the state has all that is in that part.
-func (d *Disk) dropDamaged(err error, state *replica.State, found *Found) bool {
+func (d *Disk) dropDamaged(err error, state *replica.State, found *Found) (dropped bool) {
 	damage, is := errors.AsType[*wal.CorruptError](err)
 	if !is {
 		return false
 	}
-	dropped, _ := wal.DropDamaged(d.opt.FS, d.dir.LogDir(), damage, state.Zxid) // if it fails, the damage is the reason to stop
+	if d.readOnly {
+		d.logFrom, dropped = wal.AfterDamage(d.opt.FS, d.dir.LogDir(), damage, state.Zxid)
+	} else {
+		dropped, _ = wal.DropDamaged(d.opt.FS, d.dir.LogDir(), damage, state.Zxid) // if it fails, the damage is the reason to stop
+	}
 	if dropped {
 		found.Dropped = errors.Join(found.Dropped, damage)
 	}
@@ -176,8 +231,8 @@ func (d *Disk) newestState(list []snapshot.Info, found *Found) (*replica.State, 
 }
 
 // ReadState reads a snapshot.
-func ReadState(fs vfs.FS, dir, name string, together tree.Together) (*replica.State, error) {
-	r, err := snapshot.Open(fs, dir, name)
+func ReadState(fsys vfs.FS, dir, name string, together tree.Together) (*replica.State, error) {
+	r, err := snapshot.Open(fsys, dir, name)
 	if err != nil {
 		return nil, err
 	}
@@ -197,12 +252,12 @@ func ReadState(fs vfs.FS, dir, name string, together tree.Together) (*replica.St
 }
 
 // WriteState writes a snapshot of s into dir. s must not change during the call.
-func WriteState(fs vfs.FS, dir string, s *replica.State) (snapshot.Info, error) {
+func WriteState(fsys vfs.FS, dir string, s *replica.State) (snapshot.Info, error) {
 	h := snapshot.Header{Zxid: s.Zxid, Chain: s.Chain, Spans: s.Spans, Meta: encodeMeta(s)}
 	if cfg, err := zab.DecodeConfiguration(s.Config); err == nil {
 		h.ClusterID = cfg.Cluster
 	}
-	w, err := snapshot.Create(fs, dir, h)
+	w, err := snapshot.Create(fsys, dir, h)
 	if err != nil {
 		return snapshot.Info{}, err
 	}
@@ -221,7 +276,7 @@ func WriteState(fs vfs.FS, dir string, s *replica.State) (snapshot.Info, error) 
 
 func (d *Disk) openLog(meta datadir.Meta, snapshots []snapshot.Info, found *Found) error {
 	o := wal.Options{Dir: d.dir.LogDir(), SegmentBytes: d.opt.SegmentBytes, ClusterID: d.dir.Identity().ClusterID,
-		Clean: meta.Clean,
+		Clean: meta.Clean, ReadOnly: d.readOnly, From: d.logFrom,
 		// Create a log only if there cannot have been records: in a new directory, or if the process died
 		// between creating the directory and the log.
 		Create: meta.Accepted == 0 && len(snapshots) == 0 && meta.Config == 0}
@@ -236,8 +291,8 @@ func (d *Disk) openLog(meta datadir.Meta, snapshots []snapshot.Info, found *Foun
 	return nil
 }
 
-// alignLog checks that the log continues the snapshot.
-func (d *Disk) alignLog(state *replica.State, damaged error) error {
+// alignLog makes the log continue the snapshot.
+func (d *Disk) alignLog(state *replica.State) error {
 	if state.Zxid > d.log.Last() {
 		// The server crashed after installing a snapshot and before emptying the log for it (rule
 		// install-all-or-nothing).
@@ -246,12 +301,6 @@ func (d *Disk) alignLog(state *replica.State, damaged error) error {
 		}
 	}
 	d.synced.Store(uint64(d.log.Last()))
-	if base, _ := d.log.Base(); base > state.Zxid {
-		if damaged != nil && state.Zxid == 0 {
-			return fmt.Errorf("no snapshot in %s is readable: %w; %s", d.dir.SnapDir(), damaged, datadir.StartAgain(d.opt.Dir))
-		}
-		return errors.Join(damaged, fmt.Errorf("%w: it begins after %s, but the newest readable snapshot is of %s", wal.ErrMissing, base, state.Zxid))
-	}
 	return nil
 }
 
@@ -337,6 +386,9 @@ func (d *Disk) Boot() uint64 { return d.boot }
 // corruption.
 func (d *Disk) Close(clean bool) error {
 	var err error
+	if clean {
+		_ = d.keepLog() // if the log stays without a file, the next start says so
+	}
 	if d.log != nil {
 		err = d.log.Close()
 	}
@@ -344,7 +396,7 @@ func (d *Disk) Close(clean bool) error {
 		return err
 	}
 	if clean && err == nil {
-		err = d.dir.SetClean(true)
+		err = d.dir.Stop(d.log.Last())
 	}
 	return errors.Join(err, d.dir.Close())
 }

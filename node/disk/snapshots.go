@@ -56,6 +56,7 @@ func (s *Snapshot) Take() {
 func (s *Snapshot) Write() (done bool, err error) {
 	if s.file == nil {
 		if s.file, err = snapshot.Create(s.d.opt.FS, s.d.dir.SnapDir(), s.header); err != nil {
+			s.d.noteMissingFolder(err)
 			return false, err
 		}
 	}
@@ -152,7 +153,9 @@ func (d *Disk) OpenSnapshot() (zxid.Zxid, *snapshot.Raw, error) {
 
 // Receive starts receiving a snapshot from another server.
 func (d *Disk) Receive(z zxid.Zxid, size int64) (*snapshot.Receiver, error) {
-	return snapshot.Receive(d.opt.FS, d.dir.SnapDir(), d.dir.Identity().ClusterID, z, size)
+	r, err := snapshot.Receive(d.opt.FS, d.dir.SnapDir(), d.dir.Identity().ClusterID, z, size)
+	d.noteMissingFolder(err)
+	return r, err
 }
 
 // FinishReceiving verifies a received snapshot, adds it to this server's snapshots, and reads it.

@@ -12,8 +12,9 @@ import (
 type healing struct {
 	scrubbing bool
 	scrubAt   time.Duration
-	logged    string // the damage that was logged last; "" if there is none
-	trim      retry  // of the log writer's part
+	logged    string        // the damage that was logged last; "" if there is none
+	since     time.Duration // when the present damage was found
+	trim      retry         // of the log writer's part
 }
 
 const (
@@ -22,6 +23,8 @@ const (
 	// scrubRest is how many times as long as a scrub the pause after it is, and scrubPauseMin the default of the shortest pause.
 	scrubRest     = 15
 	scrubPauseMin = 30 * time.Second
+	// mendTime is how long damage may last before the server's status shows it.
+	mendTime = 10 * time.Second
 	// scrubStepMax limits the pause between two steps, for which a server that stops has to wait.
 	scrubStepMax = 250 * time.Millisecond
 )
@@ -50,9 +53,15 @@ func (e *Engine) heal() {
 		if h.logged != "" {
 			e.opt.Log.Info().Msg("the damaged files were replaced")
 		}
-		h.logged, h.trim = "", retry{}
+		h.logged = ""
+		h.trim = retry{}
+		e.health.damaged.Store(false)
 		return
 	}
+	if h.logged == "" {
+		h.since = now
+	}
+	e.health.damaged.Store(now-h.since >= mendTime)
 	if text := damage.Err.Error(); text != h.logged {
 		h.logged = text
 		e.opt.Log.Error().Err(damage.Err).Msg("stored data is damaged; this server replaces it from memory and must keep running " +

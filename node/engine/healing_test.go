@@ -67,6 +67,8 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 		"deleted segment":     {"/data/log log.", 0, deleted},
 		"deleted active one":  {"/data/log log.", -1, deleted},
 		"identity":            {"/data identity", 0, 20},
+		"deleted identity":    {"/data identity", 0, deleted},
+		"deleted promises":    {"/data meta", 0, deleted},
 		"promises":            {"/data meta", 0, 4096 + 20},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -117,8 +119,14 @@ func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 	if _, err := memory.Stat(file); err != nil || m.e.disk.Damage().Err == nil {
 		t.Fatalf("without a snapshot: %v, damage %v", err, m.e.disk.Damage().Err)
 	}
+	if trouble := m.e.Trouble(); !strings.Contains(trouble, "damaged") {
+		t.Errorf("the status says %q", trouble)
+	}
 	broken = false
 	m.run(3 * scrubPauseMin)
+	if trouble := m.e.Trouble(); trouble != "" {
+		t.Errorf("in the end, the status says %q", trouble)
+	}
 	checkFiles(t, memory)
 }
 

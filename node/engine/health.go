@@ -12,6 +12,7 @@ import (
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	writesWait atomic.Bool
+	damaged    atomic.Bool // stored data has been damaged for mendTime
 	lagging    bool
 	behind     map[zxid.ServerID]bool // a leader's followers whose lag was logged
 	looked     time.Duration
@@ -84,6 +85,9 @@ func (e *Engine) Trouble() string {
 	}
 	if e.WritesWait() {
 		return writesWait
+	}
+	if e.health.damaged.Load() {
+		return "stored data is damaged and not replaced yet; see the server's log, and do not restart it"
 	}
 	return ""
 }

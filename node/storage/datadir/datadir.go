@@ -32,7 +32,10 @@ var (
 // IdentityFile exists in every data directory that a server has used.
 const IdentityFile = "identity"
 
-const metaFileName = "meta"
+const (
+	metaFileName = "meta"
+	lockFile     = "lock"
+)
 
 // Options identify the server that opens the directory.
 type Options struct {
@@ -49,10 +52,12 @@ type Options struct {
 type Dir struct {
 	fs       vfs.FS
 	dir      string
-	lock     io.Closer
-	identity atomic.Pointer[Identity] // only the owner's goroutine sets it
+	lock     atomic.Pointer[io.Closer] // only the owner's goroutine sets it
+	identity atomic.Pointer[Identity]  // only the owner's goroutine sets it
 	meta     metaFile
 	failed   error
+	// anonymous: the file system does not tell whether a name leads to an open file.
+	anonymous bool
 }
 
 // Beginning is what a new directory contains if its server continues with the data of another program.
@@ -79,11 +84,12 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	lock, err := fsys.Lock(path.Join(dir, "lock"))
+	lock, err := fsys.Lock(path.Join(dir, lockFile))
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	d := &Dir{fs: fsys, dir: dir, lock: lock}
+	d := &Dir{fs: fsys, dir: dir, anonymous: vfs.Unlinked(lock, path.Join(dir, lockFile))}
+	d.lock.Store(&lock)
 	err = d.checkFormat()
 	if err == nil {
 		err = d.finishSettingAside()
@@ -104,20 +110,14 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 }
 
 func (d *Dir) open(o Options) error {
-	file := d.path(IdentityFile)
-	b, err := vfs.ReadFile(d.fs, file, slotBytes)
+	err := d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.create(o)
 	}
 	if err != nil {
-		return fmt.Errorf("data directory: %w", err)
+		return err
 	}
-	identity, err := decodeIdentity(b)
-	if err != nil {
-		return identityLost(file, err.Error())
-	}
-	d.identity.Store(&identity)
-	if identity.Server != o.ServerID && !o.AnyServer {
+	if d.Identity().Server != o.ServerID && !o.AnyServer {
 		return d.WrongServer(o.ServerID)
 	}
 	if err := d.checkRefused(); err != nil {
@@ -126,17 +126,44 @@ func (d *Dir) open(o Options) error {
 	if err := d.fs.SyncDir(d.dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if d.meta.f, err = d.fs.OpenWrite(d.path(metaFileName)); errors.Is(err, fs.ErrNotExist) {
-		return d.metaLost("the file is missing")
+	alike, err := d.readMeta(d.fs.OpenWrite)
+	if err != nil {
+		return err
 	}
+	if alike {
+		return d.meta.f.Sync() // it may have been read from the page cache only (rule sync-what-you-read)
+	}
+	return d.meta.write(d.meta.now)
+}
+
+func (d *Dir) readIdentity() error {
+	file := d.path(IdentityFile)
+	b, err := vfs.ReadFile(d.fs, file, slotBytes)
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	found, err := d.meta.load()
-	if err == nil && !found {
-		return d.metaLost("both slots are damaged")
+	identity, err := decodeIdentity(b)
+	if err != nil {
+		return identityLost(file, err.Error())
 	}
-	return err
+	d.identity.Store(&identity)
+	return nil
+}
+
+// readMeta opens and reads the promises. It reports whether both slots have them.
+func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (alike bool, err error) {
+	d.meta.f, err = open(d.path(metaFileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, d.metaLost("the file is missing")
+	}
+	if err != nil {
+		return false, fmt.Errorf("data directory: %w", err)
+	}
+	found, alike, err := d.meta.load()
+	if err == nil && !found {
+		return false, d.metaLost("both slots are damaged")
+	}
+	return alike, err
 }
 
 // WrongServer returns the error for a server that must not use this directory.
@@ -346,7 +373,7 @@ func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
 		return d.meta.failed
 	}
 	m.Accepted, m.PromisedTo = e, to
-	return d.meta.write(m)
+	return d.writeMeta(m)
 }
 
 // MarkConfig durably notes that the configuration in record z is committed. It ignores a
@@ -357,7 +384,7 @@ func (d *Dir) MarkConfig(z zxid.Zxid) error {
 		return d.meta.failed
 	}
 	m.Config = z
-	return d.meta.write(m)
+	return d.writeMeta(m)
 }
 
 // Boot counts a start of the server and returns its number, beginning with 1. It also clears Clean,
@@ -376,10 +403,10 @@ func (d *Dir) SetClean(clean bool) error {
 		return d.meta.failed
 	}
 	m.Clean = clean
-	return d.meta.write(m)
+	return d.writeMeta(m)
 }
 
 // Close closes and unlocks the directory.
 func (d *Dir) Close() error {
-	return errors.Join(d.meta.close(), d.lock.Close())
+	return errors.Join(d.meta.close(), (*d.lock.Load()).Close())
 }

@@ -6,6 +6,7 @@
 //	meta      promises and marks, in two slots
 //	format    the number of the content's format (package formats), and the program's version
 //	refused   only if the cluster has refused the directory as an older copy: why
+//	stopped   the last record of the log at the last clean shutdown
 //	log/      the write-ahead log
 //	snap/     snapshots
 //	set-aside-…  files of a cluster that this server founded alone and no client has used, also in log/ and snap/

@@ -9,23 +9,36 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Check reads the identity and the promises from the disk, and returns their damage. Any goroutine may call it.
+// ErrEmptied says that the directory of a running server is no longer its own. Nothing is written there: an operator may want it empty.
+var ErrEmptied = errors.New("the data directory was emptied, moved or replaced while the server ran")
+
+// Check reads the identity and the promises from the disk, and returns their damage, and the folders that are missing. Any goroutine may
+// call it.
 func (d *Dir) Check() error {
+	own := d.Identity()
 	identity := d.check(IdentityFile, 0, identityBytes, func(b []byte) bool {
-		_, err := decodeIdentity(b)
-		return err == nil
+		found, err := decodeIdentity(b)
+		return err == nil && found.Incarnation == own.Incarnation
 	})
+	written := d.meta.written.Load()
 	slot := func(b []byte) bool {
-		_, _, ok := decodeSlot(b)
-		return ok
+		generation, _, ok := decodeSlot(b)
+		return ok && generation >= written // otherwise an older copy has replaced the file
 	}
-	return errors.Join(identity, d.check(metaFileName, 0, metaBytes, slot), d.check(metaFileName, slotBytes, metaBytes, slot))
+	all := errors.Join(identity, d.check(metaFileName, 0, metaBytes, slot), d.check(metaFileName, slotBytes, metaBytes, slot))
+	if _, err := d.fs.Stat(d.SnapDir()); errors.Is(err, fs.ErrNotExist) {
+		all = errors.Join(all, err)
+	}
+	if d.lostLock() {
+		all = errors.Join(all, fmt.Errorf("%s was deleted or replaced", d.path(lockFile)))
+	}
+	return all
 }
 
-// check reads a part of a file. A missing file is no damage to mend: an operator is emptying the directory.
+// check reads a part of a file.
 func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) error {
 	f, err := d.fs.Open(d.path(name))
-	if errors.Is(err, fs.ErrNotExist) || vfs.Lacks(err) {
+	if vfs.Lacks(err) {
 		return nil
 	}
 	if err != nil {
@@ -42,10 +55,40 @@ func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) e
 	return errors.Join(fmt.Errorf("%s is damaged at byte %d", d.path(name), off), err)
 }
 
-// Mend writes the identity and the promises again.
+func (d *Dir) lostLock() bool {
+	return !d.anonymous && vfs.Unlinked(*d.lock.Load(), d.path(lockFile))
+}
+
+// Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It returns ErrEmptied
+// if both the lock and the identity are gone, and takes the lock again if only that is.
+func (d *Dir) Reclaim() error {
+	if !d.lostLock() {
+		return nil
+	}
+	b, err := vfs.ReadFile(d.fs, d.path(IdentityFile), slotBytes)
+	if vfs.Lacks(err) {
+		return err
+	}
+	if found, err := decodeIdentity(b); err != nil || found.Incarnation != d.Identity().Incarnation {
+		return fmt.Errorf("%w: %s", ErrEmptied, d.dir)
+	}
+	lock, err := d.fs.Lock(d.path(lockFile))
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	return (*d.lock.Swap(&lock)).Close()
+}
+
+// Mend writes the identity and the promises again, and creates the folder of the snapshots if it is missing.
 func (d *Dir) Mend() error {
 	if d.failed != nil {
 		return d.failed
+	}
+	if err := d.Reclaim(); err != nil {
+		return err
+	}
+	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // the next step syncs its name
+		return err
 	}
 	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), d.Identity().encode()); err != nil {
 		return fmt.Errorf("write the identity: %w", err)
@@ -55,5 +98,27 @@ func (d *Dir) Mend() error {
 	if _, _, ok := decodeSlot(b); !ok {
 		d.meta.next = 1 - d.meta.next
 	}
-	return d.meta.write(d.meta.now)
+	return d.writeMeta(d.meta.now)
+}
+
+// writeMeta writes the promises, to a new file if the open one was deleted or replaced (rule write-only-to-named-files).
+func (d *Dir) writeMeta(m Meta) error {
+	name := d.path(metaFileName)
+	if d.meta.failed != nil || d.anonymous || !vfs.Unlinked(d.meta.f, name) {
+		return d.meta.write(m)
+	}
+	if err := d.Reclaim(); err != nil {
+		return err
+	}
+	slot := encodeSlot(d.meta.generation, d.meta.now)
+	if err := vfs.WriteFile(d.fs, name, append(slot, slot...)); err != nil {
+		return fmt.Errorf("write meta: %w", err)
+	}
+	f, err := d.fs.OpenWrite(name)
+	if err != nil {
+		return fmt.Errorf("write meta: %w", err)
+	}
+	_ = d.meta.f.Close() // nothing needs it
+	d.meta.f = f
+	return d.meta.write(m)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -63,20 +64,20 @@ func decodeSlot(b []byte) (generation uint64, m Meta, ok bool) {
 type metaFile struct {
 	f          vfs.File
 	generation uint64
-	next       int64 // the slot to write first; never the only valid one
+	written    atomic.Uint64 // the generation that both slots have, for other goroutines
+	next       int64         // the slot to write first; never the only valid one
 	now        Meta
 	failed     error
 }
 
-// load reads both slots, and overwrites an older or damaged one with the other. found is
-// false if neither is valid.
-func (m *metaFile) load() (found bool, err error) {
+// load reads both slots, and takes the newer one. found is false if neither is valid, and alike if one is older or damaged.
+func (m *metaFile) load() (found, alike bool, err error) {
 	best := int64(-1)
-	alike := true
+	alike = true
 	for slot := range int64(2) {
 		b := make([]byte, metaBytes)
 		if n, err := m.f.ReadAt(b, slot*slotBytes); n < len(b) && !errors.Is(err, io.EOF) {
-			return false, err
+			return false, false, err
 		}
 		generation, meta, ok := decodeSlot(b)
 		alike = alike && ok && (slot == 0 || generation == m.generation)
@@ -85,13 +86,10 @@ func (m *metaFile) load() (found bool, err error) {
 		}
 	}
 	if best < 0 {
-		return false, nil
+		return false, false, nil
 	}
 	m.next = 1 - best
-	if alike {
-		return true, m.f.Sync() // it may have been read from the page cache only (rule sync-what-you-read)
-	}
-	return true, m.write(m.now)
+	return true, alike, nil
 }
 
 // write writes meta to both slots. If the disk lacks space, it can be repeated. After another failure it
@@ -116,6 +114,7 @@ func (m *metaFile) write(meta Meta) error {
 		}
 	}
 	m.generation++
+	m.written.Store(m.generation)
 	m.now = meta
 	return nil
 }

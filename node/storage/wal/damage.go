@@ -54,7 +54,10 @@ func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error) {
 	vfs.Evict(s.f, from, min(end-from, size+windowSize))
 	if from == 0 {
-		if _, err := l.fs.Stat(l.path(s.name)); err != nil { // an open file stays readable after it was deleted
+		if l.isUnlinked(s.f, s.name) {
+			return end, errUnlinked(s.name)
+		}
+		if _, err := l.fs.Stat(l.path(s.name)); err != nil { // also where the file system cannot tell files apart
 			return end, err
 		}
 		if h, err := readHeader(s.f); err != nil || h != s.header {
@@ -111,18 +114,32 @@ func (l *Log) LeaveDamage() error {
 	return l.rotate()
 }
 
-// DropDamaged removes the segments of a closed log up to the one in which Open has found damage, if a snapshot as of z contains
-// all their records. Otherwise it changes nothing and returns false.
-func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
+// AfterDamage returns the base of the segment that follows the one in which Open has found damage, if a snapshot as of z contains all
+// earlier records. Otherwise it returns false.
+func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (base zxid.Zxid, covered bool) {
 	names, err := segmentNames(fsys, dir)
 	i := slices.Index(names, damage.File)
 	if err != nil || i < 0 || i+1 == len(names) {
-		return false, err
+		return 0, false
 	}
-	if next, _ := vfs.ParseNumberedName(segmentPrefix, names[i+1]); zxid.Zxid(next) > z {
+	next, _ := vfs.ParseNumberedName(segmentPrefix, names[i+1])
+	return zxid.Zxid(next), zxid.Zxid(next) <= z
+}
+
+// DropDamaged removes the segments of a closed log before the one that AfterDamage names. If that returns false, it changes nothing.
+func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
+	base, covered := AfterDamage(fsys, dir, damage, z)
+	if !covered {
 		return false, nil
 	}
-	for _, name := range names[:i+1] { // one at a time, as in TrimThrough
+	names, err := segmentNames(fsys, dir)
+	if err != nil {
+		return false, err
+	}
+	for _, name := range names { // one at a time, as in TrimThrough
+		if name >= segmentName(base) {
+			break
+		}
 		if err := errors.Join(fsys.Remove(dir+"/"+name), fsys.SyncDir(dir)); err != nil {
 			return false, fmt.Errorf("remove a damaged log segment: %w", err)
 		}

@@ -43,5 +43,5 @@
 // # Concurrency
 //
 // Only one goroutine may call the methods that change the log: Append, Sync, Seal, Headroom,
-// TruncateAfter, Rebase, TrimThrough, LeaveDamage, BindCluster, Close. All other methods are safe for concurrent use.
+// TruncateAfter, Rebase, TrimThrough, LeaveDamage, Unlinked, Relink, BindCluster, Close. All other methods are safe for concurrent use.
 package wal

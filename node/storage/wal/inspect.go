@@ -34,21 +34,43 @@ func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, la
 }
 
 func (i *inspection) run() (base, committed zxid.Zxid, err error) {
+	err = steadily(func() (bool, error) {
+		err := i.read()
+		return i.refused, err
+	})
+	return i.base, i.committed, err
+}
+
+// steadily repeats a read until its result is final, or does not come from a server that writes to the log.
+func steadily(read func() (final bool, err error)) error {
 	var last CorruptError
 	for range inspectTries {
-		err := i.read()
+		final, err := read()
 		gone := errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrMissing)
 		damage, damaged := errors.AsType[*CorruptError](err)
-		// What looks like damage can be a frame that is being written, or a segment that is being reused. Real damage stays
-		// where it is.
-		if i.refused || !gone && !damaged || damaged && damage.File == last.File && damage.Offset == last.Offset && damage.After == last.After {
-			return i.base, i.committed, err
-		}
-		if last = (CorruptError{}); damaged {
+		switch {
+		case final:
+			return err
+		case gone:
+			last = CorruptError{}
+		case !damaged:
+			return err
+		case damage.File == last.File && damage.Offset == last.Offset && damage.After == last.After:
+			return err // real damage stays where it is, unlike a frame that is being written, or a segment that is being reused
+		default:
 			last = *damage
 		}
 	}
-	return 0, 0, errChanged
+	return errChanged
+}
+
+// openReadOnly is Open with Options.ReadOnly.
+func openReadOnly(fsys vfs.FS, o Options) (l *Log, rec Recovered, err error) {
+	err = steadily(func() (final bool, err error) {
+		l, rec, err = inspect(readOnly{fsys}, o)
+		return false, err
+	})
+	return l, rec, err
 }
 
 // inspection is the state of Inspect between its tries.
@@ -65,7 +87,7 @@ type inspection struct {
 
 // read passes the committed records that fn does not have yet.
 func (i *inspection) read() error {
-	l, err := inspect(i.fs, i.dir)
+	l, _, err := inspect(i.fs, Options{Dir: i.dir}.withDefaults())
 	if err != nil {
 		return err
 	}
@@ -100,26 +122,26 @@ func (i *inspection) read() error {
 	return err
 }
 
-func inspect(fsys vfs.FS, dir string) (*Log, error) {
-	l := &Log{fs: fsys, o: Options{Dir: dir}.withDefaults()}
-	names, err := fsys.List(dir)
+func inspect(fsys vfs.FS, o Options) (*Log, Recovered, error) {
+	l := &Log{fs: fsys, o: o}
+	names, err := fsys.List(o.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrMissing, err)
+		return nil, Recovered{}, fmt.Errorf("%w: %w", ErrMissing, err)
 	}
 	_, err = l.openSegments(names)
 	if err == nil && len(l.segs) == 0 {
-		err = fmt.Errorf("%w: no segment in %s", ErrMissing, dir)
+		err = fmt.Errorf("%w: %s has no segment", ErrMissing, o.Dir)
 	}
 	for i := 0; err == nil && i < len(l.segs); i++ {
 		err = l.hold(l.segs[i]) // the server may remove it
 	}
-	var scan scanner
+	scan := scanner{clean: o.Clean}
 	if err == nil {
 		err = scan.all(l)
 	}
 	if err != nil {
-		return nil, l.abandon(err)
+		return nil, Recovered{}, l.abandon(err)
 	}
 	l.last, l.chain, l.spans, l.committed = scan.last, scan.chain, scan.spans, scan.committed
-	return l, nil
+	return l, Recovered{Last: l.last, Torn: scan.torn}, nil
 }

@@ -21,6 +21,10 @@ type Options struct {
 	ClusterID    [16]byte // zero until the cluster has one
 	Create       bool     // create a missing log instead of returning ErrMissing
 	Clean        bool     // the last shutdown was clean, so a torn tail is corruption
+	// ReadOnly opens a log only to read it, even while a server writes to it. Open judges it as usual, but repairs nothing.
+	ReadOnly bool
+	// From makes Open ignore the segments with a lower base. With ReadOnly, it takes the place of DropDamaged.
+	From zxid.Zxid
 }
 
 func (o Options) withDefaults() Options {
@@ -58,6 +62,7 @@ type Log struct {
 	next       spare    // the file of the next segment, if it is ready
 	spares     []string // further files for segments
 	spareCount int      // number for the next spare's name
+	anonymous  bool     // the file system does not tell whether a name leads to an open file
 
 	// mu guards the fields below, which only the writer changes. A server's event loop takes it, so it is never held during a
 	// file operation (rule no-disk-under-a-lock).
@@ -268,6 +273,9 @@ var errUnfinished = errors.New("the log ends with a write for which the disk had
 
 // Close seals and closes the log. Current readers can finish.
 func (l *Log) Close() error {
+	if l.o.ReadOnly {
+		return l.abandon(nil)
+	}
 	err := l.Seal()
 	if errors.Is(l.failed, ErrClosed) {
 		return err

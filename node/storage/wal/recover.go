@@ -36,6 +36,9 @@ type TornTail struct {
 // If it fails with ErrCorrupt, ErrMissing or ErrForeign, it has changed nothing.
 func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	o = o.withDefaults()
+	if o.ReadOnly {
+		return openReadOnly(fsys, o)
+	}
 	l := &Log{fs: fsys, o: o}
 	if o.Create {
 		if err := makeDir(fsys, o.Dir); err != nil {
@@ -117,6 +120,7 @@ func (l *Log) recover(names []string, void []*segment) (Recovered, error) {
 		l.release(l.active())
 		l.segs[len(l.segs)-1], scan.sealed = fresh, false
 	}
+	l.anonymous = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
 	l.last, l.chain, l.spans = scan.last, scan.chain, scan.spans
 	if scan.sealed {
@@ -132,7 +136,7 @@ func (l *Log) recover(names []string, void []*segment) (Recovered, error) {
 func (l *Log) openSegments(names []string) (void []*segment, err error) {
 	for _, name := range names {
 		base, ok := vfs.ParseNumberedName(segmentPrefix, name)
-		if !ok {
+		if !ok || zxid.Zxid(base) < l.o.From {
 			continue
 		}
 		s, err := l.openSegment(name, zxid.Zxid(base))

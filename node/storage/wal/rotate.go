@@ -15,7 +15,7 @@ func (l *Log) Headroom() error {
 	if l.failed != nil {
 		return l.failed
 	}
-	if l.active().end < l.o.SegmentBytes/2 {
+	if l.active().end < l.o.SegmentBytes/2 || l.next.f != nil {
 		return nil
 	}
 	return l.prepare()
@@ -30,17 +30,20 @@ type spare struct {
 // prepare opens a spare file, and creates it if there is none. Only this step of a change needs disk space
 // and a file descriptor. If it fails, nothing has changed yet, and the caller may try again later.
 func (l *Log) prepare() error {
-	if l.next.f != nil {
-		return nil
+	if err := l.dropUnlinkedSpare(); err != nil || l.next.f != nil {
+		return err
 	}
-	if n := len(l.spares); n > 0 {
+	for n := len(l.spares); n > 0; n-- {
 		name := l.spares[n-1]
 		f, err := l.fs.OpenWrite(l.path(name))
-		if err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("prepare the next log segment: %w", err)
 		}
-		l.spares, l.next = l.spares[:n-1], spare{name, f}
-		return nil
+		l.spares = l.spares[:n-1]
+		if err == nil {
+			l.next = spare{name, f}
+			return nil
+		}
 	}
 	l.spareCount++
 	name := fmt.Sprintf("%s%d", sparePrefix, l.spareCount)

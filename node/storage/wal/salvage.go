@@ -20,6 +20,9 @@ func Salvage(fsys vfs.FS, dir string, fn func(record.Record) error) (damage []*C
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMissing, err)
 	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%w: %s has no segment", ErrMissing, dir)
+	}
 	floor := uint64(0)
 	for _, name := range names {
 		if f, err := fsys.Open(path.Join(dir, name)); err == nil { // otherwise the next loop fails

@@ -1,0 +1,122 @@
+package disk
+
+import (
+	"errors"
+	"io/fs"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Content is what a data directory holds.
+type Content struct {
+	*replica.State
+	// TimeMs is when the state's last transaction was ordered; 0 if the log does not have it.
+	TimeMs int64
+	// Spared is damage to files that the state does not need. A server would start in spite of it.
+	Spared error
+}
+
+// Read returns what a server would recover from its directory, by the code of its start (rule one-reader). It changes nothing, and the
+// server may run. Unless onlyCommitted is set, it includes the writes that were in flight. If the server would not start because of
+// damage, the error is a *DamageError.
+func Read(fsys vfs.FS, dir string, onlyCommitted bool) (Content, error) {
+	c, err := readSteadily(fsys, dir, onlyCommitted)
+	if isDamage(err) {
+		return c, withLoss(fsys, dir, err)
+	}
+	return c, err
+}
+
+// readTries is how often a directory is read while its server replaces files.
+const readTries = 5
+
+// readSteadily reads again after an error, because a running server may have caused it. Real damage stays the same.
+func readSteadily(fsys vfs.FS, dir string, onlyCommitted bool) (Content, error) {
+	previous := ""
+	for range readTries {
+		c, err := readOnce(fsys, dir, onlyCommitted)
+		problem := errors.Join(err, c.Spared)
+		if problem == nil || problem.Error() == previous {
+			return c, err
+		}
+		if err == nil && !errors.Is(c.Spared, fs.ErrNotExist) {
+			return c, nil
+		}
+		previous = problem.Error()
+	}
+	return Content{}, errors.New("the files of " + dir + " changed while they were read; try again")
+}
+
+func readOnce(fsys vfs.FS, dir string, onlyCommitted bool) (c Content, err error) {
+	d := newDisk(Options{FS: fsys, Dir: dir})
+	d.readOnly = true
+	if d.dir, err = datadir.Inspect(fsys, dir); err != nil {
+		return c, err
+	}
+	var found Found
+	stoppedAt, _ := d.dir.Stopped()
+	c.State, err = d.load(d.dir.Meta(), stoppedAt, &found)
+	if d.log != nil {
+		defer d.log.Close() //nolint:errcheck // read only
+	}
+	if err != nil {
+		return Content{}, err
+	}
+	c.Spared = errors.Join(found.Damaged, found.Dropped)
+	if c.Zxid > d.log.Last() {
+		return c, nil
+	}
+	through := d.log.Last()
+	if onlyCommitted {
+		through = max(c.Zxid, min(through, d.log.Committed()))
+	}
+	err = d.advance(&c, c.Zxid, through)
+	if err == nil && c.TimeMs == 0 { // the snapshot has the last transaction
+		base, _ := d.log.Base()
+		err = d.advance(&c, base, through)
+	}
+	return c, err
+}
+
+// advance reads a part of the log, and applies the records that the content lacks.
+func (d *Disk) advance(c *Content, after, through zxid.Zxid) error {
+	return d.log.ForEach(after, func(recs []record.Record) error {
+		for _, r := range recs {
+			if r.Zxid > through {
+				break
+			}
+			if err := c.add(r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// add applies a record that follows the state, and takes the time of one that the state has.
+func (c *Content) add(r record.Record) error {
+	if r.Zxid > c.Zxid {
+		if err := CheckFormat(r); err != nil {
+			return err
+		}
+		c.Apply(r, nil)
+	}
+	if ms := orderedMs(r); ms != 0 {
+		c.TimeMs = ms
+	}
+	return nil
+}
+
+// orderedMs returns when the leader ordered a transaction; 0 for other records.
+func orderedMs(r record.Record) int64 {
+	var txn tree.Transaction
+	if r.Kind != record.Transaction || tree.DecodeTransaction(r.Body(), &txn) != nil {
+		return 0
+	}
+	return txn.TimeMs
+}

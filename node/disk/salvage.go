@@ -1,0 +1,194 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Loss is what damage has cost a directory.
+type Loss struct {
+	Damage []error
+	// The transactions after Saved are lost, at least those up to Last.
+	Saved, Last zxid.Zxid
+	LastMs      int64 // when Last was ordered; 0 if that is not known
+	// Open is set if there may have been more after Last.
+	Open bool
+}
+
+// Lost says which transactions after Saved are lost. lastAt is the time of Last, or "".
+func (l *Loss) Lost(lastAt string) string {
+	var text string
+	switch {
+	case l.Last == l.Saved && l.Open:
+		return "any transactions after it; the damage hides whether there were some"
+	case l.Last == l.Saved:
+		return "nothing"
+	case l.Last.Epoch() != l.Saved.Epoch():
+		text = "all transactions"
+	case l.Last == l.Saved+1:
+		text = "1 transaction"
+	default:
+		text = fmt.Sprintf("%d transactions", uint64(l.Last-l.Saved))
+	}
+	text += fmt.Sprintf(" after it, up to %s", l.Last)
+	if lastAt != "" {
+		text += " of " + lastAt
+	}
+	if l.Open {
+		text += ", and any later ones that the damage hides"
+	}
+	return text
+}
+
+// DamageError says why a server cannot start with its directory, and what Salvage would lose.
+type DamageError struct {
+	Err  error
+	Loss *Loss
+}
+
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("the data directory is damaged (readable up to transaction %s; lost: %s): %v", e.Loss.Saved, e.Loss.Lost(""), e.Err)
+}
+
+func (e *DamageError) Unwrap() error { return e.Err }
+
+// errNoSnapshot says that the log needs a snapshot, and that all are damaged.
+var errNoSnapshot = errors.New("no snapshot is readable")
+
+// isDamage reports whether an error of load or of the directory is about the content of files.
+func isDamage(err error) bool {
+	if vfs.Lacks(err) || errors.Is(err, fs.ErrPermission) {
+		return false
+	}
+	for _, kind := range []error{wal.ErrCorrupt, wal.ErrMissing, errNoSnapshot, datadir.ErrIdentityLost, datadir.ErrMetaLost} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// withLoss adds to damage what it has cost.
+func withLoss(fsys vfs.FS, dir string, damage error) error {
+	_, loss, err := salvage(fsys, dir, damage)
+	if err != nil {
+		return damage // it says more than why the loss is not known
+	}
+	return &DamageError{damage, loss}
+}
+
+// Salvage reads the newest state that a damaged directory still has: the newest good snapshot, and the log after it up to the first gap.
+// Later transactions may depend on the missing ones, so they are lost too. It changes no file. The directory may also be a backup.
+func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
+	if !datadir.IsUsed(fsys, dir) {
+		return salvage(fsys, dir, nil)
+	}
+	c, err := readSteadily(fsys, dir, false)
+	if isDamage(err) {
+		return salvage(fsys, dir, err)
+	}
+	if err != nil {
+		return c, nil, err
+	}
+	loss := &Loss{Saved: c.Zxid, Last: c.Zxid}
+	if c.Spared != nil {
+		loss.Damage = append(loss.Damage, c.Spared)
+	}
+	return c, loss, nil
+}
+
+// salvage reads around damage. cause is why a server does not start, or nil.
+func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
+	loss := &Loss{}
+	state, err := salvageSnapshot(fsys, path.Join(dir, "snap"), loss)
+	if err != nil {
+		return Content{}, nil, err
+	}
+	c := Content{State: state}
+	if err := c.salvageLog(fsys, path.Join(dir, "log"), loss); err != nil {
+		return Content{}, nil, err
+	}
+	if corrupt, ok := errors.AsType[*wal.CorruptError](cause); ok && corrupt.After >= loss.Last {
+		loss.Open = true // such as zeros at the end, in which wal.Salvage sees no frame
+	}
+	if cause != nil && len(loss.Damage) == 0 {
+		loss.Damage = append(loss.Damage, cause)
+	}
+	if d, err := datadir.Inspect(fsys, dir); err == nil {
+		if last, known := d.Stopped(); known {
+			loss.reach(last, 0)
+			loss.Open = false
+		}
+	}
+	return c, loss, nil
+}
+
+// reach notes that the directory has had a record.
+func (l *Loss) reach(z zxid.Zxid, ms int64) {
+	if z > l.Last || z == l.Last && ms != 0 {
+		l.Last = z
+		l.LastMs = ms
+	}
+}
+
+// salvageSnapshot returns the newest good snapshot, or the state before the first record.
+func salvageSnapshot(fsys vfs.FS, dir string, loss *Loss) (*replica.State, error) {
+	list, err := listSnapshots(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, info := range list {
+		s, err := ReadState(fsys, dir, info.Name, tree.OneByOne)
+		if err == nil {
+			return s, nil
+		}
+		if formats.IsUnknown(err) || vfs.Lacks(err) || errors.Is(err, fs.ErrPermission) {
+			return nil, err
+		}
+		loss.Damage = append(loss.Damage, err)
+		loss.reach(info.Zxid, 0)
+	}
+	return replica.NewState(), nil
+}
+
+// salvageLog applies the records that continue the state.
+func (c *Content) salvageLog(fsys vfs.FS, dir string, loss *Loss) error {
+	damage, err := wal.Salvage(fsys, dir, func(r record.Record) error {
+		loss.reach(r.Zxid, orderedMs(r))
+		continues := r.Zxid.Follows(c.Zxid) && record.NextChain(c.Chain, r.Zxid, r.Kind, r.Body()) == r.Chain
+		if continues || r.Zxid == c.Zxid {
+			return c.add(r)
+		}
+		return nil
+	})
+	if errors.Is(err, wal.ErrMissing) && isDamage(err) {
+		loss.Damage = append(loss.Damage, err)
+		loss.Open = true
+	} else if err != nil {
+		return err
+	}
+	if base, err := wal.LastRecord(fsys, dir); err == nil { // the newest segment may have no records
+		loss.reach(base, 0)
+	}
+	loss.Saved = c.Zxid
+	loss.reach(c.Zxid, 0)
+	for _, d := range damage {
+		loss.Damage = append(loss.Damage, d)
+		loss.reach(d.After, 0)
+	}
+	if n := len(damage); n > 0 && damage[n-1].After == loss.Last { // no record was readable after it
+		loss.Open = true
+	}
+	return nil
+}

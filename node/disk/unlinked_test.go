@@ -1,0 +1,94 @@
+package disk
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// running returns a server with a few writes in a real directory, and a spare file for its next segment.
+func running(t *testing.T) (*life, Options) {
+	o := options(vfs.OS{})
+	o.Dir = filepath.Join(t.TempDir(), "data")
+	o.SegmentBytes = 2048
+	l := &life{state: replica.NewState()}
+	var err error
+	if l.disk, _, _, _, err = Open(o); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(l.promised(1), l.write(2), l.write(1), l.write(1), l.disk.Headroom()); err != nil {
+		t.Fatal(err)
+	}
+	return l, o
+}
+
+// replaceByCopy does what rsync and editors do, to all files or folders that match.
+func replaceByCopy(pattern string) error {
+	names, err := filepath.Glob(pattern)
+	for _, name := range names {
+		if content, notFile := os.ReadFile(name); notFile == nil {
+			err = errors.Join(err, os.WriteFile(name+".new", content, 0o600))
+		} else {
+			err = errors.Join(err, os.CopyFS(name+".new", os.DirFS(name)), os.RemoveAll(name))
+		}
+		err = errors.Join(err, os.Rename(name+".new", name))
+	}
+	return err
+}
+
+// No scrub runs between the accident, the writes and the crash.
+func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
+	for name, accident := range map[string]func(dir string) error{
+		"the log is deleted":         func(dir string) error { return os.Remove(dir + "/log/log.0000000000000000") },
+		"the log is moved":           func(dir string) error { return os.Rename(dir+"/log/log.0000000000000000", dir+"/moved") },
+		"the log is replaced":        func(dir string) error { return replaceByCopy(dir + "/log/log.*") },
+		"the spare is replaced":      func(dir string) error { return replaceByCopy(dir + "/log/spare.*") },
+		"the folder log is deleted":  func(dir string) error { return os.RemoveAll(dir + "/log") },
+		"the folder log is replaced": func(dir string) error { return replaceByCopy(dir + "/log") },
+		"meta is deleted":            func(dir string) error { return os.Remove(dir + "/meta") },
+		"meta is replaced":           func(dir string) error { return replaceByCopy(dir + "/meta") },
+		"everything is replaced":     replaceByCopy,
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, o := running(t)
+			if spares, _ := filepath.Glob(o.Dir + "/log/spare.*"); len(spares) != 1 {
+				t.Fatalf("the spares are %v", spares)
+			}
+			if err := errors.Join(accident(o.Dir), l.promised(2), l.write(10), l.disk.Close(false)); err != nil {
+				t.Fatal(err)
+			}
+			d, _, rec, _, err := Open(o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer d.Close(false)
+			if rec.Last != l.told || rec.Accepted != 2 {
+				t.Errorf("the server has %s and epoch %d, but has acknowledged %s and epoch 2", rec.Last, rec.Accepted, l.told)
+			}
+		})
+	}
+}
+
+func TestEmptiedDirectoryStaysEmpty(t *testing.T) {
+	l, o := running(t)
+	if err := errors.Join(os.RemoveAll(o.Dir), os.Mkdir(o.Dir, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	l.disk.ScrubAll().Step()
+	l.disk.AskTrim()
+	_, _, mendErr := l.disk.TrimIfAsked()
+	for _, err := range []error{mendErr, l.write(1), l.promised(2)} {
+		if !errors.Is(err, datadir.ErrEmptied) {
+			t.Errorf("got %v, want %v", err, datadir.ErrEmptied)
+		}
+	}
+	err := l.disk.Close(true)
+	if names, _ := os.ReadDir(o.Dir); err != nil || len(names) > 0 {
+		t.Errorf("the server has left %v, %v", names, err)
+	}
+}

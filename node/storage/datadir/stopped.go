@@ -1,0 +1,52 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// stoppedFile says with which record the log ended at a clean shutdown. Without it, a log that was cut at a seal, or has lost its newest
+// segment, looks whole. It holds only for the start that it names, because versions up to 0.4.0 ignore it.
+const stoppedFile = "stopped"
+
+const stoppedText = "directory %x\nstart %d\nlast record %016x\n"
+
+func (d *Dir) stoppedNote(last zxid.Zxid) string {
+	return fmt.Sprintf(stoppedText, d.Identity().Incarnation, d.meta.now.Boots, uint64(last))
+}
+
+// Stop notes a clean shutdown, and the last record of the log. Call it last, after closing the log.
+func (d *Dir) Stop(last zxid.Zxid) error {
+	if err := d.Reclaim(); errors.Is(err, ErrEmptied) {
+		return nil // the directory stays as the operator has left it
+	} else if err != nil {
+		return err
+	}
+	err := vfs.WriteFile(d.fs, d.path(stoppedFile), []byte(d.stoppedNote(last)))
+	if err != nil && !vfs.Lacks(err) { // on a full disk, the shutdown is clean nevertheless
+		return err
+	}
+	return d.SetClean(true)
+}
+
+// Stopped returns the last record at the clean shutdown after the last start, if that is known. Call it before Boot.
+func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
+	if !d.meta.now.Clean {
+		return 0, false
+	}
+	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes) // without the note, less damage is noticed
+	var incarnation []byte
+	var boots, z uint64
+	_, _ = fmt.Sscanf(string(b), stoppedText, &incarnation, &boots, &z) // the comparison below checks it
+	if string(b) != d.stoppedNote(zxid.Zxid(z)) {
+		return 0, false
+	}
+	return zxid.Zxid(z), true
+}
+
+// Unboot takes back Boot after a start has found damage, with the numbers from before. Otherwise the next start would take the damage
+// for a write that a crash has interrupted.
+func (d *Dir) Unboot(before Meta) error { return d.meta.write(before) }

@@ -1,0 +1,78 @@
+package wal
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost with the process.
+// Call it before every change that will be acknowledged, and then Relink (rule write-only-to-named-files).
+func (l *Log) Unlinked() bool {
+	return l.failed == nil && l.isUnlinked(l.active().f, l.active().name)
+}
+
+func (l *Log) isUnlinked(f vfs.File, name string) bool {
+	return !l.anonymous && vfs.Unlinked(f, l.path(name))
+}
+
+func errUnlinked(name string) error {
+	return fmt.Errorf("%s was deleted or replaced while this server had it open", name)
+}
+
+// Relink copies the active segment, which is still open, to a new file with its name, and creates the log's directory if that is missing.
+// The segment counts as damaged, because older ones may be gone too, and only a snapshot replaces these. As with Append, the log stays
+// usable if there is no room.
+func (l *Log) Relink() error {
+	old := l.active()
+	l.noteDamage(old, errUnlinked(old.name))
+	if err := l.reopenDir(); err != nil {
+		return fmt.Errorf("%w, and its directory cannot be used: %w", errUnlinked(old.name), err)
+	}
+	if err := l.prepare(); err != nil {
+		return err
+	}
+	fresh, _, err := l.rebuild(old, l.last)
+	if vfs.Lacks(err) {
+		return err
+	}
+	if err != nil {
+		return l.rotate() // its content is damaged too
+	}
+	if err := l.install(fresh); err != nil {
+		return l.fail("replace "+old.name, err)
+	}
+	fresh.damage = errUnlinked(old.name)
+	l.mu.Lock()
+	l.segs[len(l.segs)-1] = fresh
+	l.mu.Unlock()
+	l.release(old)
+	l.durable = fresh.end
+	l.sealed = false
+	l.unfinished = 0
+	return nil
+}
+
+// reopenDir makes Log.dir the directory that has the log's name now.
+func (l *Log) reopenDir() error {
+	if err := makeDir(l.fs, l.o.Dir); err != nil {
+		return err
+	}
+	dir, err := l.fs.OpenDir(l.o.Dir)
+	if err != nil {
+		return err
+	}
+	old := l.dir
+	l.dir = dir
+	return old.Close()
+}
+
+// dropUnlinkedSpare forgets the file of the next segment if it was deleted or replaced since it was opened.
+func (l *Log) dropUnlinkedSpare() error {
+	if l.next.f == nil || !l.isUnlinked(l.next.f, l.next.name) {
+		return nil
+	}
+	gone := l.next.f
+	l.next = spare{}
+	return gone.Close()
+}

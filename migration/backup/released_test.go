@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 )
 
 // TestReleasedBackup reads a backup that version d9e6512 made, which has its time only in its name. Znode /first was
@@ -29,5 +31,26 @@ func TestReleasedBackup(t *testing.T) {
 	}
 	if _, err := Read(t.Context(), dir, day, logTo(t)); err == nil {
 		t.Error("there is a state before the backup")
+	}
+}
+
+// TestClusterOfReleasedBackup: a backup without marks is identified by its snapshot, in a store as in a directory.
+func TestClusterOfReleasedBackup(t *testing.T) {
+	const dir = "testdata/d9e6512"
+	l, err := Read(t.Context(), dir, time.Time{}, logTo(t))
+	must(t, err)
+	local, err := Open(dir, logTo(t))
+	must(t, err)
+	files, err := local.files(t.Context())
+	must(t, err)
+	storetest.Start(t)
+	stored, _ := openStore(t, impatient)
+	for file := range files {
+		must(t, stored.bucket.putFile(t.Context(), false, file, dir+"/"+file))
+	}
+	for _, f := range []*Folder{local, stored} {
+		if list := mustList(t, f); len(list) != 1 || list[0].cluster != l.mark().cluster {
+			t.Errorf("%s has %+v, want a backup of cluster %s", f.address, list, l.mark().cluster)
+		}
 	}
 }

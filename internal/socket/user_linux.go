@@ -28,7 +28,10 @@ func LocalProgram(theirs, ours netip.AddrPort) (p Program) {
 				return p
 			}
 			user, vouches := vouch.User(s.inode)
-			return Program{Found: true, Trusted: true, Vouches: vouches && trusted(user)}
+			if !vouches {
+				return Program{Found: true, Trusted: true, Vouches: vouch.EarlierCommand(s.inode)}
+			}
+			return Program{Found: true, Trusted: true, Vouches: trusted(user)}
 		}
 	}
 	return p

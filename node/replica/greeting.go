@@ -257,6 +257,8 @@ func (g *Greeter) admit(in *Introduction) (fresh bool, err error) {
 	switch {
 	case g.mayFollow(in):
 		guest.Incarnation = in.Incarnation
+	case in.isEarlierWithoutToken() && !g.listed(in.Server):
+		return false, errEarlierWithoutToken
 	case in.Follows && g.listed(in.Server) && len(in.Proof) == 0:
 		return false, g.elsewhere(in)
 	case in.Follows:

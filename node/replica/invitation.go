@@ -133,6 +133,18 @@ func Redeem(in *Introduction) []byte {
 var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to " +
 	"another cluster; 'zabkeeper node invite' prints a new one")
 
+// errEarlierWithoutToken also keeps such a program out of elections. Once it knows a leader, it waits for the data in silence.
+var errEarlierWithoutToken = errors.New("a zabkeeper before 0.4.0, such as its 'backup create', cannot prove that it may follow; " +
+	"upgrade that program, and start it again")
+
+// isEarlierWithoutToken reports whether a new follower of a release before 0.4.0 has failed to invite itself.
+func (in *Introduction) isEarlierWithoutToken() bool {
+	if in.Run == 0 || in.Progress != 0 {
+		return false
+	}
+	return in.Cluster == [16]byte{} && in.TableHash == 0 && len(in.Proof) == 0
+}
+
 // UninvitedError refuses a server that wants to follow without permission.
 type UninvitedError struct {
 	Introduction *Introduction

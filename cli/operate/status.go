@@ -72,7 +72,7 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			}
 			cluster.AskServers(cmd.Context(), servers, timeout)
 			if len(mayStop) > 0 {
-				return (&stopQuestion{mayStop[0], servers, timeout}).answer(cmd.Context(), env, output)
+				return (&stopQuestion{env, mayStop[0], servers, timeout}).answer(cmd.Context(), output)
 			}
 			return showStatus(cmd.Context(), env, servers, output)
 		},

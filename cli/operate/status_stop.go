@@ -21,6 +21,7 @@ const rollCallTime = 2 * time.Second
 
 // stopQuestion is status --may-stop.
 type stopQuestion struct {
+	env     *cluster.Environment
 	server  string // a number or an address
 	servers []cluster.ServerStatus
 	timeout time.Duration
@@ -41,15 +42,15 @@ func checkStopFlag(values []string) error {
 }
 
 // answer prints the leader's verdict, and returns nil only for a yes.
-func (q *stopQuestion) answer(ctx context.Context, env *cluster.Environment, output console.Format) error {
+func (q *stopQuestion) answer(ctx context.Context, output console.Format) error {
 	v, err := q.ask(ctx)
 	if err != nil {
 		return err
 	}
 	if output != console.Text {
-		err = output.Write(env.Stdout, v)
+		err = output.Write(q.env.Stdout, v)
 	} else if v.MayStop {
-		_, err = fmt.Fprintf(env.Stdout, "server %d may stop: %s\n", v.Number, v.Why)
+		_, err = fmt.Fprintf(q.env.Stdout, "server %d may stop: %s\n", v.Number, v.Why)
 	}
 	if err == nil && !v.MayStop {
 		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", v.Number, v.Why))
@@ -74,19 +75,16 @@ func (q *stopQuestion) ask(ctx context.Context) (*wire.StopVerdict, error) {
 
 // callRoll returns the leader's answer, which has a margin.
 func (q *stopQuestion) callRoll(ctx context.Context, leader *cluster.ServerStatus) (*wire.ServerStatus, error) {
-	// Only leaders that tell a margin know the word roll.
-	tooOld := fmt.Errorf("the leader %s runs an older program, and only zabkeeper 0.4.0 or later can answer; "+
-		"check in 'zabkeeper status' that all other servers follow it", leader.Address)
 	if isZooKeeper(leader) {
-		return nil, tooOld
+		return nil, fmt.Errorf("the leader %s is a ZooKeeper; check in 'zabkeeper status' that all other servers follow it", leader.Address)
 	}
 	before, err := cluster.AskSelfWithin(ctx, leader.Address, q.timeout)
 	if err != nil {
 		return nil, err
 	}
 	self := before.ServerStatus
-	if self.Margin == nil && self.Serving && self.Leader == self.Number {
-		return nil, tooOld
+	if self.Margin == nil && self.Serving && self.Leader == self.Number { // only leaders that tell a margin know the word roll
+		return q.callRollForEarlier(ctx, leader.Address)
 	}
 	if self.Margin != nil {
 		text, err := cluster.Word(ctx, leader.Address, "roll", q.timeout+rollCallTime)

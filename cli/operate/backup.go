@@ -35,7 +35,8 @@ credentials and the region come from the environment, such as AWS_ACCESS_KEY_ID,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(newBackupCreateCommand(env), newBackupListCommand(env), newBackupVerifyCommand(env), newBackupShowCommand(env), newBackupRestoreCommand(env), newBackupZooKeeperCommand(env))
+	c.AddCommand(withMetrics(env, newBackupCreateCommand(env)))
+	c.AddCommand(newBackupListCommand(env), newBackupVerifyCommand(env), newBackupShowCommand(env), newBackupRestoreCommand(env), newBackupZooKeeperCommand(env))
 	return c
 }
 

@@ -1,5 +1,5 @@
-# Alerts for Prometheus. The job in the scrape configuration must be called zabkeeper. If there
-# are several clusters, the label cluster must tell them apart.
+# Alerts for Prometheus. The job in the scrape configuration must be called zabkeeper, and that of
+# 'backup create --metrics' zabkeeper-backup. If there are several clusters, the label cluster must tell them apart.
 groups:
   - name: zabkeeper
     rules:
@@ -29,8 +29,10 @@ groups:
           description: "It has no leader or is still catching up. See its log."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-does-not-serve-clients
       - alert: ZabkeeperNoSpareServer
-        # A leader that does not report spare_voters promises nothing.
-        expr: quorum_size{job="zabkeeper"} > 2 and on (instance) is_leader{job="zabkeeper"} == 1 unless on (instance) spare_voters{job="zabkeeper"} > 0
+        # A leader before 0.4.0 does not report spare_voters, so its followers are counted.
+        expr: >-
+          quorum_size{job="zabkeeper"} > 2 and on (instance) is_leader{job="zabkeeper"} == 1 unless on (instance)
+          (spare_voters{job="zabkeeper"} or on (instance) (synced_followers{job="zabkeeper"} - floor(quorum_size{job="zabkeeper"} / 2))) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -106,6 +108,17 @@ groups:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Renew {{ $labels.file }}, for example with 'zabkeeper cert'. The server uses the new file without a restart."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-certificate-expires
+      - alert: ZabkeeperBackupsAreOld
+        # Two backups in a row are missing, or the command that makes them does not answer.
+        expr: >-
+          time() - backup_current_timestamp_seconds{job="zabkeeper-backup"} > 2 * backup_interval_seconds{job="zabkeeper-backup"} + 300
+          or up{job="zabkeeper-backup"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} makes no backups"
+          description: "Read the messages of 'zabkeeper backup create' there, and start it if it has ended."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#backups-are-old
       - alert: ZabkeeperStateNearLimit
         # The client is left out of the labels, because its port changes when it reconnects, and the alert would begin again.
         expr: max by (cluster, instance, key) (state_near_limit{job="zabkeeper"})

@@ -54,6 +54,11 @@ tests:
       - {series: 'quorum_size{job="zabkeeper",instance="a"}', values: '5x20'}
       - {series: 'is_leader{job="zabkeeper",instance="a"}', values: '1x20'}
       - {series: 'spare_voters{job="zabkeeper",instance="a"}', values: '0x20'}
+      - {series: 'synced_followers{job="zabkeeper",instance="a"}', values: '4x20'}
+      - {series: 'quorum_size{job="zabkeeper",instance="earlier"}', values: '3x20'}
+      - {series: 'is_leader{job="zabkeeper",instance="earlier"}', values: '1x20'}
+      - {series: 'synced_followers{job="zabkeeper",instance="earlier"}', values: '2x20'}
+      - {series: 'synced_followers{job="zabkeeper",instance="silent"}', values: '1x20'}
       - {series: 'quorum_size{job="zabkeeper",instance="silent"}', values: '3x20'}
       - {series: 'is_leader{job="zabkeeper",instance="silent"}', values: '1x20'}
       - {series: 'quorum_size{job="zabkeeper",instance="follower"}', values: '5x20'}
@@ -195,3 +200,14 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperDiskSpace", alertstate="firing"})
         eval_time: 10m
         exp_samples: [{labels: '{instance="a"}', value: 1}, {labels: '{instance="b"}', value: 1}]
+  - interval: 1m # a makes a backup every 10 minutes, b has stopped making them, and c has ended
+    input_series:
+      - {series: 'backup_current_timestamp_seconds{job="zabkeeper-backup",instance="a"}', values: '0x9 600x9 1200x9 1800x9 2400x9'}
+      - {series: 'backup_interval_seconds{job="zabkeeper-backup",instance="a"}', values: '600x49'}
+      - {series: 'backup_current_timestamp_seconds{job="zabkeeper-backup",instance="b"}', values: '0x9 600x39'}
+      - {series: 'backup_interval_seconds{job="zabkeeper-backup",instance="b"}', values: '600x49'}
+      - {series: 'up{job="zabkeeper-backup",instance="c"}', values: '1x9 0x39'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperBackupsAreOld", alertstate="firing"})
+        eval_time: 49m
+        exp_samples: [{labels: '{instance="b"}', value: 1}, {labels: '{instance="c"}', value: 1}]

@@ -1,0 +1,113 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
+)
+
+// backupMetrics tells Prometheus how current a folder is. It lists the folder, so that it reports what a restore would find.
+type backupMetrics struct {
+	env     *cluster.Environment
+	address string        // of the folder
+	every   time.Duration // between two backups; 0 for a continuous one
+
+	mu      sync.Mutex
+	listed  time.Time
+	current time.Time // of the most current backup; zero for none
+}
+
+const (
+	// listEvery limits the requests to a store, however often Prometheus asks.
+	listEvery = time.Minute
+	// listTime is below the time for which Prometheus waits by default.
+	listTime = 8 * time.Second
+)
+
+// withMetrics gives 'backup create' the flag --metrics.
+func withMetrics(env *cluster.Environment, create *cobra.Command) *cobra.Command {
+	address := create.Flags().String("metrics", "", "tell Prometheus at this `address`, such as :7001, how current the backups are")
+	run := create.RunE
+	create.RunE = func(c *cobra.Command, args []string) error {
+		if *address == "" {
+			return run(c, args)
+		}
+		m := &backupMetrics{env: env, address: args[0]}
+		if continuous, _ := c.Flags().GetBool("continuous"); !continuous { // both flags exist
+			m.every, _ = c.Flags().GetDuration("every")
+		}
+		stop, err := m.serve(c.Context(), *address)
+		if err != nil {
+			return console.Failed(err)
+		}
+		defer stop()
+		return run(c, args)
+	}
+	return create
+}
+
+// serve answers at /metrics until stop is called.
+func (m *backupMetrics) serve(ctx context.Context, address string) (stop func(), err error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("--metrics: %w", err)
+	}
+	routes := http.NewServeMux()
+	routes.HandleFunc("GET /metrics", m.answer)
+	server := &http.Server{Handler: routes, ReadTimeout: listTime, WriteTimeout: 2 * listTime}
+	go func() { _ = server.Serve(listener) }() // if it fails, Prometheus reports that
+	return func() { _ = server.Close() }, nil
+}
+
+func (m *backupMetrics) answer(w http.ResponseWriter, r *http.Request) {
+	current, err := m.look(r.Context())
+	if err != nil {
+		http.Error(w, "the backups cannot be listed; see the messages of 'backup create'", http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+	_, _ = fmt.Fprintf(w, `# HELP backup_current_timestamp_seconds The time up to which a backup in the folder has every write; 0 for none.
+# TYPE backup_current_timestamp_seconds gauge
+backup_current_timestamp_seconds %d
+# HELP backup_interval_seconds The time between two backups; 0 for a continuous one.
+# TYPE backup_interval_seconds gauge
+backup_interval_seconds %.0f
+`, max(0, current.Unix()), m.every.Seconds())
+}
+
+// look returns the time up to which the folder has every write.
+func (m *backupMetrics) look(ctx context.Context) (time.Time, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.current.IsZero() && time.Since(m.listed) < listEvery {
+		return m.current, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	folder, err := backup.Open(m.address, sayBackup(m.env))
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer folder.Close() //nolint:errcheck // only lists
+	list, err := folder.List(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	m.listed = time.Now()
+	m.current = time.Time{}
+	for _, k := range list {
+		if k.Current.After(m.current) {
+			m.current = k.Current
+		}
+	}
+	return m.current, nil
+}

@@ -4,6 +4,9 @@ set -e
 if ! getent passwd zabkeeper >/dev/null; then
 	useradd --system --user-group --home-dir /var/lib/zabkeeper --no-create-home --shell /usr/sbin/nologin zabkeeper
 fi
+if [ "$1" = configure ] && [ -z "$2" ] && [ ! -e /etc/zabkeeper/server.toml ]; then # the first installation of a .deb
+	install -m 640 /usr/share/zabkeeper/server.toml /etc/zabkeeper/server.toml
+fi
 if [ -e /etc/zabkeeper/server.toml ]; then # who uses a zoo.cfg may delete it
 	chgrp zabkeeper /etc/zabkeeper/server.toml # it may contain passwords
 fi

@@ -20,6 +20,14 @@ contents:
     dst: /etc/zabkeeper/server.toml
     type: config|noreplace
     file_info: {mode: 0640}
+    packager: rpm
+  # As a conffile, it would make dpkg ask a question at each upgrade that changes a comment in it, and fail without a terminal.
+  - src: bin/server.toml
+    dst: /usr/share/zabkeeper/server.toml
+    packager: deb
+  - dst: /etc/zabkeeper
+    type: dir
+    packager: deb
   - src: LICENSE
     dst: /usr/share/doc/zabkeeper/copyright
   - src: /usr/share/zsh/site-functions/_zabkeeper
@@ -34,3 +42,4 @@ overrides:
 scripts:
   postinstall: packaging/after-install.sh
   preremove: packaging/before-remove.sh
+  postremove: packaging/after-remove.sh

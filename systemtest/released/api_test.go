@@ -500,6 +500,36 @@ var _ = func(x embedded.TB) {
 	var _ func() = x.Helper
 }
 
+// What 0.4.0 has added.
+var _ = func(c *client.Client, k *recipes.Cache, s *subtree.Saved, n *subtree.Counters, e *embedded.Cluster) {
+	_ = []error{recipes.ErrSilence, recipes.ErrUnknown}
+	_ = []any{client.Options{RenewSession: true}, recipes.LockOptions{Curator: true}, recipes.Leader{Identifier: "", Token: 0},
+		recipes.Change{Type: client.EventCreated, Node: recipes.Node{Path: "", Data: nil, Stat: client.Stat{}}}}
+	var _ client.Dialer = client.DefaultDialer
+	var _ func(context.Context, string) (time.Time, error) = c.Confirm
+	var _ func(context.Context) (context.Context, bool) = c.PinSession
+	var _ func(string, <-chan client.Event) = c.StopWatch
+	var _ func(*client.Client, string) *recipes.Cache = recipes.NewCache
+	var _ func() <-chan struct{} = k.Ready
+	var _ func(string) (recipes.Node, bool) = k.Get
+	var _ func(string) []recipes.Node = k.Children
+	var _ func(context.Context, func(recipes.Change)) error = k.Run
+	var _ func(*recipes.Election, context.Context, func(recipes.Leader)) error = (*recipes.Election).Observe
+	var _ func(*recipes.Group, context.Context) ([]recipes.Member, error) = (*recipes.Group).List
+	var _ func(*recipes.Held) time.Time = (*recipes.Held).Deadline
+	var _ func(context.Context, *client.Client, string, []byte) error = recipes.Register
+	var _ func(context.Context, *client.Client, string, io.Reader, func([]*subtree.Change) error) error = n.CompareBatches
+	var _ func(context.Context, *client.Client, func(error)) error = n.Raise
+	var _ func(iter.Seq[*wire.MirrorNode], string) (*subtree.Saved, error) = subtree.Save
+	var _ func(context.Context, *client.Client, bool, func(subtree.Action, string)) error = s.Restore
+	var _ func(embedded.TB, int) *embedded.Cluster = embedded.StartCluster
+	var _ func() []string = e.Addresses
+	var _ func(int) = e.Stop
+	var _ func(int) = e.Start
+	var _ func() int = e.Leader
+	var _ func(int64) = e.Expire
+}
+
 // Packages cli/serve and cli/serve/page, whose code is in server now.
 var _ = func(f *serve.Follower) {
 	_ = []any{serve.Commands, serve.LoadRunning, serve.NewLogQueue, serve.NewLogger, serve.AwaitOwnName, serve.Invite, serve.TokenVariable,

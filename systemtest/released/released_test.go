@@ -99,7 +99,7 @@ func TestNetwork(t *testing.T) {
 			t.Errorf("%s: %d %.200s", line, status, body)
 		}
 	}
-	for _, word := range strings.Fields("conf cons crst dirs dump envi gtmk isro mntr ruok self srst srvr stat wchc wchp wchs") {
+	for _, word := range strings.Fields("conf cons crst dirs dump envi gtmk isro mntr roll ruok self srst srvr stat wchc wchp wchs") {
 		if s.Word(word) == "" {
 			t.Errorf("no answer to %s", word)
 		}

@@ -10,6 +10,8 @@ make -C .. --no-print-directory -s bin/tools/nfpm
 clients/build_c_client.sh >/dev/null
 migration/minio.sh >/dev/null
 for version in 3.4.14 3.8.6 3.9.6; do compatibility/zookeeper_jars.sh $version >/dev/null; done
-for version in 0.1.0 0.2.0 0.3.0 0.4.0; do upgrades/build_release.sh $version >/dev/null; done
+versions=$(awk -F ' *[|] *' '$3 ~ /^[0-9a-f]+$/ { print $2 }' ../CHANGELOG.md)
+for version in $versions; do upgrades/build_release.sh "$version" >/dev/null; done
+for version in $(head -n 2 <<<"$versions"); do upgrades/build_release.sh "$version" package >/dev/null; done
 go test -count=1 -timeout 0 -run TestDownload ./applications -applications Dubbo,tooz
 wait $debian

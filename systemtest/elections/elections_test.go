@@ -6,7 +6,7 @@
 //
 //	go test ./systemtest/elections                                   each kind of change once, on three servers
 //	go test ./systemtest/elections -v -timeout 1h -changes 200       shared among five clusters
-//	go test ./systemtest/elections -v -old "$(systemtest/upgrades/build_release.sh 0.3.0)" -run Upgrade
+//	go test ./systemtest/elections -v -run Upgrade -changes 30 -old "$(systemtest/upgrades/build_release.sh 0.3.0)"
 package elections
 
 import (
@@ -18,12 +18,13 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 var (
 	changesFlag = flag.Int("changes", 0, "replace this many leaders, shared among all clusters (default: 5, in the first one)")
-	oldFlag     = flag.String("old", "", "upgrade from this program of an earlier release")
+	oldFlag     = flag.String("old", "", "upgrade from this program (default: that of the last release)")
 	keepFlag    = flag.String("keep", "", "after a failure, copy the servers' logs to this directory")
 )
 
@@ -67,19 +68,22 @@ func TestChangesOfLeader(t *testing.T) {
 	}
 }
 
-// TestUpgrade replaces one program after the other, with every kind of change in between. As long as an old server runs,
+// TestUpgrade replaces one program after the other, with kills and every other kind of change in between. As long as an old server runs,
 // any client may lose its connection, but no write may be lost or carried out twice.
 func TestUpgrade(t *testing.T) {
-	if *oldFlag == "" {
-		t.Skip("needs the binary of an earlier release: -old PATH")
-	}
+	t.Parallel()
 	network.Need(t)
-	r := start(t, startLibraries(t), layouts[0], *oldFlag)
-	for _, s := range r.c.Servers {
+	old := *oldFlag
+	if old == "" {
+		old = releases.Program(t, releases.LastTwo(t)[0])
+	}
+	r := start(t, startLibraries(t), layouts[0], old)
+	each := max(*changesFlag/len(r.c.Servers), 2)
+	for n, s := range r.c.Servers {
 		r.programs[s] = processes.Binary
 		r.step("upgrade", s, (*run).terminate)
-		for i := range max(*changesFlag/len(r.c.Servers), 2*len(changes)) {
-			r.change(i)
+		for i := range each {
+			r.change(n*each + i + 1)
 			if i%2 == 0 {
 				r.change(0)
 			}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -50,11 +49,8 @@ var measuring = regexp.MustCompile(`^zabkeeper bench [^#]*`)
 // TestPages does what README.md and the pages in docs say, word by word, each on a machine of its own that is a copy of this
 // one. It runs the commands of a page in their order, and compares what they print with what the page shows.
 func TestPages(t *testing.T) {
-	network.Need(t)
-	for _, program := range []string{"systemd-nspawn", "debootstrap", "java", "promtool", "scp"} {
-		processes.NeedProgram(t, program)
-	}
-	buildPackages(t)
+	t.Parallel()
+	needMachines(t)
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -93,6 +89,8 @@ type reader struct {
 	*testing.T
 	page    string
 	text    string
+	release string           // whose page it is; empty for today's
+	leftOut []*regexp.Regexp // commands of that page whose differences are accepted
 	session *session
 	skipped []atomic.Int64
 	run     int
@@ -112,14 +110,7 @@ func (r *reader) read(all []block) {
 			r.write(b)
 			continue
 		}
-		commands := b.commands()
-		if i+1 < len(all) {
-			if next := all[i+1]; next.language == "" && !next.isShell() && next.line <= b.next+2 {
-				last := &commands[len(commands)-1]
-				last.shown = append(last.shown, next.lines...)
-			}
-		}
-		for _, c := range commands {
+		for _, c := range commandsAt(all, i) {
 			if !r.cannot(c) {
 				r.start()
 				r.do(c)
@@ -129,6 +120,18 @@ func (r *reader) read(all []block) {
 	for _, c := range r.later {
 		r.shows(c.command, c.output, len(c.shown))
 	}
+}
+
+// commandsAt returns the commands of one of the blocks, with the output that the next block may show.
+func commandsAt(all []block, i int) []command {
+	commands := all[i].commands()
+	if i+1 < len(all) {
+		if next := all[i+1]; next.language == "" && !next.isShell() && next.line <= all[i].next+2 {
+			last := &commands[len(commands)-1]
+			last.shown = append(last.shown, next.lines...)
+		}
+	}
+	return commands
 }
 
 // shows waits until a command has printed the first lines that the page shows.
@@ -158,6 +161,9 @@ func (r *reader) explain() {
 
 // cannot reports whether a command cannot run here.
 func (r *reader) cannot(c command) bool {
+	if slices.ContainsFunc(r.leftOut, func(e *regexp.Regexp) bool { return e.MatchString(c.text) }) {
+		return true
+	}
 	for i, e := range elsewhere {
 		if e.commands.MatchString(c.text) {
 			r.skipped[i].Add(1)

@@ -71,7 +71,7 @@ func (r *reader) start() {
 	if err != nil {
 		r.Fatal(err)
 	}
-	name := strings.TrimSuffix(filepath.Base(r.page), ".md")
+	name := strings.TrimSuffix(filepath.Base(r.page), ".md") + strings.ReplaceAll(r.release, ".", "")
 	arguments := []string{"--resolv-conf=off", "--overlay=" + src + "::/root/zabkeeper"}
 	var m *machine
 	if strings.Contains(r.text, "ssh root@10.0.0.1 ") {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -23,7 +24,7 @@ func TestSample(t *testing.T) {
 		t.Skip("-sample is not set")
 	}
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings+"segment_bytes = 1048576\nextended_types = true\n")
-	c.Program = build(t, *sampleOf)
+	c.Program = releases.Program(t, *sampleOf)
 	c.StartAll()
 	for i := range 3 {
 		work(t, processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: 40 * time.Second}), uint64(i))

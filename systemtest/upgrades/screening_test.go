@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -16,7 +17,7 @@ import (
 // for that one's clients, and when the log is replayed.
 func TestScreeningBesideAnOldServer(t *testing.T) {
 	t.Parallel()
-	released, ctx := build(t, "0.2.0"), t.Context()
+	released, ctx := releases.Program(t, "0.2.0"), t.Context()
 	specs := processes.Loopback(t, 3)
 	specs[0].Settings = "# the old version does not know the limit\n"
 	c := processes.Prepare(t, specs, "")

@@ -1,27 +1,26 @@
 // Package upgrades upgrades real clusters under load from released versions, whose programs it builds from
-// their commits. docs/upgrading.md promises what these tests check.
+// their commits, and compares today's code with the last two of them. docs/upgrading.md promises what these tests check.
 package upgrades_test
 
 import (
+	"flag"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-func TestMain(m *testing.M) { processes.Main(m) }
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "6") // the tests mostly wait
+	processes.Main(m)
+}
 
 // Small snapshots make servers catch up from snapshots of the other version, too.
 const settings = "snapshot_count = 500\nfour_letter_words = [\"*\"]\n"
-
-// build returns the program of a released version.
-func build(t *testing.T, version string) string {
-	t.Helper()
-	return processes.Prepared(t, "./build_release.sh", version)
-}
 
 // replace stops a server and starts it with another program.
 func replace(t *testing.T, c *processes.Cluster, s *processes.Server, program string) {
@@ -32,20 +31,37 @@ func replace(t *testing.T, c *processes.Cluster, s *processes.Server, program st
 	c.AwaitServing(s)
 }
 
-// TestRollingUpgrade upgrades one server at a time, goes back half-way, and upgrades them again.
+// TestRollingUpgrade upgrades one server at a time, goes back half-way, and upgrades them again. Every second server is killed.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	old := build(t, "0.2.0")
+	for _, version := range append(releases.LastTwo(t), "0.2.0") {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			roll(t, releases.Program(t, version))
+		})
+	}
+}
+
+func roll(t *testing.T, old string) {
+	t.Helper()
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
 	c.Program = old
 	c.StartAll()
 	l := start(t, c)
 	l.progress("with the old version")
-	for _, step := range []struct {
+	for i, step := range []struct {
 		server  int
 		program string
 	}{{0, processes.Binary}, {1, processes.Binary}, {1, old}, {0, old}, {2, processes.Binary}, {0, processes.Binary}, {1, processes.Binary}} {
-		replace(t, c, c.Servers[step.server], step.program)
+		s := c.Servers[step.server]
+		processes.Eventually(t, "the server may stop", func() bool {
+			_, err := processes.Run("status", s.Client, "--may-stop", s.Client)
+			return err == nil
+		})
+		if i%2 == 1 {
+			s.Kill()
+		}
+		replace(t, c, s, step.program)
 		l.progress("after server %d runs %s", step.server+1, filepath.Base(step.program))
 		sameTrees(t, c)
 	}
@@ -57,7 +73,7 @@ func TestRollingUpgrade(t *testing.T) {
 // are killed in the middle of work.
 func TestUpgradeAtOnce(t *testing.T) {
 	t.Parallel()
-	old := build(t, "0.1.0")
+	old := releases.Program(t, "0.1.0")
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
 	c.Program = old
 	c.StartAll()

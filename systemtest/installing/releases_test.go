@@ -1,0 +1,173 @@
+package installing
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+const firstCluster = "docs/first-cluster.md"
+
+var manual = regexp.MustCompile(`^(README|docs/[^/]+)\.md$`)
+
+func needMachines(t *testing.T) {
+	t.Helper()
+	network.Need(t)
+	for _, program := range []string{"systemd-nspawn", "debootstrap", "java", "promtool", "scp"} {
+		processes.NeedProgram(t, program)
+	}
+	buildPackages(t)
+}
+
+func readerOf(t *testing.T, version, page, text string) *reader {
+	return &reader{T: t, page: version + "/" + page, text: text, release: version, skipped: make([]atomic.Int64, len(elsewhere))}
+}
+
+// TestPagesOfReleases follows the manuals of the last two releases with today's program. It leaves out a page if a later version of it,
+// which TestPages or this test follows, has all its steps.
+func TestPagesOfReleases(t *testing.T) {
+	t.Parallel()
+	needMachines(t)
+	later := map[string][][]string{}
+	for _, version := range releases.LastTwo(t) {
+		for page, text := range releases.Files(t, version, manual) {
+			if later[page] == nil {
+				today, _ := os.ReadFile(filepath.Join("../..", page)) // a page that was removed has no steps
+				later[page] = [][]string{stepsOf(string(today))}
+			}
+			steps := stepsOf(text)
+			if page == firstCluster || slices.ContainsFunc(later[page], func(have []string) bool { return within(steps, have) }) {
+				continue
+			}
+			later[page] = append(later[page], steps)
+			t.Run(version+"/"+filepath.Base(page), func(t *testing.T) {
+				t.Parallel()
+				r := readerOf(t, version, page, text)
+				for _, d := range releases.Accepted(version, releases.Page) {
+					if d.Name == page {
+						r.leftOut = append(r.leftOut, regexp.MustCompile(d.Text))
+					}
+				}
+				r.read(blocks(text))
+			})
+		}
+	}
+}
+
+// stepsOf returns the files that a page's reader writes, and the commands with what they print.
+func stepsOf(page string) (steps []string) {
+	all := blocks(page)
+	for i, b := range all {
+		if b.file != "" {
+			steps = append(steps, fmt.Sprint(b.file, b.lines))
+		}
+		if !b.isShell() {
+			continue
+		}
+		for _, c := range commandsAt(all, i) {
+			steps = append(steps, c.text)
+			for _, line := range c.shown {
+				steps = append(steps, pattern(strings.TrimSpace(line)).String())
+			}
+		}
+	}
+	return steps
+}
+
+// within reports whether all has the steps, in their order.
+func within(steps, all []string) bool {
+	for _, step := range steps {
+		i := slices.Index(all, step)
+		if i < 0 {
+			return false
+		}
+		all = all[i+1:]
+	}
+	return true
+}
+
+// section returns the blocks below a heading.
+func section(t *testing.T, page, heading string) []block {
+	t.Helper()
+	_, rest, found := strings.Cut(page, "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", firstCluster, heading)
+	}
+	text, _, _ := strings.Cut(rest, "\n## ")
+	return blocks(text)
+}
+
+// workThroughUpgrade starts clients of the old version: one holds a lock, and one writes and notes what was acknowledged. From now on, each
+// server is killed before its package is installed, and once more after that.
+const workThroughUpgrade = `
+cp /usr/bin/zabkeeper /root/old-zabkeeper
+/root/old-zabkeeper create /load
+/root/old-zabkeeper lock --session-timeout 40s /held -- sh -c ': >holds; until test -e upgraded; do sleep 0.1; done' &
+holder=$!
+(i=0; until test -e upgraded; do /root/old-zabkeeper create /load/$((++i)) && echo $i >>acknowledged; done; true) &
+writer=$!
+until test -e holds -a -s acknowledged; do sleep 0.1; done
+ssh() {
+	test "$2" = dpkg || { command ssh "$@"; return; }
+	command ssh "$1" "systemctl kill --signal KILL zabkeeper; ${*:2} && systemctl start zabkeeper && systemctl kill --signal KILL zabkeeper"
+}
+rm -r bin/packages && mv bin/todays bin/packages
+`
+
+// afterUpgrade fails unless the clients have lost nothing, and all servers and the backups run today's program.
+const afterUpgrade = `
+check() {
+	version=$(zabkeeper --version | grep -oE '[0-9]+[.][0-9]+[.][0-9]+' | head -n 1)
+	until test "$(zabkeeper status | grep -E 'leader|follower' | grep -cF " $version")" = 3; do sleep 0.2; done
+	: >upgraded
+	wait $holder || { echo "the lock was lost"; return 1; }
+	wait $writer
+	zabkeeper cli sync /load && zabkeeper ls /load >stored || return
+	if grep -vxFf stored acknowledged; then echo "these acknowledged writes are lost"; return 1; fi
+	ssh root@10.0.0.1 'cmp /usr/bin/zabkeeper /proc/$(systemctl show --property MainPID --value zabkeeper-backup)/exe' || return
+	until ssh root@10.0.0.1 zabkeeper backup list --max-age 1h /backups | grep -c ^/backups | grep -qx 2; do sleep 0.2; done
+}
+check
+`
+
+// TestUpgradeOfPackages sets up a cluster with the package and the page of a release, and upgrades it as today's page says, under load
+// and with kills.
+func TestUpgradeOfPackages(t *testing.T) {
+	t.Parallel()
+	needMachines(t)
+	today, err := os.ReadFile(filepath.Join("../..", firstCluster))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, version := range releases.LastTwo(t) {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			old := filepath.Base(releases.Package(t, version))
+			page := releases.Files(t, version, manual)[firstCluster]
+			r := readerOf(t, version, firstCluster, page)
+			r.start()
+			must := func(commands string) {
+				t.Helper()
+				if status, output := r.session.enter(commands, false); status != 0 || t.Failed() {
+					t.Fatalf("%s\nexit status %d:\n%s", commands, status, text(r.session, output))
+				}
+			}
+			must("mv bin/packages bin/todays && mkdir bin/packages && cp bin/releases/" + old + " bin/packages")
+			r.read(section(t, page, "Install it"))
+			r.read(section(t, page, "The first backup"))
+			must(workThroughUpgrade)
+			r.read(section(t, string(today), "The first upgrade"))
+			must(afterUpgrade)
+			r.read(section(t, page, "The first restore"))
+		})
+	}
+}

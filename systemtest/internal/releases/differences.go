@@ -1,0 +1,87 @@
+package releases
+
+import "slices"
+
+// Kind says which comparison meets a Difference.
+type Kind string
+
+// The kinds.
+const (
+	Script Kind = "script" // of systemtest/upgrades/testdata/scripts.txt
+	Test   Kind = "test"   // a release's own
+	Page   Kind = "page"   // of a release's manual
+	Other  Kind = "other"  // no comparison meets it
+)
+
+// Difference is something that a release did, and that today's code does otherwise on purpose.
+type Difference struct {
+	Releases []string
+	Kind     Kind
+	Name     string // a regular expression for the names of scripts; the name of a test or a page
+	Text     string // a regular expression: for a script, of what may differ; for a page, of the commands that are left out
+	Why      string
+}
+
+// Accepted returns the differences of a kind between a release and today's code.
+func Accepted(version string, kind Kind) (found []Difference) {
+	for _, d := range differences {
+		if d.Kind == kind && slices.Contains(d.Releases, version) {
+			found = append(found, d)
+		}
+	}
+	return found
+}
+
+var (
+	v3   = []string{"0.3.0"}
+	v4   = []string{"0.4.0"}
+	both = []string{"0.3.0", "0.4.0"}
+)
+
+// differences has every accepted difference. An entry corrects a wrong result, shuts out a stranger, or cannot be seen by a program.
+// Anything else is a break: mend the code instead.
+var differences = []Difference{
+	{v3, Script, "^(lock|elect)", `,world:anyone:r\b`,
+		"Recipes mark the paths that they create by a further entry in the ACL, which adds no permission."},
+	{v4, Script, "^(lock|elect)", `(?m)^tree: .*\n`,
+		"0.4.0 created the paths of locks as containers, and so deleted data and ACLs that programs had stored in them."},
+	{v4, Script, "^lock (with a slow reader|on a terminal|keeps the order|leaves a daemon)", `(?m)^output: .*\n`,
+		"0.4.0 gave the command a pipe, cut off its output, and killed what it left in the background."},
+	{both, Script, "^lock under nohup", `(?m)^output: .*\n`,
+		"HUP ended the command, although it was ignored."},
+
+	{v3, Test, "TestPingsKeepAnIdleSession", "",
+		"It counts pings. The client sends twice as many, so that a lock's lease can rest on a recent one."},
+	{v3, Test, "TestSessionTimeoutCountsFromTheRequest", "",
+		"It waits for a plain exists from a holder. A follower could answer that for an expired session, so a holder asks the leader."},
+	{v3, Test, "TestALateWriteFindsItsMarker", "",
+		"It expects a marker to stay after a lost answer. Markers piled up; servers refuse the late write of an old connection anyway."},
+	{v4, Test, "TestFaults", "",
+		"It ends by waiting until servers have deleted the parents of all locks. Today's version of it has the same stories."},
+
+	{v3, Page, "docs/monitoring.md", "curl .*Authorization: digest admin:secret",
+		"Any made-up password could take or restore a snapshot, or disconnect clients."},
+
+	{v3, Other, "docs/upgrading.md", "",
+		"The table on that page lists the ways in which strangers could get in, and what operators who have used them must do."},
+	{v3, Other, "idle paths of recipes", "",
+		"Beyond eight below one parent they are deleted, unless a program has stored something there. They piled up without a limit."},
+	{v4, Other, "idle paths of recipes", "",
+		"Up to eight below one parent stay. Servers cannot delete them without also deleting what programs store there."},
+	{v3, Other, "locks without a leader", "",
+		"A holder gives up after about half the session timeout, which must be ten round trips at least. Later, a lock could have two holders."},
+	{v3, Other, "backup restore", "",
+		"It ends sessions and raises the epoch. Otherwise, clients keep locks that the tree no longer has, and fencing tokens go back."},
+	{v3, Other, "backup create on a schedule", "",
+		"It does not mix two clusters in one folder, where the backups of one displaced those of the other."},
+	{v3, Other, "status and /readyz", "",
+		"They fail if the leader cannot commit or the disk is stuck, which they called healthy. The table has two more columns at its end."},
+	{v3, Other, "config check before a ZooKeeper is replaced", "",
+		"It fails if clients would be turned away, unless --clients-know-all-servers is given. It approved a replacement that locked them out."},
+	{v3, Other, "initLimit and syncLimit", "",
+		"They bound the timeouts between servers, as in ZooKeeper. They were ignored."},
+	{v3, Other, "a member with an empty directory on a new host", "",
+		"It votes once most members list its new address. Before, an empty server of another cluster could take its vote."},
+	{v3, Other, "import from an empty input, diff of paths that do not exist, and output that cannot be written", "",
+		"They end with status 1. They reported success, although nothing was done."},
+}

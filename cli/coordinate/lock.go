@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // The exit statuses of lock and elect, in addition to the command's own. All but the
@@ -237,8 +238,14 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 		default:
 			return nil, nil, err
 		}
+		if !wait.For(queuePause, ctx.Done()) {
+			return nil, nil, ctx.Err()
+		}
 	}
 }
+
+// queuePause is the time before a participant queues again.
+const queuePause = 100 * time.Millisecond
 
 func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)

@@ -177,3 +177,51 @@ func TestRestoreMustFit(t *testing.T) {
 	}
 	large.run("get", "--server", small.Addresses()[0], "/precious")
 }
+
+// TestBackupOutlivesItsAddress: the server that a continuous backup was given is lost, and the next leader has to admit its follower.
+func TestBackupOutlivesItsAddress(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3)
+	given := s.Followers()[0]
+	log := background(t, "backup", "create", "--continuous", s.backups, given.Client)
+	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(log(), "up to") })
+	rest := slices.DeleteFunc(s.Addresses(), func(address string) bool { return address == given.Client })
+	// A client with only that address, and a longer timeout than the backup's, shows when sessions that depend on it have expired.
+	doomed := processes.Connect(t, client.Options{Servers: []string{given.Client}, SessionTimeout: 15 * time.Second})
+	if _, err := doomed.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+		t.Fatal(err)
+	}
+	given.Kill()
+	k := processes.Connect(t, client.Options{Servers: rest})
+	processes.Eventually(t, "the sessions of the lost server have expired", func() bool {
+		_, found, err := k.Exists(t.Context(), "/doomed")
+		return err == nil && !found
+	})
+	if invitations, err := k.Children(t.Context(), "/zookeeper/config"); err != nil || len(invitations) == 0 {
+		t.Fatalf("the follower's invitation has ended with the server: %v", err)
+	}
+	leader := s.AwaitLeader()
+	leader.Kill()
+	s.Start(leader)
+	s.awaitArchived(k, "/later")
+}
+
+// awaitArchived creates a znode, and waits until the folder's newest state has it.
+func (s *site) awaitArchived(k *client.Client, path string) {
+	s.t.Helper()
+	processes.Eventually(s.t, path+" is archived", func() bool {
+		_, _ = k.Create(s.t.Context(), path, nil, client.CreateOptions{}) // it may exist, or the cluster may still elect
+		out, _ := processes.Run("backup", "show", s.backups)
+		return strings.Contains(out, `"`+path+`"`)
+	})
+}
+
+// TestBackupOutlivesItsArchive: something deletes the backup that is being written, as earlier versions do with --keep.
+func TestBackupOutlivesItsArchive(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	log := background(t, "backup", "create", "--continuous", s.backups, s.Addresses()[0])
+	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(log(), "up to") })
+	processes.Must(t, "mv", strings.Fields(log())[0], filepath.Join(s.dir, "deleted"))
+	s.awaitArchived(s.Connect(t), "/later")
+}

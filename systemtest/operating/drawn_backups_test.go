@@ -351,31 +351,3 @@ func (d *drawnSite) failingStore() {
 	}
 }
 
-// TestBackupOutlivesItsAddress: the server that a continuous backup was given is lost, and the next leader has to admit its follower.
-func TestBackupOutlivesItsAddress(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, 3)
-	given := s.Followers()[0]
-	log := background(t, "backup", "create", "--continuous", s.backups, given.Client)
-	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(log(), "up to") })
-	rest := slices.DeleteFunc(slices.Clone(s.Servers), func(other *processes.Server) bool { return other == given })
-	// A client with only that address shows when sessions that depend on it have expired.
-	doomed := processes.Connect(t, client.Options{Servers: []string{given.Client}})
-	if _, err := doomed.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
-	given.Kill()
-	k := processes.Connect(t, client.Options{Servers: []string{rest[0].Client, rest[1].Client}})
-	processes.Eventually(t, "the sessions of the lost server have expired", func() bool {
-		_, found, err := k.Exists(t.Context(), "/doomed")
-		return err == nil && !found
-	})
-	leader := s.AwaitLeader()
-	leader.Kill()
-	s.Start(leader)
-	processes.Eventually(t, "a later write is archived", func() bool {
-		_, _ = k.Create(t.Context(), "/later", nil, client.CreateOptions{})
-		out, _ := processes.Run("backup", "show", s.backups)
-		return strings.Contains(out, "/later")
-	})
-}

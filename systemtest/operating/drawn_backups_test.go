@@ -350,4 +350,3 @@ func (d *drawnSite) failingStore() {
 		d.t.Log(err)
 	}
 }
-

@@ -340,8 +340,10 @@ func (c *Core) FollowFailed(id zxid.ServerID) {
 	p.suspendedUntil = max(p.suspendedUntil, c.now+c.jitter(wait/2, wait))
 }
 
-// Followed reports that this server follows id successfully.
+// Followed reports that this server follows id successfully. Its own penalty has then done its work, and soon ends: if that leader
+// is lost, the cluster must not wait for failures of the past (rule failed-leader-waits).
 func (c *Core) Followed(id zxid.ServerID) {
+	c.penaltyUntil = min(c.penaltyUntil, c.now+c.opt.Timing.PenaltyMin)
 	if p := c.peers[id]; p != nil {
 		p.followFailures, p.suspensions, p.strikes = 0, 0, 0
 	}

@@ -223,3 +223,19 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 }
+
+// Rule failed-leader-waits: after a bad minute, all followers may have long penalties. Their next leader may be lost at any time.
+func TestPenaltyEndsUnderAWorkingLeader(t *testing.T) {
+	for _, followed := range []bool{false, true} {
+		v := newVoter(3)
+		for range 10 {
+			v.LeaderFailed()
+		}
+		if followed {
+			v.Followed(2)
+		}
+		if v.run(3000); v.stood() != followed {
+			t.Errorf("followed a leader: %t; stood for election within 3 s: %t", followed, v.stood())
+		}
+	}
+}

@@ -34,6 +34,37 @@ type witnessed struct {
 	progress    zxid.Zxid // that it has reported as durable
 }
 
+// directoriesMax limits the data directories that are remembered for one server number. Votes belong to directories, so a server
+// that starts with another one must not erase what is known of the one that has the vote, or is about to get it.
+const directoriesMax = 4
+
+// directory returns what is known of a server's data directory, or nil. inc is zero for the one that was accepted last.
+func (g *Greeter) directory(id zxid.ServerID, inc zab.Incarnation) *witnessed {
+	for _, w := range slices.Backward(g.witnessed[id]) {
+		if w.incarnation == inc || inc == (zab.Incarnation{}) {
+			return w
+		}
+	}
+	return nil
+}
+
+// noteDirectory makes a data directory the last accepted one of its server. If there are too many, it forgets the oldest that
+// has no vote.
+func (g *Greeter) noteDirectory(id zxid.ServerID, inc zab.Incarnation) *witnessed {
+	known := g.witnessed[id]
+	w := &witnessed{incarnation: inc}
+	if i := slices.IndexFunc(known, func(o *witnessed) bool { return o.incarnation == inc }); i >= 0 {
+		w = known[i]
+		known = slices.Delete(known, i, i+1)
+	}
+	if len(known) == directoriesMax {
+		i := slices.IndexFunc(known, func(o *witnessed) bool { return o.incarnation != g.bound(id) })
+		known = slices.Delete(known, i, i+1)
+	}
+	put(&g.witnessed, id, append(known, w))
+	return w
+}
+
 // runsMax limits witnessed.accepted. There is more than one only while a copy runs beside its original.
 const runsMax = 8
 
@@ -63,7 +94,7 @@ func (g *Greeter) RefusedAsCopy(cluster [16]byte, refusal error) bool {
 
 // checkCopy refuses a new run of a voter that begins before the end of an earlier one.
 func (g *Greeter) checkCopy(in *Introduction) error {
-	w := g.witnessed[in.Server]
+	w := g.directory(in.Server, in.Incarnation)
 	if in.Run == 0 || w == nil || w.incarnation != in.Incarnation || g.bound(in.Server) != in.Incarnation || g.voter(in.Server) == nil {
 		return nil
 	}
@@ -80,11 +111,7 @@ func (g *Greeter) checkCopy(in *Introduction) error {
 // noteRun remembers a server that was accepted. Only a run that answers where the server belongs outdates earlier ones: any other
 // may be a copy that was started beside the original.
 func (g *Greeter) noteRun(in *Introduction) {
-	w := g.witnessed[in.Server]
-	if w == nil || w.incarnation != in.Incarnation {
-		w = &witnessed{incarnation: in.Incarnation}
-		put(&g.witnessed, in.Server, w)
-	}
+	w := g.noteDirectory(in.Server, in.Incarnation)
 	if !slices.Contains(w.accepted, in.Run) {
 		w.accepted = append(w.accepted[max(0, len(w.accepted)+1-runsMax):], in.Run)
 	}
@@ -97,7 +124,7 @@ func (g *Greeter) noteRun(in *Introduction) {
 
 // Witness notes what a server has reported as durable. inc is zero for the data directory that was accepted last.
 func (g *Greeter) Witness(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
-	if w := g.witnessed[id]; w != nil && (inc == w.incarnation || inc == zab.Incarnation{}) {
+	if w := g.directory(id, inc); w != nil {
 		w.progress = max(w.progress, progress)
 	}
 }

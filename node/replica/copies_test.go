@@ -57,3 +57,29 @@ func TestCopyBesideTheOriginal(t *testing.T) {
 		}
 	}
 }
+
+// A voter that is started empty gets no vote without a quorum. An operator may try an older copy of its directory next.
+func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
+	g, cfg := production()
+	voter := Introduction{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+		Dialled: true, Address: "a2:2"}
+	if _, err := g.Greet(&voter); err != nil {
+		t.Fatal(err)
+	}
+	g.Witness(2, voter.Incarnation, zxid.New(3, 1000))
+	for i := range byte(3 * directoriesMax) {
+		empty := voter
+		empty.Incarnation = zab.Incarnation{100 + i}
+		empty.Cluster = [16]byte{}
+		if _, err := g.Greet(&empty); err != nil {
+			t.Fatal(err)
+		}
+	}
+	older := voter
+	older.Run = RunNumber(2, 0)
+	older.Progress = zxid.New(3, 5)
+	_, err := g.Greet(&older)
+	if _, refused := errors.AsType[*OlderCopyError](err); !refused || len(g.witnessed[2]) > directoriesMax {
+		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(g.witnessed[2]))
+	}
+}

@@ -27,8 +27,8 @@ type Greeter struct {
 	kin       [16]byte // the cluster of a server in the node table
 	inForce   []*zab.Configuration
 	guests    map[zxid.ServerID]Guest
-	witnessed map[zxid.ServerID]*witnessed
-	rivals    map[zxid.ServerID][16]byte // servers of the node table that belong to other clusters
+	witnessed map[zxid.ServerID][]*witnessed // the last accepted one comes last
+	rivals    map[zxid.ServerID][16]byte     // servers of the node table that belong to other clusters
 	answers   map[zxid.ServerID][]answer
 	tables    map[zxid.ServerID]uint64 // the hashes of the members' node tables
 	moved     map[zxid.ServerID]string // addresses that only those tables have

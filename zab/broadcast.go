@@ -21,9 +21,9 @@ func (c *Core) CanPropose() bool {
 	return c.role == Leading && c.phase == Broadcast && !c.countersUsedUp() && !c.lead.leaving
 }
 
-// Congested reports whether this server's own disk lags by a full follower window. The followers
+// Congested reports whether this server's own disk lags by a full follower window, or its backlog is full. The followers
 // can commit without it, so a leader that kept proposing would use ever more memory.
-func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes }
+func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.backlogFull() }
 
 func (c *Core) countersUsedUp() bool { return c.last.Counter() >= zxid.CounterMax-1 }
 

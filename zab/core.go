@@ -78,6 +78,7 @@ type Core struct {
 	spans          []record.Span
 	tail           history
 	members        membership
+	backlog        backlog
 
 	chunk      []byte // empty; the leader encodes new records into its spare capacity
 	appended   []record.Record

@@ -296,6 +296,9 @@ func (c *Core) acknowledge() {
 	if l == nil || !c.follow.aligned || c.durable <= c.follow.acknowledged {
 		return
 	}
+	if c.backlogFull() {
+		return // SetBacklog acknowledges when there is room again
+	}
 	c.follow.acknowledged = c.durable
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }

@@ -105,7 +105,7 @@ func (c *Core) checkLag() {
 		f.lag, f.lagging = lag{}, false
 		return
 	}
-	f.lag.note(c.now, c.delivered, f.leaderCommit)
+	f.lag.note(c.now, c.applied(), f.leaderCommit)
 	behind, little := f.lag.at(c.now), c.patience(c.opt.Timing.Peer, c.leader)
 	switch {
 	case behind > max(little, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit), behind > little && c.Stuck():
@@ -116,7 +116,7 @@ func (c *Core) checkLag() {
 	}
 }
 
-// Lag returns how long this follower takes to deliver what its leader has committed; 0 on other servers.
+// Lag returns how long this follower takes to apply what its leader has committed; 0 on other servers.
 func (c *Core) Lag() clock.Millis {
 	if c.role != Following {
 		return 0

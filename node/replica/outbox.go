@@ -24,6 +24,7 @@ type outbox struct {
 	// fenced is set if their leader obeys the last rule above. Releases up to 0.3.0 do not.
 	fenced bool
 	// sifting is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not be sent.
+	// It is also set after a pause, in which a client may have left.
 	sifting bool
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
-	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -45,6 +44,8 @@ type Options struct {
 	ExpiryGranule clock.Millis
 	// TreeBytesMax is the size at which this server, as leader, refuses to let the tree grow; 0 for no limit.
 	TreeBytesMax int64
+	// ApplyCostMax limits the work of one Apply, in the tree's units; 0 for about 5 ms.
+	ApplyCostMax int
 	Reaping      Reaping
 	Reconfig     Reconfig
 	// Priority makes a leader with a lower one hand over to this server.
@@ -62,6 +63,9 @@ type Ready struct {
 	// ReadIndex is the newest round whose reads may be answered now, together with all earlier rounds; 0 if
 	// there is no new one.
 	ReadIndex uint64
+	// Confirmed is the newest round for which the leader has shown that it still has a quorum; 0 if there is no new one. Unlike
+	// ReadIndex, it does not wait for any record.
+	Confirmed uint64
 	// Resent is the number of clients' transactions that were sent late or again, after a break.
 	Resent int
 	// Apply asks for a call of Replica.Apply.
@@ -97,7 +101,7 @@ type Replica struct {
 	wall int64 // the time of the latest transaction
 
 	local   election.Local
-	deliver []record.Record
+	backlog backlog
 	grants  []zab.Grant   // read rounds that wait for records to be applied
 	asked   uint64        // the newest read round
 	expiry  *expiry       // nil unless serving as leader
@@ -147,6 +151,9 @@ func (r *Replica) Decided() zxid.Zxid { return min(r.state.Zxid, r.core.Durable(
 func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	gap := now - r.now
 	paused := r.now > 0 && gap > clock.PauseMax
+	if paused {
+		r.outbox.sifting = true // clients may have given up while their transactions waited for this server
+	}
 	r.now = now
 	r.wall = stamped(r.wall, wallMs)
 	// The broadcast comes first: a leader that was paused for too long must step down before it expires a
@@ -219,14 +226,15 @@ func stamped(last, now int64) int64 {
 // Install replaces the replicated state by an installed snapshot. The caller holds the tree's lock and has
 // already reported the install with Persisted.
 func (r *Replica) Install(s *State) {
-	kept := r.deliver[:0]
-	for _, rec := range r.deliver {
-		if rec.Zxid > s.Zxid {
-			kept = append(kept, rec)
+	covered := 0
+	for _, rec := range r.backlog.records {
+		if rec.Zxid <= s.Zxid {
+			covered++
 		}
 	}
-	r.deliver = kept
+	r.backlog.drop(covered)
 	r.state = s
+	r.reportBacklog()
 }
 
 // Message handles a message from leader_port.
@@ -355,7 +363,7 @@ func (r *Replica) Ready() Ready {
 	out := r.out
 	r.out = Ready{}
 	out.ReadIndex = r.readsReached()
-	out.Apply = len(r.deliver) > 0
+	out.Apply = len(r.backlog.records) > 0
 	return out
 }
 
@@ -401,11 +409,15 @@ func (r *Replica) merge(z zab.Ready) {
 	if z.Dial != 0 {
 		o.Dial = z.Dial
 	}
-	r.deliver = append(r.deliver, z.Deliver...)
+	if len(z.Deliver) > 0 {
+		r.backlog.add(z.Deliver)
+		r.reportBacklog()
+	}
 	for _, g := range z.Grants {
 		// Accept only rounds that this server asked for, so that a faulty leader cannot fill its memory.
 		if n := len(r.grants); g.Round <= r.asked && (n == 0 || g.Round > r.grants[n-1].Round) {
 			r.grants = append(r.grants, g)
+			r.out.Confirmed = g.Round
 		}
 	}
 }
@@ -480,9 +492,6 @@ func electionRole(c *zab.Core) election.Role {
 
 // readsReached returns the newest round for which this server has applied enough records, or 0.
 func (r *Replica) readsReached() (round uint64) {
-	if len(r.deliver) > 0 {
-		return 0 // apply first; the next Ready returns the round
-	}
 	n := 0
 	for n < len(r.grants) && r.grants[n].Zxid <= r.state.Zxid {
 		round = r.grants[n].Round

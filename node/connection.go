@@ -187,6 +187,10 @@ func (k *connection) CloseWrite() {
 	}
 }
 
+func (k *connection) HungUp() bool { return socket.HungUp(k.nc) }
+
+func (k *connection) Undelivered() int { return socket.Undelivered(k.nc) }
+
 func (k *connection) Close() {
 	_ = k.nc.Close()
 	k.Recall()

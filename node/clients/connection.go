@@ -33,6 +33,14 @@ type Socket interface {
 	Recall()
 }
 
+// Inspector is a Socket that can ask the system about the other end of its connection.
+type Inspector interface {
+	// HungUp reports whether the client has closed or reset the connection, even if bytes from it are still unread.
+	HungUp() bool
+	// Undelivered returns how many of the bytes that Send has accepted are not on the client's machine yet.
+	Undelivered() int
+}
+
 // phase is the state of a connection.
 type phase uint8
 
@@ -68,11 +76,12 @@ type Conn struct {
 	waitsUntil     atomic.Int64 // the client surely waits for its session until then; 0 before it has asked
 	grown          atomic.Int64 // what its writes have added to the tree's bytes
 	lease          lease
-	heard          atomic.Bool // a frame was received since the last sweep
-	waitsForServer atomic.Bool // requests wait because this server is busy
-	isClient       atomic.Bool // it has asked for a session
-	awaitsLeader   atomic.Bool // the client connected while there was none
-	isForwarded    atomic.Bool // another cluster serves the client
+	heard          atomic.Bool  // a frame was received since the last sweep
+	waitsForServer atomic.Bool  // requests wait because this server is busy
+	isClient       atomic.Bool  // it has asked for a session
+	awaitsLeader   atomic.Bool  // the client connected while there was none
+	isForwarded    atomic.Bool  // another cluster serves the client
+	droppedAt      atomic.Int64 // when input was last dropped because the connection is ending
 
 	mu sync.Mutex // guards the rest
 	client
@@ -81,7 +90,11 @@ type Conn struct {
 	stage stage
 	stats stats
 
-	cutWrites bool // the connection was cut with writes in flight
+	cutWrites bool // the connection was cut with writes in flight, or with unsent output that may answer one
+	wrote     bool // a write was answered
+
+	closedAt       time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
+	unvouchedSince time.Duration // since when a request has waited for the event loop to vouch; 0 if none does
 
 	sampling sampling
 	pace     pace
@@ -246,6 +259,7 @@ func (c *Conn) end() worker.State {
 // linger reads and drops input after the last reply, because closing a socket with unread input resets the
 // connection, and the client could lose the reply.
 func (c *Conn) linger() worker.State {
+	c.droppedAt.Store(int64(c.in.at))
 	c.in.drop()
 	if c.in.err != nil {
 		return c.gone()
@@ -296,12 +310,38 @@ func (c *Conn) finish() {
 	}
 	c.stage = closed
 	c.socket.CloseWrite()
-	c.deadline.Store(int64(c.s.host.Now() + lingerTimeout))
+	c.closedAt = c.s.host.Now()
+	c.deadline.Store(int64(c.closedAt + lingerTimeout))
 	c.resume()
 }
 
-// lingerTimeout is how long the input of a closed connection is still read.
-const lingerTimeout = time.Second
+const (
+	// lingerTimeout is how long the input of a closed connection is still read.
+	lingerTimeout = time.Second
+	// lingerMax is the same while the answer to a write may still be on its way. It is longer than any drain.
+	lingerMax = 10 * time.Second
+)
+
+// lingers reports whether a closed connection must stay beyond its deadline.
+func (c *Conn) lingers(now time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.answersUnderWay(now)
+}
+
+// answersUnderWay reports whether closing the socket now could destroy the answer to a write. What the system has accepted need
+// not have reached the client's machine. And a client that still sends has not read to the end: it would get a reset, and give up
+// what it has not read. mu is held.
+func (c *Conn) answersUnderWay(now time.Duration) bool {
+	if !c.wrote || c.closedAt == 0 || now-c.closedAt >= lingerMax {
+		return false
+	}
+	if now-time.Duration(c.droppedAt.Load()) < lingerTimeout {
+		return true
+	}
+	socket, ok := c.socket.(Inspector)
+	return ok && socket.Undelivered() > 0
+}
 
 // abort closes the connection at once.
 func (c *Conn) abort() {
@@ -312,7 +352,11 @@ func (c *Conn) abort() {
 
 // cut is abort with mu held. It releases the room of the connection's requests.
 func (c *Conn) cut() {
+	if c.s.directory.turnsAway.Load() && c.losesAnswers() {
+		c.cutWrites = true
+	}
 	c.stage = closed
+	c.closedAt = 0
 	c.out.full, c.out.fullBytes, c.out.buf, c.out.unsent = nil, 0, nil, nil
 	for len(c.out.held) > 0 {
 		c.releaseEvents()

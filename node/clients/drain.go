@@ -38,6 +38,18 @@ func (d *departures) dismiss() (left, inDoubt int) {
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
 
+// losesAnswers reports whether cutting the connection now may destroy the answer to a write that its client waits for. mu is held.
+func (c *Conn) losesAnswers() bool {
+	if !c.wrote {
+		return false
+	}
+	socket, ok := c.socket.(Inspector)
+	if !ok {
+		return c.out.len() > 0
+	}
+	return !socket.HungUp() && c.out.len()+socket.Undelivered() > 0
+}
+
 func (c *Conn) leftInDoubt() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +64,8 @@ func (c *Conn) depart() (gone bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage == closed { // closing the socket before the client does could destroy the last answers
-		return int64(c.s.host.Now()) >= c.deadline.Load()
+		now := c.s.host.Now()
+		return int64(now) >= c.deadline.Load() && !c.answersUnderWay(now)
 	}
 	c.stage = max(c.stage, leaving)
 	if attaching := !c.connected && c.waitsUntil.Load() != 0; c.queue.len() == 0 && !attaching {

@@ -39,6 +39,39 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// What the socket has accepted is not received yet. A reset would destroy it.
+func TestDrainWaitsForAnswersUnderWay(t *testing.T) {
+	v := newServer(t)
+	slowLink, slowReader, reader := v.connected(), v.connected(), v.connected()
+	slowLink.write(1, wire.OpCreate, create("/a", 1))
+	slowReader.write(1, wire.OpCreate, create("/b", 1))
+	reader.write(1, wire.OpGetData, get("/a"))
+	v.settle()
+	slowLink.undelivered, reader.undelivered = 100, 100
+	dismiss := v.s.TurnAway()
+	dismiss()
+	for range 5 {
+		v.now += lingerTimeout / 2
+		slowReader.write(2, wire.OpPing, nil)
+		v.settle()
+		v.sweep()
+	}
+	if left, _ := dismiss(); left != 2 || slowLink.closed || slowReader.closed {
+		t.Fatalf("%d clients are left, want the two that have written; closed: the slow link %t, the slow reader %t",
+			left, slowLink.closed, slowReader.closed)
+	}
+	v.now += lingerTimeout
+	v.sweep()
+	if left, _ := dismiss(); left != 1 || slowLink.closed {
+		t.Errorf("%d clients are left, want the one on the slow link", left)
+	}
+	v.now += lingerMax
+	v.sweep()
+	if left, inDoubt := dismiss(); left != 0 || inDoubt != 1 {
+		t.Errorf("at the limit, %d clients are left and %d in doubt, want 0 and 1", left, inDoubt)
+	}
+}
+
 // Without a quorum, the hold ends before the drain does.
 func TestDrainCountsClientsInDoubt(t *testing.T) {
 	v := newServer(t)

@@ -146,6 +146,9 @@ type peer struct {
 	state  worker.State
 	closed bool
 	ended  bool // the server has closed its sending side
+
+	hungUp      bool // the client has disconnected, but the server has not read up to there
+	undelivered int  // bytes that the socket has accepted, and the client's machine has not got
 }
 
 func (v *server) dial() *peer {
@@ -196,6 +199,9 @@ func (p *peer) SendRest(b []byte) { p.rest = append([]byte(nil), b...) }
 func (p *peer) CloseWrite()       { p.ended = true }
 func (p *peer) Close()            { p.closed = true }
 func (p *peer) Wake()             { p.awake = true }
+
+func (p *peer) HungUp() bool     { return p.hungUp || p.left }
+func (p *peer) Undelivered() int { return p.undelivered }
 
 // No test here needs another cluster.
 func (p *peer) Forward([]byte, []string) {}

@@ -153,6 +153,10 @@ func (c *Conn) attach() worker.State {
 	if c.sessionMustWait(c.hello) {
 		return worker.Parked
 	}
+	if !c.hello.submitted && c.abandonedByClient() {
+		c.abort()
+		return c.end()
+	}
 	if !c.hello.submitted && c.attachLocal(c.hello) == localUnknown {
 		c.submitSession(c.hello)
 	}
@@ -166,6 +170,14 @@ func (c *Conn) attach() worker.State {
 	}
 	c.hello, c.phase = nil, serving
 	return worker.Again
+}
+
+// abandonedByClient reports whether a client has asked to continue its session here, and has then hung up. It may be using the
+// session elsewhere by now, so its request must not be carried out (rule no-attach-for-a-client-that-left). A server that was
+// frozen finds such requests when it wakes up.
+func (c *Conn) abandonedByClient() bool {
+	socket, ok := c.socket.(Inspector)
+	return ok && c.hello.session != 0 && socket.HungUp()
 }
 
 // submitSession submits a transaction that creates a session, or attaches an existing one to this connection.

@@ -9,6 +9,8 @@ import (
 // A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of active
 // sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later leaders give a
 // full timeout. A client whose reports are not confirmed is disconnected in time (rule leave-before-expiry).
+//
+// The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a long time.
 
 // lease says how long a connection's session is sure to last.
 type lease struct {
@@ -44,11 +46,23 @@ func (l *lease) ending(now time.Duration) bool {
 	return int64(l.age(now)) > l.timeout.Load()*4/5
 }
 
-// reports are those that the leader has not confirmed yet. Only the event loop uses them.
+// over reports whether nothing is left of the lease.
+func (l *lease) over(now time.Duration) bool { return int64(l.age(now)) >= l.timeout.Load() }
+
+// LeaseStart returns a time such that no leader counts the session's timeout from an earlier one; 0 without a global session.
+func (c *Conn) LeaseStart() time.Duration { return time.Duration(c.lease.from.Load()) }
+
+// reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop uses them.
 type reports struct {
-	pending     []report
-	confirmed   time.Duration // the time of the newest one that it has confirmed
-	confirmedAt time.Duration // when it did
+	// pending are the reports whose rounds the leader has not granted yet, oldest first.
+	pending []report
+	// confirmed is the time of the newest report whose round was granted, and confirmedAt the time of that grant.
+	confirmed, confirmedAt time.Duration
+	// unreached are the reports whose read indexes this server has not applied yet, oldest first.
+	unreached []report
+	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader had
+	// committed by then.
+	reached time.Duration
 }
 
 type report struct {
@@ -56,20 +70,41 @@ type report struct {
 	at    time.Duration
 }
 
-// reportsMax bounds the pending reports. A later round covers the earlier ones, so the newest can be replaced.
+// reportsMax bounds a list of reports. A later round covers the earlier ones, so the newest can be replaced.
 const reportsMax = 256
 
 func (r *reports) add(round uint64, at time.Duration) {
 	r.pending = append(r.pending[:min(len(r.pending), reportsMax-1)], report{round, at})
+	r.unreached = append(r.unreached[:min(len(r.unreached), reportsMax-1)], report{round, at})
 }
 
 func (r *reports) confirm(round uint64, now time.Duration) {
-	n := 0
-	for ; n < len(r.pending) && r.pending[n].round <= round; n++ {
-		r.confirmed, r.confirmedAt = r.pending[n].at, now
+	if at, found := takeReports(&r.pending, round); found {
+		r.confirmed = at
+		r.confirmedAt = now
 	}
-	r.pending = slices.Delete(r.pending, 0, n)
 }
+
+func (r *reports) reach(round uint64) {
+	if at, found := takeReports(&r.unreached, round); found {
+		r.reached = at
+	}
+}
+
+// takeReports removes the reports up to a round from a list, and returns the time of the newest.
+func takeReports(list *[]report, round uint64) (newest time.Duration, found bool) {
+	n := 0
+	for n < len(*list) && (*list)[n].round <= round {
+		newest = (*list)[n].at
+		n++
+	}
+	*list = slices.Delete(*list, 0, n)
+	return newest, n > 0
+}
+
+// ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need not have
+// applied them.
+func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.confirm(round, s.host.Now()) }
 
 // renewLease extends c's lease by the confirmed reports. It returns false if c has none.
 func (s *Service) renewLease(c *Conn) bool {
@@ -78,8 +113,8 @@ func (s *Service) renewLease(c *Conn) bool {
 	switch {
 	case from == 0:
 		return false
-	case c.session.Load() == 0: // the leader counts from when it applies the transaction, which it had not when it confirmed
-		l.from.Store(max(from, int64(r.confirmed)))
+	case c.session.Load() == 0: // the leader counts from when it applies the transaction, which was not committed at that time
+		l.from.Store(max(from, int64(r.reached)))
 	case l.first == 0 || l.first > r.confirmed:
 	case int64(r.confirmedAt) >= from+l.timeout.Load(): // the session may have expired before the report arrived
 		s.endLease(c)
@@ -107,8 +142,11 @@ func (s *Service) forgetReports() {
 
 // EndLeases disconnects the clients whose leases are ending. It does nothing while the leader confirms reports within patience:
 // then only silent clients can lose their sessions, and this server learns of it at once.
+//
+// The event loop calls it once in every period of that length, and so vouches for the connections that stay.
 func (s *Service) EndLeases(patience time.Duration) {
 	now := s.host.Now()
+	s.vouch(now, patience)
 	if !s.holding.Load() && (len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience) {
 		return
 	}

@@ -80,10 +80,11 @@ func (c *Conn) receive() worker.State {
 func (c *Conn) prepare(payload []byte) (may, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	vouched := c.checkVoucher()
 	if c.stage >= draining {
 		return true, false // let it end
 	}
-	if c.s.holding.Load() {
+	if !vouched || c.s.holding.Load() {
 		c.waitsForServer.Store(true)
 		c.wait()
 		return false, false

@@ -119,6 +119,7 @@ type Service struct {
 	directory directory
 	activity  activity
 	slowdowns slowdowns
+	voucher   voucher
 	reached   atomic.Uint64 // the last completed round of read indexes
 
 	refuseUntil atomic.Int64 // new connections are refused until then
@@ -247,7 +248,8 @@ func (s *Service) waitForIndex(c *Conn) {
 // ReadIndexReached answers the syncs up to this round.
 func (s *Service) ReadIndexReached(round uint64) {
 	s.reached.Store(round)
-	s.reports.confirm(round, s.host.Now())
+	s.ReadIndexConfirmed(round)
+	s.reports.reach(round)
 	s.indexLock.Lock()
 	conns := s.indexed
 	s.indexed = nil
@@ -457,7 +459,7 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 		if !wait {
 			c.connectAgain()
 		}
-		if at := c.deadline.Load(); at > 0 && int64(now) >= at {
+		if at := c.deadline.Load(); at > 0 && int64(now) >= at && !c.lingers(now) {
 			if c.session.Load() == 0 {
 				s.Counters.Silent.Add(1)
 			}

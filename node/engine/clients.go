@@ -43,6 +43,11 @@ type Holder interface {
 	EndLeases(patience time.Duration)
 }
 
+// confirmer is a Holder whose leases need only the grant of a read index, and not the records up to it.
+type confirmer interface {
+	ReadIndexConfirmed(round uint64)
+}
+
 func asHolder(c Clients) Holder {
 	if h, ok := c.(Holder); ok {
 		return h

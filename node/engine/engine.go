@@ -329,6 +329,9 @@ func (e *Engine) carryOut() (more bool) {
 		if rd.Apply {
 			more = e.apply()
 		}
+		if c, ok := e.clients.(confirmer); ok && rd.Confirmed != 0 {
+			c.ReadIndexConfirmed(rd.Confirmed)
+		}
 		e.grant(rd.ReadIndex)
 		if !rd.Apply {
 			break

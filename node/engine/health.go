@@ -12,7 +12,8 @@ import (
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	writesWait atomic.Bool
-	damaged    atomic.Bool // stored data has been damaged for mendTime
+	damaged    atomic.Bool  // stored data has been damaged for mendTime
+	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	lagging    bool
 	behind     map[zxid.ServerID]bool // a leader's followers whose lag was logged
 	looked     time.Duration
@@ -24,6 +25,7 @@ const followersEvery = time.Second
 // noteHealth logs what has changed, and publishes it.
 func (e *Engine) noteHealth() {
 	h, core, log := &e.health, e.replica.Core(), &e.opt.Log
+	h.tickedAt.Store(int64(e.lastTick))
 	var stuckFor time.Duration
 	if core.Stuck() {
 		stuckFor = time.Duration(core.DiskWait()) * time.Millisecond
@@ -75,10 +77,24 @@ func (e *Engine) StuckFor() time.Duration { return time.Duration(e.health.stuckF
 // WritesWait reports whether this server leads, but has committed nothing for a while. Any goroutine may call it.
 func (e *Engine) WritesWait() bool { return e.health.writesWait.Load() }
 
+// stallMax is how long the event loop may stand still before the server reports that.
+const stallMax = 2 * time.Second
+
+func (e *Engine) stalledFor() time.Duration {
+	at := e.health.tickedAt.Load()
+	if at == 0 {
+		return 0
+	}
+	return e.host.Now() - time.Duration(at)
+}
+
 // Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call it.
 func (e *Engine) Trouble() string {
 	if e.Stopping() {
 		return stopping
+	}
+	if d := e.stalledFor(); d > stallMax {
+		return fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))
 	}
 	if d := e.StuckFor(); d > 0 {
 		return fmt.Sprintf("the disk has completed no write for %v", d.Round(time.Second))

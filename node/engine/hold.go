@@ -59,7 +59,7 @@ func (e *Engine) limitHold() {
 	h, now := &e.hold, e.host.Now()
 	usual, most := millis(e.replica.Core().JoinTime()), millis(e.replica.Core().SyncLimit())
 	stranded := now - h.electing
-	if stranded <= usual {
+	if stranded <= min(usual, most/2) {
 		stranded = 0
 	}
 	switch {

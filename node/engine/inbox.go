@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -42,7 +43,7 @@ func (b *inbox) take(t *taken) {
 	if cap(t.submits) > submitsKeep {
 		t.submits = nil
 	}
-	t.events, b.events = b.events, t.events[:0]
+	t.events, b.events = b.events, reuse.Emptied(t.events)
 	t.submits, b.submits = b.submits, t.submits[:0]
 	t.read, t.reads = b.read, b.reads
 	if b.reads {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/node/worker"
@@ -170,7 +171,7 @@ func (w *logWriter) execute() error {
 	if w.ops = w.ops[done:]; err != nil {
 		return err
 	}
-	w.ops = whole[:0]
+	w.ops = reuse.Emptied(whole)
 	now := w.e.host.Now()
 	w.e.Counters.Sync.Observe(now - start)
 	if records > 0 {

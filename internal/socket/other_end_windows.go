@@ -1,0 +1,5 @@
+package socket
+
+func hungUp(uintptr) bool { return false }
+
+func undelivered(uintptr) int { return 0 }

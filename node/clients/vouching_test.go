@@ -1,0 +1,86 @@
+package clients
+
+import (
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestStalledLoopSilencesConnections(t *testing.T) {
+	const period = 125 * time.Millisecond
+	v := newServer(t)
+	p := v.connected()
+	answersPing := func() bool {
+		p.write(wire.XidPing, wire.OpPing, nil)
+		p.awake = true // its alarm
+		v.settle()
+		return len(p.replies()) > 0
+	}
+	v.s.EndLeases(period)
+	v.now += vouchedPeriods * period
+	if !answersPing() {
+		t.Fatal("no answer while the loop vouches")
+	}
+	v.now += time.Second
+	if answersPing() || p.closed {
+		t.Fatalf("an answer without the loop, or the connection was closed (%t) early in its lease", p.closed)
+	}
+	v.s.EndLeases(period)
+	if v.settle(); len(p.replies()) != 1 {
+		t.Fatal("the waiting ping was not answered when the loop returned")
+	}
+
+	v.now += 7 * time.Second
+	if answersPing() || p.closed {
+		t.Fatalf("an answer without the loop, or the connection was closed (%t) before the loop could return", p.closed)
+	}
+	v.now += 2 * period
+	if answersPing() || !p.closed {
+		t.Error("the connection is open after 8 of its lease's 10 s")
+	}
+}
+
+// After a pause of the process, the loop may run before a connection sees its request.
+func TestReturningLoopEndsLeasesThatAreOver(t *testing.T) {
+	v := newServer(t)
+	old := v.connected()
+	v.s.EndLeases(time.Second)
+	v.now += 3 * time.Second
+	young := v.connected()
+	v.now += 7 * time.Second
+	if v.s.EndLeases(time.Second); !old.closed || young.closed {
+		t.Errorf("closed after 10 of 10 s: %t; after 7: %t", old.closed, young.closed)
+	}
+}
+
+// The records up to a read index may wait for a stalled disk. The grant is proof enough.
+func TestGrantRenewsTheLease(t *testing.T) {
+	v := newServer(t)
+	p := v.connected()
+	for range 20 {
+		v.now += time.Second
+		v.s.EndLeases(time.Second / 2)
+		p.write(wire.XidPing, wire.OpPing, nil)
+		p.step()
+		v.sweep()
+		v.s.ReadIndexConfirmed(v.round)
+		v.round++
+	}
+	if p.closed {
+		t.Error("the client was disconnected, although the leader has confirmed every report")
+	}
+}
+
+func TestAbandonedAttachIsDropped(t *testing.T) {
+	for _, local := range []bool{false, true} {
+		v := newServer(t, func(o *Options) { o.LocalSessions.Enabled = local })
+		current, stale := v.dial(), v.dial()
+		session := current.hello(wire.ConnectResponse{})
+		stale.hungUp = true
+		if answer := stale.hello(session); answer.SessionID != 0 || !stale.closed || current.ended || current.closed {
+			t.Errorf("local %t: the request of a client that had left got session %x; its new connection was closed: %t",
+				local, answer.SessionID, current.ended || current.closed)
+		}
+	}
+}

@@ -157,6 +157,7 @@ func (t *tally) add(r *sim.Result) {
 	t.sum.Established += r.Established
 	t.sum.Crashes += r.Crashes
 	t.sum.Installed += r.Installed
+	t.sum.Reach.Add(&r.Reach)
 	for k, v := range r.Faults {
 		t.faults[k] += v
 	}
@@ -218,6 +219,9 @@ func (s *simulation) run(seed uint64, mode sim.Mode) sim.Result {
 	return r
 }
 
+// reachRunsMin is the number of runs from which it says something that a rare situation was not met.
+const reachRunsMin = 1000
+
 func (t *tally) report(env *cluster.Environment, from uint64, modes []sim.Mode) error {
 	if r := t.failed; r != nil {
 		for _, line := range r.Trace[max(0, len(r.Trace)-60):] {
@@ -238,5 +242,8 @@ func (t *tally) report(env *cluster.Environment, from uint64, modes []sim.Mode) 
 	}
 	slices.Sort(kinds)
 	_, _ = fmt.Fprintf(env.Stdout, "faults: %s\n", strings.Join(kinds, ", "))
+	if t.seeds >= reachRunsMin {
+		_, _ = fmt.Fprintf(env.Stdout, "rare situations of the protocol, alone and in pairs, that one leadership has met:\n%s\n", &t.sum.Reach)
+	}
 	return nil
 }

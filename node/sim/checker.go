@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -42,7 +43,17 @@ type checker struct {
 	newestState    zxid.Zxid // of any server
 	leasesEndUntil int64     // a broken leader has just been replaced, which may have taken too long for short sessions
 	absences       []absence
-	dismissals     []dismissal
+	farewells      []*farewell // of the drains that ended without a warning
+
+	cores []*zab.Core // reused by audit
+	reach deviation.Tally
+
+	establishedAt int64
+	heardAt       map[uint64]int64   // when a leader last got a report of each global session, or a server attached it
+	expiredAt     map[uint64]int64   // when the expiry of each session was committed
+	harmless      map[zxid.Zxid]bool // the records that open a session, and those that have failed at their origins
+	sentToOld     map[request]bool   // the requests that a leader of an old release got
+	abandoned     map[request]bool   // by origin and connection: those whose clients had left before the server read from them
 
 	unnoticed      bool // clients must not notice a change of leader
 	snapshotSentAt int64
@@ -59,7 +70,9 @@ func newChecker(w *World) *checker {
 	return &checker{w: w, leaders: make(map[zxid.Epoch]zxid.ServerID), promises: make(map[promise]zxid.ServerID),
 		chains: make(map[zxid.Zxid]uint64), digests: make(map[zxid.Zxid]uint64), requests: make(map[request]zxid.Zxid),
 		archive: make(map[zab.Incarnation]entries), decided: make(map[zxid.Epoch]entry),
-		applies: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64), proposals: make(map[zxid.Zxid]request)}
+		applies: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64), proposals: make(map[zxid.Zxid]request),
+		heardAt: make(map[uint64]int64), expiredAt: make(map[uint64]int64), harmless: make(map[zxid.Zxid]bool),
+		sentToOld: make(map[request]bool), abandoned: make(map[request]bool)}
 }
 
 // persists checks the operations that a server passes to its log writer.
@@ -138,6 +151,10 @@ func (k *checker) proposed(s *server, r record.Record) {
 	case txn.IsBarrier():
 	case txn.Request != 0:
 		k.proposals[r.Zxid] = request{txn.Origin, txn.Request}
+		k.attachIsAwaited(&txn)
+		if txn.Op == tree.OpCreateSession || txn.Op == tree.OpAttachSession {
+			k.harmless[r.Zxid] = true
+		}
 	case txn.Op == tree.OpCloseSession:
 		k.expiries[r.Zxid] = txn.Session
 		k.w.expired(s, txn.Session)
@@ -179,6 +196,7 @@ func (k *checker) event(s *server, e *zab.Event) {
 // committed (rule leaders-have-everything).
 func (k *checker) leads(s *server, e zxid.Epoch) {
 	k.established++
+	k.establishedAt = k.w.sched.now
 	if other, ok := k.leaders[e]; ok && other != s.id {
 		k.w.fail("epoch %d has two leaders, %d and %d (one-leader-per-epoch)", e, other, s.id)
 	}
@@ -246,7 +264,28 @@ func (k *checker) round(s *server) {
 		k.w.fail("server %d applied %s, but only %s is committed (apply-what-is-committed)",
 			s.id, state.Zxid, k.committed.zxid)
 	}
+	if !s.serving() || !core.IsLeader() {
+		s.leadsSince = k.w.sched.now
+	}
 	k.bounds(s)
+	k.audit(s)
+}
+
+// audit checks what the fields of all cores say about each other, and counts the rare situations that s has met.
+func (k *checker) audit(s *server) {
+	k.cores = k.cores[:0]
+	for _, o := range k.w.servers {
+		if o.up {
+			k.cores = append(k.cores, o.core())
+		}
+	}
+	if err := zab.Audit(k.cores); err != nil {
+		k.w.fail("%v", err)
+	}
+	if met := s.core().Deviations(); met != s.met {
+		k.reach.Note(s.met, met)
+		s.met = met
+	}
 }
 
 // commits records a server's commit point.
@@ -301,6 +340,9 @@ func (k *checker) applied(s *server, before zxid.Zxid) {
 func (k *checker) compare(s *server, st *replica.State) {
 	if c, ok := k.chains[st.Zxid]; !ok || c != st.Chain {
 		k.w.fail("server %d has a different history up to %s than other servers (one-order)", s.id, st.Zxid)
+	}
+	if !k.order.holds(entry{st.Zxid, st.Chain}) {
+		k.w.fail("server %d has applied %s, which is not committed (apply-what-is-committed)", s.id, st.Zxid)
 	}
 	d := st.Tree.Digest()
 	if have, ok := k.digests[st.Zxid]; ok && have != d {

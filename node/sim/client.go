@@ -17,8 +17,9 @@ type client struct {
 	n       int
 	user    user
 	address string
-	home    *server // the only server that it connects to; nil for any
-	patient bool    // it has no timer
+	home    *server   // the only server that it connects to; nil for any
+	among   []*server // if it has no home: it connects to those of these servers that serve; nil for any server
+	patient bool      // it has no timer
 
 	timeoutMs int32
 	session   int64
@@ -34,6 +35,7 @@ type client struct {
 	done      int    // answered requests
 	surprises int    // connections that ended although the client had not closed its session
 	lastZxid  zxid.Zxid
+	exchanges []exchange // the recent ones of this connection
 
 	knowledge
 }
@@ -62,7 +64,7 @@ func (c *client) act() {
 	if c.w.failed() || c.stopped {
 		return
 	}
-	c.w.sched.after(int64(c.w.cli.IntN(int(2*c.w.par.thinkUs)*c.w.par.burst)), c.act)
+	c.w.sched.after(int64(c.w.cli.IntN(int(c.pauseUsMax()))), c.act)
 	switch {
 	case c.conn == nil:
 		c.connect()
@@ -73,6 +75,7 @@ func (c *client) act() {
 		}
 		c.leave()
 	case !c.welcomed:
+	case c.w.resting && c.user == user(c):
 	case c.w.faulty && c != c.w.holder && c.w.cli.IntN(c.w.par.cutEvery) == 0:
 		c.leave()
 	case len(c.calls) < c.w.par.pipeline:
@@ -84,10 +87,20 @@ func (c *client) act() {
 	}
 }
 
+// pauseUsMax returns the longest time between two actions. A client that must find a working server does not idle.
+func (c *client) pauseUsMax() int64 {
+	if c.among != nil {
+		return 100_000
+	}
+	return 2 * c.w.par.thinkUs * int64(c.w.par.burst)
+}
+
 // patience returns how many microseconds the client waits for an answer. A patient client has no timer, like kazoo while it
 // sends requests; a timer would hide a server that neither answers nor closes the connection.
 func (c *client) patience() int64 {
 	switch {
+	case c.conn.stuttered:
+		return math.MaxInt64
 	case c.w.calm || c.w.mode == Lasting || !c.welcomed:
 		return int64(c.w.par.sessionMs) * 1000 / 2
 	case c.patient:
@@ -120,7 +133,10 @@ func (c *client) leave() {
 
 func (c *client) connect() {
 	s := cmp.Or(c.home, c.w.servers[c.w.cli.IntN(len(c.w.servers))])
-	if !s.up || s.paused() {
+	if c.among != nil {
+		s = c.among[c.w.cli.IntN(len(c.among))]
+	}
+	if !s.up || c.among != nil && !s.serving() { // the system accepts connections even for a process that is paused
 		return
 	}
 	c.attempt++
@@ -128,7 +144,7 @@ func (c *client) connect() {
 	if k == nil {
 		return
 	}
-	c.conn, c.welcomed, c.input = k, false, nil
+	c.conn, c.welcomed, c.input, c.exchanges = k, false, nil, nil
 	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: c.timeoutMs, SessionID: c.session,
 		Password: c.password[:], HasReadOnly: true, ReadOnly: c.address == operatorAddress}
 	k.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
@@ -141,7 +157,7 @@ func (c *client) disconnected(k *socket) {
 	if c.conn != k {
 		return
 	}
-	if c.welcomed && !k.lost && !c.closing && c != c.w.holder && k.s.reliable() && c.w.sched.now > c.w.check.leasesEndUntil {
+	if c.welcomed && !k.lost && !c.closing && !k.leaseEnded && k.s.keepsClients() {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
 	}
 	if c.welcomed && !c.closing {
@@ -152,6 +168,21 @@ func (c *client) disconnected(k *socket) {
 	}
 	c.conn, c.welcomed, c.calls = nil, false, nil
 	c.forgetConnection()
+}
+
+// leaseMayEnd reports whether the limits in docs/sessions.md allow the server to close this connection now: two thirds of the lease
+// are used up, and there is a reason why the leader has not renewed it. Either the leader is broken, or has only just been replaced.
+// Or the network is too slow for so short a session.
+func (k *socket) leaseMayEnd() bool {
+	w, timeoutUs := k.c.w, int64(k.c.timeoutMs)*1000
+	start := k.conn.LeaseStart()
+	if start == 0 || (k.s.Now()-start).Microseconds() < timeoutUs*2/3 {
+		return false
+	}
+	if leading := w.check.leading; leading != 0 && w.servers[leading-1].broken {
+		return true
+	}
+	return w.sched.now <= w.check.leasesEndUntil || w.conditions.tooSlowFor(timeoutUs)
 }
 
 // received handles bytes from the server.
@@ -232,6 +263,7 @@ func (c *client) answered(r *wire.Reader) {
 			c.w.check.committed.zxid)
 	}
 	c.lastZxid = z
+	c.noteExchange(&q)
 	if q.answer != nil {
 		q.answer(&q, h, r)
 	}

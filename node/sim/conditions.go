@@ -109,3 +109,15 @@ func (c *conditions) roundTripUs() (longest int64) {
 	}
 	return longest
 }
+
+// tooSlowFor reports whether a session with this timeout may lose its connection without a fault. It needs fifteen round trips, and
+// on a narrow link its reports wait behind large values.
+func (c *conditions) tooSlowFor(timeoutUs int64) bool {
+	delay := c.roundTripUs()
+	for _, mbit := range c.mbit {
+		if mbit > 0 {
+			delay = max(delay, c.roundTripUs()+largeWeight*8/mbit)
+		}
+	}
+	return 15*delay > timeoutUs
+}

@@ -33,7 +33,7 @@ func (k *checker) connections() {
 	for i := range k.leftBehind {
 		l := &k.leftBehind[i]
 		s, due := l.k.s, l.due
-		l.due = l.moved != 0 && s.state.Applied() >= l.moved && len(l.k.rest) == 0 && !s.paused()
+		l.due = l.moved != 0 && s.state.Applied() >= l.moved && len(l.k.rest) == 0 && !s.stands(eventLoop, "sender") && !l.k.task.stalled()
 		if l.due && due {
 			k.w.fail("server %d has applied %s but keeps a connection that session %x left before %s "+
 				"(one-connection-per-session)", s.id, s.state.Applied(), uint64(l.session), l.moved)

@@ -3,7 +3,9 @@ package sim
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 
+	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -21,21 +23,62 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 	for _, s := range chosen {
 		if s.up {
 			w.trace("server %d drains", s.id)
-			s.engine.Drain(func(bool) { s.later(0, func() { w.kill(s, r) }) })
+			s.stutter(r)
+			s.engine.Drain(func(bool) {
+				s.later(0, func() {
+					w.check.drained(s)
+					w.kill(s, r)
+				})
+			})
 		}
 	}
 }
 
-// dismissal is a connection that a stopping server has closed, with the last record that its client got an answer to.
-type dismissal struct {
-	client     int
-	connection uint64
-	answered   zxid.Zxid
+// stutter holds up the answers to some clients of a server, for longer than a closed connection usually lingers.
+func (s *server) stutter(r *rand.Rand) {
+	for _, k := range s.sockets {
+		if r.IntN(3) == 0 {
+			k.stutter(r.Int64N(1_600_000))
+		}
+	}
 }
 
-func (k *checker) noteDismissal(of *socket) {
-	if of.s.engine.Stopping() {
-		k.dismissals = append(k.dismissals, dismissal{of.c.n, of.conn.ID(), of.c.lastZxid})
+// farewell is what happens to the clients in one drain.
+type farewell struct {
+	server     zxid.ServerID
+	warned     bool                 // the server has logged that clients lack answers
+	dismissals map[uint64]dismissal // by connection
+}
+
+// dismissal is a connection that a stopping server has closed, with the last record that its client got an answer to.
+type dismissal struct {
+	client   int
+	answered zxid.Zxid
+}
+
+func (h recordingClients) TurnAway() (dismiss func() (left, inDoubt int)) {
+	h.s.farewell = &farewell{server: h.s.id, dismissals: make(map[uint64]dismissal)}
+	return h.Service.TurnAway()
+}
+
+// warns sees the warnings in the server's log.
+func (s *server) warns(_ *zerolog.Event, _ zerolog.Level, message string) {
+	if s.farewell != nil && strings.HasPrefix(message, "stopping before all clients have their answers") {
+		s.farewell.warned = true
+	}
+}
+
+// dismisses notes that a client sees the end of its connection. f is nil if the server did not drain.
+func (f *farewell) dismisses(k *socket) {
+	if f != nil && k.c.welcomed {
+		f.dismissals[k.conn.ID()] = dismissal{k.c.n, k.c.lastZxid}
+	}
+}
+
+// drained notes that a server stops at the end of its drain. Unless it has warned, its clients may rely on that.
+func (k *checker) drained(s *server) {
+	if !s.farewell.warned {
+		k.farewells = append(k.farewells, s.farewell)
 	}
 }
 
@@ -52,10 +95,8 @@ func (w *World) demandDrain(r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness || w.par.oldServers != 0 || !s.serving() || !s.mustKeepClients() {
 		return
 	}
-	k, ended := w.check, false
-	k.dismissals = nil
+	ended := false
 	w.trace("server %d drains", s.id)
-	before := len(k.order)
 	for _, o := range w.servers {
 		o.slowDisk = 40_000 // so that writes are in flight
 	}
@@ -66,10 +107,11 @@ func (w *World) demandDrain(r *rand.Rand) {
 			}
 		}
 	}
+	s.stutter(r)
 	w.run(2_000)
 	s.engine.Drain(func(complete bool) {
 		ended = true
-		if s.mustKeepClients() && !complete {
+		if s.mustKeepClients() && (!complete || s.farewell.warned) {
 			w.fail("server %d could not answer its clients before it stopped (drain-leaves-no-doubt)", s.id)
 		}
 		if s.core().IsLeader() && s.engine.Replica().Election().RoomElsewhere() {
@@ -84,23 +126,29 @@ func (w *World) demandDrain(r *rand.Rand) {
 	}
 	w.calm = false
 	w.heal()
-	excused := !s.mustKeepClients()
+	if w.err != nil {
+		return
+	}
+	w.check.drained(s)
 	s.stop()
 	s.fs.Kill()
 	w.network.crashed(s)
-	if w.awaitServing(w.servers, r) && !excused {
-		k.leftNoDoubt(s, k.order[before:])
-	}
+	w.awaitServing(w.servers, r)
 }
 
-// leftNoDoubt checks that the dismissed clients got answers to those of their writes that are among these committed records.
-func (k *checker) leftNoDoubt(s *server, committed entries) {
-	for _, e := range committed {
-		q := k.proposals[e.zxid]
-		i := slices.IndexFunc(k.dismissals, func(d dismissal) bool { return d.connection == tree.RequestConnection(q.number) })
-		if q.origin == s.id && i >= 0 && tree.RequestSequence(q.number) > 1 && e.zxid > k.dismissals[i].answered {
-			k.w.fail("server %d stopped without answering a write of client %d, which is committed as %s (drain-leaves-no-doubt)",
-				s.id, k.dismissals[i].client, e.zxid)
+// leftNoDoubt checks, for every drain without a warning, that the clients got answers to all their writes that were carried out.
+func (k *checker) leftNoDoubt() {
+	for _, f := range k.farewells {
+		for _, e := range k.order {
+			q := k.proposals[e.zxid]
+			d, dismissed := f.dismissals[tree.RequestConnection(q.number)]
+			if q.origin != f.server || !dismissed || k.harmless[e.zxid] {
+				continue
+			}
+			if e.zxid > d.answered {
+				k.w.fail("server %d stopped without a warning, and without answering a write of client %d that is committed as %s "+
+					"(drain-leaves-no-doubt)", f.server, d.client, e.zxid)
+			}
 		}
 	}
 }

@@ -17,7 +17,7 @@ func (w *World) finish() {
 		return
 	}
 	w.trace("faults stop")
-	w.faulty = false
+	w.faulty, w.healedAt = false, w.sched.now
 	w.network.dead = [ports]bool{}
 	w.heal()
 	r := w.split(8)
@@ -42,8 +42,10 @@ func (w *World) finish() {
 		w.run(3_000_000) // let slow operations finish
 		w.demandProgress(healthy)
 	} else {
-		w.demandAnswers(healthy)
+		probe := w.startProbe(healthy)
+		w.demandAnswers(healthy, probe)
 		w.demandDrain(w.split(42))
+		w.demandEndurance(probe, w.split(53))
 	}
 	w.drain(healthy)
 	if w.err == nil {
@@ -54,9 +56,8 @@ func (w *World) finish() {
 	}
 }
 
-// demandAnswers runs a cluster that has recovered. It must answer its clients, and keep its leader.
-func (w *World) demandAnswers(healthy []*server) {
-	done := w.answers()
+// demandAnswers runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
+func (w *World) demandAnswers(healthy []*server, probe *probe) {
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
@@ -69,20 +70,9 @@ func (w *World) demandAnswers(healthy []*server) {
 			w.fail("server %d lost the lead because of servers outside its healthy quorum (leader-stays)", id)
 		}
 	}
-	// A lone client may have waited on a broken server, and then tried only those that were removed.
-	for extra := 0; w.err == nil && w.answers() == done && len(w.clients) > 0; extra++ {
-		if extra == recoverySecondsMax || !slices.ContainsFunc(healthy, (*server).serving) {
-			w.fail("no client was answered in %d s after the faults stopped", 8+extra)
-		}
-		w.run(1_000_000)
+	if probe.writes == 0 {
+		w.fail("no write was acknowledged in 8 s after the healthy servers had a leader")
 	}
-}
-
-func (w *World) answers() (n int) {
-	for _, c := range w.clients {
-		n += c.done
-	}
-	return n
 }
 
 // awaitServing runs until all healthy servers serve.
@@ -216,6 +206,7 @@ func (w *World) drain(healthy []*server) {
 	if w.mover != nil {
 		w.mover.stopped = true
 	}
+	w.run(5_000_000) // so that the shorter sessions must expire
 	for range 30 {
 		w.run(1_000_000)
 		same := true
@@ -244,6 +235,7 @@ func (w *World) restartAll(healthy []*server, r *rand.Rand) {
 // finish checks the final states: they must be the same on all healthy servers and include every
 // acknowledged write.
 func (k *checker) finish(healthy []*server) {
+	k.leftNoDoubt()
 	first := healthy[0].state.Current()
 	for _, s := range healthy[1:] {
 		if st := s.state.Current(); st.Zxid != first.Zxid || st.Tree.Digest() != first.Tree.Digest() {

@@ -81,14 +81,22 @@ var faults = []struct {
 	{editsTables, (*World).editTables},
 	{strangers, (*World).startStrangers},
 	{drains, (*World).terminate},
+	{stalledWorker, (*World).stallWorker},
+	{stalledLoop, (*World).stallLoop},
+	{heldUpLink, (*World).holdUpLink},
 }
 
 // These faults happen in some seeds only, and are not drawn with the others.
 const (
-	editsTables = "tables"
-	strangers   = "strangers"
-	drains      = "drain"
+	editsTables   = "tables"
+	strangers     = "strangers"
+	drains        = "drain"
+	stalledWorker = "stalled worker"
+	stalledLoop   = "stalled loop"
+	heldUpLink    = "held-up link"
 )
+
+var plannedApart = []string{editsTables, strangers, drains, stalledWorker, stalledLoop, heldUpLink}
 
 // atLeader calls do with a server that leads, if there is one.
 func (w *World) atLeader(do func(s *server)) {
@@ -98,13 +106,14 @@ func (w *World) atLeader(do func(s *server)) {
 	}
 }
 
-// heal ends all lasting faults: partitions, message loss, slow, frozen and full disks, and a lack of file descriptors.
+// heal ends all lasting faults: partitions, message loss, stalls, slow, frozen and full disks, and a lack of file descriptors.
 func (w *World) heal() {
 	w.network.heal()
 	w.network.lossPct, w.network.delayMax = 0, 1000
 	for _, s := range w.servers {
 		s.slowDisk, s.descriptors = 0, 0
 		s.thaw()
+		s.endStalls()
 		s.fs.SetCapacity(1 << 40)
 	}
 }

@@ -21,6 +21,9 @@ type task struct {
 	woken   bool // during the current step
 	done    bool
 	parks   int // number of times it was parked; cancels the timers of earlier ones
+
+	busyUntil    int64 // its last step takes until then
+	stalledUntil int64 // it alone makes no step until then
 }
 
 // The names of the workers. The simulator starts the first two, and the server starts the others
@@ -72,7 +75,7 @@ func (t *task) wake() {
 func (t *task) queue() {
 	if !t.queued && !t.done {
 		t.queued = true
-		t.s.w.sched.after(t.delay(), t.step)
+		t.s.w.sched.after(max(0, t.busyUntil-t.s.w.sched.now)+t.delay(), t.step)
 	}
 }
 
@@ -106,6 +109,10 @@ func (t *task) step() {
 	}
 	if t.s.paused() {
 		t.s.stopped = append(t.s.stopped, t.step)
+		return
+	}
+	if t.stalled() {
+		t.s.stalls.steps = append(t.s.stalls.steps, t.step)
 		return
 	}
 	if (t.s.frozen || t.s.hung) && t.usesDisk() {

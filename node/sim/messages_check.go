@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -38,8 +40,30 @@ func (k *checker) sends(s *server, l *simLink, m *zab.Message) {
 		k.promised(s, m.Epoch, s.id)
 	case zab.Proposal:
 		l.proposed(s, m)
+	case replica.TransactionRequest:
+		k.forwards(s, l, m)
 	default:
 	}
+}
+
+// forwards checks that a server never repeats a request that it gave to a leader of an old release, which may still order it.
+func (k *checker) forwards(s *server, l *simLink, m *zab.Message) {
+	if k.w.par.oldServers == 0 {
+		return
+	}
+	tree.EachFramed(m.Payload, func(encoded []byte) {
+		q := request{s.id, tree.TransactionRequest(encoded)}
+		if tree.RequestConnection(q.number) < operatorConnections {
+			return
+		}
+		if k.sentToOld[q] {
+			k.w.fail("server %d sends request %d again, which a leader of an old release may still have (renewal-adopts-nothing)",
+				s.id, q.number)
+		}
+		if l.b.old() {
+			k.sentToOld[q] = true
+		}
+	})
 }
 
 // proposed adds records to those in flight on a link.

@@ -80,6 +80,24 @@ type parameters struct {
 	windowBytes                      int // that a leader may have in flight to one follower
 	slowKind                         string
 	imageNodes                       int
+
+	timing
+}
+
+// timing says how long things take beyond the usual delays. Scenarios leave it zero; every random run draws it.
+type timing struct {
+	applyCost  int   // the budget of one step for applying records; 0 for the usual one
+	applyUs    int64 // how long the event loop is busy with each record that it applies
+	oneWayUs   int64 // between all servers; from 1 ms on, followers commit in pairs with their leader
+	overtaking bool  // pings and pongs overtake the other messages of a link
+}
+
+func (w *World) drawTiming() timing {
+	r := w.split(51)
+	t := []timing{{}, {applyCost: 20, applyUs: 100}, {applyCost: 1, applyUs: 1_000}}[r.IntN(3)]
+	t.oneWayUs = []int64{0, 0, 1_500}[r.IntN(3)]
+	t.overtaking = r.IntN(4) > 0
+	return t
 }
 
 func (w *World) draw(o Options) parameters {

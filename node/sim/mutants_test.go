@@ -197,6 +197,7 @@ func (m *mutant) notice(t *testing.T) string {
 	}
 	for _, stage := range [][]string{
 		{"the random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},
+		{"the search", "./zab", "-run=TestSearch$", "-search-rounds=40"},
 		{"a test of a rule", "./zab", "./election", "./node/replica", "./node/peer", "-skip=RandomWalk"},
 		{"a simulated change of leader", "./node/sim", "-run=Unnoticed|Hold|Beside"},
 		{"two runs of a seed", "./node/sim", "-run=Determinism"},

@@ -28,6 +28,7 @@ type network struct {
 	dead     [ports]bool               // between all servers
 	cut      [ports]map[direction]bool // from, to
 	clogged  map[direction]int64       // nothing arrives before this time
+	queued   map[direction]int64       // the same, but pings and pongs get through
 	lossPct  int                       // of election messages
 	delayMax int64
 	links    map[zab.LinkID]*simLink
@@ -44,6 +45,8 @@ type simLink struct {
 	bRun        uint64
 	lastToA     int64 // when the last message to a arrives, to keep the order
 	lastToB     int64
+	pingToA     int64 // the same for the last ping or pong, or the hello; these overtake all other messages
+	pingToB     int64
 	busyToA     int64 // until when earlier bytes occupy the link
 	busyToB     int64
 	closed      bool
@@ -55,7 +58,8 @@ type simLink struct {
 }
 
 func newNetwork(w *World) *network {
-	n := &network{w: w, links: make(map[zab.LinkID]*simLink), clogged: make(map[direction]int64), delayMax: 1000}
+	n := &network{w: w, links: make(map[zab.LinkID]*simLink), clogged: make(map[direction]int64),
+		queued: make(map[direction]int64), delayMax: 1000}
 	for p := range n.cut {
 		n.cut[p] = make(map[direction]bool)
 	}
@@ -68,7 +72,7 @@ func (n *network) isCut(p port, from, to zxid.ServerID) bool {
 
 // delay returns how long a message travels.
 func (n *network) delay(from, to *server) int64 {
-	d := 50 + n.w.net.Int64N(n.delayMax) + n.w.conditions.oneWayUs[direction{from.id, to.id}]
+	d := 50 + n.w.net.Int64N(n.delayMax) + n.w.conditions.oneWayUs[direction{from.id, to.id}] + n.w.par.oneWayUs
 	if until := n.clogged[direction{from.id, to.id}]; until > n.w.sched.now {
 		d += until - n.w.sched.now
 	}
@@ -83,9 +87,26 @@ func (l *simLink) other(s *server) (to *server, run uint64, last *int64) {
 	return l.a, l.aRun, &l.lastToA
 }
 
-// deliver delivers a message of that size to the other end, in order, unless the connection or the receiving
+// lane says which earlier messages of its link a message must follow.
+type lane int
+
+const (
+	inOrder    lane = iota // all
+	overtaking             // only hellos, pings and pongs
+	opening                // none, and no later message overtakes it
+)
+
+// laneOf returns the lane of a message (rule pings-overtake). On a narrow link, the queue is in the socket, where nothing overtakes.
+func (n *network) laneOf(m *zab.Message) lane {
+	if n.w.par.overtaking && n.w.mode != Lasting && (m.Kind == zab.Ping || m.Kind == zab.Pong) {
+		return overtaking
+	}
+	return inOrder
+}
+
+// deliver delivers a message of that size to the other end, unless the connection or the receiving
 // process has ended by then. If the network is cut, the link delivers nothing more.
-func (n *network) deliver(s *server, id zab.LinkID, size int64, do func(to *server, l *simLink)) {
+func (n *network) deliver(s *server, id zab.LinkID, how lane, size int64, do func(to *server, l *simLink)) {
 	l := n.links[id]
 	if l == nil || l.closed {
 		return
@@ -97,8 +118,22 @@ func (n *network) deliver(s *server, id zab.LinkID, size int64, do func(to *serv
 	if l.stranded {
 		return // a connection never skips bytes: once one is lost, all are
 	}
-	at := max(n.occupy(s, l, size)+n.delay(s, to), *last+1)
-	*last = at
+	lastPing := &l.pingToA
+	if to == l.b {
+		lastPing = &l.pingToB
+	}
+	at := n.occupy(s, l, size) + n.delay(s, to)
+	switch how {
+	case inOrder:
+		at = max(at, *last+1, n.queued[direction{s.id, to.id}])
+	case overtaking:
+		at = max(at, *lastPing+1)
+		*lastPing = at
+	case opening:
+		at = max(at, *last+1)
+		*lastPing = at
+	}
+	*last = max(*last, at)
 	n.w.sched.after(at-n.w.sched.now, func() {
 		if to.up && to.run == run && !l.closed {
 			do(to, l)
@@ -242,6 +277,7 @@ func (n *network) heal() {
 		clear(n.cut[p])
 	}
 	clear(n.clogged)
+	clear(n.queued)
 	for _, l := range n.links {
 		l.skip = false // an idle link would lose its next records after the healing
 	}

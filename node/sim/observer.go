@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -29,7 +30,14 @@ func (s *server) Ready(rd *replica.Ready) {
 	}
 }
 
-func (s *server) Applied(before zxid.Zxid) { s.w.check.applied(s, before) }
+func (s *server) Applied(before zxid.Zxid) {
+	s.w.check.applied(s, before)
+	records := int64(1)
+	if now := s.state.Applied(); now.Epoch() == before.Epoch() {
+		records = int64(now - before)
+	}
+	s.loop.busyUntil = max(s.loop.busyUntil, s.w.sched.now) + records*s.w.par.applyUs
+}
 
 func (s *server) Durable(seq uint64) { s.history.durableThrough(seq) }
 
@@ -81,8 +89,24 @@ func (h recordingClients) Sweep(every time.Duration) []uint64 {
 	sessions := h.Service.Sweep(every)
 	for _, id := range sessions {
 		h.s.touchedAt[id] = h.s.w.sched.now
+		if h.s.core().Role() == zab.Leading {
+			h.s.w.check.heardOf(id)
+		}
 	}
+	h.s.w.check.leases(h.s)
 	return sessions
+}
+
+func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, request uint64) {
+	h.s.w.check.heardAt[session] = h.s.w.sched.now
+	h.Service.SessionMoved(session, owner, request)
+}
+
+func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
+	if res.Failed() {
+		h.s.w.check.harmless[z] = true
+	}
+	h.Service.Reply(request, z, txn, res)
 }
 
 // expired checks that a leader does not expire a session that was reported as alive a moment ago,

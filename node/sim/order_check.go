@@ -34,17 +34,19 @@ func (k *checker) orderedOnce(z zxid.Zxid) {
 }
 
 // toldBeforeExpiry checks a committed record. If it ends a session, its client's server must have closed the connection by now
-// (rule leave-before-expiry). A paused server cannot, and a client that has stopped is silent. A migration ends sessions, too.
+// (rule leave-before-expiry). A server whose event loop or connection stands still cannot, and a client that has stopped
+// is silent. A migration ends sessions, too.
 func (k *checker) toldBeforeExpiry(z zxid.Zxid) {
 	session, ok := k.expiries[z]
 	if !ok || k.w.mover != nil {
 		return
 	}
+	k.expiredAt[session] = k.w.sched.now
 	for _, c := range append([]*client{k.w.holder}, k.w.clients...) {
 		if c == nil || c.stopped || !c.welcomed || uint64(c.session) != session {
 			continue
 		}
-		if s := c.conn.s; !c.conn.ended && !s.paused() && k.w.sched.now-s.resumedAt > 100_000+3*k.w.slowness[s.id-1] {
+		if s := c.conn.s; !c.conn.ended && !c.conn.wasStalled && !s.stands(eventLoop) && k.w.sched.now-s.resumedAt > 100_000+3*k.w.slowness[s.id-1] {
 			k.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)
 		}
 	}

@@ -27,7 +27,7 @@ func (w *World) plan() []Fault {
 	r := w.split(3)
 	var kinds []string
 	for _, k := range FaultKinds() {
-		if k != editsTables && k != strangers && k != drains && r.IntN(10) < 6 {
+		if !slices.Contains(plannedApart, k) && r.IntN(10) < 6 {
 			kinds = append(kinds, k)
 		}
 	}
@@ -53,6 +53,12 @@ func (w *World) plan() []Fault {
 		r := w.split(41)
 		for at := r.Int64N(6_000_000); at < w.par.us; at += r.Int64N(12_000_000) {
 			out = append(out, Fault{At: at, Kind: drains, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
+		}
+	}
+	if r := w.split(52); r.IntN(2) == 0 {
+		kinds := []string{stalledWorker, stalledLoop, heldUpLink}
+		for at := r.Int64N(6_000_000); at < w.par.us; at += r.Int64N(12_000_000) {
+			out = append(out, Fault{At: at, Kind: kinds[r.IntN(len(kinds))], Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
 	return out

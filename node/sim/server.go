@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"io"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -61,6 +63,11 @@ type server struct {
 	pausedUntil int64
 	resumedAt   int64
 	stopped     []func() // steps that continue when the pause ends
+	stalls      stalls
+	met         deviation.Set                 // as of its last step
+	leadsSince  int64                         // the last time at which it did not serve as leader
+	progressOf  map[zab.Incarnation]zxid.Zxid // the most that each voter's heartbeats have reported
+	farewell    *farewell                     // nil unless it drains
 	disk        *disk.Disk
 	state       *state.Shared
 	engine      *engine.Engine
@@ -77,10 +84,11 @@ type server struct {
 func (s *server) options() engine.Options {
 	random := s.w.split(uint64(s.id)<<16 | s.run)
 	o := engine.Options{Self: s.w.place(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
-		Joining: s.joins, TableHash: s.tableHash(), Random: random, Log: zerolog.Nop(),
+		Joining: s.joins, TableHash: s.tableHash(), Random: random,
+		Log:        zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.warns)),
 		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.par.snapshotEvery, SnapshotBytes: 1 << 30,
 		ScrubPause: 2 * time.Second, Fail: s.fails, Observer: s,
-		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50,
+		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50, ApplyCostMax: s.w.par.applyCost,
 			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: tree.SettingExtendedTypes,
 			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
 				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.par.rewrites,
@@ -145,6 +153,9 @@ func (s *server) start() {
 	}
 	s.up, s.disk = true, d
 	s.stopped, s.waiting, s.sockets, s.inForce, s.touchedAt = nil, nil, nil, nil, make(map[uint64]int64)
+	s.stalls, s.farewell, s.leadsSince = stalls{}, nil, s.w.sched.now
+	s.met = 0
+	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)
 	s.w.trace("server %d starts: applied %s last %s accepted %d replayed %d", s.id, rec.Applied,
 		rec.Last, rec.Accepted, found.Replayed)
 	s.w.check.restarted(s, recovered, &rec)
@@ -186,8 +197,13 @@ func (s *server) upToDate() bool { return s.up && s.core().Serving() }
 func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWrite }
 
 // reliable reports whether nothing excuses this server if it does not serve a client.
-func (s *server) reliable() bool {
-	return s.w.calm && !s.broken && !s.engine.Stopping() && (s.serving() || s.mustKeepClients())
+func (s *server) reliable() bool { return s.w.calm && s.unharmed() }
+
+// keepsClients reports whether nothing excuses this server if it closes a connection.
+func (s *server) keepsClients() bool { return (s.w.calm || s.w.steady) && s.unharmed() }
+
+func (s *server) unharmed() bool {
+	return !s.broken && !s.engine.Stopping() && (s.serving() || s.mustKeepClients())
 }
 
 // snapshotsKept is how many snapshots a server keeps.

@@ -25,14 +25,22 @@ type socket struct {
 	forwards bool   // the server tries to pass the client on
 	lastIn   int64  // when the last piece arrives, to keep the order
 	hungUp   bool   // the client has closed its side
+	begun    bool   // the server has read from it
 
 	// From server to client.
-	lastOut int64
-	room    int    // free space in the client's receive buffer, less what is in flight
-	rest    []byte // what the server wants to send but does not fit
-	ended   bool   // the server has closed its side
-	closed  bool   // the server has closed the connection
-	lost    bool   // the client no longer sends or receives anything
+	lastOut  int64
+	room     int    // free space in the client's receive buffer, less what is in flight
+	rest     []byte // what the server wants to send but does not fit
+	ended    bool   // the server has closed its side
+	closed   bool   // the server has closed the connection
+	lost     bool   // the client no longer sends or receives anything
+	underWay int    // bytes that the server's system has accepted, and the client has not got
+	reset    bool   // those bytes are destroyed
+
+	// What excuses the server:
+	wasStalled bool // its worker for this connection has stood still
+	stuttered  bool // the network has held up its answers
+	leaseEnded bool // it closed the connection when the lease allowed that
 }
 
 var errHungUp = errors.New("the client hung up")
@@ -61,6 +69,10 @@ func (k *socket) Step() worker.Next {
 			return worker.Next{State: worker.Input}
 		}
 		k.reads = false
+		if !k.begun && k.hungUp {
+			k.c.w.check.abandoned[request{k.s.id, k.conn.ID()}] = true
+		}
+		k.begun = true
 		b := k.conn.Buffer()
 		if k.closed {
 			k.conn.Received(0, errBroken)
@@ -133,8 +145,10 @@ func (k *socket) deliver(b []byte) {
 	}
 	k.room -= len(b)
 	sent := append([]byte(nil), b...)
+	k.underWay += len(b)
 	k.leave(func() {
-		if !k.lost {
+		k.underWay -= len(sent)
+		if !k.lost && !k.reset {
 			k.c.received(k, sent)
 		}
 		k.c.w.sched.after(int64(k.r.IntN(1+k.c.w.par.readUs)), func() { k.makeRoom(len(sent)) })
@@ -164,6 +178,24 @@ func (k *socket) makeRoom(n int) {
 
 func (k *socket) CloseWrite() { k.end() }
 
+func (k *socket) HungUp() bool { return k.hungUp }
+
+func (k *socket) Undelivered() int { return k.underWay }
+
+// stutter holds up everything on its way to the client for a while.
+func (k *socket) stutter(us int64) {
+	k.lastOut = max(k.lastOut, k.c.w.sched.now+us)
+	k.stuttered = true
+}
+
+// shut closes the server's socket. If the client has sent anything that the server has not read, or sends anything later, the
+// system resets the connection, and drops what it has not delivered. Simulated clients may always be about to send.
+func (k *socket) shut() {
+	k.closed = true
+	k.reset = k.underWay > 0
+	k.end()
+}
+
 // Forward finds no server that answers, because the other cluster has ended.
 func (k *socket) Forward([]byte, []string) {
 	k.forwards = true
@@ -176,8 +208,7 @@ func (k *socket) Close() {
 	if k.closed {
 		return
 	}
-	k.closed = true
-	k.end()
+	k.shut()
 	if k.reads {
 		k.task.wake()
 	}
@@ -188,9 +219,11 @@ func (k *socket) end() {
 		return
 	}
 	k.ended = true
+	k.leaseEnded = k.leaseMayEnd()
+	farewell := k.s.farewell
 	k.leave(func() {
 		if !k.lost {
-			k.c.w.check.noteDismissal(k)
+			farewell.dismisses(k)
 			k.c.disconnected(k)
 		}
 	})
@@ -200,6 +233,7 @@ func (k *socket) Wake() { k.task.wake() }
 
 // serverGone closes the connection because the server's process has ended.
 func (k *socket) serverGone() {
-	k.closed = true
-	k.end()
+	if !k.closed {
+		k.shut()
+	}
 }

@@ -162,6 +162,7 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	for range copies {
 		p.later(n.delay(s, p), func() {
 			if s.up && s.run == run && p.transport.hearsFrom(s, address) && !mute {
+				p.hearsProgress(s, m.Last)
 				p.engine.ElectionMessage(&m)
 			}
 		})
@@ -181,7 +182,8 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 				continue
 			}
 		}
-		n.deliver(t.s, id, weight(&m), func(to *server, l *simLink) {
+		n.deliver(t.s, id, n.laneOf(&m), weight(&m), func(to *server, l *simLink) {
+			n.w.check.arrives(&m)
 			if m.Kind == zab.Acknowledge {
 				l.acknowledged(to, m.Zxid)
 			}
@@ -247,7 +249,7 @@ func (t *transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, file io.ReaderAt, s
 		s.w.network.close(id)
 		return
 	}
-	s.w.network.deliver(s, id, size*snapshotScale, func(to *server, _ *simLink) { to.receiveSnapshot(s, id, z, b) })
+	s.w.network.deliver(s, id, inOrder, size*snapshotScale, func(to *server, _ *simLink) { to.receiveSnapshot(s, id, z, b) })
 }
 
 // receiveSnapshot receives the bytes of a snapshot file.
@@ -294,7 +296,7 @@ func (n *network) connect(a, b *server) {
 	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, incarnation: zab.Incarnation(a.identity())}
 	n.links[l.id] = l
 	n.order = append(n.order, l.id)
-	n.deliver(a, l.id, 0, func(b *server, _ *simLink) { b.engine.LinkUp(l.id, a.id, zab.Incarnation(a.identity())) })
+	n.deliver(a, l.id, opening, 0, func(b *server, _ *simLink) { b.engine.LinkUp(l.id, a.id, zab.Incarnation(a.identity())) })
 	l.lastToA = n.w.sched.now + 2*n.w.conditions.oneWayUs[direction{a.id, b.id}] - 1 // the answer to a's hello
-	n.deliver(b, l.id, 0, func(a *server, _ *simLink) { a.engine.LinkUp(l.id, b.id, zab.Incarnation(b.identity())) })
+	n.deliver(b, l.id, opening, 0, func(a *server, _ *simLink) { a.engine.LinkUp(l.id, b.id, zab.Incarnation(b.identity())) })
 }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strconv"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -44,6 +45,9 @@ type World struct {
 	faulty    bool  // faults may happen now
 	calm      bool  // everything has healed, so no request may fail any more
 	calmSince int64 // a request that was held through earlier faults gets its time from then on
+	steady    bool  // requests may wait, but no server may close a connection
+	resting   bool  // the clients that check their answers send only pings
+	healedAt  int64 // when the faults, or the last trial, ended; 0 before that
 	events    int
 	crashed   int
 	faults    map[string]int
@@ -67,6 +71,7 @@ type Result struct {
 	Installed   int // snapshots received
 	Clients     int
 	Faults      map[string]int
+	Reach       deviation.Tally // how often leaders met the rare situations of the protocol
 }
 
 func (w *World) split(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.seed, stream)) }
@@ -85,6 +90,7 @@ func newWorld(seed uint64, o Options) *World {
 // Run simulates one seed to its end.
 func Run(seed uint64, o Options) Result {
 	w := newWorld(seed, o)
+	w.par.timing = w.drawTiming()
 	w.build()
 	if w.mode == Lasting {
 		w.beginLasting()
@@ -98,7 +104,7 @@ func Run(seed uint64, o Options) Result {
 		Seconds: float64(w.sched.now) / 1e6,
 		Events:  w.events, Writes: w.check.writes, Established: w.check.established, Crashes: w.crashed,
 		Installed: w.check.snapshots,
-		Clients:   len(w.clients), Faults: w.faults}
+		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach}
 	if w.err != nil {
 		res.FailedAt = res.Seconds
 	}
@@ -170,6 +176,8 @@ func (w *World) everySecond() {
 	}
 	w.check.wholeStates()
 	w.check.connections()
+	w.check.silentSessions()
+	w.check.olderCopies()
 	w.sched.after(1_000_000, w.everySecond)
 }
 

@@ -1,0 +1,58 @@
+package sim
+
+import (
+	"math"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// A volume that is rolled back breaks the assumptions of all other checks, so no run does that. Instead, every server is asked
+// once a second whether it would accept such a voter.
+
+// votingDirectory returns the data directory whose vote this server counts for another one; zero if there is none, or if the
+// members are changing.
+func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
+	if len(s.inForce) != 1 {
+		return zab.Incarnation{}
+	}
+	if m := s.inForce[0].Member(id); m != nil && m.Voter {
+		return m.Incarnation
+	}
+	return zab.Incarnation{}
+}
+
+// hearsProgress notes what an election message says about its sender's disk.
+func (s *server) hearsProgress(from *server, last zxid.Zxid) {
+	inc := zab.Incarnation(from.identity())
+	if s.votingDirectory(from.id) == inc {
+		s.progressOf[inc] = max(s.progressOf[inc], last)
+	} else {
+		delete(s.progressOf, inc)
+	}
+}
+
+// olderCopies checks that each server refuses a voter that starts with less than it has reported.
+func (k *checker) olderCopies() {
+	for _, s := range k.w.servers {
+		for _, voter := range k.w.servers {
+			if !s.up || s.stands(eventLoop) || voter.disk == nil {
+				continue
+			}
+			inc := s.votingDirectory(voter.id)
+			reported := s.progressOf[inc]
+			if reported <= 1 {
+				continue
+			}
+			h := hello(voter, calls)
+			h.Cluster = s.inForce[0].Cluster
+			h.Incarnation = inc
+			h.Progress = reported - 1
+			h.Boot = replica.RunNumber(math.MaxInt32, 0)
+			if _, err := s.engine.Greet(&h); err == nil {
+				k.w.fail("server %d accepts a copy of server %d that lacks %s (copies-do-not-vote)", s.id, voter.id, reported)
+			}
+		}
+	}
+}

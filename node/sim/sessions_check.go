@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"encoding/binary"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// The checker knows when the leader last heard of each session. It compares that with what servers and clients conclude.
+
+// arrives notes the sessions in a report that reaches a leader.
+func (k *checker) arrives(m *zab.Message) {
+	if m.Kind != replica.SessionTouch {
+		return
+	}
+	for b := m.Payload; len(b) >= 8; b = b[8:] {
+		k.heardOf(binary.LittleEndian.Uint64(b))
+	}
+}
+
+func (k *checker) heardOf(session uint64) {
+	if _, global := k.heardAt[session]; global {
+		k.heardAt[session] = k.w.sched.now
+	}
+}
+
+// leases checks that no lease of a server's connections begins later than the leader last heard of its session.
+func (k *checker) leases(s *server) {
+	for _, socket := range s.sockets {
+		c := socket.c
+		heardAt, global := k.heardAt[uint64(c.session)]
+		if c.conn != socket || !c.welcomed || !global {
+			continue
+		}
+		const roundingUs = 10
+		if start := k.w.sched.now + s.until(socket.conn.LeaseStart()); start > heardAt+roundingUs {
+			k.w.fail("server %d counts the lease of client %d from %.6f s, but the last report reached a leader at %.6f s "+
+				"(leave-before-expiry)", s.id, c.n, float64(start)/1e6, float64(heardAt)/1e6)
+		}
+	}
+}
+
+// exchange is a request that was answered: when it was sent, and when the answer came.
+type exchange struct{ sent, answered int64 }
+
+// noteExchange checks what an answer tells a client about its session.
+//
+// No answer may come to a request that was sent well after the session had expired. And the answer to a sync must prove what
+// lock holders take it for (decision 22): that the leader has heard of the requests that were answered a quarter of the timeout
+// before the sync was sent. A later leader gives the session a full timeout anyway.
+func (c *client) noteExchange(q *call) {
+	k, quarter := c.w.check, int64(c.timeoutMs)*1000/4
+	if at, expired := k.expiredAt[uint64(c.session)]; expired && q.at > at+quarter && !c.conn.wasStalled {
+		c.w.fail("server %d answers a %s that client %d sent %.3f s after its session had expired (answer-only-while-vouched-for)",
+			c.conn.s.id, q.kind, c.n, float64(q.at-at)/1e6)
+	}
+	for len(c.exchanges) > 1 && c.exchanges[1].answered <= q.at-quarter {
+		c.exchanges = c.exchanges[1:]
+	}
+	c.exchanges = append(c.exchanges, exchange{q.at, c.w.sched.now})
+
+	proven := c.exchanges[0]
+	heardAt, global := k.heardAt[uint64(c.session)]
+	if q.kind != "sync" || !global || proven.answered > q.at-quarter {
+		return
+	}
+	if max(heardAt, k.establishedAt) < proven.sent {
+		c.w.fail("client %d has the answer to a sync, but the leader has not heard of its request of %.6f s (report-again-after-a-break)",
+			c.n, float64(proven.sent)/1e6)
+	}
+}
+
+// silentSessions checks that a leader which has been undisturbed for long enough has expired the sessions of silent clients.
+func (k *checker) silentSessions() {
+	w := k.w
+	if w.healedAt == 0 || w.steady || w.resting { // the record that ends a session may have to wait
+		return
+	}
+	allowance := int64(1_500_000)
+	if w.mode == Lasting {
+		allowance = 15_000_000 // the record may wait behind large values and slow disks
+	}
+	w.atLeader(func(s *server) {
+		if s.broken {
+			return
+		}
+		for session := range s.state.Current().Tree.SessionsAfter(0) {
+			silence := w.sched.now - max(k.heardAt[session.ID], s.leadsSince, w.healedAt)
+			if float64(silence-allowance) > 1.06*1000*float64(session.TimeoutMs) {
+				w.fail("leader %d keeps session %x, which has been silent for %.3f s (silent-sessions-expire)",
+					s.id, session.ID, float64(silence)/1e6)
+			}
+		}
+	})
+}
+
+// attachIsAwaited checks a transaction that a leader proposes. It must not continue the session of a client that had left before
+// its server read the request.
+func (k *checker) attachIsAwaited(txn *tree.Transaction) {
+	if txn.Op == tree.OpAttachSession && k.abandoned[request{txn.Origin, tree.RequestConnection(txn.Request)}] {
+		k.w.fail("server %d attaches session %x to a connection that its client had given up (no-attach-for-a-client-that-left)",
+			txn.Origin, txn.Session)
+	}
+}

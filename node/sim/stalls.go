@@ -1,0 +1,92 @@
+package sim
+
+import "math/rand/v2"
+
+// A pause stops a whole process, but a goroutine can also stand still while the others run: it waits for a lock, a disk or a page.
+
+// stalls are the workers of one server that stand still.
+type stalls struct {
+	until map[string]int64 // by the name of the worker
+	steps []func()         // that continue when a stall ends
+}
+
+// stallable are the names of all workers.
+var stallable = append([]string{"scrubber", "snapshot opener"}, workerKinds...)
+
+func (t *task) stalled() bool {
+	return max(t.stalledUntil, t.s.stalls.until[t.name]) > t.s.w.sched.now
+}
+
+// stallWorker stops one worker of a server for a while.
+func (w *World) stallWorker(s *server, r *rand.Rand) {
+	name, us := stallable[r.IntN(len(stallable))], r.Int64N(8_000_000)
+	if name != connection {
+		s.stall(name, us)
+		return
+	}
+	if len(s.sockets) > 0 && s.up {
+		k := s.sockets[r.IntN(len(s.sockets))]
+		w.trace("the connection of client %d to server %d stalls", k.c.n, s.id)
+		k.task.stalledUntil = w.sched.now + us
+		k.wasStalled = true
+		w.sched.after(us, s.continueSteps)
+	}
+}
+
+// stallLoop stops the event loop of the leader or of another server, while its connections go on.
+func (w *World) stallLoop(s *server, r *rand.Rand) {
+	if r.IntN(2) == 0 {
+		w.atLeader(func(leader *server) { s = leader })
+	}
+	s.stall(eventLoop, r.Int64N(8_000_000))
+}
+
+func (s *server) stall(name string, us int64) {
+	s.w.trace("the %s of server %d stalls for %d ms", name, s.id, us/1000)
+	if s.stalls.until == nil {
+		s.stalls.until = make(map[string]int64)
+	}
+	s.stalls.until[name] = max(s.stalls.until[name], s.w.sched.now+us)
+	s.w.sched.after(us, s.continueSteps)
+}
+
+// endStalls lets all workers of the server run again.
+func (s *server) endStalls() {
+	clear(s.stalls.until)
+	for _, k := range s.sockets {
+		k.task.stalledUntil = 0
+	}
+	s.continueSteps()
+}
+
+// continueSteps tries the waiting steps again. Those whose stall goes on will wait again.
+func (s *server) continueSteps() {
+	steps := s.stalls.steps
+	s.stalls.steps = nil
+	for _, do := range steps {
+		s.w.sched.after(0, do)
+	}
+	if len(steps) > 0 {
+		s.resumedAt = s.w.sched.now
+	}
+}
+
+// stands reports whether the process, or a worker of one of these names, stands still.
+func (s *server) stands(names ...string) bool {
+	for _, name := range names {
+		if s.stalls.until[name] > s.w.sched.now {
+			return true
+		}
+	}
+	return s.paused()
+}
+
+// holdUpLink delays the messages from one server to another, as a snapshot or a slow receiver does. Pings and pongs get through.
+func (w *World) holdUpLink(s *server, r *rand.Rand) {
+	d := direction{s.id, w.servers[r.IntN(len(w.servers))].id}
+	w.atLeader(func(leader *server) { d[1] = leader.id })
+	if r.IntN(2) == 0 {
+		d = direction{d[1], d[0]}
+	}
+	w.network.queued[d] = w.sched.now + r.Int64N(5_000_000)
+}

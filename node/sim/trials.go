@@ -1,0 +1,157 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// Among random faults, hardly anything can be demanded of a server's answers. So at the end of a run, the healed cluster must endure
+// one trial, in which a single thing goes wrong and everything else must work (docs/guarantees.md).
+
+// demandEndurance draws a trial and runs it.
+func (w *World) demandEndurance(p *probe, r *rand.Rand) {
+	if w.err != nil || w.mode == Liveness || w.par.oldServers != 0 {
+		return
+	}
+	w.run(500_000) // clients return to a server that was stopped
+	trials := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood}
+	w.atLeader(func(leader *server) { trials[r.IntN(len(trials))](leader, p, r) })
+	w.calm, w.steady, w.resting = false, false, false
+	w.heal()
+	w.healedAt = w.sched.now
+	if w.err == nil {
+		w.awaitServing(w.servers, r)
+	}
+}
+
+// failoverUsMax is how long writes may wait when the leader is lost without a word. The followers wait for up to 0.85 s.
+const failoverUsMax = 1_500_000
+
+// loseLeader kills, isolates, freezes or stalls the leader. The clients of the other servers must not notice, and writes must go on.
+func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
+	if !w.quorumWithout(map[*server]bool{leader: true}) {
+		return
+	}
+	p.c.among = slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s == leader || !s.mustKeepClients() })
+	if !slices.ContainsFunc(p.c.among, (*server).serving) {
+		p.c.among = w.servers
+		return
+	}
+	if p.c.conn != nil && !slices.Contains(p.c.among, p.c.conn.s) {
+		p.c.leave()
+	}
+	w.awaitWrite(p, 2*failoverUsMax)
+
+	const lostUs = 3_000_000
+	leader.broken = true
+	kind := r.IntN(4)
+	w.trace("leader %d is lost, kind %d", leader.id, kind)
+	switch kind {
+	case 0:
+		leader.stop()
+		leader.fs.Kill()
+		w.network.crashed(leader)
+	case 1:
+		w.network.cutOff(leader, true, true, electionPort, leaderPort)
+	case 2:
+		leader.pause(w.sched.now + lostUs)
+	case 3:
+		leader.stall(eventLoop, lostUs)
+	}
+	w.calm, w.calmSince = true, w.sched.now
+	end := w.sched.now + lostUs
+	w.run(100_000) // for the answers that were on their way
+	w.awaitWrite(p, failoverUsMax)
+	w.run(end - w.sched.now)
+	leader.broken = false
+}
+
+// stallFollowersDisks makes all writes wait, while the leader keeps hearing a quorum. No session is in danger, so no client may lose
+// its connection.
+func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
+	if w.par.counterLimit < 1<<31 { // a leader that renews its epoch needs the disks to confirm anything
+		return
+	}
+	if isQuorum(leader.core().Configuration(), func(m *zab.Member) bool { return m.ID == leader.id }) {
+		return // the leader would commit alone, and the followers would lag
+	}
+	w.trace("the disks of the followers stall")
+	for _, s := range w.servers {
+		s.frozen = s != leader
+	}
+	w.steady = true
+	w.run(3_500_000)
+}
+
+// flood keeps so many writes in flight that no server is ever done with applying them. Syncs must be answered all the same.
+func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
+	w.trace("a client floods the servers")
+	w.resting = true
+	w.run(1_000_000)
+	usual := w.par.applyUs
+	w.par.applyUs = 5_000
+	reader := w.connects(len(w.clients)+len(w.others), clientAddress)
+	reader.user, reader.among = syncer{reader}, w.servers
+	w.others = append(w.others, reader)
+	p.inFlight = 16
+	w.calm, w.calmSince = true, w.sched.now
+	w.run(3_500_000)
+	p.inFlight = 1
+	w.par.applyUs = usual
+}
+
+// probe is a user who connects only to healthy servers that serve, and writes all the time.
+type probe struct {
+	c        *client
+	inFlight int // how many writes it keeps in flight; with more than one, it sends the next as soon as one is answered
+	writes   int // that were answered
+}
+
+func (w *World) startProbe(healthy []*server) *probe {
+	p := &probe{c: w.connects(len(w.clients)+len(w.others), clientAddress), inFlight: 1}
+	p.c.user, p.c.among, p.c.timeoutMs = p, healthy, 18_000
+	w.others = append(w.others, p.c)
+	return p
+}
+
+func (p *probe) begin() {}
+
+func (p *probe) next() {
+	for c := p.c; c.welcomed && len(c.calls) < p.inFlight; {
+		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", answer: p.written})
+	}
+}
+
+func (p *probe) written(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	p.c.expect(wire.ErrNodeExists)(q, h, r)
+	p.c.ordered(q, h)
+	p.writes++
+	if p.inFlight > 1 {
+		p.next()
+	}
+}
+
+// awaitWrite runs until the probe has one more answer.
+func (w *World) awaitWrite(p *probe, us int64) {
+	before, end := p.writes, w.sched.now+us+p.c.pauseUsMax()
+	for w.err == nil && p.writes == before {
+		if w.sched.now > end {
+			w.fail("no write was acknowledged for %.1f s, although a quorum works", float64(us)/1e6)
+		}
+		w.run(10_000)
+	}
+}
+
+// syncer is a user who asks for one sync after the other.
+type syncer struct{ c *client }
+
+func (syncer) begin() {}
+
+func (s syncer) next() {
+	if len(s.c.calls) == 0 {
+		s.c.send(&call{kind: "sync", answer: s.c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+	}
+}

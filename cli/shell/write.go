@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -61,15 +61,21 @@ func fileFlag(f *pflag.FlagSet) {
 	f.StringP("file", "f", "", "read the data from `FILE`, or from standard input if it is -")
 }
 
+// dataBytesMax is more than zabkeeper's servers take, unless the user has raised the limit on requests further.
+func (sh *shell) dataBytesMax() int {
+	raised, _ := strconv.Atoi(os.Getenv(cluster.FrameVariable)) // 0 if it is not set
+	return min(max(textfile.BytesMax, raised, sh.link.frameBytesMax), cluster.OperatorFrameBytesMax)
+}
+
 // data returns the second argument, what --file names, or what standard input has if either is "-".
 func (sh *shell) data(in *input) ([]byte, error) {
 	text, ok := in.arg(1)
 	file := in.string("file")
 	switch {
 	case sh.mode == oneCommand && (file == "-" || file == "" && text == "-"):
-		return io.ReadAll(io.LimitReader(sh.Stdin, cluster.OperatorFrameBytesMax))
+		return textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax())
 	case file != "":
-		return textfile.ReadBytes(file, cluster.OperatorFrameBytesMax)
+		return textfile.ReadBytes(file, sh.dataBytesMax())
 	case !ok:
 		if sh.mode == oneCommand && console.InputWaits(sh.Stdin) {
 			_, _ = fmt.Fprintln(sh.Stderr, "standard input is not stored; to store it, write - as DATA")

@@ -17,12 +17,17 @@ func ReadBytes(path string, limit int) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	return ReadAll(f, path, limit)
+}
+
+// ReadAll is ReadBytes for a stream, which has a name for messages.
+func ReadAll(r io.Reader, name string, limit int) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
 		return nil, err
 	}
 	if len(b) > limit {
-		return nil, fmt.Errorf("%s has too many bytes, the limit is %d; is this the right file?", path, limit)
+		return nil, fmt.Errorf("%s has too many bytes, the limit is %d; is this the right file?", name, limit)
 	}
 	return b, nil
 }

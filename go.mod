@@ -2,6 +2,9 @@ module github.com/zabkeeper/zabkeeper
 
 go 1.26.0
 
+// Older authorities have negative serial numbers, which Java accepts.
+godebug x509negativeserial=1
+
 require (
 	github.com/BurntSushi/toml v1.6.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

@@ -49,6 +49,8 @@ type ServerTLS struct {
 	// CheckHosts requires that the certificate of a connecting server names its address or a host of
 	// the node table.
 	CheckHosts bool `toml:"check_hosts"`
+	// ByAddress lets an address of a host, or a name of that address, stand for the host, as in ZooKeeper. Only a zoo.cfg sets it.
+	ByAddress bool
 }
 
 // paths returns the fields that contain file names.

@@ -42,6 +42,7 @@ func (z *zooCfg) finishTLS() {
 	if c.Enabled() && c.Clients != "none" {
 		z.c.X509.Enabled = true // as ZooKeeper's default ssl.authProvider does
 	}
+	z.c.ServerTLS.ByAddress = z.c.ServerTLS.Enabled || z.c.ServerTLS.Unified
 	z.c.ServerTLS.VerifyHost = z.is("ssl.quorum.hostnameVerification")
 	z.c.ServerTLS.CheckHosts = z.c.ServerTLS.VerifyHost && z.is("ssl.quorum.clientHostnameVerification")
 	if c.Enabled() {

@@ -91,6 +91,16 @@ func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, kno
 	return mistakes, warnings
 }
 
+// checkKeys returns an error if the keytab has no key with which a client could log in.
+func checkKeys(o auth.Options) error {
+	for _, m := range o.Mechanisms {
+		if keys, is := m.(*kerberos.Mechanism); is {
+			return keys.CheckKeys()
+		}
+	}
+	return nil
+}
+
 // startable returns an error if keys, certificates or the audit log would keep the server from starting, or its clients from logging in.
 // It reads the files again, as the next start would.
 func (p *Plan) startable() error {
@@ -102,10 +112,8 @@ func (p *Plan) startable() error {
 	if _, err := auth.New(o.Auth); err != nil {
 		return err
 	}
-	for _, m := range o.Auth.Mechanisms {
-		if keys, is := m.(*kerberos.Mechanism); is && keys.CheckKeys() != nil {
-			return keys.CheckKeys()
-		}
+	if err := checkKeys(o.Auth); err != nil {
+		return err
 	}
 	if c.AuditLog == "" {
 		return nil

@@ -29,7 +29,11 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption{c: c, log: zerolog.Nop(), strict: true}
-	_, noLogins := authOptions(c)
+	logins, noLogins := authOptions(c)
+	if noLogins == nil {
+		noLogins = checkKeys(logins)
+	}
+	mistakes, warnings = p.rehearseTLS(ctx)
 	_, noAdmin := files.https(&c.AdminTLS)
 	log, noLog := findLog(c)
 	for _, err := range []error{noLogins, files.apply(&o, t), noAdmin, noLog} {

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -62,6 +63,8 @@ type encryption struct {
 	log    zerolog.Logger
 	strict bool // an expired certificate for clients is an error
 	open   []*certificates.Keeper
+	// skipped is called for a trusted certificate that cannot be read; nil to log it.
+	skipped func(error)
 }
 
 // apply sets up TLS for clients, metrics and between servers.
@@ -128,9 +131,27 @@ func (e *encryption) forServers(s *config.ServerTLS, t *config.Table) (*certific
 	}
 	var check func(*x509.Certificate, string) error
 	if s.CheckHosts {
-		check = func(cert *x509.Certificate, address string) error { return isServer(t, cert, address) }
+		check = func(cert *x509.Certificate, address string) error {
+			err := isServer(t, cert, address)
+			if err != nil && s.ByAddress && namesServersAddress(t, cert) {
+				return nil
+			}
+			return err
+		}
 	}
-	return e.keeper(&s.Certificates, func(o *certificates.Options) { o.CheckClient, o.AnyHost = check, !s.VerifyHost })
+	return e.keeper(&s.Certificates, func(o *certificates.Options) {
+		o.CheckClient = check
+		o.AnyHost = !s.VerifyHost
+		o.ByAddress = s.ByAddress
+	})
+}
+
+// namesServersAddress reports whether a certificate has a name of one of the addresses in a table.
+func namesServersAddress(t *config.Table, cert *x509.Certificate) bool {
+	return slices.ContainsFunc(t.Rows, func(r config.Row) bool {
+		ip := net.ParseIP(r.Host)
+		return ip != nil && !ip.IsUnspecified() && certificates.ValidAt(context.Background(), cert, ip.String())
+	})
 }
 
 // isServer returns an error for certificates of clients, which must not be used on the ports for servers.
@@ -157,7 +178,7 @@ func (e *encryption) keeper(c *config.Certificates, change func(*certificates.Op
 	}
 	o := certificates.Options{Certificate: c.Certificate, Key: c.Key, Password: own, Trusted: c.Trusted,
 		TrustedPassword: trusted, ClientAuth: c.ClientAuth(), VersionMin: c.Version(), Ciphers: c.CipherSuites(),
-		Changed: changed(c.Certificate, e.log)}
+		Changed: changed(c.Certificate, e.log), Skipped: e.skip}
 	change(&o)
 	k, err := certificates.New(o)
 	if err == nil {
@@ -165,6 +186,16 @@ func (e *encryption) keeper(c *config.Certificates, change func(*certificates.Op
 	}
 	return k, err
 }
+
+func (e *encryption) skip(why error) {
+	if e.skipped != nil {
+		e.skipped(why)
+		return
+	}
+	e.log.Warn().Err(why).Msg(notTrusted)
+}
+
+const notTrusted = "one of the trusted certificates cannot be read, and is left out"
 
 // expiries returns until when the certificates are valid, each file once.
 func (e *encryption) expiries() (all []certificates.Expiry) {

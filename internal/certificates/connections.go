@@ -1,12 +1,14 @@
 package certificates
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/names"
 )
@@ -27,7 +29,15 @@ func (k *Keeper) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	t := tls.Client(nc, k.Client(host))
+	host = cmp.Or(k.name, host)
+	t := tls.Client(nc, k.clientFor(host, func(c *x509.Certificate) error {
+		err := ValidFor(c, host)
+		reached, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
+		if err != nil && k.o.ByAddress && ValidAt(ctx, c, reached) {
+			return nil
+		}
+		return err
+	}))
 	if err := t.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(explain(address, err), nc.Close())
 	}
@@ -41,6 +51,12 @@ func (foreignError) Error() string { return "the server's certificate is from an
 
 func (e foreignError) Unwrap() error { return e.error }
 
+var errWeakSignature = errors.New("it or an authority's is signed with SHA-1 or MD5, which can be forged; sign it again with SHA-256")
+
+// isWeaklySigned reports whether a certificate was refused for its algorithm. Go calls that an unknown authority, and has the cause
+// only in the text.
+func isWeaklySigned(err error) bool { return strings.Contains(err.Error(), "insecure algorithm") }
+
 // explain adds advice to the error of a failed handshake.
 func explain(address string, err error) error {
 	advice := "maybe the server does not use TLS on this port, or requires a client certificate"
@@ -48,6 +64,8 @@ func explain(address string, err error) error {
 	var authority x509.UnknownAuthorityError
 	var header tls.RecordHeaderError
 	switch {
+	case isWeaklySigned(err):
+		return fmt.Errorf("TLS with %s: the server's certificate is refused: %w", address, errWeakSignature)
 	case errors.As(err, &authority):
 		advice = "all programs must trust the authority that signed it; the ca.pem of 'zabkeeper cert' names that one"
 		err = foreignError{err}

@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -36,6 +37,8 @@ type Options struct {
 
 	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
 	Expired func(err error)
+	// Skipped is called for each trusted certificate that cannot be read, and so is not trusted; may be nil.
+	Skipped func(err error)
 	// Changed is called after changed files were read, with an error if they cannot be used; may be nil.
 	Changed func(err error)
 }
@@ -79,6 +82,11 @@ func (k *Keeper) load() error {
 		if err != nil {
 			return fmt.Errorf("trusted certificates: %w", err)
 		}
+		for _, why := range s.unreadable {
+			if k.o.Skipped != nil {
+				k.o.Skipped(fmt.Errorf("%s: %w", k.o.Trusted, why))
+			}
+		}
 		roots, trusted = x509.NewCertPool(), s.certificates
 		for _, c := range trusted {
 			roots.AddCert(c)
@@ -108,7 +116,7 @@ func (k *Keeper) readOwn() (*tls.Certificate, error) {
 		if err != nil {
 			return nil, err
 		}
-		key, err := decodePEM(textfile.Decode(b))
+		key, err := decodePEM(textfile.Decode(b), o.Password)
 		if err != nil || key.own == nil {
 			return nil, fmt.Errorf("%s: %w", o.Key, errors.Join(err, errNoKey))
 		}
@@ -124,7 +132,7 @@ func (k *Keeper) readOwn() (*tls.Certificate, error) {
 		return nil, err
 	}
 	if !isPair(own) {
-		return nil, fmt.Errorf("%s: %w", o.Certificate, errOtherKey)
+		return nil, fmt.Errorf("%s: %w", o.Certificate, errors.Join(append(s.unreadable, errOtherKey)...))
 	}
 	if time.Now().After(own.Leaf.NotAfter) {
 		err := fmt.Errorf("%s: it expired on %s", o.Certificate, own.Leaf.NotAfter.Format(time.DateOnly))
@@ -204,19 +212,22 @@ func (k *Keeper) Server() *tls.Config {
 
 // Client returns a configuration for connecting to host with the current files.
 func (k *Keeper) Client(host string) *tls.Config {
+	host = cmp.Or(k.name, host)
+	return k.clientFor(host, func(c *x509.Certificate) error { return ValidFor(c, host) })
+}
+
+// clientFor is Client with another check of the names in the server's certificate.
+func (k *Keeper) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.refresh()
-	if k.name != "" {
-		host = k.name
-	}
 	roots, anyHost := k.roots, k.o.AnyHost
 	c := &tls.Config{MinVersion: k.server.MinVersion, CipherSuites: k.o.Ciphers, ServerName: host,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection: func(s tls.ConnectionState) error {
 			err := verifyChain(s.PeerCertificates, roots)
 			if err == nil && !anyHost {
-				err = ValidFor(s.PeerCertificates[0], host)
+				err = checkNames(s.PeerCertificates[0])
 			}
 			if err != nil {
 				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}

@@ -149,7 +149,7 @@ func readAuthority(dir string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	k, err := decodePEM(b)
+	k, err := decodePEM(b, "")
 	if err != nil {
 		return nil, nil, err
 	}

@@ -2,13 +2,16 @@ package certificates
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
@@ -23,6 +26,7 @@ const storeBytesMax = 16 << 20
 type store struct {
 	own          *tls.Certificate // nil for none
 	certificates []*x509.Certificate
+	unreadable   []error // why other certificates in the file were left out
 }
 
 // errNoCertificate is returned for a file without certificates.
@@ -39,14 +43,16 @@ func readStore(path, password string) (*store, error) {
 	var s *store
 	switch text := textfile.Decode(b); {
 	case bytes.Contains(text, []byte("-----BEGIN ")):
-		s, err = decodePEM(text)
+		s, err = decodePEM(text, password)
+	case bytes.HasPrefix(b, []byte{0xCE, 0xCE, 0xCE, 0xCE}):
+		err = errors.New("JCEKS files are not supported: convert it with 'keytool -importkeystore -deststoretype PKCS12'")
 	case bytes.HasPrefix(b, []byte{0xFE, 0xED, 0xFE, 0xED}):
 		s, err = decodeJKS(b, password)
 	default:
 		s, err = decodePKCS12(b, password)
 	}
 	if err == nil && len(s.certificates) == 0 {
-		err = errNoCertificate
+		err = errors.Join(append(s.unreadable, errNoCertificate)...)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -55,20 +61,18 @@ func readStore(path, password string) (*store, error) {
 }
 
 // decodePEM reads certificates, and a key if there is one.
-func decodePEM(b []byte) (*store, error) {
+func decodePEM(b []byte, password string) (*store, error) {
 	s := &store{}
 	var key crypto.PrivateKey
-	var chain [][]byte
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		var err error
 		switch {
 		case block.Type == "CERTIFICATE":
-			var c *x509.Certificate
-			if c, err = x509.ParseCertificate(block.Bytes); err == nil {
-				s.certificates, chain = append(s.certificates, c), append(chain, block.Bytes)
-			}
-		case block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "":
-			err = errors.New("the key is encrypted: decrypt it with 'openssl pkey', or use a PKCS12 file")
+			s.addIfReadable(block.Bytes)
+		case block.Type == "ENCRYPTED PRIVATE KEY":
+			key, err = decryptKey(block.Bytes, password)
+		case block.Headers["DEK-Info"] != "":
+			err = errKeyCipher
 		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
 			key, err = parseKey(block.Bytes)
 		}
@@ -77,7 +81,7 @@ func decodePEM(b []byte) (*store, error) {
 		}
 	}
 	if key != nil {
-		s.own = &tls.Certificate{Certificate: chain, PrivateKey: key}
+		s.own = chainOf(key, s.certificates)
 	}
 	return s, nil
 }
@@ -103,7 +107,11 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 	}
 	if err == nil {
 		all := append([]*x509.Certificate{leaf}, more...)
-		return &store{own: chainOf(key, all), certificates: all}, nil
+		s := &store{own: chainOf(key, all), certificates: all}
+		if !isPair(&tls.Certificate{PrivateKey: key, Leaf: leaf}) { // the format prescribes no order
+			s.own = cmp.Or(chooseKey([]crypto.PrivateKey{key}, all), s.own)
+		}
+		return s, nil
 	}
 	trusted, notTrust := pkcs12.DecodeTrustStore(b, password)
 	if notTrust == nil {
@@ -115,12 +123,48 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 		return nil, fmt.Errorf("not a readable PEM, JKS or PKCS12 file: %w", err)
 	}
 	s := &store{}
+	var keys []crypto.PrivateKey
 	for _, block := range blocks {
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
-			s.certificates = append(s.certificates, c)
+		if block.Type == "CERTIFICATE" {
+			s.addIfReadable(block.Bytes)
+		} else if key, err := parseKey(block.Bytes); err == nil {
+			keys = append(keys, key)
 		}
 	}
+	s.own = chooseKey(keys, s.certificates)
 	return s, nil
+}
+
+// chooseKey returns the first key whose certificate has not expired, with its chain; or else any that has a certificate; or nil.
+func chooseKey(keys []crypto.PrivateKey, all []*x509.Certificate) (expired *tls.Certificate) {
+	for _, key := range keys {
+		for _, c := range all {
+			if !isPair(&tls.Certificate{PrivateKey: key, Leaf: c}) {
+				continue
+			}
+			own := chainOf(key, withIssuers(c, all))
+			if time.Now().Before(c.NotAfter) {
+				return own
+			}
+			expired = own
+		}
+	}
+	return expired
+}
+
+// withIssuers returns a certificate, followed by those of its authorities that are among all.
+func withIssuers(c *x509.Certificate, all []*x509.Certificate) []*x509.Certificate {
+	chain := []*x509.Certificate{c}
+	for {
+		last := chain[len(chain)-1]
+		next := slices.IndexFunc(all, func(o *x509.Certificate) bool {
+			return !slices.ContainsFunc(chain, o.Equal) && bytes.Equal(o.RawSubject, last.RawIssuer) && last.CheckSignatureFrom(o) == nil
+		})
+		if next < 0 {
+			return chain
+		}
+		chain = append(chain, all[next])
+	}
 }
 
 func chainOf(key crypto.PrivateKey, all []*x509.Certificate) *tls.Certificate {
@@ -137,15 +181,14 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
 	}
 	s := &store{}
+	expired := false // the certificate in s.own
 	for _, alias := range ks.Aliases() {
 		if !ks.IsPrivateKeyEntry(alias) {
 			e, err := ks.GetTrustedCertificateEntry(alias)
-			if err == nil {
-				err = s.add(e.Certificate.Content)
-			}
 			if err != nil {
 				return nil, fmt.Errorf("entry %s: %w", alias, err)
 			}
+			s.addIfReadable(e.Certificate.Content)
 			continue
 		}
 		e, err := ks.GetPrivateKeyEntry(alias, []byte(password))
@@ -162,11 +205,19 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("entry %s: %w", alias, err)
 		}
-		if s.own == nil {
+		if len(e.CertificateChain) > 0 && (s.own == nil || expired) {
 			s.own = chainOf(key, s.certificates[first:])
+			expired = time.Now().After(s.certificates[first].NotAfter)
 		}
 	}
 	return s, nil
+}
+
+// addIfReadable leaves out a certificate that Go refuses. Bundles of authorities have old ones, which Java reads.
+func (s *store) addIfReadable(der []byte) {
+	if err := s.add(der); err != nil {
+		s.unreadable = append(s.unreadable, fmt.Errorf("certificate %d: %w", len(s.certificates)+len(s.unreadable)+1, err))
+	}
 }
 
 func (s *store) add(der []byte) error {

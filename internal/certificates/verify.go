@@ -1,9 +1,14 @@
 package certificates
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
 )
 
 // verifyChain verifies that a trusted authority has signed a server's certificate. roots is nil for the
@@ -18,6 +23,29 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	}
 	_, err := chain[0].Verify(o)
 	return err
+}
+
+// reverseLookupTime bounds the search for the names of an address.
+const reverseLookupTime = 2 * time.Second
+
+// ValidAt reports whether a certificate is for an IP address, or for a name that has this address in both directions.
+func ValidAt(ctx context.Context, c *x509.Certificate, address string) bool {
+	if ValidFor(c, address) == nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, reverseLookupTime)
+	defer cancel()
+	names, _ := net.DefaultResolver.LookupAddr(ctx, address) // without any, only the address counts
+	for _, name := range names {
+		if ValidFor(c, strings.TrimSuffix(name, ".")) != nil {
+			continue
+		}
+		// The owner of an address can give it any name.
+		if addresses, _ := net.DefaultResolver.LookupHost(ctx, name); slices.Contains(addresses, address) {
+			return true
+		}
+	}
+	return false
 }
 
 // ValidFor checks whether a certificate names a host. As in ZooKeeper, the common name counts if the

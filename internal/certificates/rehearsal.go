@@ -1,0 +1,137 @@
+package certificates
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+)
+
+// rehearsalTime bounds a handshake in this process, which may look up names.
+const rehearsalTime = 30 * time.Second
+
+// ErrNotTrusted means that a program's own certificate is not from an authority that it trusts.
+var ErrNotTrusted = errors.New("it is not signed by one of the trusted certificates; an intermediate authority may be missing from its file")
+
+// Rehearse makes the handshake of two servers that have these files, in both roles. The others dial this one as host; "" if that is
+// unknown. It opens no socket.
+func (k *Keeper) Rehearse(ctx context.Context, host string) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	defer cancel()
+	server := k.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
+	return k.rehearse(ctx, server, k.clientFor(host, func(c *x509.Certificate) error {
+		if host == "" {
+			return nil
+		}
+		return k.validAs(ctx, c, host)
+	}))
+}
+
+// validAs is the check of Dial, for every address of a host.
+func (k *Keeper) validAs(ctx context.Context, c *x509.Certificate, host string) error {
+	err := ValidFor(c, host)
+	if err == nil || !k.o.ByAddress {
+		return err
+	}
+	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // without any, only the name counts
+	for _, address := range addresses {
+		if ValidAt(ctx, c, address) {
+			return nil
+		}
+	}
+	return err
+}
+
+// RehearseWithClient makes a handshake with a client that trusts this program's certificate. Real clients have their own trust stores
+// and certificates, so those are not tried.
+func (k *Keeper) RehearseWithClient(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	defer cancel()
+	if k.own == nil {
+		return errNoKey
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(k.own.Leaf)
+	server := k.server.Clone()
+	server.ClientAuth = tls.NoClientCert
+	return k.rehearse(ctx, server, &tls.Config{MinVersion: server.MinVersion,
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
+		VerifyConnection:   func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, roots) }})
+}
+
+func (k *Keeper) rehearse(ctx context.Context, server, client *tls.Config) error {
+	a, b := bufferedPipe()
+	server.SessionTicketsDisabled = true
+	accepted := make(chan error, 1)
+	go func() {
+		err := tls.Server(b, server).HandshakeContext(ctx)
+		_ = b.Close()
+		accepted <- err
+	}()
+	dialled := tls.Client(a, client).HandshakeContext(ctx)
+	_ = a.Close()
+	refused := <-accepted
+	if op, is := errors.AsType[*net.OpError](dialled); dialled != nil && (!is || op.Op != "remote error") {
+		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", k.o.Certificate, cause(dialled))
+	}
+	if err := cmp.Or(refused, dialled); err != nil {
+		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", k.o.Certificate, cause(err))
+	}
+	return nil
+}
+
+// bufferedPipe is net.Pipe, but a write does not wait for the other end. TLS needs that: one side may send an alert while the
+// other one writes.
+func bufferedPipe() (a, b net.Conn) {
+	a, nearA := net.Pipe()
+	b, nearB := net.Pipe()
+	relay := func(to, from net.Conn) {
+		queue := make(chan []byte, 1024) // far more than the records of a handshake
+		go func() {
+			for piece := range queue {
+				_, _ = to.Write(piece) // the reader may have ended
+			}
+			_ = to.Close()
+		}()
+		defer close(queue)
+		for {
+			piece := make([]byte, 16<<10)
+			n, err := from.Read(piece)
+			if err != nil {
+				return
+			}
+			queue <- piece[:n]
+		}
+	}
+	go relay(nearB, nearA)
+	go relay(nearA, nearB)
+	return a, b
+}
+
+// cause returns why a handshake has failed, in words for operators.
+func cause(err error) error {
+	if failed, is := errors.AsType[*tls.CertificateVerificationError](err); is {
+		err = failed.Err
+	}
+	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.IncompatibleUsage {
+		return errors.New("its extended key usage does not allow that; between servers it needs both serverAuth and clientAuth")
+	}
+	if isWeaklySigned(err) {
+		return errWeakSignature
+	}
+	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
+		return ErrNotTrusted
+	}
+	return err
+}
+
+// MayTrustOthersOnly reports whether the files look as if each of a number of servers had signed its own certificate, and trusted
+// those of the others.
+func (k *Keeper) MayTrustOthersOnly(servers int) bool {
+	return k.own != nil && bytes.Equal(k.own.Leaf.RawIssuer, k.own.Leaf.RawSubject) && len(k.trusted) >= servers-1
+}

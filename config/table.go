@@ -86,6 +86,8 @@ type Table struct {
 	Name     string // the file
 	Rows     []Row
 	Warnings []Problem
+
+	lines bool // the rows are the server lines of a zoo.cfg
 }
 
 // Row returns the row of a server, or nil if there is none.

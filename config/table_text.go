@@ -54,22 +54,41 @@ func (t *Table) Hash() uint64 {
 // Differences compares this server's table with another server's and lists all rows that differ.
 func Differences(own, other *Table) []Problem {
 	var d Problems
+	shown, fix := (*Row).text, "make the tables equal"
+	if own.lines {
+		shown = (*Row).line
+		fix = "make the server lines equal"
+	}
 	for i := range own.Rows {
 		r := &own.Rows[i]
 		o := other.Row(r.ID)
 		if o == nil {
-			d.add(own.Name, r.Line, r.text(), "this row is missing from "+other.Name, "make the tables equal")
+			d.add(own.Name, r.Line, shown(r), "this row is missing from "+other.Name, fix)
 		} else if o.text() != r.text() {
-			d.add(own.Name, r.Line, r.text(), fmt.Sprintf("%s has %q", other.place(o), o.text()),
-				"make the tables equal")
+			d.add(own.Name, r.Line, shown(r), fmt.Sprintf("%s has %q", other.place(o), shown(o)), fix)
 		}
 	}
 	for i := range other.Rows {
 		if r := &other.Rows[i]; own.Row(r.ID) == nil {
-			d.add(own.Name, 0, r.text(), "this row is only in "+other.place(r), "make the tables equal")
+			d.add(own.Name, 0, shown(r), "this row is only in "+other.place(r), fix)
 		}
 	}
 	return d
+}
+
+// line returns what servers compare of a row, as in a zoo.cfg.
+func (r *Row) line() string {
+	text := fmt.Sprintf("server.%d=%s:%d", r.ID, r.LeaderAddress(), r.ServerPort)
+	if r.Observer {
+		text += ":observer"
+	}
+	if r.ClientPort != 0 {
+		text += fmt.Sprintf(";%d", r.ClientPort)
+	}
+	if r.Weight != 1 || r.Group != 0 {
+		text += fmt.Sprintf(" with weight %d in group %d", r.Weight, r.Group)
+	}
+	return text
 }
 
 // Changes lists how the members of a running cluster differ from the table.
@@ -106,10 +125,31 @@ type KnownAsError struct{ Host string }
 
 func (e *KnownAsError) Error() string { return "other servers know this one as " + e.Host }
 
+// OwnLineError tells a server with a zoo.cfg that the only difference to another server's is the address in its own line.
+type OwnLineError struct {
+	Differences Problems
+	theirs      Row
+}
+
+func (e *OwnLineError) Error() string { return e.Differences.Error() }
+
+// Unwrap returns the differences.
+func (e *OwnLineError) Unwrap() error { return e.Differences }
+
+// Apply gives the server's own row the address at which the other server dials it.
+func (e *OwnLineError) Apply(own *Row) { own.takeAddress(&e.theirs) }
+
+func (r *Row) takeAddress(from *Row) {
+	r.Host = from.Host
+	r.ServerPort = from.ServerPort
+	r.LeaderPort = from.LeaderPort
+	r.ClientPort = from.ClientPort
+}
+
 // Compare compares the table of this server, own, with the text of the table of another server, from.
 // It returns a KnownAsError if own lacks its own address and the other table has it. Otherwise it returns
 // the differences. It is no difference if the other server lacks its own address: it learns that from
-// this table.
+// this table. In a zoo.cfg, the same goes for any address in a server's own line; see OwnLineError.
 func (t *Table) Compare(own, from uint32, text string) error {
 	other, err := parseTable(fmt.Sprintf("the node table of server %d", from), []byte(text))
 	if err != nil {
@@ -121,5 +161,16 @@ func (t *Table) Compare(own, from uint32, text string) error {
 	if r, o := t.Row(from), other.Row(from); r != nil && o != nil && o.anywhere() {
 		o.Host = r.Host
 	}
-	return Problems(Differences(t, other)).orNil()
+	if r, o := t.Row(from), other.Row(from); r != nil && o != nil && t.lines {
+		o.takeAddress(r)
+	}
+	differences := Problems(Differences(t, other))
+	if r, o := t.Row(own), other.Row(own); len(differences) == 1 && r != nil && o != nil && t.lines {
+		learned := *r
+		learned.takeAddress(o)
+		if r.text() != o.text() && learned.text() == o.text() && !o.anywhere() {
+			return &OwnLineError{differences, *o}
+		}
+	}
+	return differences.orNil()
 }

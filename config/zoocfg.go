@@ -44,7 +44,7 @@ type zooCfg struct {
 }
 
 func newZooCfg(name string) *zooCfg {
-	return &zooCfg{file: name, c: Defaults(), t: &Table{Name: name}, values: map[string]zooValue{}}
+	return &zooCfg{file: name, c: Defaults(), t: &Table{Name: name, lines: true}, values: map[string]zooValue{}}
 }
 
 // parse parses a zoo.cfg. read returns the content of other files. flags are the options on Java's command line.

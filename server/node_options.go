@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -95,13 +94,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 	if o.Own().ServerAddress != "" && c.StatefulSet == "" {
 		o.TableHash, o.TableText = t.Hash(), t.Text()
 		o.TableRewritten = c.DynamicFile != ""
-		o.TableDiffers = func(server zxid.ServerID, text string) error {
-			err := t.Compare(c.ID, uint32(server), text)
-			if known, ok := errors.AsType[*config.KnownAsError](err); ok {
-				return &replica.MisconfiguredError{Err: known}
-			}
-			return err
-		}
+		o.TableDiffers = p.tableDiffers(false)
 	}
 	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
 	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod

@@ -123,11 +123,9 @@ func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Op
 			e.Unserved = front.unserved
 		}
 		err := r.Ensemble(ctx, e)
-		known, is := errors.AsType[*config.KnownAsError](err)
-		if !is {
+		if !p.learnAddress(err, o.Log) {
 			return err
 		}
-		p.useAddress(known, o.Log)
 		if *o, err = p.options(o.Log); err != nil {
 			return err
 		}
@@ -185,6 +183,9 @@ func (p *Plan) ensemble(o *node.Options) *replace.Ensemble {
 	e := &replace.Ensemble{Encrypt: o.PeerListener, TableDiffers: o.TableDiffers, Tick: p.Config.TickTime,
 		Network: peer.Options{Self: o.ID, TableHash: o.TableHash, TableText: o.TableText, Row: own.Line(), Dial: o.DialPeer, Log: o.Log,
 			ServerListen: own.ServerAddress, LeaderListen: own.LeaderAddress}}
+	if o.TableDiffers != nil && p.Config.DynamicFile == "" { // ZooKeeper writes the same lines to every dynamic file
+		e.TableDiffers = p.tableDiffers(true)
+	}
 	for _, m := range o.Members {
 		e.Members = append(e.Members, m.Recorded())
 		if m.ID != o.ID {

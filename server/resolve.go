@@ -42,6 +42,11 @@ type Plan struct {
 	Config   *config.Config
 	Table    *config.Table // nil if the server has yet to join its cluster
 	Warnings config.Problems
+
+	// See own_line.go.
+	written     string // the addresses in this server's own line
+	listensOnly bool   // an earlier run has found that others dial other ones
+	learned     bool   // Table has those by now
 }
 
 // Resolve combines files and flags. It only reads: it opens no socket, and changes no file. With an error, the plan has only
@@ -87,6 +92,7 @@ func (p *Plan) readZooCfg() (err error) {
 	}
 	if p.Config, p.Table, p.Warnings, err = config.LoadZooCfg(p.ZooCfg, names.ThisHost()...); err == nil {
 		p.override(p.Config)
+		p.readOwnLine()
 	}
 	if p.Container != nil {
 		p.Warnings, err = p.Container.Explain(p.Warnings, err)

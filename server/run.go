@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -82,13 +84,14 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		}
 	}
 	for {
-		err := start(ctx, *p, log)
+		err := start(ctx, p, log)
 		if err == nil || errors.Is(err, context.Canceled) { // while the server waited for others
 			return nil
 		}
-		if known, is := errors.AsType[*config.KnownAsError](err); is {
-			p.useAddress(known, log)
-		} else if !errors.Is(err, errScaled) {
+		if p.learnAddress(err, log) {
+			continue
+		}
+		if !errors.Is(err, errScaled) {
 			if logsJSON(&c.Log, terminal) {
 				log.WithLevel(zerolog.FatalLevel).Str("error", wording.Explain(err)).Msg("the server stopped")
 			}
@@ -106,14 +109,10 @@ func logLookups(log zerolog.Logger, host string, err error) {
 	log.Info().Str("host", host).Msg("a server's name can be looked up again")
 }
 
-// useAddress gives this server the address that the others have for it.
-func (p *Plan) useAddress(known *config.KnownAsError, log zerolog.Logger) {
-	log.Info().Str("host", known.Host).Msg("zoo.cfg has no address for this server; using the one that the other servers have")
-	p.Table.Row(p.Config.ID).Host, p.Config.ListenOnAll = known.Host, true
-}
-
 // start takes a resolved server through the other steps, once. The pods of a StatefulSet extend only its copy of the plan.
-func start(ctx context.Context, p Plan, log zerolog.Logger) error {
+func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
+	p := *resolved
+	defer func() { resolved.learned = p.learned }() // a stand-in may learn its line
 	set, err := openStatefulSet(p.Config.StatefulSet, serviceAccount, log)
 	if err != nil {
 		return misconfigured(err)
@@ -150,7 +149,7 @@ func start(ctx context.Context, p Plan, log zerolog.Logger) error {
 // run opens the node, and runs it until it or ctx ends.
 func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *statefulSet) error {
 	c, log := p.Config, o.Log
-	ended, err := openAuditLog(o, c)
+	started, ended, err := openAuditLog(o, c)
 	if err != nil {
 		return err
 	}
@@ -164,6 +163,7 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 	if err := p.accompany(n, o, ports); err != nil {
 		return errors.Join(err, n.Close())
 	}
+	started()
 	go set.follow(n)
 	select {
 	case <-ctx.Done():
@@ -211,24 +211,34 @@ func (p *Plan) accompany(n *node.Node, o *node.Options, ports *ports) error {
 	return nil
 }
 
-// openAuditLog opens the audit log if the settings name one. ended closes it.
-func openAuditLog(o *node.Options, c *config.Config) (ended func(), err error) {
+// openAuditLog opens the audit log if the settings name one. started reports the server's start, and ended closes the log. A server
+// that does not start writes nothing, because the log may be that of another one, which still runs.
+func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err error) {
 	if c.AuditLog == "" {
-		return func() {}, nil
+		return func() {}, func() {}, nil
 	}
 	if err := os.MkdirAll(filepath.Dir(c.AuditLog), 0o700); err != nil { // a new server has no data directory yet
-		return nil, fmt.Errorf("audit log: %w", err)
+		return nil, nil, fmt.Errorf("audit log: %w", err)
 	}
 	log, err := audit.Open(c.AuditLog, c.AuditJSON, func(err error) {
 		o.Log.Error().Err(err).Msg("the audit log has a gap")
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	o.Audit = log.Add
-	log.Add(audit.Own("serverStart", clients.Success))
-	return func() {
-		log.Add(audit.Own("serverStop", "invoked"))
+	var running atomic.Bool
+	started = sync.OnceFunc(func() {
+		running.Store(true)
+		log.Add(audit.Own("serverStart", clients.Success))
+	})
+	o.Audit = func(e *clients.Audited) {
+		started() // a client may be quicker than the caller
+		log.Add(e)
+	}
+	return started, func() {
+		if running.Load() {
+			log.Add(audit.Own("serverStop", "invoked"))
+		}
 		_ = log.Close() // it has reported lines that it could not write
 	}, nil
 }

@@ -29,7 +29,6 @@ checksum:
 release:
   draft: true # a person reads it before it is published
   extra_files: [{glob: bin/packages/*}]
-changelog:
-  disable: true # the release's section of CHANGELOG.md is passed with --release-notes
+# The release's section of CHANGELOG.md is passed with --release-notes, which changelog.disable would turn off, too.
 snapshot:
   version_template: "{{ .Version }}-next"

@@ -12,7 +12,7 @@ jobs:
       image: golang:1.26-bookworm # the tests use Debian's ZooKeeper
       options: --privileged --init # they create network namespaces, and boot machines
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the tests of upgrades build earlier versions
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run

@@ -149,12 +149,23 @@ spec:
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+          topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: zabkeeper
               app.kubernetes.io/instance: zabkeeper
+      # This is no second constraint, because the scheduler would ignore both on nodes without a zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: zabkeeper
+                    app.kubernetes.io/instance: zabkeeper
       containers:
         - name: zabkeeper
           image: "zabkeeper:0.5.0"
@@ -192,8 +203,11 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: settings, mountPath: /etc/zabkeeper}
       volumes:
+        - name: tmp # for the commands that make and restore backups
+          emptyDir: {}
         - name: settings
           configMap: {name: zabkeeper}
   volumeClaimTemplates:

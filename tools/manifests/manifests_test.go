@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -160,6 +161,31 @@ func TestChart(t *testing.T) {
 		if r.monitored != (len(values) > 0) {
 			t.Errorf("ServiceMonitor: %v", r.monitored)
 		}
+	}
+}
+
+// TestPlaces checks the values that fit the pods to a Kubernetes cluster.
+func TestPlaces(t *testing.T) {
+	pod := func(values ...string) corev1.PodSpec { return read(t, render(t, values...)).set.Spec.Template.Spec }
+	// Null stands for the values of an earlier chart.
+	for _, p := range []corev1.PodSpec{pod(), pod("user=null", "zoneSpread=null", "env=null", "envFrom=null")} {
+		zones := p.TopologySpreadConstraints[0]
+		if *p.SecurityContext.RunAsUser != 1000 || zones.TopologyKey != corev1.LabelTopologyZone || zones.WhenUnsatisfiable != corev1.ScheduleAnyway {
+			t.Errorf("got %+v, %+v", p.SecurityContext, zones)
+		}
+		if !slices.ContainsFunc(p.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/tmp" }) {
+			t.Error("backups have no directory for their working files")
+		}
+	}
+	p := pod("user=1000650000", "zoneSpread=DoNotSchedule", "envFrom[0].secretRef.name=backups", "env[0].name=A", "env[0].value=b")
+	if *p.SecurityContext.FSGroup != 1000650000 || p.TopologySpreadConstraints[0].WhenUnsatisfiable != corev1.DoNotSchedule {
+		t.Errorf("got %+v", p)
+	}
+	if c := p.Containers[0]; len(c.Env) != 1 || len(c.EnvFrom) != 1 {
+		t.Errorf("got the variables %v and %v", c.Env, c.EnvFrom)
+	}
+	if s := pod("user=auto").SecurityContext; s.RunAsUser != nil || s.RunAsGroup != nil || s.FSGroup != nil {
+		t.Errorf("the platform cannot choose the user: %+v", s)
 	}
 }
 

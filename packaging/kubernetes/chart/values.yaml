@@ -35,5 +35,15 @@ serviceMonitor:
   enabled: false
   interval: 15s
 
+# The user and group ID of the servers, or "auto" if the platform chooses it, as OpenShift does.
+user: 1000
+
+# Variables of the servers' containers, such as the credentials of a store for backups.
+env: []
+envFrom: []
+
+# ScheduleAnyway prefers to spread the servers evenly over the zones. DoNotSchedule insists on it, and needs nodes with a zone.
+zoneSpread: ScheduleAnyway
+
 nodeSelector: {}
 tolerations: []

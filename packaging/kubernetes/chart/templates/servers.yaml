@@ -16,9 +16,13 @@ spec:
     spec:
       securityContext:
         runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
+        {{- /* After 'helm upgrade --reuse-values', values that an earlier chart lacked are not set. */}}
+        {{- $user := .Values.user | default 1000 }}
+        {{- if ne (toString $user) "auto" }}
+        runAsUser: {{ int64 $user }}
+        runAsGroup: {{ int64 $user }}
+        fsGroup: {{ int64 $user }}
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       serviceAccountName: {{ .Release.Name }}
@@ -29,10 +33,19 @@ spec:
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: {{ .Values.zoneSpread | default "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- include "labels" . | nindent 14 }}
+      # This is no second constraint, because the scheduler would ignore both on nodes without a zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "labels" . | nindent 20 }}
       containers:
         - name: zabkeeper
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -46,6 +59,12 @@ spec:
             - --tls
             - /etc/zabkeeper-tls
             {{- end }}
+          {{- with .Values.env }}
+          env: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: client, containerPort: 2181}
             - {name: server, containerPort: 3888}
@@ -69,11 +88,14 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: settings, mountPath: /etc/zabkeeper}
             {{- if .Values.tls.secret }}
             - {name: tls, mountPath: /etc/zabkeeper-tls}
             {{- end }}
       volumes:
+        - name: tmp # for the commands that make and restore backups
+          emptyDir: {}
         - name: settings
           configMap: {name: {{ .Release.Name }}}
         {{- if .Values.tls.secret }}

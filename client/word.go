@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/vouch"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -76,7 +77,7 @@ func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, err
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case len(answer) > 0 && errors.Is(err, syscall.ECONNRESET): // ZooKeeper may reset the connection after its answer
+	case len(answer) > 0 && errno.Is(err, syscall.ECONNRESET): // ZooKeeper may reset the connection after its answer
 		err = nil
 	}
 	if err != nil {

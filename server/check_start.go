@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -81,8 +82,8 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 			continue
 		}
 		switch err := portIsFree(ctx, address); {
-		case err == nil, replaces && errors.Is(err, syscall.EADDRINUSE):
-		case errors.Is(err, syscall.EADDRINUSE):
+		case err == nil, replaces && errno.Is(err, syscall.EADDRINUSE):
+		case errno.Is(err, syscall.EADDRINUSE):
 			note(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
 		default:
 			note(&mistakes, address, errors.New(wording.Explain(err)), "")

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
@@ -87,7 +87,7 @@ func (p *Plan) takePorts(ctx context.Context, o *node.Options, ports *ports, fro
 			address, err = next, portIsFree(ctx, next)
 		}
 	}
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("ZooKeeper still runs, or another program uses the port of %s; stop it first. Nothing was changed", address)
 	}
 	if err == nil && o.TLS.Address != "" {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // refusalTime is how long servers may refuse connections before a command gives up. A server
@@ -207,13 +208,13 @@ func refused(err error) bool {
 	if op, isOp := errors.AsType[*net.OpError](err); errors.As(err, &untrusted) || isOp && op.Op == "remote error" {
 		return true
 	}
-	return errors.Is(err, errOtherPort) || errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &dns) && dns.IsNotFound
+	return errors.Is(err, errOtherPort) || errno.Is(err, syscall.ECONNREFUSED) || errors.As(err, &dns) && dns.IsNotFound
 }
 
 // Reason returns in a few words why a connection could not be made.
 func Reason(err error) string {
 	var dns *net.DNSError
-	var errno syscall.Errno
+	var code syscall.Errno
 	switch {
 	case errors.Is(err, client.ErrNotServing):
 		return "the server has no leader, or too many clients; see 'zabkeeper status'"
@@ -225,8 +226,10 @@ func Reason(err error) string {
 		return "no answer"
 	case strings.Contains(err.Error(), "tls: certificate required"):
 		return "the server requires a certificate; name yours with --cert"
-	case errors.As(err, &errno):
-		return errno.Error()
+	case errno.Is(err, syscall.ECONNREFUSED): // in the same words on every system
+		return syscall.ECONNREFUSED.Error()
+	case errors.As(err, &code):
+		return code.Error()
 	}
 	return err.Error()
 }

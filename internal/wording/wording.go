@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // Plural returns a count of things, such as "1 node" or "2 nodes".
@@ -22,11 +24,11 @@ func Plural(n int, thing string) string {
 // Explain explains errors of the system that tell users too little.
 func Explain(err error) string {
 	var op *net.OpError
-	if errors.Is(err, syscall.EADDRINUSE) && errors.As(err, &op) && op.Addr != nil {
+	if errno.Is(err, syscall.EADDRINUSE) && errors.As(err, &op) && op.Addr != nil {
 		return fmt.Sprintf("cannot listen on %s: the port is in use, perhaps by a ZooKeeper; "+
 			"stop that program or choose another address", op.Addr)
 	}
-	if errors.Is(err, syscall.EADDRNOTAVAIL) && errors.As(err, &op) && op.Addr != nil {
+	if errno.Is(err, syscall.EADDRNOTAVAIL) && errors.As(err, &op) && op.Addr != nil {
 		return notThisMachine(op.Addr)
 	}
 	if errors.Is(err, syscall.EACCES) && errors.As(err, &op) && op.Op == "listen" && op.Addr != nil {
@@ -52,10 +54,10 @@ func explainFile(err error, file *fs.PathError) string {
 	switch {
 	case file.Path == "/dev/stdout": // Go's name for it, wherever the output goes
 		return ""
-	case errors.Is(err, syscall.ENOSPC) && file.Op == "preallocate":
+	case errno.Is(err, syscall.ENOSPC) && file.Op == "preallocate":
 		return fmt.Sprintf("the disk of %s has no room for the next part of the log, which takes segment_bytes (64 MiB by default); "+
 			"free some space and try again", filepath.Dir(file.Path))
-	case errors.Is(err, syscall.ENOSPC):
+	case errno.Is(err, syscall.ENOSPC):
 		return fmt.Sprintf("the disk of %s is full; free some space and try again", filepath.Dir(file.Path))
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Sprintf("the file system of %s is read-only. Linux makes it so after an error of the disk, which dmesg shows; "+

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -79,7 +80,7 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 	for _, address := range l.Leaders {
 		k, err := l.join(ctx, address)
 		if err != nil {
-			if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			if errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) {
 				err = ErrHungUp
 			}
 			failed = append(failed, fmt.Errorf("%s: %w", address, err))

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -31,7 +32,7 @@ func (c *connection) replaces(old zab.Incarnation) bool {
 	return old == c.from || c.replace && old == c.present
 }
 
-func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
+func isRefused(err error) bool { return errno.Is(err, syscall.ECONNREFUSED) }
 
 // connect dials a port of server to and exchanges hellos.
 func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connection, Hello, error) {

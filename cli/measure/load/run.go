@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // Run runs a workload. If the servers refused requests or lost connections, Run still
@@ -106,7 +108,7 @@ func openAll(ctx context.Context, o *Options) ([]*connection, error) {
 
 // explainRefusal adds a likely reason to the error of a connection that a server did not accept.
 func (o *Options) explainRefusal(err error) error {
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+	if errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) {
 		return fmt.Errorf("%w; %d connections may exceed a server's limit for one host "+
 			"(max_client_connections, maxClientCnxns)",
 			noServer(err), o.Connections)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 const (
@@ -91,7 +92,7 @@ func (b *Balancer) probe(s *backend) health {
 		h.version, h.members = self.version, self.members
 	} else {
 		// Only ZooKeeper hangs up on this word.
-		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errors.Is(err, syscall.ECONNRESET)
+		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errno.Is(err, syscall.ECONNRESET)
 		if answer, err = word(ctx, s.address, "conf", patience); err != nil {
 			return health{err: err}
 		}
@@ -168,7 +169,7 @@ func (b *Balancer) update(s *backend, h health) {
 		return
 	}
 	s.misses++
-	certain := errors.Is(h.err, syscall.ECONNREFUSED) || errors.Is(h.err, errNotServing) ||
+	certain := errno.Is(h.err, syscall.ECONNREFUSED) || errors.Is(h.err, errNotServing) ||
 		errors.Is(h.err, errWrongNumber)
 	if !certain && s.healthy && s.misses < missesMax {
 		return

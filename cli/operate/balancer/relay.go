@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -171,7 +172,7 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 		b.mu.Lock()
 		s.dialing--
 		switch {
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case errno.Is(err, syscall.ECONNREFUSED):
 			b.markDown(s, err)
 		case err != nil: // one lost packet must not end the server's other connections, so the probes decide
 			b.log.Debug().Err(err).Uint32("server", s.id).Msg("could not connect a client")

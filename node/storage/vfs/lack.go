@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // Lacks reports whether an operation failed only because the machine has run out of file
@@ -14,13 +16,13 @@ func Lacks(err error) bool {
 	if errors.As(err, &at) && at.Op == opSync {
 		return false
 	}
-	return LacksSpace(err) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
-		errors.Is(err, syscall.ENOMEM)
+	return LacksSpace(err) || errno.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
+		errno.Is(err, syscall.ENOMEM)
 }
 
 // LacksSpace reports whether the disk, or the user's share of it, is full.
 func LacksSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	return errno.Is(err, syscall.ENOSPC) || errno.Is(err, syscall.EDQUOT)
 }
 
 // opSync is the Op of a PathError from a failed sync, as in package os.

@@ -114,10 +114,10 @@ func (l *Log) recover(names []string, void []*segment) (Recovered, error) {
 			return Recovered{}, err
 		}
 		invariant.Hold(chain == scan.chain, "copying changed the chain from %016x to %016x", scan.chain, chain)
+		l.release(l.active()) // on Windows, some file systems cannot replace an open file
 		if err := l.install(fresh); err != nil {
 			return Recovered{}, err
 		}
-		l.release(l.active())
 		l.segs[len(l.segs)-1], scan.sealed = fresh, false
 	}
 	l.anonymous = vfs.Unlinked(l.active().f, l.path(l.active().name))

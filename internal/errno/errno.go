@@ -1,0 +1,33 @@
+// Package errno recognizes errors of the system by their Unix names on every system. On Windows, Go's syscall.ENOSPC and its like
+// are invented numbers that no call returns.
+package errno
+
+import (
+	"errors"
+	"runtime"
+	"slices"
+	"syscall"
+)
+
+// onWindows has the codes that Windows returns instead, from winerror.h.
+var onWindows = map[syscall.Errno][]syscall.Errno{
+	syscall.ENOSPC:        {39, 112},     // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
+	syscall.EDQUOT:        {1295},        // ERROR_DISK_QUOTA_EXCEEDED
+	syscall.EMFILE:        {4, 10024},    // ERROR_TOO_MANY_OPEN_FILES, WSAEMFILE
+	syscall.ENOMEM:        {8, 14},       // ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY
+	syscall.EADDRINUSE:    {10048},       // WSAEADDRINUSE
+	syscall.EADDRNOTAVAIL: {10049},       // WSAEADDRNOTAVAIL
+	syscall.ECONNRESET:    {64, 10054},   // ERROR_NETNAME_DELETED, WSAECONNRESET
+	syscall.ECONNREFUSED:  {1225, 10061}, // ERROR_CONNECTION_REFUSED, WSAECONNREFUSED
+}
+
+// Is is errors.Is for an error of the system.
+func Is(err error, unix syscall.Errno) bool { return is(runtime.GOOS, err, unix) }
+
+func is(system string, err error, unix syscall.Errno) bool {
+	if errors.Is(err, unix) {
+		return true
+	}
+	code, found := errors.AsType[syscall.Errno](err)
+	return found && system == "windows" && slices.Contains(onWindows[unix], code)
+}

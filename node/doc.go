@@ -8,6 +8,8 @@
 //	log writer           combines all waiting disk work into one write and one sync
 //	snapshot writer      writes a snapshot in small pieces; at most one runs
 //	log readers          one for each follower that needs old records, short-lived
+//	scrubber             reads stored files to find damage
+//	snapshot openers     one for each follower that needs a snapshot, short-lived
 //	accept               the listener
 //	one per client       reads and steps its connection; answers reads from the state
 //	sender               sends the loop's replies if there are many connections
@@ -26,6 +28,6 @@
 //
 // The engine's inbox and guests, the clients' directory, admission, local sessions and token
 // bucket, and the sender's queue have their own locks. Code that holds one of these takes no
-// other lock. Only loop.mu is held while a disk or socket is used, and then only for
-// operations that do not wait.
+// other lock. No lock that the loop takes is held while a file is used, and only socket
+// operations that do not wait run under one.
 package node

@@ -136,6 +136,9 @@ func (k *checker) proposed(s *server, r record.Record) {
 	if r.Zxid.Counter() == 1 {
 		k.primaryIntegrity(s, r.Zxid.Epoch())
 	}
+	if r.Kind == record.Epoch && r.Chain == record.NextChain(0, r.Zxid, r.Kind, r.Body()) {
+		k.founds(s, r)
+	}
 	if r.Kind == record.Config {
 		k.changesMembers(s, r)
 	}
@@ -159,6 +162,20 @@ func (k *checker) proposed(s *server, r record.Record) {
 		k.expiries[r.Zxid] = txn.Session
 		k.w.expired(s, txn.Session)
 		k.mayExpire(s, txn.Session)
+	}
+}
+
+// founds checks the first record of a history: every voter of the new cluster must have been there, with its data directory.
+func (k *checker) founds(s *server, r record.Record) {
+	cfg, err := zab.DecodeConfiguration(r.Body())
+	if err != nil {
+		k.w.fail("server %d founds a cluster without members: %v (found-together)", s.id, err)
+		return
+	}
+	for _, m := range s.table {
+		if founder := cfg.Member(m.ID); m.Voter && (founder == nil || founder.Incarnation == zab.Incarnation{}) {
+			k.w.fail("server %d founds a cluster without voter %d (found-together)", s.id, m.ID)
+		}
 	}
 }
 

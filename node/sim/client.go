@@ -218,6 +218,9 @@ func (c *client) welcome(r *wire.Reader) {
 		c.leave()
 		return
 	}
+	if c.conn.late {
+		c.w.fail("server %d gives client %d a session while it stops (drain-leaves-no-doubt)", c.conn.s.id, c.n)
+	}
 	if a.SessionID != c.session {
 		c.forgetSession()
 	}

@@ -25,6 +25,7 @@ type socket struct {
 	forwards bool   // the server tries to pass the client on
 	lastIn   int64  // when the last piece arrives, to keep the order
 	hungUp   bool   // the client has closed its side
+	late     bool   // the client connected while the server drained
 	begun    bool   // the server has read from it
 
 	// From server to client.
@@ -47,7 +48,7 @@ var errHungUp = errors.New("the client hung up")
 
 // dial connects a client to a server. It returns nil if the server refuses.
 func (c *client) dial(s *server) *socket {
-	k := &socket{c: c, s: s, r: c.w.cli, room: c.w.par.window}
+	k := &socket{c: c, s: s, r: c.w.cli, room: c.w.par.window, late: s.farewell != nil}
 	k.conn = s.clients.Open(k, auth.Connection{Address: c.address}, c.address+":1")
 	if k.conn == nil {
 		return nil

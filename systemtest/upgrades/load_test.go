@@ -69,8 +69,11 @@ func (l *load) write(i int) {
 // progress waits until each client has written more.
 func (l *load) progress(format string, args ...any) {
 	l.t.Helper()
+	var wanted [writers]int64
 	for i := range l.written {
-		want := l.written[i].Load() + 200
+		wanted[i] = l.written[i].Load() + 200 // together more than lie between two snapshots
+	}
+	for i, want := range wanted {
 		processes.Eventually(l.t, "writes are acknowledged "+fmt.Sprintf(format, args...),
 			func() bool { return l.written[i].Load() >= want || l.t.Failed() })
 	}

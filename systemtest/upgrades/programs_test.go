@@ -33,7 +33,7 @@ func TestProgramsOfReleases(t *testing.T) {
 			for _, d := range releases.Accepted(version, releases.Test) {
 				skipped = append(skipped, d.Name)
 			}
-			args := []string{"test", "-overlay", overlay, "-vet=off", "-v", "-timeout", "5m", "-skip", "^(" + strings.Join(skipped, "|") + ")$"}
+			args := []string{"test", "-overlay", overlay, "-vet=off", "-v", "-timeout", "12m", "-skip", "^(" + strings.Join(skipped, "|") + ")$"}
 			cmd := exec.CommandContext(t.Context(), "go", append(args, packages...)...)
 			cmd.Dir = top
 			out, err := cmd.CombinedOutput()

@@ -97,6 +97,11 @@ func (h recordingClients) Sweep(every time.Duration) []uint64 {
 	return sessions
 }
 
+func (h recordingClients) EndLeases(patience time.Duration) {
+	h.Service.EndLeases(patience)
+	h.s.w.check.leases(h.s)
+}
+
 func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, request uint64) {
 	h.s.w.check.heardAt[session] = h.s.w.sched.now
 	h.Service.SessionMoved(session, owner, request)

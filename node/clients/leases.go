@@ -54,12 +54,12 @@ func (c *Conn) LeaseStart() time.Duration { return time.Duration(c.lease.from.Lo
 
 // reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop uses them.
 type reports struct {
-	// pending are the reports whose rounds the leader has not granted yet, oldest first.
-	pending []report
+	// unconfirmed are the reports whose rounds the leader has not granted yet, oldest first.
+	unconfirmed []report
 	// confirmed is the time of the newest report whose round was granted, and confirmedAt the time of that grant.
 	confirmed, confirmedAt time.Duration
-	// unreached are the reports whose read indexes this server has not applied yet, oldest first.
-	unreached []report
+	// pending are the reports whose read indexes this server has not applied yet, granted or not, oldest first.
+	pending []report
 	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader had
 	// committed by then.
 	reached time.Duration
@@ -75,18 +75,18 @@ const reportsMax = 256
 
 func (r *reports) add(round uint64, at time.Duration) {
 	r.pending = append(r.pending[:min(len(r.pending), reportsMax-1)], report{round, at})
-	r.unreached = append(r.unreached[:min(len(r.unreached), reportsMax-1)], report{round, at})
+	r.unconfirmed = append(r.unconfirmed[:min(len(r.unconfirmed), reportsMax-1)], report{round, at})
 }
 
 func (r *reports) confirm(round uint64, now time.Duration) {
-	if at, found := takeReports(&r.pending, round); found {
+	if at, found := takeReports(&r.unconfirmed, round); found {
 		r.confirmed = at
 		r.confirmedAt = now
 	}
 }
 
 func (r *reports) reach(round uint64) {
-	if at, found := takeReports(&r.unreached, round); found {
+	if at, found := takeReports(&r.pending, round); found {
 		r.reached = at
 	}
 }
@@ -137,11 +137,13 @@ func (s *Service) forgetReports() {
 			c.heard.Store(true)
 		}
 	}
+	s.reports.unconfirmed = nil
 	s.reports.pending = nil
 }
 
-// EndLeases disconnects the clients whose leases are ending. It does nothing while the leader confirms reports within patience:
-// then only silent clients can lose their sessions, and this server learns of it at once.
+// EndLeases disconnects the clients whose leases are ending. It does nothing while this server applies the read indexes of its
+// reports within patience: then only silent clients can lose their sessions, and this server learns of it at once. Prompt grants
+// are not enough for that, because the record that ends a session may be among those that wait.
 //
 // The event loop calls it once in every period of that length, and so vouches for the connections that stay.
 func (s *Service) EndLeases(patience time.Duration) {

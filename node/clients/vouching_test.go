@@ -84,3 +84,25 @@ func TestAbandonedAttachIsDropped(t *testing.T) {
 		}
 	}
 }
+
+// Prompt grants say nothing about a silent client, and the record that ends its session may be among those that wait.
+func TestLaggingServerEndsTheLeaseOfASilentClient(t *testing.T) {
+	for _, lags := range []bool{false, true} {
+		v := newServer(t)
+		p := v.connected()
+		for range 10 {
+			v.sweep()
+			if lags {
+				v.s.ReadIndexConfirmed(v.round)
+				v.round++
+			} else {
+				v.grant()
+			}
+			v.now += 900 * time.Millisecond
+			v.s.EndLeases(time.Second / 2)
+		}
+		if p.closed != lags {
+			t.Errorf("the server lags: %t; it has disconnected a client that was silent for 9 of its 10 s: %t", lags, p.closed)
+		}
+	}
+}

@@ -24,8 +24,9 @@ type outbox struct {
 	// fenced is set if their leader obeys the last rule above. Releases up to 0.3.0 do not.
 	fenced bool
 	// sifting is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not be sent.
-	// It is also set after a pause, in which a client may have left.
 	sifting bool
+	// paused is set after a pause of this server, in which a client may have taken its session elsewhere.
+	paused bool
 }
 
 type ticket struct {
@@ -54,6 +55,10 @@ func (r *Replica) SetWaiters(w Waiters) { r.waiters = w }
 func (r *Replica) SubmitAwaited(framed []byte) {
 	o := &r.outbox
 	r.noteBreak()
+	if o.paused {
+		o.paused = false
+		framed = r.dropAbandonedAttaches(framed)
+	}
 	if o.sifting {
 		o.sifting = false
 		framed = r.sift(framed)
@@ -92,6 +97,20 @@ func (r *Replica) sift(framed []byte) []byte {
 			kept = tree.Frame(kept, encoded)
 		} else {
 			r.outbox.sifting = true
+		}
+	})
+	return kept
+}
+
+// dropAbandonedAttaches removes in place the attaches that no client awaits (rule no-attach-for-a-client-that-left). Their
+// connections have no later transactions. All others stay, because a client may close its session and hang up at once.
+func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
+	kept := framed[:0]
+	var txn tree.Transaction
+	tree.EachFramed(framed, func(encoded []byte) {
+		attaches := tree.DecodeTransaction(encoded, &txn) == nil && txn.Op == tree.OpAttachSession
+		if !attaches || r.waiters.Awaited(&txn) {
+			kept = tree.Frame(kept, encoded)
 		}
 	})
 	return kept

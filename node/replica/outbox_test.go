@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -201,4 +202,18 @@ func TestOutboxDoesNotGrow(t *testing.T) {
 	if size, tickets := cap(o.outbox.framed), cap(o.outbox.tickets); size > 1000 || tickets > 100 {
 		t.Errorf("%d bytes and %d tickets for two writes in flight", size, tickets)
 	}
+}
+
+// Some clients hang up right after they have asked to close their session. Their locks must not stay until it expires.
+func TestPauseDropsOnlyAbandonedAttaches(t *testing.T) {
+	o := newOrigin(t, true)
+	o.closed = []uint64{1, 2}
+	framed := tree.AppendFramed(nil, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Request: 11})
+	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpDelete, Origin: 1, Request: 21})
+	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpCloseSession, Origin: 1, Request: 22})
+	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Request: 31})
+	o.Tick(o.Replica.now+clock.PauseMax+1, 1000)
+	o.SubmitAwaited(framed)
+	o.step()
+	o.expect(21, 22, 31)
 }

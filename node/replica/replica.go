@@ -152,7 +152,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	gap := now - r.now
 	paused := r.now > 0 && gap > clock.PauseMax
 	if paused {
-		r.outbox.sifting = true // clients may have given up while their transactions waited for this server
+		r.outbox.paused = true
 	}
 	r.now = now
 	r.wall = stamped(r.wall, wallMs)

@@ -22,6 +22,8 @@ const (
 	// vouchedPeriods is for how many periods the word holds. Four are an eighth of the shortest session, and so end before a lease
 	// that had a fifth left.
 	vouchedPeriods = 4
+	// overduePeriods is how long a loop that has returned needs to notice that its first report is overdue.
+	overduePeriods = 2
 	// vouchedPeriodMin keeps the word from running out between two ticks, if sessions may be very short.
 	vouchedPeriodMin = 10 * time.Millisecond
 )
@@ -31,8 +33,8 @@ func (v *voucher) expired(now time.Duration) bool {
 	return until != 0 && int64(now) > until
 }
 
-// vouch renews the loop's word. If that had run out, it first disconnects the clients whose sessions may have expired since, and
-// afterwards lets the others go on.
+// vouch renews the loop's word. If that had run out, it first disconnects the clients whose sessions may have expired since, or
+// could before the loop knows whether it still has a leader. Afterwards it lets the others go on.
 func (s *Service) vouch(now, period time.Duration) {
 	if period == 0 { // a call outside the usual rhythm
 		return
@@ -43,7 +45,7 @@ func (s *Service) vouch(now, period time.Duration) {
 		conns = s.directory.all()
 	}
 	for _, c := range conns {
-		if s.renewLease(c) && c.session.Load() != 0 && c.lease.over(now) {
+		if s.renewLease(c) && c.session.Load() != 0 && c.lease.over(now+overduePeriods*period) {
 			s.endLease(c)
 		}
 	}

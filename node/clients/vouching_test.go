@@ -54,6 +54,18 @@ func TestReturningLoopEndsLeasesThatAreOver(t *testing.T) {
 	}
 }
 
+// The server may have been cut off during its pause, and needs two periods to notice that.
+func TestReturningLoopEndsLeasesThatAreNearlyOver(t *testing.T) {
+	const period = 125 * time.Millisecond
+	v := newServer(t)
+	p := v.connected()
+	v.s.EndLeases(period)
+	v.now += 10*time.Second - period
+	if v.s.EndLeases(period); !p.closed {
+		t.Error("the connection stays open, and would get answers after its lease")
+	}
+}
+
 // The records up to a read index may wait for a stalled disk. The grant is proof enough.
 func TestGrantRenewsTheLease(t *testing.T) {
 	v := newServer(t)

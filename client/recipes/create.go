@@ -38,6 +38,9 @@ func (r *create) do(ctx context.Context, c *client.Client) (path string, err err
 				data = r.dirData
 			}
 			o := client.CreateOptions{ACL: madeByRecipe()}
+			if len(data) > 0 {
+				o.ACL = madeWithData()
+			}
 			if parent == "/" { // the chroot is the program's
 				o.ACL = nil
 			}

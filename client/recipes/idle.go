@@ -24,6 +24,21 @@ const (
 // madeByRecipe returns the ACL that marks the znodes which recipes have created as parents. The second entry adds no permission.
 func madeByRecipe() []client.ACL { return append(client.OpenACL(), client.ReadACL()...) }
 
+// madeWithData is madeByRecipe for a parent whose data is the recipe's own, such as the number of a semaphore.
+func madeWithData() []client.ACL {
+	acl := madeByRecipe()
+	acl[1].Perms |= client.PermWrite
+	return acl
+}
+
+// hasOnlyMark reports whether a znode is marked, and has no data of a program. The version cannot tell that, because a copy begins at 0.
+func hasOnlyMark(acl []client.ACL, stat client.Stat) bool {
+	if stat.DataLength == 0 {
+		return slices.Equal(acl, madeByRecipe())
+	}
+	return slices.Equal(acl, madeWithData())
+}
+
 // idlePath is a subtree that recipes have created, that no participant uses, and in which no program has stored anything.
 type idlePath struct {
 	nodes    []Node // children before their parents
@@ -99,6 +114,9 @@ func untouched(stat client.Stat) bool {
 	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
 		return false
 	}
+	if stat.Cversion == 0 { // recipes create a parent with its first child, so a program has copied the mark
+		return false
+	}
 	// Recipes delete an idle path as a whole. If a child above the participants was deleted, a program may count on the sequence numbers.
 	return stat.NumChildren == 0 || stat.Cversion == stat.NumChildren
 }
@@ -106,7 +124,7 @@ func untouched(stat client.Stat) bool {
 // add adds a znode and all below it, and reports whether they are idle.
 func (p *idlePath) add(ctx context.Context, c *client.Client, path string, depth int) bool {
 	acl, stat, err := c.GetACL(ctx, path)
-	if err != nil || !untouched(stat) || !slices.Equal(acl, madeByRecipe()) {
+	if err != nil || !untouched(stat) || !hasOnlyMark(acl, stat) {
 		return false
 	}
 	if len(p.nodes)+depth+int(stat.NumChildren) > idleNodesMax {

@@ -131,6 +131,36 @@ func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
 	}
 }
 
+// TestCopiesOfTheMarkStay: cp, mv and import create znodes with their ACL and version 0, and some programs copy the parent's ACL.
+func TestCopiesOfTheMarkStay(t *testing.T) {
+	inWorld(t, func(w *world) {
+		c, ctx := w.dial(), w.Context()
+		defer w.close(c)
+		w.must(users["lock"](w, c, "/top/idle")(ctx))
+		mark, _, err := c.GetACL(ctx, "/top")
+		w.must(err)
+		copies := map[string]string{"empty": "", "counter": "4711", "locked": "4711"}
+		for name, data := range copies {
+			_, err := c.Create(ctx, "/top/"+name, []byte(data), client.CreateOptions{ACL: mark})
+			w.must(err)
+		}
+		w.must(users["lock"](w, c, "/top/counter/lock")(ctx))
+		w.must(users["lock"](w, c, "/top/locked")(ctx))
+		for i := range 30 {
+			w.must(users["lock"](w, c, fmt.Sprint("/top/new-", i))(ctx))
+		}
+		left := w.names(c, "/top")
+		if slices.Contains(left, "idle") {
+			w.Error("the idle path is still there")
+		}
+		for name := range copies {
+			if !slices.Contains(left, name) {
+				w.Errorf("/top/%s is gone", name)
+			}
+		}
+	})
+}
+
 func TestUnusedSemaphoreTakesAnotherNumber(t *testing.T) {
 	w := &world{T: t}
 	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})

@@ -41,7 +41,7 @@ var (
 // differences has every accepted difference. An entry corrects a wrong result, shuts out a stranger, or cannot be seen by a program.
 // Anything else is a break: mend the code instead.
 var differences = []Difference{
-	{v3, Script, "^(lock|elect)", `,world:anyone:r\b`,
+	{v3, Script, "^(lock|elect)", `,world:anyone:rw?\b`,
 		"Recipes mark the paths that they create by a further entry in the ACL, which adds no permission."},
 	{v4, Script, "^(lock|elect)", `(?m)^tree: .*\n`,
 		"0.4.0 created the paths of locks as containers, and so deleted data and ACLs that programs had stored in them."},

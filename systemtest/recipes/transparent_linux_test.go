@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -105,5 +106,65 @@ func TestLockLeavesTheTerminalToItsCommand(t *testing.T) {
 		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 9 {
 			t.Errorf("%s: got %v, want the command's status 9", verb, cmd.ProcessState)
 		}
+	}
+}
+
+// startOnTerminal starts a script in the foreground of a new terminal, with other input. $WRAP is a lock.
+func startOnTerminal(t *testing.T, script string) (dir string, user *os.File) {
+	t.Helper()
+	c := processes.New(t, 1)
+	user, program := terminalEnds(t)
+	cmd := exec.Command("bash", "-c", script)
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(os.Environ(), fmt.Sprintf("WRAP=%s lock --server %s /l --", processes.Binary, c.Addresses()[0]))
+	cmd.Stdout = program
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 1}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		_ = cmd.Wait()
+	})
+	return cmd.Dir, user
+}
+
+// TestKilledLockEndsItsJobOnATerminal: the job shares its process group with the caller, which must survive.
+func TestKilledLockEndsItsJobOnATerminal(t *testing.T) {
+	dir, _ := startOnTerminal(t, `echo $$ >caller
+		$WRAP sh -c 'sleep 600 & echo $! >child; wait' &
+		echo $! >lock
+		exec sleep 600`)
+	child := awaitNumber(t, filepath.Join(dir, "child"))
+	if err := syscall.Kill(awaitNumber(t, filepath.Join(dir, "lock")), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	processes.Eventually(t, "the job ends with zabkeeper", func() bool { return !runs(child) })
+	if !runs(awaitNumber(t, filepath.Join(dir, "caller"))) {
+		t.Error("the caller has ended, too")
+	}
+}
+
+// TestInterruptReachesTheCommandOnce: lock passes on an INT that a supervisor sends to it alone, but not Ctrl-C.
+func TestInterruptReachesTheCommandOnce(t *testing.T) {
+	dir, user := startOnTerminal(t, `exec $WRAP sh -c 'n=0
+		trap "n=\$((n+1)); echo \$n >interrupt\$n" INT
+		trap "echo \$n >total; exit" TERM
+		echo $PPID >lock
+		while :; do sleep 0.05; done'`)
+	lock := awaitNumber(t, filepath.Join(dir, "lock"))
+	if err := syscall.Kill(lock, syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	awaitNumber(t, filepath.Join(dir, "interrupt1"))
+	if _, err := io.WriteString(user, "\x03"); err != nil {
+		t.Fatal(err)
+	}
+	awaitNumber(t, filepath.Join(dir, "interrupt2"))
+	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if total := awaitNumber(t, filepath.Join(dir, "total")); total != 2 {
+		t.Errorf("the command got INT %d times, want 2", total)
 	}
 }

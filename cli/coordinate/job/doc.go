@@ -5,7 +5,7 @@
 // daemon does, is no part of the job.
 //
 // If this process has a terminal, the command stays in its group, or it could not use the terminal. On Linux, its job is then found
-// by parentage and by Options.Mark; on other Unix systems it is only the command. If this process is killed, Linux ends only the command.
+// by parentage and by Options.Mark; on other Unix systems it is only the command. If this process is killed, it is found only by the mark.
 package job
 
 // Options say how a job is started.

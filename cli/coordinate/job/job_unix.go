@@ -3,8 +3,6 @@
 package job
 
 import (
-	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"syscall"
@@ -17,7 +15,8 @@ type Job struct {
 	o        Options
 	first    *os.Process
 	known    map[int]uint64 // when the processes that were found last have started
-	watchdog *watchdog
+	watchdog *shell
+	witness  *shell // only on a terminal
 }
 
 // Start starts cmd. The caller waits for it, and closes the Job.
@@ -28,16 +27,29 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	j := &Job{o: o}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !o.OnTerminal}
 	process.EndWithParent(cmd)
-	if !o.OnTerminal {
-		j.watchdog = startWatchdog()
+	j.watchdog = startWatchdog(o)
+	if o.OnTerminal { // the group is known, so the command is never unguarded
+		j.watchdog.tell(j.group())
 	}
 	if err := cmd.Start(); err != nil {
 		j.Close()
 		return nil, err
 	}
 	j.first, j.known = cmd.Process, map[int]uint64{}
-	j.watchdog.tell(cmd.Process.Pid)
+	if o.OnTerminal {
+		j.witness = startWitness()
+	} else {
+		j.watchdog.tell(j.group())
+	}
 	return j, nil
+}
+
+// group returns the process group in which the command has started.
+func (j *Job) group() int {
+	if j.o.OnTerminal {
+		return syscall.Getpgrp()
+	}
+	return j.first.Pid
 }
 
 // Signal sends a signal to all processes of the job.
@@ -67,34 +79,7 @@ func (j *Job) Running() bool {
 }
 
 // Close stops guarding the job. What is left of it keeps running.
-func (j *Job) Close() { j.watchdog.dismiss() }
-
-// watchdog is a shell that kills a process group if this process dies, which it learns from the end of its input. It is nil on a machine
-// without a shell.
-type watchdog struct {
-	cmd   *exec.Cmd
-	input io.WriteCloser
-}
-
-func startWatchdog() *watchdog {
-	cmd := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r group && { read -r _ || kill -s KILL -- "-$group"; }`)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a signal to the group of this process must not reach it
-	input, err := cmd.StdinPipe()
-	if err != nil || cmd.Start() != nil {
-		return nil
-	}
-	return &watchdog{cmd, input}
-}
-
-func (w *watchdog) tell(group int) {
-	if w != nil {
-		_, _ = fmt.Fprintln(w.input, group) // it fails only if the watchdog was killed
-	}
-}
-
-func (w *watchdog) dismiss() {
-	if w != nil {
-		_ = w.cmd.Process.Kill()
-		_ = w.cmd.Wait()
-	}
+func (j *Job) Close() {
+	j.watchdog.dismiss()
+	j.witness.dismiss()
 }

@@ -3,7 +3,6 @@ package job
 import (
 	"os"
 	"slices"
-	"syscall"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
@@ -15,10 +14,7 @@ func (j *Job) processes() (pids []int, listed bool) {
 	if self, unknown := procfs.Self(); err != nil || unknown != nil || self.PID != os.Getpid() { // /proc of another namespace
 		return nil, false
 	}
-	group := j.first.Pid
-	if j.o.OnTerminal {
-		group = syscall.Getpgrp()
-	}
+	group := j.group()
 	session, _ := unix.Getsid(0) // it cannot fail for this process
 	parents, started := map[int]int{}, map[int]uint64{}
 	for _, p := range all {

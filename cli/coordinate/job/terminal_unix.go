@@ -21,11 +21,21 @@ func foregroundGroup() (group int, hasTerminal bool) {
 
 // Forward passes on a signal that this process has received, unless the terminal has sent it to the job, too.
 func (j *Job) Forward(s syscall.Signal) {
-	if s == syscall.SIGINT || s == syscall.SIGQUIT {
-		group, hasTerminal := foregroundGroup()
-		if hasTerminal && group == syscall.Getpgrp() {
-			return
-		}
+	if !j.hasGot(s) {
+		j.Signal(s)
 	}
-	j.Signal(s)
+}
+
+// hasGot reports whether the job has got a signal together with this process.
+func (j *Job) hasGot(s syscall.Signal) bool {
+	if s == syscall.SIGINT && j.witness != nil {
+		witness := j.witness
+		j.witness = startWitness()
+		return witness.wasInterrupted()
+	}
+	if s != syscall.SIGINT && s != syscall.SIGQUIT {
+		return false
+	}
+	group, hasTerminal := foregroundGroup()
+	return hasTerminal && group == syscall.Getpgrp()
 }

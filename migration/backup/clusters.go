@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -57,12 +61,17 @@ func otherCluster(newest Kept) error {
 }
 
 // wasRestored reports whether a state descends from these backups of another cluster. A restore keeps the zxid and the time at which each
-// znode was created, so the state's oldest znode shows where it comes from.
+// znode was created, so the state's oldest znode shows where it comes from. Where no znode can show that, the epoch decides.
 func (f *Folder) wasRestored(ctx context.Context, l *Loaded, from []Kept) (bool, error) {
 	if l.Zxid.Epoch() <= from[0].end.Epoch() {
 		return false, nil
 	}
+	skippedEpochs := l.Follows(from) == nil
 	oldest := oldestZnode(l.Tree)
+	isYounger := oldest.created.Epoch() > from[0].end.Epoch()+restoredEpochs && time.UnixMilli(oldest.timeMs).After(from[0].Current)
+	if oldest.created == 0 || isYounger {
+		return skippedEpochs, nil // the restored znodes are gone, as those of locks and queues soon are
+	}
 	candidates := []Kept{from[0]}
 	for _, k := range slices.Backward(from[1:]) { // the znode may have been deleted by the mistake that the restore has undone
 		if k.end >= oldest.created {
@@ -70,26 +79,42 @@ func (f *Folder) wasRestored(ctx context.Context, l *Loaded, from []Kept) (bool,
 			break
 		}
 	}
-	for i, k := range candidates {
-		dir, err := f.fetch(ctx, k.name)
-		if err != nil {
-			return false, err
+	for _, k := range candidates {
+		found, err := f.hasHad(ctx, k, oldest)
+		if errors.Is(err, ErrRefused) { // this user may only write, or the store has moved the backup to cold storage
+			return skippedEpochs, nil
 		}
-		saved, err := Load(dir, time.Time{})
-		if f.bucket != nil {
-			_ = os.RemoveAll(dir) // Close removes it at the latest
-		}
-		if err != nil {
-			continue // damage may be why another backup was restored
-		}
-		if oldest.isIn(saved.Tree) {
-			return true, nil
-		}
-		if i == 0 && oldestZnode(saved.Tree) == (birth{}) && l.Follows(from) == nil {
-			return true, nil // an empty tree leaves no trace, but there was a restore
+		if found || err != nil {
+			return found, err
 		}
 	}
 	return false, nil
+}
+
+// hasHad reports whether a backup has a znode at its beginning, when the znode was created, or at its end.
+func (f *Folder) hasHad(ctx context.Context, k Kept, znode birth) (bool, error) {
+	dir, err := f.fetch(ctx, k.name)
+	if f.bucket != nil {
+		defer os.RemoveAll(dir) //nolint:errcheck // Close removes it at the latest
+	}
+	if err != nil {
+		return false, err
+	}
+	// Errors of reading are passed over, because damage may be why another backup was restored.
+	state, err := disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshots), snapshot.Name(k.Zxid), tree.OneByOne)
+	if err != nil {
+		return false, nil //nolint:nilerr // see above
+	}
+	if znode.isIn(state.Tree) {
+		return true, nil
+	}
+	saved := Loaded{State: state}
+	_ = saved.replay(source{dir: dir}, time.UnixMilli(znode.timeMs))
+	if znode.isIn(saved.Tree) {
+		return true, nil
+	}
+	_ = saved.replay(source{dir: dir}, time.Time{})
+	return znode.isIn(saved.Tree), nil
 }
 
 // birth identifies a znode in all clusters to which it was copied.
@@ -162,8 +187,7 @@ func checkOneHistory(list []Kept, now time.Time) error {
 	if len(heads) < 2 {
 		return nil
 	}
-	hasStranger := slices.ContainsFunc(heads, func(k Kept) bool { return k.stranger })
-	if !hasStranger && !outlived(list, heads[0], now) {
+	if !heads[0].stranger && !outlived(list, heads[0], now) {
 		return nil
 	}
 	var names []string
@@ -188,7 +212,10 @@ func outlived(list []Kept, newest Kept, now time.Time) bool {
 			alive = k.Made
 		}
 		other := k.cluster != newest.cluster && k.cluster != ""
-		return other && alive.After(since) && alive.Before(now.Add(clocksDiffer))
+		if !other || !alive.After(since) {
+			return false
+		}
+		return k.stranger || alive.Before(now.Add(clocksDiffer)) // otherwise only a wrong clock says so
 	})
 }
 

@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// remove orders the deletion of a znode.
+func (h *history) remove(path string) {
+	n := len(h.records)
+	body := (&wire.PathVersionRequest{Path: []byte(path), Version: -1}).Append(nil)
+	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpDelete, TimeMs: h.at(n + 1).UnixMilli(), Body: body})
+	h.records = append(h.records, record.View(record.Append(nil, h.records[n-1].Chain, zxid.New(1, uint32(n)), record.Transaction, txn)))
+}
+
+func TestRestoreToBeforeADeletionContinuesTheFolder(t *testing.T) {
+	for name, gone := range map[string][]string{"in the snapshot": nil, "only in the log": {"/1", "/2"}} {
+		t.Run(name, func(t *testing.T) {
+			inFolders(t, func(t *testing.T, f *Folder, h *history) {
+				for _, path := range gone {
+					h.remove(path)
+				}
+				restored := inCluster(h.state(len(h.records)), 2, 2000, h.at(300))
+				h.remove(oldestZnode(restored.Tree).path)
+				h.applied = len(h.records)
+				a, err := f.Begin(t.Context(), h.state(2))
+				must(t, err)
+				must(t, errors.Join(a.Follow(h, 1<<30), a.Close(t.Context())))
+				must(t, f.Admit(t.Context(), &restored, mustList(t, f)))
+			})
+		})
+	}
+}
+
+func TestClusterWithoutItsRestoredZnodesContinuesTheFolder(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		mustAdd(t, f, h.state(5))
+		renewed := h.state(0)
+		renewed.Apply(record.View(record.Append(nil, 0, zxid.New(2000, 0), record.Transaction, h.records[7].Body())), nil)
+		renewed = inCluster(renewed, 2, 2000, h.at(300))
+		must(t, f.Admit(t.Context(), &renewed, mustList(t, f)))
+	})
+}
+
+func TestRestoredClusterNeedsNoRightToRead(t *testing.T) {
+	s := storetest.Start(t)
+	f, _ := openStore(t, impatient)
+	h := tenWrites(time.Now())
+	mustAdd(t, f, h.state(5))
+	s.Fail(func(w http.ResponseWriter, r *http.Request) bool {
+		return strings.Contains(r.URL.Path, "/snap/") && storetest.Error(http.StatusForbidden, "AccessDenied")(w, r)
+	})
+	restored := inCluster(h.state(5), 2, 2000, h.at(300))
+	must(t, f.Admit(t.Context(), &restored, mustList(t, f)))
+	notRestored := inCluster(h.state(5), 3, 2, h.at(300))
+	if err := f.Admit(t.Context(), &notRestored, mustList(t, f)); !errors.Is(err, ErrOtherCluster) {
+		t.Errorf("got %v, want %v", err, ErrOtherCluster)
+	}
+}
+
+func TestRestoreSupersedesAStranger(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		mustAdd(t, f, inCluster(h.state(5), 1, 5, h.at(100)))
+		empty := inCluster(h.state(2), 2, 1, h.at(200))
+		empty.stranger = true
+		mustAdd(t, f, empty)
+		if err := CheckAge(mustList(t, f), h.at(200), time.Hour); !errors.Is(err, ErrSeveralClusters) {
+			t.Errorf("before the restore: got %v, want %v", err, ErrSeveralClusters)
+		}
+		mustAdd(t, f, inCluster(h.state(6), 3, 2000, h.at(300)))
+		must(t, CheckAge(mustList(t, f), h.at(300), time.Hour))
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -116,10 +117,27 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 // readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best that there is.
 func readBackup(ctx context.Context, env *cluster.Environment, address string, until time.Time) (backup.Loaded, error) {
 	state, err := backup.Read(ctx, address, until, sayBackup(env))
+	if err != nil && until.IsZero() {
+		return readWholeData(env, address, err)
+	}
 	if state.Missing != nil {
 		sayBackup(env)("warning: " + state.Missing.Error())
 	}
 	return state, err
+}
+
+// readWholeData returns the state of a data directory whose reading has failed, if only the server's identity or promises are lost: the
+// tree does not need them. Otherwise it returns the failure.
+func readWholeData(env *cluster.Environment, dir string, failure error) (backup.Loaded, error) {
+	if !errors.Is(failure, datadir.ErrIdentityLost) && !errors.Is(failure, datadir.ErrMetaLost) {
+		return backup.Loaded{}, failure
+	}
+	state, loss, err := backup.Salvage(dir)
+	if err != nil || loss.Open || loss.Last != loss.Saved {
+		return backup.Loaded{}, failure
+	}
+	sayBackup(env)(fmt.Sprintf("warning: no server can start with %s, which has lost its identity or its promises; its data is readable (lost: nothing)", dir))
+	return state, nil
 }
 
 // shownNode is a znode of a snapshot with all its numbers.

@@ -15,7 +15,10 @@ import (
 // load returns the newest state of the cluster, or of the data directory.
 func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
 	if m.data != "" {
-		return backup.Load(m.data, time.Time{})
+		if l, err = backup.Load(m.data, time.Time{}); err != nil {
+			return readWholeData(m.env, m.data, err)
+		}
+		return l, nil
 	}
 	part, remove, err := m.folder.Unfinished()
 	if err != nil {

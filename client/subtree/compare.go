@@ -102,6 +102,8 @@ func compare(ctx context.Context, k *client.Client, root string, n *input) (*Cha
 		return c, nil
 	case err != nil || sameData(before, c.After):
 		return nil, err
+	case before == nil && len(c.After) == 0: // exports of versions up to 0.4.0 have empty data in place of none
+		return nil, nil
 	case n.Path == "/" && len(before) == 0 && len(c.After) == 0: // it is often a root, or was created only as a place for the import
 		return nil, nil
 	}

@@ -78,18 +78,16 @@ const lostMax = 10
 // Counters makes sequential creates go on after imported nodes. Without it, a queue's next entry would get the name of an imported
 // one, and fail for ever. The zero value is ready to use.
 type Counters struct {
-	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit follows the size of the input, because a
-	// name may end with ten digits for another reason.
+	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, each counter may take 10,000,000 steps.
 	StepsMax int64
 
-	next  map[string]int64 // by parent
-	nodes int64            // of the input
+	next map[string]int64 // by parent
 }
 
 const (
-	// The usual limit of steps: for any input, and for each of its nodes.
-	stepsAlways  = 50_000
-	stepsPerNode = 100
+	// guessedMax is the usual limit of steps for a counter, because a name may end with ten digits for another reason. It cannot follow
+	// the size of the input: a busy queue has few entries with high numbers.
+	guessedMax = 10_000_000
 	// timesFrom is where numbers in names are times in seconds.
 	timesFrom = 1_000_000_000
 )
@@ -97,7 +95,6 @@ const (
 // CompareBatches is the function of that name. It also notes the sequential nodes of the input, whether or not they are new.
 func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
 	return compareBatches(ctx, k, root, newReader(in), func(n *input) {
-		c.nodes++
 		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timesFrom {
 			if c.next == nil {
 				c.next = map[string]int64{}
@@ -121,8 +118,11 @@ func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)
 		steps[parent] = max(0, c.next[parent]-counterOf(&stat))
 	}
 	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
-	left := cmp.Or(c.StepsMax, stepsAlways+stepsPerNode*c.nodes)
+	left := c.StepsMax
 	for _, parent := range parents {
+		if c.StepsMax == 0 {
+			left = guessedMax
+		}
 		var err error
 		if steps[parent] > left {
 			err = fmt.Errorf("that takes %d steps, and %d are left; if these children are sequential, run 'zabkeeper import' with a higher --counter-steps",

@@ -148,6 +148,10 @@ func TestNoDataIsNotEmptyData(t *testing.T) {
 			t.Errorf("imported %s, and exported %s", want, got)
 		}
 	}
+	f.load("/app", export, subtree.Counters{}) // as version 0.4.0 exports this tree
+	if got := f.export("/app"); got != swapped {
+		t.Errorf("an earlier version's export of the same tree has changed it to %s", got)
+	}
 	if got := f.restore("/app", false, node("/", "", 0), wire.MirrorNode{Path: []byte("/app")}, node("/app/empty", "", 0)); f.export("/app") != export {
 		t.Errorf("a restore did %s, and left %s", got, f.export("/app"))
 	}
@@ -156,11 +160,19 @@ func TestNoDataIsNotEmptyData(t *testing.T) {
 func TestStepsOfAnImportAreLimitedInAll(t *testing.T) {
 	f := start(t)
 	const export = `{"path":"/"} {"path":"/a"} {"path":"/a/n-0000000900"} {"path":"/b"} {"path":"/b/n-0000000800"}
-		{"path":"/ids"} {"path":"/ids/customer-0009500000"}`
+		{"path":"/ids"} {"path":"/ids/customer-0095000000"}`
 	if warnings := f.load("/app", export, subtree.Counters{StepsMax: 1000}); len(warnings) != 2 || !strings.Contains(warnings[0].Error(), "/app/a ") {
 		t.Errorf("with 1,000 steps: %v", warnings)
 	}
 	if warnings := f.load("/app", export, subtree.Counters{}); len(warnings) != 1 || !strings.Contains(warnings[0].Error(), "/app/ids ") {
 		t.Errorf("by default: %v", warnings)
+	}
+}
+
+func TestShortQueueWithAHighCounterGoesOn(t *testing.T) {
+	f := start(t)
+	warnings := f.load("/queue", `{"path":"/"} {"path":"/n-0000060000"}`, subtree.Counters{})
+	if next := f.create("/queue/n-", "", client.ModePersistentSequential); next != "/queue/n-0000060001" {
+		t.Errorf("the next entry is %s; warnings: %v", next, warnings)
 	}
 }

@@ -15,6 +15,10 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 		e.logEvent(&rd.Events[i])
 		e.handleEvent(&rd.Events[i])
 	}
+	// A server that tries to lead learns of newer members from its followers, without any record or event.
+	if e.replica.Core().Configuration() != e.members.committed {
+		e.refreshPeers()
+	}
 }
 
 // handleEvent keeps the statistics, and tells the transport about members.

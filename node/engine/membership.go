@@ -18,6 +18,7 @@ import (
 // membership is what the event loop knows about the other servers.
 type membership struct {
 	greeter    greeter
+	committed  *zab.Configuration                    // as of the last refreshPeers
 	rows       map[zxid.ServerID]replica.Guest       // last known addresses of members
 	announced  map[zxid.ServerID]wire.EnsembleServer // what the servers that have connected say about themselves
 	broken     map[string]brokenConnection           // by peer.Hello.OtherEnd
@@ -45,6 +46,7 @@ func (m *membership) init(e *Engine) {
 	m.removed = cfg != nil && !m.member && !o.Joining
 	m.greeter.Greeter = replica.Greeter{Self: o.Self.ID, Table: o.Replica.Zab.Table, TableHash: o.TableHash,
 		TableDiffers: o.TableDiffers, Joins: o.Joining, Open: o.JoinWithoutToken}
+	m.committed = cfg
 	m.greeter.know(core)
 }
 
@@ -250,6 +252,7 @@ func (e *Engine) forgetGuests() {
 // refreshPeers tells the transport which servers to connect to: the members of the configurations in force,
 // and guests.
 func (e *Engine) refreshPeers() {
+	e.members.committed = e.replica.Core().Configuration()
 	e.members.greeter.know(e.replica.Core())
 	peers := e.memberPeers()
 	isMember := func(id zxid.ServerID) bool {

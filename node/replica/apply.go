@@ -81,7 +81,7 @@ func (r *Replica) considerExpiry() {
 	r.copied = copied
 	switch {
 	case !leads:
-	case r.expiry == nil && r.state.Zxid.Epoch() < epoch: // the table of sessions is not complete yet
+	case r.expiry == nil && r.state.Zxid.Epoch() != epoch: // the table of sessions is not complete yet
 	case r.expiry == nil, tookOver:
 		r.startExpiry()
 	}

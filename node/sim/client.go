@@ -223,6 +223,7 @@ func (c *client) welcome(r *wire.Reader) {
 	}
 	if a.SessionID != c.session {
 		c.forgetSession()
+		c.w.check.sessionBegins(uint64(a.SessionID))
 	}
 	c.session, c.password, c.welcomed = a.SessionID, a.Password, true
 	c.w.check.sessionMoved(c, c.w.check.committed.zxid)

@@ -20,6 +20,14 @@ func (k *checker) arrives(m *zab.Message) {
 	}
 }
 
+// sessionBegins notes a new session. A server that has lost its data directory may give a local one the id of one that has ended.
+func (k *checker) sessionBegins(session uint64) {
+	if tree.IsLocalSession(session) {
+		delete(k.heardAt, session)
+		delete(k.expiredAt, session)
+	}
+}
+
 func (k *checker) heardOf(session uint64) {
 	if _, global := k.heardAt[session]; global {
 		k.heardAt[session] = k.w.sched.now

@@ -90,7 +90,7 @@ nodes. If an import is interrupted, run it again to continue.`,
 	c.Flags().StringVar(&from.logs, "logs", "", "ZooKeeper's dataLogDir, if it is not DIRECTORY")
 	c.Flags().BoolVar(&from.incomplete, "incomplete", false, "import DIRECTORY even if its last transactions are missing")
 	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite nodes that have other data")
-	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential nodes by at most this much in all (default: 10000000 for each counter)")
+	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential nodes by at most this much in all (default: 1000000, and 100 for each such node)")
 	c.Flags().BoolVar(&im.dry, "dry-run", false, "check everything and print what would be done, but do nothing")
 	return c
 }

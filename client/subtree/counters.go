@@ -78,16 +78,19 @@ const lostMax = 10
 // Counters makes sequential creates go on after imported nodes. Without it, a queue's next entry would get the name of an imported
 // one, and fail for ever. The zero value is ready to use.
 type Counters struct {
-	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, each counter may take 10,000,000 steps.
+	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit is 1,000,000, and 100 more
+	// for each sequential node of the input.
 	StepsMax int64
 
-	next map[string]int64 // by parent
+	next  map[string]int64 // by parent
+	nodes int64            // that look sequential
 }
 
 const (
-	// guessedMax is the usual limit of steps for a counter, because a name may end with ten digits for another reason. It cannot follow
-	// the size of the input: a busy queue has few entries with high numbers.
-	guessedMax = 10_000_000
+	// The usual limit of steps follows the size of the input, because a name may end with ten digits for another reason. Its fixed
+	// part, which takes seconds, is for busy queues: they have few entries with high numbers.
+	stepsFixed   = 1_000_000
+	stepsPerNode = 100
 	// timesFrom is where numbers in names are times in seconds.
 	timesFrom = 1_000_000_000
 )
@@ -101,6 +104,7 @@ func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root st
 			}
 			parent := join(root, path.Dir(n.Path))
 			c.next[parent] = max(c.next[parent], number+1)
+			c.nodes++
 		}
 	}, fn)
 }
@@ -118,11 +122,8 @@ func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)
 		steps[parent] = max(0, c.next[parent]-counterOf(&stat))
 	}
 	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
-	left := c.StepsMax
+	left := cmp.Or(c.StepsMax, stepsFixed+stepsPerNode*c.nodes)
 	for _, parent := range parents {
-		if c.StepsMax == 0 {
-			left = guessedMax
-		}
 		var err error
 		if steps[parent] > left {
 			err = fmt.Errorf("that takes %d steps, and %d are left; if these children are sequential, run 'zabkeeper import' with a higher --counter-steps",

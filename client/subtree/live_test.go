@@ -160,7 +160,7 @@ func TestNoDataIsNotEmptyData(t *testing.T) {
 func TestStepsOfAnImportAreLimitedInAll(t *testing.T) {
 	f := start(t)
 	const export = `{"path":"/"} {"path":"/a"} {"path":"/a/n-0000000900"} {"path":"/b"} {"path":"/b/n-0000000800"}
-		{"path":"/ids"} {"path":"/ids/customer-0095000000"}`
+		{"path":"/ids"} {"path":"/ids/customer-0009500000"}`
 	if warnings := f.load("/app", export, subtree.Counters{StepsMax: 1000}); len(warnings) != 2 || !strings.Contains(warnings[0].Error(), "/app/a ") {
 		t.Errorf("with 1,000 steps: %v", warnings)
 	}

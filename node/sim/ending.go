@@ -17,7 +17,8 @@ func (w *World) finish() {
 		return
 	}
 	w.trace("faults stop")
-	w.faulty, w.healedAt = false, w.sched.now
+	w.faulty = false
+	w.healedAt = w.network.clearAt()
 	w.network.dead = [ports]bool{}
 	w.heal()
 	r := w.split(8)

@@ -271,6 +271,15 @@ func (n *network) reconnect(s *server) {
 	n.resetStranded()
 }
 
+// clearAt returns when the messages that faults hold up now will have arrived. Healing does not make them faster.
+func (n *network) clearAt() int64 {
+	at := n.w.sched.now
+	for _, l := range n.links {
+		at = max(at, l.lastToA, l.lastToB)
+	}
+	return at
+}
+
 // heal ends all cuts and closes the connections that have lost messages.
 func (n *network) heal() {
 	for p := range n.cut {

@@ -171,8 +171,8 @@ func (c *client) disconnected(k *socket) {
 }
 
 // leaseMayEnd reports whether the limits in docs/sessions.md allow the server to close this connection now: two thirds of the lease
-// are used up, and there is a reason why the leader has not renewed it. Either the leader is broken, or has only just been replaced.
-// Or the network is too slow for so short a session.
+// are used up, and there is a reason why the leader has not renewed it. Either the leader is broken, or has only just been replaced,
+// or this server still waits for it. Or the network is too slow for so short a session.
 func (k *socket) leaseMayEnd() bool {
 	w, timeoutUs := k.c.w, int64(k.c.timeoutMs)*1000
 	start := k.conn.LeaseStart()
@@ -181,6 +181,11 @@ func (k *socket) leaseMayEnd() bool {
 	}
 	if leading := w.check.leading; leading != 0 && w.servers[leading-1].broken {
 		return true
+	}
+	if k.s.up {
+		if followed, _ := k.s.core().Leader(); followed != 0 && w.servers[followed-1].broken {
+			return true // on the word of a server that had not missed that leader yet
+		}
 	}
 	return w.sched.now <= w.check.leasesEndUntil || w.conditions.tooSlowFor(timeoutUs)
 }

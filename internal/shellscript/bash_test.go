@@ -86,6 +86,18 @@ func evaluated(script string) (values []string) {
 	return values
 }
 
+// usual are forms that real files have.
+var usual = []string{"A=\"${U:-\"-Xmx1g \\\n  -Da=b\"}\"", `A="${U:--Da=\"b\" -Dc=\$d}"`, `B='"a" b'; A="${B//\"/}"`}
+
+// TestUsualFormsAreKnown: an unknown value would keep a server from starting. TestAgainstBash compares the values.
+func TestUsualFormsAreKnown(t *testing.T) {
+	for _, script := range usual {
+		if values := evaluated(script); values == nil || values[0] == "?" {
+			t.Errorf("got %q after %s", values, script)
+		}
+	}
+}
+
 // TestAgainstBash: each variable has the value that bash gives it, or is unknown, or the script is refused.
 func TestAgainstBash(t *testing.T) {
 	bash, err := exec.LookPath("bash")
@@ -93,6 +105,7 @@ func TestAgainstBash(t *testing.T) {
 		t.Skip("skipped: no bash 5")
 	}
 	scripts := []string{`A=-Da=true\ -Db=c`, `A=pa\$word`, `A=ab; B=${A/#a/b}`, `A=2*3; B=$((A+1))`, `A=a:~/b`, `A="${U:-'a'}"`, `A=${U:-a\ b}`}
+	scripts = append(scripts, usual...)
 	d := drawer{rand.New(rand.NewPCG(1, 2))}
 	for range *draws {
 		script := "A='ab a' B=/x/y.z N=3 E=\n"

@@ -38,7 +38,7 @@ func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []synta
 		}
 		switch p := part.(type) {
 		case *syntax.Lit:
-			if q == outside {
+			if q != inQuotes {
 				prepared = append(prepared, withoutBackslashes(p)...)
 				continue
 			}
@@ -183,15 +183,29 @@ func withoutBackslashes(l *syntax.Lit) (parts []syntax.WordPart) {
 // usualEscapes matches the text of $'...' if it has only the usual escapes.
 var usualEscapes = regexp.MustCompile(`^([^\\]|\\[ntr\\'"]|\\x[2-7][0-9a-fA-F])*$`)
 
+// quotedEscapes matches a text whose backslashes all have the effect between double quotes that they have outside.
+var quotedEscapes = regexp.MustCompile(`^([^\\]|\\["$\\])*$`)
+
+// hasBackslash reports whether a literal in a part has a backslash. The parser has removed those that continue a line.
+func hasBackslash(part syntax.WordPart) (found bool) {
+	syntax.Walk(part, func(n syntax.Node) bool {
+		if l, is := n.(*syntax.Lit); is && strings.Contains(l.Value, `\`) {
+			found = true
+		}
+		return !found
+	})
+	return found
+}
+
 // canExpand reports whether a part has the right value, with marks where its variables have them.
 func (r *run) canExpand(part syntax.WordPart, q quoting, at Place) bool {
 	switch p := part.(type) {
 	case *syntax.Lit:
-		return q != inQuotedDefault || !strings.Contains(p.Value, `\`) && !strings.HasPrefix(p.Value, "~")
+		return q != inQuotedDefault || quotedEscapes.MatchString(p.Value) && !strings.HasPrefix(p.Value, "~")
 	case *syntax.SglQuoted:
 		return q == outside && (!p.Dollar || usualEscapes.MatchString(p.Value))
 	case *syntax.DblQuoted:
-		return q != inQuotedDefault || !strings.Contains(at.Text, `\`) && !p.Dollar
+		return q != inQuotedDefault || !hasBackslash(p) && !p.Dollar
 	case *syntax.ParamExp:
 		return r.canExpandParameter(p, at)
 	case *syntax.ArithmExp:
@@ -244,7 +258,7 @@ func isASCII(text string) bool {
 }
 
 // escapedPunctuation matches what stands for itself in a pattern.
-var escapedPunctuation = regexp.MustCompile(`\\[/ .,:=-]`)
+var escapedPunctuation = regexp.MustCompile(`\\[/ .,:="-]`)
 
 // plainText returns the outline of a pattern or a replacement, and whether it is known and has no special quoting.
 func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {

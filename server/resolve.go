@@ -127,6 +127,8 @@ func (p *Plan) readSettings() (err error) {
 	return nil
 }
 
+var errNoOwnRow = errors.New("--id is missing")
+
 // table returns the node table: that of a joined cluster, that in a file, or one for a standalone server. It completes the
 // settings with this server's number and data directory.
 func (f Flags) table(c *config.Config) (*config.Table, error) {
@@ -145,8 +147,8 @@ func (f Flags) table(c *config.Config) (*config.Table, error) {
 			c.ID = addPod(t, c.StatefulSet, names.ThisHost())
 		}
 		if c.ID == 0 {
-			return nil, fmt.Errorf("--id is missing: which server of %s is this? "+
-				"There must be exactly one row with this machine's name or address, or --id", c.Nodes)
+			return nil, fmt.Errorf("%w: which server of %s is this? "+
+				"There must be exactly one row with this machine's name or address, or --id", errNoOwnRow, c.Nodes)
 		}
 	}
 	c.Data = cmp.Or(c.Data, filepath.Join(config.DefaultData, strconv.Itoa(int(c.ID))))

@@ -52,7 +52,9 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
 			err = fmt.Errorf("%w\nwarning: %s", err, w.String())
 		}
-		return misconfigured(err)
+		// While a machine boots, it may not have its address yet, and systemd would never try again after wrong settings.
+		mayPass := errors.Is(err, errNoOwnRow) && os.Getenv("NOTIFY_SOCKET") != ""
+		return &Error{Cause: err, Misconfigured: !mayPass}
 	}
 	c, r := p.Config, &reloader{plan: p}
 	if c.Log.File != "" {

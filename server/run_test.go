@@ -1,0 +1,25 @@
+package server
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// TestAddressMayComeLater: systemd must start a server again whose machine has not got its address yet.
+func TestAddressMayComeLater(t *testing.T) {
+	dir := t.TempDir()
+	nodes := filepath.Join(dir, "nodes.txt")
+	if err := os.WriteFile(nodes, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.2 7101 7201 2181\n3 127.0.0.3 7101 7201 2181\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
+		t.Setenv("NOTIFY_SOCKET", socket)
+		err := Serve(t.Context(), Flags{Nodes: nodes, Data: dir}, io.Discard, false)
+		if e, is := errors.AsType[*Error](err); !is || !errors.Is(err, errNoOwnRow) || e.Misconfigured != final {
+			t.Errorf("with the socket %q, got %#v: %[2]v", socket, err)
+		}
+	}
+}

@@ -73,6 +73,9 @@ func ChooseContainer(environment []string, files ContainerFiles) (*Container, er
 	if l == nil {
 		l = ch.withoutData(named)
 	}
+	if err := ch.checkNamedDirectory(l, named); err != nil {
+		return nil, err
+	}
 	// Earlier versions went by the names alone. Where that led to data, the server still starts, with warnings.
 	established := l.image == named && l.any
 	if err := ch.checkVariables(l, established); err != nil {
@@ -82,6 +85,19 @@ func ChooseContainer(environment []string, files ContainerFiles) (*Container, er
 		return nil, l.err
 	}
 	return l.Container, ch.checkOtherPlaces(l)
+}
+
+// checkNamedDirectory returns an error if a layout would take over the data in another image's directory, although the operator
+// has named a different one. Outside of a container, that data belongs to another server.
+func (ch *containerChoice) checkNamedDirectory(l *layout, named *image) error {
+	dir := ch.values["ZOO_DATA_DIR"]
+	if named != officialImage || l.image == officialImage || l.hasFile || !l.any {
+		return nil
+	}
+	if dir == "" || path.Clean(dir) == officialImage.data || path.Clean(dir) == l.data {
+		return nil
+	}
+	return fmt.Errorf("%s holds data, but ZOO_DATA_DIR names %s, where clients would find an empty tree; correct it, or remove that volume", l.data, dir)
 }
 
 func (ch *containerChoice) hasVolume(i *image) bool {

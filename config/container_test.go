@@ -162,3 +162,15 @@ func TestOwnAddressIsLearned(t *testing.T) {
 		t.Error("a node table with 0.0.0.0 was accepted")
 	}
 }
+
+// TestNamedDirectoryIsNotReplaced: on a machine, the data in another image's directory belongs to another server.
+func TestNamedDirectoryIsNotReplaced(t *testing.T) {
+	machine := ContainerFiles{Read: files(nil), Mounted: func(string) bool { return false },
+		Holds: func(dir string) (bool, bool, error) { return false, dir == confluentImage.data, nil }}
+	if _, err := ChooseContainer([]string{"ZOO_DATA_DIR=/mine"}, machine); err == nil || !strings.Contains(err.Error(), "names /mine") {
+		t.Errorf("got %v", err)
+	}
+	if c, err := ChooseContainer([]string{"ZOO_DATA_DIR=/data"}, machine); err != nil || c.Data != confluentImage.data {
+		t.Errorf("with the variable of the image itself, got %+v, %v", c, err)
+	}
+}

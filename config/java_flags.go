@@ -53,6 +53,9 @@ type javaEnvironment struct {
 	client bool   // the script is zkCli.sh
 	read   func(string) ([]byte, error)
 	lookUp func(string) (string, bool)
+	// withoutStores is set as long as nothing needs the options that name key and trust stores. Their values may then be unknown.
+	withoutStores bool
+	written       []property // the lines of zoocfg
 
 	files, texts []string // that were read
 	// ignored are settings in variables that do not reach this ZooKeeper, and why.
@@ -88,7 +91,7 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 			continue
 		}
 		report := &warnings
-		if asksForProtection(o.property) {
+		if asksForProtection(o.property) && !e.isWritten(o.property) {
 			report = &mistakes
 		}
 		report.add(o.file, o.line, o.shown(), o.why, o.fix)
@@ -105,6 +108,16 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 func asksForProtection(p property) bool {
 	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
 	return (name == "sessionRequireClientSASLAuth" || name == "enforce.auth.enabled") && strings.EqualFold(p.value, "true")
+}
+
+// isWritten reports whether the zoo.cfg gives an option's setting the same value.
+func (e *javaEnvironment) isWritten(option property) (same bool) {
+	for _, p := range e.written {
+		if "-D"+flagPrefix+p.key == option.key {
+			same = strings.EqualFold(p.value, option.value)
+		}
+	}
+	return same
 }
 
 // JavaSettings returns the options on Java's command line that have an effect on the server of a zoo.cfg, which need not exist.
@@ -287,6 +300,12 @@ func (e *javaEnvironment) isForJava(beginning string) bool {
 }
 
 func (e *javaEnvironment) isSetting(option string) bool {
+	if e.withoutStores && strings.HasPrefix(option, "-D"+javaTrustKey) {
+		return false
+	}
+	if e.withoutStores && e.client && strings.HasPrefix(option, "-Dzookeeper.ssl.") {
+		return false
+	}
 	if e.client {
 		return isClientSetting(option)
 	}
@@ -307,7 +326,7 @@ func (e *javaEnvironment) settingsOf(options []property) map[string]string {
 // isSetting reports whether an option like -Da can have an effect on this server.
 func isSetting(option string) bool {
 	name, defined := strings.CutPrefix(option, "-D")
-	if defined && strings.HasPrefix(name, "javax.net.ssl.trustStore") {
+	if defined && strings.HasPrefix(name, javaTrustKey) {
 		return true
 	}
 	key := zooNamed(strings.TrimPrefix(name, flagPrefix))

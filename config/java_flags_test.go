@@ -155,3 +155,39 @@ func TestStartScriptVariable(t *testing.T) {
 		t.Errorf("got %q for the output of a command", value)
 	}
 }
+
+// TestOptionsThatDoNoHarm: an option keeps a server from starting only if the server needs it, and no message has its secret.
+func TestOptionsThatDoNoHarm(t *testing.T) {
+	const (
+		encrypted = "secureClientPort=2\nssl.keyStore.location=zoo.cfg\n" // any file that exists
+		unknown   = `JVMFLAGS="-Djavax.net.ssl.trustStore=$(java-home)/cacerts -Djavax.net.ssl.trustStorePassword=$(cat /p)"`
+		logins    = "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n"
+	)
+	for _, c := range []struct{ lines, script, warning, mistake string }{
+		{script: unknown},
+		{script: unknown, lines: encrypted + "ssl.clientAuth=none"},
+		{script: unknown, lines: encrypted + "ssl.trustStore.location=zoo.cfg"},
+		{script: unknown, lines: encrypted, mistake: "cannot evaluate"},
+		{script: "JVMFLAGS=-Djavax.net.ssl.trustStore=missing", lines: encrypted, warning: "does not exist"},
+		{script: "KAFKA_OPTS=-Dzookeeper.enforce.auth.enabled=true", lines: logins, warning: "has no effect"},
+		{script: "JVMFLAGS=-javaagent:/jolokia.jar=user=a,password=SECRET", warning: "jolokia.jar"},
+	} {
+		dir := t.TempDir()
+		t.Setenv("ZOOCFGDIR", dir)
+		for name, text := range map[string]string{"zoo.cfg": "dataDir=/d\nclientPort=1\n" + c.lines, "java.env": c.script} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, _, warnings, err := LoadZooCfg(filepath.Join(dir, "zoo.cfg"))
+		if (err == nil) != (c.mistake == "") || err != nil && !strings.Contains(err.Error(), c.mistake) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+		if text := Problems(warnings).Error(); !strings.Contains(text, c.warning) || strings.Contains(text, "SECRET") {
+			t.Errorf("%+v: got the warnings %s", c, text)
+		}
+		if _, err := LoadZooClient(dir, ""); err != nil {
+			t.Errorf("%+v: the shell without TLS got %v", c, err)
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"io/fs"
 	"net/url"
 	"os"
 	"strings"
@@ -61,14 +63,25 @@ func (all javaProperties) expand(text string) (expanded string, ok bool) {
 	}
 }
 
+// javaTrustKey names the JVM's own trust store. Other properties of that store begin with it.
+const javaTrustKey = "javax.net.ssl.trustStore"
+
 // defaultTrust applies the JVM's own trust store, which ZooKeeper uses if it has none. Otherwise every public authority would be
-// trusted instead.
-func (all javaProperties) defaultTrust(c *Certificates) {
-	if store := all["javax.net.ssl.trustStore"].value; c.Trusted == "" && store != "" {
-		c.Trusted = store
-		c.TrustedPassword = all["javax.net.ssl.trustStorePassword"].value
-		c.TrustedPasswordFile = ""
+// trusted instead. Java does that if the file does not exist, too.
+func (all javaProperties) defaultTrust(c *Certificates, read func(string) ([]byte, error)) (warnings Problems) {
+	store := all[javaTrustKey]
+	if c.Trusted != "" || store.value == "" {
+		return nil
 	}
+	if _, err := read(store.value); errors.Is(err, fs.ErrNotExist) {
+		warnings.add(store.file, store.line, store.shown(), "this file does not exist, so all public authorities are trusted, as in Java",
+			"correct or remove the option")
+		return warnings
+	}
+	c.Trusted = store.value
+	c.TrustedPassword = all[javaTrustKey+"Password"].value
+	c.TrustedPasswordFile = ""
+	return nil
 }
 
 // jaasPath returns the file that a value of jaasKey names. Java also takes a URL, and a second equals sign for "this file only".

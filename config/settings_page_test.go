@@ -72,7 +72,7 @@ The server reads the options in these places. A later one wins.
 
 It also reads the files that ` + "`@FILE` and `-XX:VMOptionsFile=FILE` name, and trusts `javax.net.ssl.trustStore`" + ` if there is no other trust store.
 A setting in a variable of the other script, or in one of Java's that is not exported, has no effect and causes a warning. If it makes
-logins mandatory, the server does not start.
+logins mandatory and zoo.cfg does not, the server does not start.
 `
 
 const pageKeys = `

@@ -21,14 +21,24 @@ func LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Problem, error
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	flags, warnings, mistakes := (&javaEnvironment{zoocfg: path, read: readFile, lookUp: os.LookupEnv}).flags()
 	z := newZooCfg(path)
+	c, t, warnings, err := z.load(text, hosts, true)
+	if z.needsJavaTrust {
+		c, t, warnings, err = newZooCfg(path).load(text, hosts, false)
+	}
+	return c, t, warnings, orOtherKind(err, path, text, "--zoocfg")
+}
+
+// load is parse with the real files and environment. See javaEnvironment for withoutStores.
+func (z *zooCfg) load(text []byte, hosts []string, withoutStores bool) (*Config, *Table, []Problem, error) {
+	e := &javaEnvironment{zoocfg: z.file, read: readFile, lookUp: os.LookupEnv, withoutStores: withoutStores, written: parseProperties(text)}
+	flags, warnings, mistakes := e.flags()
 	z.hosts, z.problems = hosts, mistakes
 	c, t, more, err := z.parse(text, func(other string) ([]byte, error) {
-		locate(path, []*string{&other})
+		locate(z.file, []*string{&other})
 		return readFile(other)
 	}, flags)
-	return c, t, append(warnings, more...), orOtherKind(err, path, text, "--zoocfg")
+	return c, t, append(warnings, more...), err
 }
 
 // zooCfg is the state while a zoo.cfg is read.
@@ -41,6 +51,8 @@ type zooCfg struct {
 	values   map[string]zooValue // by name
 	system   javaProperties
 	hosts    []string // names and addresses of this machine
+
+	needsJavaTrust bool // certificates are verified, and there is no trust store for that
 }
 
 func newZooCfg(name string) *zooCfg {
@@ -59,7 +71,7 @@ func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []p
 	z.servers()
 	z.identity(read)
 	z.finishAuth(read)
-	z.finishTLS()
+	z.finishTLS(read)
 	z.finishMetrics()
 	z.finishAdmin()
 	z.clientAddress()

@@ -10,7 +10,7 @@ import (
 )
 
 // finishTLS handles the keys for TLS that need more than a value.
-func (z *zooCfg) finishTLS() {
+func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	c := &z.c.TLS
 	if port := z.values["secureClientPort"]; port.key != nil {
 		if !portNumber(port.value, 1) {
@@ -45,13 +45,26 @@ func (z *zooCfg) finishTLS() {
 	z.c.ServerTLS.ByAddress = z.c.ServerTLS.Enabled || z.c.ServerTLS.Unified
 	z.c.ServerTLS.VerifyHost = z.is("ssl.quorum.hostnameVerification")
 	z.c.ServerTLS.CheckHosts = z.c.ServerTLS.VerifyHost && z.is("ssl.quorum.clientHostnameVerification")
-	if c.Enabled() {
-		z.system.defaultTrust(&c.Certificates)
+	if c.Enabled() && z.verifiesClients() {
+		z.defaultTrust(&c.Certificates, read)
 	}
 	if s := &z.c.ServerTLS; s.Enabled || s.Unified {
-		z.system.defaultTrust(&s.Certificates)
+		z.defaultTrust(&s.Certificates, read)
 	}
 	locate(z.file, c.paths(), z.c.ServerTLS.paths())
+}
+
+// verifiesClients reports whether the trust store for clients may be used. The ports for HTTPS can share it.
+func (z *zooCfg) verifiesClients() bool {
+	return z.c.TLS.Clients != "none" || z.is("admin.needClientAuth") || z.text("metricsProvider.httpsPort") != ""
+}
+
+// defaultTrust applies the JVM's own trust store to certificates that have none.
+func (z *zooCfg) defaultTrust(c *Certificates, read func(string) ([]byte, error)) {
+	if c.Trusted == "" {
+		z.needsJavaTrust = true
+		z.warnings = append(z.warnings, z.system.defaultTrust(c, read)...)
+	}
 }
 
 // hasPlainPort reports whether clients can connect without TLS.

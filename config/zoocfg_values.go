@@ -220,5 +220,8 @@ func (p property) shown() string {
 	if strings.Contains(key, "pass") && !strings.HasSuffix(key, "path") || strings.HasSuffix(key, "superdigest") {
 		return p.key
 	}
+	if strings.HasPrefix(key, "-javaagent:") { // the value has all options of the agent, also its password or token
+		return p.key
+	}
 	return p.key + "=" + p.value
 }

@@ -27,7 +27,7 @@ var clientVariables = []string{toolOptions, launcherOptions, "CLIENT_JVMFLAGS", 
 
 // isClientSetting reports whether an option like -Da has an effect on ZooKeeper's shell.
 func isClientSetting(option string) bool {
-	for _, prefix := range []string{jaasKey, "zookeeper.client.secure", "zookeeper.ssl.", "zookeeper.sasl.client", "javax.net.ssl.", "jute.maxbuffer"} {
+	for _, prefix := range []string{jaasKey, "zookeeper.client.secure", "zookeeper.ssl.", "zookeeper.sasl.client", javaTrustKey, "jute.maxbuffer"} {
 		if strings.HasPrefix(option, "-D"+prefix) {
 			return !strings.HasPrefix(option, "-Dzookeeper.ssl.quorum.")
 		}
@@ -38,8 +38,17 @@ func isClientSetting(option string) bool {
 // LoadZooClient reads the settings of zkCli.sh from the environment, from zookeeper-env.sh and java.env in dir, and from the file
 // of -client-configuration, which may be "".
 func LoadZooClient(dir, file string) (*ZooClient, error) {
+	c, err := loadZooClient(dir, file, true)
+	if c != nil && c.Secure {
+		return loadZooClient(dir, file, false)
+	}
+	return c, err
+}
+
+// loadZooClient reads the settings once. See javaEnvironment for withoutStores.
+func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 	c := &ZooClient{}
-	e := &javaEnvironment{zoocfg: filepath.Join(dir, "zoo.cfg"), dir: dir, client: true, lookUp: os.LookupEnv}
+	e := &javaEnvironment{zoocfg: filepath.Join(dir, "zoo.cfg"), dir: dir, client: true, lookUp: os.LookupEnv, withoutStores: withoutStores}
 	e.read = func(name string) ([]byte, error) {
 		text, err := readFile(name)
 		if !errors.Is(err, fs.ErrPermission) {
@@ -116,7 +125,7 @@ func (c *ZooClient) readTLS(settings javaProperties) error {
 	ssl := func(key string) string { return settings["zookeeper.ssl."+key].value }
 	c.TLS = Certificates{Certificate: ssl("keyStore.location"), Password: ssl("keyStore.password"), PasswordFile: ssl("keyStore.passwordPath"),
 		Trusted: ssl("trustStore.location"), TrustedPassword: ssl("trustStore.password"), TrustedPasswordFile: ssl("trustStore.passwordPath")}
-	settings.defaultTrust(&c.TLS)
+	c.Warnings = append(c.Warnings, settings.defaultTrust(&c.TLS, readFile)...)
 	c.AnyHost = ssl("hostnameVerification") != "" && !isTrue("zookeeper.ssl.hostnameVerification")
 	if versions := cmp.Or(ssl("enabledProtocols"), ssl("protocol")); strings.Contains(versions, "TLSv1.3") && !strings.Contains(versions, "TLSv1.2") {
 		c.TLS.VersionMin = "1.3"

@@ -125,6 +125,24 @@ func TestFormats(t *testing.T) {
 	}
 }
 
+// TestJavasOwnTrustStore: cacerts is a JKS file that is named without its password, or a PKCS12 file that has none.
+func TestJavasOwnTrustStore(t *testing.T) {
+	dir := made(t)
+	stores(t, dir, "changeit")
+	s, err := readStore(filepath.Join(dir, "ca.jks"), "")
+	must(t, err)
+	b, err := pkcs12.Passwordless.EncodeTrustStore(s.certificates, "")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "cacerts"), b, 0o600))
+	_, err = readStore(filepath.Join(dir, "cacerts"), "changeit")
+	must(t, err)
+	for _, wrong := range [][2]string{{"own.jks", ""}, {"ca.jks", "wrong"}, {"ca.p12", "wrong"}} {
+		if _, err := readStore(filepath.Join(dir, wrong[0]), wrong[1]); err == nil || !strings.Contains(err.Error(), "wrong password") {
+			t.Errorf("%q: got %v", wrong, err)
+		}
+	}
+}
+
 // TestChangedFilesAreUsed: the next connection uses changed files, but not damaged ones.
 //
 // covers: X04

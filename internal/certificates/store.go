@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/sha1" //nolint:gosec // for the checksum of JKS files
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -114,6 +115,9 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 		return s, nil
 	}
 	trusted, notTrust := pkcs12.DecodeTrustStore(b, password)
+	if notTrust != nil { // since Java 18, cacerts has no password, and opens with any
+		trusted, notTrust = pkcs12.DecodeTrustStore(b, "")
+	}
 	if notTrust == nil {
 		return &store{certificates: trusted}, nil
 	}
@@ -177,7 +181,11 @@ func chainOf(key crypto.PrivateKey, all []*x509.Certificate) *tls.Certificate {
 
 func decodeJKS(b []byte, password string) (*store, error) {
 	ks := keystore.New(keystore.WithOrderedAliases())
-	if err := ks.Load(bytes.NewReader(b), []byte(password)); err != nil {
+	err := ks.Load(bytes.NewReader(b), []byte(password))
+	if err != nil && password == "" && loadWithoutPassword(ks, b) {
+		err = nil
+	}
+	if err != nil {
 		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
 	}
 	s := &store{}
@@ -211,6 +219,18 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		}
 	}
 	return s, nil
+}
+
+// loadWithoutPassword loads a JKS file that has only certificates, and reports whether it did. There the password only protects a
+// checksum, which Java does not verify if it has no password. The library always does, so it gets the one for the empty password.
+func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
+	const salt = "Mighty Aphrodite" // of the format
+	content := b[:max(len(b)-sha1.Size, 0)]
+	sum := sha1.Sum(slices.Concat([]byte(salt), content)) //nolint:gosec // the format prescribes it
+	if ks.Load(bytes.NewReader(slices.Concat(content, sum[:])), nil) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(ks.Aliases(), ks.IsPrivateKeyEntry)
 }
 
 // addIfReadable leaves out a certificate that Go refuses. Bundles of authorities have old ones, which Java reads.

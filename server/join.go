@@ -57,6 +57,8 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	return p, err
 }
 
+var errNoAnswer = errors.New("no server answers")
+
 // join asks the cluster for its members, and stores a node table with them and a row for this server in c.Data.
 func (f Flags) join(ctx context.Context, c *config.Config) error {
 	at, err := f.Find(f.Join)
@@ -68,7 +70,7 @@ func (f Flags) join(ctx context.Context, c *config.Config) error {
 		if remote.Mute(err) {
 			err = fmt.Errorf("%w; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", err)
 		}
-		return fmt.Errorf("no server answers at %s: %w", f.Join, err)
+		return fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
 	}
 	if err := f.checkClientRules(*c, self); err != nil && !f.helper {
 		return err

@@ -40,6 +40,12 @@ func (e *Error) Unwrap() error { return e.Cause }
 
 func misconfigured(err error) error { return &Error{Cause: err, Misconfigured: true} }
 
+// misconfiguredOrEarly is for a failure that may also pass: while machines boot, an address, a mount or another server may still be
+// missing. Under systemd it does not count as wrong settings, after which the server would never be started again.
+func misconfiguredOrEarly(err error) error {
+	return &Error{Cause: err, Misconfigured: os.Getenv("NOTIFY_SOCKET") == ""}
+}
+
 // signalEcho is the time in which signals count as one. Ctrl-C and timeout(1) often deliver two: to a parent that passes it on, and
 // to the process group.
 const signalEcho = 200 * time.Millisecond
@@ -52,15 +58,16 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
 			err = fmt.Errorf("%w\nwarning: %s", err, w.String())
 		}
-		// While a machine boots, it may not have its address yet, and systemd would never try again after wrong settings.
-		mayPass := errors.Is(err, errNoOwnRow) && os.Getenv("NOTIFY_SOCKET") != ""
-		return &Error{Cause: err, Misconfigured: !mayPass}
+		if errors.Is(err, errNoOwnRow) || errors.Is(err, errNoAnswer) {
+			return misconfiguredOrEarly(err)
+		}
+		return misconfigured(err)
 	}
 	c, r := p.Config, &reloader{plan: p}
 	if c.Log.File != "" {
 		r.file = &logFile{path: c.Log.File}
 		if err := r.file.Reopen(); err != nil {
-			return misconfigured(err)
+			return misconfiguredOrEarly(err)
 		}
 		stdout, terminal = r.file, false
 	}

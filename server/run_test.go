@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -19,6 +20,22 @@ func TestAddressMayComeLater(t *testing.T) {
 		t.Setenv("NOTIFY_SOCKET", socket)
 		err := Serve(t.Context(), Flags{Nodes: nodes, Data: dir}, io.Discard, false)
 		if e, is := errors.AsType[*Error](err); !is || !errors.Is(err, errNoOwnRow) || e.Misconfigured != final {
+			t.Errorf("with the socket %q, got %#v: %[2]v", socket, err)
+		}
+	}
+}
+
+// TestLogDirectoryMayComeLater: the disk for the log may be mounted late.
+func TestLogDirectoryMayComeLater(t *testing.T) {
+	dir := t.TempDir()
+	settings := filepath.Join(dir, "server.toml")
+	if err := os.WriteFile(settings, []byte("[log]\nfile = '"+filepath.Join(dir, "unmounted", "log")+"'\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
+		t.Setenv("NOTIFY_SOCKET", socket)
+		err := Serve(t.Context(), Flags{Settings: settings, Data: dir}, io.Discard, false)
+		if e, is := errors.AsType[*Error](err); !is || !strings.Contains(err.Error(), "unmounted") || e.Misconfigured != final {
 			t.Errorf("with the socket %q, got %#v: %[2]v", socket, err)
 		}
 	}

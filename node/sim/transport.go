@@ -184,7 +184,7 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 		}
 		n.deliver(t.s, id, n.laneOf(&m), weight(&m), func(to *server, l *simLink) {
 			n.w.check.arrives(&m)
-			if m.Kind == zab.Acknowledge {
+			if m.Kind == zab.Acknowledge || m.Kind == zab.AckEpoch { // both say how far the log is durable
 				l.acknowledged(to, m.Zxid)
 			}
 			to.engine.Messages(id, []*zab.Message{&m})

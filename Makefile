@@ -103,7 +103,7 @@ check: ## run the quick checks: vet, format, layout and unit tests; no root, no 
 	go vet ./...
 	go test -p 4 $$(go list ./... | grep -vE '/(systemtest|tools)/')
 
-layout: ## check imports, pure packages, names, package comments, and the rules of docs/rules.md
+layout: ## check imports, pure packages, names, package comments, and the rules of docs/internals/rules.md
 	go test -count=1 ./internal/layout
 
 $(TOOLS)/golangci-lint:
@@ -128,7 +128,7 @@ exports: $(TOOLS)/apidiff ## check that Go programs written for the last release
 vulncheck: ## look for known vulnerabilities in dependencies at vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...
 
-coverage: ## generate docs/coverage.md from the tests
+coverage: ## generate docs/migrate/coverage.md from the tests
 	go run ./tools/coverage
 
 fuzz: ## run every fuzz target for FUZZTIME (10s)
@@ -140,7 +140,7 @@ fuzz: ## run every fuzz target for FUZZTIME (10s)
 bench: ## run the Go benchmarks of the hot paths, with allocations
 	go test -run '^$$' -bench . -benchmem ./zab/... ./tree/... ./wire/... ./node/storage/wal/... ./node/peer/...
 
-bench-compare: ## measure ZooKeeper, etcd and zabkeeper in turn; writes docs/benchmarks.md (needs Debian; about two hours)
+bench-compare: ## measure ZooKeeper, etcd and zabkeeper in turn; writes docs/reference/benchmarks.md (needs Debian; about two hours)
 	./tools/compare/install_servers.sh
 	go run ./tools/compare --rounds $(ROUNDS) --seconds $(SECONDS) --only "$(ONLY)" --peers "$(PEERS)" $(if $(WARM),--warm $(WARM)) $(if $(OUT),--out "$(OUT)")
 

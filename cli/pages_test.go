@@ -19,7 +19,7 @@ var commented = regexp.MustCompile(`(?m)^(    |\$ )?(\. |\./|make |zabkeeper |bi
 
 // TestFirstPagesCanBePastedIntoZsh matters because an interactive zsh passes # and the words after it to the command.
 func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
-	for _, page := range []string{"../README.md", "../docs/walkthrough.md", "../docs/break-it.md"} {
+	for _, page := range []string{"../README.md", "../docs/internals/walkthrough.md", "../docs/internals/break-it.md"} {
 		for _, line := range commented.FindAllString(content(t, page), -1) {
 			t.Errorf("%s: move the comment into the text: %s", page, line)
 		}
@@ -29,9 +29,13 @@ func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
 // TestPagesMentionCommandsThatExist checks commands and flags in the pages' sentences. systemtest/installing runs those in
 // blocks.
 func TestPagesMentionCommandsThatExist(t *testing.T) {
-	pages, err := filepath.Glob("../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
+	var pages []string
+	for _, pattern := range []string{"../docs/*.md", "../docs/*/[a-z]*.md"} { // without the numbered decision records
+		found, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, found...)
 	}
 	_, all, _ := run("", "--help") // also for a command that does not exist
 	n := 0

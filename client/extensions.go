@@ -10,7 +10,7 @@ import (
 
 // ErrUnsupported is returned for an operation that only zabkeeper has, when the
 // client is connected to a server without it. Nothing was sent. See
-// docs/extensions.md.
+// docs/develop/extensions.md.
 var ErrUnsupported = errors.New("the server does not have this extension of zabkeeper")
 
 // Extensions is a set of zabkeeper's extensions to ZooKeeper's protocol.
@@ -109,7 +109,7 @@ func (c *Client) failUntilLogin(err error) {
 }
 
 // Mirror carries out one step of copying another cluster into this one. Only operators may do
-// that. It exists for package migration; docs/extension-records.md describes the steps.
+// that. It exists for package migration; docs/reference/extension-records.md describes the steps.
 func (c *Client) Mirror(ctx context.Context, step *wire.MirrorRequest) (wire.MirrorResponse, error) {
 	req := c.newRequest(wire.OpMirror)
 	req.needs = ExtMirror

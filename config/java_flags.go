@@ -347,7 +347,7 @@ func (z *zooCfg) collectFlags(flags []property) {
 		key := zooNamed(short)
 		switch {
 		case strings.HasPrefix(p.key, "-javaagent:"), strings.HasPrefix(name, "com.sun.management.jmxremote.port"):
-			z.warn(p, "there is no Java here, and no JMX", "get metrics from /metrics or mntr; see docs/monitoring.md")
+			z.warn(p, "there is no Java here, and no JMX", "get metrics from /metrics or mntr; see docs/operate/monitoring.md")
 		case !defined || !prefixed && key == nil:
 			// It is for Java itself.
 		case key == nil:

@@ -59,11 +59,11 @@ var zooAuthentication = []zooKey{
 	{"hostProvider.", "3.10", inBoth, textRule, "", "DnsSrvHostProvider", needless(forClients)},
 	{"shuffleDnsResponse", "3.10", inBoth, textRule, "false", "StaticHostProvider", needless(forClients)},
 	{"quorum.auth.enableSasl", "3.4", inFile, flagRule, "false", "",
-		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrating-in-place.md")},
+		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrate/migrating-in-place.md")},
 	{"quorum.auth.serverRequireSasl", "3.4", inFile, flagRule, "false", "",
-		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrating-in-place.md")},
+		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrate/migrating-in-place.md")},
 	{"quorum.auth.learnerRequireSasl", "3.4", inFile, flagRule, "false", "",
-		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrating-in-place.md")},
+		refused("SASL between servers is not supported", "use sslQuorum=true instead, and turn SASL off before you replace ZooKeeper: see docs/migrate/migrating-in-place.md")},
 	{"quorum.", "3.4", inFile, textRule, "", "", needless("it is for SASL between servers")},
 }
 

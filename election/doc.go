@@ -10,6 +10,6 @@
 // Servers are ranked by (epoch, counter, server number) of their last durable
 // log record.
 //
-// The rules are in docs/rules.md, each with its reason and its guard;
+// The rules are in docs/internals/rules.md, each with its reason and its guard;
 // comments cite them as (rule leader-stays).
 package election

@@ -10,7 +10,7 @@ import (
 func TestPagesShowThePrograms(t *testing.T) {
 	for page, program := range map[string]string{"first-lock.md": "lock/main.go",
 		"first-config-store.md": "settings/main.go", "first-service.md": "service/main.go"} {
-		text, err := os.ReadFile("../docs/" + page)
+		text, err := os.ReadFile("../docs/develop/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -19,7 +19,7 @@ func TestPagesShowThePrograms(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(text), "\n"+string(code)+"```") {
-			t.Errorf("docs/%s must contain examples/%s exactly; copy the program there", page, program)
+			t.Errorf("docs/develop/%s must contain examples/%s exactly; copy the program there", page, program)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func (m *Move) takeOver(fence *learner.Fence, copied int64) error {
 func (m *Move) notTakenOver(err error) error {
 	return fmt.Errorf("the ensemble has ended, but the new cluster has not taken over yet. "+
 		"Run 'zabkeeper migrate --finish DIRECTORY' with the data directory of an old server, "+
-		"or restore the ensemble as described in docs/migrating-live.md: %w", err)
+		"or restore the ensemble as described in docs/migrate/migrating-live.md: %w", err)
 }
 
 var errNotCopy = errors.New("this cluster is not a complete copy of an ensemble; either it has already taken over, " +

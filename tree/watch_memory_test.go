@@ -15,7 +15,7 @@ func liveBytes() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestMemoryOfWatches checks the figures in docs/limits.md: 132 bytes for a watch on its own
+// TestMemoryOfWatches checks the figures in docs/reference/limits.md: 132 bytes for a watch on its own
 // path, including 18 for the path, and 88 bytes for each further watcher of a path. The limits
 // leave some room for other Go releases.
 func TestMemoryOfWatches(t *testing.T) {

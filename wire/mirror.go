@@ -1,7 +1,7 @@
 package wire
 
 // MirrorStep says what an OpMirror does. The steps make this cluster a copy of another one, and
-// finally independent again. docs/extension-records.md describes their order.
+// finally independent again. docs/reference/extension-records.md describes their order.
 type MirrorStep int32
 
 // The steps.

@@ -26,7 +26,7 @@
 //
 // # Deviations from the published protocol
 //
-// docs/protocol.md lists all of them, and says why each is safe. These shape the code most:
+// docs/internals/protocol.md lists all of them, and says why each is safe. These shape the code most:
 //
 //   - The current epoch is not a file of its own. Each server appends the epoch record (e,0) after
 //     the initial history of leader e, and acknowledging it is acknowledging NEWLEADER

@@ -15,7 +15,7 @@ import (
 )
 
 // TestTranscripts plays the scripts in testdata. Each shows a part of the protocol message by
-// message; read them together with docs/protocol.md. The commands:
+// message; read them together with docs/internals/protocol.md. The commands:
 //
 //	servers 3 [observers=1]     servers 1 to 3 with empty disks, and observer 4
 //	cluster 3 [observers=1]     the same, with the log 1:5, and the last voter leads epoch 2

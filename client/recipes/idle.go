@@ -12,7 +12,7 @@ import (
 )
 
 // Recipes create missing paths as persistent znodes, because programs store data and ACLs in them, and the servers would delete a
-// container with both. So that ever new paths leave no pile, recipes delete the idle ones themselves (docs/locks-and-recipes.md).
+// container with both. So that ever new paths leave no pile, recipes delete the idle ones themselves (docs/develop/locks-and-recipes.md).
 const (
 	// idleMax is how many idle paths a parent may have. Beyond that, all but the idleKept most recently used ones are deleted.
 	idleMax  = 8

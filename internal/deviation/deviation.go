@@ -1,5 +1,5 @@
 // Package deviation names the situations in which package zab does something that the published Zab
-// protocol does not, and counts how often a test gets there. docs/protocol.md says why each is safe.
+// protocol does not, and counts how often a test gets there. docs/internals/protocol.md says why each is safe.
 //
 // A situation belongs to one leadership: the time from a server's election until it looks for a leader
 // again. A pair is reached when one leadership has met both, in either order, because what one of them

@@ -3,7 +3,7 @@
 //
 // A format is everything that one version writes and the next one must read: log records, transactions
 // and their outcomes, configurations, snapshots, and the messages between servers. Released formats
-// never change. docs/upgrading.md has the promises that rest on this.
+// never change. docs/operate/upgrading.md has the promises that rest on this.
 //
 // To change a format, follow these rules:
 //

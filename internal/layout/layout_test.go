@@ -1,5 +1,5 @@
 // Package layout checks rules that concern the whole module: what packages may import, which code is
-// pure, and that docs/rules.md is true.
+// pure, and that docs/internals/rules.md is true.
 package layout
 
 import (
@@ -149,7 +149,7 @@ func TestImportsPointDownTheRings(t *testing.T) {
 	}
 }
 
-// floors are the top folders from the bottom up; "" is the main package. docs/architecture.md draws them.
+// floors are the top folders from the bottom up; "" is the main package. docs/internals/architecture.md draws them.
 var floors = []string{"wire", "internal", "zab", "election", "tree", "config", "client", "node", "migration", "embedded", "server", "cli", "",
 	"examples", "systemtest", "tools"}
 

@@ -43,7 +43,7 @@ func findPages(t *testing.T, pattern string) []string {
 
 // TestLinksOfPages: links between pages lead somewhere, and the index of each folder has one to every page.
 func TestLinksOfPages(t *testing.T) {
-	pages := append(findPages(t, "docs/*.md"), findPages(t, "docs/decisions/*.md")...)
+	pages := append(findPages(t, "docs/*.md"), findPages(t, "docs/*/*.md")...)
 	fromIndex := []string{"docs/index.md"}
 	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "SECURITY.md") {
 		text, _ := readPage(t, page)

@@ -15,7 +15,7 @@ import (
 const ruleName = `[a-z]+(?:-[a-z]+)+`
 
 var (
-	// A row of a table in docs/rules.md: rule, explanation, guards.
+	// A row of a table in docs/internals/rules.md: rule, explanation, guards.
 	ruleRow = regexp.MustCompile("(?m)^\\| `(" + ruleName + ")` \\| .+ \\| (.+) \\|$")
 	// One rule, or several with commas or "and" between them.
 	citedRules    = regexp.MustCompile(`\b[Rr]ule (` + ruleName + `)|\b[Rr]ules (` + ruleName + `(?:(?:,| and) ` + ruleName + `)*)`)
@@ -25,22 +25,22 @@ var (
 	mutant   = regexp.MustCompile(`^[A-Z][0-9]+[a-z]?$`)
 )
 
-// definedRules returns the guards of each rule in docs/rules.md.
+// definedRules returns the guards of each rule in docs/internals/rules.md.
 func definedRules(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile(root + "/docs/rules.md")
+	page, err := os.ReadFile(root + "/docs/internals/rules.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rules := map[string][]string{}
 	for _, row := range ruleRow.FindAllStringSubmatch(string(page), -1) {
 		if rules[row[1]] != nil {
-			t.Errorf("docs/rules.md defines the rule %s twice", row[1])
+			t.Errorf("docs/internals/rules.md defines the rule %s twice", row[1])
 		}
 		rules[row[1]] = strings.Split(row[2], ", ")
 	}
 	if len(rules) == 0 {
-		t.Fatal("docs/rules.md defines no rule")
+		t.Fatal("docs/internals/rules.md defines no rule")
 	}
 	return rules
 }
@@ -53,12 +53,12 @@ func TestCommentsCiteDefinedRules(t *testing.T) {
 			for _, cited := range citedRules.FindAllString(text, -1) {
 				for _, name := range regexp.MustCompile(ruleName).FindAllString(cited, -1) {
 					if rules[name] == nil {
-						t.Errorf("%s: docs/rules.md defines no rule %s", s.fset.Position(comment.Pos()), name)
+						t.Errorf("%s: docs/internals/rules.md defines no rule %s", s.fset.Position(comment.Pos()), name)
 					}
 				}
 			}
 			if code := ruleCode.FindString(text); code != "" {
-				t.Errorf("%s: %q is a code; cite a rule of docs/rules.md by its name, or a row of tools/coverage/features.txt",
+				t.Errorf("%s: %q is a code; cite a rule of docs/internals/rules.md by its name, or a row of tools/coverage/features.txt",
 					s.fset.Position(comment.Pos()), code)
 			}
 		}
@@ -79,7 +79,7 @@ func TestCommentsCiteDecisions(t *testing.T) {
 	}
 }
 
-// TestRulesNameTheirGuards keeps docs/rules.md true: the tests and mutants that
+// TestRulesNameTheirGuards keeps docs/internals/rules.md true: the tests and mutants that
 // it names exist, and the simulator's messages end with the names of the rules.
 func TestRulesNameTheirGuards(t *testing.T) {
 	var tests []string
@@ -108,7 +108,7 @@ func TestRulesNameTheirGuards(t *testing.T) {
 			case mutant.MatchString(guard) && strings.Contains(string(mutants), "\n"+guard+": "):
 			case strings.HasPrefix(guard, "Test") && slices.Contains(tests, guard):
 			default:
-				t.Errorf("docs/rules.md: the rule %s is not guarded by %q", rule, guard)
+				t.Errorf("docs/internals/rules.md: the rule %s is not guarded by %q", rule, guard)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ it. Otherwise, clients would lose what they have written since. ZooKeeper's othe
 zabkeeper's data is in %s.
 
 To go back to ZooKeeper without what clients have written since: stop zabkeeper, remove this file, and start ZooKeeper.
-To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs/migrating-back.md.
+To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs/migrate/migrating-back.md.
 `
 
 // close closes ZooKeeper's files, durably.

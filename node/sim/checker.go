@@ -14,7 +14,7 @@ import (
 )
 
 // checker knows everything that happened in the cluster and checks the protocol's
-// invariants. Its messages end with the name of a rule in docs/rules.md.
+// invariants. Its messages end with the name of a rule in docs/internals/rules.md.
 type checker struct {
 	w         *World
 	leaders   map[zxid.Epoch]zxid.ServerID

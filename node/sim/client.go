@@ -170,7 +170,7 @@ func (c *client) disconnected(k *socket) {
 	c.forgetConnection()
 }
 
-// leaseMayEnd reports whether the limits in docs/sessions.md allow the server to close this connection now: two thirds of the lease
+// leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now: two thirds of the lease
 // are used up, and there is a reason why the leader has not renewed it. Either the leader is broken, or has only just been replaced,
 // or this server still waits for it. Or the network is too slow for so short a session.
 func (k *socket) leaseMayEnd() bool {

@@ -8,7 +8,7 @@
 //
 // After every step of a server's event loop, the checker compares the server with
 // everything that the cluster has done so far. A failure names the rule of
-// docs/rules.md that was broken. At the end the faults stop, and the cluster must
+// docs/internals/rules.md that was broken. At the end the faults stop, and the cluster must
 // elect a leader, catch up, answer every client, and endure a drain and one more trial. In mode Lasting it must do so while distance,
 // narrow links and slow or hung disks remain.
 package sim

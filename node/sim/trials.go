@@ -9,7 +9,7 @@ import (
 )
 
 // Among random faults, hardly anything can be demanded of a server's answers. So at the end of a run, the healed cluster must endure
-// one trial, in which a single thing goes wrong and everything else must work (docs/guarantees.md).
+// one trial, in which a single thing goes wrong and everything else must work (docs/develop/guarantees.md).
 
 // demandEndurance draws a trial and runs it.
 func (w *World) demandEndurance(p *probe, r *rand.Rand) {

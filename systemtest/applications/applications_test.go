@@ -66,7 +66,7 @@ var applications = []application{
 	{name: "Celery", after: 10, start: startCelery},
 }
 
-// TestApplications runs each program with both kinds of servers. docs/compatibility.md has what it prints. With -short, it runs
+// TestApplications runs each program with both kinds of servers. docs/migrate/compatibility.md has what it prints. With -short, it runs
 // them with zabkeeper alone, and for fewer steps.
 //
 // covers: P06

@@ -78,7 +78,7 @@ func restartAll(c *processes.Cluster) {
 	}
 }
 
-// TestFromPlainToTLS turns TLS on as docs/certificates.md says, while a client writes.
+// TestFromPlainToTLS turns TLS on as docs/operate/certificates.md says, while a client writes.
 func TestFromPlainToTLS(t *testing.T) {
 	files := makeCertificates(t)
 	c := processes.New(t, 3)

@@ -64,7 +64,7 @@ func protectSecret(s *site) {
 }
 
 func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/security.md")
+	manual, err := os.ReadFile("../../docs/operate/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
 			sockets := s.sockets()
 			for address, entrance := range sockets {
 				if entrance == "" || !strings.Contains(table, "`"+entrance+"`") {
-					t.Errorf("docs/security.md does not list the entrance %q at %s", entrance, address)
+					t.Errorf("docs/operate/security.md does not list the entrance %q at %s", entrance, address)
 				}
 			}
 			// On a busy machine, an attempt may end before it is refused.

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { processes.Main(m) }
 type site struct {
 	*testing.T
 	dir       string
-	entrances map[string]string // by address, with the names of docs/security.md
+	entrances map[string]string // by address, with the names of docs/operate/security.md
 	first     map[string]string // the address of each entrance that was opened first
 	running   map[string]*process.Process
 	keeper    *certificates.Keeper // of a client that the servers trust
@@ -129,7 +129,7 @@ func (s *site) sockets() map[string]string {
 		var all []string
 		processes.Eventually(s, name+" listens", func() bool { all = listening(s.T, p.PID()); return len(all) >= count[name] || p.Ended() })
 		if len(all) != count[name] {
-			s.Errorf("%s listens on %v, want %d ports; add new ones to docs/security.md and to this test", name, all, count[name])
+			s.Errorf("%s listens on %v, want %d ports; add new ones to docs/operate/security.md and to this test", name, all, count[name])
 		}
 		for _, address := range all {
 			if found[address] = s.entrances[address]; found[address] == "" && slices.Contains([]string{"backup", "lead"}, name) {

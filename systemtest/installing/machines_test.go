@@ -152,7 +152,7 @@ func (m *machine) upgrade() {
 	}
 }
 
-// moveLog does what docs/installing.md says about a separate disk for the log.
+// moveLog does what docs/operate/installing.md says about a separate disk for the log.
 func (m *machine) moveLog() {
 	m.Helper()
 	m.run(`
@@ -173,7 +173,7 @@ func (m *machine) reboot() {
 // secret is what 'openssl rand -hex 32' printed.
 const secret = "5d0c6a7b1f5e0c2f9a3e4b6d8c7a9f1e2d3c4b5a69788796a5b4c3d2e1f00f1e"
 
-// configure is what README.md, docs/installing.md and docs/certificates.md tell people to do on every machine.
+// configure is what README.md, docs/operate/installing.md and docs/operate/certificates.md tell people to do on every machine.
 const configure = `
 dpkg --install /opt/zabkeeper.deb
 systemctl enable --now zabkeeper

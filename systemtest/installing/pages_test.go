@@ -51,10 +51,7 @@ var measuring = regexp.MustCompile(`^zabkeeper bench [^#]*`)
 func TestPages(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	pages := pagesOfManual(t)
 	const longest = "../../docs/first-cluster.md" // waits for an alert
 	pages = slices.DeleteFunc(append(pages, "../../README.md"), func(page string) bool { return page == longest })
 	pages = slices.Insert(pages, 0, longest)
@@ -82,6 +79,20 @@ func TestPages(t *testing.T) {
 			run.Add(int64(r.run))
 		})
 	}
+}
+
+// pagesOfManual returns the paths of today's pages, without the numbered decision records.
+func pagesOfManual(t *testing.T) []string {
+	t.Helper()
+	var pages []string
+	for _, pattern := range []string{"../../docs/*.md", "../../docs/*/[a-z]*.md"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, found...)
+	}
+	return slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "index.md" })
 }
 
 // reader follows a page.

@@ -17,7 +17,7 @@ import (
 
 const firstCluster = "docs/first-cluster.md"
 
-var manual = regexp.MustCompile(`^(README|docs/[^/]+)\.md$`)
+var manual = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
 
 func needMachines(t *testing.T) {
 	t.Helper()
@@ -41,8 +41,7 @@ func TestPagesOfReleases(t *testing.T) {
 	for _, version := range releases.LastTwo(t) {
 		for page, text := range releases.Files(t, version, manual) {
 			if later[page] == nil {
-				today, _ := os.ReadFile(filepath.Join("../..", page)) // a page that was removed has no steps
-				later[page] = [][]string{stepsOf(string(today))}
+				later[page] = [][]string{stepsOf(todaysVersionOf(t, page))}
 			}
 			steps := stepsOf(text)
 			if page == firstCluster || slices.ContainsFunc(later[page], func(have []string) bool { return within(steps, have) }) {
@@ -61,6 +60,22 @@ func TestPagesOfReleases(t *testing.T) {
 			})
 		}
 	}
+}
+
+// todaysVersionOf returns today's text of a release's page, in whichever folder it is now. It is empty if the page was removed.
+func todaysVersionOf(t *testing.T, page string) string {
+	t.Helper()
+	for _, today := range append(pagesOfManual(t), "../../README.md") {
+		if filepath.Base(today) != filepath.Base(page) {
+			continue
+		}
+		text, err := os.ReadFile(today)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	return ""
 }
 
 // stepsOf returns the files that a page's reader writes, and the commands with what they print.

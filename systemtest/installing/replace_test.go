@@ -22,7 +22,7 @@ printf '[Service]\nUser=zookeeper\nExecStart=%s /etc/zookeeper/conf/zoo.cfg\n[In
 systemctl enable --now zookeeper
 `
 
-// replaceSteps are the commands of docs/migrating.md.
+// replaceSteps are the commands of docs/migrate/migrating.md.
 const replaceSteps = `
 dpkg --install /opt/zabkeeper.deb
 setpriv --reuid zookeeper --regid zookeeper --init-groups zabkeeper config check --zoocfg /etc/zookeeper/conf/zoo.cfg

@@ -33,7 +33,7 @@ func (s *site) packaged(m *machine, appended string) {
 	}
 }
 
-// TestInstalledBeforeTheNodeTable does what README.md and docs/installing.md say, in their order: it installs and starts the service on
+// TestInstalledBeforeTheNodeTable does what README.md and docs/operate/installing.md say, in their order: it installs and starts the service on
 // three machines, uses the first one, and only then gives all of them the node table.
 func TestInstalledBeforeTheNodeTable(t *testing.T) {
 	s := &site{T: t, dir: t.TempDir()}

@@ -91,7 +91,7 @@ func (w *worker) run(ctx context.Context, path string) {
 	}
 }
 
-// startLoad starts clients that know the addresses of the new servers, as docs/migrating-live.md recommends. For most of those in
+// startLoad starts clients that know the addresses of the new servers, as docs/migrate/migrating-live.md recommends. For most of those in
 // Go, these addresses are names that lead to the old servers at first, because the new ones need processor time to pass
 // clients on.
 func startLoad(t *testing.T, old, new []string) *load {

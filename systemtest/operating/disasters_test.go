@@ -68,7 +68,7 @@ func (s *site) copyData(of *processes.Server) string {
 	return to
 }
 
-// rebuild follows "Start a new cluster" in docs/disaster-recovery.md.
+// rebuild follows "Start a new cluster" in docs/operate/disaster-recovery.md.
 func (s *site) rebuild(from string) {
 	s.t.Helper()
 	var address string

@@ -1,5 +1,5 @@
 // Package upgrades upgrades real clusters under load from released versions, whose programs it builds from
-// their commits, and compares today's code with the last two of them. docs/upgrading.md promises what these tests check.
+// their commits, and compares today's code with the last two of them. docs/operate/upgrading.md promises what these tests check.
 package upgrades_test
 
 import (

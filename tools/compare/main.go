@@ -51,7 +51,7 @@ func runMain(ctx context.Context, args []string, say io.Writer) error {
 		return err
 	}
 	var notes map[string]string // by row
-	if _, err := toml.DecodeFile(filepath.Join(p.root, "docs", "benchmarks", "notes.toml"), &notes); err != nil {
+	if _, err := toml.DecodeFile(filepath.Join(p.root, "docs", "reference", "benchmarks", "notes.toml"), &notes); err != nil {
 		return err
 	}
 	earlier, err := readReport(filepath.Join(p.out, "benchmarks", "latest.json"))
@@ -82,7 +82,7 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 	f.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
 	f.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
 	f.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
-	f.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs of the repository)")
+	f.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
 	f.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
 	if err := f.Parse(args); err != nil {
 		return p, err
@@ -108,7 +108,7 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 	}
 	p.root = strings.TrimSpace(string(root))
 	if p.out == "" {
-		p.out = filepath.Join(p.root, "docs")
+		p.out = filepath.Join(p.root, "docs", "reference")
 	}
 	return p, nil
 }

@@ -167,16 +167,16 @@ func TestPublish(t *testing.T) {
 
 // TestThePageOfTheRepository: the page shows what latest.json has, and every note has a row there.
 func TestThePageOfTheRepository(t *testing.T) {
-	page, err := os.ReadFile("../../docs/benchmarks.md")
+	page, err := os.ReadFile("../../docs/reference/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := readReport("../../docs/benchmarks/latest.json")
+	p, err := readReport("../../docs/reference/benchmarks/latest.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var notes map[string]string
-	if _, err := toml.DecodeFile("../../docs/benchmarks/notes.toml", &notes); err != nil {
+	if _, err := toml.DecodeFile("../../docs/reference/benchmarks/notes.toml", &notes); err != nil {
 		t.Fatal(err)
 	}
 	p.summarize()

@@ -87,7 +87,7 @@ func differences(text string, features []feature) (string, error) {
 	return b.String(), nil
 }
 
-// page returns the content of docs/coverage.md. It has no names of tests, so that it changes only with the features.
+// page returns the content of docs/migrate/coverage.md. It has no names of tests, so that it changes only with the features.
 func page(features []feature) ([]byte, error) {
 	different, err := differences(differenceText, features)
 	if err != nil {
@@ -107,7 +107,7 @@ func page(features []feature) ([]byte, error) {
 	b.WriteString("\n## For contributors: features with tests\n\n" +
 		"Most of these tests also run against ZooKeeper 3.8. `go run ./tools/coverage -tests` names them, and `make coverage` writes\n" +
 		"this page from `features.txt` and `differences.txt` in `tools/coverage`. There are also the\n" +
-		"[clients' own tests](correctness.md#the-clients-own-tests).\n\n| | |\n|---|---|\n")
+		"[clients' own tests](../internals/correctness.md#the-clients-own-tests).\n\n| | |\n|---|---|\n")
 	for _, l := range letters {
 		var tested []string
 		for i := range features {

@@ -1,4 +1,4 @@
-// Command coverage writes docs/coverage.md: how zabkeeper differs from ZooKeeper (differences.txt), and which
+// Command coverage writes docs/migrate/coverage.md: how zabkeeper differs from ZooKeeper (differences.txt), and which
 // features of ZooKeeper (features.txt) have tests. Its own test fails if the page is out of date.
 //
 // A test covers a feature if the feature's ID begins the name of a row (an element of a
@@ -13,7 +13,7 @@ import (
 	"os"
 )
 
-const pageFile = "docs/coverage.md"
+const pageFile = "docs/migrate/coverage.md"
 
 func main() {
 	list := flag.Bool("tests", false, "print the tests of each feature instead")

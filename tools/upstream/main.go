@@ -40,7 +40,7 @@ func run(ctx context.Context, out io.Writer, only, group string, parallel int) (
 	if err != nil {
 		return false, err
 	}
-	page, err := os.ReadFile(filepath.Join("docs", "correctness.md"))
+	page, err := os.ReadFile(filepath.Join("docs", "internals", "correctness.md"))
 	if err != nil {
 		return false, err
 	}

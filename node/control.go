@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -12,7 +13,4 @@ func (n *Node) Expire(session uint64) {
 }
 
 // Leads reports whether this server is the leader, or alone.
-func (n *Node) Leads() bool {
-	mode := n.engine.Role().Mode
-	return mode == "leader" || mode == "standalone"
-}
+func (n *Node) Leads() bool { return role.Role(n.engine.Role().Mode).Leads() }

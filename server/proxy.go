@@ -18,6 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
@@ -277,12 +278,12 @@ func (w *proxy) status() monitor.Status {
 	if err := w.unserved(); err != nil {
 		s.Self.Why = err.Error()
 	}
-	s.Role = engine.Role{Mode: "looking", Why: s.Self.Why}
+	s.Role = engine.Role{Mode: string(role.Looking), Why: s.Self.Why}
 	if to := w.upstream.Load(); to != nil && to.reached() {
 		s.Mode, s.Waiting = state.ReadWrite, s.Self.Why
-		s.Role = engine.Role{Mode: "follower", Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
+		s.Role = engine.Role{Mode: string(role.Follower), Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
 		if !w.self.Voter {
-			s.Role.Mode = "observer"
+			s.Role.Mode = string(role.Observer)
 		}
 	}
 	s.Self.Mode = s.Role.Mode

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -99,7 +100,7 @@ func reach(ctx context.Context, address, listens string, leads bool) error {
 		return nil
 	}
 	answer, _ := remote.Word(ctx, address, "srvr", askOthers)
-	if mode := client.Line(answer, "Mode: "); mode != "" && mode != "leader" {
+	if r := role.Role(client.Line(answer, "Mode: ")); r != "" && r != role.Leader {
 		return errors.New("the server there is not the ZooKeeper that leads")
 	}
 	if strings.Contains(answer, "not currently serving") {

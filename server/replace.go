@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/memory"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -163,7 +164,7 @@ func (p *Plan) amongZooKeepers(ctx context.Context) error {
 
 // status describes a server that does not run yet.
 func (p *Plan) status() wire.ServerStatus {
-	s := wire.ServerStatus{Number: p.Config.ID, Mode: "looking", Voter: !p.own().Observer, Version: p.announcedVersion()}
+	s := wire.ServerStatus{Number: p.Config.ID, Mode: string(role.Looking), Voter: !p.own().Observer, Version: p.announcedVersion()}
 	for _, r := range p.Table.Rows {
 		if r.ServerPort == 0 {
 			continue

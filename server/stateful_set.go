@@ -21,6 +21,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -108,7 +109,7 @@ func (s *statefulSet) align(n *node.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime/2)
 	defer cancel()
 	self, err := client.Status(ctx, n.DialInternal, "this server")
-	if err != nil || self.Mode != "leader" {
+	if err != nil || role.Role(self.Mode) != role.Leader {
 		return err
 	}
 	replicas, _, err := s.scale(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 )
 
 // runElect asks the server of this session, or else the first server that answers, and waits until a server leads.
@@ -94,7 +95,7 @@ func awaitLeader(ctx context.Context, at *cluster.ServerSelf, epoch uint32) (*cl
 }
 
 func leaderOf(s *cluster.ServerSelf) uint32 {
-	if s.Mode == "leader" || s.Mode == "standalone" {
+	if role.Role(s.Mode).Leads() {
 		return s.Number
 	}
 	return s.Leader

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -63,32 +64,38 @@ type Role struct {
 // Role returns the server's role after the last step. Any goroutine may call it.
 func (e *Engine) Role() Role { return *e.role.Load() }
 
+// noteRole publishes the role if it has changed.
 func (e *Engine) noteRole() {
 	core := e.replica.Core()
-	r := Role{Mode: "looking", Phase: core.Phase().String()}
+	r := Role{Mode: string(e.currentRole()), Phase: core.Phase().String()}
 	r.Leader, r.Epoch = core.Leader()
-	switch core.Role() {
-	case zab.Looking:
-	case zab.Leading:
-		r.Mode = "leader"
-		if cfg := core.Configuration(); e.opt.Standalone && cfg != nil && len(cfg.Members) == 1 {
-			r.Mode = "standalone"
-		}
-	case zab.Following:
-		r.Mode = "follower"
-		if !core.Voter() {
-			r.Mode = "observer"
-		}
-	}
-	switch e.state.Mode() {
-	case state.ReadOnly:
-		r.Mode = "read-only"
-	case state.Closed:
+	if e.state.Mode() == state.Closed {
 		r.Why = e.Why()
-	case state.ReadWrite, state.Hidden, state.Mirrored:
 	}
 	if old := e.role.Load(); old == nil || *old != r {
-		changed := r // so that r needs no memory after every step
+		changed := r // a copy, so that r stays on the stack in the steps that change nothing
 		e.role.Store(&changed)
+	}
+}
+
+func (e *Engine) currentRole() role.Role {
+	if e.state.Mode() == state.ReadOnly {
+		return role.ReadOnly
+	}
+	core := e.replica.Core()
+	switch core.Role() {
+	case zab.Leading:
+		cfg := core.Configuration()
+		if e.opt.Standalone && cfg != nil && len(cfg.Members) == 1 {
+			return role.Standalone
+		}
+		return role.Leader
+	case zab.Following:
+		if !core.Voter() {
+			return role.Observer
+		}
+		return role.Follower
+	default:
+		return role.Looking
 	}
 }

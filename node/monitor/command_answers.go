@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -92,7 +93,7 @@ func (m *Monitor) commandLastSnapshot(*http.Request) (object, error) {
 // sessions.
 func (m *Monitor) connections(full bool) object {
 	plain, secure := []object{}, []object{}
-	for _, c := range m.clients.Connections() {
+	for _, c := range m.conns() {
 		i := c.Info()
 		o := object{{"remote_socket_address", i.Remote}, {"interest_ops", 1}, {"outstanding_requests", i.Queued},
 			{"packets_received", i.Received}, {"packets_sent", i.Sent}}
@@ -139,12 +140,14 @@ func (m *Monitor) commandDump(*http.Request) (object, error) {
 }
 
 func (m *Monitor) serverStats() object {
-	role, l := m.status().Role, m.clients.Latency()
-	t, outstanding := m.clients.Traffic()
+	status := m.status()
+	requests := m.requests()
+	l := requests.latency
+	t := requests.traffic
 	answers := bufferSizes(answerSizes(&t))
 	snapshots, log := m.dirBytes()
 	local, remote := 0, 0
-	for _, c := range m.clients.Connections() {
+	for _, c := range m.conns() {
 		switch i := c.Info(); {
 		case i.Certified:
 		case strings.HasPrefix(i.Remote, "127.") || strings.HasPrefix(i.Remote, "[::1]"):
@@ -154,18 +157,18 @@ func (m *Monitor) serverStats() object {
 		}
 	}
 	nodes := m.znodes()
-	o := object{{"version", m.opt.Version}, {"read_only", m.status().Mode == state.ReadOnly}, {"server_stats", object{
+	o := object{{"version", m.opt.Version}, {"read_only", status.Mode == state.ReadOnly}, {"server_stats", object{
 		{"packets_sent", t.Sent}, {"packets_received", t.Received},
-		{"fsync_threshold_exceed_count", m.engine.Counters.SlowSyncs.Load()},
+		{"fsync_threshold_exceed_count", m.engineCounters().SlowSyncs.Load()},
 		{"client_response_stats", answers}, {"uptime", time.Since(m.started).Milliseconds()}, {"data_dir_size", snapshots},
 		{"log_dir_size", log},
-		{"provider_null", false}, {"server_state", m.mode()}, {"last_processed_zxid", int64(m.status().Applied)},
-		{"outstanding_requests", outstanding},
+		{"provider_null", false}, {"server_state", status.role()}, {"last_processed_zxid", int64(status.Applied)},
+		{"outstanding_requests", requests.outstanding},
 		{"avg_latency", json.Number(decimal(l.Mean()))}, {"max_latency", l.Max.Milliseconds()},
 		{"min_latency", l.Min.Milliseconds()},
-		{"num_alive_client_connections", m.status().Clients}, {"auth_failed_count", m.clients.Counters.AuthFailed.Load()},
+		{"num_alive_client_connections", status.Clients}, {"auth_failed_count", m.clientCounters().AuthFailed.Load()},
 		{"non_mtlsremote_conn_count", remote}, {"non_mtlslocal_conn_count", local}}}, {"client_response", answers}}
-	if role.Mode == "leader" {
+	if status.role() == role.Leader {
 		o = append(o, field{"proposal_stats", bufferSizes(m.proposalSizes())})
 	}
 	return append(o, field{"node_count", nodes})
@@ -212,9 +215,9 @@ func (m *Monitor) commandLeader(*http.Request) (object, error) {
 	if m.alone() {
 		return nil, errors.New("server is not initialized")
 	}
-	role := m.status().Role
-	return object{{"is_leader", role.Mode == "leader"}, {"leader_id", role.Leader},
-		{"leader_ip", m.member(role.Leader).Host}}, nil
+	status := m.status()
+	return object{{"is_leader", status.role() == role.Leader}, {"leader_id", status.Role.Leader},
+		{"leader_ip", m.member(status.Role.Leader).Host}}, nil
 }
 
 func (m *Monitor) commandVotingView(*http.Request) (object, error) {
@@ -257,25 +260,34 @@ func places(host string, port uint16) object {
 		{"reachable_or_one", one}}
 }
 
-// zabPhases maps roles to ZooKeeper's phases.
-var zabPhases = map[string]string{"looking": "election", "leader": "broadcast", "follower": "broadcast",
-	"observer": "broadcast"}
+// zabPhase returns ZooKeeper's name for the phase that the server is in; "" if it has none.
+func zabPhase(s Status) string {
+	switch s.role() {
+	case role.Looking:
+		return "election"
+	case role.Leader, role.Follower, role.Observer:
+		if s.Mode != state.ReadWrite {
+			return "synchronization"
+		}
+		return "broadcast"
+	default:
+		return ""
+	}
+}
 
 func (m *Monitor) commandZabState(*http.Request) (object, error) {
 	if m.alone() {
 		return object{{"voting", false}, {"zabstate", ""}}, nil
 	}
-	role, own, at := m.status().Role, m.member(m.opt.Self.ID), m.status().Applied
-	phase := zabPhases[role.Mode]
-	if phase == "broadcast" && m.status().Mode != state.ReadWrite {
-		phase = "synchronization"
-	}
-	voting := m.status().Self.Voter
+	status := m.status()
+	own := m.member(m.opt.Self.ID)
+	at := status.Applied
+	voting := status.Self.Voter
 	m.ask(func(r *replica.Replica) { voting = r.Core().Voter() })
-	return object{{"myid", m.opt.Self.ID}, {"is_leader", role.Mode == "leader"},
+	return object{{"myid", m.opt.Self.ID}, {"is_leader", status.role() == role.Leader},
 		{"quorum_address", places(own.Host, own.QuorumPort)}, {"election_address", places(own.Host, own.ElectionPort)},
 		{"client_address", own.ClientAddress()}, {"voting", voting}, {"last_zxid", at.String()}, {"zab_epoch", at.Epoch()},
-		{"zab_counter", at.Counter()}, {"zabstate", phase}}, nil
+		{"zab_counter", at.Counter()}, {"zabstate", zabPhase(status)}}, nil
 }
 
 func (m *Monitor) commandWatchSummary(*http.Request) (object, error) {

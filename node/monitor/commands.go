@@ -51,7 +51,7 @@ type command struct {
 var commands = []command{
 	{"configuration", "conf config", false, (*Monitor).commandConfiguration},
 	{"connection_stat_reset", "crst", false, func(m *Monitor, _ *http.Request) (object, error) {
-		m.clients.ResetConnections()
+		m.resetConnections()
 		return nil, nil
 	}},
 	{"connections", "cons", false, func(m *Monitor, _ *http.Request) (object, error) { return m.connections(true), nil }},

@@ -12,7 +12,7 @@ import (
 func (m *Monitor) wordClients(asks *clients.Conn) string {
 	var b strings.Builder
 	b.WriteString("Clients:\n")
-	for _, c := range m.clients.Connections() {
+	for _, c := range m.conns() {
 		ops := 1
 		if c == asks {
 			ops = 0
@@ -26,7 +26,7 @@ func (m *Monitor) wordClients(asks *clients.Conn) string {
 
 func (m *Monitor) wordConnections() string {
 	var b strings.Builder
-	for _, c := range m.clients.Connections() {
+	for _, c := range m.conns() {
 		i := c.Info()
 		fmt.Fprintf(&b, " /%s[1](queued=%d,recved=%d,sent=%d", i.Remote, i.Queued, i.Received, i.Sent)
 		if i.Session != 0 {

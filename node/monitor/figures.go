@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
-	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -104,29 +104,33 @@ func (m *Monitor) wordMonitor() string {
 
 // figures returns all measured values. ZooKeeper's internal queues and caches do not exist here.
 func (m *Monitor) figures() (f figures) {
-	role := m.status().Role
+	status := m.status()
+	requests := m.requests()
 	f.gauge("version", m.opt.Version)
-	f.gauge("server_state", m.mode())
-	f.gauge("peer_state", peerState(role))
-	l := m.clients.Latency()
+	f.gauge("server_state", status.role())
+	f.gauge("peer_state", peerState(status))
+	l := requests.latency
 	f.gauge("avg_latency", l.Mean())
 	f.gauge("min_latency", l.Min.Milliseconds())
 	f.gauge("max_latency", l.Max.Milliseconds())
-	f.gauge("num_alive_connections", m.status().Clients)
+	f.gauge("num_alive_connections", status.Clients)
 	f.gauge("uptime", time.Since(m.started).Milliseconds())
 	m.countState(&f)
 	m.countMemory(&f)
 	f.gauge("open_file_descriptor_count", openFiles())
 	f.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
-	m.countTraffic(&f)
+	countTraffic(&f, &requests)
 	m.countClients(&f)
+	f.gauge("connection_drop_probability", requests.deficit.Drop)
+	f.numbers("connection_token_deficit", requests.deficit.Missing)
 	m.countWork(&f)
 	m.countQuorum(&f)
 	return f
 }
 
 func (m *Monitor) countState(f *figures) {
-	if f.gauge("znode_count", m.znodes()); m.standIn != nil {
+	f.gauge("znode_count", m.znodes())
+	if m.standIn != nil {
 		return
 	}
 	m.state.RLock()
@@ -147,13 +151,13 @@ func (m *Monitor) countState(f *figures) {
 	}
 }
 
-func (m *Monitor) countTraffic(f *figures) {
-	t, outstanding := m.clients.Traffic()
+func countTraffic(f *figures, requests *requestStatistics) {
+	t := requests.traffic
 	f.add("packets_received", "", t.Received, growing)
 	f.add("packets_sent", "", t.Sent, growing)
 	f.counter("bytes_received_count", t.BytesReceived)
 	f.counter("response_bytes", t.BytesSent)
-	f.gauge("outstanding_requests", outstanding)
+	f.gauge("outstanding_requests", requests.outstanding)
 	last, least, longest := answerSizes(&t)
 	f.gauge("last_client_response_size", last)
 	f.gauge("min_client_response_size", least)
@@ -170,7 +174,7 @@ func answerSizes(t *clients.Traffic) (last, least, longest int) {
 
 // proposalSizes returns -1 if this server has not proposed anything yet.
 func (m *Monitor) proposalSizes() (last, least, longest int64) {
-	p := &m.engine.Counters.Proposals
+	p := &m.engineCounters().Proposals
 	if p.Longest.Load() == 0 {
 		return -1, -1, -1
 	}
@@ -178,7 +182,7 @@ func (m *Monitor) proposalSizes() (last, least, longest int64) {
 }
 
 func (m *Monitor) countClients(f *figures) {
-	c := &m.clients.Counters
+	c := m.clientCounters()
 	f.counter("connection_request_count", c.Opened.Load())
 	f.counter("connection_drop_count", c.Ended.Load())
 	f.counter("connection_rejected", c.Rejected.Load()+m.status().Rejected)
@@ -221,13 +225,10 @@ func (m *Monitor) countClients(f *figures) {
 			f.add("quota_exceeded_error_per_namespace", n.Name, n.QuotaExceeded, counter)
 		}
 	}
-	d := m.clients.TokenDeficit()
-	f.gauge("connection_drop_probability", d.Drop)
-	f.numbers("connection_token_deficit", d.Missing)
 }
 
 func (m *Monitor) countWork(f *figures) {
-	c := &m.engine.Counters
+	c := m.engineCounters()
 	f.counter("looking_count", c.Elections.Load())
 	f.counter("diff_count", c.Diffs.Load())
 	f.counter("snap_count", c.Snaps.Load())
@@ -258,7 +259,7 @@ func (m *Monitor) countQuorum(f *figures) {
 		if cfg := r.Core().Configuration(); cfg != nil {
 			f.gauge("quorum_size", len(cfg.Voters()))
 		}
-		c := &m.engine.Counters
+		c := m.engineCounters()
 		f.counter("proposal_count", uint64(c.Proposals.Count.Load()))
 		f.took("quorum_ack_latency", c.Proposals.Acked.Get())
 		acks := c.Proposals.Acks()
@@ -301,7 +302,7 @@ func (m *Monitor) countFollowers(f *figures, r *replica.Replica) {
 	f.gauge("synced_observers", observers)
 	f.gauge("synced_non_voting_followers", guests)
 	f.gauge("pending_syncs", len(followers)-voters-observers-guests)
-	if since := m.engine.Counters.LeadsSince.Load(); since > 0 {
+	if since := m.engineCounters().LeadsSince.Load(); since > 0 {
 		f.gauge("leader_uptime", (time.Since(m.started) - time.Duration(since)).Milliseconds())
 	}
 	last, least, longest := m.proposalSizes()
@@ -310,26 +311,28 @@ func (m *Monitor) countFollowers(f *figures, r *replica.Replica) {
 	f.gauge("max_proposal_size", longest)
 }
 
-func peerState(r engine.Role) string {
-	switch r.Mode {
-	case "leader", "standalone":
-		return "leading - " + r.Phase
-	case "follower":
-		return "following - " + r.Phase
-	case "observer":
-		return "observing - " + r.Phase
+func peerState(s Status) string {
+	switch s.role() {
+	case role.Leader, role.Standalone:
+		return "leading - " + s.Role.Phase
+	case role.Follower:
+		return "following - " + s.Role.Phase
+	case role.Observer:
+		return "observing - " + s.Role.Phase
+	default:
+		return s.Role.Mode
 	}
-	return r.Mode
 }
 
 // Role returns this server's role in words.
 func (m *Monitor) Role() string {
-	r := m.status().Role
-	switch r.Mode {
-	case "leader":
-		return fmt.Sprintf("leader of epoch %d", r.Epoch)
-	case "follower", "observer":
-		return fmt.Sprintf("%s of server %d in epoch %d", r.Mode, r.Leader, r.Epoch)
+	s := m.status()
+	switch s.role() {
+	case role.Leader:
+		return fmt.Sprintf("leader of epoch %d", s.Role.Epoch)
+	case role.Follower, role.Observer:
+		return fmt.Sprintf("%s of server %d in epoch %d", s.role(), s.Role.Leader, s.Role.Epoch)
+	default:
+		return s.Role.Mode
 	}
-	return r.Mode
 }

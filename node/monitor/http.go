@@ -92,22 +92,16 @@ func (m *Monitor) Alive() (problem string) {
 	}
 }
 
-// waits says what the cluster waits for if it is not in charge of its tree.
-func (m *Monitor) waits() string {
-	m.state.RLock()
-	defer m.state.RUnlock()
-	return m.state.Current().Tree.Mirror().Waits()
-}
-
 func (m *Monitor) ready() (problem string) {
-	switch m.status().Mode {
+	status := m.status()
+	switch status.Mode {
 	case state.ReadWrite:
-		return m.engine.Trouble()
+		return status.trouble
 	case state.ReadOnly:
 		return "read-only: there is no quorum"
 	case state.Hidden, state.Mirrored:
 		return m.waits()
 	case state.Closed:
 	}
-	return "not serving clients: " + cmp.Or(m.status().Role.Why, "this server has no leader or is still catching up")
+	return "not serving clients: " + cmp.Or(status.Role.Why, "this server has no leader or is still catching up")
 }

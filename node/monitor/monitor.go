@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -111,11 +112,11 @@ func (m *Monitor) ask(f func(r *replica.Replica)) {
 	}
 }
 
-// mode returns the role that clients see.
-func (m *Monitor) mode() string { return m.status().Role.Mode }
+// role returns the role that clients see.
+func (m *Monitor) role() role.Role { return m.status().role() }
 
 // alone reports whether the server is standalone, so that ZooKeeper's answers do not mention other servers.
-func (m *Monitor) alone() bool { return m.mode() == "standalone" }
+func (m *Monitor) alone() bool { return m.role() == role.Standalone }
 
 func (m *Monitor) allowed(word string) bool {
 	switch word {

@@ -78,17 +78,17 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
 	}
-	mode := c.m.status().Role.Mode
-	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", mode == "leader" || mode == "standalone")
-	flag("is_serving", "1 while the server serves clients, otherwise 0.", c.m.status().Mode == state.ReadWrite)
+	status := c.m.status()
+	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", status.role().Leads())
+	flag("is_serving", "1 while the server serves clients, otherwise 0.", status.Mode == state.ReadWrite)
 	var margin *wire.Margin
 	if c.m.ask(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",
 			nil, nil), prometheus.GaugeValue, float64(margin.Spare))
 	}
-	flag("writes_wait", "1 on a leader that cannot commit, because too few servers get its records on their disks.", c.m.engine.WritesWait())
+	flag("writes_wait", "1 on a leader that cannot commit, because too few servers get its records on their disks.", status.writesWait)
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("disk_stuck_seconds", "How long the disk has completed no write; 0 unless it is stuck.",
-		nil, nil), prometheus.GaugeValue, c.m.engine.StuckFor().Seconds())
+		nil, nil), prometheus.GaugeValue, status.stuckFor.Seconds())
 	for _, certificate := range c.m.certificates() {
 		due := 0.0
 		if certificate.Due {
@@ -105,10 +105,10 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 				f.value, certificate.File)
 		}
 	}
-	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", c.m.engine.TableWaits() != "")
+	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", status.membersDiffer)
 	histogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
-		c.m.clients.Counters.Writes.Get())
-	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engine.Counters.Sync.Get())
+		c.m.clientCounters().Writes.Get())
+	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Sync.Get())
 }
 
 func histogram(out chan<- prometheus.Metric, name, help string, h latency.Histogram) {

@@ -19,7 +19,7 @@ func (m *Monitor) countMemory(f *figures) {
 	for _, u := range m.clients.Memory() {
 		f.add("state_bytes", u.Part.String(), u.Bytes, gauge)
 		f.add("state_bytes_max", u.Part.String(), u.Max, gauge)
-		f.add("growth_refused", u.Part.String(), m.clients.Counters.GrowthRefused[u.Part].Load(), counter)
+		f.add("growth_refused", u.Part.String(), m.clientCounters().GrowthRefused[u.Part].Load(), counter)
 	}
 }
 

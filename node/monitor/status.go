@@ -3,12 +3,13 @@ package monitor
 import (
 	"errors"
 	"slices"
+	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
-	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/state"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -25,16 +26,22 @@ type Status struct {
 	Self     wire.ServerStatus
 	Znodes   int
 	Rejected uint64 // clients
+
+	// Only a node sets these.
+	trouble       string        // why the server cannot be relied on, although it may serve clients
+	writesWait    bool          // the server leads, but cannot commit
+	stuckFor      time.Duration // how long the disk has completed no write
+	membersDiffer bool          // the members are not yet those of the edited node table
 }
 
-// ForStandIn returns the monitor of a server that stands in for a ZooKeeper. The leader has its clients' requests, sessions and
-// watches, so the monitor observes idle parts, which report none. Answers that need more than their counters, or the disk, must
-// check standIn.
+func (s Status) role() role.Role { return role.Role(s.Role.Mode) }
+
+// ForStandIn returns the monitor of a server that stands in for a ZooKeeper. Such a monitor has no engine, clients, state or
+// disk. Answers get what they need from the functions in this file, which work in both phases. An answer that uses a part
+// directly must check standIn, or be listed in needNode.
 func ForStandIn(o Options, status func() Status) *Monitor {
-	empty := replica.NewState()
-	empty.Watches = tree.NewWatchRegistry()
-	m := New(o, Server{Engine: new(engine.Engine), State: state.New(empty)})
-	m.clients, m.standIn = new(clients.Service), status
+	m := New(o, Server{})
+	m.standIn = status
 	return m
 }
 
@@ -46,16 +53,97 @@ var ErrStandIn = errors.New("this is not available while the server stands in fo
 
 func (m *Monitor) lacks(name string) bool { return m.standIn != nil && slices.Contains(needNode, name) }
 
+// status takes no lock that the event loop holds for long, so probes get an answer even while the loop is stuck.
 func (m *Monitor) status() Status {
 	if m.standIn != nil {
 		return m.standIn()
 	}
-	s := Status{Role: m.engine.Role(), Mode: m.state.Mode(), Applied: m.state.Applied(), Clients: m.clients.Count(),
-		Waiting: m.engine.TableWaits()}
+	s := Status{
+		Role:       m.engine.Role(),
+		Mode:       m.state.Mode(),
+		Applied:    m.state.Applied(),
+		Clients:    m.clients.Count(),
+		Waiting:    m.engine.TableWaits(),
+		trouble:    m.engine.Trouble(),
+		writesWait: m.engine.WritesWait(),
+		stuckFor:   m.engine.StuckFor(),
+	}
+	s.membersDiffer = s.Waiting != ""
 	if m.engine.Stopping() { // so that load balancers send no more clients
-		s.Mode, s.Role.Why = state.Closed, m.engine.Trouble()
+		s.Mode = state.Closed
+		s.Role.Why = m.engine.Trouble()
 	}
 	return s
+}
+
+// requestStatistics describes the requests of all clients. A stand-in has none, because the leading ZooKeeper handles them.
+type requestStatistics struct {
+	traffic     clients.Traffic
+	outstanding int
+	latency     latency.Sum
+	deficit     clients.TokenDeficit
+}
+
+// requests visits every connection, so an answer should call it only once.
+func (m *Monitor) requests() requestStatistics {
+	if m.standIn != nil {
+		return requestStatistics{}
+	}
+	s := requestStatistics{latency: m.clients.Latency(), deficit: m.clients.TokenDeficit()}
+	s.traffic, s.outstanding = m.clients.Traffic()
+	return s
+}
+
+// clientCounters returns zeros for a stand-in, so that dashboards find the same metrics in both phases.
+func (m *Monitor) clientCounters() *clients.Counters {
+	if m.standIn != nil {
+		return new(clients.Counters)
+	}
+	return &m.clients.Counters
+}
+
+// engineCounters returns zeros for a stand-in, as clientCounters does.
+func (m *Monitor) engineCounters() *engine.Counters {
+	if m.standIn != nil {
+		return new(engine.Counters)
+	}
+	return &m.engine.Counters
+}
+
+// conns returns the connections whose requests this server handles.
+func (m *Monitor) conns() []*clients.Conn {
+	if m.standIn != nil {
+		return nil
+	}
+	return m.clients.Connections()
+}
+
+// resetConnections resets the statistics of each connection.
+func (m *Monitor) resetConnections() {
+	if m.standIn != nil {
+		return
+	}
+	m.clients.ResetConnections()
+}
+
+// resetStats resets the statistics of the server.
+func (m *Monitor) resetStats() {
+	if m.standIn != nil {
+		return
+	}
+	m.clients.Counters.Reads.Reset()
+	m.clients.Counters.Writes.Reset()
+	m.clients.ResetTraffic()
+}
+
+// waits says what the cluster waits for if it is not in charge of its tree.
+func (m *Monitor) waits() string {
+	if m.standIn != nil {
+		return ""
+	}
+	m.state.RLock()
+	defer m.state.RUnlock()
+	return m.state.Current().Tree.Mirror().Waits()
 }
 
 func (m *Monitor) znodes() int {
@@ -65,6 +153,17 @@ func (m *Monitor) znodes() int {
 	m.state.RLock()
 	defer m.state.RUnlock()
 	return m.state.Current().Tree.NodeCount()
+}
+
+func (m *Monitor) watchCounts() (connections, paths, total int) {
+	if m.standIn != nil {
+		return 0, 0, 0
+	}
+	m.state.RLock()
+	defer m.state.RUnlock()
+	m.state.Watches.Lock()
+	defer m.state.Watches.Unlock()
+	return m.state.Current().Watches.DataWatchCounts()
 }
 
 // dirBytes returns -1 for sizes that are unknown.

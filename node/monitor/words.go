@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -60,7 +61,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "cons":
 		return m.wordConnections()
 	case "crst":
-		m.clients.ResetConnections()
+		m.resetConnections()
 		return "Connection stats reset.\n"
 	case "srst":
 		m.resetStats()
@@ -76,12 +77,6 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 		return m.wordHash()
 	}
 	return ""
-}
-
-func (m *Monitor) resetStats() {
-	m.clients.Counters.Reads.Reset()
-	m.clients.Counters.Writes.Reset()
-	m.clients.ResetTraffic()
 }
 
 // wordHash lists digests by zxid. They cannot be compared with ZooKeeper's.
@@ -128,18 +123,17 @@ func (m *Monitor) wordVersion() string {
 }
 
 func (m *Monitor) wordServer() string {
-	mode := m.mode()
-	traffic, outstanding := m.clients.Traffic()
-	l := m.clients.Latency()
+	status := m.status()
+	requests := m.requests()
 	nodes := m.znodes()
 	s := ""
-	if m.status().Mode == state.ReadOnly {
+	if status.Mode == state.ReadOnly {
 		s = "READ-ONLY mode; serving only read-only clients\n"
 	}
-	if why := cmp.Or(m.waits(), m.status().Waiting); why != "" {
+	if why := cmp.Or(m.waits(), status.Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
-	if why := cmp.Or(m.engine.Trouble(), m.memoryWarning()); why != "" {
+	if why := cmp.Or(status.trouble, m.memoryWarning()); why != "" {
 		s += "Warning: " + why + "\n"
 	}
 	for _, c := range m.certificates() {
@@ -147,8 +141,12 @@ func (m *Monitor) wordServer() string {
 			s += "Warning: " + c.String() + "\n"
 		}
 	}
-	s += fmt.Sprintf("Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: %s\nMode: %s\nNode count: %d\n", l.Min.Milliseconds(), decimal(l.Mean()), l.Max.Milliseconds(), traffic.Received, traffic.Sent, m.status().Clients, outstanding, m.status().Applied, mode, nodes)
-	if mode == "leader" {
+	l := requests.latency
+	s += fmt.Sprintf("Latency min/avg/max: %d/%s/%d\n", l.Min.Milliseconds(), decimal(l.Mean()), l.Max.Milliseconds())
+	s += fmt.Sprintf("Received: %d\nSent: %d\n", requests.traffic.Received, requests.traffic.Sent)
+	s += fmt.Sprintf("Connections: %d\nOutstanding: %d\n", status.Clients, requests.outstanding)
+	s += fmt.Sprintf("Zxid: %s\nMode: %s\nNode count: %d\n", status.Applied, status.role(), nodes)
+	if status.role() == role.Leader {
 		last, least, longest := m.proposalSizes()
 		s += fmt.Sprintf("Proposal sizes last/min/max: %d/%d/%d\n", last, least, longest)
 	}
@@ -181,7 +179,7 @@ func (m *Monitor) wordDump() string {
 	var b strings.Builder
 	m.dumpSessions(&b)
 	fmt.Fprintf(&b, "Connections dump:\nConnections Sets (1)/(%d):\n", m.status().Clients)
-	for _, c := range m.clients.Connections() {
+	for _, c := range m.conns() {
 		i := c.Info()
 		fmt.Fprintf(&b, "\tip: /%s sessionId: 0x%x\n", i.Remote, i.Session)
 	}
@@ -189,7 +187,7 @@ func (m *Monitor) wordDump() string {
 }
 
 func (m *Monitor) dumpSessions(b *strings.Builder) {
-	expires := m.alone() || m.mode() == "leader"
+	expires := m.role().Leads()
 	m.state.RLock()
 	defer m.state.RUnlock()
 	t := m.state.Current().Tree
@@ -251,6 +249,9 @@ type dataWatch struct {
 // dataWatches lists the data watches in the order of compare. There can be millions, so others get the locks in
 // between.
 func (m *Monitor) dataWatches(compare func(a, b dataWatch) int) []dataWatch {
+	if m.standIn != nil {
+		return nil
+	}
 	_, _, total := m.watchCounts()
 	watches := make([]dataWatch, 0, total+total/8)
 	lock := func() {
@@ -286,14 +287,6 @@ func byPath(a, b dataWatch) int {
 
 func bySession(a, b dataWatch) int {
 	return cmp.Or(cmp.Compare(a.session, b.session), strings.Compare(a.path, b.path))
-}
-
-func (m *Monitor) watchCounts() (connections, paths, total int) {
-	m.state.RLock()
-	defer m.state.RUnlock()
-	m.state.Watches.Lock()
-	defer m.state.Watches.Unlock()
-	return m.state.Current().Watches.DataWatchCounts()
 }
 
 func (m *Monitor) wordWatches(word string) string {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
@@ -102,6 +103,10 @@ func (n *Node) secure(k *connection, how encryption) bool {
 	n.clients.Counters.Handshaking.Add(1)
 	err := t.HandshakeContext(ctx)
 	n.clients.Counters.Handshaking.Add(-1)
+	if hungUp(err) {
+		n.log.Debug().Stringer("client", k.nc.RemoteAddr()).Msg("a client hung up during its TLS handshake")
+		return false
+	}
 	if err != nil {
 		n.clients.HandshakeFailed(k.nc.RemoteAddr().String(), err)
 		return false
@@ -109,6 +114,15 @@ func (n *Node) secure(k *connection, how encryption) bool {
 	k.secure.Store(t)
 	state := t.ConnectionState()
 	return k.conn.Secure(&state)
+}
+
+// hungUp reports whether a handshake ended because the client left, as health checks do, and commands that another server has
+// answered first. A client that objects to a certificate sends an alert instead.
+func hungUp(err error) bool {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return true
+	}
+	return errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE)
 }
 
 func (k *connection) run() {

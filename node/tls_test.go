@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -282,4 +283,34 @@ func TestMetricsWithTLS(t *testing.T) {
 		}
 		c.stop(0)
 	}
+}
+
+// TestOnlyFailedHandshakesCount: a client that hangs up, such as a health check, says nothing about certificates.
+func TestOnlyFailedHandshakesCount(t *testing.T) {
+	k := authority(t, nil)
+	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: k.Server(), Unified: true} })
+	c.awaitServing()
+	failures := &c.nodes[0].clients.Counters.BadHandshakes
+	dial := func() *net.TCPConn {
+		nc, err := net.Dial("tcp", c.nodes[0].ClientAddr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = nc.Close() })
+		return nc.(*net.TCPConn)
+	}
+	hello := clientHello(t)
+	for _, sent := range [][]byte{hello, hello[:20]} {
+		nc := dial()
+		_, _ = nc.Write(sent)
+		_ = nc.CloseWrite()
+		_, _ = io.Copy(io.Discard, nc) // until the server has closed it
+	}
+	if n := failures.Load(); n != 0 {
+		t.Errorf("%d clients that hung up count as failures", n)
+	}
+	if tls.Client(dial(), &tls.Config{ServerName: "127.0.0.1"}).HandshakeContext(t.Context()) == nil {
+		t.Fatal("a client trusts a CA that it does not know")
+	}
+	processes.Eventually(t, "a client that refuses the certificate counts", func() bool { return failures.Load() == 1 })
 }

@@ -100,6 +100,13 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 
+	token := c.askTop(0, top.Request{Op: top.OpToken}).Token
+	c.askTop(2, top.Request{Op: top.OpReport, Token: token})
+	stranger, _ := c.nodes[2].from("10.0.0.9")(ctx, "", "")
+	if _, err := top.Ask(ctx, stranger, top.Request{Op: top.OpReport, Token: token}); !errors.Is(err, top.ErrNotOperator) {
+		t.Errorf("a token for the web page counts at a client port: %v", err)
+	}
+
 	// Only bob's own server knows his name, because he has written nothing.
 	c.askTop(0, top.Request{Op: top.OpSlow, Target: "digest:bob", Rate: 20, ForMs: 3_600_000})
 	for range 5 { // a timer must wake the connection
@@ -140,7 +147,7 @@ func TestTopAnswersOnlyOperatorsAndMembers(t *testing.T) {
 	c := newCluster(t, 1, func(o *Options) { o.Auth.SuperDigest = "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=" }) // admin
 	c.awaitServing()
 	n := c.nodes[0]
-	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpEnd, top.OpSlow, top.OpRelease} {
+	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpEnd, top.OpSlow, top.OpRelease, top.OpToken} {
 		for _, login := range []*top.Login{nil, {Scheme: "digest", Credentials: "super:wrong"}, {Scheme: "super"}, {Scheme: "operator"}, {Scheme: "digest", Credentials: "super:admin"}} {
 			nc, _ := n.from("10.0.0.9")(t.Context(), "", "")
 			_, err := top.Ask(t.Context(), nc, top.Request{Op: op, Login: login, Target: "10.0.0.1", Rate: 1, ForMs: 1})

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// Top sends a request about clients to the server that is first to accept this user as an operator. So a server that
-// hangs delays nothing, and only one carries the request out.
+// Top sends a request about clients to the first server that accepts this user as an operator. So a server that
+// hangs causes little delay, and only one carries the request out.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	if c.scheme != "" && c.scheme != "sasl" { // which needs a session
 		r.Login = &top.Login{Scheme: c.scheme, Credentials: c.credentials}
@@ -46,21 +46,47 @@ func askTop(ctx context.Context, server string, r top.Request, timeout time.Dura
 	return top.Ask(ctx, nc, r)
 }
 
+// headStart is how long a server may take before the next one is asked, too.
+const headStart = 250 * time.Millisecond
+
+// checked is a server's answer to top.OpCheck.
+type checked struct {
+	server string
+	err    error
+}
+
+// checkInTurn sends a check to one server after the other, until one accepts. It never interrupts a check, because servers before
+// 0.5.0 warn of a TLS handshake that a client leaves.
+func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout time.Duration) <-chan checked {
+	results := make(chan checked, len(c.Servers))
+	accepted := make(chan struct{}, len(c.Servers))
+	go func() {
+		for _, server := range c.Servers {
+			failed := make(chan struct{})
+			go func() {
+				_, err := askTop(ctx, server, check, timeout)
+				if err == nil {
+					accepted <- struct{}{}
+				} else {
+					close(failed)
+				}
+				results <- checked{server, err}
+			}()
+			select {
+			case <-accepted:
+				return
+			case <-failed:
+			case <-time.After(headStart):
+			}
+		}
+	}()
+	return results
+}
+
 func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type result struct {
-		server string
-		err    error
-	}
 	// It is usual that all servers but the local one refuse, so they do not log it.
-	check, results := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}, make(chan result, len(c.Servers))
-	for _, server := range c.Servers {
-		go func() {
-			_, err := askTop(ctx, server, check, max(AskTime, r.Timeout()))
-			results <- result{server, err}
-		}()
-	}
+	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
+	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
 	reasons, refusing, earlier := map[string]string{}, "", false
 	for range c.Servers {
 		got := <-results

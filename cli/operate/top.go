@@ -3,17 +3,18 @@ package operate
 import (
 	"context"
 	"fmt"
-	"io"
+	"os"
 	"os/signal"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/operate/internal/topscreen"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -25,8 +26,11 @@ Large numbers are estimates.
 Any one server answers for the whole cluster. A server that does not answer is shown as such.
 Only operators may ask: run this on a server's machine, or log in as the super user.
 
-On a terminal the tables stay up to date until you press q. Elsewhere, and with -o json,
-they are printed once.
+On a terminal the tables stay up to date until you press q. Tab switches the view, the left
+and right arrows sort, and ? lists all keys. Elsewhere, and with -o json, the tables are
+printed once.
+
+The web page shows the same tables to a browser that has a token from --page-token.
 
 Exit status: 0 if a server answers, 1 if it refuses, 3 if none can be reached.`
 
@@ -57,7 +61,7 @@ func (t *topCommand) find(args []string) (*cluster.Cluster, error) {
 
 func newTopCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpReport}}
-	var once, watch bool
+	var once, watch, token bool
 	var interval time.Duration
 	c := &cobra.Command{
 		Use:   "top [HOST:PORT[,HOST:PORT...]]",
@@ -78,9 +82,16 @@ func newTopCommand(env *cluster.Environment) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, screen := console.Terminal(env.Stdout)
-			if screen = screen && t.format == console.Text; watch || screen && !once {
-				return t.watch(c.Context(), at, interval, screen)
+			switch {
+			case token:
+				return t.printToken(c.Context(), at)
+			case !once && t.hasScreen():
+				if !c.Flags().Changed("limit") {
+					t.request.Query.Limit = screenRows
+				}
+				return t.show(c.Context(), at, interval)
+			case watch:
+				return t.watch(c.Context(), at, interval)
 			}
 			a, err := at.Top(c.Context(), t.request)
 			if err != nil {
@@ -97,49 +108,76 @@ func newTopCommand(env *cluster.Environment) *cobra.Command {
 	f.BoolVar(&once, "once", false, "print the tables once, also on a terminal")
 	f.BoolVarP(&watch, "watch", "w", false, "keep running, also without a terminal")
 	f.DurationVar(&interval, "interval", 2*time.Second, "time between updates; more if the servers have very many sessions")
+	f.BoolVar(&token, "page-token", false, "print a token that opens Top on the web page for an hour")
 	c.MarkFlagsMutuallyExclusive("once", "watch")
+	c.MarkFlagsMutuallyExclusive("page-token", "watch")
 	console.Complete(c, "sort", top.Columns[:]...)
 	t.addFlags(c)
 	c.AddCommand(newOwnerCommand(env), newEndCommand(env), newSlowCommand(env), newReleaseCommand(env))
 	return c
 }
 
+// screenRows is how many rows of each table the screen asks for without --limit.
+const screenRows = 50
+
+// hasScreen reports whether the output is a terminal that can show tables in place.
+func (t *topCommand) hasScreen() bool {
+	_, terminal := console.Terminal(t.env.Stdout)
+	return terminal && t.format == console.Text && os.Getenv("TERM") != "dumb"
+}
+
+// show fills the terminal until a key or a signal ends it.
+func (t *topCommand) show(ctx context.Context, at *cluster.Cluster, interval time.Duration) error {
+	o := topscreen.Options{Colours: bool(console.ColoursFor(t.env.Stdout)), Query: t.request.Query, Interval: interval}
+	o.Out, _ = console.Terminal(t.env.Stdout)
+	if keyboard, is := console.Terminal(t.env.Stdin); is {
+		o.In = keyboard
+	}
+	o.Ask = func(ctx context.Context, q top.Query) (*top.Report, error) {
+		request := t.request
+		request.Query = q
+		a, err := at.Top(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		return a.Report, nil
+	}
+	return topscreen.Run(ctx, o)
+}
+
+// print writes one report. Scripts get every column in full, and people tables that fit their terminal.
 func (t *topCommand) print(r *top.Report) error {
 	if t.format != console.Text {
 		return t.format.Write(t.env.Stdout, r)
 	}
-	_, err := fmt.Fprintln(t.env.Stdout, strings.Join(reportLines(r, t.request.Query.Limit+1), "\n"))
+	lines := reportLines(r)
+	if tty, is := console.Terminal(t.env.Stdout); is {
+		columns, _ := topscreen.Size(tty)
+		lines = topscreen.Lines(r, t.request.Query.Sort, columns)
+	}
+	_, err := fmt.Fprintln(t.env.Stdout, strings.Join(lines, "\n"))
 	return err
 }
 
-// watch shows reports until a signal or a key ends it. After the first, it outlasts every failure.
-func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval time.Duration, screen bool) error {
+// watch prints reports until a signal ends it. After the first, it outlasts every failure.
+func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval time.Duration) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
-	if screen {
-		defer endByKey(t.env.Stdin, cancel)()
-	}
 	for first := true; ; first = false {
 		a, err := at.Top(ctx, t.request)
 		pause := interval
-		if err == nil {
-			pause = max(pause, time.Duration(a.Report.PauseMs)*time.Millisecond)
-		}
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && first:
 			return err
-		case screen:
-			err = t.paint(a, err)
 		case err != nil:
 			t.env.SayTime("%v", err)
-			err = nil
 		default:
-			err = t.print(a.Report)
-		}
-		if err != nil {
-			return err
+			if err := t.print(a.Report); err != nil {
+				return err
+			}
+			pause = max(pause, time.Duration(a.Report.PauseMs)*time.Millisecond)
 		}
 		select {
 		case <-ctx.Done():
@@ -149,24 +187,22 @@ func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval ti
 	}
 }
 
-// paint fills the terminal with as many rows as fit, or with the reason why there is no report.
-func (t *topCommand) paint(a *top.Answer, failure error) error {
-	tty, _ := console.Terminal(t.env.Stdout)
-	width, height, err := term.GetSize(int(tty.Fd()))
-	if err != nil || width <= 0 || height <= 0 {
-		width, height = 200, 200
+// printToken creates a token for the web page. It succeeds even if some servers are down, which is when it is needed.
+func (t *topCommand) printToken(ctx context.Context, at *cluster.Cluster) error {
+	a, err := at.Top(ctx, top.Request{Op: top.OpToken, TimeoutMs: t.request.TimeoutMs})
+	if err != nil {
+		return err
 	}
-	lines := []string{fmt.Sprint(failure)}
-	for rows := t.request.Query.Limit + 1; failure == nil; rows-- {
-		if lines = reportLines(a.Report, rows); len(lines) < height || rows == 1 {
-			break
+	if t.format != console.Text {
+		return t.format.Write(t.env.Stdout, map[string]any{"token": a.Token, "valid_ms": top.TokenTime.Milliseconds(), "servers": a.Servers})
+	}
+	notes := "Paste this token into Top on the web page. It is valid for an hour.\n"
+	for _, s := range a.Servers {
+		if s.Problem != "" {
+			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.Number, printable.Line(s.Problem))
 		}
 	}
-	for i, line := range lines {
-		if runes := []rune(line); len(runes) > width && failure == nil {
-			lines[i] = string(runes[:width-1]) + "…"
-		}
-	}
-	_, err = io.WriteString(t.env.Stdout, "\x1b[H\x1b[J"+strings.Join(lines, "\r\n")+"\r\n"+time.Now().Format(time.TimeOnly)+"  Press q to quit. ")
+	_, _ = fmt.Fprint(t.env.Stderr, notes)
+	_, err = fmt.Fprintln(t.env.Stdout, printable.Line(a.Token))
 	return err
 }

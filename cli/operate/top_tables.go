@@ -32,12 +32,12 @@ func byteCell(v float64) string {
 	return console.ByteText(int64(v))
 }
 
-// reportLines returns the tables of a report, with up to most rows each. What clients wrote is in the last column, where it
+// reportLines returns the tables of a report for scripts, which rely on their columns. What clients wrote is in the last column, where it
 // cannot pass for another.
-func reportLines(r *top.Report, most int) (lines []string) {
+func reportLines(r *top.Report) (lines []string) {
 	add := func(heading string, rows []top.Row, cells func(*top.Row) string) {
 		table := []string{heading}
-		for i := range rows[:min(len(rows), most)] {
+		for i := range rows {
 			table = append(table, cells(&rows[i]))
 		}
 		lines = append(append(lines, ""), console.Table(table)...)

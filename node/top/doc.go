@@ -5,6 +5,7 @@
 // Contract.
 //
 //   - Only operators get an answer; the gate in package auth decides. Servers answer only members.
+//   - An operator can create a token, with which the web page of any member shows reports and owners to a browser.
 //   - A request needs no session, and a report needs no leader.
 //   - Every wait has a bound. A server that fails to answer is named in the Answer, which has all the rest.
 //   - Memory is bounded, and so is the time for which the state is locked. Large numbers are estimated from samples.

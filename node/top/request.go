@@ -26,6 +26,7 @@ const (
 	OpEnd     Op = "end"     // the sessions of the Target
 	OpSlow    Op = "slow"    // the Target, to Rate for ForMs
 	OpRelease Op = "release" // the Target, which was slowed
+	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
 
 	opSlowed Op = "slowed" // only between servers
 )
@@ -41,6 +42,8 @@ type Request struct {
 	ForMs  int64   `json:"for_ms,omitempty"`
 	// TimeoutMs is how long each server may take, without the round trip; 0 for DefaultTimeout.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
+	// Token is set by the web page, which is an operator, when it asks for a browser. The server then also demands a valid token.
+	Token string `json:"token,omitempty"`
 }
 
 // Login is what a client would send in an auth request.
@@ -86,7 +89,7 @@ func (r *Request) Check() error {
 		return fmt.Errorf("the timeout must be between 1ms and %v", timeoutMax)
 	}
 	switch r.Op {
-	case OpCheck, opSlowed:
+	case OpCheck, OpToken, opSlowed:
 		return nil
 	case OpReport:
 		return r.Query.withDefaults().check()
@@ -136,6 +139,7 @@ type Answer struct {
 	Report  *Report       `json:"report,omitempty"`
 	Owner   *Owner        `json:"owner,omitempty"`
 	Count   int           `json:"count,omitempty"` // sessions that ended, connections that are slowed, or servers that released them
+	Token   string        `json:"token,omitempty"` // the result of OpToken
 
 	Error string `json:"error,omitempty"`
 	Kind  string `json:"kind,omitempty"` // the text of ErrNotOperator or ErrNotFound
@@ -216,6 +220,8 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 		return nil, cmp.Or(errors.Unwrap(err), err)
 	case strings.HasPrefix(text, "refused: the command is too long"):
 		return nil, errors.New("the request is too long; name the session instead of the path")
+	case strings.HasPrefix(text, "refused: ") && !strings.HasPrefix(text, "refused: unknown command"): // such as a load balancer's
+		return nil, &refusedError{strings.TrimSpace(text), ErrUnsupported}
 	case json.Unmarshal([]byte(text), &a) != nil:
 		return nil, ErrUnsupported
 	case a.Error != "":

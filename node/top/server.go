@@ -38,6 +38,7 @@ type Server struct {
 	Options
 	measuring chan struct{} // holds a token for the one scan that may run
 	looping   chan struct{} // the same for a wait for the event loop
+	tokens    tokens
 }
 
 // NewServer returns a Server.
@@ -50,6 +51,7 @@ type question struct {
 	Request
 	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
 	Operator tree.Client `json:"operator,omitzero"`
+	Digest   string      `json:"digest,omitempty"` // of a new token
 }
 
 // Operate answers what a client has sent after Command. ctx ends when the server stops.
@@ -72,15 +74,25 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 	if malformed != nil {
 		return nil, errors.New("the request is not valid JSON")
 	}
+	if q.Token != "" {
+		if err := s.tokens.admit(&q.Request); err != nil {
+			return nil, err
+		}
+	}
 	if err := q.Check(); err != nil || q.Op == OpCheck {
 		return &Answer{}, err
 	}
-	q.Login, q.Operator = nil, c.Client()
+	q.Login = nil // secrets stay on this server
+	q.Token = ""
+	q.Operator = c.Client()
 	others, err := s.others(ctx, q.Timeout())
 	if err != nil {
 		return nil, s.stuck(err)
 	}
+	var secret string
 	switch q.Op {
+	case OpToken:
+		secret, q.Digest = newToken()
 	case OpReport:
 		return s.report(ctx, &q, others)
 	case OpOwner:
@@ -91,6 +103,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 	}
 	own := s.timed(func() *Answer { return s.doOwn(ctx, &q) })
 	a := sum(append(s.askAll(ctx, others, &q), own))
+	a.Token = secret
 	if q.Op == OpRelease && a.Count == 0 && a.complete() {
 		return nil, notFound("%q is not slowed; 'zabkeeper top' lists what is", q.Target)
 	}
@@ -141,6 +154,8 @@ func (s *Server) doOwn(ctx context.Context, q *question) *Answer {
 		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
 	case OpSlow, OpRelease:
 		return s.slow(q)
+	case OpToken:
+		return s.acceptToken(q)
 	default:
 		return &Answer{Report: &Report{Slowed: s.slowed()}}
 	}

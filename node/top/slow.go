@@ -41,12 +41,17 @@ func (s *Server) slow(q *question) *Answer {
 // logFor returns a logger that names a command's target and its operator.
 func (s *Server) logFor(q *question) *zerolog.Logger {
 	target, _ := ParseTarget(q.Target) // it was checked
-	with := s.Log.With().Str("target", printable.Line(target.String()))
-	if q.Operator.Address != "" {
-		with = with.Str("operator", printable.Line(strings.Join(append([]string{q.Operator.Address}, shown(q.Operator.Identities)...), " ")))
-	}
-	log := with.Logger()
+	log := s.logOperator(q).With().Str("target", printable.Line(target.String())).Logger()
 	return &log
+}
+
+// logOperator returns a logger that names the operator of a command.
+func (s *Server) logOperator(q *question) zerolog.Logger {
+	if q.Operator.Address == "" {
+		return s.Log
+	}
+	names := append([]string{q.Operator.Address}, shown(q.Operator.Identities)...)
+	return s.Log.With().Str("operator", printable.Line(strings.Join(names, " "))).Logger()
 }
 
 func (s *Server) slowed() (list []Slowed) {

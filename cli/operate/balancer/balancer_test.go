@@ -364,12 +364,26 @@ func TestRouterRefusesOperators(t *testing.T) {
 	a := newFake(t, 1, "standalone")
 	a.Word("oper", "called: this server gave its leadership up\n")
 	_, addr := start(t, options(a.row))
-	for _, command := range []string{"elect", "fault commit:1h", ""} {
+	for _, command := range []string{"elect", "fault commit:1h", "", "topmost"} {
 		if answer, err := client.Operate(t.Context(), addr, command); err != nil ||
 			!strings.HasPrefix(answer, "refused: ") {
 			t.Errorf("%q: got %q, %v, want a refusal", command, answer, err)
 		}
 	}
+}
+
+// TestTopThroughTheBalancer: only the super user gets an answer, even if the server trusts every program on its machine.
+func TestTopThroughTheBalancer(t *testing.T) {
+	c := processes.NewWith(t, 1, "operator_proof = false\nsuper_digest = \"super:D/InIHSb7yEEbrWz8b9l71RjZJU=\"\n")
+	_, addr := start(t, options(balancer.Server{ID: 1, Address: c.Addresses()[0]}))
+	processes.Eventually(t, "the super user gets a report", func() bool {
+		out, err := processes.Run("top", addr, "--auth", "digest:super:test")
+		return err == nil && strings.Contains(out, "SUBTREE")
+	})
+	processes.Eventually(t, "others are refused", func() bool {
+		out, err := processes.Run("top", addr)
+		return err != nil && strings.Contains(out+err.Error(), "clients of a proxy or load balancer may not do that")
+	})
 }
 
 func TestWordsAndNonsense(t *testing.T) {

@@ -19,7 +19,8 @@
 //
 // Servers recognize operators by their address, but all clients behind a router have the
 // router's address. So the router refuses operators' commands, and marks its connections
-// for all servers that are not known to be ZooKeepers.
+// for all servers that are not known to be ZooKeepers. Only top is passed on, over a marked
+// connection, where the server answers only the super user.
 //
 // Goroutines: one accepts, two relay each connection, one probes each server;
 // Balancer.mu guards everything they share. Connections are bounded by

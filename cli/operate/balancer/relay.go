@@ -23,6 +23,8 @@ const (
 	helloBytesMax = 4 << 10
 	// operatorWord begins the commands that only operators may use.
 	operatorWord = "oper"
+	// topCommand is the only one of them that carries a login, so the super user can send it through the balancer.
+	topCommand = operatorWord + " top "
 )
 
 var errHello = errors.New("not a connect request")
@@ -62,8 +64,11 @@ func (b *Balancer) handle(nc net.Conn) {
 		return
 	}
 	if h.isWord && string(h.bytes) == operatorWord {
-		b.refuseOperator(nc)
-		return
+		if !continuesWith(nc, topCommand[len(operatorWord):]) {
+			b.refuseOperator(nc)
+			return
+		}
+		h.bytes = []byte(topCommand)
 	}
 	for tried := map[*backend]bool{}; ; {
 		r, s := b.connect(nc, h, tried)
@@ -81,6 +86,10 @@ func (b *Balancer) handle(nc net.Conn) {
 // does that is stopping. Then the client's side is still open.
 func (b *Balancer) relay(r *relay, s *backend, h hello) (turnedAway bool) {
 	defer b.release(r, s)
+	if !r.marked && string(h.bytes) == topCommand { // without the mark, the server could take the client for the balancer
+		b.refuseOperator(r.client)
+		return false
+	}
 	if r.marked {
 		h.bytes = append(b.introduction(r.client), h.bytes...)
 	}
@@ -117,6 +126,17 @@ func (b *Balancer) refuseOperator(nc net.Conn) {
 	// Read the rest of the command: closing a connection with unread bytes resets it, and the
 	// client could lose the answer.
 	_, _ = io.Copy(io.Discard, io.LimitReader(nc, helloBytesMax))
+}
+
+// continuesWith reports whether a client's next bytes are this text. It reads no further than the first that differs.
+func continuesWith(from io.Reader, text string) bool {
+	var next [1]byte
+	for i := range len(text) {
+		if _, err := io.ReadFull(from, next[:]); err != nil || next[0] != text[i] {
+			return false
+		}
+	}
+	return true
 }
 
 // readHello reads a client's first frame or four-letter word.

@@ -1,0 +1,189 @@
+package topscreen
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/node/top"
+)
+
+// frame is what the terminal shows.
+type frame struct {
+	lines []line
+	rows  []listed // that the arrows can reach
+}
+
+var helpLines = []string{
+	"1 2 3 4, Tab    switch the view",
+	"← →, s          sort by another column; without one, each column's leaders",
+	"↑ ↓, k j        select a row, and see its whole name",
+	"Enter           count only what is in the selected subtree",
+	"Backspace, Esc  go up one level",
+	"Space           pause, and continue",
+	"q               quit",
+	"",
+	"Rates are those of the last five seconds. WR/S counts writes, EPHEM ephemeral",
+	"znodes, and STORED the memory of znodes, sessions and watches.",
+	"",
+	"To stop a client: zabkeeper top slow ADDRESS, or zabkeeper top end SESSION",
+}
+
+var footKeys = []struct{ key, does string }{
+	{"Tab", "view"}, {"←→", "sort"}, {"↑↓", "select"}, {"Enter", "zoom"}, {"Esc", "up"}, {"Space", "pause"}, {"?", "help"}, {"q", "quit"},
+}
+
+// slowedMax limits the lines about slowed clients.
+const slowedMax = 3
+
+// draw returns exactly height lines.
+func (m *model) draw(columns, height int) frame {
+	head := m.head(columns)
+	room := height - len(head) - 2 // for the details and the keys
+	var f frame
+	if m.help {
+		for _, text := range helpLines {
+			f.lines = append(f.lines, line{{plain, text}})
+		}
+	} else {
+		f = m.body(columns, room)
+	}
+	f.lines = append(head, f.lines...)
+	foot := []line{m.details(f.rows), m.keys()}
+	for len(f.lines) < height-len(foot) {
+		f.lines = append(f.lines, nil)
+	}
+	f.lines = append(f.lines[:max(height-len(foot), 0)], foot...)[:height]
+	return f
+}
+
+// head has the views, and what holds for all of them.
+func (m *model) head(columns int) []line {
+	var tabs line
+	for i, v := range views {
+		s := faint
+		if i == m.view {
+			s = tab
+		}
+		tabs = append(tabs, span{s, fmt.Sprintf(" %d %s ", i+1, v.name)})
+	}
+	clock := span{faint, m.at.Format(time.TimeOnly)}
+	if m.paused {
+		clock = span{yellow, "paused at " + clock.text}
+	}
+	tabs = append(tabs, span{plain, spaces(columns - widthOf(tabs.String()) - len(clock.text))}, clock)
+	lines := []line{tabs}
+	if m.failure != nil {
+		text := printable.Line(fmt.Sprintf("These numbers are old: %v", m.failure))
+		lines = append(lines, wrap(red, cut(text, 3*columns), columns)...)
+	}
+	if m.answered.Path != "/" {
+		lines = append(lines, lineOf(accent, "Only the traffic below %s", printable.Line(m.answered.Path)))
+	}
+	if m.help {
+		return append(lines, nil)
+	}
+	lines = append(lines, serverLines(m.report.Servers, columns)...)
+	for i, s := range m.report.Slowed {
+		if i == slowedMax {
+			return append(lines, lineOf(yellow, "%d more are slowed; 'zabkeeper top --once' lists all", len(m.report.Slowed)-i))
+		}
+		lines = append(lines, slowedLine(s))
+	}
+	return lines
+}
+
+// body returns the tables of the view in at most room lines.
+func (m *model) body(columns, room int) (f frame) {
+	l := newLayout(m.report, columns, m.answered.Sort)
+	tables := views[m.view].tables
+	for i, shown := range m.share(tables, room-2*len(tables)) {
+		t := tables[i]
+		f.lines = append(f.lines, nil, l.heading(t))
+		rows := t.rows(m.report)
+		if len(rows) == 0 {
+			f.lines = append(f.lines, lineOf(faint, "%s", l.firstCell("none")))
+			continue
+		}
+		var part []listed
+		switch {
+		case len(tables) == 1: // it scrolls
+			f.rows = list(t, rows)
+			first := max(m.selection(f.rows)+1-shown, 0)
+			part = f.rows[first : first+shown]
+		case m.answered.Sort == "":
+			part = leaders(list(t, rows), shown)
+			f.rows = append(f.rows, part...)
+		default:
+			part = list(t, rows[:shown])
+			f.rows = append(f.rows, part...)
+		}
+		for _, one := range part {
+			text := l.row(t, one.row)
+			if one.key() == m.chosen {
+				text = line{{selected, text.String() + spaces(columns-widthOf(text.String()))}}
+			}
+			f.lines = append(f.lines, text)
+		}
+	}
+	return f
+}
+
+// leaders returns n rows in their order. It prefers those with the largest share of any column, so that a leak without traffic
+// is on the screen, however many clients are busy.
+func leaders(rows []listed, n int) []listed {
+	shares := map[*top.Row]float64{}
+	for _, c := range usageColumns {
+		sum := 0.0
+		for _, l := range rows {
+			sum += c.value(&l.row.Usage)
+		}
+		for _, l := range rows {
+			shares[l.row] = max(shares[l.row], c.value(&l.row.Usage)/max(sum, 1))
+		}
+	}
+	ranked := slices.Clone(rows)
+	slices.SortStableFunc(ranked, func(a, b listed) int { return cmp.Compare(shares[b.row], shares[a.row]) })
+	return slices.DeleteFunc(rows, func(l listed) bool { return !slices.Contains(ranked[:n], l) })
+}
+
+// share divides lines among tables, one at a time, so that a short table leaves its lines to the others.
+func (m *model) share(tables []*table, lines int) []int {
+	shares := make([]int, len(tables))
+	for round := 0; lines > 0; round++ {
+		given := false
+		for i, t := range tables {
+			if lines > 0 && round < max(len(t.rows(m.report)), 1) {
+				shares[i]++
+				lines--
+				given = true
+			}
+		}
+		if !given {
+			break
+		}
+	}
+	return shares
+}
+
+func (m *model) details(rows []listed) line {
+	at := m.selection(rows)
+	if at < 0 {
+		return nil
+	}
+	return line{{accent, printable.Line(rows[at].table.details(rows[at].row))}}
+}
+
+func (m *model) keys() (l line) {
+	if m.help {
+		return lineOf(faint, "Press any key to go back.")
+	}
+	gap := ""
+	for _, k := range footKeys {
+		l = append(l, span{accent, gap + k.key}, span{faint, " " + k.does})
+		gap = "  "
+	}
+	return l
+}

@@ -1,0 +1,128 @@
+package topscreen
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/top"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// view is what the screen shows below the servers.
+type view struct {
+	name   string
+	tables []*table
+}
+
+var views = []view{
+	{"All", []*table{sessions, addresses, subtrees}},
+	{"Sessions", []*table{sessions}},
+	{"Addresses", []*table{addresses}},
+	{"Subtrees", []*table{subtrees}},
+}
+
+// orders returns the values of top.Query.Sort that the view has columns for, from left to right.
+func (v view) orders() []string {
+	names := []string{""}
+	if first := v.tables[0].first; first.name != "" {
+		names = append(names, first.name)
+	}
+	for _, c := range usageColumns {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+// model is the state of the screen. Keys and answers change it.
+type model struct {
+	query  top.Query // what the user wants to see
+	view   int
+	chosen string // the key of the selected row; "" for none
+	paused bool
+	help   bool
+
+	report   *top.Report
+	answered top.Query // what the report shows
+	at       time.Time // of the report
+	failure  error     // of the last request
+}
+
+// listed is a row of the current view.
+type listed struct {
+	table *table
+	row   *top.Row
+}
+
+func list(t *table, rows []top.Row) (all []listed) {
+	for i := range rows {
+		all = append(all, listed{t, &rows[i]})
+	}
+	return all
+}
+
+// key identifies a row across reports, so that the selection follows it.
+func (l listed) key() string { return cmp.Or(l.row.Session, l.row.Path, l.row.Address) }
+
+// press handles a key. visible has the rows that the arrows can reach.
+func (m *model) press(k key, visible []listed) {
+	if m.help {
+		m.help = false
+		return
+	}
+	switch k {
+	case "1", "2", "3", "4":
+		m.show(int(k[0] - '1'))
+	case keyTab:
+		m.show(m.view + 1)
+	case keyBackTab:
+		m.show(m.view + len(views) - 1)
+	case keyRight, "s", ">":
+		m.sort(1)
+	case keyLeft, "S", "<":
+		m.sort(-1)
+	case keyDown, "j":
+		m.move(visible, 1)
+	case keyUp, "k":
+		m.move(visible, -1)
+	case keyEnter:
+		if at := m.selection(visible); at >= 0 && visible[at].table == subtrees {
+			m.query.Path = visible[at].row.Path
+		}
+	case keyBackspace, keyEscape:
+		m.chosen = ""
+		m.query.Path = cmp.Or(wire.Parent(m.query.Path), "/")
+	case " ", "p":
+		m.paused = !m.paused
+	case "?", "h":
+		m.help = true
+	default:
+	}
+}
+
+func (m *model) show(view int) {
+	m.view = view % len(views)
+	m.chosen = ""
+	if !slices.Contains(views[m.view].orders(), m.query.Sort) {
+		m.query.Sort = ""
+	}
+}
+
+func (m *model) sort(step int) {
+	orders := views[m.view].orders()
+	at := max(slices.Index(orders, m.query.Sort), 0)
+	m.query.Sort = orders[(at+step+len(orders))%len(orders)]
+}
+
+// selection returns the index of the selected row, or -1.
+func (m *model) selection(rows []listed) int {
+	return slices.IndexFunc(rows, func(l listed) bool { return l.key() == m.chosen })
+}
+
+func (m *model) move(rows []listed, step int) {
+	if len(rows) == 0 {
+		return
+	}
+	at := min(max(m.selection(rows)+step, 0), len(rows)-1)
+	m.chosen = rows[at].key()
+}

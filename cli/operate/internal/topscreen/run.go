@@ -1,0 +1,130 @@
+package topscreen
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/top"
+)
+
+// Options say what Run shows, and where.
+type Options struct {
+	In, Out  *os.File // terminals; In is nil if there is no keyboard
+	Colours  bool
+	Query    top.Query
+	Interval time.Duration // between reports, unless the servers ask for more
+	Ask      func(context.Context, top.Query) (*top.Report, error)
+}
+
+// resizeEvery is how often Run looks at the terminal's size. Windows has no signal for a change.
+const resizeEvery = 200 * time.Millisecond
+
+// answer is the result of Options.Ask.
+type answer struct {
+	query  top.Query
+	report *top.Report
+	err    error
+}
+
+// Run shows reports until a key or a signal ends it. It returns the error of the first request, and outlasts later ones.
+func Run(ctx context.Context, o Options) error {
+	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	defer cancel()
+	first, err := o.Ask(ctx, o.Query)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	s := &screen{Options: o, model: model{query: o.Query}, terminal: terminal{in: o.In, out: o.Out, colours: o.Colours}}
+	s.receive(answer{o.Query, first, nil})
+	s.terminal.enter()
+	defer s.terminal.leave()
+	return s.loop(ctx)
+}
+
+// screen connects the model to the terminal and to the cluster.
+type screen struct {
+	Options
+	model    model
+	terminal terminal
+	asking   chan answer // nil unless a request is under way
+	asked    top.Query   // by the last request
+	next     time.Time   // when the report is due again
+}
+
+func (s *screen) loop(ctx context.Context) error {
+	keys := s.terminal.keys(ctx)
+	tick := time.NewTicker(min(resizeEvery, s.Interval))
+	defer tick.Stop()
+	for {
+		s.askIfDue(ctx)
+		columns, height := Size(s.Out)
+		f := s.model.draw(columns, height)
+		if err := s.terminal.paint(f.lines, columns); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		case a := <-s.asking:
+			s.receive(a)
+		case k := <-keys:
+			if k.quits() {
+				return nil
+			}
+			s.press(k, f.rows)
+		}
+	}
+}
+
+func (s *screen) press(k key, visible []listed) {
+	if k != keySuspend {
+		s.model.press(k, visible)
+		return
+	}
+	s.terminal.leave()
+	suspend()
+	s.terminal.enter()
+}
+
+// askIfDue starts a request if the report is old, or if the user wants another one.
+func (s *screen) askIfDue(ctx context.Context) {
+	if s.asking != nil {
+		return
+	}
+	query := s.model.query
+	due := !s.model.paused && !time.Now().Before(s.next)
+	if !due && query == s.asked {
+		return
+	}
+	result := make(chan answer, 1)
+	s.asking = result
+	go func() {
+		report, err := s.Ask(ctx, query)
+		result <- answer{query, report, err}
+	}()
+}
+
+func (s *screen) receive(a answer) {
+	s.asking = nil
+	s.asked = a.query
+	s.next = time.Now().Add(s.Interval)
+	m := &s.model
+	m.failure = a.err
+	if a.err != nil {
+		return
+	}
+	if m.paused && a.query == m.answered { // it was under way when the user paused
+		return
+	}
+	m.report = a.report
+	m.answered = a.query
+	m.at = time.Now()
+	s.next = m.at.Add(max(s.Interval, time.Duration(a.report.PauseMs)*time.Millisecond))
+}

@@ -1,0 +1,70 @@
+package top
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// TokenTime is how long a token for the web page is valid.
+const TokenTime = time.Hour
+
+// tokensMax limits the valid tokens. A further one replaces the oldest.
+const tokensMax = 64
+
+var errToken = fmt.Errorf("%w: this server does not know the token; it has expired, or the server has restarted", ErrNotOperator)
+
+// tokens are the tokens with which operators have opened reports to their browsers. Servers keep and exchange only digests.
+type tokens struct {
+	mu    sync.Mutex
+	valid []token // the oldest first
+}
+
+type token struct {
+	digest  string
+	expires time.Time
+}
+
+// newToken returns a secret and its digest.
+func newToken() (secret, digest string) {
+	secret = rand.Text()
+	return secret, digestOf(secret)
+}
+
+func digestOf(secret string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(secret))) }
+
+func (t *tokens) add(digest string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.valid) == tokensMax {
+		t.valid = slices.Delete(t.valid, 0, 1)
+	}
+	t.valid = append(t.valid, token{digest, time.Now().Add(TokenTime)})
+}
+
+// admit returns why the holder of a request's token may not send that request, or nil if it may.
+func (t *tokens) admit(r *Request) error {
+	if r.Op != OpReport && r.Op != OpOwner {
+		return fmt.Errorf("%w: a token only shows clients", ErrNotOperator)
+	}
+	digest := digestOf(r.Token)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, known := range t.valid {
+		if known.digest == digest && time.Now().Before(known.expires) {
+			return nil
+		}
+	}
+	return errToken
+}
+
+// acceptToken is this server's part of OpToken.
+func (s *Server) acceptToken(q *question) *Answer {
+	s.tokens.add(q.Digest)
+	log := s.logOperator(q)
+	log.Info().Stringer("valid", TokenTime).Msg("an operator created a token for the web page")
+	return &Answer{Count: 1}
+}

@@ -8,47 +8,226 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Step handles one message from a peer. It drops messages from servers that are not in the node table.
-func (c *Core) Step(m *Message) {
-	p := c.peers[m.From]
-	if p == nil {
-		return
-	}
-	firstContact := !p.inbound
-	c.heardFrom(m)
-	switch m.Kind {
-	case Heartbeat:
-		if firstContact {
-			c.beat()
-		}
-	case Election:
-		c.stepElection(m)
-	case HigherID:
-		c.stepHigherID(m)
-	case LowerID:
-		c.stepLowerID(m)
-	case LeaderIs:
-		if c.local.Role == Looking && m.Established && m.Leader != c.opt.Self {
-			c.follow(m.Leader, fmt.Sprintf("server %d follows server %d in epoch %d", m.From, m.Leader, m.LeaderEpoch))
-		}
-	case Coordinator:
-		c.stepCoordinator(p, m)
-	case Withdraw:
-		if c.phase == standingBy {
-			c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
-		}
-	}
-	c.consider()
+// phase is where a server without a leader is in the election.
+type phase uint8
+
+const (
+	probing    phase = iota // looking for a leader, or waiting until it may stand
+	standing                // a candidate: it has asked for support, and waits for the answers
+	standingBy              // expecting another candidate to win
+)
+
+// candidacy is the state of the current phase. Each change of phase replaces the whole value, and so does a
+// change of the server's role. Every field belongs to one phase, and is zero in the others.
+type candidacy struct {
+	phase phase
+
+	standAfter clock.Millis // probing: the earliest time to stand
+
+	roundStarted clock.Millis    // standing: when this server asked for support
+	supporters   []zxid.ServerID // standing: the other servers that have supported this round
+
+	expected     zxid.ServerID // standingBy: the server that is expected to win
+	standbyUntil clock.Millis  // standingBy: by when it must have won
 }
 
-func (c *Core) stepElection(m *Message) {
-	if c.local.Role != Looking && c.local.Live && c.local.Leader != 0 {
-		// Rule leader-stays: a server with a leader names it, whatever the candidate's rank.
-		c.send(m.From, Message{Kind: LeaderIs, Round: m.Round, Leader: c.local.Leader,
-			LeaderEpoch: c.local.LeaderEpoch, Established: c.local.Established})
+// becomeProbing ends the current phase. This server will not stand before wait has passed.
+func (c *Core) becomeProbing(wait clock.Millis) {
+	c.candidacy = candidacy{phase: probing, standAfter: c.now + wait}
+}
+
+// becomeStanding begins a new round, and asks the voters for their support.
+func (c *Core) becomeStanding() {
+	c.candidacy = candidacy{phase: standing, roundStarted: c.now}
+	c.round++
+	for _, id := range c.local.Peers {
+		if c.voter(id) {
+			c.send(id, Message{Kind: Election, Round: c.round})
+		}
+	}
+	c.maybeEndRound() // this server may be a quorum by itself
+}
+
+// becomeStandingBy gives another server time to win: three round trips, and a random wait so that the
+// servers that stand by do not all give up at once.
+func (c *Core) becomeStandingBy(expected zxid.ServerID) {
+	if c.expected != expected {
+		c.ready.Expected = expected
+	}
+	wait := 3*c.farthest() + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
+	c.candidacy = candidacy{phase: standingBy, expected: expected, standbyUntil: c.now + wait}
+}
+
+// advance takes the next step that the current state allows, if any.
+func (c *Core) advance() {
+	if c.ready.Suggestion != nil {
+		return // the caller has yet to act on it
+	}
+	if c.local.Role == Leading && !c.local.Established {
+		c.maybeConcede()
 		return
 	}
-	if c.local.Role == Looking && c.eligible() && c.connected() && c.rank().Above(m.Rank()) {
+	if c.local.Role != Looking {
+		return
+	}
+	if id, epoch := c.establishedLeader(); id != 0 {
+		c.follow(id, fmt.Sprintf("server %d leads epoch %d", id, epoch))
+		return
+	}
+	switch c.phase {
+	case probing:
+		c.maybeStand()
+	case standing:
+		c.maybeEndRound()
+	case standingBy:
+		c.maybeEndStandby()
+	}
+}
+
+// establishedLeader returns the peer that reports to be an established leader, and its epoch; 0 if there is
+// none. Of several, it returns the one with the highest epoch (rules ask-before-standing, leader-stays).
+// What a heartbeat says about a third server does not count, because it may be outdated.
+func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
+	var best zxid.ServerID
+	var epoch zxid.Epoch
+	for _, id := range c.local.Peers {
+		p := c.peers[id]
+		if !p.inbound || p.suspended(c.now) {
+			continue
+		}
+		h := &p.heartbeat
+		if h.Role != Leading || !h.Established {
+			continue
+		}
+		if c.handedOver != 0 && h.LeaderEpoch <= c.handedOver {
+			continue // it sent this heartbeat before it named its successor
+		}
+		if best == 0 || h.LeaderEpoch > epoch {
+			best = id
+			epoch = h.LeaderEpoch
+		}
+	}
+	return best, epoch
+}
+
+// follow suggests that this server follow id, unless it has a leader or a suggestion already.
+func (c *Core) follow(id zxid.ServerID, reason string) {
+	if c.local.Role != Looking || c.ready.Suggestion != nil {
+		return
+	}
+	c.failures = 0
+	c.ready.Suggestion = &Suggestion{Follow: id, Reason: reason}
+}
+
+// maybeStand makes a probing server a candidate, unless a server with a higher rank can win
+// (rule highest-rank-first).
+func (c *Core) maybeStand() {
+	if !c.mayStand() {
+		return
+	}
+	if id := c.higherCandidate(); id != 0 {
+		c.becomeStandingBy(id)
+		return
+	}
+	c.becomeStanding()
+}
+
+// mayStand reports whether an election is needed, and this server could win it.
+func (c *Core) mayStand() bool {
+	if c.now < c.standAfter {
+		return false
+	}
+	if !c.eligible() {
+		return false // rule only-the-fit-stand
+	}
+	if !c.Connected() {
+		return false // rule no-quorum-no-veto
+	}
+	if !c.quorum(c.leaderless) {
+		return false // rule ask-before-standing
+	}
+	if c.local.Blank && !c.allBlank() {
+		return false // rule found-together
+	}
+	return true
+}
+
+// eligible reports whether this server's own state allows it to lead.
+func (c *Core) eligible() bool {
+	if !c.local.Eligible || !c.voter(c.opt.Self) {
+		return false
+	}
+	if c.now < c.penaltyUntil {
+		return false // rule failed-leader-waits
+	}
+	if c.local.Full && c.RoomElsewhere() {
+		return false // rule foresee-a-full-disk
+	}
+	return true
+}
+
+// leaderless reports whether a server is known to have no live leader. It is for use while this one has none.
+func (c *Core) leaderless(id zxid.ServerID) bool {
+	if id == c.opt.Self {
+		return true
+	}
+	return c.up(id) && !c.peers[id].heartbeat.Live
+}
+
+// allBlank reports whether every other voter is connected and has an empty log. Only then may a server with an
+// empty log stand (rule found-together).
+func (c *Core) allBlank() bool {
+	missing, history := c.founders()
+	return len(missing) == 0 && !history
+}
+
+// founders returns the voters that are not connected, and reports whether a connected one has a history.
+func (c *Core) founders() (missing []zxid.ServerID, history bool) {
+	for _, set := range c.local.Electorates {
+		for _, v := range set {
+			if v.ID == c.opt.Self || slices.Contains(missing, v.ID) {
+				continue
+			}
+			if !c.up(v.ID) {
+				missing = append(missing, v.ID)
+			} else if !c.peers[v.ID].heartbeat.Blank {
+				history = true
+			}
+		}
+	}
+	return missing, history
+}
+
+// higherCandidate returns a voter that outranks this server and can win, judging by its heartbeat; 0 for none.
+func (c *Core) higherCandidate() zxid.ServerID {
+	for _, id := range c.local.Peers {
+		p := c.peers[id]
+		if !p.up() || !c.voter(id) || p.suspended(c.now) {
+			continue
+		}
+		h := &p.heartbeat
+		canWin := h.Role == Looking && h.Eligible && h.Connected
+		if canWin && h.Rank().Above(c.rank()) {
+			return id
+		}
+	}
+	return 0
+}
+
+// stepElection answers a candidate.
+func (c *Core) stepElection(m *Message) {
+	if c.hasLiveLeader() {
+		// The candidate's rank does not matter (rule leader-stays).
+		c.send(m.From, Message{
+			Kind:        LeaderIs,
+			Round:       m.Round,
+			Leader:      c.local.Leader,
+			LeaderEpoch: c.local.LeaderEpoch,
+			Established: c.local.Established,
+		})
+		return
+	}
+	if c.vetoes(m.Rank()) {
 		c.send(m.From, Message{Kind: HigherID, Round: m.Round})
 		return
 	}
@@ -58,220 +237,119 @@ func (c *Core) stepElection(m *Message) {
 	}
 }
 
-func (c *Core) stepHigherID(m *Message) {
-	p := c.peers[m.From]
-	if c.phase != standing || m.Round != c.round || c.now < p.suspendedUntil {
+func (c *Core) hasLiveLeader() bool {
+	return c.local.Role != Looking && c.local.Live && c.local.Leader != 0
+}
+
+// vetoes reports whether this server outranks a candidate, and could win in its place.
+func (c *Core) vetoes(candidate Rank) bool {
+	if c.local.Role != Looking || !c.eligible() {
+		return false
+	}
+	if !c.Connected() {
+		return false // it would block an election that it cannot win (rule no-quorum-no-veto)
+	}
+	return c.rank().Above(candidate)
+}
+
+// answersRound reports whether m answers the round in which this server stands now.
+func (c *Core) answersRound(m *Message) bool {
+	return c.phase == standing && m.Round == c.round
+}
+
+// stepHigherID handles a veto.
+func (c *Core) stepHigherID(p *peer, m *Message) {
+	if !c.answersRound(m) {
 		return
+	}
+	if p.suspended(c.now) {
+		return // rule unused-veto-lapses
 	}
 	c.becomeStandingBy(m.From)
 }
 
+// stepLowerID counts a supporter.
 func (c *Core) stepLowerID(m *Message) {
-	if c.phase != standing || m.Round != c.round || slices.Contains(c.supporters, m.From) {
-		return
+	if c.answersRound(m) && !slices.Contains(c.supporters, m.From) {
+		c.supporters = append(c.supporters, m.From)
 	}
-	c.supporters = append(c.supporters, m.From)
 }
 
+// stepLeaderIs follows the leader that a voter has named in its answer.
+func (c *Core) stepLeaderIs(m *Message) {
+	if !m.Established {
+		return // that leader may still fail
+	}
+	if m.Leader == c.opt.Self {
+		return // the sender has yet to notice that this server has stepped down
+	}
+	c.follow(m.Leader, fmt.Sprintf("server %d follows server %d in epoch %d", m.From, m.Leader, m.LeaderEpoch))
+}
+
+// stepCoordinator follows the winner of an election.
 func (c *Core) stepCoordinator(p *peer, m *Message) {
-	if c.local.Role != Looking || c.now < p.suspendedUntil {
+	if c.local.Role != Looking || p.suspended(c.now) {
 		return
 	}
-	if c.phase == standing && c.rank().Above(m.Rank()) && c.connected() {
+	if c.phase == standing && c.rank().Above(m.Rank()) && c.Connected() {
 		return // this server may still win its own round
 	}
-	p.strikes = 0
+	p.unusedVetoes = 0
 	c.follow(m.From, fmt.Sprintf("server %d won the election, last record %s", m.From, m.Last))
 }
 
-func (c *Core) follow(id zxid.ServerID, reason string) {
-	if c.local.Role != Looking || c.ready.Suggestion != nil {
+// stepWithdraw stops waiting for a winner, because a candidate has given up.
+func (c *Core) stepWithdraw() {
+	if c.phase == standingBy {
+		c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
+	}
+}
+
+// maybeEndRound ends this candidate's round if it has won, or has run out of time.
+func (c *Core) maybeEndRound() {
+	if c.hasWon() {
+		c.win()
 		return
 	}
-	c.failures = 0
-	c.ready.Suggestion = &Suggestion{Follow: id, Reason: reason}
-}
-
-// consider takes the next step that the current state allows, if any.
-func (c *Core) consider() {
-	if c.ready.Suggestion != nil {
-		return
-	}
-	if c.local.Role == Leading && !c.local.Established {
-		c.considerGivingUp()
-		return
-	}
-	if c.local.Role != Looking {
-		return
-	}
-	if id, epoch := c.knownLeader(); id != 0 {
-		c.follow(id, fmt.Sprintf("server %d leads epoch %d", id, epoch))
-		return
-	}
-	switch c.phase {
-	case probing:
-		if c.mayStand() {
-			c.becomeStanding()
-		}
-	case standing:
-		c.considerWin()
-	case standingBy:
-		if c.now >= c.standbyUntil {
-			c.strike(c.vetoedBy)
-			c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
-		}
+	if c.now-c.roundStarted >= c.roundLength() {
+		c.withdraw()
 	}
 }
 
-// considerGivingUp lets the second of two winners give up: another server is already established in
-// a higher epoch, and waiting for promises would only delay this server's clients. The heartbeats of the leader that it has just
-// replaced may arrive late, so those count only if the others follow them (rule heartbeats-may-be-late).
-func (c *Core) considerGivingUp() {
-	if id, epoch := c.knownLeader(); id != 0 && epoch > c.local.LeaderEpoch && (epoch > c.local.Last.Epoch() || !c.quorum(c.available)) {
-		c.ready.Suggestion = &Suggestion{Follow: id,
-			Reason: fmt.Sprintf("server %d was established in epoch %d first", id, epoch)}
-	} else if rival := c.rival(); rival != 0 {
-		c.ready.Suggestion = &Suggestion{Follow: rival,
-			Reason: fmt.Sprintf("server %d has won too, and the followers are split", rival)}
-	}
-}
-
-// available reports whether a server follows this one, or still may.
-func (c *Core) available(id zxid.ServerID) bool {
-	p := c.peers[id]
-	return id == c.opt.Self || c.up(id) && (p.last.Role == Looking || p.last.Leader == c.opt.Self)
-}
-
-// rival returns another winner with a higher rank, if too many servers follow others for this winner to get a quorum. With an
-// even number of voters, each may have half of them, and both would wait until their time runs out.
-func (c *Core) rival() zxid.ServerID {
-	if c.local.LeaderEpoch != 0 || c.quorum(c.available) {
-		return 0
-	}
-	for _, id := range c.local.Peers {
-		if p := c.peers[id]; p.up() && p.last.Role == Leading && !p.last.Established && c.now >= p.suspendedUntil &&
-			p.last.Rank().Above(c.rank()) {
-			return id
-		}
-	}
-	return 0
-}
-
-// knownLeader returns a server that itself reports to be an established leader (rules ask-before-standing,
-// leader-stays). Reports about a third server do not count, because they may be outdated.
-func (c *Core) knownLeader() (zxid.ServerID, zxid.Epoch) {
-	var best zxid.ServerID
-	var epoch zxid.Epoch
-	for _, id := range c.local.Peers {
-		p := c.peers[id]
-		outdated := c.handedOver != 0 && p.last.LeaderEpoch <= c.handedOver
-		if p.inbound && p.last.Role == Leading && p.last.Established && c.now >= p.suspendedUntil && !outdated &&
-			(best == 0 || p.last.LeaderEpoch > epoch) {
-			best, epoch = id, p.last.LeaderEpoch
-		}
-	}
-	return best, epoch
-}
-
-// mayStand reports whether this server is eligible (rule only-the-fit-stand), hears a quorum
-// (rule no-quorum-no-veto) that has no leader (rule ask-before-standing), and knows no server with
-// a higher rank that can win (rule highest-rank-first).
-func (c *Core) mayStand() bool {
-	if c.now < c.standAfter || !c.eligible() || !c.connected() || !c.leaderless() {
+// hasWon reports whether a quorum supports this candidate, and no veto is to be expected any more
+// (rule quorum-of-supporters).
+func (c *Core) hasWon() bool {
+	if !c.quorum(c.supports) {
 		return false
 	}
-	if c.local.Blank && !c.allBlank() {
-		return false
+	if c.allConnectedSupport() {
+		return true
 	}
+	return c.now-c.roundStarted >= c.opt.Timing.Settle+c.farthest()
+}
+
+// supports reports whether a server supports this candidate in the current round.
+func (c *Core) supports(id zxid.ServerID) bool {
+	return id == c.opt.Self || slices.Contains(c.supporters, id)
+}
+
+// allConnectedSupport reports whether every voter with a working link supports this candidate.
+func (c *Core) allConnectedSupport() bool {
 	for _, id := range c.local.Peers {
-		p := c.peers[id]
-		if !p.up() || !c.voter(id) || c.now < p.suspendedUntil {
-			continue
-		}
-		if h := &p.last; h.Role == Looking && h.Eligible && h.Connected && h.Rank().Above(c.rank()) {
-			c.becomeStandingBy(id)
+		if c.voter(id) && c.up(id) && !c.supports(id) {
 			return false
 		}
 	}
 	return true
 }
 
-// leaderless reports whether a quorum has no live leader (rule ask-before-standing).
-func (c *Core) leaderless() bool {
-	return c.quorum(func(id zxid.ServerID) bool {
-		if id == c.opt.Self {
-			return true
-		}
-		p := c.peers[id]
-		return p != nil && p.up() && !p.last.Live
-	})
-}
-
-// allBlank reports whether every voter of the node table has an empty log. Only then may a server
-// with an empty log stand (rule found-together).
-func (c *Core) allBlank() bool {
-	missing, history := c.founders()
-	return len(missing) == 0 && !history
-}
-
-// Missing returns the voters that must still connect before a new cluster can be founded. It is
-// empty if any server has a history.
-func (c *Core) Missing() []zxid.ServerID {
-	if !c.local.Blank || c.local.Role != Looking {
-		return nil
-	}
-	missing, history := c.founders()
-	if history {
-		return nil
-	}
-	return missing
-}
-
-// Unheard returns the voters without a working link to this server, if it looks for a leader and too few have one.
-func (c *Core) Unheard() (silent []zxid.ServerID) {
-	if c.local.Role != Looking || c.connected() {
-		return nil
-	}
-	for _, id := range c.local.Peers {
-		if c.voter(id) && !c.up(id) {
-			silent = append(silent, id)
-		}
-	}
-	return silent
-}
-
-// founders returns the voters that are not connected, and reports whether another one has a history.
-func (c *Core) founders() (missing []zxid.ServerID, history bool) {
-	for _, set := range c.local.Electorates {
-		for _, v := range set {
-			switch p := c.peers[v.ID]; {
-			case v.ID == c.opt.Self || slices.Contains(missing, v.ID):
-			case p == nil || !p.up():
-				missing = append(missing, v.ID)
-			default:
-				history = history || !p.last.Blank
-			}
-		}
-	}
-	return missing, history
-}
-
-func (c *Core) considerWin() {
-	supported := func(id zxid.ServerID) bool { return id == c.opt.Self || slices.Contains(c.supporters, id) }
-	if c.quorum(supported) && (c.allUpAnswered() || c.now-c.roundStarted >= c.opt.Timing.Settle+c.farthest()) {
-		c.ready.Suggestion = &Suggestion{Lead: true, Supporters: len(c.supporters) + 1,
-			Reason: fmt.Sprintf("elected with %s in round %d, last record %s", votes(len(c.supporters)+1), c.round,
-				c.local.Last)}
-		c.broadcast(Message{Kind: Coordinator, Round: c.round})
-		c.becomeProbing(0)
-		return
-	}
-	if c.now-c.roundStarted >= c.roundLength() {
-		c.failures++
-		c.broadcast(Message{Kind: Withdraw, Round: c.round})
-		wait := min(c.opt.Timing.Heartbeat<<min(c.failures, 10), c.opt.Timing.BackoffMax)
-		c.becomeProbing(c.jitter(c.opt.Timing.Heartbeat/2, wait))
-	}
+// win suggests that this server lead, and announces that to the others.
+func (c *Core) win() {
+	n := len(c.supporters) + 1 // this server's own vote
+	reason := fmt.Sprintf("elected with %s in round %d, last record %s", votes(n), c.round, c.local.Last)
+	c.ready.Suggestion = &Suggestion{Lead: true, Supporters: n, Reason: reason}
+	c.broadcast(Message{Kind: Coordinator, Round: c.round})
+	c.becomeProbing(0)
 }
 
 func votes(n int) string {
@@ -281,79 +359,80 @@ func votes(n int) string {
 	return fmt.Sprintf("%d votes", n)
 }
 
-func (c *Core) allUpAnswered() bool {
+// withdraw gives up a round that found no quorum, and backs off before the next.
+func (c *Core) withdraw() {
+	t := &c.opt.Timing
+	c.failures++
+	c.broadcast(Message{Kind: Withdraw, Round: c.round})
+	wait := doubled(t.Heartbeat, c.failures, t.BackoffMax)
+	c.becomeProbing(c.jitter(t.Heartbeat/2, wait))
+}
+
+// maybeEndStandby returns to probing if the expected server has not won in time.
+func (c *Core) maybeEndStandby() {
+	if c.now < c.standbyUntil {
+		return
+	}
+	c.countUnusedVeto(c.expected)
+	c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
+}
+
+// maybeConcede makes a winner that is not established yet follow another winner. Otherwise it would wait for
+// promises until its time runs out, and so would its clients.
+func (c *Core) maybeConcede() {
+	if id, epoch := c.establishedLeader(); id != 0 && c.overtakenBy(epoch) {
+		reason := fmt.Sprintf("server %d was established in epoch %d first", id, epoch)
+		c.ready.Suggestion = &Suggestion{Follow: id, Reason: reason}
+		return
+	}
+	if id := c.higherWinner(); id != 0 {
+		reason := fmt.Sprintf("server %d has won too, and the followers are split", id)
+		c.ready.Suggestion = &Suggestion{Follow: id, Reason: reason}
+	}
+}
+
+// overtakenBy reports whether this winner has lost to a leader that reports to be established in epoch.
+func (c *Core) overtakenBy(epoch zxid.Epoch) bool {
+	if epoch <= c.local.LeaderEpoch {
+		return false
+	}
+	if epoch > c.local.Last.Epoch() {
+		return true
+	}
+	// This server's log has reached that epoch, so the report may be a late heartbeat of the leader that it
+	// replaces. Believe it only if the others still follow that leader (rule heartbeats-may-be-late).
+	return !c.quorum(c.available)
+}
+
+// higherWinner returns another winner with a higher rank, if too many servers follow others for this winner to get
+// a quorum; otherwise 0. With an even number of voters, each of two winners may have half of them.
+func (c *Core) higherWinner() zxid.ServerID {
+	if c.local.LeaderEpoch != 0 {
+		return 0 // a quorum has connected already, or this server would not have chosen an epoch
+	}
+	if c.quorum(c.available) {
+		return 0
+	}
 	for _, id := range c.local.Peers {
-		if c.voter(id) && c.peers[id].up() && !slices.Contains(c.supporters, id) {
-			return false
+		p := c.peers[id]
+		if !p.up() || p.suspended(c.now) {
+			continue
+		}
+		if p.triesToLead() && p.heartbeat.Rank().Above(c.rank()) {
+			return id
 		}
 	}
-	return true
+	return 0
 }
 
-func (c *Core) strike(id zxid.ServerID) {
-	p := c.peers[id]
-	if p == nil {
-		return
+// available reports whether a server follows this one, or still may.
+func (c *Core) available(id zxid.ServerID) bool {
+	if id == c.opt.Self {
+		return true
 	}
-	p.strikes++
-	if p.strikes < 2 {
-		return
+	if !c.up(id) {
+		return false
 	}
-	p.strikes = 0
-	p.suspensions++
-	wait := min(c.opt.Timing.PenaltyMin<<min(p.suspensions-1, 10), c.opt.Timing.PenaltyMax)
-	p.suspendedUntil = c.now + c.jitter(wait/2, wait+wait/2)
-}
-
-func (c *Core) becomeProbing(wait clock.Millis) {
-	c.candidacy = candidacy{phase: probing, standAfter: c.now + wait}
-}
-
-func (c *Core) becomeStanding() {
-	c.candidacy = candidacy{phase: standing, roundStarted: c.now}
-	c.round++
-	for _, id := range c.local.Peers {
-		if c.voter(id) {
-			c.send(id, Message{Kind: Election, Round: c.round})
-		}
-	}
-	c.considerWin()
-}
-
-func (c *Core) becomeStandingBy(expected zxid.ServerID) {
-	if c.vetoedBy != expected {
-		c.ready.Expected = expected
-	}
-	wait := 3*c.farthest() + c.jitter(c.opt.Timing.Standby, c.opt.Timing.Standby*5/3)
-	c.candidacy = candidacy{phase: standingBy, vetoedBy: expected, standbyUntil: c.now + wait}
-}
-
-// FollowFailed reports that the suggested leader did not answer on its leader_port. The election
-// does not suggest it again for a while, longer after each failure.
-func (c *Core) FollowFailed(id zxid.ServerID) {
-	p := c.peers[id]
-	if p == nil {
-		return
-	}
-	p.followFailures++
-	wait := min(c.opt.Timing.Heartbeat<<min(p.followFailures, 6), c.opt.Timing.PenaltyMin)
-	p.suspendedUntil = max(p.suspendedUntil, c.now+c.jitter(wait/2, wait))
-}
-
-// Followed reports that this server follows id successfully. Its own penalty has then done its work, and soon ends: if that leader
-// is lost, the cluster must not wait for failures of the past (rule failed-leader-waits).
-func (c *Core) Followed(id zxid.ServerID) {
-	c.penaltyUntil = min(c.penaltyUntil, c.now+c.opt.Timing.PenaltyMin)
-	if p := c.peers[id]; p != nil {
-		p.followFailures, p.suspensions, p.strikes = 0, 0, 0
-	}
-}
-
-// CallElection makes a server without a leader stand as soon as the rules allow it. It cancels any back-off.
-func (c *Core) CallElection() {
-	c.standAfter, c.failures = 0, 0
-	if c.phase == standingBy {
-		c.becomeProbing(0)
-	}
-	c.consider()
+	h := &c.peers[id].heartbeat
+	return h.Role == Looking || h.Leader == c.opt.Self
 }

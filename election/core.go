@@ -31,28 +31,49 @@ type Timing struct {
 
 // DefaultTiming suits servers at any distance.
 func DefaultTiming() Timing {
-	return Timing{Heartbeat: 50, LinkTimeout: 300, Settle: 60, Standby: 300,
-		PenaltyMin: 1000, PenaltyMax: 30_000, BackoffMax: 5000}
+	return Timing{
+		Heartbeat:   50,
+		LinkTimeout: 300,
+		Settle:      60,
+		Standby:     300,
+		PenaltyMin:  1000,
+		PenaltyMax:  30_000,
+		BackoffMax:  5000,
+	}
 }
 
 // Local is the server's own state. The caller keeps it up to date with SetLocal.
 type Local struct {
 	Role        Role
-	Last        zxid.Zxid // last durable record
-	Leader      zxid.ServerID
-	LeaderEpoch zxid.Epoch
-	Established bool
-	Live        bool
-	// Eligible: a voter with healthy storage, recovered, bound to its cluster
-	// or Blank in a cluster that never ran.
+	Last        zxid.Zxid     // last durable record
+	Leader      zxid.ServerID // the server that this one follows, or itself; 0 for none
+	LeaderEpoch zxid.Epoch    // 0 until Leader has chosen its epoch
+	Established bool          // Leader has a quorum's promises
+	Live        bool          // this server has contact with Leader
+
+	// Eligible says that this server may lead: it is a voter, it has recovered, and its storage is healthy. Its
+	// cluster must count the vote of its data directory, unless it is Blank and the cluster has never run.
 	Eligible bool
-	Blank    bool
-	// Full: the disk takes no more of the log, because it has no room or is stuck.
+	// Blank says that the log is empty, and that this server belongs to no cluster yet.
+	Blank bool
+	// Full says that the disk takes no more of the log, because it has no room or is stuck.
 	Full bool
+
 	// Electorates are the sets of voters of which a quorum each is needed.
 	Electorates [][]quorum.Voter
 	// Peers are all other servers of the node table, including observers.
 	Peers []zxid.ServerID
+}
+
+// differsForPeers reports whether the others should learn of the change from old to l before the next heartbeat is due.
+func (l *Local) differsForPeers(old *Local) bool {
+	if l.Role != old.Role || l.Leader != old.Leader {
+		return true
+	}
+	if l.Live != old.Live || l.Established != old.Established {
+		return true
+	}
+	return l.Eligible != old.Eligible || l.Full != old.Full
 }
 
 // Suggestion is what the election advises the server to do.
@@ -78,45 +99,36 @@ type Ready struct {
 	Expected zxid.ServerID
 }
 
-type phase uint8
-
-const (
-	probing phase = iota // looking for a leader, or waiting until it may stand
-	standing
-	standingBy // expecting another candidate to win
-)
-
-// candidacy is where a server without a leader stands in the election. Each change of phase replaces the
-// whole value, and so does a change of the server's role. Every field belongs to one phase, and is zero in the others.
-type candidacy struct {
-	phase phase
-
-	standAfter clock.Millis // probing: the earliest time to stand
-
-	roundStarted clock.Millis    // standing: when this server asked for support
-	supporters   []zxid.ServerID // standing: the other servers that have supported this round
-
-	vetoedBy     zxid.ServerID // standingBy: the server that is expected to win
-	standbyUntil clock.Millis  // standingBy: by when it must have won
-}
-
 // Core is one server's side of the election. It is not safe for concurrent use.
 type Core struct {
 	opt     Options
 	now     clock.Millis
 	local   Local
-	retired bool
+	retired bool // the server is about to stop; see Retire
 	peers   map[zxid.ServerID]*peer
 	ready   Ready
 
 	candidacy
-	round        uint64       // number of times this server has stood; answers name it
-	failures     int          // consecutive candidacies that did not win
-	penalties    int          // consecutive wins after which this server could not lead
-	penaltyUntil clock.Millis // it does not stand before this time
-	nextBeat     clock.Millis
-	lastTick     clock.Millis
-	handedOver   zxid.Epoch // the leader of this epoch has named its successor
+
+	// round counts how often this server has stood. Answers repeat it, so that a late answer to an earlier round
+	// does not count.
+	round uint64
+
+	// failures counts the consecutive rounds that found no quorum. Each one doubles the length of the next round,
+	// and the wait before it.
+	failures int
+
+	// penalties counts the consecutive wins after which this server could not lead. Each one doubles its penalty:
+	// until penaltyUntil it neither stands nor vetoes, so that a server with a lower rank can win.
+	penalties    int
+	penaltyUntil clock.Millis
+
+	// handedOver is the latest epoch whose leader has named a successor; 0 for none. Heartbeats of that leader
+	// may still be in flight and say that it leads. Without this field, its successor would follow it.
+	handedOver zxid.Epoch
+
+	nextHeartbeat clock.Millis
+	lastTick      clock.Millis // 0 before the first
 }
 
 // New returns a Core for a server that has just started.
@@ -146,66 +158,82 @@ func (c *Core) SetLocal(l Local) {
 	if old.Role != l.Role {
 		c.becomeProbing(0)
 	}
-	if old.Role != l.Role || old.Leader != l.Leader || old.Live != l.Live || old.Established != l.Established ||
-		old.Eligible != l.Eligible || old.Full != l.Full {
-		c.beat()
-		c.consider()
+	if l.differsForPeers(&old) {
+		c.sendHeartbeats()
+		c.advance()
 	}
 }
 
-// Retire makes a server that is about to stop behave like one with a full disk: it stands only if the others are no quorum.
+// Retire makes a server that is about to stop behave like one with a full disk: it stands only if the others are
+// no quorum.
 func (c *Core) Retire() {
 	c.retired = true
 	c.SetLocal(c.local)
 }
 
-// LeaderFailed reports that this server did not get established as leader, or lost its quorum
-// (rule failed-leader-waits).
-func (c *Core) LeaderFailed() {
-	c.penalties++
-	wait := min(c.opt.Timing.PenaltyMin<<min(c.penalties-1, 10), c.opt.Timing.PenaltyMax)
-	c.penaltyUntil = c.now + c.jitter(wait/2, wait+wait/2)
-	c.broadcast(Message{Kind: Withdraw, Round: c.round})
-}
-
-// LeaderLeft reports that the leader of epoch e has named its successor. Its heartbeats on the way still say that it leads.
+// LeaderLeft reports that the leader of epoch e has named its successor. The election ignores heartbeats that
+// still say that it leads.
 func (c *Core) LeaderLeft(e zxid.Epoch) { c.handedOver = max(c.handedOver, e) }
 
-// LeaderEstablished reports that this server is established as leader.
-func (c *Core) LeaderEstablished() { c.penalties, c.penaltyUntil, c.failures = 0, 0, 0 }
+// CallElection makes a server without a leader stand as soon as the rules allow it. It cancels any back-off.
+func (c *Core) CallElection() {
+	c.standAfter = 0
+	c.failures = 0
+	if c.phase == standingBy {
+		c.becomeProbing(0)
+	}
+	c.advance()
+}
 
 // Tick advances the clock and does what is due.
 func (c *Core) Tick(now clock.Millis) {
-	// While this server slept it could not receive heartbeats. Do not count that time as silence of the others.
+	// A paused server receives no heartbeats. Do not count that time as silence of the others.
 	if gap := now - c.lastTick; c.lastTick > 0 && gap > c.opt.Timing.LinkTimeout {
 		for _, p := range c.peers {
 			p.lastHeard += gap
 		}
 	}
-	if c.now < c.penaltyUntil && c.anotherTries() {
-		c.penaltyUntil = max(c.penaltyUntil, now+c.opt.Timing.PenaltyMin/2+3*c.farthest())
-	}
-	c.lastTick, c.now = now, now
-	if now >= c.nextBeat {
-		c.beat()
+	c.maybeExtendPenalty(now)
+	c.now = now
+	c.lastTick = now
+	if now >= c.nextHeartbeat {
+		c.sendHeartbeats()
 	}
 	for _, id := range c.local.Peers {
 		c.peers[id].expire(now, c.opt.Timing.LinkTimeout)
 	}
-	c.consider()
+	c.advance()
 }
 
-// anotherTries reports whether another server has won and is not established yet. A penalty outlasts that attempt and the
-// election after it, or two servers that cannot lead would take turns (rule failed-leader-waits).
-func (c *Core) anotherTries() bool {
-	return slices.ContainsFunc(c.local.Peers, func(id zxid.ServerID) bool {
-		p := c.peers[id]
-		return p.inbound && p.last.Role == Leading && !p.last.Established
-	})
+// Step handles one message from a peer. It drops messages from servers that the caller has not named as peers.
+func (c *Core) Step(m *Message) {
+	p := c.peers[m.From]
+	if p == nil {
+		return
+	}
+	p.lastHeard = c.now
+	switch m.Kind {
+	case Heartbeat:
+		c.stepHeartbeat(p, m)
+	case Election:
+		c.stepElection(m)
+	case HigherID:
+		c.stepHigherID(p, m)
+	case LowerID:
+		c.stepLowerID(m)
+	case LeaderIs:
+		c.stepLeaderIs(m)
+	case Coordinator:
+		c.stepCoordinator(p, m)
+	case Withdraw:
+		c.stepWithdraw()
+	}
+	c.advance()
 }
 
 func (c *Core) rank() Rank { return Rank{c.local.Last, c.opt.Self} }
 
+// jitter returns a random wait of at least from, and less than to.
 func (c *Core) jitter(from, to clock.Millis) clock.Millis {
 	if to <= from {
 		return from
@@ -214,7 +242,8 @@ func (c *Core) jitter(from, to clock.Millis) clock.Millis {
 }
 
 func (c *Core) send(to zxid.ServerID, m Message) {
-	m.From, m.Last = c.opt.Self, c.local.Last
+	m.From = c.opt.Self
+	m.Last = c.local.Last
 	c.ready.Send = append(c.ready.Send, Outbound{to, m})
 }
 
@@ -238,6 +267,7 @@ func (c *Core) quorum(has func(zxid.ServerID) bool) bool {
 	return len(c.local.Electorates) > 0
 }
 
+// voter reports whether id is in one of the electorates.
 func (c *Core) voter(id zxid.ServerID) bool {
 	for _, set := range c.local.Electorates {
 		if slices.ContainsFunc(set, func(v quorum.Voter) bool { return v.ID == id }) {

@@ -14,35 +14,74 @@ const goodHeartbeatsMin = 3
 
 // peer is what this server knows about another one.
 type peer struct {
-	last      Message // its latest heartbeat
-	lastHeard clock.Millis
+	heartbeat Message      // its latest one; outdated unless inbound is set
+	lastHeard clock.Millis // when its last message of any kind arrived
 	roundTrip clock.Millis
-	good      int // heartbeats since the link was last down
-	hadBeenUp bool
-	hearsUs   bool
-	inbound   bool // heard within LinkTimeout
 
-	strikes        int
-	suspendedUntil clock.Millis // its veto and its announcements do not count (rule unused-veto-lapses)
-	suspensions    int
+	// A link may work in one direction only. inbound says that the peer's heartbeats arrive here, and outbound
+	// that its latest one lists this server among those that it hears.
+	inbound  bool
+	outbound bool
+
+	// wentDown says that the link was up, and has failed since. Such a link is up again only when goodHeartbeats,
+	// the number of consecutive heartbeats that showed both directions to work, reaches goodHeartbeatsMin.
+	wentDown       bool
+	goodHeartbeats int
+
+	// Until suspendedUntil, this server ignores the peer's vetoes and its claims to lead, so that a lower rank
+	// can win (rule unused-veto-lapses). Unused vetoes cause a suspension, and so does a failure to follow the
+	// peer. Each kind of suspension doubles with its counter, until this server follows the peer successfully.
+	suspendedUntil clock.Millis
+	unusedVetoes   int // since the last suspension
+	suspensions    int // for unused vetoes
 	followFailures int
 }
 
+// up reports whether the link works in both directions (rule link-works-both-ways).
 func (p *peer) up() bool {
-	return p.inbound && p.hearsUs && (p.good >= goodHeartbeatsMin || !p.hadBeenUp)
+	if !p.inbound || !p.outbound {
+		return false
+	}
+	return !p.wentDown || p.goodHeartbeats >= goodHeartbeatsMin
 }
 
+func (p *peer) suspended(now clock.Millis) bool { return now < p.suspendedUntil }
+
+// triesToLead reports whether the peer has won an election and is not established yet, by its latest heartbeat.
+func (p *peer) triesToLead() bool {
+	return p.heartbeat.Role == Leading && !p.heartbeat.Established
+}
+
+// expire takes the link down if the peer has been silent for too long. It allows two more round trips, because a
+// lost packet holds up the later ones until it is sent again.
 func (p *peer) expire(now, timeout clock.Millis) {
-	if p.inbound && now-p.lastHeard > timeout+2*p.roundTrip { // a lost packet holds up the later ones
+	if p.inbound && now-p.lastHeard > timeout+2*p.roundTrip {
 		p.down()
 	}
 }
 
+// down notes that the link works in neither direction.
 func (p *peer) down() {
+	p.outboundDown()
+	p.inbound = false
+}
+
+// outboundDown notes that the peer does not hear this server.
+func (p *peer) outboundDown() {
 	if p.up() {
-		p.hadBeenUp = true
+		p.wentDown = true
 	}
-	p.inbound, p.hearsUs, p.good = false, false, 0
+	p.outbound = false
+	p.goodHeartbeats = 0
+}
+
+// up reports whether the link to id works in both directions; the server itself is up.
+func (c *Core) up(id zxid.ServerID) bool {
+	if id == c.opt.Self {
+		return true
+	}
+	p := c.peers[id]
+	return p != nil && p.up()
 }
 
 // Refused reports that id's host refused a connection, so its process does not run. The election
@@ -54,87 +93,58 @@ func (c *Core) Refused(id zxid.ServerID) {
 	}
 	p.down()
 	// A restarted process is not a flapping link.
-	p.hadBeenUp = false
-	c.consider()
+	p.wentDown = false
+	c.advance()
 }
 
-// up reports whether the link to id works both ways; the server itself is up.
-func (c *Core) up(id zxid.ServerID) bool {
-	if id == c.opt.Self {
-		return true
-	}
-	p := c.peers[id]
-	return p != nil && p.up()
-}
-
-// connected reports whether this server and those with a working link to it are a quorum
-// (rule no-quorum-no-veto).
-func (c *Core) connected() bool { return c.quorum(c.up) }
-
-// Connected reports whether this server hears a quorum.
-func (c *Core) Connected() bool { return c.connected() }
-
-// Electing reports whether this server hears a quorum, and no server that has established another leader than this one.
-func (c *Core) Electing() bool {
-	return c.connected() && !slices.ContainsFunc(c.local.Peers, func(id zxid.ServerID) bool {
-		p := c.peers[id]
-		return p.up() && p.last.Established && p.last.Leader != c.opt.Self
-	})
-}
-
-func (c *Core) eligible() bool {
-	return c.local.Eligible && c.voter(c.opt.Self) && c.now >= c.penaltyUntil && (!c.local.Full || !c.RoomElsewhere())
-}
-
-// RoomElsewhere reports whether the other servers that can lead and have room for their logs are a quorum. Without one,
-// no leader could commit more than the full disks still take, so it may as well have one of them
-// (rule foresee-a-full-disk).
-func (c *Core) RoomElsewhere() bool {
-	return c.quorum(func(id zxid.ServerID) bool {
-		p := c.peers[id]
-		return p != nil && p.up() && p.last.Eligible
-	})
-}
-
-// beat sends a heartbeat to every peer. A leader that is not established yet also repeats its
+// sendHeartbeats sends a heartbeat to every peer. A leader that is not established yet also repeats its
 // announcement (rule quorum-of-supporters).
-func (c *Core) beat() {
-	c.nextBeat = c.now + c.opt.Timing.Heartbeat
+func (c *Core) sendHeartbeats() {
+	c.nextHeartbeat = c.now + c.opt.Timing.Heartbeat
 	var heard []zxid.ServerID
 	for _, id := range c.local.Peers {
 		if c.peers[id].inbound {
 			heard = append(heard, id)
 		}
 	}
-	c.broadcast(Message{Kind: Heartbeat, Role: c.local.Role, Leader: c.local.Leader, LeaderEpoch: c.local.LeaderEpoch,
-		Established: c.local.Established, Live: c.local.Live, Eligible: c.eligible() && !c.local.Full, Connected: c.connected(),
-		Blank: c.local.Blank, Heard: heard, Priority: c.opt.Priority})
+	c.broadcast(Message{
+		Kind:        Heartbeat,
+		Role:        c.local.Role,
+		Leader:      c.local.Leader,
+		LeaderEpoch: c.local.LeaderEpoch,
+		Established: c.local.Established,
+		Live:        c.local.Live,
+		Eligible:    c.eligible() && !c.local.Full,
+		Connected:   c.Connected(),
+		Blank:       c.local.Blank,
+		Heard:       heard,
+		Priority:    c.opt.Priority,
+	})
 	if c.local.Role == Leading && !c.local.Established {
 		c.broadcast(Message{Kind: Coordinator, Round: c.round})
 	}
 }
 
-func (c *Core) heardFrom(m *Message) {
-	p := c.peers[m.From]
-	p.lastHeard = c.now
-	if m.Kind != Heartbeat {
-		return
-	}
+// stepHeartbeat updates the state of the link to p. When a direction begins to work, it answers at once. A starting
+// cluster is then connected after one exchange instead of two heartbeat periods.
+func (c *Core) stepHeartbeat(p *peer, m *Message) {
+	firstContact := !p.inbound
 	p.inbound = true
-	p.last = *m
-	if !slices.Contains(m.Heard, c.opt.Self) {
-		if p.up() {
-			p.hadBeenUp = true
-		}
-		p.hearsUs, p.good = false, 0
-		return
-	}
+	p.heartbeat = *m
+
 	wasUp := p.up()
-	p.hearsUs = true
-	p.good++
-	if !wasUp && p.up() && c.local.Role == Looking {
-		// Tell the other server immediately that this one hears it. A starting cluster is then
-		// connected after one exchange instead of two heartbeat periods.
-		c.beat()
+	if slices.Contains(m.Heard, c.opt.Self) {
+		p.outbound = true
+		p.goodHeartbeats++
+	} else {
+		p.outboundDown()
+	}
+
+	cameUp := !wasUp && p.up()
+	if cameUp && c.local.Role == Looking {
+		c.sendHeartbeats()
+	}
+	if firstContact {
+		c.sendHeartbeats()
 	}
 }

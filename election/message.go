@@ -19,7 +19,16 @@ const (
 
 // String returns the message's name in logs and documentation.
 func (k Kind) String() string {
-	names := [...]string{"unknown", "heartbeat", "election", "higher_id", "lower_id", "leader_is", "coordinator", "withdraw"}
+	names := [...]string{
+		0:           "unknown",
+		Heartbeat:   "heartbeat",
+		Election:    "election",
+		HigherID:    "higher_id",
+		LowerID:     "lower_id",
+		LeaderIs:    "leader_is",
+		Coordinator: "coordinator",
+		Withdraw:    "withdraw",
+	}
 	if int(k) < len(names) {
 		return names[k]
 	}
@@ -73,13 +82,13 @@ type Message struct {
 	Role        Role
 	Leader      zxid.ServerID // Heartbeat, LeaderIs: the sender's leader, 0 for none
 	LeaderEpoch zxid.Epoch
-	Established bool // Heartbeat, LeaderIs: Leader has a quorum's promises
-	Live        bool // Heartbeat: the sender has contact with Leader
-	Eligible    bool // Heartbeat: the sender may stand, and has room for its log
-	Connected   bool // Heartbeat: the sender hears a quorum
-	Blank       bool // Heartbeat: the sender's log is empty and it belongs to no cluster
-	Heard       []zxid.ServerID
-	Priority    uint8 // Heartbeat: the voter with the highest should lead
+	Established bool            // Heartbeat, LeaderIs: Leader has a quorum's promises
+	Live        bool            // Heartbeat: the sender has contact with Leader
+	Eligible    bool            // Heartbeat: the sender may stand, and has room for its log
+	Connected   bool            // Heartbeat: the sender hears a quorum
+	Blank       bool            // Heartbeat: the sender's log is empty and it belongs to no cluster
+	Heard       []zxid.ServerID // Heartbeat: the servers whose heartbeats the sender receives
+	Priority    uint8           // Heartbeat: the caller moves leadership to the voter with the highest
 
 	// Heartbeat: the caller measures round trips with these nanoseconds; the election ignores them.
 	Sent, Echo int64

@@ -146,7 +146,7 @@ func TestSuccessEndsPenalties(t *testing.T) {
 		v.FollowFailed(3)
 	}
 	for range 20 {
-		v.strike(3)
+		v.countUnusedVeto(3)
 	}
 	v.Followed(3)
 	v.now += 2 * v.opt.Timing.PenaltyMax
@@ -154,8 +154,8 @@ func TestSuccessEndsPenalties(t *testing.T) {
 	if wait := v.peers[3].suspendedUntil - v.now; wait > 2*v.opt.Timing.Heartbeat {
 		t.Errorf("suspended for %d ms after one failure to follow it", wait)
 	}
-	v.strike(3)
-	v.strike(3)
+	v.countUnusedVeto(3)
+	v.countUnusedVeto(3)
 	if wait := v.peers[3].suspendedUntil - v.now; wait > 2*v.opt.Timing.PenaltyMin {
 		t.Errorf("suspended for %d ms after one unused veto", wait)
 	}

@@ -8,14 +8,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
+// Phase Pull, between discovery and synchronization: a leader copies the log of a follower, the donor, because it is
+// more recent than its own. In the Zab paper every follower sends its history with its promise instead. The copy
+// uses the messages and the cursor of synchronization, in the opposite direction.
+
 // pull is one attempt of a leader to copy a follower's history. It is zero outside phase Pull.
 type pull struct {
 	donor     LinkID    // the link that the history comes from; 0 once it is closed
 	donorLast zxid.Zxid // the pull is complete when the leader's log ends here, on disk too
 }
 
-// pullFrom copies the history of a follower that has more records than the leader (rule adopt-longer-history).
-// The donor's log does not change in the meantime, because it promised this epoch.
+// pullFrom asks l's server for its history (rule adopt-longer-history). The donor's log does not change in the
+// meantime, because it promised this epoch.
 func (c *Core) pullFrom(l *link) {
 	c.enter(Pull)
 	c.meet(deviation.Pull)
@@ -24,37 +28,56 @@ func (c *Core) pullFrom(l *link) {
 	c.send(l.id, Message{Kind: HistoryPull, Epoch: c.epoch, Zxid: c.last, Spans: slices.Clone(c.spans), Base: c.base})
 }
 
-// donate sends this server's history to the leader that it promised its epoch to
-// (rule adopt-longer-history). That says nothing about the log with which the leader will lead: it may
-// still replace this history by a more recent one.
-func (c *Core) donate(l *link, m *Message) {
-	if m.Epoch != c.epoch || c.epoch == 0 {
+// onHistoryPull begins to send this follower's history to its leader. The follower must not conclude that the leader
+// will lead with this history: the leader may still find a more recent one.
+func (c *Core) onHistoryPull(l *link, m *Message) {
+	if !c.inEpoch(m) {
 		return
 	}
 	c.openCursor(l, m.Spans, m.Zxid, m.Base)
 	l.limit = c.last
 }
 
-func (c *Core) adopt(l *link, m *Message) {
+// isDonor reports whether this leader is copying the history of the server on link id.
+func (c *Core) isDonor(id LinkID) bool { return c.phase == Pull && id == c.lead.donor }
+
+// onDonorTruncate drops the leader's records that the donor does not have.
+func (c *Core) onDonorTruncate(l *link, m *Message) {
+	if !c.isDonor(l.id) {
+		return
+	}
 	c.progress()
-	switch m.Kind {
-	case Truncate:
-		c.meet(deviation.PullTruncation)
-		if !c.truncateTo(m.Zxid) {
-			c.refuse(l, lacksCommitted(m.Zxid))
-		}
-	case Proposal:
-		if !c.appendProposal(m, c.lead.donorLast) {
-			c.refuse(l, fmt.Sprintf("its history does not continue this log after %s", m.Prev))
-		}
-	default:
+	c.meet(deviation.PullTruncation)
+	if !c.canTruncateTo(m.Zxid) {
+		c.refuse(l, lacksCommitted(m.Zxid))
+		return
+	}
+	c.truncateTo(m.Zxid)
+}
+
+// onDonorProposal appends the donor's records to the leader's log.
+func (c *Core) onDonorProposal(l *link, m *Message) {
+	if !c.isDonor(l.id) {
+		return
+	}
+	c.progress()
+	ok := c.appendProposal(m, c.lead.donorLast)
+	if !ok {
+		c.refuse(l, fmt.Sprintf("its history does not continue this log after %s", m.Prev))
 	}
 }
 
-// finishPull returns to discovery once the donor's history, or the part received before its link ended,
+// acknowledgeToDonor tells the donor what is durable here, which frees its window for more records.
+func (c *Core) acknowledgeToDonor() {
+	if c.lead.donor != 0 {
+		c.send(c.lead.donor, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
+	}
+}
+
+// maybeFinishPull returns to discovery once the donor's history, or the part received before its link ended,
 // is durable on this server. The leader counts the promises again, because the history may contain
 // a configuration (rule judge-adopted-members).
-func (c *Core) finishPull() {
+func (c *Core) maybeFinishPull() {
 	if c.last != c.lead.donorLast || c.durable != c.last {
 		return
 	}
@@ -63,5 +86,5 @@ func (c *Core) finishPull() {
 		c.lead.foundation = nil // another server has founded the cluster
 	}
 	c.enter(Discovery)
-	c.evaluate()
+	c.maybeEstablish()
 }

@@ -23,7 +23,8 @@ func Audit(cores []*Core) error {
 		}
 		for _, other := range cores {
 			if err := c.auditAgainst(other); err != nil {
-				return fmt.Errorf("server %d, about server %d: %w (rule fields-mean-what-they-say)", c.opt.Self, other.opt.Self, err)
+				return fmt.Errorf("server %d, about server %d: %w (rule fields-mean-what-they-say)",
+					c.opt.Self, other.opt.Self, err)
 			}
 		}
 	}
@@ -34,7 +35,7 @@ func Audit(cores []*Core) error {
 // It is for tests that measure their reach.
 func (c *Core) Deviations() deviation.Set { return c.lead.met }
 
-// meet notes a situation of this leader.
+// meet notes that this leader is in a situation that the Zab paper does not have. The protocol never reads the notes.
 func (c *Core) meet(s deviation.Set) { c.lead.met |= s }
 
 // has reports whether this server's history includes z, in the log or in a snapshot. Every history includes 0.
@@ -52,7 +53,8 @@ func (c *Core) stored(z zxid.Zxid) bool {
 func (c *Core) auditOwn() error {
 	switch {
 	case !slices.IsSorted([]zxid.Zxid{c.base, c.delivered, c.committed, c.last}):
-		return fmt.Errorf("base %s, delivered %s, committed %s and last %s are out of order", c.base, c.delivered, c.committed, c.last)
+		return fmt.Errorf("base %s, delivered %s, committed %s and last %s are out of order",
+			c.base, c.delivered, c.committed, c.last)
 	case c.durable > c.last:
 		return fmt.Errorf("%s is durable, but the log ends at %s", c.durable, c.last)
 	case max(c.epoch, c.last.Epoch()) > c.accepted:
@@ -113,28 +115,17 @@ func (c *Core) auditLink(l *link) error {
 		return errors.New("an epoch is offered before the leader's own promise is durable")
 	case l.stage >= promised && (l.answer.Epoch != c.epoch || l.answer.Seq != l.offer):
 		return errors.New("the answer is not to the latest offer")
-	case l.stage >= copying && c.phase < Synchronization:
+	case l.hasCursor() && c.phase < Synchronization:
 		return errors.New("a cursor is open before the leader is established")
-	case l.stage < copying && max(l.sent, l.matched, l.leaderHas) != 0:
+	case !l.hasCursor() && max(l.sent, l.matched, l.leaderHas) != 0:
 		return errors.New("a cursor is left over")
 	case l.matched > l.sent || !c.has(l.sent):
 		return fmt.Errorf("%s is matched and %s sent, and the log ends at %s", l.matched, l.sent, c.last)
 	case l.leaderHas > min(c.durable, c.lead.acknowledged):
-		return fmt.Errorf("%s is acknowledged, but only %s is durable, and %s remembered", l.leaderHas, c.durable, c.lead.acknowledged)
+		return fmt.Errorf("%s is acknowledged, but only %s is durable, and %s remembered",
+			l.leaderHas, c.durable, c.lead.acknowledged)
 	}
 	return l.auditWindow()
-}
-
-func (l *link) auditWindow() error {
-	var sum sentBatch
-	for _, b := range l.window {
-		sum.bytes += b.bytes
-		sum.count += b.count
-	}
-	if sum.bytes != l.windowBytes || sum.count != l.windowCount {
-		return errors.New("the sums of the window are wrong")
-	}
-	return nil
 }
 
 func (c *Core) auditFollowership() error {
@@ -147,7 +138,8 @@ func (c *Core) auditFollowership() error {
 	case f.serving && !f.upToDate:
 		return errors.New("it serves clients before it is up to date")
 	case f.vote && (c.accepted != c.epoch || c.promisedTo != c.leader):
-		return fmt.Errorf("it votes for server %d in epoch %d, but has promised epoch %d to server %d", c.leader, c.epoch, c.accepted, c.promisedTo)
+		return fmt.Errorf("it votes for server %d in epoch %d, but has promised epoch %d to server %d",
+			c.leader, c.epoch, c.accepted, c.promisedTo)
 	case !c.stored(f.acknowledged):
 		return fmt.Errorf("it has acknowledged %s, which its disk does not have", f.acknowledged)
 	}

@@ -2,7 +2,8 @@ package zab
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// backlog describes the records that the core has delivered, but its caller has not applied. Its zero value says that there are none.
+// backlog describes the records that the core has delivered, but its caller has not applied. Its zero value
+// says that there are none.
 type backlog struct {
 	applied zxid.Zxid // the last record before them
 	bytes   int
@@ -11,9 +12,9 @@ type backlog struct {
 // backlogWindows is the size of a full backlog, in follower windows.
 const backlogWindows = 4
 
-// SetBacklog reports the last record that the caller has applied, and the size of the delivered ones that wait. While too many
-// wait, a leader proposes nothing, and a follower acknowledges nothing, so that it gets at most one more window
-// (rule bounded-backlog). A caller that applies at once need not call it.
+// SetBacklog reports the last record that the caller has applied, and the size of the delivered ones that wait.
+// While too many wait, a leader proposes nothing, and a follower acknowledges nothing, so that it gets at most one
+// more window (rule bounded-backlog). A caller that applies at once need not call it.
 func (c *Core) SetBacklog(applied zxid.Zxid, bytes int) {
 	wasFull := c.backlogFull()
 	c.backlog = backlog{applied: applied, bytes: bytes}

@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
@@ -10,6 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
+// Phase 3, broadcast: the leader proposes, the followers acknowledge, and the leader commits what a quorum has on disk.
+// The steps of both sides appear in the order in which they happen. cursor.go sends the proposals and the commits.
+
 // Serving reports whether this server may serve clients: it is a leader whose epoch record is
 // committed, or a follower that is up to date.
 func (c *Core) Serving() bool {
@@ -18,14 +22,18 @@ func (c *Core) Serving() bool {
 
 // CanPropose reports whether Propose may be called now.
 func (c *Core) CanPropose() bool {
-	return c.role == Leading && c.phase == Broadcast && !c.countersUsedUp() && !c.lead.leaving
+	if c.role != Leading || c.phase != Broadcast {
+		return false
+	}
+	if c.last.Counter() >= zxid.CounterMax-1 {
+		return false // rule counter-never-wraps
+	}
+	return !c.lead.leaving
 }
 
-// Congested reports whether this server's own disk lags by a full follower window, or its backlog is full. The followers
-// can commit without it, so a leader that kept proposing would use ever more memory.
+// Congested reports whether this server's own disk lags by a full follower window, or its backlog is full. The
+// followers can commit without it, so a leader that kept proposing would use ever more memory.
 func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.backlogFull() }
-
-func (c *Core) countersUsedUp() bool { return c.last.Counter() >= zxid.CounterMax-1 }
 
 // Propose orders one transaction and returns its zxid; fill appends its bytes.
 func (c *Core) Propose(fill func(dst []byte) []byte) zxid.Zxid {
@@ -53,14 +61,63 @@ func (c *Core) propose(z zxid.Zxid, kind record.Kind, fill func(dst []byte) []by
 	c.appendRecord(record.View(raw))
 }
 
+// onProposal appends the leader's records to this follower's log.
+func (c *Core) onProposal(l *link, m *Message) {
+	if !c.inEpoch(m) {
+		return
+	}
+	if c.phase == Discovery {
+		c.enter(Synchronization)
+	}
+	ok := c.appendProposal(m, zxid.New(c.epoch, zxid.CounterMax))
+	if !ok {
+		c.rejectLeader(l, c.describeMismatch(m))
+		return
+	}
+	if !c.follow.aligned {
+		// The leader does not know yet which of its records this disk has from earlier links.
+		c.follow.aligned = true
+		c.acknowledge()
+	}
+	c.learnCommit(l, m.Commit)
+}
+
+// describeMismatch says what is wrong with the sender of a proposal that does not continue this log.
+func (c *Core) describeMismatch(m *Message) string {
+	if m.Prev != c.last {
+		return fmt.Sprintf("sent records after %s, but the log ends at %s", m.Prev, c.last)
+	}
+	// The zxids fit, so the chain hashes differ.
+	return fmt.Sprintf("lacks transactions that were committed, and has others with their zxids up to %s, %s",
+		c.last, copyAdvice)
+}
+
+// acknowledge tells the leader what is durable on this follower, once per sync (rule cumulative-acknowledgements).
+func (c *Core) acknowledge() {
+	l := c.follow.link
+	if l == nil {
+		return
+	}
+	if !c.follow.aligned {
+		return // the durable records may not be the leader's
+	}
+	if c.durable <= c.follow.acknowledged {
+		return
+	}
+	if c.backlogFull() {
+		return // SetBacklog acknowledges when there is room again
+	}
+	c.follow.acknowledged = c.durable
+	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
+}
+
+// onAcknowledge notes that a follower has the leader's log up to z on its disk.
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
-	if l.stage < copying || z > l.sent {
+	if !l.hasCursor() || z > l.sent {
 		return // for an older cursor, or invalid
 	}
-	if z > l.matched {
-		l.matched = z
-	}
-	l.acked(z)
+	l.matched = max(l.matched, z)
+	l.freeWindow(z)
 	if c.phase == Synchronization {
 		c.progress()
 	}
@@ -77,21 +134,25 @@ func (c *Core) advanceCommit() {
 		return
 	}
 	z := c.committable()
-	if z <= c.committed || z.Epoch() != c.epoch {
+	if z <= c.committed {
 		return
+	}
+	if z.Epoch() != c.epoch {
+		return // a later leader could still remove such a record, although a quorum has it
 	}
 	c.setCommitted(z)
 	if z > c.durable {
 		c.meet(deviation.AheadOfDisk)
 	}
 	if c.phase == Synchronization {
+		// The epoch record is committed, and with it the history that this leader took over.
 		c.enter(Broadcast)
 		c.lead.renewing = false
 	}
 	for _, l := range c.lead.links {
 		c.maybeUpToDate(l)
 	}
-	if c.last.Counter() >= c.opt.CounterLimit {
+	if c.last.Counter() >= c.opt.CounterLimit && c.canRenew() {
 		c.renew()
 	}
 }
@@ -103,41 +164,44 @@ func (c *Core) committable() zxid.Zxid {
 	case 0:
 		return 0
 	case 1:
-		return c.reached(force[0].c)
+		return force[0].c.reached(c.matched)
 	}
-	return quorum.Joint(c.reached(force[0].c), c.reached(force[1].c), force[1].at)
+	return quorum.Joint(force[0].c.reached(c.matched), force[1].c.reached(c.matched), force[1].at)
 }
 
-// reached returns the last record that a majority of cfg's voters has on disk.
-func (c *Core) reached(cfg *Configuration) zxid.Zxid {
-	return cfg.reached(func(m *Member) zxid.Zxid {
-		if m.ID == c.opt.Self {
-			if m.Incarnation != c.opt.Incarnation {
-				return 0
-			}
-			return c.durable
+// matched returns the last record of this leader's log that the data directory of a member is known to have.
+func (c *Core) matched(m *Member) zxid.Zxid {
+	if m.ID == c.opt.Self {
+		if m.Incarnation != c.opt.Incarnation {
+			return 0
 		}
-		if l := c.lead.peer(m.ID); l != nil && l.stage >= copying && l.incarnation == m.Incarnation {
-			return l.matched
-		}
+		return c.durable
+	}
+	l := c.lead.peer(m.ID)
+	if l == nil || !l.hasCursor() {
 		return 0
-	})
+	}
+	if l.incarnation != m.Incarnation {
+		return 0 // rule votes-belong-to-directories
+	}
+	return l.matched
 }
 
-// upToDateLag is how many records a follower may lag when the leader calls it up to date. It
-// applies them before it serves clients (rule catch-up-before-serving).
-const upToDateLag = 2000
-
-func (c *Core) maybeUpToDate(l *link) {
-	if c.phase != Broadcast || l.stage < copying || l.stage == upToDate || l.matched < zxid.New(c.epoch, 0) {
+// learnCommit makes this follower adopt the leader's commit point z, up to the end of its log.
+func (c *Core) learnCommit(l *link, z zxid.Zxid) {
+	if !c.follow.aligned {
+		return // this log may have records below z that the leader does not (rule commit-needs-a-shared-log)
+	}
+	z = min(z, c.last)
+	if z <= c.committed {
 		return
 	}
-	if c.committed > l.matched+upToDateLag {
+	if _, ok := c.tail.at(z); !ok {
+		c.rejectLeader(l, fmt.Sprintf("commits %s, which is not in the log", z))
 		return
 	}
-	l.stage, l.serveFrom = upToDate, c.committed
-	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})
-	c.rebind(l)
+	c.setCommitted(z)
+	c.deliver()
 }
 
 // rebind lets a voter that returned with a new data directory vote again. The voter has caught up;
@@ -158,13 +222,33 @@ func (c *Core) rebind(l *link) {
 	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, &next) })
 }
 
+// leaderMayServe reports whether this server leads, and has delivered its epoch record.
+func (c *Core) leaderMayServe() bool {
+	if c.role != Leading || c.phase != Broadcast {
+		return false
+	}
+	return c.delivered >= zxid.New(c.epoch, 0)
+}
+
+// followerMayServe reports whether this server follows, and has caught up with its leader.
+func (c *Core) followerMayServe() bool {
+	if c.role != Following || !c.follow.upToDate {
+		return false
+	}
+	if c.follow.lagging {
+		return false // rule laggards-send-clients-away
+	}
+	return c.delivered >= c.follow.serveFrom
+}
+
+// checkServing begins to serve clients if this server has delivered enough.
 func (c *Core) checkServing() {
-	if c.role == Leading && c.phase == Broadcast && !c.lead.serving && c.delivered >= zxid.New(c.epoch, 0) {
+	if !c.lead.serving && c.leaderMayServe() {
 		c.lead.serving = true
 		c.event(Event{Kind: ServingStarted, Epoch: c.epoch, Zxid: c.delivered})
 	}
-	if f := &c.follow; c.role == Following && !f.serving && !f.lagging && f.upToDate && c.delivered >= f.serveFrom {
-		f.serving = true
+	if !c.follow.serving && c.followerMayServe() {
+		c.follow.serving = true
 		c.event(Event{Kind: ServingStarted, Server: c.leader, Epoch: c.epoch, Zxid: c.delivered})
 	}
 	if cfg := c.members.committed.c; c.started == nil && cfg != nil && (c.lead.serving || c.follow.serving) {

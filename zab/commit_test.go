@@ -13,7 +13,7 @@ func TestCommitDoesNotWaitForOwnDisk(t *testing.T) {
 	leader.opt.HistoryBytes = 1
 	epoch := zxid.New(3, 0)
 	leader.Ready()
-	history := Message{Kind: Proposal, Epoch: 3, Runs: runs(leader.tail.records, nil)}
+	history := Message{Kind: Proposal, Epoch: 3, Runs: runs(leader.tail.records)}
 	for id := LinkID(2); id <= 3; id++ {
 		leader.Step(id, &Message{Kind: Acknowledge, Epoch: 3, Zxid: epoch})
 	}

@@ -29,6 +29,27 @@ type Member struct {
 // Line returns the member's line in /zookeeper/config.
 func (m *Member) Line() string { return fmt.Sprintf("server.%d=%s", m.ID, m.Address) }
 
+// memberSizeMin is the encoded size of a member without its address; see AppendConfiguration.
+const memberSizeMin = 4 + 1 + 2 + 2 + 16 + 2
+
+// decode reads m from the start of b, and returns its encoded size.
+func (m *Member) decode(b []byte) (int, error) {
+	if len(b) < memberSizeMin {
+		return 0, fmt.Errorf("%w: truncated in a member", ErrConfiguration)
+	}
+	size := memberSizeMin + int(binary.LittleEndian.Uint16(b[25:]))
+	if len(b) < size {
+		return 0, fmt.Errorf("%w: truncated in an address", ErrConfiguration)
+	}
+	m.ID = zxid.ServerID(binary.LittleEndian.Uint32(b))
+	m.Voter = b[4] != 0
+	m.Vote.Weight = binary.LittleEndian.Uint16(b[5:])
+	m.Vote.Group = binary.LittleEndian.Uint16(b[7:])
+	copy(m.Incarnation[:], b[9:25])
+	m.Address = string(b[memberSizeMin:size])
+	return size, nil
+}
+
 // Configuration is the membership as of one record of the log: the first epoch record, or a config record.
 type Configuration struct {
 	Cluster [16]byte
@@ -83,7 +104,6 @@ func AppendConfiguration(dst []byte, c *Configuration) []byte {
 // DecodeConfiguration reads what AppendConfiguration wrote, also in earlier versions, and ignores any
 // bytes after it.
 func DecodeConfiguration(b []byte) (*Configuration, error) {
-	const memberSizeMin = 4 + 1 + 2 + 2 + 16 + 2
 	b = formats.Configuration(b)
 	if len(b) < 1+16+2 || b[0] != configurationFormat {
 		return nil, fmt.Errorf("%w: %d bytes", ErrConfiguration, len(b))
@@ -95,26 +115,20 @@ func DecodeConfiguration(b []byte) (*Configuration, error) {
 	if n*memberSizeMin > len(b) {
 		return nil, fmt.Errorf("%w: %d members in %d bytes", ErrConfiguration, n, len(b))
 	}
-	c.Members = make([]Member, 0, n)
-	for range n {
-		if len(b) < memberSizeMin {
-			return nil, fmt.Errorf("%w: truncated in a member", ErrConfiguration)
+	c.Members = make([]Member, n)
+	for i := range c.Members {
+		size, err := c.Members[i].decode(b)
+		if err != nil {
+			return nil, err
 		}
-		m := Member{ID: zxid.ServerID(binary.LittleEndian.Uint32(b)), Voter: b[4] != 0,
-			Vote: quorum.Vote{Weight: binary.LittleEndian.Uint16(b[5:]), Group: binary.LittleEndian.Uint16(b[7:])}}
-		copy(m.Incarnation[:], b[9:25])
-		k := int(binary.LittleEndian.Uint16(b[25:]))
-		if b = b[memberSizeMin:]; k > len(b) {
-			return nil, fmt.Errorf("%w: truncated in an address", ErrConfiguration)
-		}
-		m.Address, b = string(b[:k]), b[k:]
-		c.Members = append(c.Members, m)
+		b = b[size:]
 	}
 	if len(c.Voters()) == 0 {
 		return nil, fmt.Errorf("%w: no voter", ErrConfiguration)
 	}
 	if len(b) >= 4+8 {
-		c.Origin, c.Request = zxid.ServerID(binary.LittleEndian.Uint32(b)), binary.LittleEndian.Uint64(b[4:])
+		c.Origin = zxid.ServerID(binary.LittleEndian.Uint32(b))
+		c.Request = binary.LittleEndian.Uint64(b[4:])
 		b = b[4+8:]
 	}
 	if len(b) >= 8 {
@@ -178,7 +192,8 @@ func (c *Configuration) Quorum(has func(*Member) bool) bool {
 	return count.Quorum()
 }
 
-// reached returns the highest zxid that a quorum has reached.
+// reached returns the highest zxid that a quorum has reached, given the position of each voter. With weights and
+// groups that is not simply the median, so it tries each voter's position.
 func (c *Configuration) reached(matched func(*Member) zxid.Zxid) zxid.Zxid {
 	var buf [16]zxid.Zxid
 	positions := buf[:0]
@@ -189,10 +204,21 @@ func (c *Configuration) reached(matched func(*Member) zxid.Zxid) zxid.Zxid {
 	}
 	var best zxid.Zxid
 	for _, z := range positions {
-		voter := 0
-		if z > best && c.Quorum(func(*Member) bool { voter++; return positions[voter-1] >= z }) {
+		if z > best && c.quorumAt(positions, z) {
 			best = z
 		}
 	}
 	return best
+}
+
+// quorumAt reports whether a quorum has reached z. positions has one entry for each voter, in their order.
+func (c *Configuration) quorumAt(positions []zxid.Zxid, z zxid.Zxid) bool {
+	var count quorum.Count
+	for i := range c.Members {
+		if m := &c.Members[i]; m.Voter {
+			count.Add(m.Vote, positions[0] >= z)
+			positions = positions[1:]
+		}
+	}
+	return count.Quorum()
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
-	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -62,34 +61,52 @@ type Core struct {
 	leader zxid.ServerID // the server that this one follows, or itself
 	epoch  zxid.Epoch    // the leader's epoch; 0 until this server chose it or was offered it
 
+	// accepted is the highest epoch that this server has promised, and promisedTo the leader that got the promise.
+	// The server refuses lower epochs, and votes for no other leader in this one (rule one-promise-per-epoch). Both
+	// fields change before the disk has the promise, but no message reports it until the disk does.
 	accepted   zxid.Epoch
 	promisedTo zxid.ServerID
 
-	// The log: base <= delivered <= committed <= last, and durable <= last. A delivered record need
-	// not be durable on this server: a majority has it.
-	base      zxid.Zxid
-	last      zxid.Zxid
-	lastChain uint64
-	durable   zxid.Zxid
-	committed zxid.Zxid
-	delivered zxid.Zxid
-	// deliveredChain is the chain at delivered.
-	deliveredChain uint64
-	spans          []record.Span
-	tail           history
-	members        membership
-	backlog        backlog
+	// Positions in the log: base <= delivered <= committed <= last, and durable <= last. durable may be on either
+	// side of committed: a quorum can commit a record before this server's disk has it.
+	base      zxid.Zxid // the log holds the records after this one; a snapshot has the others
+	delivered zxid.Zxid // the last record handed to the caller to apply
+	committed zxid.Zxid // the last record that this server knows to be committed
+	last      zxid.Zxid // the last record, durable or not
+	durable   zxid.Zxid // the last record on this server's disk; 0 while a snapshot is being installed
 
-	chunk      []byte // empty; the leader encodes new records into its spare capacity
-	appended   []record.Record
-	persist    persistQueue
-	unsynced   int // bytes of records that this server's disk does not have yet
-	installing int // snapshots that are being installed
-	ready      Ready
-	// Reused buffers: the previous Ready, records that are durable, and the records of one proposal.
-	previous Ready
-	spare    []record.Record
-	decoded  []record.Record
+	// Each record carries a chain hash of the whole history up to it. A new record must continue lastChain, which
+	// detects another history with the same zxids. deliveredChain is kept because the log may be truncated back to
+	// delivered when that record is no longer in memory.
+	lastChain      uint64
+	deliveredChain uint64
+
+	// spans is the epoch vector: each epoch of the history with its last counter, including those before base. Two
+	// servers find their last common record from their epoch vectors alone (commonPoint).
+	spans []record.Span
+
+	tail    history    // the end of the log, in memory
+	members membership // the configurations in the log, and the newest committed one
+	backlog backlog    // what is delivered, but not applied yet
+
+	// A new record waits in appended until the next Ready, which makes one persist operation of all that wait.
+	// The operation then stays in persist until the caller reports Persisted. unsynced is the size in bytes of the
+	// records in both places.
+	appended []record.Record
+	persist  persistQueue
+	unsynced int
+
+	// installing counts the snapshots that this server has accepted, and that its caller has not installed yet.
+	// Nothing is delivered in that time, because the records would be applied to the old state.
+	installing int
+
+	ready Ready // the work for the caller that has accumulated since the last call of Ready
+
+	// These buffers are reused, so that a write allocates as little as possible.
+	previous Ready           // the last Ready, which the caller may use until it takes the next
+	chunk    []byte          // empty; the leader encodes new records into its spare capacity
+	spare    []record.Record // empty; the next value of appended
+	decoded  []record.Record // the records of the proposal that is being appended
 
 	lead      leadership
 	follow    followership
@@ -107,12 +124,25 @@ type Core struct {
 func New(o Options, rec Recovered) *Core {
 	invariant.Hold(o.Random != nil && o.Timing.Ping > 0 && o.WindowRecords > 0,
 		"zab: options of server %d are incomplete", o.Self)
-	t, usual := &o.Timing, DefaultTiming() // programs for earlier releases do not set these
-	t.Disk, t.SyncLimit, t.InitLimit = cmp.Or(t.Disk, usual.Disk), cmp.Or(t.SyncLimit, usual.SyncLimit), cmp.Or(t.InitLimit, usual.InitLimit)
-	c := &Core{opt: o, accepted: max(rec.Accepted, rec.Last.Epoch()), promisedTo: rec.PromisedTo,
-		base: rec.Base, last: rec.Last, lastChain: rec.LastChain, durable: rec.Last,
-		committed: rec.Applied, delivered: rec.Applied, deliveredChain: rec.AppliedChain,
-		spans: slices.Clone(rec.Spans)}
+	// Programs written for earlier releases do not set these timeouts.
+	defaults := DefaultTiming()
+	o.Timing.Disk = cmp.Or(o.Timing.Disk, defaults.Disk)
+	o.Timing.SyncLimit = cmp.Or(o.Timing.SyncLimit, defaults.SyncLimit)
+	o.Timing.InitLimit = cmp.Or(o.Timing.InitLimit, defaults.InitLimit)
+
+	c := &Core{
+		opt:            o,
+		accepted:       max(rec.Accepted, rec.Last.Epoch()),
+		promisedTo:     rec.PromisedTo,
+		base:           rec.Base,
+		delivered:      rec.Applied,
+		committed:      rec.Applied,
+		last:           rec.Last,
+		durable:        rec.Last,
+		lastChain:      rec.LastChain,
+		deliveredChain: rec.AppliedChain,
+		spans:          slices.Clone(rec.Spans),
+	}
 	c.tail.reset(rec.Applied)
 	if rec.Committed != nil {
 		c.members.learn(configAt{rec.CommittedAt, rec.Committed})
@@ -150,16 +180,28 @@ func (c *Core) Tick(now clock.Millis) {
 // Step handles a message received on a link. It drops messages of links that are no longer in use.
 func (c *Core) Step(id LinkID, m *Message) {
 	l := c.link(id)
-	switch {
-	case l == nil:
-	case c.role == Leading:
+	if l == nil {
+		return
+	}
+	if c.role == Leading {
 		c.hearFollower(l, m)
 		c.stepLeader(l, m)
-	default:
-		c.hearLeader(l, m)
-		c.stepFollower(l, m)
+		return
 	}
+	c.hearLeader(l, m)
+	c.stepFollower(l, m)
 }
+
+// link returns a link that is in use, or nil.
+func (c *Core) link(id LinkID) *link {
+	if l := c.follow.link; l != nil && l.id == id {
+		return l
+	}
+	return c.lead.link(id)
+}
+
+// inEpoch reports whether this server is in an epoch, and m belongs to it.
+func (c *Core) inEpoch(m *Message) bool { return c.epoch != 0 && m.Epoch == c.epoch }
 
 // LinkUp reports a new replication link to peer, which the handshake has identified.
 func (c *Core) LinkUp(id LinkID, peer zxid.ServerID, inc Incarnation) {
@@ -189,119 +231,5 @@ func (c *Core) LinkDown(id LinkID) {
 	}
 }
 
-// Persisted reports that persist operation seq and all earlier ones are durable.
-func (c *Core) Persisted(seq uint64) {
-	for {
-		op, ok := c.persist.complete(seq)
-		if !ok {
-			break
-		}
-		c.diskMoved()
-		c.persisted(op)
-	}
-	c.afterDurable()
-}
-
-func (c *Core) persisted(op PersistOp) {
-	switch op.Kind {
-	case PersistAppend:
-		c.durable = op.Zxid
-		for i := range op.Records {
-			c.unsynced -= len(op.Records[i].Raw)
-		}
-		c.spare = reuse.Emptied(op.Records)
-	case PersistTruncate:
-		c.durable = op.Zxid
-	case PersistInstall:
-		c.durable = op.Zxid
-		c.installing--
-		if c.role == Following && c.link(op.Link) != nil {
-			c.checkServing()
-		}
-	case PersistPromise, PersistBarrier:
-		if c.role == Leading && op.Epoch == c.epoch {
-			c.promiseDurable()
-		}
-		if op.Seq == c.follow.answerAfter {
-			c.answerEpoch(c.follow.link)
-		}
-	case PersistMark:
-	}
-}
-
-// afterDurable sends the messages that waited for the disk, and delivers committed records.
-func (c *Core) afterDurable() {
-	switch c.role {
-	case Leading:
-		c.advanceCommit()
-		if c.phase == Pull {
-			if c.lead.donor != 0 {
-				c.send(c.lead.donor, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
-			}
-			c.finishPull()
-		}
-	case Following:
-		c.acknowledge()
-		c.commitInPair()
-	case Looking:
-	}
-	c.deliver()
-}
-
-// appendRecord adds r to the log: in memory now, on disk with the next Ready.
-func (c *Core) appendRecord(r record.Record) {
-	if !r.Zxid.Follows(c.last) {
-		// Called only on failure, so that the hot path allocates no arguments.
-		invariant.Hold(false, "zab: server %d: record %s does not follow %s", c.opt.Self, r.Zxid, c.last)
-	}
-	c.tail.append(r)
-	c.appended = append(c.appended, r)
-	c.unsynced += len(r.Raw)
-	c.last, c.lastChain = r.Zxid, r.Chain
-	c.spans = record.ExtendSpans(c.spans, r.Zxid)
-	if r.Kind != record.Transaction {
-		c.noteConfiguration(r)
-	}
-}
-
-// noteConfiguration remembers the configuration that r carries, if any.
-func (c *Core) noteConfiguration(r record.Record) {
-	if r.Kind == record.Transaction || len(r.Body()) == 0 {
-		return
-	}
-	cfg, err := DecodeConfiguration(r.Body())
-	invariant.Hold(err == nil, "zab: record %s: %v", r.Zxid, err)
-	c.members.appended(configAt{r.Zxid, cfg})
-	c.event(Event{Kind: MembersProposed, Zxid: r.Zxid})
-}
-
-// setCommitted moves the commit point and notes a configuration it passes.
-func (c *Core) setCommitted(z zxid.Zxid) {
-	invariant.Hold(z >= c.committed && z <= c.last, "zab: server %d: commit %s, was %s, last %s", c.opt.Self, z,
-		c.committed, c.last)
-	c.committed = z
-	if p, ok := c.members.commit(z); ok {
-		c.addPersist(PersistOp{Kind: PersistMark, Zxid: p.at, Cluster: p.c.Cluster})
-		c.event(Event{Kind: MembersChanged, Zxid: p.at, Count: len(p.c.Members)})
-	}
-}
-
-// deliver hands committed records to the caller. It does not wait for this server's own disk: a
-// majority has the records, and after a crash this server gets them from its leader again. It waits
-// while a snapshot is being installed.
-func (c *Core) deliver() {
-	if c.committed > c.delivered && c.installing == 0 {
-		records := c.tail.between(c.delivered, c.committed)
-		c.ready.Deliver = append(c.ready.Deliver, records...)
-		c.delivered, c.deliveredChain = c.committed, records[len(records)-1].Chain
-		c.checkServing()
-	}
-	// Keep records in memory until they are durable: followers get trimmed records from the log.
-	c.tail.trim(min(c.delivered, c.durable), c.opt.HistoryBytes)
-}
-
 // Blank reports whether this server has no history and belongs to no cluster.
 func (c *Core) Blank() bool { return c.last == 0 && c.members.newest() == nil }
-
-// bound reports whether cfg counts this server's own vote.
-func (c *Core) bound(cfg *Configuration) bool { return cfg.binds(c.opt.Self, c.opt.Incarnation) }

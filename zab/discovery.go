@@ -7,6 +7,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
+// Phase 1, discovery: the leader gets a quorum to promise a new epoch, and learns which of them has the most recent
+// log. The steps of the leader and of the followers appear in the order in which they happen.
+
+// sendInfo introduces this follower to its leader.
+func (c *Core) sendInfo(l *link) {
+	c.send(l.id, Message{
+		Kind:       FollowerInfo,
+		Accepted:   c.accepted,
+		Zxid:       c.durable,
+		Blank:      c.Blank(),
+		Table:      c.opt.TableHash,
+		ConfigZxid: c.members.committed.at,
+	})
+}
+
+// onFollowerInfo begins the exchange with a follower. A follower that comes after the epoch was chosen gets the
+// offer at once.
 func (c *Core) onFollowerInfo(l *link, m *Message) {
 	l.introduction = introduction{accepted: m.Accepted, blank: m.Blank, table: m.Table}
 	l.exchange = exchange{stage: introduced}
@@ -19,20 +36,20 @@ func (c *Core) onFollowerInfo(l *link, m *Message) {
 	}
 }
 
-// maybeChooseEpoch chooses an epoch above all that a quorum has accepted
-// (rule choose-unused-epoch).
+// maybeChooseEpoch chooses an epoch above all that a quorum has accepted (rule choose-unused-epoch), once a quorum
+// has introduced itself. The leader is the first to promise it.
 func (c *Core) maybeChooseEpoch() {
 	if c.phase != Discovery || c.epoch != 0 {
 		return
 	}
 	c.lead.foundation = nil
 	if c.Blank() {
-		if !c.mayFound() {
+		c.maybeFound()
+		if c.lead.foundation == nil {
 			return
 		}
-		c.lead.foundation = c.foundation()
 	}
-	if !c.quorumOfLinks(true, func(l *link) bool { return l.stage >= introduced }) {
+	if !c.quorumOfLinks((*link).introduced) {
 		return
 	}
 	highest := c.highestAccepted()
@@ -46,6 +63,16 @@ func (c *Core) maybeChooseEpoch() {
 	c.addPersist(PersistOp{Kind: PersistPromise, Epoch: c.epoch, To: c.opt.Self})
 	c.progress()
 	c.event(Event{Kind: EpochChosen, Epoch: c.epoch})
+}
+
+// highestAccepted returns the highest epoch that this server or a connected one has accepted.
+// Claims that are not credible were refused before.
+func (c *Core) highestAccepted() zxid.Epoch {
+	e := max(c.accepted, c.last.Epoch(), c.lead.above)
+	for _, l := range c.lead.links {
+		e = max(e, l.accepted) // during a renewal this is still the previous answer
+	}
+	return e
 }
 
 // The next epoch is above what the other servers claim to have accepted, and there are only 2^31
@@ -67,30 +94,20 @@ func (c *Core) credible(l *link, e zxid.Epoch) bool {
 	return e <= c.accepted || e-c.accepted <= most
 }
 
-// highestAccepted returns the highest epoch that this server or a connected one has accepted.
-// Claims that are not credible were refused before.
-func (c *Core) highestAccepted() zxid.Epoch {
-	e := max(c.accepted, c.last.Epoch(), c.lead.above)
-	for _, l := range c.lead.links {
-		e = max(e, l.accepted) // during a renewal this is still the previous answer
-	}
-	return e
-}
-
-// promiseDurable continues once the leader's own promise is on disk. Only then may it offer the
+// onOwnPromise continues once the leader's own promise is on disk. Only then may it offer the
 // epoch to others: a leader that forgot its epoch would use it again.
-func (c *Core) promiseDurable() {
+func (c *Core) onOwnPromise() {
 	if c.lead.promised {
 		return
 	}
 	c.lead.promised = true
 	c.progress()
 	for _, l := range c.lead.links {
-		if l.stage >= introduced {
+		if l.introduced() {
 			c.offerEpoch(l)
 		}
 	}
-	c.evaluate()
+	c.maybeEstablish() // the leader may be a quorum by itself
 }
 
 // offerEpoch asks l's server for its promise and its history. The leader sends it no records before
@@ -101,10 +118,56 @@ func (c *Core) offerEpoch(l *link) {
 	c.send(l.id, Message{Kind: NewEpoch, Epoch: c.epoch, Seq: l.offer})
 }
 
+// onNewEpoch makes this follower promise an epoch, to one leader only (rule one-promise-per-epoch). It answers when
+// the promise and every earlier record are on disk (rule durable-before-heard).
+//
+// If it has promised the same epoch to another server, it answers without a vote, and follows all the same. The leader
+// decides whether a vote counts, since it knows whose data directory the configuration names.
+func (c *Core) onNewEpoch(l *link, m *Message) {
+	if m.Epoch < c.accepted {
+		c.send(l.id, Message{Kind: NackEpoch, Accepted: c.accepted})
+		return
+	}
+	c.epoch = m.Epoch
+	c.follow.offer = offer{seq: m.Seq}
+	l.exchange = exchange{}
+	if m.Epoch > c.accepted {
+		c.accepted = m.Epoch
+		c.promisedTo = l.peer
+		c.addPersist(PersistOp{Kind: PersistPromise, Epoch: m.Epoch, To: l.peer, Link: l.id})
+	} else {
+		// There is nothing to write, but the earlier promise or some records may not be durable yet.
+		c.addPersist(PersistOp{Kind: PersistBarrier, Epoch: m.Epoch, Link: l.id})
+	}
+	c.follow.vote = c.promisedTo == l.peer
+	c.follow.answerAfter = c.persist.next
+}
+
+// answerEpoch sends this follower's vote, and describes its log and the members that it knows.
+func (c *Core) answerEpoch(l *link) {
+	m := Message{
+		Kind:       AckEpoch,
+		Epoch:      c.epoch,
+		Seq:        c.follow.seq,
+		Vote:       c.follow.vote,
+		Zxid:       c.last,
+		Spans:      slices.Clone(c.spans),
+		Base:       c.base,
+		ConfigZxid: c.members.committed.at,
+	}
+	if cfg := c.members.committed.c; cfg != nil {
+		m.Config = AppendConfiguration(nil, cfg)
+	}
+	c.send(l.id, m)
+}
+
 // onAckEpoch accepts one answer to the latest offer. An answer to an earlier offer, or a second answer to
 // this one, describes a log that has changed since; synchronizing from it could remove committed records.
 func (c *Core) onAckEpoch(l *link, m *Message) {
-	if m.Epoch != c.epoch || c.epoch == 0 || l.stage != asked || m.Seq != l.offer {
+	if !c.inEpoch(m) {
+		return
+	}
+	if l.stage != asked || m.Seq != l.offer {
 		return
 	}
 	l.stage = promised
@@ -112,76 +175,100 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	if !m.Vote {
 		c.meet(deviation.NoVote)
 	}
-	// A follower that keeps reconnecting is no progress.
+	// Only a server's first answer is progress, or one that keeps reconnecting would extend the deadline for ever.
 	if c.phase != Broadcast && !slices.Contains(c.lead.answered, l.peer) {
 		c.lead.answered = append(c.lead.answered, l.peer)
 		c.progress()
 	}
 	if c.phase >= Synchronization {
-		c.startSync(l)
+		c.startSync(l) // the leader was established without this follower
 		return
 	}
-	c.evaluate()
+	c.maybeEstablish()
 }
 
-// evaluate looks at the answers to new_epoch and restarts discovery (rule restart-discovery),
-// adopts a longer history (rule adopt-longer-history), or establishes the leader
-// (rule quorum-of-promises).
-func (c *Core) evaluate() {
-	if c.phase != Discovery || c.epoch == 0 || !c.lead.promised {
+// maybeEstablish ends discovery once a quorum has promised the epoch (rule quorum-of-promises), and the leader has
+// the most recent log of them all (rule adopt-longer-history).
+func (c *Core) maybeEstablish() {
+	if c.phase != Discovery {
 		return
 	}
-	if c.mustRestartDiscovery() {
+	if c.epoch == 0 || !c.lead.promised {
 		return
 	}
-	votes := func(l *link) bool { return l.stage >= promised && l.answer.Vote }
-	if !c.quorumOfLinks(true, votes) {
+	outdated := c.learnFromAnswers()
+	if outdated {
+		c.restartDiscovery()
 		return
 	}
-	var best *link
-	for _, l := range c.lead.links {
-		// A voter that the newest configuration removes counts while the previous configuration is
-		// in force: it may have records that were committed since.
-		if !votes(l) || !c.countedSomewhere(l) {
-			continue
-		}
-		if l.answer.Zxid > c.last && (best == nil || l.answer.Zxid > best.answer.Zxid) {
-			best = l
-		}
+	if !c.quorumOfLinks((*link).voted) {
+		return
 	}
-	if best != nil && c.lead.renewing && !c.opt.RenewalAdopts {
+	donor := c.mostRecentLog()
+	if donor != nil && c.lead.renewing && !c.opt.RenewalAdopts {
 		// Writes that wait here may have been sent to the other leader, too (rule renewal-adopts-nothing).
 		c.becomeLooking("another server has led in the meantime")
 		return
 	}
-	if best != nil {
-		c.pullFrom(best)
+	if donor != nil {
+		c.pullFrom(donor)
 		return
 	}
 	c.establish()
 }
 
-// mustRestartDiscovery implements rule restart-discovery: an answer shows that the chosen epoch is
-// already in use, or that the members have changed.
-func (c *Core) mustRestartDiscovery() bool {
-	restart := false
+// learnFromAnswers takes over what the answers say about later members and epochs. It returns true if the leader
+// chose its epoch on outdated knowledge: it asked a quorum of the wrong members, or the epoch is already in use
+// (rule restart-discovery).
+func (c *Core) learnFromAnswers() (outdated bool) {
 	for _, l := range c.lead.links {
 		if l.stage < promised {
 			continue
 		}
-		if c.learnFrom(&l.answer) {
-			restart = true
+		newMembers := c.learnFrom(&l.answer)
+		if newMembers {
+			outdated = true
 		}
 		if e := l.answer.Zxid.Epoch(); e >= c.epoch {
 			l.accepted = max(l.accepted, e)
-			restart = true
+			outdated = true
 		}
 	}
-	if !restart {
+	return outdated
+}
+
+// learnFrom takes over the committed configuration in m, and returns true, if it is a newer one of this cluster
+// (rule members-in-force).
+func (c *Core) learnFrom(m *Message) bool {
+	if m.ConfigZxid <= c.members.committed.at || len(m.Config) == 0 {
 		return false
 	}
-	c.restartDiscovery()
+	cfg, err := DecodeConfiguration(m.Config)
+	if err != nil || c.foreign(cfg) {
+		return false
+	}
+	c.members.learn(configAt{m.ConfigZxid, cfg})
 	return true
+}
+
+// mostRecentLog returns the link of the voter with the most recent log, among those that have promised. It returns nil
+// if none is more recent than the leader's own.
+func (c *Core) mostRecentLog() *link {
+	var best *link
+	for _, l := range c.lead.links {
+		// A voter that the newest configuration removes counts while the previous configuration is
+		// in force: it may have records that were committed since.
+		if !l.voted() || !c.countedSomewhere(l) {
+			continue
+		}
+		if l.answer.Zxid <= c.last {
+			continue
+		}
+		if best == nil || l.answer.Zxid > best.answer.Zxid {
+			best = l
+		}
+	}
+	return best
 }
 
 // restartDiscovery chooses a higher epoch, and asks all followers again.
@@ -200,51 +287,4 @@ func (c *Core) abandonEpoch(furthest stage) {
 	for _, l := range c.lead.links {
 		l.exchange = exchange{stage: min(l.stage, furthest)}
 	}
-}
-
-// isVoter reports whether id is a voter, whatever its data directory.
-func (c *Core) isVoter(id zxid.ServerID) bool {
-	cfg := c.members.newest()
-	if cfg == nil {
-		cfg = &Configuration{Members: c.opt.Table}
-	}
-	return cfg.voter(id)
-}
-
-// counted reports whether cfg counts the vote of l's server.
-func (l *link) counted(cfg *Configuration) bool { return cfg.binds(l.peer, l.incarnation) }
-
-// countedSomewhere reports whether a configuration in force counts l's vote. While a cluster is
-// being founded there is none, and every server counts.
-func (c *Core) countedSomewhere(l *link) bool {
-	force := c.members.inForce()
-	for _, p := range force {
-		if l.counted(p.c) {
-			return true
-		}
-	}
-	return len(force) == 0
-}
-
-// quorumOfLinks reports whether the links for which has is true, and this server if self is true,
-// are a quorum of every configuration in force (rule quorum-of-promises). Founding a cluster needs
-// all voters of the node table (rule found-together), but once they agreed, its first epoch needs
-// only a majority of them.
-func (c *Core) quorumOfLinks(self bool, has func(*link) bool) bool {
-	force := c.members.inForce()
-	if c.lead.foundation != nil {
-		force = []configAt{{c: c.lead.foundation}}
-	}
-	for _, p := range force {
-		if !p.c.Quorum(func(m *Member) bool {
-			if m.ID == c.opt.Self {
-				return self && c.bound(p.c)
-			}
-			l := c.lead.peer(m.ID)
-			return l != nil && l.counted(p.c) && has(l)
-		}) {
-			return false
-		}
-	}
-	return len(force) > 0
 }

@@ -17,12 +17,63 @@
 // after the caller has reported Persisted (rule durable-before-heard), so the caller cannot send it too
 // early. Only persist operations and a leader's proposals may refer to state that is not durable yet.
 //
-// # Phases
+// # Roles and phases
 //
-// A server is Looking, Leading or Following (observers follow without a vote). A leader goes
-// through Discovery (collect follower_info, choose an epoch above every accepted one, collect
-// promises), sometimes Pull (copy the longer history of a follower), Synchronization (append the
-// epoch record, bring followers to its own history) and Broadcast (the epoch record is committed).
+// A server is Looking, Leading or Following (transitions.go); an observer follows without a vote. A leader
+// and its followers go through the three phases of the Zab paper: Discovery, Synchronization and Broadcast.
+// Each phase has a file of that name, with the steps of both sides in their order. stepLeader and
+// stepFollower dispatch the messages. The leader tracks how far each follower is in the stage of its link.
+//
+// The paper's terms have these names here:
+//
+//	CEPOCH, NEWEPOCH, ACK-E   FollowerInfo, NewEpoch, AckEpoch
+//	NEWLEADER                 Truncate or a snapshot if needed, then Proposals up to the epoch record
+//	ACK-LD, COMMIT-LD         Acknowledge and Commit of the epoch record
+//	PROPOSE, ACK, COMMIT      Proposal, Acknowledge, Commit
+//	f.p, the accepted epoch   Core.accepted
+//	f.a, the current epoch    the epoch of Core.last
+//	the history               the log; record.Span describes one epoch of it
+//
+// # A new leader
+//
+// Package election suggests a leader. That server's caller calls Lead, and the others call Follow.
+//
+//  1. Each follower dials the leader, and sends its accepted epoch in FollowerInfo (linkToLeader).
+//  2. When a quorum has done so, the leader chooses a higher epoch (maybeChooseEpoch). Once its own
+//     promise is on disk, it offers the epoch in NewEpoch (offerEpoch).
+//  3. A follower promises the epoch, unless it has accepted a higher one (onNewEpoch). Once the promise is on
+//     disk, it describes its log in AckEpoch (answerEpoch).
+//  4. With the promises of a quorum, the leader looks for the most recent log among them (maybeEstablish). If that is
+//     not its own, it copies it in the extra phase Pull (adoption.go), and counts the promises again.
+//  5. The leader is now established, and appends the epoch record (e,0) to its log (establish). It finds the
+//     last record that it shares with each follower, has the follower drop what comes after that, and sends
+//     the rest of its log (openCursor, pump).
+//  6. When a quorum has the epoch record on disk, that record is committed, and so is the whole history before
+//     it (advanceCommit). The leader enters Broadcast. It sends UpToDate to each follower that has caught
+//     up (maybeUpToDate), which then serves clients.
+//
+// # A write
+//
+//  1. Propose gives the transaction the next zxid, and appends it to the log in memory.
+//  2. The next Ready asks the caller to append it on disk (flushAppends), and at the same time to send it to
+//     the followers in a Proposal (pump). Everything proposed between two calls of Ready is one batch.
+//  3. A follower appends the record if it continues its log (onProposal). When its caller reports Persisted, it
+//     sends Acknowledge (acknowledge).
+//  4. The leader commits the record when a quorum has it on disk (advanceCommit), which need not include the leader.
+//  5. The commit point reaches the followers in the next Proposal, Commit or Ping (learnCommit). Each server
+//     hands the committed records to its caller in Ready.Deliver (deliver).
+//
+// # A recovery
+//
+// A follower leaves a leader that is silent (checkLeader) or refuses connections (DialFailed). A leader steps
+// down when no quorum answers its pings (tickLeader). Both are Looking again, and a new leader goes through
+// the steps above. It has every committed record: a quorum stored that record, a quorum has promised the new
+// epoch, and the two share a server, whose log the leader has considered in step 4.
+//
+// A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
+// applied; the rest of the log waits for a leader. If an established leader exists, the server goes through
+// steps 1, 3, 5 and 6 on its own, while the others keep writing. There it drops the records that were never
+// committed (onTruncate), or gets a snapshot if the leader's log does not reach back far enough (snapshot.go).
 //
 // # Deviations from the published protocol
 //
@@ -41,6 +92,7 @@
 //   - A follower that is a quorum with its leader commits what both have on disk (rule a-pair-commits). So it may be
 //     ahead of its leader.
 //   - A quorum confirms each sync (ReadIndex).
+//   - A leader can begin a new epoch without an election, and keep its links and clients (renewal.go).
 //
 // # Invariants
 //
@@ -52,6 +104,6 @@
 //   - A leader commits only up to records of its own epoch (rule commit-own-epoch).
 //   - A vote counts only if the configuration names the voter's data directory
 //     (rule votes-belong-to-directories).
-//   - What belongs to one link, offer, epoch or pull is in a value that is replaced with it, and Audit
-//     checks the meaning of its fields (rule fields-mean-what-they-say).
+//   - State that lasts for one link, offer, epoch or pull is in a struct of its own, which is replaced as a
+//     whole when that ends. Audit checks the meaning of the fields (rule fields-mean-what-they-say).
 package zab

@@ -2,29 +2,31 @@ package zab
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// Doubt says why this leader cannot count on a voter for the next write; "" if it can. The voter must have the records
-// up to z on its disk.
+// Doubt says why this leader cannot count on a voter for the next write; "" if it can. The voter must have the
+// records up to z on its disk. The answer is for people to read, after the server's name.
 func (c *Core) Doubt(id zxid.ServerID, z zxid.Zxid) string {
-	incarnation := c.opt.Incarnation
 	if id == c.opt.Self {
 		if c.Stuck() {
 			return "has a stuck disk"
 		}
-	} else {
-		l := c.lead.peer(id)
-		if l == nil {
-			return "is not connected"
-		}
-		switch {
-		case !c.answers(l):
-			return "does not answer"
-		case !l.caughtUp():
-			return "is catching up"
-		case !c.synced(l):
-			return "is not in sync"
-		}
-		incarnation = l.incarnation
+		return c.doubtAboutDirectory(id, c.opt.Incarnation, z)
 	}
+	l := c.lead.peer(id)
+	switch {
+	case l == nil:
+		return "is not connected"
+	case !c.answers(l):
+		return "does not answer"
+	case !l.caughtUp():
+		return "is catching up"
+	case !c.synced(l):
+		return "is not in sync"
+	}
+	return c.doubtAboutDirectory(id, l.incarnation, z)
+}
+
+// doubtAboutDirectory is the part of Doubt that is the same for the leader and its followers.
+func (c *Core) doubtAboutDirectory(id zxid.ServerID, incarnation Incarnation, z zxid.Zxid) string {
 	if c.members.any(func(cfg *Configuration) bool { return cfg.voter(id) && !cfg.binds(id, incarnation) }) {
 		return "has a new data directory, which cannot vote yet"
 	}

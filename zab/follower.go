@@ -2,30 +2,36 @@ package zab
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/internal/reuse"
-	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // followership is the state of a follower, from Follow until it looks for a leader again. It has three
 // lifetimes, one inside the other: the leader, the link to it (attachment), and the leader's latest offer
-// of an epoch on that link (offer). Each value is replaced as a whole when its lifetime ends, so nothing
-// that was true of one attempt can be taken for true of the next.
+// of an epoch on that link (offer). Each value is replaced as a whole when its lifetime ends, so no
+// field can carry over from one attempt to the next.
 type followership struct {
 	attachment
 
-	patience    clock.Millis // the leader counts as lost after this long without a message
-	lastContact clock.Millis // when its last message arrived, on any link
-	alive       clock.Millis // its last heartbeat that counted
-	connected   bool         // a link to it has been up, and it has neither denied that it leads nor misbehaved
-	askAgain    clock.Millis // until then, it may not know yet that it leads
-	redialAt    clock.Millis // when to dial again if there is no link; 0 for never
+	// The leader counts as lost when both lastContact and alive are older than patience. That timeout has a random
+	// part, so that the followers do not all begin an election at once.
+	patience    clock.Millis
+	lastContact clock.Millis // when the leader's last message arrived, on any link
+	alive       clock.Millis // when its last heartbeat of the election arrived that counted; see Alive
 
-	adoptsNothing bool      // it has said that it obeys rule renewal-adopts-nothing
-	leaderCommit  zxid.Zxid // its commit point as of its last ping; only for measuring lag
+	// connected says that a link to the leader has been up, and that the leader has neither denied that it leads nor
+	// sent an invalid message. If it is false when this server leaves, the election hears FollowFailed, and avoids
+	// that leader for a while.
+	connected bool
+
+	// This server may dial its leader before that server knows that it leads. Until askAgain, a denial therefore
+	// only makes this server dial again; later, it makes it look for another leader.
+	askAgain clock.Millis
+	redialAt clock.Millis // when to dial again if there is no link; 0 for never
+
+	adoptsNothing bool      // the leader has said that it obeys rule renewal-adopts-nothing
+	leaderCommit  zxid.Zxid // the leader's commit point as of its last ping; only for measuring lag
 	lag           lag       // behind leaderCommit
 	lagging       bool      // this server serves no clients until it has caught up
 }
@@ -42,52 +48,62 @@ type attachment struct {
 	serving    bool         // it is up to date, and does not lag; it began to serve when it had delivered serveFrom
 }
 
-// offer is a follower's state under one new_epoch message. After every such message the leader may adopt
-// another history, so whatever the follower knew about the leader's log ends with the offer.
+// offer is a follower's state since the latest new_epoch message. After every such message the leader may adopt
+// another history, so the follower forgets all that it knew about the leader's log.
 type offer struct {
 	seq         uint64 // of the message; the answer repeats it
 	vote        bool   // this server has promised the epoch to this leader, and not to another
 	answerAfter uint64 // the persist operation that the answer waits for
 
 	// aligned says that this log is a prefix of the log with which the leader leads this epoch. Only what the
-	// leader has sent shows that: a proposal that continues this log, or a snapshot.
-	aligned      bool
+	// leader has sent shows that: a proposal that continues this log, or a snapshot. Until then the follower neither
+	// acknowledges nor commits, because its log may end with records that the leader does not have.
+	aligned bool
+
 	acknowledged zxid.Zxid // the last record that this server has reported as durable
 }
 
 // linkToLeader introduces this server on a link that it dialled.
 func (c *Core) linkToLeader(l *link) {
-	if l.peer != c.leader { // it may believe that this server leads, and would dial again until its patience ends
+	if l.peer != c.leader {
+		// That server may believe that this one leads. Say goodbye, or it would dial again until it times out.
 		c.send(l.id, Message{Kind: Goodbye})
-	}
-	if l.peer != c.leader || c.follow.link != nil {
 		c.closeLink(l.id)
 		return
 	}
-	// An open connection does not prove that there is a leader; only its messages do.
+	if c.follow.link != nil {
+		c.closeLink(l.id)
+		return
+	}
+	// lastContact stays as it is: only messages prove that there is a leader, not an open connection.
 	c.follow.attachment = attachment{link: l, progressAt: c.now}
 	c.follow.connected = true
-	c.ready.Dial = 0 // another link would replace this one, whose end would cause the next dial
+	// Cancel a pending dial. Its link would replace this one, and the end of this one would cause yet another dial.
+	c.ready.Dial = 0
 	c.sendInfo(l)
-}
-
-func (c *Core) sendInfo(l *link) {
-	m := Message{Kind: FollowerInfo, Accepted: c.accepted, Zxid: c.durable, Blank: c.Blank(), Table: c.opt.TableHash,
-		ConfigZxid: c.members.committed.at}
-	c.send(l.id, m)
 }
 
 // DialFailed reports that the leader's port could not be reached. refused means that the host
 // answered but the process does not run: then this server abandons the leader at once
 // (rule leader-lives-by-its-word). After any other failure it dials again.
 func (c *Core) DialFailed(id zxid.ServerID, refused bool) {
-	if c.role != Following || id != c.leader || c.follow.link != nil {
+	if c.role != Following || id != c.leader {
 		return
 	}
-	if refused && (c.follow.connected || c.now-c.follow.lastContact > c.opt.Timing.Ping) {
+	if c.follow.link != nil {
+		return // another dial has succeeded
+	}
+	// Right after Follow, one refusal is not enough to give up a leader that the election has just suggested.
+	conclusive := c.follow.connected || c.now-c.follow.lastContact > c.opt.Timing.Ping
+	if refused && conclusive {
 		c.becomeLooking(fmt.Sprintf("server %d refused the connection", id))
 		return
 	}
+	c.redialSoon()
+}
+
+// redialSoon schedules another dial, after a short wait.
+func (c *Core) redialSoon() {
 	c.follow.redialAt = c.now + max(1, c.opt.Timing.Ping/5)
 }
 
@@ -99,18 +115,21 @@ func (c *Core) redial() {
 	c.ready.Dial = c.leader
 }
 
+// tickFollower leaves a silent leader, watches the lag, and dials again when that is due.
 func (c *Core) tickFollower() {
 	c.checkLeader()
 	if c.role != Following {
 		return
 	}
 	c.checkLag()
-	if at := c.follow.redialAt; at != 0 && c.now >= at && c.follow.link == nil {
+	redialDue := c.follow.redialAt != 0 && c.now >= c.follow.redialAt
+	if redialDue && c.follow.link == nil {
 		c.follow.redialAt = 0
 		c.ready.Dial = c.leader
 	}
 }
 
+// stepFollower handles a message from the leader.
 func (c *Core) stepFollower(l *link, m *Message) {
 	switch m.Kind {
 	case AskInfo:
@@ -118,202 +137,56 @@ func (c *Core) stepFollower(l *link, m *Message) {
 	case NewEpoch:
 		c.onNewEpoch(l, m)
 	case HistoryPull:
-		c.donate(l, m)
-	case Acknowledge:
-		l.acked(m.Zxid)
-		l.leaderHas = m.Zxid
-		c.commitInPair()
+		c.onHistoryPull(l, m)
 	case Truncate:
-		if m.Epoch == c.epoch && c.epoch != 0 {
-			c.enter(Synchronization)
-			if !c.truncateTo(m.Zxid) {
-				c.distrust(l, lacksCommitted(m.Zxid))
-			}
-		}
+		c.onTruncate(l, m)
+	case UpToDate:
+		c.onUpToDate(l, m)
 	case Proposal:
 		c.onProposal(l, m)
+	case Acknowledge:
+		c.onLeaderAcknowledge(l, m.Zxid)
 	case Commit:
 		c.learnCommit(l, m.Zxid)
-	case UpToDate:
-		if c.epoch == 0 {
-			return
-		}
-		c.follow.upToDate, c.follow.serveFrom = true, m.Zxid
-		c.follow.adoptsNothing = m.AdoptsNothing
-		c.enter(Broadcast)
-		c.learnCommit(l, m.Zxid)
-		c.checkServing()
 	case Ping:
-		c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
-		c.follow.leaderCommit = m.Commit
-		// A ping may have overtaken the offer of its epoch, and then speaks of a log that this server does not know.
-		if m.Epoch == c.epoch {
-			c.learnCommit(l, m.Commit)
-		}
+		c.onPing(l, m)
 	case ReadGrant:
 		c.ready.Grants = append(c.ready.Grants, Grant{Round: m.Seq, Zxid: m.Zxid})
 	case Goodbye:
-		if c.epoch == 0 && c.now < c.follow.askAgain {
-			c.closeLink(l.id)
-			c.follow.attachment = attachment{}
-			c.follow.redialAt = c.now + max(1, c.opt.Timing.Ping/5)
-			return
-		}
-		if c.epoch == 0 {
-			c.follow.connected = false // it never led: report that to the election
-		}
-		c.becomeLooking(fmt.Sprintf("server %d does not lead", l.peer))
+		c.onGoodbye(l)
 	case HandOver:
 		c.onHandOver(m)
 	case FollowerInfo, AckEpoch, NackEpoch, Pong, ReadRequest, Arriving, PassThrough:
 	}
 }
 
-// onNewEpoch promises an epoch to one leader (rule one-promise-per-epoch). It answers when the
-// promise and every earlier record are on disk (rule durable-before-heard). The leader decides
-// whether the vote counts, since it knows whose data directory the configuration names.
-func (c *Core) onNewEpoch(l *link, m *Message) {
-	if m.Epoch < c.accepted {
-		c.send(l.id, Message{Kind: NackEpoch, Accepted: c.accepted})
+// onPing answers a ping, and takes the commit point from it.
+func (c *Core) onPing(l *link, m *Message) {
+	c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
+	c.follow.leaderCommit = m.Commit
+	// A ping may overtake the offer of its epoch. Its commit point is then in a log that this server does not know.
+	if m.Epoch == c.epoch {
+		c.learnCommit(l, m.Commit)
+	}
+}
+
+// onGoodbye handles a leader that has stepped down, or says that it does not lead.
+func (c *Core) onGoodbye(l *link) {
+	if c.epoch == 0 && c.now < c.follow.askAgain {
+		// It may not know yet that it is to lead.
+		c.closeLink(l.id)
+		c.follow.attachment = attachment{}
+		c.redialSoon()
 		return
 	}
-	c.epoch = m.Epoch
-	c.follow.offer = offer{seq: m.Seq}
-	l.exchange = exchange{}
-	c.follow.vote = m.Epoch > c.accepted || c.promisedTo == l.peer
-	if m.Epoch > c.accepted {
-		c.accepted, c.promisedTo = m.Epoch, l.peer
-		c.addPersist(PersistOp{Kind: PersistPromise, Epoch: m.Epoch, To: l.peer, Link: l.id})
-	} else {
-		c.addPersist(PersistOp{Kind: PersistBarrier, Epoch: m.Epoch, Link: l.id})
+	if c.epoch == 0 {
+		c.follow.connected = false // it never led: report that to the election
 	}
-	c.follow.answerAfter = c.persist.next
+	c.becomeLooking(fmt.Sprintf("server %d does not lead", l.peer))
 }
 
-func (c *Core) answerEpoch(l *link) {
-	m := Message{Kind: AckEpoch, Epoch: c.epoch, Seq: c.follow.seq, Vote: c.follow.vote, Zxid: c.last,
-		Spans: slices.Clone(c.spans), Base: c.base,
-		ConfigZxid: c.members.committed.at}
-	if cfg := c.members.committed.c; cfg != nil {
-		m.Config = AppendConfiguration(nil, cfg)
-	}
-	c.send(l.id, m)
-}
-
-// learnFrom adopts the committed configuration in m if it is newer than the known one
-// (rule members-in-force).
-func (c *Core) learnFrom(m *Message) bool {
-	if m.ConfigZxid <= c.members.committed.at || len(m.Config) == 0 {
-		return false
-	}
-	cfg, err := DecodeConfiguration(m.Config)
-	if err != nil || c.foreign(cfg) {
-		return false
-	}
-	c.members.learn(configAt{m.ConfigZxid, cfg})
-	return true
-}
-
-func (c *Core) onProposal(l *link, m *Message) {
-	if m.Epoch != c.epoch || c.epoch == 0 {
-		return
-	}
-	if c.phase == Discovery {
-		c.enter(Synchronization)
-	}
-	if !c.appendProposal(m, zxid.New(c.epoch, zxid.CounterMax)) {
-		what := fmt.Sprintf("sent records after %s, but the log ends at %s", m.Prev, c.last)
-		if m.Prev == c.last { // the chains differ
-			what = fmt.Sprintf("lacks transactions that were committed, and has others with their zxids up to %s, %s", c.last, copyAdvice)
-		}
-		c.distrust(l, what)
-		return
-	}
-	if !c.follow.aligned {
-		c.follow.aligned = true
-		c.acknowledge()
-	}
-	c.learnCommit(l, m.Commit)
-}
-
-// appendProposal appends the records of m if they continue this log and none is above limit. So a
-// faulty connection or server can bring neither a gap nor another history into a log.
-func (c *Core) appendProposal(m *Message, limit zxid.Zxid) bool {
-	if m.Prev != c.last {
-		return false
-	}
-	for _, run := range m.Runs {
-		var err error
-		if c.decoded, err = record.DecodeAll(run, reuse.Emptied(c.decoded)); err != nil {
-			return false
-		}
-		for _, r := range c.decoded {
-			if !r.Zxid.Follows(c.last) || r.Zxid > limit ||
-				r.Chain != record.NextChain(c.lastChain, r.Zxid, r.Kind, r.Body()) || !c.acceptable(r) {
-				return false
-			}
-			c.appendRecord(r)
-		}
-	}
-	return true
-}
-
-// acceptable reports whether the configuration in r, if any, decodes and belongs to this server's cluster.
-func (c *Core) acceptable(r record.Record) bool {
-	if r.Kind == record.Transaction || len(r.Body()) == 0 {
-		return true
-	}
-	cfg, err := DecodeConfiguration(r.Body())
-	return err == nil && !c.foreign(cfg)
-}
-
-// foreign reports whether cfg belongs to another cluster than this server does.
-func (c *Core) foreign(cfg *Configuration) bool {
-	own := c.members.newest()
-	return own != nil && own.Cluster != cfg.Cluster
-}
-
-// learnCommit adopts the leader's commit point z, up to the end of this log
-// (rule commit-needs-a-shared-log). It ignores z until this log is known to be a prefix of the leader's.
-func (c *Core) learnCommit(l *link, z zxid.Zxid) {
-	if !c.follow.aligned {
-		return
-	}
-	if z = min(z, c.last); z <= c.committed {
-		return
-	}
-	if _, ok := c.tail.at(z); !ok {
-		c.distrust(l, fmt.Sprintf("commits %s, which is not in the log", z))
-		return
-	}
-	c.setCommitted(z)
-	c.deliver()
-}
-
-// acknowledge tells the leader what is durable, once per sync (rule cumulative-acknowledgements).
-func (c *Core) acknowledge() {
-	l := c.follow.link
-	if l == nil || !c.follow.aligned || c.durable <= c.follow.acknowledged {
-		return
-	}
-	if c.backlogFull() {
-		return // SetBacklog acknowledges when there is room again
-	}
-	c.follow.acknowledged = c.durable
-	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
-}
-
-// lacksCommitted describes a server that would have this one remove committed transactions. This happens only if disks were
-// restored from copies of different times.
-func lacksCommitted(after zxid.Zxid) string {
-	return fmt.Sprintf("lacks transactions after %s that were committed, %s", after, copyAdvice)
-}
-
-const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
-	"'zabkeeper backup restore', otherwise empty it"
-
-// distrust abandons a leader that sent an invalid message. The election tries other servers first.
-func (c *Core) distrust(l *link, what string) {
+// rejectLeader abandons a leader that sent an invalid message. The election tries other servers first.
+func (c *Core) rejectLeader(l *link, what string) {
 	c.follow.connected = false
 	c.becomeLooking(fmt.Sprintf("server %d %s", l.peer, what))
 }

@@ -80,15 +80,15 @@ func TestChosenFollowerTakesOver(t *testing.T) {
 // its epoch only at intervals, whatever such servers do.
 func TestStuckFollowersAreFreedAtIntervals(t *testing.T) {
 	s := servingLeader(t)
-	s.lead.freeNext = s.now + 100
+	s.lead.nextStuckRenewal = s.now + 100
 	s.Step(3, &Message{Kind: NackEpoch, Accepted: 5})
 	if s.Phase() != Broadcast {
 		t.Error("the epoch is renewed again immediately")
 	}
 	s.Tick(s.now + 100)
 	s.Step(3, &Message{Kind: NackEpoch, Accepted: 5})
-	if s.Phase() != Discovery || s.lead.freeNext <= s.now {
-		t.Errorf("phase %v, next renewal in %d ms", s.Phase(), s.lead.freeNext-s.now)
+	if s.Phase() != Discovery || s.lead.nextStuckRenewal <= s.now {
+		t.Errorf("phase %v, next renewal in %d ms", s.Phase(), s.lead.nextStuckRenewal-s.now)
 	}
 }
 

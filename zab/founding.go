@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// mayFound reports whether every voter of the node table is connected, has no history, and has the
-// same table (rule found-together).
-func (c *Core) mayFound() bool {
+// maybeFound prepares the configuration of a new cluster if every voter of the node table is connected, has no
+// history, and has the same table (rule found-together).
+func (c *Core) maybeFound() {
 	for _, m := range c.opt.Table {
 		if !m.Voter || m.ID == c.opt.Self {
 			continue
 		}
 		l := c.lead.peer(m.ID)
-		if l == nil || l.stage < introduced || !l.blank {
-			return false
+		if l == nil || !l.introduced() || !l.blank {
+			return
 		}
 		if l.table != c.opt.TableHash {
 			c.event(Event{Kind: TableDiffers, Server: m.ID})
-			return false
+			return
 		}
 	}
-	return true
+	c.lead.foundation = c.foundation()
 }
 
 // foundation returns the configuration of a new cluster. The cluster id is a hash of the founders'

@@ -13,10 +13,12 @@ import (
 // some that are, so that followers that lag a little are served without reading the disk. The
 // records are contiguous.
 type history struct {
+	// records[head:] are the records held. Dropping the oldest one only advances head; append reclaims the room later.
 	records []record.Record
 	head    int
-	after   zxid.Zxid // the record before the first one held
-	bytes   int
+
+	after zxid.Zxid // the record before the first one held
+	bytes int       // size of the records held
 }
 
 func (h *history) reset(after zxid.Zxid) {
@@ -31,7 +33,7 @@ func (h *history) append(r record.Record) {
 	h.bytes += len(r.Raw)
 }
 
-// compact moves the records to the front. It gives up the room that a long backlog has needed.
+// compact moves the records to the front. If the array is far too large for them, it replaces the array.
 func (h *history) compact() {
 	held := h.records[h.head:]
 	h.head = 0
@@ -61,6 +63,7 @@ func (h *history) at(z zxid.Zxid) (record.Record, bool) {
 // holds reports whether all records after z are in memory.
 func (h *history) holds(z zxid.Zxid) bool { return z >= h.after }
 
+// truncate drops the records after last.
 func (h *history) truncate(last zxid.Zxid) {
 	i := h.index(last)
 	for _, r := range h.records[i:] {
@@ -87,36 +90,4 @@ func (h *history) trim(z zxid.Zxid, bytesMax int) {
 // between returns the records that follow after, up to and including last.
 func (h *history) between(after, last zxid.Zxid) []record.Record {
 	return h.records[h.index(after):h.index(last)]
-}
-
-// runs joins records that are adjacent in memory.
-func runs(records []record.Record, dst [][]byte) [][]byte {
-	for _, r := range records {
-		if n := len(dst); n > 0 {
-			last := dst[n-1]
-			if k := len(last); cap(last) >= k+len(r.Raw) && &last[:k+1][k] == &r.Raw[0] {
-				dst[n-1] = last[:k+len(r.Raw)]
-				continue
-			}
-		}
-		dst = append(dst, r.Raw)
-	}
-	return dst
-}
-
-// commonPoint computes the last record that two histories share from their epoch vectors
-// (rule compare-epochs-not-zxids). It returns 0, false if they share no epoch.
-func commonPoint(a, b []record.Span) (zxid.Zxid, bool) {
-	i, j := len(a)-1, len(b)-1
-	for i >= 0 && j >= 0 {
-		switch {
-		case a[i].Epoch > b[j].Epoch:
-			i--
-		case a[i].Epoch < b[j].Epoch:
-			j--
-		default:
-			return zxid.New(a[i].Epoch, min(a[i].Last, b[j].Last)), true
-		}
-	}
-	return 0, false
 }

@@ -9,10 +9,14 @@ import (
 
 // This file finds servers that answer, but do not keep up (decision 18).
 
-// diskWatch times this server's disk while it works, because a sync that never returns reports nothing.
+// diskWatch times this server's disk while operations are under way. Timing only completed operations would miss a
+// sync that never returns.
 type diskWatch struct {
 	since clock.Millis // when the disk last completed an operation, or got work after it had none
-	usual clock.Millis // the longest of its recent waits
+
+	// usual is the longest of the disk's recent waits. It rises at once, up to SyncLimit, and falls by an eighth with
+	// each shorter wait. So a disk that is always slow does not count as stuck.
+	usual clock.Millis
 }
 
 // diskMoved notes that the disk has completed an operation.
@@ -32,33 +36,41 @@ func (c *Core) DiskWait() clock.Millis {
 	return c.now - c.disk.since
 }
 
-func (c *Core) diskPatience() clock.Millis {
+// diskTimeout returns how long the disk may complete nothing before it counts as stuck.
+func (c *Core) diskTimeout() clock.Millis {
 	return grown(c.opt.Timing.Disk, 2*c.disk.usual, c.opt.Timing.SyncLimit)
 }
 
 // Stuck reports whether this server's disk has made no progress for much longer than it usually needs.
-func (c *Core) Stuck() bool { return c.DiskWait() > c.diskPatience() }
+func (c *Core) Stuck() bool { return c.DiskWait() > c.diskTimeout() }
 
-// HeldUpByDisk reports whether this server leads and should leave that to one whose disk works
-// (rule stuck-leader-steps-aside). While the followers commit without it, a change of leader would disturb more than the disk
-// does, so it waits until others need the disk, or until the disk is unlikely to return.
+// HeldUpByDisk reports whether this server leads with a stuck disk, and should hand over
+// (rule stuck-leader-steps-aside). While the followers commit without that disk, a change of leader would disturb
+// clients more than the disk does.
 func (c *Core) HeldUpByDisk() bool {
 	if c.role != Leading || !c.Stuck() {
 		return false
 	}
-	return c.phase != Broadcast || c.Congested() && c.committed > c.durable ||
-		slices.ContainsFunc(c.lead.links, func(l *link) bool { return l.reading }) ||
-		c.DiskWait() > c.diskPatience()+c.opt.Timing.SyncLimit
+	if c.phase != Broadcast {
+		return true // a new epoch needs the leader's disk
+	}
+	if c.Congested() && c.committed > c.durable {
+		return true // writes wait, although the followers' disks work
+	}
+	if slices.ContainsFunc(c.lead.links, func(l *link) bool { return l.reading }) {
+		return true // a follower waits for records from this disk
+	}
+	return c.DiskWait() > c.diskTimeout()+c.opt.Timing.SyncLimit // the disk is unlikely to recover
 }
 
 // lag measures how long records take to arrive somewhere. It times one record at a time.
 type lag struct {
-	awaited zxid.Zxid // 0 if nothing is missing
-	since   clock.Millis
-	last    clock.Millis // what the previous one took
+	awaited zxid.Zxid    // the record being timed; 0 if nothing is missing
+	since   clock.Millis // when it became due
+	last    clock.Millis // how long the previously timed record took
 }
 
-// note records that the records up to wanted should have arrived, and those up to has did.
+// note updates the measurement: the records up to wanted are due, and those up to has have arrived.
 func (g *lag) note(now clock.Millis, has, wanted zxid.Zxid) {
 	switch {
 	case has >= wanted:
@@ -70,6 +82,7 @@ func (g *lag) note(now clock.Millis, has, wanted zxid.Zxid) {
 	}
 }
 
+// at returns the lag: how long the timed record has been due, or how long the previous one took if that is more.
 func (g *lag) at(now clock.Millis) clock.Millis {
 	if g.awaited == 0 {
 		return 0
@@ -80,9 +93,9 @@ func (g *lag) at(now clock.Millis) clock.Millis {
 // timeFollowers measures how long the followers take to acknowledge.
 func (c *Core) timeFollowers() {
 	c.lead.commitLag.note(c.now, c.committed, min(c.last, c.committed+1))
-	c.lead.commitLag.last = 0
+	c.lead.commitLag.last = 0 // only the current wait matters
 	for _, l := range c.lead.links {
-		if l.stage >= copying {
+		if l.hasCursor() {
 			l.lag.note(c.now, l.matched, c.cursorEnd(l))
 		}
 	}
@@ -94,23 +107,28 @@ func (c *Core) synced(l *link) bool {
 	return l.caughtUp() && c.answers(l) && l.lag.at(c.now) <= c.patience(2*c.opt.Timing.Disk, l.peer)
 }
 
-// caughtUp reports whether l's server has what it missed. On a narrow link, the last records may take long.
-func (l *link) caughtUp() bool { return l.stage == upToDate && l.matched >= l.serveFrom }
-
-// checkLag stops serving clients while this follower is far behind its leader (rule laggards-send-clients-away). With a stuck
-// disk it will not catch up, so it does not wait long.
+// checkLag stops serving clients while this follower is far behind its leader (rule laggards-send-clients-away). It
+// serves again only when the lag is small, so that clients are not sent away again and again.
 func (c *Core) checkLag() {
 	f := &c.follow
 	if !f.upToDate {
-		f.lag, f.lagging = lag{}, false
+		f.lag = lag{}
+		f.lagging = false
 		return
 	}
 	f.lag.note(c.now, c.applied(), f.leaderCommit)
-	behind, little := f.lag.at(c.now), c.patience(c.opt.Timing.Peer, c.leader)
-	switch {
-	case behind > max(little, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit), behind > little && c.Stuck():
-		f.lagging, f.serving = true, false
-	case f.lagging && behind <= little && !c.Stuck():
+	behind := f.lag.at(c.now)
+	small := c.patience(c.opt.Timing.Peer, c.leader)
+	limit := max(small, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit)
+	if c.Stuck() {
+		limit = small // it will not catch up, so there is no point in waiting
+	}
+	if behind > limit {
+		f.lagging = true
+		f.serving = false
+		return
+	}
+	if f.lagging && behind <= small && !c.Stuck() {
 		f.lagging = false
 		c.checkServing()
 	}
@@ -135,10 +153,19 @@ func (c *Core) Synced(id zxid.ServerID) bool {
 
 // Prompt reports whether id is synced, and its disk not much slower than this leader's.
 func (c *Core) Prompt(id zxid.ServerID) bool {
-	return c.Synced(id) && c.lead.peer(id).lag.at(c.now) <= c.patience(c.opt.Timing.Peer, id)+2*c.disk.usual
+	if !c.Synced(id) {
+		return false
+	}
+	limit := c.patience(c.opt.Timing.Peer, id) + 2*c.disk.usual
+	return c.lead.peer(id).lag.at(c.now) <= limit
 }
 
-// WritesWait reports whether this server leads, and has waited too long for a quorum to get the next record on its disks.
+// WritesWait reports whether this server leads, and has waited too long for a quorum to get the next record on
+// its disks.
 func (c *Core) WritesWait() bool {
-	return c.lead.serving && c.lead.commitLag.at(c.now) > c.diskPatience()+c.opt.Timing.Disk+roundTripsExtra*c.farthest()
+	if !c.lead.serving {
+		return false
+	}
+	limit := c.diskTimeout() + c.opt.Timing.Disk + roundTripsExtra*c.farthest()
+	return c.lead.commitLag.at(c.now) > limit
 }

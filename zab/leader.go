@@ -23,21 +23,30 @@ type leadership struct {
 	nextPing   clock.Millis // a ping for reads postpones it
 	nextReview clock.Millis // when to look for changes that this leader should begin
 
-	// These only grow, so that an answer names one question of this leadership.
+	// Answers repeat these numbers. They are never reset, not even with the epoch, so that a late answer cannot be
+	// taken for the answer to a newer message.
 	pingSeq uint64 // number of rounds of pings sent
 	offers  uint64 // number of new_epoch messages sent
 
 	// serving is true from the delivery of this leadership's first epoch record on.
 	serving bool
+
 	// renewing is true from the start of a renewal until the new epoch's first record is committed. Clients'
 	// writes and read indexes wait, but the server still leads and serves local reads.
 	renewing bool
-	above    zxid.Epoch   // every further epoch must be higher than this
-	freeNext clock.Millis // earliest time of the next renewal for a stuck follower
 
-	reads        []pendingRead // in the order of their arrival; only in phase Broadcast does one have its ping and index
-	acknowledged zxid.Zxid     // the last record acknowledged to any follower, which may have committed it
-	commitLag    lag
+	above            zxid.Epoch   // every further epoch must be higher than this; see RenewAbove
+	nextStuckRenewal clock.Millis // earliest time of the next renewal for a stuck follower
+
+	// reads are the rounds of ReadIndex that wait for a quorum's confirmation, in the order of their arrival. They
+	// get their ping and their index only in phase Broadcast.
+	reads []pendingRead
+
+	// acknowledged is the last record that this leader has acknowledged to any follower. That follower may have
+	// committed the record before the leader does (rule a-pair-commits), so a read index must cover it.
+	acknowledged zxid.Zxid
+
+	commitLag lag // how long the oldest uncommitted record has waited
 
 	met deviation.Set // for tests that measure their reach
 }
@@ -47,12 +56,19 @@ type leadership struct {
 type attempt struct {
 	pull
 
-	foundation *Configuration  // of a new cluster, until the leader is established: the body of its first epoch record
-	promised   bool            // the leader's own promise is durable; only then does it offer the epoch to others
-	answered   []zxid.ServerID // the servers that answered the offer before phase Broadcast, on any link
-	leaving    bool            // established, but the newest configuration does not count this leader (rule removed-leader-hands-over)
+	// foundation is the configuration of a cluster that this leader is founding. It stands in for the configuration in
+	// force until the leader is established, and then becomes the body of the first epoch record.
+	foundation *Configuration
+
+	promised bool            // the leader's own promise is durable; only then does it offer the epoch to others
+	answered []zxid.ServerID // the servers that answered the offer before phase Broadcast, on any link
+
+	// leaving says that the leader is established, but has no vote in the newest configuration. It proposes nothing
+	// more, and hands over once that configuration is committed (rule removed-leader-hands-over).
+	leaving bool
 }
 
+// link returns the link with this number, or nil.
 func (ld *leadership) link(id LinkID) *link {
 	for _, l := range ld.links {
 		if l.id == id {
@@ -62,6 +78,7 @@ func (ld *leadership) link(id LinkID) *link {
 	return nil
 }
 
+// peer returns the link to a server, or nil.
 func (ld *leadership) peer(id zxid.ServerID) *link {
 	for _, l := range ld.links {
 		if l.peer == id {
@@ -71,23 +88,29 @@ func (ld *leadership) peer(id zxid.ServerID) *link {
 	return nil
 }
 
-// acceptLink accepts a follower. A second link of a server replaces the first
-// (rule latest-answer-counts). It is refused if it comes from another data directory while the one
-// that the configuration names is connected: then an operator runs the same server twice.
+// acceptLink accepts a follower. A second link of a server replaces the first (rule latest-answer-counts).
 func (c *Core) acceptLink(l *link) {
 	if old := c.lead.peer(l.peer); old != nil {
-		if cfg := c.members.newest(); old.incarnation != l.incarnation && cfg != nil &&
-			cfg.binds(old.peer, old.incarnation) {
+		if c.duplicatesVoter(l, old) {
 			c.refuse(l, "another data directory of this server number is connected")
 			return
 		}
-		c.closeLink(old.id)
-		c.dropLink(old.id)
+		c.disconnect(old)
 	}
-	i, _ := slices.BinarySearchFunc(c.lead.links, l.peer,
-		func(l *link, id zxid.ServerID) int { return int(l.peer) - int(id) })
+	byServer := func(l *link, id zxid.ServerID) int { return cmp.Compare(l.peer, id) }
+	i, _ := slices.BinarySearchFunc(c.lead.links, l.peer, byServer)
 	c.lead.links = slices.Insert(c.lead.links, i, l)
 	c.pingLink(l)
+}
+
+// duplicatesVoter reports whether an operator runs a voter twice: l comes from another data directory than old,
+// whose vote the configuration counts.
+func (c *Core) duplicatesVoter(l, old *link) bool {
+	if l.incarnation == old.incarnation {
+		return false
+	}
+	cfg := c.members.newest()
+	return cfg != nil && old.counted(cfg)
 }
 
 // dropLink forgets a follower's link. If it was the donor's, the leader keeps the records received
@@ -95,28 +118,33 @@ func (c *Core) acceptLink(l *link) {
 func (c *Core) dropLink(id LinkID) {
 	c.lead.links = slices.DeleteFunc(c.lead.links, func(l *link) bool { return l.id == id })
 	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
-	if c.phase == Pull && id == c.lead.donor {
+	if c.isDonor(id) {
 		c.lead.pull = pull{donorLast: c.last}
 		c.meet(deviation.DonorLost)
 	}
+}
+
+// disconnect closes a follower's link and forgets it.
+func (c *Core) disconnect(l *link) {
+	c.closeLink(l.id)
+	c.dropLink(l.id)
 }
 
 // refuse closes a link and says goodbye first, or the other server would dial again at once.
 func (c *Core) refuse(l *link, why string) {
 	c.event(Event{Kind: LinkRefused, Server: l.peer, Detail: why})
 	c.send(l.id, Message{Kind: Goodbye})
-	c.closeLink(l.id)
-	c.dropLink(l.id)
+	c.disconnect(l)
 }
 
+// stepLeader handles a message from a follower.
 func (c *Core) stepLeader(l *link, m *Message) {
-	switch m.Kind {
-	case FollowerInfo, AckEpoch, NackEpoch:
-		if e := max(m.Accepted, m.Zxid.Epoch()); !c.credible(l, e) {
-			c.refuse(l, fmt.Sprintf("claims to know epoch %d, but this server has only accepted %d", e, c.accepted))
+	if m.Kind == FollowerInfo || m.Kind == AckEpoch || m.Kind == NackEpoch {
+		claimed := max(m.Accepted, m.Zxid.Epoch())
+		if !c.credible(l, claimed) {
+			c.refuse(l, fmt.Sprintf("claims to know epoch %d, but this server has only accepted %d", claimed, c.accepted))
 			return
 		}
-	default:
 	}
 	switch m.Kind {
 	case FollowerInfo:
@@ -126,57 +154,46 @@ func (c *Core) stepLeader(l *link, m *Message) {
 	case NackEpoch:
 		l.accepted = max(l.accepted, m.Accepted)
 		c.onStuckFollower(l)
+	case Truncate:
+		c.onDonorTruncate(l, m)
+	case Proposal:
+		c.onDonorProposal(l, m)
 	case Acknowledge:
 		c.onAcknowledge(l, m.Zxid)
 	case Pong:
 		c.onPong(l, m)
 	case ReadRequest:
 		c.addRead(l.id, m.Seq)
-	case Truncate, Proposal:
-		if c.phase == Pull && l.id == c.lead.donor {
-			c.adopt(l, m)
-		}
 	case Goodbye:
-		c.closeLink(l.id)
-		c.dropLink(l.id)
+		c.disconnect(l)
 	case AskInfo, NewEpoch, HistoryPull, Commit, UpToDate, Ping, ReadGrant, HandOver, Arriving, PassThrough:
 	}
 }
 
-// tickLeader pings, drops silent followers, and steps down if no quorum answers
-// (rule step-down-without-quorum). It runs before any queued message is handled, so a leader that
-// slept too long sends nothing more in its epoch (rules sleep-is-not-silence, time-first).
+// tickLeader steps down if this server cannot lead any longer, and otherwise does the periodic work. It runs before
+// any queued message is handled, so a leader that slept too long sends nothing more in its epoch
+// (rules sleep-is-not-silence, time-first).
 func (c *Core) tickLeader() {
-	if c.Established() {
-		if !c.quorumHeard() {
-			// The others may still be able to elect a leader. Let them try first, because this
-			// server's leader_port may be the problem (rule failed-leader-waits).
-			reason := fmt.Sprintf("no quorum answered for %d ms", grown(c.opt.Timing.Quorum, roundTripsExtra*c.farthest(), c.opt.Timing.SyncLimit))
-			c.event(Event{Kind: LeaderFailed, Epoch: c.epoch, Detail: reason})
-			c.becomeLooking(reason)
-			return
-		}
+	if c.Established() && !c.quorumHeard() {
+		c.stepDownWithoutQuorum()
+		return
 	}
-	if c.phase == Broadcast && c.lead.leaving && !c.members.pending() && c.delivered == c.committed {
-		if !c.HandOver(0, "this server is no longer a voter") {
-			c.becomeLooking("this server is no longer a voter")
-		}
+	if c.removed() {
+		c.stepDownRemoved()
 		return
 	}
 	if c.phase != Broadcast && c.now >= c.lead.deadline {
-		if c.epoch != 0 {
-			c.timeouts++
-		}
-		c.becomeLooking(cmp.Or(c.LostVotes(), fmt.Sprintf("not established in time, in phase %s", c.phase)))
+		c.stepDownAtDeadline()
 		return
 	}
+
 	if c.phase == Broadcast {
 		c.timeouts = 0
 	}
 	c.hangUp()
 	c.timeFollowers()
 	if c.phase == Pull {
-		c.finishPull()
+		c.maybeFinishPull()
 	}
 	if c.now >= c.lead.nextPing {
 		c.ping()
@@ -184,6 +201,45 @@ func (c *Core) tickLeader() {
 	if c.now >= c.lead.nextReview {
 		c.review()
 	}
+}
+
+// stepDownWithoutQuorum implements rule step-down-without-quorum. It counts as a failure to lead, so that the others
+// try first in the next election: this server's leader_port may be the problem (rule failed-leader-waits).
+func (c *Core) stepDownWithoutQuorum() {
+	waited := grown(c.opt.Timing.Quorum, roundTripsExtra*c.farthest(), c.opt.Timing.SyncLimit)
+	reason := fmt.Sprintf("no quorum answered for %d ms", waited)
+	c.event(Event{Kind: LeaderFailed, Epoch: c.epoch, Detail: reason})
+	c.becomeLooking(reason)
+}
+
+// removed reports whether the configuration that takes this leader's vote is committed and delivered.
+func (c *Core) removed() bool {
+	if c.phase != Broadcast || !c.lead.leaving {
+		return false
+	}
+	return !c.members.pending() && c.delivered == c.committed
+}
+
+// stepDownRemoved names a successor if one can take over, and steps down in any case (rule removed-leader-hands-over).
+func (c *Core) stepDownRemoved() {
+	const reason = "this server is no longer a voter"
+	handedOver := c.HandOver(0, reason)
+	if !handedOver {
+		c.becomeLooking(reason)
+	}
+}
+
+// stepDownAtDeadline gives up an attempt to lead that has not reached phase Broadcast in time.
+func (c *Core) stepDownAtDeadline() {
+	if c.epoch != 0 {
+		// A quorum was there, so the servers may only be slow (rule retries-wait-longer).
+		c.timeouts++
+	}
+	reason := c.LostVotes()
+	if reason == "" {
+		reason = fmt.Sprintf("not established in time, in phase %s", c.phase)
+	}
+	c.becomeLooking(reason)
 }
 
 // review begins the changes of members or of the epoch that are due. An earlier try may have failed because another
@@ -209,18 +265,23 @@ func (c *Core) review() {
 // directory: a server with a new one counts only in a configuration that names it.
 func (c *Core) quorumHeard() bool {
 	for _, p := range c.members.inForce() {
-		if !p.c.Quorum(func(m *Member) bool {
-			at, ok := c.lead.heard[m.Incarnation]
-			return m.ID == c.opt.Self || ok && c.now-at <= c.patience(c.opt.Timing.Quorum, m.ID)
-		}) {
+		if !p.c.Quorum(c.heardLately) {
 			return false
 		}
 	}
 	return true
 }
 
-// ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in which
-// their ping was sent (rule confirm-before-reading).
+func (c *Core) heardLately(m *Member) bool {
+	if m.ID == c.opt.Self {
+		return true
+	}
+	at, ok := c.lead.heard[m.Incarnation]
+	return ok && c.now-at <= c.patience(c.opt.Timing.Quorum, m.ID)
+}
+
+// ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in
+// which their ping was sent (rule confirm-before-reading).
 func (c *Core) ping() {
 	c.lead.nextPing = c.now + c.opt.Timing.Ping
 	c.lead.pingSeq++
@@ -233,9 +294,14 @@ func (c *Core) pingLink(l *link) {
 	c.send(l.id, Message{Kind: Ping, Epoch: c.epoch, Seq: c.lead.pingSeq, Time: c.now, Commit: c.committed})
 }
 
+// onPong notes the newest ping that a follower has answered, which may confirm reads.
 func (c *Core) onPong(l *link, m *Message) {
-	if m.Seq > l.pongSeq && m.Seq <= c.lead.pingSeq {
-		l.pongSeq = m.Seq
-		c.answerReads()
+	if m.Seq <= l.pongSeq {
+		return
 	}
+	if m.Seq > c.lead.pingSeq {
+		return // no such ping was sent
+	}
+	l.pongSeq = m.Seq
+	c.answerReads()
 }

@@ -36,42 +36,60 @@ const (
 	PassThrough Kind = 64
 )
 
-// Message is one message on a replication link. Fields not listed for its kind are zero.
-type Message struct {
-	Kind     Kind
-	Epoch    zxid.Epoch
-	Zxid     zxid.Zxid
-	Prev     zxid.Zxid
-	Commit   zxid.Zxid
-	Base     zxid.Zxid
-	Accepted zxid.Epoch
-	Vote     bool
-	Blank    bool
-	// AdoptsNothing says that the leader obeys rule renewal-adopts-nothing.
-	AdoptsNothing bool
-	Seq           uint64
-	Time          clock.Millis
-	Table         uint64
-	ConfigZxid    zxid.Zxid
-	Config        []byte
-	Spans         []record.Span
-	// Runs are encoded records, each run a concatenation. The bytes are shared
-	// with the log and other followers and never change.
-	Runs [][]byte
-	// Payload is for the layer above.
-	Payload []byte
+var kindNames = [...]string{
+	FollowerInfo: "follower_info",
+	AskInfo:      "ask_info",
+	NewEpoch:     "new_epoch",
+	AckEpoch:     "ack_epoch",
+	NackEpoch:    "nack_epoch",
+	HistoryPull:  "history_pull",
+	Truncate:     "sync_trunc",
+	Proposal:     "transaction_proposal",
+	Acknowledge:  "transaction_acknowledge",
+	Commit:       "transaction_commit",
+	UpToDate:     "up_to_date",
+	Ping:         "ping",
+	Pong:         "pong",
+	ReadRequest:  "read_index",
+	ReadGrant:    "read_index_ok",
+	Goodbye:      "goodbye",
+	HandOver:     "handoff",
 }
 
 // String returns the message's name in logs and documentation.
 func (k Kind) String() string {
-	names := [...]string{"", "follower_info", "ask_info", "new_epoch", "ack_epoch", "nack_epoch", "history_pull",
-		"sync_trunc", "transaction_proposal", "transaction_acknowledge", "transaction_commit", "up_to_date",
-		"ping", "pong", "read_index", "read_index_ok", "goodbye", "handoff"}
-	if k > 0 && int(k) < len(names) {
-		return names[k]
+	if k > 0 && int(k) < len(kindNames) {
+		return kindNames[k]
 	}
 	if k == Arriving {
 		return "arriving"
 	}
 	return "pass_through"
+}
+
+// Message is one message on a replication link. Fields not listed for its kind are zero.
+type Message struct {
+	Kind     Kind
+	Epoch    zxid.Epoch // the epoch that the sender is in; 0 for none
+	Zxid     zxid.Zxid  // a position in the log; the list of kinds says which
+	Prev     zxid.Zxid  // the record before the first one in Runs, at which the receiver's log must end
+	Commit   zxid.Zxid  // the sender's commit point
+	Base     zxid.Zxid  // the sender's log holds the records after this one
+	Accepted zxid.Epoch // the highest epoch that the sender has promised
+	Vote     bool       // the sender has promised Epoch to the receiver, and not to another server
+	Blank    bool       // the sender has no history, and belongs to no cluster
+	// AdoptsNothing says that the leader obeys rule renewal-adopts-nothing.
+	AdoptsNothing bool
+	// Seq numbers an offer, a ping or a round of reads, and the answer repeats it. In HandOver it is the successor.
+	Seq        uint64
+	Time       clock.Millis  // when the leader sent the ping; the pong repeats it
+	Table      uint64        // the hash of the node table that the sender was started with
+	ConfigZxid zxid.Zxid     // the record with the newest configuration that the sender knows to be committed
+	Config     []byte        // that configuration, encoded
+	Spans      []record.Span // the sender's epoch vector
+	// Runs are encoded records, each run a concatenation. The bytes are shared
+	// with the log and other followers and never change.
+	Runs [][]byte
+	// Payload is for the layer above.
+	Payload []byte
 }

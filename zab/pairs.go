@@ -3,21 +3,31 @@ package zab
 import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A follower that is a quorum together with its leader counts the two acknowledgements itself, which saves its clients a
-// round trip (rule a-pair-commits, decision 31).
+// A follower that is a quorum together with its leader counts the two acknowledgements itself, which saves its
+// clients a round trip (rule a-pair-commits, decision 31).
 
-// pairsFrom is the round trip from which that is worth one more message for each sync.
-const pairsFrom clock.Millis = 2
+// pairRoundTripMin is the shortest round trip for which that is worth one more message for each sync.
+const pairRoundTripMin clock.Millis = 2
 
-// acknowledgeTo tells a follower what this leader has on disk, if those records are committed once the follower has them too.
+// acknowledgeTo tells a follower what this leader has on disk, if those records are committed once the follower has
+// them too.
 func (c *Core) acknowledgeTo(l *link) {
-	if c.durable <= max(l.leaderHas, c.committed) || l.stage != upToDate || c.roundTrips[l.peer] < pairsFrom {
+	if c.durable <= max(l.leaderHas, c.committed) {
+		return // the follower would learn nothing
+	}
+	if c.phase != Broadcast || l.stage != upToDate {
 		return
 	}
-	// While the members change, records need different quorums, and only the leader knows which.
-	if c.phase != Broadcast || c.members.pending() || !c.quorumOfLinks(true, func(o *link) bool { return o == l }) {
+	if c.roundTrips[l.peer] < pairRoundTripMin {
+		return
+	}
+	if c.members.pending() {
+		return // while the members change, records need different quorums, and only the leader knows which
+	}
+	if !c.quorumOfLinks(func(other *link) bool { return other == l }) {
 		return
 	}
 	l.leaderHas = c.durable
@@ -26,12 +36,23 @@ func (c *Core) acknowledgeTo(l *link) {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// commitInPair commits what this follower and its leader have on disk. A leader that copies this server's history
-// acknowledges too, but only records of earlier epochs (rule commit-own-epoch).
+// onLeaderAcknowledge notes that the leader's disk has the records up to z. The leader says so to the
+// other server of a pair, and to a donor.
+func (c *Core) onLeaderAcknowledge(l *link, z zxid.Zxid) {
+	l.freeWindow(z)
+	l.leaderHas = z
+	c.commitInPair()
+}
+
+// commitInPair commits what this follower and its leader have on disk.
 func (c *Core) commitInPair() {
-	if l := c.follow.link; l != nil {
-		if z := min(l.leaderHas, c.durable); z.Epoch() == c.epoch {
-			c.learnCommit(l, z)
-		}
+	l := c.follow.link
+	if l == nil {
+		return
+	}
+	z := min(l.leaderHas, c.durable)
+	// What a leader acknowledges to a donor is of earlier epochs, and commits nothing (rule commit-own-epoch).
+	if z.Epoch() == c.epoch {
+		c.learnCommit(l, z)
 	}
 }

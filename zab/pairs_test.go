@@ -26,7 +26,7 @@ func TestLeaderAcknowledgesToPairsOnly(t *testing.T) {
 		want    int
 	}{
 		"three voters":    {func(*script) {}, 2},
-		"a near follower": {func(s *script) { s.SetRoundTrip(2, pairsFrom-1) }, 1},
+		"a near follower": {func(s *script) { s.SetRoundTrip(2, pairRoundTripMin-1) }, 1},
 		"an observer":     {func(s *script) { s.joins(4) }, 2},
 		"four voters":     {func(s *script) { s.joins(4); s.acks(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, 0},
 		"members change":  {func(s *script) { s.reconfigure(1, 2) }, 0},
@@ -67,7 +67,7 @@ func TestFollowerCommitsWhatBothHave(t *testing.T) {
 	} {
 		for _, leaderFirst := range []bool{true, false} {
 			f := followerOf(t, 3)
-			f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: runs(history, nil)})
+			f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: runs(history)})
 			rd, ack := f.Ready(), &Message{Kind: Acknowledge, Epoch: 3, Zxid: test.leaderHas}
 			if leaderFirst {
 				f.Step(1, ack)

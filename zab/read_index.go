@@ -8,10 +8,10 @@ import (
 
 // pendingRead is one server's round of reads. It waits until a quorum confirms that this server still leads.
 type pendingRead struct {
-	link  LinkID // 0 for this server itself
-	round uint64
-	at    zxid.Zxid
-	seq   uint64 // the ping that must be answered; 0 before it is sent
+	link  LinkID    // 0 for this server itself
+	round uint64    // as the asking server numbers it
+	at    zxid.Zxid // the read index: what may have been committed when the ping was sent
+	seq   uint64    // the ping that a quorum must answer; 0 before it is sent
 }
 
 // readsMax bounds the waiting rounds of one server. Beyond it, the newest waiting round is merged
@@ -36,14 +36,19 @@ func (c *Core) ReadIndex(round uint64) {
 // addRead queues a round. The next Ready sends one ping for all new rounds, because only pongs to a
 // ping that was sent after the request confirm it.
 func (c *Core) addRead(from LinkID, round uint64) {
-	reads, waiting, newest := c.lead.reads, 0, -1
+	reads := c.lead.reads
+	waiting := 0 // rounds of the same server
+	newest := -1 // index of the last of them
 	for i := range reads {
 		if reads[i].link == from {
-			waiting, newest = waiting+1, i
+			waiting++
+			newest = i
 		}
 	}
 	if newest >= 0 {
 		round = max(round, reads[newest].round)
+		// A grant covers all earlier rounds, so the new round can replace the previous one. That costs
+		// nothing as long as the previous one has no ping.
 		if reads[newest].seq == 0 || waiting >= readsMax {
 			reads = slices.Delete(reads, newest, newest+1)
 		}
@@ -51,36 +56,54 @@ func (c *Core) addRead(from LinkID, round uint64) {
 	c.lead.reads = append(reads, pendingRead{link: from, round: round})
 }
 
-// sendReads sends the ping that new rounds wait for. A leader that renews its epoch does not know yet whether another one has
-// committed in the meantime (rule confirm-before-reading).
+// sendReads sends the ping that new rounds wait for, and gives them their index.
 func (c *Core) sendReads() {
-	n := len(c.lead.reads)
-	if !c.lead.serving || c.lead.renewing || n == 0 || c.lead.reads[n-1].seq != 0 {
+	if !c.lead.serving {
+		return
+	}
+	if c.lead.renewing {
+		return // another leader may have committed in the meantime (rule confirm-before-reading)
+	}
+	// The new rounds are at the end.
+	reads := c.lead.reads
+	first := len(reads)
+	for first > 0 && reads[first-1].seq == 0 {
+		first--
+	}
+	if first == len(reads) {
 		return
 	}
 	c.ping()
-	for i := n - 1; i >= 0 && c.lead.reads[i].seq == 0; i-- {
-		c.lead.reads[i].seq, c.lead.reads[i].at = c.lead.pingSeq, max(c.committed, c.lead.acknowledged)
+	for i := first; i < len(reads); i++ {
+		reads[i].seq = c.lead.pingSeq
+		reads[i].at = max(c.committed, c.lead.acknowledged)
 	}
-	c.answerReads()
+	c.answerReads() // the leader may be a quorum by itself
 }
 
-// confirmedSeq returns the newest ping that a quorum has answered. A server that has not accepted this epoch may have helped
-// a later leader, so it does not count.
+// confirmedSeq returns the newest ping that a quorum has answered; 0 for none.
 func (c *Core) confirmedSeq() uint64 {
 	seq := c.lead.pingSeq
-	for seq > 0 && !c.quorumOfLinks(true, func(l *link) bool { return l.stage >= promised && l.pongSeq >= seq }) {
-		best := uint64(0)
+	for seq > 0 && !c.quorumAnswered(seq) {
+		// Try the next older ping that is some follower's newest.
+		var older uint64
 		for _, l := range c.lead.links {
 			if l.pongSeq < seq {
-				best = max(best, l.pongSeq)
+				older = max(older, l.pongSeq)
 			}
 		}
-		seq = best
+		seq = older
 	}
 	return seq
 }
 
+// quorumAnswered reports whether a quorum has answered ping seq or a later one. A server that has not accepted this
+// epoch may have helped a later leader, so it does not count.
+func (c *Core) quorumAnswered(seq uint64) bool {
+	return c.quorumOfLinks(func(l *link) bool { return l.stage >= promised && l.pongSeq >= seq })
+}
+
+// answerReads grants the rounds whose ping a quorum has answered.
 func (c *Core) answerReads() {
 	if len(c.lead.reads) == 0 {
 		return

@@ -8,33 +8,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// PersistKind is the kind of a persist operation.
-type PersistKind uint8
-
-// The persist operations. The log writer executes them strictly in order and, after each sync,
-// reports the last one that it covers.
-const (
-	PersistAppend   PersistKind = iota // append Records
-	PersistTruncate                    // drop every record after Zxid (rule truncate-before-append)
-	PersistPromise                     // Epoch promised to server To: both slots (rule two-copies-of-a-promise)
-	PersistBarrier                     // nothing to write; it completes when all earlier operations are durable
-	PersistMark                        // note that the configuration in record Zxid is committed, and its cluster
-	PersistInstall                     // install the snapshot from Link (rule install-all-or-nothing)
-)
-
-// PersistOp is one piece of disk work.
-type PersistOp struct {
-	Seq       uint64
-	Kind      PersistKind
-	Records   []record.Record
-	Zxid      zxid.Zxid // PersistAppend: of the last record
-	Committed zxid.Zxid // PersistAppend: the commit point when it was made, a hint for recovery
-	Epoch     zxid.Epoch
-	To        zxid.ServerID
-	Link      LinkID   // PersistPromise, PersistBarrier: the link that waits for it; 0 for none
-	Cluster   [16]byte // PersistMark: the cluster of the configuration
-}
-
 // Outbound is one message to send on a link, in order with the link's others.
 type Outbound struct {
 	Link LinkID
@@ -87,16 +60,34 @@ type Event struct {
 	Epoch  zxid.Epoch
 	Zxid   zxid.Zxid
 	Count  int
-	Detail string
+	Detail string // for people to read
+	// Snapshot says, for SyncStarted, that the follower needs a snapshot.
+	Snapshot bool
+}
+
+var eventVerbs = [...]string{
+	BecameLooking:     "looks for a leader",
+	BecameFollowing:   "follows",
+	BecameLeading:     "wants to lead",
+	EpochChosen:       "chose",
+	HistoryAdopted:    "adopts the history of",
+	Established:       "is established in",
+	ServingStarted:    "serves clients in",
+	LeaderFailed:      "failed to lead",
+	FollowFailed:      "could not follow",
+	SyncStarted:       "synchronizes",
+	LinkRefused:       "refused a link from",
+	MembersProposed:   "has a new configuration in its log",
+	MembersChanged:    "has a new configuration",
+	LeadershipOffered: "sees leadership offered to",
+	RenewalStarted:    "renews its epoch",
+	TableDiffers:      "has another node table than",
+	TableFollowed:     "brings the members in line with its node table",
 }
 
 // String describes the event for traces.
 func (e *Event) String() string {
-	what := [...]string{"looks for a leader", "follows", "wants to lead", "chose", "adopts the history of",
-		"is established in", "serves clients in", "failed to lead", "could not follow", "synchronizes",
-		"refused a link from", "has a new configuration in its log", "has a new configuration",
-		"sees leadership offered to", "renews its epoch", "has another node table than",
-		"brings the members in line with its node table"}[e.Kind]
+	what := eventVerbs[e.Kind]
 	if e.Epoch != 0 && e.Kind != LeadershipOffered {
 		what += fmt.Sprintf(" epoch %d", e.Epoch)
 	}
@@ -120,76 +111,33 @@ type Ready struct {
 	Events       []Event
 }
 
-// Ready returns the work that has accumulated since the last call.
+// emptied returns r's buffers for reuse by another Ready.
+func (r *Ready) emptied() Ready {
+	return Ready{
+		Persist:      reuse.Emptied(r.Persist),
+		Send:         reuse.Emptied(r.Send),
+		Close:        reuse.Emptied(r.Close),
+		ReadLog:      reuse.Emptied(r.ReadLog),
+		SendSnapshot: reuse.Emptied(r.SendSnapshot),
+		Deliver:      reuse.Emptied(r.Deliver),
+		Grants:       reuse.Emptied(r.Grants),
+		Events:       reuse.Emptied(r.Events),
+	}
+}
+
+// Ready returns the work that has accumulated since the last call. Records are written and sent only here, so that
+// all that were proposed since the last call form one batch.
 func (c *Core) Ready() Ready {
 	c.flushAppends()
 	if c.role == Leading {
 		c.pumpAll()
-	} else if l := c.follow.link; l != nil && l.stage >= copying {
-		c.pump(l)
+	} else if l := c.follow.link; l != nil && l.hasCursor() {
+		c.pump(l) // this follower is a donor
 	}
 	r := c.ready
-	c.ready, c.previous = c.previous.emptied(), r
+	c.ready = c.previous.emptied()
+	c.previous = r
 	return r
-}
-
-// emptied returns r's buffers for reuse by another Ready.
-func (r *Ready) emptied() Ready {
-	return Ready{Persist: reuse.Emptied(r.Persist), Send: reuse.Emptied(r.Send), Close: reuse.Emptied(r.Close),
-		ReadLog: reuse.Emptied(r.ReadLog), SendSnapshot: reuse.Emptied(r.SendSnapshot), Deliver: reuse.Emptied(r.Deliver),
-		Grants: reuse.Emptied(r.Grants), Events: reuse.Emptied(r.Events)}
-}
-
-// persistQueue holds the operations that are under way.
-type persistQueue struct {
-	next uint64
-	ops  []PersistOp
-}
-
-func (q *persistQueue) complete(seq uint64) (PersistOp, bool) {
-	if len(q.ops) == 0 || q.ops[0].Seq > seq {
-		return PersistOp{}, false
-	}
-	op := q.ops[0]
-	q.ops[0] = PersistOp{} // or the array would keep its records alive
-	q.ops = q.ops[1:]
-	return op, true
-}
-
-// clamp is called when the log is truncated to z. Without it, the completion of an append that is
-// still under way would count removed records as durable.
-func (q *persistQueue) clamp(z zxid.Zxid) {
-	for i := range q.ops {
-		if q.ops[i].Kind == PersistAppend || q.ops[i].Kind == PersistTruncate {
-			q.ops[i].Zxid = min(q.ops[i].Zxid, z)
-		}
-	}
-}
-
-func (c *Core) addPersist(op PersistOp) {
-	if op.Kind != PersistAppend {
-		c.flushAppends() // operations must stay in order
-	}
-	if len(c.persist.ops) == 0 {
-		c.disk.since = c.now
-	}
-	c.persist.next++
-	op.Seq = c.persist.next
-	c.persist.ops = append(c.persist.ops, op)
-	c.ready.Persist = append(c.ready.Persist, op)
-}
-
-// flushAppends turns the records that were added since the last Ready into one
-// persist operation.
-func (c *Core) flushAppends() {
-	if records := c.appended; len(records) > 0 {
-		if cap(c.spare) == 0 { // the next batch will probably be as long
-			c.spare = make([]record.Record, 0, min(len(records), reuse.CapacityMax))
-		}
-		c.appended, c.spare = c.spare, nil
-		c.addPersist(PersistOp{Kind: PersistAppend, Records: records, Committed: c.committed,
-			Zxid: records[len(records)-1].Zxid})
-	}
 }
 
 func (c *Core) send(id LinkID, m Message) {

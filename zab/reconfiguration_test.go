@@ -268,7 +268,7 @@ func TestAdoptedConfigurationIsChecked(t *testing.T) {
 	}
 	c.members.truncated(1)
 	c.members.learn(configAt{3, &Configuration{Members: []Member{{ID: 2, Voter: true, Incarnation: Incarnation{2}}}}})
-	c.evaluate()
+	c.maybeEstablish()
 	if c.Role() != Looking {
 		t.Errorf("role %v, want a leader that a committed configuration removes to give up", c.Role())
 	}

@@ -5,30 +5,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// onStuckFollower implements rule free-stuck-followers: a server that promised a higher epoch to a
-// failed leader cannot take part in this one. Renewing the epoch frees it.
-func (c *Core) onStuckFollower(l *link) {
-	if l.accepted < c.epoch {
-		return
-	}
-	if c.phase == Broadcast {
-		if c.now >= c.lead.freeNext && c.renew() {
-			c.lead.freeNext = c.now + c.opt.Timing.Progress
-		}
-		return
-	}
-	if c.phase == Discovery && c.epoch != 0 && c.countedSomewhere(l) {
-		c.restartDiscovery()
-	}
+// A renewal begins a new epoch without an election. The leader goes through discovery and synchronization again, on
+// the links that it has, and all servers keep their clients. Writes wait until the new epoch record is committed.
+
+// canRenew reports whether a renewal can begin now.
+func (c *Core) canRenew() bool {
+	return c.phase == Broadcast && !c.lead.renewing && !c.members.pending()
 }
 
-// renew starts a new epoch without stepping down (rule counter-never-wraps), when the counter is
-// nearly used up or a follower is stuck. Clients' writes wait until the new epoch is established.
-// It returns false if it cannot start now.
-func (c *Core) renew() bool {
-	if c.phase != Broadcast || c.lead.renewing || c.members.pending() {
-		return false
-	}
+// renew begins a renewal, because the counter is nearly used up (rule counter-never-wraps), a follower is stuck, or the
+// caller asks for it. canRenew must hold.
+func (c *Core) renew() {
 	c.lead.renewing = true
 	c.meet(deviation.Renewal)
 	c.abandonEpoch(connected)
@@ -41,14 +28,45 @@ func (c *Core) renew() bool {
 	}
 	c.event(Event{Kind: RenewalStarted, Zxid: c.last})
 	c.maybeChooseEpoch()
-	return true
 }
 
 // RenewAbove makes a leader whose epoch is not above e start one that is, without stepping down
 // (rule outrank-the-original). Call it again until the epoch is above e.
 func (c *Core) RenewAbove(e zxid.Epoch) {
-	if c.role == Leading && c.phase == Broadcast && c.epoch <= e && e < zxid.EpochMax {
-		c.lead.above = e
+	if c.role != Leading || c.phase != Broadcast {
+		return
+	}
+	if c.epoch > e {
+		return
+	}
+	if e >= zxid.EpochMax {
+		return // there is no higher epoch
+	}
+	c.lead.above = e
+	if c.canRenew() {
 		c.renew()
+	}
+}
+
+// onStuckFollower handles a server that promised a higher epoch to a leader that then failed. It must refuse this
+// leader's epoch, and can follow only if the leader moves to a higher one (rule free-stuck-followers).
+func (c *Core) onStuckFollower(l *link) {
+	if l.accepted < c.epoch {
+		return // the leader has moved on since
+	}
+	switch c.phase {
+	case Broadcast:
+		if c.now < c.lead.nextStuckRenewal || !c.canRenew() {
+			return
+		}
+		c.renew()
+		c.lead.nextStuckRenewal = c.now + c.opt.Timing.Progress
+	case Discovery:
+		// Only a voter is worth starting over for: the quorum may need it.
+		if c.epoch != 0 && c.countedSomewhere(l) {
+			c.restartDiscovery()
+		}
+	case NoPhase, Pull, Synchronization:
+		// review comes back to this follower later.
 	}
 }

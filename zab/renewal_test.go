@@ -41,7 +41,7 @@ func TestRenewalConfirmsNoReads(t *testing.T) {
 
 // stuckFollower makes server 3 reconnect to a leader that may not renew its epoch yet. It has accepted a later epoch.
 func stuckFollower(s *script) {
-	s.lead.freeNext = s.now + 1
+	s.lead.nextStuckRenewal = s.now + 1
 	s.LinkUp(7, 3, Incarnation{3})
 	s.Step(7, &Message{Kind: FollowerInfo, Accepted: 4})
 	s.Step(7, &Message{Kind: NackEpoch, Accepted: 4})

@@ -231,7 +231,7 @@ func (w *cluster) start(n *node, chunk []byte) {
 	n.core.chunk = chunk
 	if w.shape.pairs {
 		for i := range w.servers {
-			n.core.SetRoundTrip(zxid.ServerID(i+1), pairsFrom)
+			n.core.SetRoundTrip(zxid.ServerID(i+1), pairRoundTripMin)
 		}
 	}
 	n.core.Tick(1)

@@ -87,7 +87,10 @@ func (c *Core) Linked() bool { return c.role == Following && c.follow.link != ni
 
 // LeaderAdoptsNothing reports whether the leader under which this server serves obeys rule renewal-adopts-nothing.
 func (c *Core) LeaderAdoptsNothing() bool {
-	return c.role == Leading && !c.opt.RenewalAdopts || c.follow.adoptsNothing
+	if c.role == Leading {
+		return !c.opt.RenewalAdopts
+	}
+	return c.follow.adoptsNothing
 }
 
 // SendToLeader sends a message of the layer above to this server's leader. It drops the
@@ -114,8 +117,8 @@ func (c *Core) LostVotes() string {
 	if len(lost) == 0 {
 		return ""
 	}
-	return "too few votes: " + strings.Join(lost, " and ") + " came back without data; start the other voters, or restore a backup if most " +
-		"voters have lost their data"
+	return "too few votes: " + strings.Join(lost, " and ") + " came back without data; " +
+		"start the other voters, or restore a backup if most voters have lost their data"
 }
 
 // FollowerStatus describes one follower as its leader sees it.
@@ -135,10 +138,16 @@ func (c *Core) Followers() []FollowerStatus {
 	var out []FollowerStatus
 	for _, l := range c.lead.links {
 		cfg := c.members.newest()
-		out = append(out, FollowerStatus{Server: l.peer, Member: cfg != nil && cfg.Member(l.peer) != nil,
-			Voter: c.isVoter(l.peer), UpToDate: c.synced(l), Behind: l.caughtUp() && !c.synced(l),
-			Lag:     l.lag.at(c.now),
-			Matched: l.matched, InFlight: l.windowBytes})
+		out = append(out, FollowerStatus{
+			Server:   l.peer,
+			Member:   cfg != nil && cfg.Member(l.peer) != nil,
+			Voter:    c.isVoter(l.peer),
+			UpToDate: c.synced(l),
+			Behind:   l.caughtUp() && !c.synced(l),
+			Lag:      l.lag.at(c.now),
+			Matched:  l.matched,
+			InFlight: l.windowBytes,
+		})
 	}
 	return out
 }
@@ -148,13 +157,20 @@ func (c *Core) Acknowledged(server zxid.ServerID) zxid.Zxid {
 	if server == c.opt.Self {
 		return c.Durable()
 	}
-	for _, l := range c.lead.links {
-		if l.peer == server {
-			return l.matched
-		}
+	if l := c.lead.peer(server); l != nil {
+		return l.matched
 	}
 	return 0
 }
 
 // IsLeader reports whether this server leads.
 func (c *Core) IsLeader() bool { return c.role == Leading }
+
+// Sender returns the server and the data directory at the other end of a link; 0 if the link is no longer
+// in use.
+func (c *Core) Sender(id LinkID) (zxid.ServerID, Incarnation) {
+	if l := c.link(id); l != nil {
+		return l.peer, l.incarnation
+	}
+	return 0, Incarnation{}
+}

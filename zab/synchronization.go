@@ -1,21 +1,24 @@
 package zab
 
 import (
-	"slices"
+	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
-	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// establish appends the epoch record and starts to synchronize followers.
+// Phase 2, synchronization: the established leader brings each follower to its own history, which now ends with the
+// epoch record. The phase ends when that record is committed (advanceCommit). A follower that connects later goes
+// through the same steps while the leader is in phase Broadcast.
+
+// establish appends the epoch record and starts to synchronize the followers that have answered.
 func (c *Core) establish() {
 	if c.lead.foundation == nil && !c.boundSomewhere() {
 		c.becomeLooking("the adopted history removes this server from the voters")
 		return
 	}
-	var body []byte
+	var body []byte // empty, except in the first epoch record of a cluster
 	if c.lead.foundation != nil {
 		body = AppendConfiguration(nil, c.lead.foundation)
 		c.meet(deviation.Founding)
@@ -25,162 +28,174 @@ func (c *Core) establish() {
 	}
 	c.enter(Synchronization)
 	c.lead.foundation = nil
+
+	// From now on, the leader steps down unless it has heard a quorum lately. The promises count as that.
 	for _, l := range c.lead.links {
 		if l.stage == promised && l.answer.Vote {
-			c.lead.heard[l.incarnation] = c.now // it has just promised
+			c.lead.heard[l.incarnation] = c.now
 		}
 	}
+
 	c.propose(zxid.New(c.epoch, 0), record.Epoch, func(dst []byte) []byte { return append(dst, body...) })
 	c.meet(deviation.EpochRecord)
 	c.leadMembers()
 	c.progress()
-	n := 1
+
+	servers := 1 // the leader
 	for _, l := range c.lead.links {
 		if l.stage == promised {
-			n++
+			servers++
 			c.startSync(l)
 		}
 	}
-	c.event(Event{Kind: Established, Epoch: c.epoch, Zxid: c.last, Count: n})
+	c.event(Event{Kind: Established, Epoch: c.epoch, Zxid: c.last, Count: servers})
 }
 
-// startSync decides how l's server gets the leader's history (rule compare-epochs-not-zxids) and
-// opens the cursor for old and new records (rule one-cursor).
+// syncMode is how one server's log is brought in line with another's.
+type syncMode uint8
+
+const (
+	syncDiff     syncMode = iota // it is a prefix of the other, and gets the missing records
+	syncTruncate                 // it first drops the records that the other does not have
+	syncSnapshot                 // a snapshot replaces it
+)
+
+// String returns ZooKeeper's word for the mode.
+func (m syncMode) String() string {
+	return [...]string{syncDiff: "DIFF", syncTruncate: "TRUNC", syncSnapshot: "SNAP"}[m]
+}
+
+// startSync begins to send the leader's history to l's server, whose answer describes its log.
 func (c *Core) startSync(l *link) {
-	a := &l.answer
-	how := c.openCursor(l, a.Spans, a.Zxid, a.Base)
-	if l.stage == copying {
+	mode := c.openCursor(l, l.answer.Spans, l.answer.Zxid, l.answer.Base)
+	switch mode {
+	case syncSnapshot:
 		c.meet(deviation.Snapshot)
-	} else if l.sent != a.Zxid {
+	case syncTruncate:
 		c.meet(deviation.Truncation)
+	case syncDiff:
 	}
 	if !c.members.votes(l.peer) {
 		c.meet(deviation.Observer)
 	}
-	c.event(Event{Kind: SyncStarted, Server: l.peer, Zxid: l.sent, Detail: how})
+	c.event(Event{Kind: SyncStarted, Server: l.peer, Zxid: l.sent, Detail: mode.String(), Snapshot: mode == syncSnapshot})
 }
 
-// openCursor places l's cursor after the last common record. It sends a Truncate first if the other log has
-// more, or a snapshot if this log does not reach back far enough. It returns ZooKeeper's word for what it did.
-func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) string {
-	l.stage = streaming
+// openCursor places l's cursor after the last record that this log shares with the other one, which has the epoch
+// vector spans and the records after base up to last. From there, pump sends the records.
+func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) syncMode {
 	l.cursor = cursor{}
-	cp, shared := commonPoint(spans, c.spans)
-	fromStart := c.base == 0 && base == 0 // both logs begin at the start of history
-	if (!shared && !fromStart) || cp < c.base || cp < base {
+	common, ok := c.resumePoint(spans, base)
+	if !ok {
 		l.stage = copying
 		c.ready.SendSnapshot = append(c.ready.SendSnapshot, l.id)
-		return "SNAP"
+		return syncSnapshot
 	}
-	l.sent = cp
-	how := "DIFF"
-	if last != cp {
-		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: cp})
-		how = "TRUNC"
+	l.stage = streaming
+	l.sent = common
+	mode := syncDiff
+	if last != common {
+		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
+		mode = syncTruncate
 	}
 	// An empty proposal tells the other server that its log is now a prefix of this one. There may
 	// be nothing else to send, and the other server may have to repeat an acknowledgement that was
 	// lost with an earlier link.
-	c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: cp, Commit: c.committed})
-	return how
+	c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: common, Commit: c.committed})
+	return mode
 }
 
-// truncateTo drops every record after z. None of them was committed, because a leader has every
-// committed record. If the log cannot end with z, it returns false and changes nothing.
-func (c *Core) truncateTo(z zxid.Zxid) bool {
-	chain := c.deliveredChain
-	if z != c.delivered {
-		r, ok := c.tail.at(z)
-		if !ok || z < c.delivered {
-			return false
+// resumePoint returns the last record that this log shares with another one. It returns false if the other log cannot
+// continue from there, and needs a snapshot.
+func (c *Core) resumePoint(spans []record.Span, base zxid.Zxid) (zxid.Zxid, bool) {
+	common, shared := commonPoint(spans, c.spans)
+	if !shared {
+		// The other log must start over, so both must reach back to the beginning of history.
+		return 0, c.base == 0 && base == 0
+	}
+	if common < c.base {
+		return 0, false // this log no longer has all the records that the other lacks
+	}
+	if common < base {
+		return 0, false // the other log cannot be truncated that far
+	}
+	return common, true
+}
+
+// commonPoint computes the last record that two histories share from their epoch vectors
+// (rule compare-epochs-not-zxids). Only one leader wrote the newest epoch that both have, so
+// they are equal up to the shorter of their two parts of it. It returns 0, false if they share no epoch.
+func commonPoint(a, b []record.Span) (zxid.Zxid, bool) {
+	i := len(a) - 1
+	j := len(b) - 1
+	for i >= 0 && j >= 0 {
+		switch {
+		case a[i].Epoch > b[j].Epoch:
+			i--
+		case a[i].Epoch < b[j].Epoch:
+			j--
+		default:
+			return zxid.New(a[i].Epoch, min(a[i].Last, b[j].Last)), true
 		}
-		chain = r.Chain
 	}
-	c.flushAppends()
-	c.tail.truncate(z)
-	c.members.truncated(z)
-	c.spans = record.CutSpans(c.spans, z)
-	c.last, c.lastChain = z, chain
-	c.committed = min(c.committed, z)
-	c.durable = min(c.durable, z)
-	c.persist.clamp(z)
-	c.addPersist(PersistOp{Kind: PersistTruncate, Zxid: z})
-	return true
+	return 0, false
 }
 
-// Snapshot describes a snapshot that was received completely and verified.
-type Snapshot struct {
-	Zxid  zxid.Zxid
-	Chain uint64
-	Spans []record.Span
-	// Config is the configuration that was committed by then, and ConfigZxid its record.
-	Config     *Configuration
-	ConfigZxid zxid.Zxid
+// onTruncate drops this follower's records that its leader does not have.
+func (c *Core) onTruncate(l *link, m *Message) {
+	if !c.inEpoch(m) {
+		return
+	}
+	c.enter(Synchronization)
+	if !c.canTruncateTo(m.Zxid) {
+		c.rejectLeader(l, lacksCommitted(m.Zxid))
+		return
+	}
+	c.truncateTo(m.Zxid)
 }
 
-// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller asks right before it
-// sends one: any other snapshot would replace records that the receiver may have acknowledged.
-func (c *Core) AwaitsSnapshot(id LinkID) bool {
-	l := c.link(id)
-	return l != nil && l.stage == copying
+// lacksCommitted describes a server that asks this one to remove committed transactions. This happens only if disks
+// were restored from copies of different times.
+func lacksCommitted(after zxid.Zxid) string {
+	return fmt.Sprintf("lacks transactions after %s that were committed, %s", after, copyAdvice)
 }
 
-// SnapshotSent reports that the snapshot as of z was sent on link id. The records after z follow it.
-func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
-	if l := c.link(id); l != nil && l.stage == copying {
-		invariant.Hold(z >= c.base, "zab: snapshot %s is older than the log, which begins after %s", z, c.base)
-		l.stage, l.sent = streaming, z
+const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
+	"'zabkeeper backup restore', otherwise empty it"
+
+// upToDateLag is how many records a follower may lag when the leader calls it up to date. It
+// applies them before it serves clients (rule catch-up-before-serving).
+const upToDateLag = 2000
+
+// maybeUpToDate tells a follower that it may serve clients, once it has nearly caught up.
+func (c *Core) maybeUpToDate(l *link) {
+	if c.phase != Broadcast {
+		return
 	}
+	if !l.hasCursor() || l.stage == upToDate {
+		return
+	}
+	if l.matched < zxid.New(c.epoch, 0) {
+		return // it has not acknowledged the epoch record
+	}
+	if c.committed > l.matched+upToDateLag {
+		return
+	}
+	l.stage = upToDate
+	l.serveFrom = c.committed
+	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})
+	c.rebind(l)
 }
 
-// SnapshotReceived replaces this server's history with the snapshot received on link id. The caller
-// replaces the state when it carries out the PersistInstall that follows. It returns false and closes
-// the link if it refuses the snapshot: the link is no longer in use, the snapshot is older than the
-// delivered state, newer than the other server's log can be, or of another cluster, or the installation of
-// an earlier one is not complete. A correct server sends none before that, because it waits for an answer.
-func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
-	if !c.expectsSnapshot(id, &s) {
-		c.closeLink(id)
-		return false
+// onUpToDate ends this follower's synchronization. It serves clients once it has delivered m.Zxid.
+func (c *Core) onUpToDate(l *link, m *Message) {
+	if c.epoch == 0 {
+		return
 	}
-	c.flushAppends()
-	c.tail.reset(s.Zxid)
-	known := c.members.committed
-	c.members = membership{}
-	c.members.learn(configAt{s.ConfigZxid, s.Config})
-	c.members.learn(known)
-	c.event(Event{Kind: MembersChanged, Zxid: c.members.committed.at, Count: len(c.members.committed.c.Members)})
-	c.spans = slices.Clone(s.Spans)
-	c.base, c.last, c.lastChain = s.Zxid, s.Zxid, s.Chain
-	c.committed, c.delivered, c.deliveredChain = s.Zxid, s.Zxid, s.Chain
-	c.durable = 0
-	c.installing++
-	c.persist.clamp(0)
-	if c.role == Following {
-		c.enter(Synchronization)
-		c.follow.aligned = true
-		c.follow.upToDate, c.follow.serving = false, false // rule clients-see-every-change
-	} else {
-		c.meet(deviation.PullSnapshot)
-	}
-	c.addPersist(PersistOp{Kind: PersistInstall, Zxid: s.Zxid, Link: id})
-	return true
-}
-
-// expectsSnapshot reports whether a correct server can have sent s on link id now.
-func (c *Core) expectsSnapshot(id LinkID, s *Snapshot) bool {
-	if c.link(id) == nil || c.epoch == 0 {
-		return false
-	}
-	if c.installing > 0 || s.Zxid < c.delivered {
-		return false
-	}
-	// Without a committed configuration, the snapshot may replace a founding that never succeeded.
-	if c.members.committed.c != nil && c.foreign(s.Config) {
-		return false
-	}
-	if c.role == Leading {
-		return id == c.lead.donor && s.Zxid <= c.lead.donorLast
-	}
-	return s.Zxid.Epoch() <= c.epoch
+	c.follow.upToDate = true
+	c.follow.serveFrom = m.Zxid
+	c.follow.adoptsNothing = m.AdoptsNothing
+	c.enter(Broadcast)
+	c.learnCommit(l, m.Zxid)
+	c.checkServing()
 }

@@ -23,40 +23,40 @@ func TestSynchronizationDecisions(t *testing.T) {
 		last             zxid.Zxid // the follower's
 		base             zxid.Zxid // the leader's log begins after this record
 		followerBase     zxid.Zxid
-		how              string
+		how              syncMode
 		from             zxid.Zxid
 	}{
-		{"1: behind", span(1, 9, 4, 0), span(1, 7), z(1, 7), 0, 0, "DIFF", z(1, 7)},
+		{"1: behind", span(1, 9, 4, 0), span(1, 7), z(1, 7), 0, 0, syncDiff, z(1, 7)},
 		{"2: an old leader with a tail that no server acknowledged", span(1, 9, 4, 0), span(1, 12), z(1, 12), 0, 0,
-			"TRUNC", z(1, 9)},
-		{"3: an epoch that the leader never saw", span(1, 2, 4, 1), span(1, 2, 2, 1), z(2, 1), 0, 0, "TRUNC", z(1, 2)},
+			syncTruncate, z(1, 9)},
+		{"3: an epoch that the leader never saw", span(1, 2, 4, 1), span(1, 2, 2, 1), z(2, 1), 0, 0, syncTruncate, z(1, 2)},
 		{"4: the epoch record of a leader that got no further", span(1, 5, 5, 0), span(1, 3, 4, 0), z(4, 0), 0, 0,
-			"TRUNC", z(1, 3)},
-		{"5: no epoch in common", span(3, 8, 6, 0), span(2, 4), z(2, 4), z(3, 1), 0, "SNAP", 0},
-		{"7: empty, and the leader has everything", span(1, 9, 4, 0), nil, 0, 0, 0, "DIFF", 0},
-		{"7: empty, and the log begins later", span(1, 9, 4, 0), nil, 0, z(1, 5), 0, "SNAP", 0},
-		{"equal", span(1, 9), span(1, 9), z(1, 9), 0, 0, "DIFF", z(1, 9)},
-		{"the records it lacks were trimmed", span(1, 9, 4, 0), span(1, 3), z(1, 3), z(1, 5), 0, "SNAP", 0},
-		{"its log begins after the common part", span(1, 9, 4, 0), span(1, 12), z(1, 12), 0, z(1, 10), "SNAP", 0},
-		{"it has exactly the trimmed records", span(1, 9, 4, 0), span(1, 5), z(1, 5), z(1, 5), 0, "DIFF", z(1, 5)},
-		{"ahead within an epoch, behind in the next", span(1, 4, 2, 3), span(1, 6), z(1, 6), 0, 0, "TRUNC", z(1, 4)},
+			syncTruncate, z(1, 3)},
+		{"5: no epoch in common", span(3, 8, 6, 0), span(2, 4), z(2, 4), z(3, 1), 0, syncSnapshot, 0},
+		{"7: empty, and the leader has everything", span(1, 9, 4, 0), nil, 0, 0, 0, syncDiff, 0},
+		{"7: empty, and the log begins later", span(1, 9, 4, 0), nil, 0, z(1, 5), 0, syncSnapshot, 0},
+		{"equal", span(1, 9), span(1, 9), z(1, 9), 0, 0, syncDiff, z(1, 9)},
+		{"the records it lacks were trimmed", span(1, 9, 4, 0), span(1, 3), z(1, 3), z(1, 5), 0, syncSnapshot, 0},
+		{"its log begins after the common part", span(1, 9, 4, 0), span(1, 12), z(1, 12), 0, z(1, 10), syncSnapshot, 0},
+		{"it has exactly the trimmed records", span(1, 9, 4, 0), span(1, 5), z(1, 5), z(1, 5), 0, syncDiff, z(1, 5)},
+		{"ahead within an epoch, behind in the next", span(1, 4, 2, 3), span(1, 6), z(1, 6), 0, 0, syncTruncate, z(1, 4)},
 	} {
 		core := newTestCore(1)
 		core.role, core.epoch, core.base, core.spans = Leading, 7, c.base, c.leader
 		l := &link{id: 2, peer: 2}
 		how := core.openCursor(l, c.follower, c.last, c.followerBase)
 		rd := core.ready
-		if how != c.how || c.how != "SNAP" && l.sent != c.from {
+		if how != c.how || c.how != syncSnapshot && l.sent != c.from {
 			t.Errorf("%s: got %s from %s, want %s from %s", c.name, how, l.sent, c.how, c.from)
 		}
-		if cuts := sent(rd, Truncate); (len(cuts) == 1) != (c.how == "TRUNC") ||
+		if cuts := sent(rd, Truncate); (len(cuts) == 1) != (c.how == syncTruncate) ||
 			len(cuts) == 1 && cuts[0].Zxid != c.from {
 			t.Errorf("%s: truncations %v, want one to %s where it is TRUNC", c.name, cuts, c.from)
 		}
-		if snapshots := len(rd.SendSnapshot); (snapshots == 1) != (c.how == "SNAP") {
+		if snapshots := len(rd.SendSnapshot); (snapshots == 1) != (c.how == syncSnapshot) {
 			t.Errorf("%s: %d snapshots requested", c.name, snapshots)
 		}
-		if p := sent(rd, Proposal); c.how != "SNAP" && (len(p) != 1 || p[0].Prev != c.from || len(p[0].Runs) != 0) {
+		if p := sent(rd, Proposal); c.how != syncSnapshot && (len(p) != 1 || p[0].Prev != c.from || len(p[0].Runs) != 0) {
 			t.Errorf("%s: the stream begins with %v, want an empty proposal after %s", c.name, p, c.from)
 		}
 	}

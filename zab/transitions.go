@@ -10,19 +10,27 @@ func (c *Core) Lead() {
 	if c.role != Looking {
 		return
 	}
-	c.role, c.phase, c.leader, c.epoch = Leading, Discovery, c.opt.Self, 0
-	c.lead = leadership{deadline: c.now + c.establishPatience(), nextPing: c.now, heard: make(map[Incarnation]clock.Millis)}
+	c.become(Leading, Discovery, c.opt.Self)
+	c.lead = leadership{
+		deadline: c.now + c.establishPatience(),
+		nextPing: c.now,
+		heard:    make(map[Incarnation]clock.Millis),
+	}
 	c.event(Event{Kind: BecameLeading, Zxid: c.last})
 	c.maybeChooseEpoch()
 }
+
+// followJitter bounds the random time, in milliseconds, that each follower adds to Timing.Follow.
+const followJitter = 250
 
 // Follow makes a looking server follow id, on the election's advice.
 func (c *Core) Follow(id zxid.ServerID) {
 	if c.role != Looking || id == c.opt.Self {
 		return
 	}
-	c.role, c.phase, c.leader, c.epoch = Following, Discovery, id, 0
-	c.follow = followership{lastContact: c.now, patience: c.opt.Timing.Follow + clock.Millis(c.opt.Random.Int64N(250))}
+	c.become(Following, Discovery, id)
+	jitter := clock.Millis(c.opt.Random.Int64N(followJitter))
+	c.follow = followership{lastContact: c.now, patience: c.opt.Timing.Follow + jitter}
 	c.event(Event{Kind: BecameFollowing, Server: id, Zxid: c.last})
 	c.ready.Dial = id
 	if id == c.expected { // that dial may have come too early
@@ -31,8 +39,8 @@ func (c *Core) Follow(id zxid.ServerID) {
 	c.expected = 0
 }
 
-// FollowSuccessor makes a looking server follow id, which the last leader has named. That server may learn it later than this
-// one, so this one asks again for a while.
+// FollowSuccessor makes a looking server follow id, which the last leader has named. That server may learn it later
+// than this one, so this one asks again for a while.
 func (c *Core) FollowSuccessor(id zxid.ServerID) {
 	c.Follow(id)
 	if c.role == Following {
@@ -68,10 +76,19 @@ func (c *Core) becomeLooking(reason string) {
 		}
 	case Looking:
 	}
-	c.role, c.phase, c.leader, c.epoch = Looking, NoPhase, 0, 0
-	c.lead, c.follow = leadership{}, followership{}
+	c.become(Looking, NoPhase, 0)
+	c.lead = leadership{}
+	c.follow = followership{}
 	c.ready.Dial = 0
 	c.event(Event{Kind: BecameLooking, Zxid: c.last, Detail: reason})
+}
+
+// become is the only function that changes the role. Every role begins without an epoch.
+func (c *Core) become(role Role, phase Phase, leader zxid.ServerID) {
+	c.role = role
+	c.phase = phase
+	c.leader = leader
+	c.epoch = 0
 }
 
 // enter is the only function that changes the phase without changing the role.

@@ -124,7 +124,7 @@ func (w *walk) start(s *walkServer) {
 		HistoryBytes: 300, WindowBytes: 1000, WindowRecords: 5, CounterLimit: 20}, rec)
 	for _, o := range w.servers {
 		if !w.scripted && w.seed%5 > 0 {
-			s.core.SetRoundTrip(o.id, pairsFrom)
+			s.core.SetRoundTrip(o.id, pairRoundTripMin)
 		}
 	}
 	s.core.Tick(s.now)

@@ -10,10 +10,12 @@ import (
 // Spare returns how many of the voters for which has is true may fail, whichever they are, before they are no longer a
 // quorum. It is negative if they are no quorum now.
 func Spare(voters []Voter, has func(zxid.ServerID) bool) int {
-	groups, weights := map[uint16]group{}, map[uint16][]int{}
+	groups := map[uint16]group{}
+	weights := map[uint16][]int{} // by group: of the voters for which has is true
 	for _, v := range voters {
 		g := groups[v.Group]
-		if g.all += v.count(); has(v.ID) {
+		g.all += v.count()
+		if has(v.ID) {
 			g.yes += v.count()
 			weights[v.Group] = append(weights[v.Group], v.count())
 		}
@@ -22,10 +24,12 @@ func Spare(voters []Voter, has func(zxid.ServerID) bool) int {
 	// The worst failures take the heaviest voters of the weakest groups.
 	var failures []int // that end each group's majority
 	for _, number := range slices.Sorted(maps.Keys(groups)) {
-		g, failed := groups[number], 0
+		g := groups[number]
+		failed := 0
 		for _, weight := range slices.Backward(slices.Sorted(slices.Values(weights[number]))) {
 			if g.agrees() {
-				g.yes, failed = g.yes-weight, failed+1
+				g.yes -= weight
+				failed++
 			}
 		}
 		failures = append(failures, failed)

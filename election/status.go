@@ -1,0 +1,80 @@
+package election
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file tells the caller what the heartbeats say. Nothing in it changes the Core.
+
+// Connected reports whether this server and those with a working link to it are a quorum
+// (rule no-quorum-no-veto).
+func (c *Core) Connected() bool { return c.quorum(c.up) }
+
+// Electing reports whether an election can succeed: this server hears a quorum, and none of the servers that it
+// hears has an established leader other than this server.
+func (c *Core) Electing() bool {
+	if !c.Connected() {
+		return false
+	}
+	for _, id := range c.local.Peers {
+		p := c.peers[id]
+		if p.up() && p.heartbeat.Established && p.heartbeat.Leader != c.opt.Self {
+			return false
+		}
+	}
+	return true
+}
+
+// Missing returns the voters that must still connect before a new cluster can be founded. It is
+// empty if any server has a history.
+func (c *Core) Missing() []zxid.ServerID {
+	if !c.local.Blank || c.local.Role != Looking {
+		return nil
+	}
+	missing, history := c.founders()
+	if history {
+		return nil
+	}
+	return missing
+}
+
+// Unheard returns the voters without a working link to this server. It is empty unless this server looks for a
+// leader and hears no quorum.
+func (c *Core) Unheard() (silent []zxid.ServerID) {
+	if c.local.Role != Looking || c.Connected() {
+		return nil
+	}
+	for _, id := range c.local.Peers {
+		if c.voter(id) && !c.up(id) {
+			silent = append(silent, id)
+		}
+	}
+	return silent
+}
+
+// RoomElsewhere reports whether the other servers that can lead and have room for their logs are a quorum. If they
+// are not, every commit needs a full disk anyway, so a server with a full disk may as well lead
+// (rule foresee-a-full-disk).
+func (c *Core) RoomElsewhere() bool {
+	return c.quorum(func(id zxid.ServerID) bool {
+		p := c.peers[id]
+		return p != nil && p.up() && p.heartbeat.Eligible
+	})
+}
+
+// Fit reports whether a server's heartbeats say that it could lead: it may stand, is not stopping, and its disk
+// works and has room.
+func (c *Core) Fit(id zxid.ServerID) bool {
+	if id == c.opt.Self {
+		return !c.local.Full
+	}
+	return c.up(id) && c.peers[id].heartbeat.Eligible
+}
+
+// Hears reports whether another server's heartbeats say that it hears whom.
+func (c *Core) Hears(id, whom zxid.ServerID) bool {
+	p := c.peers[id]
+	return p != nil && p.inbound && slices.Contains(p.heartbeat.Heard, whom)
+}

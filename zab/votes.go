@@ -1,0 +1,54 @@
+package zab
+
+import "github.com/zabkeeper/zabkeeper/zab/zxid"
+
+// This file says whose votes count. A vote belongs to a data directory, not to a server number
+// (rule votes-belong-to-directories), and two configurations are in force while the members change.
+
+// isVoter reports whether id is a voter, whatever its data directory.
+func (c *Core) isVoter(id zxid.ServerID) bool {
+	cfg := c.members.newest()
+	if cfg == nil {
+		cfg = &Configuration{Members: c.opt.Table}
+	}
+	return cfg.voter(id)
+}
+
+// bound reports whether cfg counts this server's own vote.
+func (c *Core) bound(cfg *Configuration) bool { return cfg.binds(c.opt.Self, c.opt.Incarnation) }
+
+// countedSomewhere reports whether a configuration in force counts l's vote. While a cluster is
+// being founded there is none, and every server counts.
+func (c *Core) countedSomewhere(l *link) bool {
+	force := c.members.inForce()
+	for _, p := range force {
+		if l.counted(p.c) {
+			return true
+		}
+	}
+	return len(force) == 0
+}
+
+// quorumOfLinks reports whether this leader and the links for which has is true
+// are a quorum of every configuration in force (rule quorum-of-promises). Founding a cluster needs
+// all voters of the node table (rule found-together), but once they agreed, its first epoch needs
+// only a majority of them.
+func (c *Core) quorumOfLinks(has func(*link) bool) bool {
+	force := c.members.inForce()
+	if c.lead.foundation != nil {
+		force = []configAt{{c: c.lead.foundation}}
+	}
+	for _, p := range force {
+		agrees := func(m *Member) bool {
+			if m.ID == c.opt.Self {
+				return c.bound(p.c)
+			}
+			l := c.lead.peer(m.ID)
+			return l != nil && l.counted(p.c) && has(l)
+		}
+		if !p.c.Quorum(agrees) {
+			return false
+		}
+	}
+	return len(force) > 0
+}

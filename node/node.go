@@ -126,7 +126,7 @@ func (n *Node) connect(providers *auth.Providers) {
 	n.monitor.Watch(n.clients)
 	n.top = n.newTop()
 	n.loop = loop{engine: n.engine, signal: make(chan struct{}, 1)}
-	n.engine.Start(engine.Holder(n.clients), n.loop.wake)
+	n.engine.Start(n.clients, n.loop.wake)
 }
 
 // fail stops the server because of err, such as a disk that cannot be trusted. Nothing that is lost with it

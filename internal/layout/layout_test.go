@@ -37,9 +37,10 @@ var rings = map[string][]string{
 	"node/worker":                 {},
 	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
-	"node/state":                  {"node/replica", "zab"},
-	"node/clients":                {"node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
-	"node/engine":                 {"internal/role", "node/disk", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
+	"node/internal/serving":       {},
+	"node/state":                  {"node/internal/serving", "node/replica", "zab"},
+	"node/clients":                {"node/internal/serving", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
+	"node/engine":                 {"node/internal/serving", "internal/role", "node/disk", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
 	"node/disk":                   {"node/replica", "node/storage", "tree", "zab"},
 	"node/peer":                   {"internal/errno", "internal/socket", "election", "zab"},
 	"node/storage/vfs":            {"internal/errno"},
@@ -56,7 +57,7 @@ var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).
-var stepped = []string{"node/state", "node/clients", "node/engine", "node/latency", "node/worker"}
+var stepped = []string{"node/internal/serving", "node/state", "node/clients", "node/engine", "node/latency", "node/worker"}
 
 var unstepped = []string{"net", "net/http", "os", "os/exec", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
 

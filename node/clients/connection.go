@@ -49,7 +49,7 @@ const (
 	asking                  // received a four-letter word
 	connecting              // receiving the client's first request
 	attaching               // creating a session, or taking it over
-	serving
+	inSession
 	forwarded // another cluster serves the client
 	ending    // everything was answered; further input is dropped
 )
@@ -186,7 +186,7 @@ func (c *Conn) step() worker.State {
 		return c.connect()
 	case attaching:
 		return c.attach()
-	case serving:
+	case inSession:
 		return c.serve()
 	case forwarded:
 		return c.more()
@@ -352,7 +352,7 @@ func (c *Conn) abort() {
 
 // cut is abort with mu held. It releases the room of the connection's requests.
 func (c *Conn) cut() {
-	if c.s.directory.turnsAway.Load() && c.losesAnswers() {
+	if c.s.serving.Stopping() && c.losesAnswers() {
 		c.cutWrites = true
 	}
 	c.stage = closed

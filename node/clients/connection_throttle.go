@@ -114,7 +114,7 @@ func (b *tokenBucket) deficit() TokenDeficit {
 // letsIn reports whether a client gets this kind of session: the server is not stopping, and the token bucket admits it.
 func (c *Conn) letsIn(renewed, local bool) bool {
 	s := c.s
-	if s.directory.turnsAway.Load() {
+	if s.serving.Stopping() {
 		return false
 	}
 	if s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.luck()) {

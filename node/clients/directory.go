@@ -3,8 +3,8 @@ package clients
 import (
 	"encoding/binary"
 	"sync"
-	"sync/atomic"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
@@ -16,14 +16,13 @@ type directory struct {
 	order     []*Conn          // in order of creation; nil for closed ones
 	bySession map[uint64]*Conn // global sessions attached to this server
 	byHost    map[string]int
-	closed    bool
-
-	turnsAway atomic.Bool // no connection gets a session any more
+	serving   *serving.Machine
 }
 
 // init chooses a random first connection number out of 2^47. So a logged reply of an earlier run of this
 // server does not find a new connection.
-func (d *directory) init(host worker.Host) {
+func (d *directory) init(host worker.Host, machine *serving.Machine) {
+	d.serving = machine
 	var b [8]byte
 	host.Random(b[:])
 	d.next = binary.LittleEndian.Uint64(b[:]) >> 17
@@ -37,7 +36,7 @@ func (d *directory) add(c *Conn, perHost, most int) (ok bool, limit int, setting
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case d.closed:
+	case d.serving.Shutdown() == serving.Stopped:
 		return false, 0, ""
 	case perHost > 0 && d.byHost[c.from.Address] >= perHost:
 		return false, perHost, "max_client_connections"
@@ -96,14 +95,6 @@ func (d *directory) attach(session uint64, c *Conn) (old *Conn) {
 func (d *directory) all() []*Conn {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.present()
-}
-
-// close refuses new connections and returns the existing ones.
-func (d *directory) close() []*Conn {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.closed = true
 	return d.present()
 }
 

@@ -1,6 +1,10 @@
 package clients
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+)
 
 // departures are the connections of a server that is about to stop. Only the event loop uses them.
 type departures struct {
@@ -18,7 +22,7 @@ const (
 
 // TurnAway refuses all further clients. Those that have a session go on until they are dismissed.
 func (s *Service) TurnAway() (dismiss func() (left, inDoubt int)) {
-	s.directory.turnsAway.Store(true) // first, so that the list has every connection that gets a session
+	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
 	all := s.directory.all()
 	return (&departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}).dismiss
 }

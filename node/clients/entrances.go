@@ -91,15 +91,3 @@ func (s *Service) owns(ids []tree.Identity, everywhere wire.Perms) bool {
 	who, anyone := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: s.opt.Settings}, &tree.Reader{Settings: s.opt.Settings}
 	return t.Governs(who) && !t.Governs(anyone) && t.AllowsEverywhere(who, everywhere)
 }
-
-// Governs reports whether these credentials, as in an auth request, give all permissions on the root node. With an open root,
-// any credentials do, so this alone must admit no client.
-func (s *Service) Governs(scheme string, credentials []byte, from *auth.Connection) (bool, error) {
-	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
-	if err != nil {
-		return false, err
-	}
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.state.Current().Tree.Governs(&tree.Reader{Identities: tree.NewIdentities(ids), Settings: s.opt.Settings}), nil
-}

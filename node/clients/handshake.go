@@ -60,11 +60,6 @@ func (c *Conn) connect() worker.State {
 	return worker.Again
 }
 
-// leaderSoon is how long clients may wait after this server has started or lost its leader. An election usually takes a fraction of it.
-const leaderSoon = time.Second
-
-func (s *Service) expectsLeader() bool { return int64(s.host.Now()) < s.leaderUntil.Load() }
-
 // awaitLeader lets a client wait for the next leader, because many clients pause for up to a second before they connect again.
 func (c *Conn) awaitLeader() worker.State {
 	c.deadline.Store(0)
@@ -80,8 +75,8 @@ func (c *Conn) awaitLeader() worker.State {
 	return c.wait()
 }
 
-// connectAgain handles the request of a client in awaitLeader once more.
-func (c *Conn) connectAgain() {
+// retryConnect handles the request of a client in awaitLeader once more.
+func (c *Conn) retryConnect() {
 	if c.awaitsLeader.Swap(false) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -123,6 +118,9 @@ func (c *Conn) forward() bool {
 	c.socket.Forward(c.in.bytes(), servers)
 	return true
 }
+
+// awaitsOtherCluster reports whether the client was forwarded, and no server of the other cluster has answered yet.
+func (c *Conn) awaitsOtherCluster() bool { return c.isForwarded.Load() && c.deadline.Load() != 0 }
 
 // Forwarded reports whether a server of the other cluster has answered the client. If not, that cluster may have ended,
 // and this one is about to take over. So the client waits here, and is not sent away: many clients pause for up to a second
@@ -168,7 +166,7 @@ func (c *Conn) attach() worker.State {
 	case !c.connected:
 		return c.wait()
 	}
-	c.hello, c.phase = nil, serving
+	c.hello, c.phase = nil, inSession
 	return worker.Again
 }
 

@@ -3,16 +3,18 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 // Hold keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a ping
 // (rule silent-without-a-leader). SetMode ends the hold: with ReadWrite the clients go on, and otherwise they are disconnected.
 func (s *Service) Hold() {
-	s.holding.Store(true)
-	s.leaderUntil.Store(int64(s.host.Now() + leaderSoon))
-	s.state.SetMode(state.Closed)
+	if s.serving.State() != serving.ReadWrite && !s.holding() {
+		return // only the clients of ReadWrite can go on with a new leader
+	}
+	s.expectLeader() // first, so that a client that connects in between waits, too
+	s.serving.Become(serving.Holding)
 	s.forgetReports()
 }
 
@@ -20,8 +22,7 @@ func (s *Service) Hold() {
 func (s *Service) release() {
 	s.EndLeases(0)
 	s.releasedAt.Store(int64(s.host.Now()))
-	s.state.SetMode(state.ReadWrite)
-	s.holding.Store(false)
+	s.serving.Become(serving.ReadWrite)
 	for _, c := range s.directory.all() {
 		c.awaitsLeader.Store(false)
 		c.mu.Lock()

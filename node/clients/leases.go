@@ -149,7 +149,7 @@ func (s *Service) forgetReports() {
 func (s *Service) EndLeases(patience time.Duration) {
 	now := s.host.Now()
 	s.vouch(now, patience)
-	if !s.holding.Load() && (len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience) {
+	if !s.holding() && (len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience) {
 		return
 	}
 	for _, c := range s.directory.all() {

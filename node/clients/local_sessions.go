@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -68,22 +69,22 @@ func (s *localSession) release() {
 type localSessions struct {
 	mu      sync.Mutex
 	byID    map[uint64]*localSession
-	mode    state.Mode
+	serving *serving.Machine
 	ids     uint64
 	counter uint64
 	scanned time.Duration
 }
 
-func (l *localSessions) init(ids uint64) {
+func (l *localSessions) init(ids uint64, machine *serving.Machine) {
+	l.serving = machine
 	l.byID = make(map[uint64]*localSession)
 	l.ids = ids
 }
 
-// begin ends all sessions and opens the table for a new mode.
-func (l *localSessions) begin(mode state.Mode) {
+// removeAll ends all sessions. The caller has closed the service, so add refuses those that arrive afterwards.
+func (l *localSessions) removeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mode = mode
 	for _, id := range l.sorted() {
 		l.byID[id].release()
 	}
@@ -120,7 +121,14 @@ func (l *localSessions) newID(mode state.Mode) uint64 {
 func (l *localSessions) add(s *localSession, mode state.Mode, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mode != mode || len(l.byID) >= localSessionsMax {
+	current := l.serving.State()
+	if current == serving.Holding {
+		current = serving.ReadWrite // a hold keeps the sessions of that mode
+	}
+	if current != serving.State(mode) {
+		return false
+	}
+	if len(l.byID) >= localSessionsMax {
 		return false
 	}
 	s.deadline = now + s.timeout

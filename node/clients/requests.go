@@ -84,7 +84,7 @@ func (c *Conn) prepare(payload []byte) (may, reads bool) {
 	if c.stage >= draining {
 		return true, false // let it end
 	}
-	if !vouched || c.s.holding.Load() {
+	if !vouched || !c.s.serving.State().Open() {
 		c.waitsForServer.Store(true)
 		c.wait()
 		return false, false

@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
@@ -107,6 +108,7 @@ type Service struct {
 	opt       Options
 	loop      Loop
 	state     *state.Shared
+	serving   *serving.Machine
 	host      worker.Host
 	Counters  Counters
 	packets   packets
@@ -124,8 +126,7 @@ type Service struct {
 
 	refuseUntil atomic.Int64 // new connections are refused until then
 	leaderUntil atomic.Int64 // a new leader is expected until then
-	holding     atomic.Bool  // clients wait for a leader
-	releasedAt  atomic.Int64 // when they last went on
+	releasedAt  atomic.Int64 // when the last hold ended
 
 	indexLock sync.Mutex
 	indexed   []*Conn // connections with waiting syncs
@@ -164,17 +165,17 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	if o.StepBytes == 0 {
 		o.StepBytes = DefaultStepBytes
 	}
-	s := &Service{opt: o, loop: loop, state: shared, host: host, said: map[string]time.Duration{},
+	s := &Service{opt: o, loop: loop, state: shared, serving: shared.Serving(), host: host, said: map[string]time.Duration{},
 		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests}}
 	s.written = tally{in: &s.Counters.Namespaces, of: bytesWritten}
 	if o.WriteBytesMax > 0 {
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
 	}
-	s.directory.init(host)
+	s.directory.init(host, s.serving)
 	s.activity.roll(host.Now())
-	s.locals.init(o.IDs)
+	s.locals.init(o.IDs, s.serving)
 	s.bucket.init(o.ConnectionThrottle, host.Now())
-	s.leaderUntil.Store(int64(host.Now() + leaderSoon))
+	s.expectLeader()
 	s.sender.shed = func() { s.shedOutput(); s.shedWatches() }
 	s.sender.wake = host.Start("sender", &s.sender)
 	return s
@@ -391,73 +392,13 @@ func (s *Service) Flush(busy bool) {
 	s.dirty = s.dirty[:0]
 }
 
-// SetMode changes which clients are served. Connections made in another mode are closed: the clients
-// reconnect and learn what they may do now. If gracefully is set, they first get their pending replies, such
-// as the one that removes this server from the cluster.
-func (s *Service) SetMode(mode state.Mode, gracefully bool) {
-	switch was, held := s.state.Mode(), s.holding.Load(); {
-	case held && mode == state.ReadWrite:
-		s.release()
-		return
-	case held:
-		s.Counters.HoldClosed.Add(s.disconnectAll(gracefully))
-		s.holding.Store(false)
-	case was == mode:
-		return
-	case was != state.Closed:
-		if mode == state.Closed && !gracefully {
-			s.leaderUntil.Store(int64(s.host.Now() + leaderSoon))
-		}
-		s.disconnectAll(gracefully)
-	}
-	s.locals.begin(mode)
-	s.state.SetMode(mode)
-	for _, c := range s.directory.all() {
-		c.connectAgain()
-		if mode == state.ReadWrite && c.isForwarded.Load() && c.deadline.Load() != 0 {
-			c.socket.Recall() // a server of the other cluster may accept clients, but never answer
-		}
-	}
-}
-
-// disconnectAll ends the connections and local sessions of the current mode. It returns how many clients had a session.
-func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
-	s.state.SetMode(state.Closed)
-	s.locals.begin(state.Closed)
-	for _, c := range s.directory.all() {
-		c.mu.Lock()
-		if c.connected && c.stage < draining {
-			sessions++
-		}
-		switch {
-		case c.isForwarded.Load(): // it ends with the other cluster
-		case gracefully:
-			c.closeWhenSent()
-		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
-			c.cut()
-		}
-		c.mu.Unlock()
-	}
-	return sessions
-}
-
-// Close closes all connections and accepts no new ones.
-func (s *Service) Close() {
-	s.state.SetMode(state.Closed)
-	s.locals.begin(state.Closed)
-	for _, c := range s.directory.close() {
-		c.abort()
-	}
-	s.sender.close()
-}
-
 // Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
 // since the last call. every is the period of the calls.
 func (s *Service) Sweep(every time.Duration) (heard []uint64) {
-	now, wait, held, leases := s.host.Now(), s.expectsLeader(), s.holding.Load(), false
+	now, wait, held, leases := s.host.Now(), s.expectsLeader(), s.holding(), false
 	for _, c := range s.directory.all() {
 		if !wait {
-			c.connectAgain()
+			c.retryConnect()
 		}
 		if at := c.deadline.Load(); at > 0 && int64(now) >= at && !c.lingers(now) {
 			if c.session.Load() == 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Clients is the event loop's view of client connections. Unless they are a Holder, they are closed whenever the leader is lost.
+// Clients is the least that the event loop needs of client connections. A clients.Service can do more, and only then do
+// connections outlast a leader.
 type Clients interface {
 	// Reply, WatchEvent, SessionMoved and SessionClosed are called with the state locked.
 	replica.Sink
@@ -26,48 +27,24 @@ type Clients interface {
 	Sweep(every time.Duration) []uint64
 }
 
-// Holder is a Clients whose connections can outlast a leader.
-type Holder interface {
+// clientService is the event loop's view of a clients.Service. The engine decides on the serving state, and the service changes
+// it, together with its connections.
+type clientService interface {
 	Clients
 	replica.Waiters
 	// Hold makes the clients wait for a leader, until SetMode.
 	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. Others may have served for as long as stranded.
-	// alone reports that this server hears no quorum.
+	// LimitHold disconnects the waiting clients that should try another server. stranded is how long other servers may have been
+	// serving clients. alone reports that this server hears no quorum.
 	LimitHold(stranded time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. Calls of dismiss, one at every tick, disconnect the others after their last answers.
+	// TurnAway refuses new clients from now on. The loop calls dismiss at every tick, which disconnects the remaining clients
+	// after their last answers.
 	TurnAway() (dismiss func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)
 	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
 	EndLeases(patience time.Duration)
-}
-
-// confirmer is a Holder whose leases need only the grant of a read index, and not the records up to it.
-type confirmer interface {
+	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the grant, and
+	// not the records up to the index.
 	ReadIndexConfirmed(round uint64)
-}
-
-func asHolder(c Clients) Holder {
-	if h, ok := c.(Holder); ok {
-		return h
-	}
-	return unheld{c}
-}
-
-// unheld closes connections instead of holding them, so none waits, and no transaction is sent again.
-type unheld struct{ Clients }
-
-func (u unheld) Hold()                        { u.SetMode(state.Closed, false) }
-func (unheld) LimitHold(time.Duration, bool)  {}
-func (unheld) Awaited(*tree.Transaction) bool { return false }
-func (unheld) Abandon(*tree.Transaction)      {}
-func (unheld) Expired(*tree.Expiry)           {}
-func (unheld) EndLeases(time.Duration)        {}
-
-func (u unheld) TurnAway() func() (int, int) {
-	return func() (int, int) {
-		u.SetMode(state.Closed, true)
-		return 0, 0
-	}
 }

@@ -3,17 +3,24 @@ package engine
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 )
 
-// drain is the time in which a server prepares to stop (rule drain-leaves-no-doubt, decision 25).
+// drain is a server's preparation to stop (rule drain-leaves-no-doubt, decision 25). Its stage is the serving.Shutdown.
 type drain struct {
-	done       func(complete bool) // nil unless a drain is in progress
-	since      time.Duration
-	limit      time.Duration
-	dismiss    func() (left, inDoubt int)
-	dismissing bool
-	leadsOn    bool // until its clients have left, because a change of leader may take all the time
+	since time.Duration
+	limit time.Duration // how long it may take
+
+	// dismiss disconnects the clients that have all their answers. It returns how many clients are left, and how many have left
+	// without the answer to a write.
+	dismiss func() (left, inDoubt int)
+
+	// clientsFirst reverses the usual order for a leader whose hand-over could take the whole limit. It keeps leading until its
+	// clients have left, or until only leaveTime remains.
+	clientsFirst bool
+
+	// done is called at the end; complete reports that no client is left.
+	done func(complete bool)
 }
 
 const (
@@ -22,59 +29,82 @@ const (
 	// dismissTime is what a drain needs without any wait for other servers: for all groups of clients to begin to leave, and for
 	// the last one to hang up.
 	dismissTime = 2 * time.Second
-	// leaveTime is what a leader keeps for telling the others that it leaves.
+	// leaveTime is the part of the limit that a leader reserves for telling the others that it leaves.
 	leaveTime = 500 * time.Millisecond
-	stopping  = "this server is stopping"
 )
 
 // Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when it has the
 // answers to all its accepted requests. The event loop calls done when that is complete, or has taken too long. Any goroutine may
 // call Drain; only the first call counts.
 func (e *Engine) Drain(done func(complete bool)) {
-	if e.stopping.Swap(true) {
-		return
-	}
-	e.Post(func() {
-		needs := dismissTime + 4*millis(e.replica.Core().JoinTime())
-		e.drain = drain{done: done, since: e.host.Now(), limit: min(needs, DrainMax), dismiss: e.clients.TurnAway(),
-			leadsOn: needs > DrainMax && e.replica.Core().IsLeader()}
-		e.continueDrain()
+	e.drainOnce.Do(func() {
+		e.serving.Advance(serving.Refusing)
+		e.Post(func() { e.beginDrain(done) })
 	})
 }
 
-// Stopping reports whether Drain was called. Any goroutine may call it.
-func (e *Engine) Stopping() bool { return e.stopping.Load() }
+// Stopping reports whether the server has begun to stop. Any goroutine may call it.
+func (e *Engine) Stopping() bool { return e.serving.Stopping() }
 
-// continueDrain runs at every tick of a drain. Clients stay until the others have a leader, because they could not connect there
-// before. In the meantime this server's vote helps. Only a slow leader dismisses them first; see leadsOn.
+func (e *Engine) beginDrain(done func(complete bool)) {
+	core := e.replica.Core()
+	needed := dismissTime + 4*millis(core.JoinTime())
+	e.drain = &drain{
+		since:        e.host.Now(),
+		limit:        min(needed, DrainMax),
+		clientsFirst: needed > DrainMax && core.IsLeader(),
+		done:         done,
+	}
+	e.drain.dismiss = e.clients.TurnAway()
+	e.continueDrain()
+}
+
+// continueDrain runs at every tick of a drain.
 func (e *Engine) continueDrain() {
-	d := &e.drain
+	d := e.drain
 	took := e.host.Now() - d.since
-	if d.leadsOn && took < d.limit-leaveTime {
-		if left, _ := d.dismiss(); left > 0 {
+	if d.clientsFirst && took < d.limit-leaveTime {
+		left, _ := d.dismiss()
+		if left > 0 {
 			return
 		}
 	}
-	d.leadsOn = false
+	d.clientsFirst = false
 	e.replica.Retire()
-	changing := e.replica.Election().RoomElsewhere() && (e.replica.Core().Role() == zab.Leading || e.hold.active)
-	if d.dismissing = d.dismissing || !changing || took > d.limit/2; !d.dismissing {
+
+	// Clients stay until the other servers have a leader, because they could not connect there before. This server's vote helps
+	// in the meantime. The wait may use half of the limit.
+	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= d.limit/2 {
 		return
 	}
+	e.serving.Advance(serving.Dismissing)
 	left, inDoubt := d.dismiss()
+	if left > 0 && took <= d.limit {
+		return
+	}
+	e.logDrain(took, left, inDoubt)
+	e.drain = nil
+	d.done(left == 0)
+}
+
+// awaitsSuccessor reports whether the other servers can elect a leader, and this one does not follow such a leader yet.
+func (e *Engine) awaitsSuccessor() bool {
+	if !e.replica.Election().RoomElsewhere() {
+		return false
+	}
+	return e.replica.Core().IsLeader() || e.holding()
+}
+
+// logDrain logs the outcome of a drain.
+func (e *Engine) logDrain(took time.Duration, left, inDoubt int) {
 	switch {
-	case left == 0 && inDoubt > 0:
-		e.opt.Log.Warn().Dur("ms", took).Int("clients", inDoubt).Msg("stopping before all clients have their answers, " +
-			"because their connections were closed early; their last writes may or may not be carried out")
-	case left == 0:
-		e.opt.Log.Debug().Dur("ms", took).Msg("all clients have left")
-	case took > d.limit:
+	case left > 0:
 		e.opt.Log.Warn().Dur("ms", took).Int("clients", left+inDoubt).
 			Msg("stopping before all clients have their answers; their last writes may or may not be carried out")
+	case inDoubt > 0:
+		e.opt.Log.Warn().Dur("ms", took).Int("clients", inDoubt).Msg("stopping before all clients have their answers, " +
+			"because their connections were closed early; their last writes may or may not be carried out")
 	default:
-		return
+		e.opt.Log.Debug().Dur("ms", took).Msg("all clients have left")
 	}
-	done := d.done
-	d.done = nil
-	done(left == 0)
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"io"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -125,7 +127,8 @@ type Engine struct {
 	disk     *disk.Disk
 	state    *state.Shared
 	replica  *replica.Replica
-	clients  Holder
+	serving  *serving.Machine
+	clients  clientService
 	peers    Peers
 	wake     func(now bool)
 	Counters Counters
@@ -138,7 +141,8 @@ type Engine struct {
 	members   membership
 	health    health
 	hold      hold
-	drain     drain
+	drain     *drain // nil unless a drain is in progress
+	drainOnce sync.Once
 
 	lastTick      time.Duration
 	lastSweep     time.Duration
@@ -161,7 +165,6 @@ type Engine struct {
 	send          []zab.Message
 	sentTo        []zab.LinkID
 	round         taken
-	stopping      atomic.Bool
 	ending        atomic.Bool
 	role          atomic.Pointer[Role]
 	tableWaits    atomic.Pointer[string]
@@ -169,7 +172,7 @@ type Engine struct {
 
 // New returns the engine of a server that has recovered its state. Call Start next.
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
-	e := &Engine{opt: o, host: host, disk: d, state: shared, peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
+	e := &Engine{opt: o, host: host, disk: d, state: shared, serving: shared.Serving(), peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
 		linked:     make(map[zab.LinkID]zxid.ServerID),
 		roundTrips: make(map[zxid.ServerID]*roundTrip),
 		// The shortest session's lease must have time left for the leader's answer to a report.
@@ -189,7 +192,8 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 // Start connects the engine to its clients. wake must make the engine step again; if now is set, it does so
 // on the caller's goroutine if possible.
 func (e *Engine) Start(clients Clients, wake func(now bool)) {
-	e.clients, e.wake = asHolder(clients), wake
+	e.clients = asService(clients, e.serving)
+	e.wake = wake
 	e.replica.SetWaiters(e.clients)
 	e.log.wake = e.host.Start("log writer", &e.log)
 }
@@ -225,7 +229,7 @@ func (e *Engine) Step() worker.Next {
 		e.replica.CheckConnections(e.peers.Hears)
 	}
 	e.replica.SubmitAwaited(e.round.submits)
-	if e.round.reads && !e.hold.active { // release asks again
+	if e.round.reads && !e.holding() { // release asks again
 		e.replica.ReadIndex(e.round.read)
 	}
 	more := e.carryOut()
@@ -260,7 +264,7 @@ func (e *Engine) tick() {
 	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
 		e.lastLeases = e.lastTick
 		e.clients.EndLeases(e.sweepEvery / 4)
-		if e.hold.active {
+		if e.holding() {
 			e.limitHold()
 		}
 	}
@@ -273,7 +277,7 @@ func (e *Engine) tick() {
 		e.noteTable()
 		e.heal()
 	}
-	if e.drain.done != nil {
+	if e.drain != nil {
 		e.continueDrain()
 	}
 	if len(e.sending.waiting) > 0 {
@@ -329,8 +333,8 @@ func (e *Engine) carryOut() (more bool) {
 		if rd.Apply {
 			more = e.apply()
 		}
-		if c, ok := e.clients.(confirmer); ok && rd.Confirmed != 0 {
-			c.ReadIndexConfirmed(rd.Confirmed)
+		if rd.Confirmed != 0 {
+			e.clients.ReadIndexConfirmed(rd.Confirmed)
 		}
 		e.grant(rd.ReadIndex)
 		if !rd.Apply {
@@ -338,7 +342,7 @@ func (e *Engine) carryOut() (more bool) {
 		}
 	}
 	e.log.noteDecided(e.replica.Decided())
-	e.noteMode()
+	e.updateMode()
 	return more
 }
 

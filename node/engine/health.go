@@ -91,7 +91,7 @@ func (e *Engine) stalledFor() time.Duration {
 // Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call it.
 func (e *Engine) Trouble() string {
 	if e.Stopping() {
-		return stopping
+		return "this server is stopping"
 	}
 	if d := e.stalledFor(); d > stallMax {
 		return fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))

@@ -4,80 +4,115 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
-// hold is a time without a leader in which this server keeps its clients (decision 24).
+// hold has the times of the current hold, in which this server keeps its clients without a leader (decision 24). They are only
+// meaningful in the state serving.Holding.
 type hold struct {
-	active   bool
-	since    time.Duration
-	electing time.Duration // when no other server could last have served them either, as far as this one knows
+	// since is when the hold began.
+	since time.Duration
+
+	// electing is when this server last saw an election in progress, or when the hold began. During an election no server can
+	// serve the clients, so they lose nothing by waiting here. After this time the others may have a leader that this server
+	// cannot reach, and the clients would be better off there.
+	electing time.Duration
 }
 
-// holds begins, continues or ends a hold. It reports whether the clients wait instead of getting the wanted mode.
-func (e *Engine) holds(wanted state.Mode) bool {
-	h := &e.hold
-	if !h.active && (wanted != state.Closed || e.state.Mode() != state.ReadWrite) {
+// holdEnd is a reason why clients cannot wait for a leader, as the log shows it.
+type holdEnd string
+
+const (
+	holdGoesOn        holdEnd = ""
+	holdEndRemoved    holdEnd = "this server was removed"
+	holdEndMirror     holdEnd = "this cluster is not in charge of its tree"
+	holdEndReadOnly   holdEnd = "this server begins to serve read-only clients"
+	holdEndLagging    holdEnd = "this server does not keep up"
+	holdEndStranded   holdEnd = "this server hears no quorum, or cannot follow its leader"
+	holdEndNoLeader   holdEnd = "there is still no leader"
+	holdEndBySnapshot holdEnd = "a snapshot does not tell what became of their writes and watches" // rule clients-see-every-change
+)
+
+// holding reports whether the clients wait for a leader.
+func (e *Engine) holding() bool { return e.serving.State() == serving.Holding }
+
+// shouldHold reports whether the clients should wait for a leader, instead of being disconnected for the wanted mode.
+func (e *Engine) shouldHold(wanted state.Mode) bool {
+	if wanted != state.Closed || e.serving.State() != serving.ReadWrite {
 		return false
 	}
+	return e.whyNotHold(wanted) == holdGoesOn
+}
+
+// whyNotHold returns why clients would wait in vain, or holdGoesOn.
+func (e *Engine) whyNotHold(wanted state.Mode) holdEnd {
+	core := e.replica.Core()
+	switch {
+	case e.members.removed:
+		return holdEndRemoved
+	case !e.replica.State().Tree.Mirror().InCharge():
+		return holdEndMirror
+	case wanted == state.ReadOnly:
+		return holdEndReadOnly
+	case core.Lagging() || core.Stuck():
+		return holdEndLagging
+	}
+	return holdGoesOn
+}
+
+func (e *Engine) beginHold() {
+	now := e.host.Now()
+	e.hold = hold{since: now, electing: now}
+	e.clients.Hold()
+}
+
+// continueHold runs after every step of a hold. It releases the clients if there is a leader again, and disconnects them if
+// waiting has become useless.
+func (e *Engine) continueHold(wanted state.Mode) {
 	if wanted == state.ReadWrite {
 		e.release()
-		return false
+		return
 	}
-	if why := e.whyNotHold(wanted); why != "" {
+	if why := e.whyNotHold(wanted); why != holdGoesOn {
 		e.endHold(why)
-		return false
-	}
-	now := e.host.Now()
-	if !h.active {
-		*h = hold{active: true, since: now, electing: now}
-		e.clients.Hold()
+		return
 	}
 	if e.replica.Election().Electing() {
-		h.electing = now
+		e.hold.electing = e.host.Now()
 	}
-	return true
 }
 
-// whyNotHold says why clients would wait in vain; "" if they would not.
-func (e *Engine) whyNotHold(wanted state.Mode) string {
-	switch core := e.replica.Core(); {
-	case e.members.removed:
-		return "this server was removed"
-	case !e.replica.State().Tree.Mirror().InCharge():
-		return "this cluster is not in charge of its tree"
-	case wanted == state.ReadOnly:
-		return "this server begins to serve read-only clients"
-	case core.Lagging() || core.Stuck():
-		return "this server does not keep up"
-	}
-	return ""
-}
-
-// limitHold disconnects the clients that have waited too long (rule holds-end). Leases end by themselves.
+// limitHold disconnects the clients that have waited too long (rule holds-end). The end of their leases is checked separately.
 func (e *Engine) limitHold() {
-	h, now := &e.hold, e.host.Now()
-	usual, most := millis(e.replica.Core().JoinTime()), millis(e.replica.Core().SyncLimit())
-	stranded := now - h.electing
-	if stranded <= min(usual, most/2) {
+	now := e.host.Now()
+	joinTime := millis(e.replica.Core().JoinTime())
+	syncLimit := millis(e.replica.Core().SyncLimit())
+
+	// After an election, every server needs a moment to join the new leader. Only a longer time counts as stranded.
+	stranded := now - e.hold.electing
+	if stranded <= min(joinTime, syncLimit/2) {
 		stranded = 0
 	}
-	switch {
-	case stranded > most/2:
-		e.endHold("this server hears no quorum, or cannot follow its leader")
-	case now-h.since > usual+most:
-		e.endHold("there is still no leader")
-	default:
-		e.clients.LimitHold(stranded, !e.replica.Election().Connected())
+	if stranded > syncLimit/2 {
+		e.endHold(holdEndStranded)
+		return
 	}
+	if now-e.hold.since > joinTime+syncLimit {
+		e.endHold(holdEndNoLeader)
+		return
+	}
+	alone := !e.replica.Election().Connected()
+	e.clients.LimitHold(stranded, alone)
 }
 
 func millis(ms clock.Millis) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// release lets the clients go on. Reports and read indexes may have been lost. The reports go first, because clients take the
-// answer to a sync for proof that the leader has heard of their earlier requests (decision 22).
+// release ends a hold and lets the clients go on. Reports of active sessions and requests for read indexes may have been lost
+// with the old leader, so it repeats both. The reports go first, because a client takes the answer to a sync as proof that the
+// leader knows of its earlier requests (decision 22).
 func (e *Engine) release() {
-	took := e.leaveHold()
+	took := e.recordHold()
 	e.opt.Log.Debug().Dur("ms", took).Msg("clients have waited for the leader, and go on")
 	e.clients.SetMode(state.ReadWrite, false)
 	e.sweep()
@@ -86,20 +121,21 @@ func (e *Engine) release() {
 }
 
 // endHold disconnects the clients that wait for a leader, if there is a hold.
-func (e *Engine) endHold(why string) {
-	if e.hold.active {
-		e.opt.Log.Info().Str("why", why).Dur("ms", e.leaveHold()).Msg("disconnecting the clients that have waited for a leader")
-		e.clients.SetMode(state.Closed, e.members.removed || !e.replica.State().Tree.Mirror().InCharge())
+func (e *Engine) endHold(why holdEnd) {
+	if !e.holding() {
+		return
 	}
+	took := e.recordHold()
+	e.opt.Log.Info().Str("why", string(why)).Dur("ms", took).Msg("disconnecting the clients that have waited for a leader")
+
+	// The write that removed this server, or that handed the tree over, may be one of theirs. Its client must get the answer.
+	gracefully := e.members.removed || !e.replica.State().Tree.Mirror().InCharge()
+	e.clients.SetMode(state.Closed, gracefully)
 }
 
-// leaveHold returns how long the hold has lasted.
-func (e *Engine) leaveHold() time.Duration {
+// recordHold adds the hold to the statistics, and returns how long it has lasted.
+func (e *Engine) recordHold() time.Duration {
 	took := e.host.Now() - e.hold.since
-	e.hold.active = false
 	e.Counters.Holds.Observe(took)
 	return took
 }
-
-// snapshotEndsHold is the reason of rule clients-see-every-change.
-const snapshotEndsHold = "a snapshot does not tell what became of their writes and watches"

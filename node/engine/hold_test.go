@@ -5,19 +5,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// witness notes what happens while clients are served, and all answers to syncs.
+// A server's clients need no adapter, which would cost them their holds or their leases.
+var _ clientService = (*clients.Service)(nil)
+
+// witness notes what happens while clients are served, and all answers to syncs. It is a Holder as a program for an earlier
+// release may have written it, which only knows state.Mode.
 type witness struct {
-	*machine
-	saw []string
+	Holder
+	machine *machine
+	saw     []string
 }
 
 func (w *witness) Sweep(time.Duration) []uint64 {
-	if w.state.Mode() == state.ReadWrite {
+	if w.machine.state.Mode() == state.ReadWrite {
 		w.saw = append(w.saw, "report")
 	}
 	return nil
@@ -30,20 +37,36 @@ func (w *witness) ReadIndexReached(uint64) { w.saw = append(w.saw, "answer") }
 func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = time.Hour }, Member{ID: 1, Voter: true})
 	w := &witness{machine: m}
-	m.e.clients = asHolder(w)
+	w.Holder = clientsAdapter{w.machine}
+	m.e.clients = asService(w, m.e.serving)
 	m.run(1100 * time.Millisecond) // shortly after a periodic report
 	m.e.Do(func(r *replica.Replica) { r.CallElection() })
-	if m.settle(); !m.e.hold.active {
+	if m.settle(); !m.e.holding() {
 		t.Fatal("there is no hold")
 	}
 	w.saw = nil
 	for range 100 {
-		if m.e.hold.active {
+		if m.e.holding() {
 			m.e.ReadIndex()
 			m.run(TickEvery)
 		}
 	}
 	if m.settle(); !slices.Equal(w.saw, []string{"report", "answer"}) {
 		t.Errorf("got %v, want a report and then the answer", w.saw)
+	}
+}
+
+func TestHoldOfAHolderEnds(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
+	m.e.clients = asService(&witness{Holder: clientsAdapter{m}, machine: m}, m.e.serving)
+	m.run(time.Second)
+	m.e.Do(func(r *replica.Replica) { r.CallElection() })
+	m.settle()
+	if !m.e.holding() || m.state.Mode() != state.Closed {
+		t.Fatalf("the state is %d and the mode %d, want a hold that looks closed", m.e.serving.State(), m.state.Mode())
+	}
+	m.e.endHold(holdEndNoLeader)
+	if got := m.e.serving.State(); got != serving.Closed {
+		t.Errorf("after the hold, the state is %d", got)
 	}
 }

@@ -2,25 +2,44 @@ package engine
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// noteMode starts and stops serving clients as the replica's state requires.
-func (e *Engine) noteMode() {
-	if mode := e.wantedMode(); !e.holds(mode) && mode != e.state.Mode() {
-		if mode == state.ReadOnly {
-			e.opt.Log.Warn().Stringer("zxid", e.state.Applied()).Msg("no leader for a while: serving read-only clients")
-		}
-		if mode >= state.Hidden {
-			e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")
-		}
-		gracefully := e.members.removed || mode >= state.Hidden || e.state.Mode() >= state.Hidden
-		e.clients.SetMode(mode, gracefully)
+// updateMode starts, holds and stops serving clients as the replica's state requires. It runs at the end of every step.
+func (e *Engine) updateMode() {
+	if e.serving.Shutdown() == serving.Stopped {
+		return
+	}
+	wanted := e.wantedMode()
+	if e.holding() {
+		e.continueHold(wanted)
+	} else if e.shouldHold(wanted) {
+		e.beginHold()
+	}
+	if !e.holding() && wanted != e.state.Mode() {
+		e.changeMode(wanted)
 	}
 	e.noteRole()
 }
+
+// changeMode disconnects the current clients, and serves those of the new mode.
+func (e *Engine) changeMode(mode state.Mode) {
+	if mode == state.ReadOnly {
+		e.opt.Log.Warn().Stringer("zxid", e.state.Applied()).Msg("no leader for a while: serving read-only clients")
+	}
+	if servesCopy(mode) {
+		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")
+	}
+	// These changes are caused by a write, whose client may be connected here and must get the answer.
+	gracefully := e.members.removed || servesCopy(mode) || servesCopy(e.state.Mode())
+	e.clients.SetMode(mode, gracefully)
+}
+
+// servesCopy reports whether the tree is a copy of another cluster's in this mode.
+func servesCopy(mode state.Mode) bool { return mode == state.Hidden || mode == state.Mirrored }
 
 // wantedMode returns the mode in which this server should serve clients now. A removed server soon serves none, so
 // its clients move on. A joined server that is not a member yet serves its copy.

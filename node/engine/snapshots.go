@@ -121,7 +121,7 @@ func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.Sna
 	if err != nil {
 		return nil, e.receiveFailed(err)
 	}
-	e.Post(func() { e.endHold(snapshotEndsHold) }) // they need not wait for all of it
+	e.Post(func() { e.endHold(holdEndBySnapshot) }) // they need not wait for all of it
 	return &snapshotSink{e: e, id: id, r: r}, nil
 }
 
@@ -153,7 +153,7 @@ func (s *snapshotSink) Abort() { _ = s.r.Abort() }
 
 // install replaces the state in memory by a received snapshot, after the log was emptied for it.
 func (e *Engine) install(link zab.LinkID, seq uint64) {
-	e.endHold(snapshotEndsHold)
+	e.endHold(holdEndBySnapshot)
 	a := e.disk.Take(link)
 	e.state.Lock()
 	a.Watches, a.ZooKeeper = e.state.Current().Watches, e.state.Current().ZooKeeper

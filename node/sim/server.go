@@ -164,7 +164,7 @@ func (s *server) start() {
 	s.engine = engine.New(s.options(), d, rec, s.state, s)
 	s.clients = clients.New(s.clientOptions(), s.engine, s.state, s)
 	s.loop = &task{s: s, run: s.run, name: eventLoop, w: s.engine}
-	s.engine.Start(engine.Holder(recordingClients{s.clients, s}), func(bool) { s.loop.wake() })
+	s.engine.Start(recordingClients{s.clients, s}, func(bool) { s.loop.wake() })
 	s.transport = &transport{s: s}
 	s.engine.SetTransport(s.transport)
 }

@@ -6,20 +6,22 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Mode says which clients a server serves.
+// Mode says which new clients a server accepts. It is the serving state as clients and operators see it: a server that holds
+// its clients without a leader is Closed.
 type Mode uint32
 
 // The modes.
 const (
-	Closed    Mode = iota // none, because there is no leader
-	ReadWrite             // all
-	ReadOnly              // read-only clients
-	Hidden                // only operators, because the tree is a copy of another cluster's
-	Mirrored              // such a copy, which clients may read
+	Closed    = Mode(serving.Closed)    // none, because there is no leader
+	ReadWrite = Mode(serving.ReadWrite) // all
+	ReadOnly  = Mode(serving.ReadOnly)  // read-only clients
+	Hidden    = Mode(serving.Hidden)    // only operators, because the tree is a copy of another cluster's
+	Mirrored  = Mode(serving.Mirrored)  // such a copy, which clients may read
 )
 
 // Shared is the replicated state. Readers hold the read lock. Only the event loop changes the state, with the
@@ -31,7 +33,7 @@ type Shared struct {
 
 	current *replica.State
 	applied atomic.Uint64
-	mode    atomic.Uint32
+	serving serving.Machine
 }
 
 // New returns a Shared with this initial state.
@@ -56,8 +58,14 @@ func (s *Shared) NoteApplied() { s.applied.Store(uint64(s.current.Zxid)) }
 // Applied returns the last applied zxid without a lock.
 func (s *Shared) Applied() zxid.Zxid { return zxid.Zxid(s.applied.Load()) }
 
-// Mode returns the current mode.
-func (s *Shared) Mode() Mode { return Mode(s.mode.Load()) }
+// Serving returns the serving state, for the server's own packages.
+func (s *Shared) Serving() *serving.Machine { return &s.serving }
 
-// SetMode changes the mode.
-func (s *Shared) SetMode(m Mode) { s.mode.Store(uint32(m)) }
+// Mode returns the current mode.
+func (s *Shared) Mode() Mode {
+	current := s.serving.State()
+	if current == serving.Holding {
+		return Closed
+	}
+	return Mode(current)
+}

@@ -1,0 +1,83 @@
+package clients
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/state"
+)
+
+// SetMode changes which clients are served. Connections made in another mode are closed: the clients
+// reconnect and learn what they may do now. If gracefully is set, they first get their pending replies, such
+// as the one that removes this server from the cluster.
+func (s *Service) SetMode(mode state.Mode, gracefully bool) {
+	current := s.serving.State()
+	next := serving.State(mode)
+	switch current {
+	case next:
+		return
+	case serving.Closed: // there are no clients to disconnect
+	case serving.Holding:
+		if next == serving.ReadWrite {
+			s.release()
+			return
+		}
+		sessions := s.disconnectAll(gracefully)
+		s.Counters.HoldClosed.Add(sessions)
+	default:
+		if next == serving.Closed && !gracefully {
+			s.expectLeader()
+		}
+		s.disconnectAll(gracefully)
+	}
+	s.serving.Become(next)
+	for _, c := range s.directory.all() {
+		c.retryConnect()
+		if next == serving.ReadWrite && c.awaitsOtherCluster() {
+			c.socket.Recall() // a server of the other cluster may accept clients, but never answer
+		}
+	}
+}
+
+// disconnectAll closes the service, and ends its connections and local sessions. It returns how many clients had a session.
+func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
+	s.serving.Become(serving.Closed)
+	s.locals.removeAll()
+	for _, c := range s.directory.all() {
+		c.mu.Lock()
+		if c.connected && c.stage < draining {
+			sessions++
+		}
+		switch {
+		case c.isForwarded.Load(): // it ends with the other cluster
+		case gracefully:
+			c.closeWhenSent()
+		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
+			c.cut()
+		}
+		c.mu.Unlock()
+	}
+	return sessions
+}
+
+// Close closes all connections and accepts no new ones.
+func (s *Service) Close() {
+	s.serving.Advance(serving.Stopped) // first, so that the directory adds no connection after the list is made
+	s.locals.removeAll()
+	for _, c := range s.directory.all() {
+		c.abort()
+	}
+	s.sender.close()
+}
+
+// holding reports whether the clients wait for a leader.
+func (s *Service) holding() bool { return s.serving.State() == serving.Holding }
+
+// leaderSoon is how long new clients may wait after this server has started or lost its leader. An election usually takes a
+// fraction of it.
+const leaderSoon = time.Second
+
+// expectLeader lets new clients wait for a leader during the next moments, instead of being refused.
+func (s *Service) expectLeader() { s.leaderUntil.Store(int64(s.host.Now() + leaderSoon)) }
+
+func (s *Service) expectsLeader() bool { return int64(s.host.Now()) < s.leaderUntil.Load() }

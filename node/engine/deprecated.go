@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Holder is a Clients whose connections can outlast a leader.
+//
+// Deprecated: Pass a clients.Service to Engine.Start, or a type that embeds one.
+type Holder interface {
+	Clients
+	replica.Waiters
+	// Hold makes the clients wait for a leader, until SetMode.
+	Hold()
+	// LimitHold disconnects the waiting clients that should try another server.
+	LimitHold(stranded time.Duration, alone bool)
+	// TurnAway refuses new clients from now on. Calls of dismiss disconnect the others after their last answers.
+	TurnAway() (dismiss func() (left, inDoubt int))
+	// Expired logs an expiry.
+	Expired(x *tree.Expiry)
+	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
+	EndLeases(patience time.Duration)
+}
+
+// asService adds what an implementation that was written for an earlier release lacks.
+func asService(c Clients, machine *serving.Machine) clientService {
+	switch c := c.(type) {
+	case clientService:
+		return c
+	case Holder:
+		return holderAdapter{c, machine}
+	default:
+		return clientsAdapter{c}
+	}
+}
+
+// holderAdapter records the holds of a Holder, which knows only state.Mode, in the serving state.
+type holderAdapter struct {
+	Holder
+	machine *serving.Machine
+}
+
+func (a holderAdapter) Hold() {
+	a.machine.Become(serving.Holding)
+	a.Holder.Hold()
+}
+
+func (a holderAdapter) SetMode(mode state.Mode, gracefully bool) {
+	a.Holder.SetMode(mode, gracefully)
+	if a.machine.State() == serving.Holding {
+		a.machine.Become(serving.State(mode))
+	}
+}
+
+func (holderAdapter) ReadIndexConfirmed(uint64) {}
+
+// clientsAdapter closes connections instead of holding them, so none waits, and no transaction is sent again.
+type clientsAdapter struct{ Clients }
+
+func (a clientsAdapter) Hold()                        { a.SetMode(state.Closed, false) }
+func (clientsAdapter) LimitHold(time.Duration, bool)  {}
+func (clientsAdapter) Awaited(*tree.Transaction) bool { return false }
+func (clientsAdapter) Abandon(*tree.Transaction)      {}
+func (clientsAdapter) Expired(*tree.Expiry)           {}
+func (clientsAdapter) EndLeases(time.Duration)        {}
+func (clientsAdapter) ReadIndexConfirmed(uint64)      {}
+
+func (a clientsAdapter) TurnAway() func() (int, int) {
+	return func() (int, int) {
+		a.SetMode(state.Closed, true)
+		return 0, 0
+	}
+}

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
-	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
@@ -141,7 +141,7 @@ func portOf(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().P
 func (n *Node) startTransport() error {
 	o := peer.Options{Self: n.opt.ID, Incarnation: zab.Incarnation(n.disk.Identity().Incarnation),
 		Progress: n.engine.Progress(),
-		Boot:     replica.RunNumber(n.disk.Boot(), newRandom().Uint64()),
+		Boot:     roster.RunNumber(n.disk.Boot(), newRandom().Uint64()),
 		Cluster:  func() [16]byte { return n.disk.Identity().ClusterID }, TableHash: n.opt.TableHash,
 		TableText: n.opt.TableText, Row: n.self.Line(), Greet: n.engine.Greet,
 		ServerListener: n.ports.server, LeaderListener: n.ports.leader, Dial: n.opt.DialPeer, Handler: n.engine,

@@ -33,14 +33,15 @@ var rings = map[string][]string{
 	"wire/zookeeper":              {"wire"},
 	"tree":                        {"zab/zxid", "wire"},
 	"cli/operate/balancer/routes": {},
-	"node/replica":                {"zab", "election", "tree", "wire"},
+	"node/internal/roster":        {"zab", "tree", "wire"},
+	"node/replica":                {"node/internal/roster", "zab", "election", "tree", "wire"},
 	"node/worker":                 {},
 	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
 	"node/internal/serving":       {},
 	"node/state":                  {"node/internal/serving", "node/replica", "zab"},
 	"node/clients":                {"node/internal/serving", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
-	"node/engine":                 {"node/internal/serving", "internal/role", "node/disk", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
+	"node/engine":                 {"node/internal/serving", "internal/role", "node/disk", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
 	"node/disk":                   {"node/replica", "node/storage", "tree", "zab"},
 	"node/peer":                   {"internal/errno", "internal/socket", "election", "zab"},
 	"node/storage/vfs":            {"internal/errno"},
@@ -53,7 +54,7 @@ var rings = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "election", "tree", "wire", "wire/zookeeper", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "election", "tree", "wire", "wire/zookeeper", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

@@ -1,84 +1,89 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// brokenConnection is what happened with one server since the last good connection.
-type brokenConnection struct {
-	times  int
-	logged []string // the failures that were logged
-	why    string   // "" if this server did not connect to the other one, which may be none of its own
-}
-
 const (
-	// brokenMax bounds membership.broken, because anyone can make up servers.
-	brokenMax = 100
 	// unsureQuiet is the number of failures that are not logged if the other server may have ended, or not started yet.
 	unsureQuiet = 3
 	// refusalsQuiet is the number of refusals that are not logged. While servers start, a few are normal.
 	refusalsQuiet = 10
-	// reasonsMax is the number of different refusals of one server that are logged.
-	reasonsMax = 4
 )
 
-// noteBroken remembers with which servers this one has no connection, and why. It logs the first failure of each server that
-// is not normal, and refusals for other reasons after it.
-func (e *Engine) noteBroken(h *peer.Hello) {
-	text, quiet := "problem with another server", refusalsQuiet
-	plain, encryption := errors.AsType[*peer.EncryptionError](h.Refused)
-	_, unknown := errors.AsType[*peer.UnknownHostError](h.Refused)
-	switch {
-	case encryption:
-		text, quiet = "cannot encrypt the connection with another server", 0
-		if plain.Unsure {
-			quiet = unsureQuiet
-		}
-	case unknown:
-		text, quiet = "cannot find the address of another server", unsureQuiet
-	case errors.Is(h.Refused, peer.ErrVersion), isOlderCopy(h.Refused):
-		quiet = 0
+func endpointOf(h *peer.Hello) roster.Endpoint {
+	if h.Dialled {
+		return roster.Endpoint{Dialled: true, Server: h.Server}
 	}
-	b, known := e.members.broken[h.OtherEnd()]
-	if !known && len(e.members.broken) >= brokenMax {
+	return roster.Endpoint{Host: h.OtherEnd()}
+}
+
+// noteFailure tells the roster about a connection that has failed, and logs it if the roster finds it worth that.
+func (e *Engine) noteFailure(h *peer.Hello) {
+	message, normal := classify(h.Refused)
+	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal, Refusal: errors.Is(h.Refused, peer.ErrHello)}
+	_, encryption := errors.AsType[*peer.EncryptionError](h.Refused)
+	if h.Dialled || encryption { // any other caller may have nothing to do with this cluster
+		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
+	}
+	var report bool
+	e.members.roster.use(func(r *roster.Roster) { report = r.Failed(endpointOf(h), failure) })
+	if !report {
 		return
 	}
-	b.times++
-	if b.times > quiet && (h.Dialled || encryption) {
-		b.why = strings.TrimPrefix(h.Refused.Error(), "peer: ")
+	log := e.opt.Log.Warn().Err(h.Refused)
+	if h.Server != 0 {
+		log = log.Uint32("server", uint32(h.Server))
 	}
-	another := errors.Is(h.Refused, peer.ErrHello) && len(b.logged) < reasonsMax && !slices.Contains(b.logged, h.Refused.Error())
-	if b.times > quiet && (len(b.logged) == 0 || another) {
-		b.logged = append(b.logged, h.Refused.Error())
-		log := e.opt.Log.Warn().Err(h.Refused)
-		if h.Server != 0 {
-			log = log.Uint32("server", uint32(h.Server))
+	log.Msg(message)
+}
+
+// classify returns the log's message for a failed connection, and how many such failures in a row are normal.
+func classify(err error) (message string, normal int) {
+	if encryption, is := errors.AsType[*peer.EncryptionError](err); is {
+		if encryption.Unsure {
+			normal = unsureQuiet
 		}
-		log.Msg(text)
+		return "cannot encrypt the connection with another server", normal
 	}
-	e.members.broken[h.OtherEnd()] = b
+	if _, is := errors.AsType[*peer.UnknownHostError](err); is {
+		return "cannot find the address of another server", unsureQuiet
+	}
+	_, olderCopy := errors.AsType[*roster.OlderCopyError](err)
+	if !olderCopy && !errors.Is(err, peer.ErrVersion) {
+		normal = refusalsQuiet
+	}
+	return "problem with another server", normal
+}
+
+// problemWith says why this server cannot connect to another one; "" if it knows no reason.
+func (e *Engine) problemWith(id zxid.ServerID) (why string) {
+	e.members.roster.use(func(r *roster.Roster) { why = r.Problem(id) })
+	return why
 }
 
 // Why returns the reason for the last election decision or role change, in words, and why other servers cannot
 // be reached. Only the event loop may call it.
 func (e *Engine) Why() string {
-	if e.members.removed && e.replica.Core().Serving() {
+	core := e.replica.Core()
+	if e.members.removed && core.Serving() {
 		return "this server is not a member of its cluster"
 	}
-	if lost := e.replica.Core().LostVotes(); lost != "" {
+	if lost := core.LostVotes(); lost != "" {
 		return lost
 	}
-	leader, _ := e.replica.Core().Leader() // it matters most, and others may have refused this server when they led
-	for _, other := range append([]string{fmt.Sprint(leader)}, slices.Sorted(maps.Keys(e.members.broken))...) {
-		if why := e.members.broken[other].why; why != "" {
-			return strings.TrimPrefix(e.why+"; "+why, "; ")
-		}
+	// The leader matters most, and others may have refused this server when they led.
+	leader, _ := core.Leader()
+	var problem string
+	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
+	if problem == "" || e.why == "" {
+		return e.why + problem
 	}
-	return e.why
+	return e.why + "; " + problem
 }

@@ -147,7 +147,6 @@ type Engine struct {
 	lastTick      time.Duration
 	lastSweep     time.Duration
 	lastLeases    time.Duration
-	roundTrips    map[zxid.ServerID]*roundTrip
 	sweepEvery    time.Duration // how often active sessions are reported
 	servedLast    time.Duration // when the server last had a leader, or when it started
 	followsSince  time.Duration // when this server chose its leader; 0 once it serves clients
@@ -173,8 +172,7 @@ type Engine struct {
 // New returns the engine of a server that has recovered its state. Call Start next.
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
 	e := &Engine{opt: o, host: host, disk: d, state: shared, serving: shared.Serving(), peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
-		linked:     make(map[zab.LinkID]zxid.ServerID),
-		roundTrips: make(map[zxid.ServerID]*roundTrip),
+		linked: make(map[zab.LinkID]zxid.ServerID),
 		// The shortest session's lease must have time left for the leader's answer to a report.
 		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second))}
 	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
@@ -258,9 +256,7 @@ func (e *Engine) tick() {
 		}
 		e.clients.Expired(&x)
 	}
-	if e.lastTick-e.members.looked >= guestsEvery {
-		e.forgetGuests()
-	}
+	e.sweepRoster()
 	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
 		e.lastLeases = e.lastTick
 		e.clients.EndLeases(e.sweepEvery / 4)

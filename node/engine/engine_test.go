@@ -233,13 +233,13 @@ func TestAbsentGuestsAreForgotten(t *testing.T) {
 	}
 	for i := range 6 {
 		p.here = i%2 == 0
-		m.run(guestsEvery)
+		m.run(rosterSweepEvery)
 	}
 	if !p.has(5) {
 		t.Error("a guest that reconnected was removed from the peers")
 	}
 	p.here = false
-	m.run(3 * guestsEvery)
+	m.run(3 * rosterSweepEvery)
 	if p.has(5) {
 		t.Error("an absent guest is still among the peers")
 	}

@@ -173,6 +173,8 @@ type receiver struct {
 	files [][]byte
 }
 
+func (p *receiver) Hears(zxid.ServerID) bool { return true }
+
 func (p *receiver) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
 	b, _ := io.ReadAll(io.NewSectionReader(file, 0, size))
 	p.files = append(p.files, b)

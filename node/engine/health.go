@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +16,7 @@ type health struct {
 	damaged    atomic.Bool  // stored data has been damaged for mendTime
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	lagging    bool
-	behind     map[zxid.ServerID]bool // a leader's followers whose lag was logged
+	behind     []zxid.ServerID // a leader's followers whose lag was logged
 	looked     time.Duration
 }
 
@@ -52,19 +53,16 @@ func (e *Engine) noteHealth() {
 
 // noteLaggards logs the followers that have stopped keeping up.
 func (e *Engine) noteLaggards() {
-	var behind map[zxid.ServerID]bool
+	var behind []zxid.ServerID
 	for _, f := range e.replica.Core().Followers() {
 		if !f.Behind {
 			continue
 		}
-		if !e.health.behind[f.Server] {
+		if !slices.Contains(e.health.behind, f.Server) {
 			e.opt.Log.Warn().Uint32("server", uint32(f.Server)).Int64("lag_ms", int64(f.Lag)).
 				Msg("a follower is no longer in sync; check its disk and its network")
 		}
-		if behind == nil {
-			behind = make(map[zxid.ServerID]bool)
-		}
-		behind[f.Server] = true
+		behind = append(behind, f.Server)
 	}
 	e.health.behind = behind
 }

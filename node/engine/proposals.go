@@ -43,6 +43,12 @@ func (a *acks) observe(server zxid.ServerID, took time.Duration) {
 	a.byServer[server] = h
 }
 
+func (a *acks) forget(server zxid.ServerID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.byServer, server)
+}
+
 func (p *Proposals) note(ops []zab.PersistOp) {
 	count, last, least, longest := int64(0), int64(0), p.Least.Load(), p.Longest.Load()
 	for i := range ops {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -74,7 +73,7 @@ func (e *Engine) logEvent(ev *zab.Event) {
 		l = l.Str("why", ev.Detail)
 	}
 	if ev.Kind == zab.BecameLooking {
-		if why := e.members.broken[fmt.Sprint(e.Role().Leader)].why; why != "" { // a leader that refuses this server seems silent
+		if why := e.problemWith(e.Role().Leader); why != "" { // a leader that refuses this server seems silent
 			l = l.Str("connection", why)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -14,8 +15,7 @@ import (
 // sending is the event loop's state of the snapshots that other servers need.
 type sending struct {
 	waiting    []recipient
-	checking   bool                    // the newest snapshot is being read for them
-	transfers  map[zxid.ServerID]retry // to servers whose last one has failed
+	checking   bool // the newest snapshot is being read for them
 	handOverAt time.Duration
 	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
 }
@@ -45,7 +45,7 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 func (e *Engine) serveRecipients(good zxid.Zxid) {
 	s, now := &e.sending, e.host.Now()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return !s.awaits(r.link) })
-	due := func(r recipient) bool { return now >= s.transfers[r.server].at }
+	due := func(r recipient) bool { return now >= e.transferRetry(r.server).at }
 	if !slices.ContainsFunc(s.waiting, due) {
 		return
 	}
@@ -118,18 +118,26 @@ func (w closer) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
+// transferRetry returns when a server may get a snapshot again.
+func (e *Engine) transferRetry(to zxid.ServerID) retry {
+	var t roster.Transfer
+	e.members.roster.use(func(r *roster.Roster) { t = r.Transfer(to) })
+	return retry{failures: t.Failures, at: time.Duration(t.Next)}
+}
+
+func (e *Engine) setTransferRetry(to zxid.ServerID, next retry) {
+	t := roster.Transfer{Failures: next.failures, Next: roster.Nanos(next.at)}
+	e.members.roster.use(func(r *roster.Roster) { r.SetTransfer(to, t) })
+}
+
 func (e *Engine) transferEnded(to zxid.ServerID, err error) {
-	s := &e.sending
 	if err == nil {
-		delete(s.transfers, to)
+		e.setTransferRetry(to, retry{})
 		return
 	}
-	if s.transfers == nil || len(s.transfers) > announcedMax { // guests come and go
-		s.transfers = make(map[zxid.ServerID]retry)
-	}
-	r := s.transfers[to]
+	r := e.transferRetry(to)
 	r.failed(e.host.Now(), transferRetryMin, transferRetryMax)
-	s.transfers[to] = r
+	e.setTransferRetry(to, r)
 	if r.worthLogging() {
 		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", r.failures).
 			Msg("a snapshot was not sent to its end; if that goes on, see the other server's log")

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,28 +12,78 @@ import (
 )
 
 const (
-	// tableLogAfter is how long a change may take before it is logged. Servers that are restarted one by one need a while.
-	tableLogAfter = 10 * time.Second
-	tableLogEvery = time.Minute
+	// remindAfter is how long a change may take before it is logged. Servers that are restarted one by one need a while.
+	remindAfter = 10 * time.Second
+	remindEvery = time.Minute
 )
+
+// reminder says when to log a condition that lasts.
+type reminder struct {
+	next time.Duration // 0 while the condition does not hold
+}
+
+// due notes whether the condition holds, and reports whether to log it now.
+func (r *reminder) due(holds bool, now time.Duration) bool {
+	switch {
+	case !holds:
+		r.next = 0
+	case r.next == 0:
+		r.next = now + remindAfter
+	case now >= r.next:
+		r.next = now + remindEvery
+		return true
+	}
+	return false
+}
 
 // noteTable finds out what the node table asks for and what is missing for it, and logs that once a minute.
 func (e *Engine) noteTable() {
-	text, was := "", e.TableWaits()
-	if r := e.replica.Core().TableRequest(); r != nil {
-		text = describeTable(r, e.replica.Core().IsLeader())
+	core := e.replica.Core()
+	text := ""
+	if request := core.TableRequest(); request != nil {
+		text = describeTable(request, core.IsLeader())
 	}
-	if text != was {
+	if text != e.TableWaits() {
 		e.tableWaits.Store(&text)
 	}
-	m := &e.members
-	if text != "" && was == "" {
-		m.tableLogAt = e.lastTick + tableLogAfter
-	}
-	if text != "" && e.lastTick >= m.tableLogAt {
-		m.tableLogAt = e.lastTick + tableLogEvery
+	remind := e.members.tableReminder.due(text != "", e.lastTick)
+	if remind {
 		e.opt.Log.Warn().Str("why", text).Msg("the members of the cluster differ from this server's node table")
 	}
+	e.noteVoteless()
+}
+
+// noteVoteless logs once a minute which voters wait for their votes.
+func (e *Engine) noteVoteless() {
+	voteless := e.voteless()
+	remind := e.members.voteReminder.due(len(voteless) > 0, e.lastTick)
+	if !remind {
+		return
+	}
+	for _, voter := range voteless {
+		e.opt.Log.Warn().Uint32("server", uint32(voter.ID)).Str("member", voter.Line()).Msg("a server with a new data directory has no " +
+			"vote, because it does not answer at the member's address; if it has moved, restart the other servers with its new row")
+	}
+}
+
+// voteless returns the voters that follow this leader with a new data directory, but have not answered at their addresses.
+func (e *Engine) voteless() (voters []*zab.Member) {
+	core := e.replica.Core()
+	cfg := core.Configuration()
+	if !core.IsLeader() || cfg == nil {
+		return nil
+	}
+	for _, link := range slices.Sorted(maps.Keys(e.linked)) {
+		id, inc := core.Sender(link)
+		m := cfg.Member(id)
+		if m == nil || !m.Voter || m.Incarnation == inc {
+			continue
+		}
+		if core.Synced(id) && !e.atAddress(m, inc) {
+			voters = append(voters, m)
+		}
+	}
+	return voters
 }
 
 // TableWaits returns what this server's node table asks for and what is missing for it; "" for nothing. Any goroutine may
@@ -45,13 +97,14 @@ func (e *Engine) TableWaits() string {
 
 func describeTable(r *zab.TableRequest, leads bool) string {
 	var changes []string
-	for _, c := range []struct {
-		verb string
-		ids  []zxid.ServerID
-	}{{"also has ", r.Adds}, {"lacks ", r.Removes}, {"has another row for ", r.Changes}} {
-		if len(c.ids) > 0 {
-			changes = append(changes, c.verb+servers(c.ids))
-		}
+	if len(r.Adds) > 0 {
+		changes = append(changes, "also has "+servers(r.Adds))
+	}
+	if len(r.Removes) > 0 {
+		changes = append(changes, "lacks "+servers(r.Removes))
+	}
+	if len(r.Changes) > 0 {
+		changes = append(changes, "has another row for "+servers(r.Changes))
 	}
 	text := "this server's node table " + strings.Join(changes, ", ")
 	switch {

@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"errors"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -93,51 +93,6 @@ func TestVisitorsFollowDuringASession(t *testing.T) {
 	}
 }
 
-func TestOnlyInvitedServersFollow(t *testing.T) {
-	_, member, _ := greeters()
-	greet := func(in Introduction) error {
-		in.Follows = true
-		_, err := member.Greet(&in)
-		return err
-	}
-	stranger := Introduction{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}}
-	uninvited := (*UninvitedError)(nil)
-	if err := greet(stranger); !errors.As(err, &uninvited) || uninvited.Redeems {
-		t.Errorf("a stranger: %v", err)
-	}
-	// Its election messages are accepted, because it may be a member that this server does not know. That
-	// gives no access to the data.
-	if _, err := member.Greet(&stranger); err != nil {
-		t.Error(err)
-	}
-	if greet(stranger) == nil {
-		t.Error("a stranger may follow after sending election messages")
-	}
-	if greet(Introduction{Server: 5, Row: "server.5=d:1:2"}) == nil {
-		t.Error("a stranger without a data directory may follow")
-	}
-	stranger.Standing = Invited
-	if err := greet(stranger); !errors.As(err, &uninvited) || !uninvited.Redeems {
-		t.Errorf("a valid token: %v", err)
-	}
-	stranger.Standing = LetIn
-	if err := greet(stranger); err != nil {
-		t.Error(err)
-	}
-	stranger.Standing = Uninvited // the state of this server lags
-	if err := greet(stranger); err != nil {
-		t.Errorf("again: %v", err)
-	}
-	stranger.Incarnation = zab.Incarnation{5}
-	if greet(stranger) == nil {
-		t.Error("another data directory may follow as the same server")
-	}
-	member.Open = true
-	if err := greet(stranger); err != nil {
-		t.Errorf("without required tokens: %v", err)
-	}
-}
-
 // TestGuestsThatLeftLoseTheirPermission checks that backups by earlier versions leave nothing for long, and that
 // a guest that is connected keeps its permission.
 func TestGuestsThatLeftLoseTheirPermission(t *testing.T) {
@@ -145,7 +100,7 @@ func TestGuestsThatLeftLoseTheirPermission(t *testing.T) {
 	s.opt.Reaping = Reaping{Interval: 100, PerMinute: 600_000}
 	here, left := zab.Incarnation{1}, zab.Incarnation{2}
 	for inc, row := range map[zab.Incarnation]string{here: "server.4=d:1:2", left: "server.5=e:1:2"} {
-		body := (&wire.CreateRequest{Path: []byte(guestPath(inc)), Data: []byte(row), ACL: wire.NewACLs(ServersOnly())}).Append(nil)
+		body := (&wire.CreateRequest{Path: []byte(roster.GuestPath(inc)), Data: []byte(row), ACL: wire.NewACLs(ServersOnly())}).Append(nil)
 		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body}))
 	}
 	s.SetGuests([]zxid.ServerID{4})

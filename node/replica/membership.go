@@ -22,7 +22,7 @@ type Reconfig struct {
 }
 
 // SetGuests names the servers that get this one's heartbeats although they are no members, so that they can find and follow
-// the leader without a vote. The Greeter knows them, and limits them.
+// the leader without a vote. The roster knows them, and limits them.
 func (r *Replica) SetGuests(guests []zxid.ServerID) { r.guests, r.stale = guests, true }
 
 // peers returns the servers that get this one's heartbeats: guests and the members of every configuration in

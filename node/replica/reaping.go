@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -63,7 +64,7 @@ func (r *Replica) reap() {
 }
 
 func removal(path string) []byte {
-	if strings.HasPrefix(path, guestPrefix) { // a persistent node, because earlier versions made it so
+	if strings.HasPrefix(path, roster.GuestPrefix) { // a persistent node, because earlier versions made it so
 		body := (&wire.PathVersionRequest{Path: []byte(path), Version: -1}).Append(nil)
 		return tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpDelete, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body})
 	}

@@ -74,14 +74,6 @@ func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	r.expired = append(r.expired, x)
 }
 
-// Expired is Expiries with only the sessions.
-func (r *Replica) Expired() (sessions []uint64) {
-	for _, x := range r.Expiries() {
-		sessions = append(sessions, x.Session.ID)
-	}
-	return sessions
-}
-
 // Expiries returns the expiries that this server should report, since the last call.
 func (r *Replica) Expiries() []tree.Expiry {
 	ended := r.expired

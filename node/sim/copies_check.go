@@ -3,7 +3,7 @@ package sim
 import (
 	"math"
 
-	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -49,7 +49,7 @@ func (k *checker) olderCopies() {
 			h.Cluster = s.inForce[0].Cluster
 			h.Incarnation = inc
 			h.Progress = reported - 1
-			h.Boot = replica.RunNumber(math.MaxInt32, 0)
+			h.Boot = roster.RunNumber(math.MaxInt32, 0)
 			if _, err := s.engine.Greet(&h); err == nil {
 				k.w.fail("server %d accepts a copy of server %d that lacks %s (copies-do-not-vote)", s.id, voter.id, reported)
 			}

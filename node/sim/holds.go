@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -140,7 +141,7 @@ func (s *server) mustKeepClients() bool {
 func (s *server) welcomeEverywhere() bool {
 	cfg := s.w.newestMembers()
 	if cfg == nil || !s.up || cfg.Member(s.id) != nil ||
-		s.state.Current().Standing(zab.Incarnation(s.identity()), nil, s.WallMs()) == replica.LetIn {
+		roster.PermissionOf(s.state.Current().Tree, zab.Incarnation(s.identity()), nil, s.WallMs()) == roster.LetIn {
 		return true
 	}
 	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool { return s.w.servers[m.ID-1].table.row(s.id) == nil })

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -15,7 +16,7 @@ func (w *World) inviteOutsiders() {
 		if !s.up || s.upToDate() || !by.serving() || by.core().Configuration().Member(s.id) != nil {
 			continue
 		}
-		if by.state.Current().Standing(zab.Incarnation(s.identity()), s.proof(), by.WallMs()) != replica.Uninvited {
+		if roster.PermissionOf(by.state.Current().Tree, zab.Incarnation(s.identity()), s.proof(), by.WallMs()) != roster.Uninvited {
 			continue
 		}
 		if other := w.servers[w.proc.IntN(len(w.servers))]; w.proc.IntN(4) == 0 && other.token != (replica.Token{}) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
-	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -94,7 +94,7 @@ func hello(o *server, how visit) peer.Hello {
 	return peer.Hello{Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
 		TableHash: o.tableHash(),
 		Progress:  o.engine.Progress(),
-		Boot:      replica.RunNumber(o.disk.Boot(), 0),
+		Boot:      roster.RunNumber(o.disk.Boot(), 0),
 		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == follows, Proof: string(o.proof())}
 }
 

@@ -1,4 +1,4 @@
-package replica
+package roster
 
 import (
 	"fmt"
@@ -11,33 +11,34 @@ import (
 
 // production returns server 1 of a cluster with the voters 1 and 2 and the observer 3, on hosts a1 to a3. Its node table has server 2
 // on host b2, and a server 4.
-func production() (*Greeter, *zab.Configuration) {
+func production() (*Roster, *zab.Configuration) {
 	cfg := &zab.Configuration{Cluster: [16]byte{7}}
-	g := &Greeter{Self: 1}
+	var table []zab.Member
 	for i, host := range []string{"a1", "b2", "a3", "a4"} {
 		id := zxid.ServerID(i + 1)
-		g.Table = append(g.Table, zab.Member{ID: id, Voter: id != 3, Address: host + ":1:2"})
+		table = append(table, zab.Member{ID: id, Voter: id != 3, Address: host + ":1:2"})
 		if id < 4 {
 			cfg.Members = append(cfg.Members, zab.Member{ID: id, Voter: id != 3, Address: fmt.Sprintf("a%d:1:2", id), Incarnation: zab.Incarnation{byte(id)}})
 		}
 	}
-	g.Know(cfg, []*zab.Configuration{cfg})
-	return g, cfg
+	r := New(Options{Self: 1, Table: table})
+	r.Configure(cfg, []*zab.Configuration{cfg}, nobody)
+	return r, cfg
 }
 
 func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 	empty, stranger := zab.Incarnation{8}, zab.Incarnation{9}
 	for id, address := range map[zxid.ServerID]string{2: "a2:2", 3: "a3:2", 4: "a4:2"} {
-		g, _ := production()
+		r, _ := production()
 		follows := func(inc zab.Incarnation) error { // both claim the right address
-			_, err := g.Greet(&Introduction{Server: id, Incarnation: inc, Follows: true, Row: fmt.Sprintf("server.%d=a%d:1:2", id, id)})
+			_, err := r.Greet(&Hello{Server: id, Incarnation: inc, Follows: true, Row: fmt.Sprintf("server.%d=a%d:1:2", id, id)})
 			return err
 		}
-		g.Answered(id, stranger, "elsewhere:2")
+		r.Answered(id, stranger, "elsewhere:2")
 		if err := follows(empty); err == nil {
 			t.Errorf("server %d follows before it has answered", id)
 		}
-		g.Answered(id, empty, address)
+		r.Answered(id, empty, address)
 		if err := follows(empty); err != nil {
 			t.Errorf("server %d has answered: %v", id, err)
 		}
@@ -49,19 +50,19 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 
 // One server's table is enough for a copy of the data, but not for a vote.
 func TestOneTableGivesNoVote(t *testing.T) {
-	g, cfg := production()
-	moved := Introduction{Server: 2, Incarnation: zab.Incarnation{8}, Dialled: true, Address: "b2:2"}
-	if _, err := g.Greet(&moved); err == nil {
+	r, cfg := production()
+	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Dialled: true, Address: "b2:2"}
+	if _, err := r.Greet(&moved); err == nil {
 		t.Error("the member's address is not tried, although it may lead to the same server")
 	}
-	if _, err := g.Greet(&moved); err != nil {
+	if _, err := r.Greet(&moved); err != nil {
 		t.Errorf("at the address in the node table: %v", err)
 	}
 	voter := cfg.Member(2)
-	if g.AtAddress(voter, moved.Incarnation) {
+	if r.View().AtAddress(voter, moved.Incarnation) {
 		t.Error("it gets the vote before the members have followed the table")
 	}
-	if voter.Address = "b2:1:2"; !g.AtAddress(voter, moved.Incarnation) {
+	if voter.Address = "b2:1:2"; !r.View().AtAddress(voter, moved.Incarnation) {
 		t.Error("it gets no vote after the members have followed the table")
 	}
 }
@@ -69,15 +70,15 @@ func TestOneTableGivesNoVote(t *testing.T) {
 // A server that has lost its disk cannot tell strangers from founders at first. They must not keep the members out.
 func TestMembersDisplaceStrangers(t *testing.T) {
 	table, _ := production()
-	g := &Greeter{Self: 1, Table: table.Table}
+	r := New(Options{Self: 1, Table: table.opt.Table})
 	member, stranger := zab.Incarnation{2}, zab.Incarnation{9}
-	g.Answered(2, member, "b2:2")
-	if v, err := g.Greet(&Introduction{Server: 2, Incarnation: member, Present: stranger}); err != nil || !v.Replace {
+	r.Answered(2, member, "b2:2")
+	if v, err := r.Greet(&Hello{Server: 2, Incarnation: member, Present: stranger}); err != nil || !v.Replace {
 		t.Errorf("the member after the stranger: %+v, %v", v, err)
 	}
-	for _, in := range []Introduction{{Present: member}, {Follows: true}} {
+	for _, in := range []Hello{{Present: member}, {Follows: true}} {
 		in.Server, in.Incarnation = 2, stranger
-		if _, err := g.Greet(&in); err == nil {
+		if _, err := r.Greet(&in); err == nil {
 			t.Errorf("accepted: %+v", in)
 		}
 	}
@@ -85,36 +86,36 @@ func TestMembersDisplaceStrangers(t *testing.T) {
 
 // An empty server may connect while a guest with the same number is reconnecting. It must not keep the guest out.
 func TestGuestsDisplaceStrangers(t *testing.T) {
-	g, cfg := production()
-	guest := Introduction{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
-	stranger := Introduction{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
-	if _, err := g.Greet(&stranger); err != nil {
+	r, cfg := production()
+	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
+	stranger := Hello{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
+	if _, err := r.Greet(&stranger); err != nil {
 		t.Fatal(err)
 	}
 	guest.Present, stranger.Present = stranger.Incarnation, guest.Incarnation
-	if v, err := g.Greet(&guest); err != nil || !v.Replace {
+	if v, err := r.Greet(&guest); err != nil || !v.Replace {
 		t.Errorf("the guest after the stranger: %+v, %v", v, err)
 	}
-	if _, err := g.Greet(&stranger); err == nil {
+	if _, err := r.Greet(&stranger); err == nil {
 		t.Error("the stranger has displaced the guest")
 	}
-	if known, _ := g.Guest(5); known.At.Host != "a5" {
+	if known, _ := r.Guest(5); known.At.Host != "a5" {
 		t.Errorf("the guest is dialled at %s", known.At.Host)
 	}
 }
 
 // While servers are restarted with an edited table, the leader may be the last one to get it.
 func TestTableOfAnotherMemberGivesData(t *testing.T) {
-	g, cfg := production()
-	moved := Introduction{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, Row: "server.2=c2:1:2"}
-	g.Answered(2, moved.Incarnation, "c2:2")
-	if v, err := g.Greet(&moved); err == nil || v.Moved {
+	r, cfg := production()
+	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, Row: "server.2=c2:1:2"}
+	r.Answered(2, moved.Incarnation, "c2:2")
+	if v, err := r.Greet(&moved); err == nil || v.Moved {
 		t.Errorf("before a member has its table: %+v, %v", v, err)
 	}
-	if _, err := g.Greet(&Introduction{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6}); err != nil {
+	if _, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6}); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := g.Greet(&moved); err != nil || !v.Moved || g.AtAddress(cfg.Member(2), moved.Incarnation) {
+	if v, err := r.Greet(&moved); err != nil || !v.Moved || r.View().AtAddress(cfg.Member(2), moved.Incarnation) {
 		t.Errorf("want data, but no vote: %+v, %v", v, err)
 	}
 }

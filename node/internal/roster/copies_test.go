@@ -1,4 +1,4 @@
-package replica
+package roster
 
 import (
 	"errors"
@@ -9,11 +9,11 @@ import (
 )
 
 func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
-	g, cfg := production()
+	r, cfg := production()
 	inc := cfg.Member(2).Incarnation
 	refused := func(boot uint64, progress zxid.Zxid) bool {
 		t.Helper()
-		_, err := g.Greet(&Introduction{Server: 2, Incarnation: inc, Cluster: cfg.Cluster, Run: RunNumber(boot, 0), Progress: progress})
+		_, err := r.Greet(&Hello{Server: 2, Incarnation: inc, Cluster: cfg.Cluster, Run: RunNumber(boot, 0), Progress: progress})
 		_, copied := errors.AsType[*OlderCopyError](err)
 		if err != nil && !copied {
 			t.Fatal(err)
@@ -21,8 +21,8 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 		return copied
 	}
 	refused(1, Progress(0, 0))
-	g.Witness(2, inc, Reported(&zab.Message{Kind: zab.Acknowledge, Zxid: zxid.New(3, 10)}))
-	g.Witness(2, zab.Incarnation{9}, zxid.New(9, 0)) // another directory
+	r.Witness(2, inc, Reported(&zab.Message{Kind: zab.Acknowledge, Zxid: zxid.New(3, 10)}))
+	r.Witness(2, zab.Incarnation{9}, zxid.New(9, 0)) // another directory
 	for _, step := range []struct {
 		what     string
 		boot     uint64
@@ -46,13 +46,13 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 
 // A copy that is started on another machine must not cost the original its vote.
 func TestCopyBesideTheOriginal(t *testing.T) {
-	g, cfg := production()
-	original := Introduction{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+	r, cfg := production()
+	original := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
 	beside := original
 	beside.Run, beside.Progress, beside.Address = RunNumber(2, 0), zxid.New(1, 5), "elsewhere:2"
-	for i, in := range []Introduction{original, beside, original} {
-		if _, err := g.Greet(&in); err != nil {
+	for i, in := range []Hello{original, beside, original} {
+		if _, err := r.Greet(&in); err != nil {
 			t.Errorf("hello %d: %v", i+1, err)
 		}
 	}
@@ -60,26 +60,26 @@ func TestCopyBesideTheOriginal(t *testing.T) {
 
 // A voter that is started empty gets no vote without a quorum. An operator may try an older copy of its directory next.
 func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
-	g, cfg := production()
-	voter := Introduction{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+	r, cfg := production()
+	voter := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
-	if _, err := g.Greet(&voter); err != nil {
+	if _, err := r.Greet(&voter); err != nil {
 		t.Fatal(err)
 	}
-	g.Witness(2, voter.Incarnation, zxid.New(3, 1000))
+	r.Witness(2, voter.Incarnation, zxid.New(3, 1000))
 	for i := range byte(3 * directoriesMax) {
 		empty := voter
 		empty.Incarnation = zab.Incarnation{100 + i}
 		empty.Cluster = [16]byte{}
-		if _, err := g.Greet(&empty); err != nil {
+		if _, err := r.Greet(&empty); err != nil {
 			t.Fatal(err)
 		}
 	}
 	older := voter
 	older.Run = RunNumber(2, 0)
 	older.Progress = zxid.New(3, 5)
-	_, err := g.Greet(&older)
-	if _, refused := errors.AsType[*OlderCopyError](err); !refused || len(g.witnessed[2]) > directoriesMax {
-		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(g.witnessed[2]))
+	_, err := r.Greet(&older)
+	if _, refused := errors.AsType[*OlderCopyError](err); !refused || len(r.find(2).directories) > directoriesMax {
+		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(r.find(2).directories))
 	}
 }

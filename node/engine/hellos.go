@@ -1,0 +1,140 @@
+package engine
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file passes the transport's hellos to the roster, and carries out its decisions.
+
+// Progress returns what this server found in its data directory, for its hellos (rule copies-do-not-vote).
+func (e *Engine) Progress() zxid.Zxid { return e.members.progress }
+
+// Greet decides whether to accept a server; see peer.Options.Greet.
+func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
+	hello := e.checked(h)
+	var verdict roster.Verdict
+	e.members.roster.change(func(r *roster.Roster) { verdict, err = r.Greet(hello) })
+	if wrong, is := errors.AsType[*roster.MisconfiguredError](err); is {
+		e.opt.Fail(wrong)
+	}
+	if _, is := errors.AsType[*roster.StrangerError](err); is {
+		err = &peer.UnsureError{Err: err}
+	}
+	if _, is := errors.AsType[*roster.UninvitedError](err); is && hello.Permission == roster.Invited {
+		e.Post(func() { e.replica.Submit(roster.Redeem(hello)) })
+	}
+	if verdict.NewGuest {
+		e.Post(e.refreshPeers)
+	}
+	if verdict.Moved {
+		e.Post(func() { e.noteRow(hello.Server, hello.Row) })
+	}
+	return verdict.Replace, err
+}
+
+// checked returns a hello for the roster, with the permission that its proof gives.
+func (e *Engine) checked(h *peer.Hello) *roster.Hello {
+	hello := &roster.Hello{
+		Server:      h.Server,
+		Incarnation: h.Incarnation,
+		Run:         h.Boot,
+		Progress:    h.Progress,
+		Cluster:     h.Cluster,
+		TableHash:   h.TableHash,
+		TableText:   h.TableText,
+		Row:         h.Row,
+		Dialled:     h.Dialled,
+		Address:     h.ServerAddress,
+		Follows:     h.Follows,
+		Proof:       []byte(h.Proof),
+		Present:     h.Present,
+	}
+	if h.Follows {
+		e.state.RLock()
+		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
+		e.state.RUnlock()
+	}
+	return hello
+}
+
+// PeerHello implements peer.Handler. Greet has already decided about the server.
+func (e *Engine) PeerHello(h peer.Hello) {
+	if h.Refused != nil && h.Dialled {
+		e.stopIfCopy(&h)
+		e.members.roster.change(func(r *roster.Roster) { r.Answered(h.Server, h.Incarnation, h.ServerAddress) })
+		e.stopIfRival(&h)
+	}
+	switch {
+	case h.Incarnation == e.opt.Replica.Zab.Incarnation:
+		// This server has reached itself, because it has the address that a member had before.
+	case h.Refused != nil:
+		e.Post(func() { e.noteFailure(&h) })
+	default:
+		e.Post(func() { e.noteConnection(&h) })
+	}
+}
+
+// stopIfCopy stops this server for good if another one has refused it as an older copy. That one forgets why when it
+// restarts.
+func (e *Engine) stopIfCopy(h *peer.Hello) {
+	var refused bool
+	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedAsCopy(h.Cluster, h.Refused) })
+	if !refused {
+		return
+	}
+	wasStopped := e.members.stopped.Swap(true)
+	if !wasStopped {
+		e.opt.Fail(e.disk.Refuse(strings.TrimPrefix(h.Refused.Error(), "peer: hello ")))
+	}
+}
+
+// earlyTime is how long after its start a server gives way to another cluster.
+const earlyTime = 30 * time.Second
+
+// stopIfRival stops a server that has just started alone, and finds another cluster in its node table.
+func (e *Engine) stopIfRival(h *peer.Hello) {
+	if e.host.Now() >= earlyTime {
+		return
+	}
+	var yields bool
+	e.members.roster.use(func(r *roster.Roster) { yields = r.YieldsTo(h.Server, h.Cluster) })
+	if yields {
+		e.opt.Fail(&roster.MisconfiguredError{Err: &roster.RivalError{Server: h.Server}})
+	}
+}
+
+func (e *Engine) noteConnection(h *peer.Hello) {
+	e.members.roster.use(func(r *roster.Roster) { r.Connected(endpointOf(h)) })
+	if h.Dialled || h.Cluster != [16]byte{} { // an empty caller may be a stranger
+		e.noteRow(h.Server, h.Row)
+	}
+}
+
+// noteRow handles the line that a server gives for itself. It may have moved.
+func (e *Engine) noteRow(id zxid.ServerID, line string) {
+	var isNew bool
+	e.members.roster.change(func(r *roster.Roster) { isNew = r.Announce(id, line) })
+	if isNew {
+		e.refreshPeers()
+	}
+}
+
+// witness notes what another server has reported as durable (rule copies-do-not-vote).
+func (e *Engine) witness(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
+	e.members.roster.use(func(r *roster.Roster) { r.Witness(id, inc, progress) })
+}
+
+// witnessMessage is witness for a message on leader_port.
+func (e *Engine) witnessMessage(link zab.LinkID, m *zab.Message) {
+	if progress := roster.Reported(m); progress != 0 {
+		id, inc := e.replica.Core().Sender(link)
+		e.witness(id, inc, progress)
+	}
+}

@@ -1,0 +1,141 @@
+package roster
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// A data directory that was replaced by an older copy has forgotten promises and records on which a majority may rest
+// (rule copies-do-not-vote). Two numbers of a directory only grow: its runs, and its progress. The other servers remember
+// them while they run. They do not store them, because then a cluster could not start from copies of all its disks.
+
+// runBits is the size of the random part of a run number.
+const runBits = 20
+
+// RunNumber returns the number of a server's run. The data directory counts its runs, and the random part distinguishes
+// runs of two copies of one directory.
+func RunNumber(boot, random uint64) uint64 { return boot<<runBits | random&(1<<runBits-1) }
+
+// bootOf returns how often a data directory had been started at a run.
+func bootOf(run uint64) uint64 { return run >> runBits }
+
+// Progress returns how far a data directory has got; never 0. A log loses records only to a leader whose epoch is higher
+// than theirs, and after the promise of that epoch is durable. So the higher of the last record and the promise never
+// decreases.
+func Progress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid {
+	return max(last, zxid.New(accepted, 0), 1)
+}
+
+// Reported returns the progress of its sender that a message proves; 0 for none.
+func Reported(m *zab.Message) zxid.Zxid {
+	switch m.Kind {
+	case zab.Acknowledge:
+		return m.Zxid
+	case zab.NewEpoch, zab.AckEpoch:
+		return Progress(m.Epoch, 0)
+	default: // the others say nothing about a disk, or nothing new
+		return 0
+	}
+}
+
+// directory is what this server remembers of another one's data directory.
+type directory struct {
+	incarnation zab.Incarnation
+	latestRun   uint64    // the newest run that has answered at the server's address
+	runs        []uint64  // the last ones that were accepted
+	progress    zxid.Zxid // that it has reported as durable
+}
+
+const (
+	// directoriesMax limits the data directories that are remembered for one server number. Votes belong to directories,
+	// so a server that starts with another one must not erase what is known of the one that has the vote, or is about to
+	// get it.
+	directoriesMax = 4
+	// runsMax limits directory.runs. More than one is in use only while a copy runs beside its original.
+	runsMax = 8
+)
+
+// directory returns what is known of a data directory, or nil.
+func (s *server) directory(inc zab.Incarnation) *directory {
+	for _, d := range s.directories {
+		if d.incarnation == inc {
+			return d
+		}
+	}
+	return nil
+}
+
+// noteDirectory makes a data directory the last accepted one of its server. If there are too many, it drops the oldest
+// that has no vote.
+func (s *server) noteDirectory(inc zab.Incarnation) *directory {
+	noted := s.directory(inc)
+	if noted == nil {
+		noted = &directory{incarnation: inc}
+	}
+	others := slices.DeleteFunc(s.directories, func(d *directory) bool { return d == noted })
+	if len(others) == directoriesMax {
+		i := slices.IndexFunc(others, func(d *directory) bool { return d.incarnation != s.boundDirectory() })
+		others = slices.Delete(others, i, i+1)
+	}
+	s.directories = append(others, noted)
+	return noted
+}
+
+// noteRun remembers a server that was accepted. Only a run that answers where the server belongs outdates earlier ones: any
+// other may be a copy that was started beside the original.
+func (s *server) noteRun(h *Hello) {
+	d := s.noteDirectory(h.Incarnation)
+	if !slices.Contains(d.runs, h.Run) {
+		d.runs = appendLimited(d.runs, h.Run, runsMax)
+	}
+	expected := s.expected()
+	inPlace := len(expected) == 0 || slices.Contains(expected, h.Address)
+	if h.Dialled && inPlace {
+		d.latestRun = h.Run
+	}
+	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
+	d.progress = max(d.progress, Progress(h.Progress.Epoch(), 0))
+}
+
+// Witness notes what a server has reported as durable. inc is zero for the data directory that was accepted last.
+func (r *Roster) Witness(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
+	s := r.find(id)
+	d := s.directory(inc)
+	if inc == (zab.Incarnation{}) && len(s.directories) > 0 {
+		d = s.directories[len(s.directories)-1]
+	}
+	if d != nil {
+		d.progress = max(d.progress, progress)
+	}
+}
+
+// checkCopy refuses a new run of a voter that begins before the end of an earlier one.
+func (r *Roster) checkCopy(h *Hello) error {
+	s := r.find(h.Server)
+	if r.voter(h.Server) == nil || s.boundDirectory() != h.Incarnation {
+		return nil // it has no vote
+	}
+	d := s.directory(h.Incarnation)
+	if d == nil || h.Run == 0 {
+		return nil // there is nothing to compare
+	}
+	if h.Progress != 0 && h.Progress < d.progress && !slices.Contains(d.runs, h.Run) {
+		return &OlderCopyError{Server: h.Server, Had: d.progress, Has: h.Progress}
+	}
+	if h.Run != d.latestRun && bootOf(h.Run) <= bootOf(d.latestRun) {
+		return &OlderCopyError{Server: h.Server}
+	}
+	return nil
+}
+
+// RefusedAsCopy reports whether a server of this one's cluster has refused it with an OlderCopyError. A hello has only the
+// text of a refusal.
+func (r *Roster) RefusedAsCopy(cluster [16]byte, refusal error) bool {
+	if r.cluster != noCluster && cluster != r.cluster {
+		return false
+	}
+	return strings.Contains(refusal.Error(), olderCopy(r.opt.Self))
+}

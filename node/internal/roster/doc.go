@@ -1,0 +1,14 @@
+// Package roster holds what a server knows about the other servers, and decides which of them it accepts and dials
+// (decision 34).
+//
+// There is one record for each server number. It has the server's standing, its addresses, the data directories that have
+// used the number, the round trip, and the last problem with its connection. Three methods give a record its life cycle:
+//
+//   - Greet decides about a hello, and may admit the server as a guest.
+//   - Configure reports the configurations in force, which say who is a member.
+//   - Sweep forgets the servers that have left. Nothing else removes a record.
+//
+// Contract. The package is pure: it reads no clock, takes no lock and writes no log. A Roster is not safe for concurrent
+// use. A View never changes, so any goroutine may read it. The number of records and the size of each are limited,
+// because any program that reaches a port can make up servers.
+package roster

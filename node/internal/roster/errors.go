@@ -1,0 +1,64 @@
+package roster
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Package replica exports these types, so they are part of the released API.
+
+// MisconfiguredError means that this server must stop, because it was started with wrong settings.
+type MisconfiguredError struct{ Err error }
+
+func (e *MisconfiguredError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the problem.
+func (e *MisconfiguredError) Unwrap() error { return e.Err }
+
+// StrangerError refuses a server of an unknown cluster. It may be accepted later: if the cluster was founded
+// after the servers of the node table introduced themselves, this server learns of it when they reconnect.
+type StrangerError struct {
+	Server  zxid.ServerID
+	Cluster [16]byte
+}
+
+func (e *StrangerError) Error() string {
+	return fmt.Sprintf("server %d of cluster %x connects to this address, but no server in the node table belongs to that cluster: "+
+		"either that cluster still lists this address, or the servers in the node table cannot be reached",
+		e.Server, e.Cluster)
+}
+
+// RivalError stops a server that founded its cluster alone, as another server of its node table did. Clients have written to
+// both; otherwise, the data directory would have been set aside.
+type RivalError struct {
+	Server zxid.ServerID // the other one
+	// What this server has, for the message:
+	Znodes int
+	Dir    string
+}
+
+func (e *RivalError) Error() string {
+	return fmt.Sprintf("this server and server %d have run alone, and clients have written to both, so they belong to different "+
+		"clusters. To keep the data of this one (znodes: %d), stop server %d and move the content of its data directory away. To drop it, "+
+		"move the content of %s away", e.Server, e.Znodes, e.Server, e.Dir)
+}
+
+// OlderCopyError refuses a member whose data directory was replaced by an older copy.
+type OlderCopyError struct {
+	Server zxid.ServerID
+	// It had reported Had as durable, but has started with Has. Both are 0 if it only lacks runs.
+	Had, Has zxid.Zxid
+}
+
+func (e *OlderCopyError) Error() string {
+	if e.Had == 0 {
+		return olderCopy(e.Server) + ": the server has run with a newer one"
+	}
+	return fmt.Sprintf("%s: the server had acknowledged %s, but has started with %s", olderCopy(e.Server), e.Had, e.Has)
+}
+
+// olderCopy is part of the protocol: the refused server looks for these words, which version 0.3.0 sends too.
+func olderCopy(id zxid.ServerID) string {
+	return fmt.Sprintf("the data directory of server %d was replaced by an older copy", id)
+}

@@ -1,0 +1,214 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func nobody(zxid.ServerID) bool { return false }
+
+// rosters returns server 1 of three before its cluster is founded, as a member of cluster 7, and standalone.
+func rosters() (blank, member, lone *Roster) {
+	table := []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
+	differs := func(server zxid.ServerID, text string) error {
+		return fmt.Errorf("the table of server %d says %s", server, text)
+	}
+	blank = New(Options{Self: 1, Table: table, TableHash: 5, TableDiffers: differs})
+	member = New(Options{Self: 1, Table: table, TableHash: 5, TableDiffers: differs})
+	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}},
+		{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}}, {ID: 3}}}
+	member.Configure(cfg, []*zab.Configuration{cfg}, nobody)
+	lone = New(Options{Self: 1, Table: table[:1]})
+	return blank, member, lone
+}
+
+func TestGreet(t *testing.T) {
+	blank, member, lone := rosters()
+	joining := New(Options{Self: 9, Table: blank.opt.Table, Joins: true})
+	ours, foreign := [16]byte{7}, [16]byte{8}
+	right, second := zab.Incarnation{2}, zab.Incarnation{66}
+	const row = "server.4=d:1:2"
+	for _, c := range []struct {
+		name string
+		r    *Roster
+		in   Hello
+		want string // part of the refusal; empty for none
+		v    Verdict
+	}{
+		{"a member", member, Hello{Server: 2, Incarnation: right, Cluster: ours}, "", Verdict{}},
+		{"its own number", member, Hello{Server: 1, Cluster: ours}, "this server's number", Verdict{}},
+		{"another cluster", member, Hello{Server: 2, Cluster: foreign}, "but this server to cluster", Verdict{}},
+		{"another cluster's table", member, Hello{Server: 2, Cluster: foreign, TableHash: 6, Dialled: true}, "but this server to cluster", Verdict{}},
+
+		{"a member that comes again", member, Hello{Server: 2, Incarnation: right, Cluster: ours, Present: right}, "", Verdict{Replace: true}},
+		{"a member that was started twice", member, Hello{Server: 2, Incarnation: second, Cluster: ours, Present: right}, "another server with number 2", Verdict{}},
+		{"the right one after the wrong one", member, Hello{Server: 2, Incarnation: right, Cluster: ours, Present: second}, "", Verdict{Replace: true}},
+		{"a member that lost its directory", member, Hello{Server: 2, Incarnation: second}, "", Verdict{}},
+
+		{"a stranger", member, Hello{Server: 4, Cluster: ours}, "not a member", Verdict{}},
+		{"another server's row", member, Hello{Server: 5, Row: row}, "not a member", Verdict{}},
+		{"a guest", member, Hello{Server: 4, Row: row, Incarnation: right}, "", Verdict{NewGuest: true}},
+		{"the guest again", member, Hello{Server: 4, Row: row, Incarnation: right}, "", Verdict{}},
+		{"another guest of that number", member, Hello{Server: 4, Row: row, Incarnation: second, Present: right}, "another server with number 4", Verdict{}},
+		{"the guest with another directory", member, Hello{Server: 4, Row: row, Incarnation: second}, "", Verdict{}},
+		{"a guest before there is a cluster", blank, Hello{Server: 4, Row: row}, "does not exist yet", Verdict{}},
+
+		{"another cluster at this address", blank, Hello{Server: 2, Cluster: foreign, TableHash: 6}, "still lists this address", Verdict{}},
+		{"the others' cluster", blank, Hello{Server: 2, Cluster: ours, Dialled: true}, "", Verdict{}},
+		{"the rest of it", blank, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
+		{"a later member of it", blank, Hello{Server: 4, Row: row, Cluster: ours}, "", Verdict{NewGuest: true}},
+		{"the backup of a lost cluster", lone, Hello{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
+		{"a cluster to join", joining, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
+	} {
+		v, err := c.r.Greet(&c.in)
+		if v != c.v || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %+v, %v; want %+v, %q", c.name, v, err, c.v, c.want)
+		}
+		if wrong := (*MisconfiguredError)(nil); errors.As(err, &wrong) {
+			t.Errorf("%s stops this server: %v", c.name, err)
+		}
+	}
+	if _, err := lone.Greet(&Hello{Server: 2, Cluster: ours}); !errors.As(err, new(*MisconfiguredError)) {
+		t.Errorf("a lone server that others know: %v", err)
+	}
+}
+
+// Servers found a cluster only if their node tables agree. Later they may differ. A server that is not in the table can
+// never stop this one with its own table. One that this server has dialled can tell it its own address at any time.
+func TestGreetComparesTables(t *testing.T) {
+	blank, member, _ := rosters()
+	in := Hello{Server: 2, TableHash: 6, TableText: "nonsense"}
+	if _, err := blank.Greet(&in); err != nil {
+		t.Errorf("an accepted server with another table: %v", err)
+	}
+	in.Dialled = true
+	if _, err := blank.Greet(&in); !errors.As(err, new(*MisconfiguredError)) {
+		t.Errorf("a server of the table with another one: %v", err)
+	}
+	if _, err := member.Greet(&in); err != nil {
+		t.Errorf("after the founding: %v", err)
+	}
+	member.opt.TableDiffers = func(zxid.ServerID, string) error { return &MisconfiguredError{errors.New("known as a")} }
+	if _, err := member.Greet(&in); !errors.As(err, new(*MisconfiguredError)) {
+		t.Errorf("a server without its own address: %v", err)
+	}
+	in.Server, in.Row = 4, "server.4=d:1:2"
+	if _, err := member.Greet(&in); err != nil {
+		t.Errorf("a server that is not in the table stops this one: %v", err)
+	}
+}
+
+// Two servers of a node table have run alone, and clients have written to both: one of them must stop.
+func TestOneOfTwoRivalsStops(t *testing.T) {
+	table := []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
+	lone := func(self zxid.ServerID) *Roster {
+		cfg := &zab.Configuration{Cluster: [16]byte{byte(self)}, Members: []zab.Member{{ID: self, Voter: true}}}
+		r := New(Options{Self: self, Table: table})
+		r.Configure(cfg, []*zab.Configuration{cfg}, nobody)
+		return r
+	}
+	one, two := lone(1), lone(2)
+	if !two.YieldsTo(1, [16]byte{1}) {
+		t.Error("the server with the higher number goes on")
+	}
+	if one.YieldsTo(4, [16]byte{4}) {
+		t.Error("a stranger stops a server")
+	}
+	if one.YieldsTo(2, [16]byte{2}) {
+		t.Error("the server with the lower number stops")
+	}
+	if !one.YieldsTo(3, [16]byte{2}) {
+		t.Error("a lone server goes on beside a cluster of the others")
+	}
+}
+
+// A member whose data directory was replaced by an older copy has forgotten promises.
+func TestGreetRefusesOldCopies(t *testing.T) {
+	_, member, _ := rosters()
+	inc := zab.Incarnation{9}
+	member.Configure(nil, []*zab.Configuration{{Members: []zab.Member{{ID: 2, Voter: true, Incarnation: inc}}}}, nobody)
+	for _, c := range []struct {
+		boot, random uint64
+		dialled, ok  bool
+	}{
+		{7, 1, true, true}, {7, 1, false, true}, // two connections of one run
+		{6, 5, true, false}, {7, 2, true, false}, // copies of earlier times
+		{9, 0, false, true}, {8, 0, true, true}, // runs of unverified servers do not count
+		{8, 1, false, false},
+	} {
+		_, err := member.Greet(&Hello{Server: 2, Incarnation: inc, Run: RunNumber(c.boot, c.random), Dialled: c.dialled})
+		if (err == nil) != c.ok {
+			t.Errorf("run %d/%d: %v", c.boot, c.random, err)
+		}
+	}
+}
+
+func TestGuestsAreLimited(t *testing.T) {
+	_, member, _ := rosters()
+	greet := func(id zxid.ServerID) error {
+		_, err := member.Greet(&Hello{Server: id, Row: fmt.Sprintf("server.%d=d:1:2", id)})
+		return err
+	}
+	for id := range zxid.ServerID(guestsMax) {
+		if err := greet(10 + id); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if greet(1000) == nil {
+		t.Error("a guest above the limit was accepted")
+	}
+	member.Dismiss(10)
+	if greet(1000) != nil {
+		t.Error("no new guest was accepted after one had left")
+	}
+}
+
+func TestOnlyInvitedServersFollow(t *testing.T) {
+	_, member, _ := rosters()
+	greet := func(in Hello) error {
+		in.Follows = true
+		_, err := member.Greet(&in)
+		return err
+	}
+	stranger := Hello{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}}
+	uninvited := (*UninvitedError)(nil)
+	if err := greet(stranger); !errors.As(err, &uninvited) || uninvited.Hello.Permission == Invited {
+		t.Errorf("a stranger: %v", err)
+	}
+	// Its election messages are accepted, because it may be a member that this server does not know. That
+	// gives no access to the data.
+	if _, err := member.Greet(&stranger); err != nil {
+		t.Error(err)
+	}
+	if greet(stranger) == nil {
+		t.Error("a stranger may follow after sending election messages")
+	}
+	if greet(Hello{Server: 5, Row: "server.5=d:1:2"}) == nil {
+		t.Error("a stranger without a data directory may follow")
+	}
+	stranger.Permission = Invited
+	if err := greet(stranger); !errors.As(err, &uninvited) || uninvited.Hello.Permission != Invited {
+		t.Errorf("a valid token: %v", err)
+	}
+	stranger.Permission = LetIn
+	if err := greet(stranger); err != nil {
+		t.Error(err)
+	}
+	stranger.Permission = Uninvited // the state of this server lags
+	if err := greet(stranger); err != nil {
+		t.Errorf("again: %v", err)
+	}
+	stranger.Incarnation = zab.Incarnation{5}
+	if greet(stranger) == nil {
+		t.Error("another data directory may follow as the same server")
+	}
+	member.opt.Open = true
+	if err := greet(stranger); err != nil {
+		t.Errorf("without required tokens: %v", err)
+	}
+}

@@ -1,0 +1,120 @@
+package roster
+
+import (
+	"crypto/ed25519"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Permission says whether a server that is not a member may follow, according to the replicated state.
+type Permission uint8
+
+// The permissions.
+const (
+	Uninvited Permission = iota
+	Invited              // its token is valid and unused
+	LetIn                // it has used a token, or the program that invited it is still connected
+)
+
+// InvitationPath returns the path of the znode that makes the token with this public key valid.
+func InvitationPath(public []byte) string { return tree.PathInvitations + hex.EncodeToString(public) }
+
+// GuestPrefix begins the paths of the znodes that allow a data directory to follow.
+const GuestPrefix = "/zookeeper/config/guest-"
+
+// GuestPath returns the path of the znode that allows a data directory to follow. The name contains a hash, because clients
+// can list it and must not learn the incarnation.
+func GuestPath(inc zab.Incarnation) string {
+	sum := sha256.Sum256(inc[:])
+	return GuestPrefix + hex.EncodeToString(sum[:16])
+}
+
+// GuestNumber returns the number of the guest whose znode has this data; 0 if there is none.
+func GuestNumber(data []byte) zxid.ServerID { return zxid.ServerID(parse(string(data)).at.Number) }
+
+// ServersOnly returns an entry of an access list that allows only the super user.
+func ServersOnly() wire.ACL {
+	return wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "servers:only"}}
+}
+
+// PermissionOf returns the permission of a data directory with this proof: a public key, and its signature of the
+// directory's incarnation.
+func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64) Permission {
+	if t.Lives(GuestPath(inc), wallMs) {
+		return LetIn
+	}
+	if len(proof) != ed25519.PublicKeySize+ed25519.SignatureSize {
+		return Uninvited
+	}
+	public := proof[:ed25519.PublicKeySize]
+	signature := proof[ed25519.PublicKeySize:]
+	invitation := InvitationPath(public)
+	if !t.Lives(invitation, wallMs) || !ed25519.Verify(public, inc[:], signature) {
+		return Uninvited
+	}
+	if t.IsEphemeral(invitation) {
+		return LetIn
+	}
+	return Invited
+}
+
+// Redeem returns the transaction that uses up an invitation for a data directory. If two servers use the same token, the
+// first one in the log wins; the other transaction fails, because the invitation no longer exists
+// (rule one-token-one-server).
+func Redeem(h *Hello) []byte {
+	invitation := wire.PathVersionRequest{Path: []byte(InvitationPath(h.Proof[:ed25519.PublicKeySize])), Version: -1}
+	guest := wire.CreateRequest{
+		Path: []byte(GuestPath(h.Incarnation)),
+		Data: []byte(h.Row),
+		ACL:  wire.NewACLs(wire.WorldAnyone(wire.PermRead), ServersOnly()),
+	}
+	body := invitation.Append(wire.AppendMultiOp(nil, wire.OpDelete))
+	body = guest.Append(wire.AppendMultiOp(body, wire.OpCreate))
+	return tree.AppendTransaction(nil, &tree.Transaction{
+		Op:         tree.OpMulti,
+		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
+		Body:       wire.AppendMultiEnd(body),
+	})
+}
+
+// ErrToken is returned for an invalid token.
+var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to " +
+	"another cluster; 'zabkeeper node invite' prints a new one")
+
+// errEarlierWithoutToken also keeps such a program out of elections. Once it knows a leader, it waits for the data in
+// silence.
+var errEarlierWithoutToken = errors.New("a zabkeeper before 0.4.0, such as its 'backup create', cannot prove that it may " +
+	"follow; upgrade that program, and start it again")
+
+// isEarlierWithoutToken reports whether a new follower of a release before 0.4.0 has failed to invite itself.
+func (h *Hello) isEarlierWithoutToken() bool {
+	earlier := h.Run != 0 && h.Progress == 0
+	joins := h.empty() && h.TableHash == 0
+	return earlier && joins && len(h.Proof) == 0
+}
+
+// UninvitedError refuses a server that wants to follow without permission. If it is Invited, it may follow when Redeem's
+// transaction is committed.
+type UninvitedError struct{ Hello *Hello }
+
+func (e *UninvitedError) Error() string {
+	id := e.Hello.Server
+	switch {
+	case e.Hello.Permission == Invited:
+		return fmt.Sprintf("server %d has a valid token, and may follow as soon as the cluster has stored that", id)
+	case len(e.Hello.Proof) > 0:
+		return fmt.Sprintf("server %d is not a member: %v", id, ErrToken)
+	case e.Hello.TableHash != 0:
+		return fmt.Sprintf("server %d is not in this server's node table: add it and restart this server, or start server %d "+
+			"with --join and a token from 'zabkeeper node invite'", id, id)
+	}
+	return fmt.Sprintf("server %d is not a member and has no token; start it with --join and a token from "+
+		"'zabkeeper node invite'", id)
+}

@@ -1,0 +1,135 @@
+package roster
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Endpoint is the other end of a connection: the server that this one has dialled, or the host that has called.
+type Endpoint struct {
+	Dialled bool
+	Server  zxid.ServerID // if Dialled
+	Host    string        // otherwise
+}
+
+// Failure is a connection that was refused or could not be made.
+type Failure struct {
+	Text string
+	// Normal is how many failures of this kind in a row are no reason to worry.
+	Normal int
+	// Refusal is set if a server has refused a hello. A server can have several reasons for that, one after the other.
+	Refusal bool
+	// Explanation says why this server may lack a leader; "" if the failure does not explain that.
+	Explanation string
+}
+
+// problem is what has happened at one endpoint since the last good connection.
+type problem struct {
+	failures    int
+	reported    []string // the texts of the failures that were worth reporting
+	explanation string
+	quietSweeps int // since the last failure; counted only for callers
+}
+
+const (
+	// callersMax limits Roster.callers.
+	callersMax = 100
+	// callerSweeps is the number of sweeps without a failure after which a caller is forgotten. It is large, because a
+	// caller that fails again after that is reported again.
+	callerSweeps = 120
+	// reasonsMax is the number of different refusals at one endpoint that are reported.
+	reasonsMax = 4
+)
+
+// Failed notes a failure, and reports whether to log it: the first one that is not normal, and refusals for other reasons
+// after it.
+func (r *Roster) Failed(at Endpoint, f Failure) (report bool) {
+	p := r.problemAt(at)
+	if p == nil {
+		return false
+	}
+	p.failures++
+	p.quietSweeps = 0
+	if p.failures <= f.Normal {
+		return false
+	}
+	if f.Explanation != "" {
+		p.explanation = f.Explanation
+	}
+	newReason := f.Refusal && len(p.reported) < reasonsMax && !slices.Contains(p.reported, f.Text)
+	if len(p.reported) > 0 && !newReason {
+		return false
+	}
+	p.reported = append(p.reported, f.Text)
+	return true
+}
+
+// problemAt returns the problem of an endpoint, and creates it if necessary; nil if there is no room for it.
+func (r *Roster) problemAt(at Endpoint) *problem {
+	if at.Dialled {
+		if r.servers[at.Server] == nil && len(r.servers) >= recordsMax {
+			return nil
+		}
+		return &r.record(at.Server).problem
+	}
+	if r.callers[at.Host] == nil && len(r.callers) < callersMax {
+		r.callers[at.Host] = &problem{}
+	}
+	return r.callers[at.Host]
+}
+
+// Connected notes a good connection, which ends the problem of its endpoint.
+func (r *Roster) Connected(at Endpoint) {
+	if !at.Dialled {
+		delete(r.callers, at.Host)
+	} else if s := r.servers[at.Server]; s != nil {
+		s.problem = problem{}
+	}
+}
+
+func (r *Roster) sweepCallers() {
+	for host, p := range r.callers {
+		p.quietSweeps++
+		if p.quietSweeps >= callerSweeps {
+			delete(r.callers, host)
+		}
+	}
+}
+
+// Problem says why this server cannot connect to another one; "" if it knows no reason.
+func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.explanation }
+
+// AnyProblem is Problem for the server with the lowest number that has one, or else for the first caller.
+func (r *Roster) AnyProblem() (why string) {
+	var lowest zxid.ServerID
+	for id, s := range r.servers {
+		if s.problem.explanation != "" && (why == "" || id < lowest) {
+			lowest = id
+			why = s.problem.explanation
+		}
+	}
+	if why != "" {
+		return why
+	}
+	var first string
+	for host, p := range r.callers {
+		if p.explanation != "" && (why == "" || host < first) {
+			first = host
+			why = p.explanation
+		}
+	}
+	return why
+}
+
+// Transfer describes the failed attempts to send a snapshot to a server, since the last one that succeeded.
+type Transfer struct {
+	Failures int
+	Next     Nanos // the earliest time of the next attempt
+}
+
+// Transfer returns what SetTransfer has stored.
+func (r *Roster) Transfer(to zxid.ServerID) Transfer { return r.find(to).transfer }
+
+// SetTransfer stores the state of the transfers to a server.
+func (r *Roster) SetTransfer(to zxid.ServerID, t Transfer) { r.recordIfRoom(to).transfer = t }

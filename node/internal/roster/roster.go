@@ -1,0 +1,299 @@
+package roster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// HelperNumbers is the first number of followers that are a part of a command, such as a backup. It is far from those of
+// members.
+const HelperNumbers = 2_000_000_000
+
+const (
+	// guestsMax limits the servers that follow without being members.
+	guestsMax = 64
+	// recordsMax is the number of records from which strangers get none. Members and guests always do; they have their own
+	// limits.
+	recordsMax = 4000
+)
+
+// Options are what a server was started with.
+type Options struct {
+	Self zxid.ServerID
+	// Table is the node table, and Contacts are the addresses at which its servers are dialled.
+	Table     []zab.Member
+	Contacts  []Contact
+	TableHash uint64
+	// TableDiffers returns the differences between another server's node table and this one's. A MisconfiguredError stops
+	// this server, even if its cluster exists.
+	TableDiffers func(server zxid.ServerID, text string) error
+	// Joins is set if this server wants to join a cluster.
+	Joins bool
+	// Open allows servers to follow without an invitation.
+	Open bool
+}
+
+// Roster is what one server knows about the others.
+type Roster struct {
+	opt Options
+
+	// cluster is zero while this server belongs to no cluster.
+	cluster [16]byte
+	// expectedCluster is the cluster of a server in the node table. A server without history expects to belong to it.
+	expectedCluster [16]byte
+	// inForce are the configurations in force, the oldest first.
+	inForce []*zab.Configuration
+
+	servers map[zxid.ServerID]*server
+	// callers are the problems with connections that others have opened, by host. The number that a refused caller claims
+	// proves nothing, so these are not in its record.
+	callers map[string]*problem
+}
+
+// server is the record of one server number.
+type server struct {
+	// standing is changed only by apply.
+	standing Standing
+	// pass is valid while the standing is Guest or AddedGuest.
+	pass Pass
+	// missing is set if the server was not connected at the last sweep.
+	missing bool
+
+	addresses
+
+	// directories are the data directories that have used this number. The one that was accepted last comes last.
+	directories []*directory
+	// tableHash is that of the node table with which a member was started.
+	tableHash uint64
+	// otherCluster is the cluster of a server in the node table, if it is not this server's.
+	otherCluster [16]byte
+
+	roundTrip roundTrip
+	problem   problem // with the connections that this server opens
+	transfer  Transfer
+}
+
+// Pass is what a guest was admitted with.
+type Pass struct {
+	At wire.EnsembleServer
+	// Incarnation is the data directory that may follow; zero if none has permission yet.
+	Incarnation zab.Incarnation
+	// Unproven is set if the guest has neither permission nor data of this cluster.
+	Unproven bool
+}
+
+// New returns the roster of a server that knows no configuration yet.
+func New(o Options) *Roster {
+	r := &Roster{servers: make(map[zxid.ServerID]*server), callers: make(map[string]*problem)}
+	r.SetOptions(o)
+	return r
+}
+
+// SetOptions replaces the options, and keeps what is known about the servers.
+func (r *Roster) SetOptions(o Options) {
+	r.opt = o
+	for _, s := range r.servers {
+		s.listed = nil
+	}
+	for _, m := range o.Table {
+		listed := newRow(m)
+		r.record(m.ID).listed = &listed
+	}
+	r.updateStandings()
+}
+
+// find returns a server's record for reading. For an unknown server, that is an empty one.
+func (r *Roster) find(id zxid.ServerID) *server {
+	if s := r.servers[id]; s != nil {
+		return s
+	}
+	return &unknown
+}
+
+// unknown is the record of all servers that have none. It is never changed.
+var unknown server
+
+// record returns a server's record, and creates it if necessary.
+func (r *Roster) record(id zxid.ServerID) *server {
+	s := r.servers[id]
+	if s == nil {
+		s = &server{}
+		r.servers[id] = s
+	}
+	return s
+}
+
+// recordIfRoom is record for a server that may be a stranger. If the roster is full, it returns a record that is not kept.
+func (r *Roster) recordIfRoom(id zxid.ServerID) *server {
+	if r.servers[id] == nil && len(r.servers) >= recordsMax {
+		return &server{}
+	}
+	return r.record(id)
+}
+
+// numbers returns the numbers of all records in ascending order.
+func (r *Roster) numbers() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
+
+// Configure reports the committed configuration, nil for none, and those in force. A removed member that is still connected
+// becomes a guest.
+func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
+	if committed != nil {
+		r.cluster = committed.Cluster
+	}
+	if slices.Equal(inForce, r.inForce) {
+		return
+	}
+	formerRows := r.replaceRows(inForce)
+	r.inForce = slices.Clone(inForce)
+	r.updateStandings()
+	for _, former := range formerRows {
+		if r.find(former.ID).standing == Stranger && connected(former.ID) {
+			// If there are too many guests, it stays a stranger.
+			_, _ = r.Admit(former.ID, Pass{At: former.at, Incarnation: former.Incarnation})
+		}
+	}
+}
+
+// replaceRows gives each server its rows of these configurations. It returns a usable row of each server that had one.
+func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
+	for _, id := range r.numbers() {
+		s := r.servers[id]
+		for _, old := range slices.Backward(s.configured) {
+			if old.valid && id != r.opt.Self {
+				former = append(former, old)
+				break
+			}
+		}
+		s.configured = nil
+	}
+	for _, cfg := range slices.Backward(inForce) {
+		for _, m := range cfg.Members {
+			s := r.record(m.ID)
+			s.configured = append(s.configured, newRow(m))
+		}
+	}
+	return former
+}
+
+// updateStandings makes members of the servers in the configurations in force. Before the first configuration, the node
+// table says who is a member.
+func (r *Roster) updateStandings() {
+	for _, s := range r.servers {
+		named := len(s.configured) > 0
+		if len(r.inForce) == 0 {
+			named = s.listed != nil
+		}
+		if named {
+			s.apply(added)
+		} else {
+			s.apply(removed)
+		}
+	}
+}
+
+// Admit makes a server a guest, and reports whether the guest or its address is new.
+func (r *Roster) Admit(id zxid.ServerID, pass Pass) (isNew bool, err error) {
+	if !r.find(id).standing.hasPass() && len(r.Guests()) >= guestsMax {
+		return false, fmt.Errorf("%d servers follow without being members, which is the limit", guestsMax)
+	}
+	s := r.record(id)
+	isNew = !s.standing.hasPass() || s.pass.At.Line() != pass.At.Line()
+	s.apply(admitted)
+	s.pass = pass
+	return isNew, nil
+}
+
+// Guest returns the pass of a server that has come as a guest.
+func (r *Roster) Guest(id zxid.ServerID) (Pass, bool) {
+	s := r.find(id)
+	return s.pass, s.standing.hasPass()
+}
+
+// Guests returns the servers that have a pass, in ascending order.
+func (r *Roster) Guests() (ids []zxid.ServerID) {
+	for id, s := range r.servers {
+		if s.standing.hasPass() {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// Sweep forgets the servers that were not connected at this sweep and the one before it. One sweep is not enough, because a
+// server may just be reconnecting. The caller sweeps every few seconds.
+//
+// It returns the servers whose records are gone, and whether Contacts has changed.
+func (r *Roster) Sweep(connected func(zxid.ServerID) bool) (forgotten []zxid.ServerID, contactsChanged bool) {
+	for _, id := range r.numbers() {
+		s := r.servers[id]
+		switch {
+		case r.permanent(id) || connected(id):
+			s.missing = false
+		case !s.missing:
+			s.missing = true
+		default:
+			contactsChanged = contactsChanged || s.standing.hasPass()
+			r.Dismiss(id)
+			if r.servers[id] == nil {
+				forgotten = append(forgotten, id)
+			}
+		}
+	}
+	r.sweepCallers()
+	return forgotten, contactsChanged
+}
+
+// permanent reports whether a server has nothing to lose by staying away.
+func (r *Roster) permanent(id zxid.ServerID) bool {
+	s := r.find(id)
+	if s.standing.hasPass() {
+		return false
+	}
+	return s.standing == Member || s.listed != nil || id == r.opt.Self
+}
+
+// Dismiss takes a server's pass away, as Sweep does with one that has left. It keeps the records of members, and the rows of
+// the node table.
+func (r *Roster) Dismiss(id zxid.ServerID) {
+	s := r.servers[id]
+	if s == nil {
+		return
+	}
+	s.apply(left)
+	s.missing = false
+	switch {
+	case s.standing == Member:
+	case s.listed != nil:
+		*s = server{addresses: addresses{listed: s.listed}}
+	default:
+		delete(r.servers, id)
+	}
+}
+
+// boundDirectory returns the data directory whose votes count for a server; zero if there is none.
+func (s *server) boundDirectory() zab.Incarnation {
+	for _, configured := range s.configured {
+		if configured.Incarnation != (zab.Incarnation{}) {
+			return configured.Incarnation
+		}
+	}
+	return zab.Incarnation{}
+}
+
+// voter returns a voter of the newest configuration; nil if there is no such voter.
+func (r *Roster) voter(id zxid.ServerID) *zab.Member {
+	if len(r.inForce) == 0 {
+		return nil
+	}
+	m := r.inForce[len(r.inForce)-1].Member(id)
+	if m == nil || !m.Voter {
+		return nil
+	}
+	return m
+}

@@ -1,0 +1,53 @@
+package roster
+
+import "github.com/zabkeeper/zabkeeper/zab/zxid"
+
+// Nanos is a time on a server's monotonic clock, or a duration, in nanoseconds.
+type Nanos int64
+
+// roundTrip measures the distance to another server with heartbeats, which never wait behind records. Each heartbeat has its
+// sender's time, and returns the time of the last one in the other direction, plus how long that one was held. So the two
+// clocks need not agree.
+type roundTrip struct {
+	sent    Nanos // by the other server's clock: when it sent its last heartbeat; 0 before the first
+	arrived Nanos
+	mean    Nanos // 0 until it is measured
+}
+
+// roundTripMax limits a measurement to 3 seconds. A longer one is an outage, and says nothing about distance.
+const roundTripMax Nanos = 3e9
+
+// Echo returns the time to return in a heartbeat to a server; 0 if none of its own has arrived.
+func (r *Roster) Echo(to zxid.ServerID, now Nanos) Nanos {
+	t := &r.find(to).roundTrip
+	if t.sent == 0 {
+		return 0
+	}
+	return t.sent + now - t.arrived
+}
+
+// Heartbeat notes the times of a heartbeat. If they measure a round trip, it returns the new mean.
+func (r *Roster) Heartbeat(from zxid.ServerID, sent, echo, arrived Nanos) (mean Nanos, measured bool) {
+	t := &r.record(from).roundTrip
+	t.sent = sent
+	t.arrived = arrived
+	took := arrived - echo
+	if echo == 0 || took <= 0 || took > roundTripMax {
+		return 0, false
+	}
+	if t.mean == 0 {
+		t.mean = took
+	} else {
+		t.mean += (took - t.mean) / 8
+	}
+	return t.mean, true
+}
+
+// RoundTrip returns the recent round trip to a server, or 0 if it is not known.
+func (r *Roster) RoundTrip(id zxid.ServerID, now Nanos) Nanos {
+	t := &r.find(id).roundTrip
+	if now-t.arrived >= roundTripMax {
+		return 0
+	}
+	return t.mean
+}

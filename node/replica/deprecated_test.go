@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// TestGreeterStillWorks uses a Greeter as programs for earlier releases do: as a literal, whose fields may change later.
+func TestGreeterStillWorks(t *testing.T) {
+	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{
+		{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}, Address: "a:1:2"},
+		{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}, Address: "b:1:2"},
+	}}
+	g := &Greeter{Self: 1}
+	g.Know(cfg, []*zab.Configuration{cfg})
+
+	guest := &Introduction{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}, Follows: true, Standing: Invited}
+	_, err := g.Greet(guest)
+	uninvited, is := errors.AsType[*UninvitedError](err)
+	if !is || !uninvited.Redeems || !strings.Contains(err.Error(), "has a valid token") {
+		t.Errorf("a guest with a token: %v", err)
+	}
+	g.Open = true
+	if v, err := g.Greet(guest); err != nil || !v.NewGuest {
+		t.Errorf("a guest of an open cluster: %+v, %v", v, err)
+	}
+	var hosts []string
+	g.Guests(func(_ zxid.ServerID, in Guest) { hosts = append(hosts, in.At.Host) })
+	if len(hosts) != 1 || hosts[0] != "d" {
+		t.Errorf("the guests are at %v", hosts)
+	}
+	if !g.RemoveGuest(4) || g.RemoveGuest(4) {
+		t.Error("the guest is not removed exactly once")
+	}
+
+	emptied := zab.Incarnation{9}
+	g.Answered(2, emptied, "b:2")
+	if !g.AtAddress(cfg.Member(2), emptied) {
+		t.Error("a server that has answered is not at its address")
+	}
+
+	voter := &Introduction{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1}
+	if _, err := g.Greet(voter); err != nil {
+		t.Fatal(err)
+	}
+	g.Witness(2, voter.Incarnation, Progress(3, zxid.New(3, 9)))
+	voter.Run = RunNumber(2, 0)
+	if _, err := g.Greet(voter); !errors.As(err, new(*OlderCopyError)) {
+		t.Errorf("an older copy: %v", err)
+	}
+}

@@ -155,6 +155,7 @@ func (c *Core) SetLocal(l Local) {
 			c.peers[p] = &peer{}
 		}
 	}
+	c.forgetFormerPeers()
 	if old.Role != l.Role {
 		c.becomeProbing(0)
 	}

@@ -1,12 +1,27 @@
 package election
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Knows reports whether id is a server whose messages count.
 func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
+
+// forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is missing
+// there for a moment before it returns as a guest, and its link must stay up.
+func (c *Core) forgetFormerPeers() {
+	if len(c.peers) <= len(c.local.Peers) {
+		return
+	}
+	maps.DeleteFunc(c.peers, func(id zxid.ServerID, p *peer) bool {
+		silent := c.now-p.lastHeard > c.opt.Timing.LinkTimeout
+		return silent && !slices.Contains(c.local.Peers, id)
+	})
+}
 
 // SetRoundTrip reports the measured round trip to a server. Every wait for its answer grows with it
 // (rule timeouts-follow-round-trips).

@@ -24,8 +24,12 @@ func grown(timeout, allowance, limit clock.Millis) clock.Millis {
 	return max(timeout, min(timeout+allowance, limit))
 }
 
-// SetRoundTrip reports the measured round trip to a server.
+// SetRoundTrip reports the measured round trip to a server. The caller reports 0 for a server that has left.
 func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
+	if took == 0 {
+		delete(c.roundTrips, id)
+		return
+	}
 	if c.roundTrips == nil {
 		c.roundTrips = make(map[zxid.ServerID]clock.Millis)
 	}

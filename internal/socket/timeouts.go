@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -53,4 +54,11 @@ func (t *Timeouts[K]) Note(to K, took time.Duration, err error) {
 	} else if took >= t.First {
 		t.to[to] = attempts{took: last.took, timeouts: last.timeouts + 1}
 	}
+}
+
+// Keep forgets the destinations for which wanted returns false.
+func (t *Timeouts[K]) Keep(wanted func(K) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.to, func(to K, _ attempts) bool { return !wanted(to) })
 }

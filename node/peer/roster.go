@@ -24,6 +24,8 @@ type roster struct {
 	senders map[zxid.ServerID]*electionSender
 }
 
+func (r *roster) has(id zxid.ServerID) bool { return r.senders[id] != nil }
+
 // Peers returns the servers of the last SetPeers, in no particular order.
 func (t *Transport) Peers() []Peer { return slices.Collect(maps.Values(t.roster.Load().peers)) }
 
@@ -62,4 +64,6 @@ func (t *Transport) SetPeers(peers []Peer) {
 		s.cancel()
 	}
 	t.roster.Store(next)
+	t.dialTimes.Keep(next.has)
+	t.helloTimes.Keep(next.has)
 }

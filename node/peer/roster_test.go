@@ -42,6 +42,18 @@ func TestGuest(t *testing.T) {
 	s[2].await(1, false)
 }
 
+// TestFormerPeersAreForgotten: every backup is a peer with a new number.
+func TestFormerPeersAreForgotten(t *testing.T) {
+	s := cluster(t, 1)[0]
+	s.start(t)
+	s.dialTimes.Note(9, time.Millisecond, nil)
+	s.helloTimes.Note(9, time.Millisecond, nil)
+	s.SetPeers(nil)
+	if s.dialTimes.Allowance(9) != 0 || s.helloTimes.Allowance(9) != 0 {
+		t.Error("the transport still knows how long a former peer took to answer")
+	}
+}
+
 // TestStrangerIsRefused: without Greet, unknown servers are refused and told the reason.
 func TestStrangerIsRefused(t *testing.T) {
 	s := cluster(t, 2)

@@ -472,6 +472,7 @@ func (r *Replica) refreshLocal() {
 	if r.stale {
 		r.stale = false
 		l.Electorates, l.Peers = r.core.Electorates(), r.peers()
+		r.forgetPreferred()
 	}
 }
 

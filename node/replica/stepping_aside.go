@@ -2,6 +2,8 @@ package replica
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
@@ -42,7 +44,7 @@ const (
 // prefer hands over to the sender of a heartbeat if it has the highest priority of the servers that are fit to lead, and has
 // been fit for a while (rule priority-by-hand-over).
 func (r *Replica) prefer(m *election.Message) {
-	if m.Priority <= r.opt.Priority || !r.election.Knows(m.From) {
+	if m.Priority <= r.opt.Priority || !slices.Contains(r.local.Peers, m.From) {
 		return
 	}
 	p := r.preferred[m.From]
@@ -70,6 +72,11 @@ func (r *Replica) prefer(m *election.Message) {
 		}
 	}
 	r.core.HandOver(m.From, fmt.Sprintf("server %d has a higher priority", m.From))
+}
+
+// forgetPreferred drops the servers that are neither members nor guests any more.
+func (r *Replica) forgetPreferred() {
+	maps.DeleteFunc(r.preferred, func(id zxid.ServerID, _ *preferred) bool { return !slices.Contains(r.local.Peers, id) })
 }
 
 // offeredTo notes that a leader has handed over to id.

@@ -1,0 +1,112 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func everybody(zxid.ServerID) bool { return true }
+
+// with returns cfg with another voter.
+func with(cfg *zab.Configuration, id zxid.ServerID) *zab.Configuration {
+	added := zab.Member{ID: id, Voter: true, Incarnation: zab.Incarnation{byte(id)}, Address: fmt.Sprintf("a%d:1:2", id)}
+	return &zab.Configuration{Cluster: cfg.Cluster, Members: append(slices.Clone(cfg.Members), added)}
+}
+
+func TestLifeOfAServer(t *testing.T) {
+	r, before := production()
+	after := with(before, 5)
+	configure := func(connected func(zxid.ServerID) bool, inForce ...*zab.Configuration) func() {
+		return func() { r.Configure(inForce[0], inForce, connected) }
+	}
+	sweep := func(connected func(zxid.ServerID) bool) func() {
+		return func() { r.Sweep(connected) }
+	}
+	greet := func() {
+		if _, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, Row: "server.5=a5:1:2"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, step := range []struct {
+		what     string
+		do       func()
+		standing Standing
+		known    bool
+	}{
+		{"it connects", greet, Guest, true},
+		{"it is missing once", sweep(nobody), Guest, true},
+		{"it is back", sweep(everybody), Guest, true},
+		{"it is missing once more", sweep(nobody), Guest, true},
+		{"it is being added", configure(nobody, before, after), AddedGuest, true},
+		{"that record is lost", configure(nobody, before), Guest, true},
+		{"it is added", configure(nobody, after), AddedGuest, true},
+		{"it is missing twice", sweep(nobody), Member, true},
+		{"it stays away", func() { r.Sweep(nobody); r.Sweep(nobody) }, Member, true},
+		{"it is removed while it runs", configure(everybody, before), Guest, true},
+		{"it is added again", configure(nobody, after), AddedGuest, true},
+		{"it stops", func() { r.Sweep(nobody); r.Sweep(nobody) }, Member, true},
+		{"it is removed while it is down", configure(nobody, before), Stranger, true},
+		{"it never returns", func() { r.Sweep(nobody); r.Sweep(nobody) }, Stranger, false},
+	} {
+		step.do()
+		standing := r.find(5).standing
+		known := r.servers[5] != nil
+		if standing != step.standing || known != step.known {
+			t.Fatalf("%s: standing %d and known %v, want %d and %v", step.what, standing, known, step.standing, step.known)
+		}
+		dialled := slices.ContainsFunc(r.Contacts(), func(c Contact) bool { return c.ID == 5 })
+		if dialled != (standing != Stranger) {
+			t.Fatalf("%s: dialled is %v", step.what, dialled)
+		}
+	}
+	if r.find(4).listed == nil {
+		t.Error("a server of the node table was forgotten")
+	}
+}
+
+// Whatever answers at an address can claim any number. That must neither fill the memory nor keep real servers out.
+func TestStrangersAreLimitedAndForgotten(t *testing.T) {
+	r, cfg := production()
+	records := len(r.servers)
+	refusal := Failure{Text: "refused", Explanation: "refused"}
+	for id := range zxid.ServerID(2 * recordsMax) {
+		r.Answered(100+id, zab.Incarnation{1}, "a2:2")
+		r.Failed(Endpoint{Dialled: true, Server: 100 + id}, refusal)
+		r.Failed(Endpoint{Host: fmt.Sprint("host", id)}, refusal)
+	}
+	if len(r.servers) > recordsMax || len(r.callers) > callersMax {
+		t.Errorf("%d records and %d callers", len(r.servers), len(r.callers))
+	}
+	v, err := r.Greet(&Hello{Server: 5, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"})
+	if err != nil || !v.NewGuest {
+		t.Errorf("a guest of a full roster: %+v, %v", v, err)
+	}
+	for range callerSweeps {
+		r.Sweep(nobody)
+	}
+	if len(r.servers) != records || len(r.callers) != 0 || r.AnyProblem() != "" {
+		t.Errorf("%d records are left, want %d; %d callers; problem %q", len(r.servers), records, len(r.callers), r.AnyProblem())
+	}
+}
+
+// The event loop reads a view while other goroutines change the roster.
+func TestViewNeverChanges(t *testing.T) {
+	r, cfg := production()
+	first, second := zab.Incarnation{8}, zab.Incarnation{9}
+	r.Answered(2, first, "a2:2")
+	view := r.View()
+	r.Answered(2, second, "a2:2")
+	r.Announce(2, "server.2=a2:1:2;2181")
+	voter := cfg.Member(2)
+	if !view.AtAddress(voter, first) || view.AtAddress(voter, second) || view.Complete(voter, cfg) != voter.Address {
+		t.Error("the old view has changed")
+	}
+	view = r.View()
+	if view.AtAddress(voter, first) || !view.AtAddress(voter, second) || view.Complete(voter, cfg) != "a2:1:2:participant;a2:2181" {
+		t.Error("the new view lacks the changes")
+	}
+}

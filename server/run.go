@@ -137,7 +137,7 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	}
 	log.Info().Str("version", p.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
 		Int("servers", len(o.Members)).Msg("starting")
-	memory.LimitCollector(machine.Memory())
+	memory.LimitCollector(machine.Memory().Bytes)
 	memory.TightenCollector()
 	AwaitOwnName(ctx, listensOn(o.Own()), net.DefaultResolver.LookupHost, log)
 	ports := p.listen(&o)

@@ -4,66 +4,72 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"path"
 	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
 )
 
-// Memory returns how many bytes the process may use: those of the machine, the limits of its control groups, which a
-// container has, ulimit -d, or GOMEMLIMIT, whichever is the least. It keeps its first answer, from which a server derives the
-// collector's limit.
-func Memory() int64 { return firstMemory() }
+// MemoryLimit is how much memory the process may use.
+type MemoryLimit struct {
+	Bytes  int64  // 0 if no limit can be read
+	Source string // the file or setting that has the limit
+	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
+	// cannot read.
+	GroupHidden bool
+}
 
-var firstMemory = sync.OnceValue(func() int64 { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
+// Memory returns the least of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
+// and GOMEMLIMIT. It keeps its first answer, from which a server derives the collector's limit.
+func Memory() MemoryLimit { return firstMemory() }
+
+var firstMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
 
 // untouchedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
 const untouchedBytes = 68 << 20
 
+// noLimitFrom is the least number that stands for "unlimited". Version 1 of control groups rounds that down to whole pages.
+const noLimitFrom = math.MaxInt64 / 2
+
 // memory is Memory with the root of the file system and the limit of Go's runtime.
-func memory(root fs.FS, least int64) int64 {
-	take := func(n int64) {
-		if n > 0 && n < least {
-			least = n
+func memory(root fs.FS, runtimeLimit int64) (least MemoryLimit) {
+	found := func(bytes int64, source string) {
+		if bytes <= 0 || bytes >= noLimitFrom {
+			return
+		}
+		if least.Bytes == 0 || bytes < least.Bytes {
+			least = MemoryLimit{Bytes: bytes, Source: source}
 		}
 	}
-	for line := range strings.Lines(read(root, "proc/meminfo")) {
-		if rest, ok := strings.CutPrefix(line, "MemTotal:"); ok {
-			take(number(strings.TrimSuffix(strings.TrimSpace(rest), " kB")) << 10)
-		}
-	}
-	for line := range strings.Lines(read(root, "proc/self/limits")) {
-		if rest, ok := strings.CutPrefix(line, "Max data size"); ok {
-			soft, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
-			take(number(soft) - untouchedBytes)
-		}
-	}
-	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
-		_, group, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(group, ":")
-		base, file := "sys/fs/cgroup", "memory.max"
-		if controllers == "memory" {
-			base, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
-		} else if controllers != "" {
-			continue
-		}
-		for group = path.Clean("/" + group); ; group = path.Dir(group) { // limits of outer groups count, too
-			take(number(read(root, path.Join(base, group, file))))
-			if group == "/" {
-				break
-			}
-		}
-	}
-	if least == math.MaxInt64 {
-		return 0
-	}
+	const meminfo = "/proc/meminfo"
+	found(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
+	found(number(field(read(root, "/proc/self/limits"), "Max data size"))-untouchedBytes, "ulimit -d")
+	found(runtimeLimit, "GOMEMLIMIT")
+	readable := groupLimits(root, found)
+	least.GroupHidden = !readable && least.Source == meminfo
 	return least
 }
 
-func read(root fs.FS, name string) string {
-	b, _ := fs.ReadFile(root, name)
+// read returns the text of a file, which is empty if the file cannot be read.
+func read(root fs.FS, file string) string {
+	b, _ := fs.ReadFile(root, strings.TrimPrefix(file, "/"))
 	return strings.TrimSpace(string(b))
+}
+
+func exists(root fs.FS, file string) bool {
+	_, err := fs.Stat(root, strings.TrimPrefix(file, "/"))
+	return err == nil
+}
+
+// field returns the first word after name, in the line that begins with it.
+func field(text, name string) string {
+	for line := range strings.Lines(text) {
+		if rest, ok := strings.CutPrefix(line, name); ok {
+			word, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			return word
+		}
+	}
+	return ""
 }
 
 // number returns 0 for a text like "max".

@@ -28,13 +28,46 @@ func TestMemory(t *testing.T) {
 		{"the first version of control groups", files{"proc/meminfo": meminfo,
 			"proc/self/cgroup": "5:cpu,cpuacct:/a\n4:memory:/docker/b\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "700000000\n"},
 			math.MaxInt64, 700_000_000},
+		{"MemoryHigh of systemd", files{"proc/meminfo": meminfo, "proc/self/cgroup": "0::/z.service\n",
+			"sys/fs/cgroup/z.service/memory.max": "900000000\n", "sys/fs/cgroup/z.service/memory.high": "800000000\n"},
+			math.MaxInt64, 800_000_000},
+		{"a limit on the task around a container", files{"proc/meminfo": meminfo, "proc/self/cgroup": "4:memory:/ecs/task/c\n0::/\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "cache 0\nhierarchical_memory_limit 510000000\n"},
+			math.MaxInt64, 510_000_000},
+		{"an unusual mount of two controllers", files{"proc/meminfo": meminfo, "proc/self/cgroup": "4:cpu,memory:/a\n",
+			"proc/self/mountinfo":               `30 20 0:9 / /my\040groups rw shared:4 - cgroup cgroup rw,cpu,memory`,
+			"my groups/a/memory.limit_in_bytes": "520000000\n"},
+			math.MaxInt64, 520_000_000},
+		{"a service in a container that sees its own group only", files{"proc/meminfo": meminfo,
+			"proc/self/cgroup":                   "0::/docker/b/z.service\n",
+			"proc/self/mountinfo":                "30 20 0:9 /docker/b /sys/fs/cgroup rw - cgroup2 cgroup2 rw",
+			"sys/fs/cgroup/z.service/memory.max": "530000000\n"},
+			math.MaxInt64, 530_000_000},
 	} {
 		root := fstest.MapFS{}
 		for name, text := range c.files {
 			root[name] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := memory(root, c.goMax); got != c.want {
+		if got := memory(root, c.goMax).Bytes; got != c.want {
 			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
 		}
+	}
+}
+
+func TestHiddenControlGroup(t *testing.T) {
+	root := fstest.MapFS{
+		"proc/meminfo":     {Data: []byte("MemTotal: 8000000 kB\n")},
+		"proc/self/cgroup": {Data: []byte("0::/z.service\n")},
+	}
+	if !memory(root, math.MaxInt64).GroupHidden {
+		t.Error("no control group is mounted, but that is not reported")
+	}
+	if got := memory(root, 1<<30); got.GroupHidden || got.Source != "GOMEMLIMIT" {
+		t.Errorf("the operator has named the limit, but got %+v", got)
+	}
+	root["sys/fs/cgroup/z.service/cgroup.procs"] = &fstest.MapFile{}
+	if memory(root, math.MaxInt64).GroupHidden {
+		t.Error("a group without a limit is reported as hidden")
 	}
 }

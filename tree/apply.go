@@ -54,6 +54,7 @@ func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink Event
 	}
 	t.events = reuse.Emptied(t.events)
 	t.freeRemoved()
+	t.nodes.reclaim()
 	res.Grown = t.Bytes() - before
 	t.digests.note(z, t.digest)
 }

@@ -72,6 +72,10 @@ func (img *Image) Nodes() uint64 { return img.header.nodes }
 // Digest returns the digest of the image's state.
 func (img *Image) Digest() uint64 { return img.header.digest }
 
+// Backlogged reports whether old versions of changed nodes wait for Next. They take memory, up to as much as the tree, so the
+// caller should not pause. It has the same rules for locks as Next.
+func (img *Image) Backlogged() bool { return len(img.full) > 0 }
+
 // imageTouch is called before n changes. It writes n to a running image that does not have it yet.
 func (t *Tree) imageTouch(n *znode) {
 	if t.image != nil && n.mark != t.mark {

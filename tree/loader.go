@@ -74,6 +74,7 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 	}
 	t.flushQuotas()
 	t.freeRemoved()
+	t.nodes.reclaim()
 	return nil
 }
 

@@ -13,12 +13,23 @@ const (
 	SessionBytes = 256
 )
 
+// Go's allocator gives whole pages to large objects.
+const (
+	pagedTextFrom = 32<<10 - revisionBytes
+	pageBytes     = 8 << 10
+)
+
 // textMemory returns what a node takes that has neither an owner nor children.
 func textMemory(nameAndData int) int64 {
-	if nameAndData > sharedTextMax {
-		nameAndData += ownTextBytes + nameAndData/16
+	if nameAndData <= sharedTextMax {
+		return nodeBytes + int64(nameAndData)
 	}
-	return nodeBytes + int64(nameAndData)
+	allocated := nameAndData + nameAndData/16
+	if nameAndData > pagedTextFrom {
+		pages := (revisionBytes + nameAndData + pageBytes - 1) / pageBytes
+		allocated = max(allocated, pages*pageBytes)
+	}
+	return nodeBytes + ownTextBytes + int64(allocated)
 }
 
 func aclMemory(rawBytes int) int64 { return aclBytes + 3*int64(rawBytes) }

@@ -23,6 +23,12 @@ func TestBytesFollowTheHeap(t *testing.T) {
 			f.set(path, strings.Repeat("x", 100), -1)
 		}},
 		{"long data", 1000, func(f *fixture, path string) { f.mustCreate(path, strings.Repeat("x", 5000), 0) }},
+		{"data of a few pages", 300, func(f *fixture, path string) { f.mustCreate(path, strings.Repeat("x", 33_000), 0) }},
+		{"shortened data", 30_000, func(f *fixture, path string) {
+			f.mustCreate(path, strings.Repeat("x", 900), 0)
+			f.set(path, strings.Repeat("y", 900), -1)
+			f.set(path, strings.Repeat("z", 100), -1)
+		}},
 		{"ephemerals", 30_000, func(f *fixture, path string) { f.mustCreate(path, "", wire.FlagEphemeral) }},
 		{"parents", 10_000, func(f *fixture, path string) {
 			f.mustCreate(path, "", 0)

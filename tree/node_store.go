@@ -29,6 +29,9 @@ type nodeStore struct {
 	lists   []*childList // by number, from 1
 	numbers []uint32     // free numbers of lists
 
+	dead     int      // the sum of room.dead
+	wasteful []uint32 // indexes of the blocks that wait for reclaim
+
 	repacked, repackMax int // cost and budget of the current transaction; no budget before the first one
 }
 
@@ -46,10 +49,11 @@ type nodeBlock struct {
 // This index is invalid, and the package does not compile, unless the block's own fields have the size of a node.
 var _ = [1]struct{}{}[unsafe.Offsetof(nodeBlock{}.nodes)-unsafe.Sizeof(znode{})]
 
-// room says which places of a block are free.
+// room says which places of a block are free, and how much of its text is.
 type room struct {
 	used  int
-	most  int      // the most that were used since free last looked at the texts
+	dead  int      // bytes of the block's text that no node uses any more
+	due   bool     // it is in nodeStore.wasteful
 	fresh uint16   // the number of places that were ever used
 	left  []uint16 // freed places
 }
@@ -87,10 +91,11 @@ func (s *nodeStore) allocate() *znode {
 	if r.used == 0 {
 		s.idle--
 	}
-	if r.used++; r.used == blockNodes {
+	r.used++
+	if r.used == blockNodes {
 		s.open = s.open[:len(s.open)-1]
+		s.checkWaste(number) // its texts may be shorter than expected
 	}
-	r.most = max(r.most, r.used)
 	n := &s.blocks[number].nodes[place-1]
 	n.id = nodeID(number<<blockBits | uint32(place))
 	return n
@@ -106,7 +111,7 @@ func (s *nodeStore) add(b *nodeBlock, used int) {
 		s.blocks, s.rooms = append(s.blocks, nil), append(s.rooms, room{})
 	}
 	b.store = s
-	s.blocks[number], s.rooms[number] = b, room{used: used, most: used, fresh: uint16(used)}
+	s.blocks[number], s.rooms[number] = b, room{used: used, fresh: uint16(used)}
 	for i := range b.nodes[:used] {
 		b.nodes[i].id |= nodeID(number << blockBits)
 	}
@@ -122,6 +127,7 @@ func (s *nodeStore) add(b *nodeBlock, used int) {
 func (s *nodeStore) free(n *znode) {
 	invariant.Hold(n.id != 0, "a node is freed twice")
 	number, place := uint32(n.id>>blockBits), n.id.place()
+	text := n.sharedBytes()
 	n.dropFamily()
 	*n = znode{}
 	r := &s.rooms[number]
@@ -129,11 +135,9 @@ func (s *nodeStore) free(n *znode) {
 	if r.used == blockNodes {
 		s.open = append(s.open, number)
 	}
-	if r.used--; r.used > 0 {
-		if b := s.blocks[number]; r.used < r.most/4 && b.textSize > smallText && s.mayRepack() {
-			r.most = r.used
-			b.repack(0, demand{}) // or a few nodes that remain would keep the memory of all
-		}
+	r.used--
+	s.addDead(number, text)
+	if r.used > 0 {
 		return
 	}
 	if s.idle == 0 {
@@ -142,7 +146,9 @@ func (s *nodeStore) free(n *znode) {
 	}
 	i := slices.Index(s.open, number)
 	s.open = slices.Delete(s.open, i, i+1)
-	s.blocks[number], s.rooms[number] = nil, room{}
+	s.dead -= r.dead
+	s.blocks[number] = nil
+	s.rooms[number] = room{}
 	s.vacant = append(s.vacant, number)
 }
 

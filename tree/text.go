@@ -19,7 +19,6 @@ import (
 // A text of more than sharedTextMax bytes has its own piece of memory, so that copying the others takes little time.
 const (
 	sharedTextMax = 1 << 10
-	smallText     = 64 << 10       // so much memory is kept although most of its nodes were freed
 	ownText       = math.MaxUint32 // znode.text of a node whose family has the text
 )
 
@@ -77,6 +76,9 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 	if n.text == ownText {
 		n.family().text = nil
+	}
+	if was > 0 {
+		n.abandonText(was)
 	}
 	n.text, n.nameLen = 0, 0 // reserve need not copy the old text
 	var b []byte
@@ -139,10 +141,14 @@ func (b *nodeBlock) reserve(size int, d demand) uint32 {
 
 // repack copies the texts in use to new memory, which has room for size more bytes and for what probably follows.
 func (b *nodeBlock) repack(size int, d demand) {
-	nodes, used := 1, size
+	nodes := 1
+	used := size
+	var member nodeID // tells the number of the block
 	for i := range b.nodes {
+		member = max(member, b.nodes[i].id)
 		if bytes := b.nodes[i].sharedBytes(); bytes > 0 {
-			nodes, used = nodes+1, used+bytes
+			nodes++
+			used += bytes
 		}
 	}
 	room := 0
@@ -156,6 +162,7 @@ func (b *nodeBlock) repack(size int, d demand) {
 	}
 	if b.store != nil {
 		b.store.repacked += repackCost + (used+room)/repackBytesPerUnit
+		b.store.clearDead(uint32(member >> blockBits))
 	}
 	old := b.text
 	b.allocateText(used + room)

@@ -107,6 +107,7 @@ func TestTextsOfFreedNodes(t *testing.T) {
 	for i, n := range nodes {
 		if i%100 != 0 {
 			s.free(n)
+			s.reclaim()
 		}
 	}
 	kept := 0

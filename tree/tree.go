@@ -200,6 +200,9 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText // a long one would keep all its memory
 	if overwrite && len(data) > 0 && (len(data) == old || shorter) {
 		n.dataLen = int32(copy(n.data(), data))
+		if shorter {
+			n.abandonText(old - len(data))
+		}
 	} else {
 		setText(n, n.revision(), n.name(), data)
 	}

@@ -25,6 +25,7 @@ type Snapshot struct {
 	file   *snapshot.Writer
 	piece  []byte
 	taken  bool // the whole image was copied
+	behind bool // the image has a backlog
 	ended  bool // the file is complete and is being checked
 }
 
@@ -46,7 +47,11 @@ func (s *Snapshot) Taken() bool { return s.taken }
 // Take copies the next piece of the image.
 func (s *Snapshot) Take() {
 	s.piece, s.taken = s.img.Next(s.piece[:0], cmp.Or(s.d.opt.ImageNodes, imageNodes))
+	s.behind = s.img.Backlogged()
 }
+
+// Behind reports whether the tree changes faster than Take copies it, so that the image takes more and more memory.
+func (s *Snapshot) Behind() bool { return s.behind }
 
 // Write does the next piece of disk work. It reports whether the snapshot is complete and installed.
 //

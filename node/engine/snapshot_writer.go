@@ -21,7 +21,7 @@ type snapshotWriter struct {
 }
 
 // The writer works for a moment and rests for several, so that it hardly slows down reads and writes. It does
-// not rest while a follower waits for the snapshot.
+// not rest while a follower waits for the snapshot, or while the image piles up in memory.
 const (
 	paceWork    = time.Millisecond
 	paceRest    = 7 // times the work
@@ -53,7 +53,8 @@ func (w *snapshotWriter) Step() worker.Next {
 		return worker.Next{State: worker.Done}
 	}
 	now := w.e.host.Now()
-	if w.worked += now - start; w.worked < paceWork || w.urgent.Load() {
+	w.worked += now - start
+	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
 		return worker.Next{}
 	}
 	rest := min(paceRest*w.worked, paceRestMax)

@@ -35,6 +35,7 @@ type connection struct {
 	conn   *clients.Conn
 	host   *host
 	woken  chan struct{}
+	first  [1]byte // see readBlocking
 
 	forwardTimes *socket.Timeouts[string] // of the node
 	try          func(uintptr) bool
@@ -153,12 +154,30 @@ func (k *connection) read() {
 		k.onward = nil
 		forward()
 	} else if t := k.secure.Load(); t != nil {
-		k.conn.Received(t.Read(k.conn.Buffer()))
+		k.readBlocking(t)
 	} else if k.raw == nil {
-		k.conn.Received(k.nc.Read(k.conn.Buffer()))
+		k.readBlocking(k.nc)
 	} else if err := k.raw.Read(k.try); err != nil {
 		k.conn.Received(0, err)
 	}
+}
+
+// readBlocking reads from a connection that cannot be polled. An idle client must not hold a buffer, so it waits for one byte
+// first. More always follows, because no request is that short.
+func (k *connection) readBlocking(r io.Reader) {
+	first := 0
+	if k.conn.ReleaseBuffer() {
+		var err error
+		first, err = r.Read(k.first[:])
+		if first == 0 {
+			k.conn.Received(0, err)
+			return
+		}
+	}
+	b := k.conn.Buffer()
+	copy(b, k.first[:first])
+	n, err := r.Read(b[first:])
+	k.conn.Received(first+n, err)
 }
 
 // readOnce reads from the socket without waiting. If there is no input, it returns false to be called again

@@ -1,13 +1,18 @@
 package clients
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // admission limits the writes in flight of all clients of this server. At the limit, connections that already
-// have writes in flight are not read from. No request is refused.
+// have writes in flight are not read from, and long writes wait. No request is refused.
 type admission struct {
 	writesMax int
 	bytesMax  int
 	throttle  int // number of writes above which connections without any wait, too; 0 for no limit
+
+	scarce atomic.Bool // bytes is above bytesMax
 
 	mu      sync.Mutex
 	writes  int
@@ -22,6 +27,9 @@ func (a *admission) enter(writes, bytes int) {
 	a.mu.Lock()
 	a.writes += writes
 	a.bytes += bytes
+	if a.bytes > a.bytesMax {
+		a.scarce.Store(true)
+	}
 	a.mu.Unlock()
 }
 
@@ -30,6 +38,9 @@ func (a *admission) leave(writes, bytes int) {
 	a.mu.Lock()
 	a.writes -= writes
 	a.bytes -= bytes
+	if a.bytes <= a.bytesMax && a.scarce.Load() {
+		a.scarce.Store(false)
+	}
 	var waiting []*Conn
 	if len(a.waiting) > 0 && !a.full() {
 		waiting, a.waiting = a.waiting, nil
@@ -48,15 +59,15 @@ func (a *admission) full() bool {
 func (a *admission) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
 // admits reports whether a connection may send more requests. If not, the connection is woken when it should
-// ask again.
-func (a *admission) admits(c *Conn, hasWrites bool) (ok, throttled bool) {
-	if !hasWrites && a.throttle == 0 {
+// ask again. heavy is set if it has writes in flight, or begins with a long one.
+func (a *admission) admits(c *Conn, heavy bool) (ok, throttled bool) {
+	if !heavy && a.throttle == 0 {
 		return true, false
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	throttled = a.throttled()
-	if !throttled && (!hasWrites || !a.full()) {
+	if !throttled && (!heavy || !a.full()) {
 		return true, false
 	}
 	a.waiting = append(a.waiting, c)

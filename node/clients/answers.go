@@ -73,6 +73,7 @@ func (c *Conn) advance() {
 	if c.submit() {
 		c.s.loop.Wake(false)
 	}
+	c.countQueue()
 	c.resumeWithRoom()
 }
 

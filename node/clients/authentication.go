@@ -15,6 +15,7 @@ import (
 // Secure gives a new connection the identities from its client's certificate, before the first step. It
 // returns false if the connection must be closed.
 func (c *Conn) Secure(state *tls.ConnectionState) bool {
+	c.countTLS(tlsIdleBytes)
 	c.mu.Lock()
 	c.from.TLS = state
 	c.mu.Unlock()

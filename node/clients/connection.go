@@ -66,6 +66,7 @@ type Conn struct {
 
 	// Only the goroutine that steps the connection uses these:
 	in            input
+	claim         *claim // for the frame that is being received; nil unless it is long
 	frameBytesMax int
 	phase         phase
 	hello         *hello // while attaching
@@ -75,6 +76,7 @@ type Conn struct {
 	deadline       atomic.Int64 // when to close the connection; 0 for never
 	waitsUntil     atomic.Int64 // the client surely waits for its session until then; 0 before it has asked
 	grown          atomic.Int64 // what its writes have added to the tree's bytes
+	tlsBytes       atomic.Int64 // its part of Service.tlsBytes
 	lease          lease
 	heard          atomic.Bool  // a frame was received since the last sweep
 	waitsForServer atomic.Bool  // requests wait because this server is busy
@@ -89,6 +91,9 @@ type Conn struct {
 	out   output
 	stage stage
 	stats stats
+
+	queued        int  // its part of Service.queued
+	forEmptyQueue bool // its long frame waits until the queue is empty
 
 	cutWrites bool // the connection was cut with writes in flight, or with unsent output that may answer one
 	wrote     bool // a write was answered
@@ -152,7 +157,19 @@ type stats struct {
 }
 
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
-func (c *Conn) Buffer() []byte { return c.in.room() }
+func (c *Conn) Buffer() []byte {
+	return c.in.room(c.s.intake.crowded.Load() || c.s.admission.scarce.Load())
+}
+
+// ReleaseBuffer gives back the buffer, unless it holds the beginning of a request, and reports whether it did. A caller that must
+// block in a read calls it first, and waits with memory of its own.
+func (c *Conn) ReleaseBuffer() bool {
+	if len(c.in.bytes()) > 0 {
+		return false
+	}
+	c.in.free()
+	return true
+}
 
 // Received adds the n bytes that were read into Buffer; n may be 0. After an error, the connection handles
 // the bytes it has and then ends.
@@ -160,6 +177,9 @@ func (c *Conn) Received(n int, err error) {
 	c.in.received(n, err)
 	if n > 0 {
 		c.in.at = c.s.host.Now()
+	}
+	if n > tlsShortRecordBytes && c.tlsBytes.Load() > 0 {
+		c.countTLS(tlsIdleBytes + tlsRecordBytes)
 	}
 }
 
@@ -169,7 +189,13 @@ func (c *Conn) Step() worker.Next {
 		c.waitsForServer.Store(false)
 	}
 	c.pace.alarm = 0
+	if c.claim != nil {
+		c.claim.silentSince.Store(0)
+	}
 	next := c.step()
+	if c.claim != nil {
+		c.endClaim()
+	}
 	if next != worker.Done {
 		c.send()
 	}
@@ -199,6 +225,9 @@ func (c *Conn) step() worker.State {
 func (c *Conn) more() worker.State {
 	if c.in.err != nil {
 		return c.gone()
+	}
+	if c.in.isLong() {
+		return c.moreOfLongFrame()
 	}
 	return worker.Input
 }
@@ -372,6 +401,7 @@ func (c *Conn) cut() {
 		c.releaseLarge(&r.large)
 	}
 	c.queue = queue{}
+	c.countQueue()
 	c.cutWrites = c.cutWrites || writes > 0
 	c.releaseLarge(&c.large)
 	c.s.admission.leave(writes, bytes)

@@ -11,6 +11,9 @@ import (
 // one when the socket has data.
 const inputBytes = 32 << 10
 
+// shortInputBytes is the size of a buffer while connections wait for memory, because each of them keeps what it has read.
+const shortInputBytes = 4 << 10
+
 var inputBuffers = sync.Pool{New: func() any { b := make([]byte, inputBytes); return &b }}
 
 // input is a connection's receive buffer. Only the goroutine that steps the connection uses it.
@@ -26,16 +29,26 @@ func (in *input) bytes() []byte { return in.b[in.start:in.end] }
 
 func (in *input) skip(n int) { in.start += n }
 
-// room returns the buffer for the next bytes.
-func (in *input) room() []byte {
+// isLong reports whether the first frame needs a buffer of its own, or has one.
+func (in *input) isLong() bool {
+	if in.need <= shortInputBytes {
+		return false
+	}
+	return in.need > inputBytes || len(in.b) != inputBytes
+}
+
+// room returns the buffer for the next bytes. If it needs a new one, that is short or from the pool.
+func (in *input) room(short bool) []byte {
 	if in.start > 0 {
 		in.end = copy(in.b, in.b[in.start:in.end])
 		in.start = 0
 	}
-	if in.end == 0 && len(in.b) > inputBytes {
-		in.b = nil // the large request has been handled
+	if in.end == 0 && len(in.b) != inputBytes {
+		in.b = nil
 	}
 	switch {
+	case in.b == nil && short:
+		in.b = make([]byte, shortInputBytes)
 	case in.b == nil:
 		in.b = *inputBuffers.Get().(*[]byte)
 	case in.end == len(in.b):
@@ -54,9 +67,16 @@ func (in *input) received(n int, err error) {
 	in.end += n
 	in.err = err
 	if in.end == 0 {
-		release(in.b)
-		in.b = nil
+		in.free()
 	}
+}
+
+// free gives back the buffer, and discards its bytes.
+func (in *input) free() {
+	release(in.b)
+	in.b = nil
+	in.need = 0
+	in.drop()
 }
 
 func release(b []byte) {
@@ -66,7 +86,10 @@ func release(b []byte) {
 }
 
 // drop discards the buffered bytes.
-func (in *input) drop() { in.start, in.end = 0, 0 }
+func (in *input) drop() {
+	in.start = 0
+	in.end = 0
+}
 
 // frame returns the payload of the next frame and leaves it in the buffer. If the frame is incomplete, it
 // returns nil and sets need. ok is false if the length is invalid.

@@ -40,9 +40,66 @@ func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 // ConnectionBytes is what an idle connection takes, with its goroutine.
 const ConnectionBytes = 10 << 10
 
+// What encryption adds to ConnectionBytes. The buffer for a record grows with the longest one, and never shrinks.
+const (
+	tlsIdleBytes        = 14 << 10
+	tlsRecordBytes      = 40 << 10 // more once the client has sent a record that is not short
+	tlsShortRecordBytes = 2 << 10
+)
+
+// countTLS sets what encryption adds to the connection's memory. Only the goroutine that steps the connection calls it.
+func (c *Conn) countTLS(bytes int64) {
+	if before := c.tlsBytes.Load(); bytes != before {
+		c.tlsBytes.Store(bytes)
+		c.s.tlsBytes.Add(bytes - before)
+	}
+}
+
+// Bytes estimates the memory of the connection while it is idle.
+func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tlsBytes.Load() }
+
+// shedTLSBuffers closes idle connections whose buffers for records have grown, if these take the sessions far beyond their limit.
+// Nothing else frees such a buffer. The clients reconnect, and their sessions continue.
+func (s *Service) shedTLSBuffers() {
+	limit := s.opt.SessionsBytesMax
+	if limit == 0 || s.tlsBytes.Load() == 0 {
+		return
+	}
+	excess := s.Memory()[PartSessions].Bytes - 2*limit
+	if excess <= 0 {
+		return
+	}
+	for _, c := range s.directory.all() {
+		if excess <= 0 {
+			return
+		}
+		if c.tlsBytes.Load() > tlsIdleBytes && c.leavesIfIdle() {
+			excess -= tlsRecordBytes
+		}
+	}
+}
+
+// leavesIfIdle closes the connection for shedTLSBuffers, unless it has requests. It reports whether the connection is ending.
+func (c *Conn) leavesIfIdle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage >= draining {
+		return true
+	}
+	if c.queue.len() > 0 || c.waitsForServer.Load() {
+		return false
+	}
+	c.s.Counters.GrowthRefused[PartSessions].Add(1)
+	c.s.refused("a client was disconnected to free its TLS buffers, because the sessions are far beyond their memory limit",
+		refusal{client: c.remote, limit: c.s.opt.SessionsBytesMax, setting: PartSessions.setting(), metric: "growth_refused"})
+	c.closeWhenSent()
+	return true
+}
+
 // Memory returns the usage of each part. The caller holds no lock.
 func (s *Service) Memory() [parts]Usage {
-	sessions := int64(s.directory.count())*ConnectionBytes + int64(s.locals.count())*tree.SessionBytes
+	sessions := int64(s.directory.count())*ConnectionBytes + s.tlsBytes.Load()
+	sessions += int64(s.locals.count()) * tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
@@ -95,7 +152,7 @@ func (s *Service) Largest(u Usage) (h Holders) {
 	default:
 		bytes := map[string]int64{}
 		for _, c := range s.directory.all() {
-			bytes[c.from.Address] += ConnectionBytes
+			bytes[c.from.Address] += c.Bytes()
 		}
 		for address, sessions := range s.newcomers.all() {
 			bytes[address] += int64(sessions) * tree.SessionBytes

@@ -42,6 +42,7 @@ func (c *Conn) serve() worker.State {
 	next := c.requests()
 	c.stateLocked = false
 	submitted := c.submit()
+	c.countQueue()
 	answers := c.answers
 	c.answers = latency.Sum{}
 	c.reads.flush()
@@ -89,7 +90,8 @@ func (c *Conn) prepare(payload []byte) (may, reads bool) {
 		c.wait()
 		return false, false
 	}
-	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0)
+	isLongWrite := len(payload) > shortInputBytes && !readsState(payload)
+	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0 || isLongWrite)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -119,6 +121,7 @@ func (c *Conn) requests() worker.State {
 	if c.reader.Keeper {
 		c.frameBytesMax = max(c.frameBytesMax, keeperFrameBytesMax)
 	}
+	scarce := c.s.admission.scarce.Load()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		switch {
 		case c.stage >= draining:
@@ -131,6 +134,9 @@ func (c *Conn) requests() worker.State {
 		p, ok := c.in.frame(c.frameBytesMax)
 		if ok && p == nil {
 			return worker.Input
+		}
+		if scarce && n > 0 && !readsState(p) {
+			return worker.Again // prepare decides about each write
 		}
 		if ok = ok && c.mayBeLong(p); !ok {
 			c.refuseFrame()
@@ -151,12 +157,18 @@ func (c *Conn) requests() worker.State {
 
 // full reports whether the client must wait before it may send more requests. mu is held.
 func (c *Conn) full() bool {
+	if c.queueMustShrink() {
+		return true
+	}
 	return c.outputFull() || c.queue.len() >= c.s.opt.RequestsPerClient || c.queue.bytes >= queueBytesMax
 }
 
 // resumeWithRoom continues reading from a client that had to wait, once half of its queue is free. mu is held.
 func (c *Conn) resumeWithRoom() {
-	if c.forRoom && !c.outputFull() && c.queue.len() <= c.s.opt.RequestsPerClient/2 && c.queue.bytes <= queueBytesMax/2 {
+	if !c.forRoom || c.outputFull() || c.queueMustShrink() {
+		return
+	}
+	if c.queue.len() <= c.s.opt.RequestsPerClient/2 && c.queue.bytes <= queueBytesMax/2 {
 		c.forRoom = false
 		c.resume()
 	}

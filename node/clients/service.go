@@ -113,6 +113,9 @@ type Service struct {
 	Counters  Counters
 	packets   packets
 	admission admission
+	intake    intake
+	queued    atomic.Int64 // size of long queues; see Conn.countQueue
+	tlsBytes  atomic.Int64 // what encryption adds to the memory of connections
 	bucket    tokenBucket
 	locals    localSessions
 	newcomers newcomers
@@ -171,6 +174,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	if o.WriteBytesMax > 0 {
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
 	}
+	s.intake.bytesMax = 4 * s.admission.bytesMax
 	s.directory.init(host, s.serving)
 	s.activity.roll(host.Now())
 	s.locals.init(o.IDs, s.serving)
@@ -216,6 +220,7 @@ func (s *Service) logClient(c *Conn, what string) {
 // forget removes a connection that has ended.
 func (s *Service) forget(c *Conn) {
 	s.Counters.Ended.Add(1)
+	c.countTLS(0)
 	if c.session.Load() != 0 {
 		s.logClient(c, "client disconnected")
 	}
@@ -425,6 +430,8 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	for _, l := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {
 		s.expireLocally(l, now)
 	}
+	s.closeStalled(now)
+	s.shedTLSBuffers()
 	s.summarizeExpiries(now)
 	s.endSlowdowns(now)
 	s.activity.roll(now)

@@ -83,7 +83,7 @@ func (m *measurement) session(st *replica.State, v *session) {
 		m.s.State.Watches.Lock()
 		count, bytes := st.Watches.Of(v.conn.Watcher())
 		m.s.State.Watches.Unlock()
-		r.Watches, r.Stored = float64(count), float64(bytes+clients.ConnectionBytes)
+		r.Watches, r.Stored = float64(count), float64(bytes+v.conn.Bytes())
 		znodes = max(znodes, min(v.conn.Grown(), st.Tree.Bytes())) // others may have deleted them
 	}
 	r.Stored += float64(tree.SessionBytes + znodes)

@@ -1,0 +1,167 @@
+package clients
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/zabkeeper/zabkeeper/node/worker"
+)
+
+// A request takes memory in three places before it is answered, and each has a limit for all clients together: the intake for
+// long frames that are being received, the queues for requests that wait for earlier ones, and the admission for writes in
+// flight. At a limit the server stops reading, so the bytes wait in the client. Short requests, such as pings and those of locks,
+// pass all three.
+
+// intake hands out room for frames that do not fit into a connection's ordinary buffer, in the order of the claims.
+type intake struct {
+	bytesMax int
+	crowded  atomic.Bool // claims are waiting
+
+	mu      sync.Mutex
+	bytes   int // of the granted claims
+	granted []*claim
+	waiting []*claim
+}
+
+// claim is a connection's demand for room for one frame.
+type claim struct {
+	conn        *Conn
+	bytes       int
+	granted     atomic.Bool
+	silentSince atomic.Int64 // since when the server has waited for more of the frame; 0 while it does not wait
+}
+
+// stalledAfter is how long a client may pause in the middle of a frame while others wait for its room.
+const stalledAfter = 5 * time.Second
+
+func (in *intake) add(cl *claim) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.waiting = append(in.waiting, cl)
+	in.grant()
+}
+
+// remove ends a claim, whether or not it was granted, and wakes the connections that get its room.
+func (in *intake) remove(cl *claim) {
+	isIt := func(other *claim) bool { return other == cl }
+	in.mu.Lock()
+	if cl.granted.Load() {
+		in.bytes -= cl.bytes
+		in.granted = slices.DeleteFunc(in.granted, isIt)
+	} else {
+		in.waiting = slices.DeleteFunc(in.waiting, isIt)
+	}
+	next := in.grant()
+	in.mu.Unlock()
+	for _, c := range next {
+		c.socket.Wake()
+	}
+}
+
+// grant grants the oldest claims that fit, and returns their connections. A single claim always fits. mu is held.
+func (in *intake) grant() (conns []*Conn) {
+	for len(in.waiting) > 0 {
+		first := in.waiting[0]
+		if in.bytes > 0 && in.bytes+first.bytes > in.bytesMax {
+			break
+		}
+		in.waiting[0] = nil
+		in.waiting = in.waiting[1:]
+		in.bytes += first.bytes
+		in.granted = append(in.granted, first)
+		first.granted.Store(true)
+		conns = append(conns, first.conn)
+	}
+	in.crowded.Store(len(in.waiting) > 0)
+	return conns
+}
+
+// stalled returns the claims whose clients send nothing although others wait for the room.
+func (in *intake) stalled(now time.Duration) (list []*claim) {
+	if !in.crowded.Load() {
+		return nil
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, cl := range in.granted {
+		since := time.Duration(cl.silentSince.Load())
+		if since > 0 && now-since >= stalledAfter {
+			list = append(list, cl)
+		}
+	}
+	return list
+}
+
+// closeStalled closes the connections that keep others from sending long requests. Their sessions continue.
+func (s *Service) closeStalled(now time.Duration) {
+	for _, cl := range s.intake.stalled(now) {
+		cl.silentSince.Store(0)
+		s.Counters.SlowClosed.Add(1)
+		s.refused("a client was disconnected, because it paused in the middle of a long request while others waited for memory",
+			refusal{client: cl.conn.remote, size: int64(cl.bytes), metric: "slow_connections_closed"})
+		cl.conn.abort()
+	}
+}
+
+// moreOfLongFrame asks for more of a frame that does not fit into the buffer, as soon as there is room for all of it.
+func (c *Conn) moreOfLongFrame() worker.State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage >= draining {
+		return c.end()
+	}
+	if c.claim == nil {
+		// A frame that would have to wait must not take the room of others.
+		c.forEmptyQueue = c.queue.len() > 0 && c.s.queuesFull()
+		if c.forEmptyQueue || c.full() {
+			c.waitsForServer.Store(true)
+			c.forRoom = true
+			return c.wait()
+		}
+		c.claim = &claim{conn: c, bytes: c.in.need}
+		c.s.intake.add(c.claim)
+	}
+	if !c.claim.granted.Load() {
+		c.waitsForServer.Store(true)
+		return c.wait()
+	}
+	c.claim.silentSince.Store(int64(max(c.s.host.Now(), 1)))
+	return worker.Input
+}
+
+// endClaim gives back the room and the buffer of a long frame, once that is handled or dropped.
+func (c *Conn) endClaim() {
+	if len(c.in.bytes()) > 0 {
+		return
+	}
+	c.in.free()
+	c.s.intake.remove(c.claim)
+	c.claim = nil
+}
+
+// queueUnit is the step in which queues are counted, so that short queues cost no shared counter.
+const queueUnit = 16 << 10
+
+// countQueue updates Service.queued. Writes in flight are not part of it, because the admission counts them. mu is held.
+func (c *Conn) countQueue() {
+	waiting := c.queue.len() - c.queue.writes
+	bytes := (c.queue.bytes + waiting*int(unsafe.Sizeof(request{}))) &^ (queueUnit - 1)
+	if bytes != c.queued {
+		c.s.queued.Add(int64(bytes - c.queued))
+		c.queued = bytes
+	}
+}
+
+// queuesFull reports whether the queues of all connections together are beyond their limit.
+func (s *Service) queuesFull() bool { return s.queued.Load() > int64(s.intake.bytesMax/2) }
+
+// queueMustShrink reports whether the connection must work off its queue before it adds to it. mu is held.
+func (c *Conn) queueMustShrink() bool {
+	if c.forEmptyQueue {
+		return c.queue.len() > 0
+	}
+	return c.queued > 0 && c.s.queuesFull()
+}

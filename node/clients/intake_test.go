@@ -96,7 +96,7 @@ func TestStalledFrameGivesWay(t *testing.T) {
 	stalled.write(1, wire.OpSetData, setTo(200_000))
 	stalled.in = stalled.in[:100_000]
 	v.settle()
-	v.now += 2 * stalledAfter
+	v.now += stalledAfter
 	v.s.Sweep(stalledAfter)
 	if stalled.closed {
 		t.Fatal("a slow client was disconnected, although no other one waits")

@@ -65,10 +65,14 @@ func Open(o Options) (*Node, error) {
 	}
 	n := &Node{opt: o, log: o.Log, host: &host{started: time.Now()}, stop: make(chan struct{})}
 	n.forwardTimes.First = forwardDialTime
+	defaultTreeLimit := o.TreeBytesMax == 0
 	n.limit()
 	rec, err := n.recover()
 	if err != nil {
 		return nil, err
+	}
+	if defaultTreeLimit {
+		n.makeRoomForLargeTree()
 	}
 	nameLockedNodes(n.state.Current().Tree, n.log)
 	if err := n.listen(&rec); err != nil {

@@ -51,7 +51,7 @@ func (t *Tree) undoStep(u *undo) {
 // multi applies all operations or none. It reports failures only in res.Multi; the reply's header
 // says OK in both cases.
 func (t *Tree) multi(c *change, body []byte, res *Result) wire.ErrorCode {
-	if checkMulti(body, false) != wire.OK {
+	if _, code := checkMulti(body, false); code != wire.OK {
 		return wire.ErrMarshalling
 	}
 	c.undoable = true

@@ -14,7 +14,8 @@ func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) w
 	case op.Class() != wire.ClassWrite:
 		return wire.ErrUnimplemented
 	case op == wire.OpMulti:
-		return checkMulti(body, true)
+		_, code := CheckMulti(body)
+		return code
 	case op == wire.OpMirror:
 		return checkMirror(body)
 	case op == wire.OpCloseSession:
@@ -89,16 +90,37 @@ func checkDeletePath(path []byte) wire.ErrorCode {
 	return checkSlash(path)
 }
 
+// MultiShape is what a server must know of a multi to refuse it with a result for each step.
+type MultiShape struct {
+	Steps int32
+	// FirstGrowing is the index of the first step that can enlarge the tree; 0 if none can.
+	FirstGrowing int32
+}
+
+// CheckMulti is CheckForm for a multi. The shape is zero unless the form is right.
+func CheckMulti(body []byte) (MultiShape, wire.ErrorCode) { return checkMulti(body, true) }
+
 // checkMulti checks that every operation decodes, is allowed in a multi, and has valid flags. Everything
 // else is checked when the operation's turn comes, because it depends on the operations before it. A logged transaction is not
 // fresh: it must stay as it is.
-func checkMulti(body []byte, fresh bool) wire.ErrorCode {
-	m := wire.NewMultiReader(body)
+func checkMulti(body []byte, fresh bool) (MultiShape, wire.ErrorCode) {
+	var shape MultiShape
 	var s Step
+	grows := false
+	m := wire.NewMultiReader(body)
 	for op, more := m.Next(); more; op, more = m.Next() {
-		if s.decodeInMulti(&m.Reader, op); fresh && m.OK() {
+		s.decodeInMulti(&m.Reader, op)
+		if fresh && m.OK() {
 			s.lowerLimit(body[:len(body)-len(m.Rest())])
 		}
+		if !grows && s.Grows() {
+			grows = true
+			shape.FirstGrowing = shape.Steps
+		}
+		shape.Steps++
 	}
-	return m.Code()
+	if !m.OK() {
+		return MultiShape{}, m.Code()
+	}
+	return shape, wire.OK
 }

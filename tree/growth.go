@@ -7,16 +7,22 @@ import (
 )
 
 // Growth is what a transaction would add to Tree.Bytes, if it were applied now and succeeded. It errs on the high side, and
-// does not subtract what the transaction deletes.
+// does not subtract what the transaction deletes; Tree.Enlarges does.
 type Growth struct {
 	Ordinary  int64
 	Ephemeral int64 // ephemeral znodes
 	Access    int64 // new ACLs of existing znodes
 	System    int64 // below /zookeeper, such as quotas
+	// Small is for znodes with a name of the client's choice and almost no data. Libraries create such znodes as the parents of
+	// locks and registrations: Curator as containers, kazoo as persistent znodes. Barriers and counters are small, too.
+	Small int64
 }
 
+// smallDataMax is the longest value of a znode that counts as Growth.Small. It has room for a number or an address.
+const smallDataMax = 64
+
 // Total returns the sum of all kinds.
-func (g Growth) Total() int64 { return g.Ordinary + g.Ephemeral + g.Access + g.System }
+func (g Growth) Total() int64 { return g.Ordinary + g.Ephemeral + g.Access + g.System + g.Small }
 
 // SystemBytes returns the part of Bytes that is below /zookeeper.
 func (t *Tree) SystemBytes() int64 { return t.nodes.find(pathSystem).subtreeMemory() }
@@ -37,56 +43,94 @@ func GrowthMax(encoded []byte) int64 {
 
 // Growth estimates what txn would add.
 func (t *Tree) Growth(txn *Transaction) (g Growth) {
-	var known []byte // the last ACL, because the steps of a multi usually have the same
+	var lastACL []byte // the steps of a multi usually have the same
 	for s := range txn.Steps {
 		n := t.nodes.findBytes(s.Path)
-		kind, more := &g.Ordinary, int64(0)
+		kind := g.kindOf(s, n, txn.Session)
+		var more int64
 		switch s.Op {
-		case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents:
-			if s.Flags.Ephemeral() {
-				kind = &g.Ephemeral
+		case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
+			more = creationGrowth(s, n)
+		case wire.OpCreateParents:
+			more = creationGrowth(s, n)
+			if kind == &g.Ephemeral { // its parents outlive the session
+				g.Small += t.parentsGrowth(s.Path)
+			} else {
+				*kind += t.parentsGrowth(s.Path)
 			}
-			more = t.creationGrowth(s, n)
 		case wire.OpSetData:
-			if more = int64(len(s.Data)); n != nil {
-				if more -= int64(n.dataBytes()); n.kind == kindEphemeral && n.owner() == txn.Session {
-					kind = &g.Ephemeral
-				}
-			}
+			more = dataGrowth(s, n)
 		case wire.OpSetACL:
-			kind = &g.Access
 		default:
 			continue
 		}
-		if bytes.HasPrefix(s.Path, []byte(pathSystem+"/")) {
-			kind = &g.System
-		}
 		*kind += max(0, more)
-		if raw := s.ACL.Bytes(); s.ACL.Len() > 0 && !bytes.Equal(raw, known) && (more > 0 || s.Op == wire.OpSetACL) {
-			if known = raw; t.acls.byRaw[string(raw)] == nil {
-				*kind += aclMemory(len(raw))
-			}
+		storesACL := more > 0 || s.Op == wire.OpSetACL
+		if storesACL && !bytes.Equal(s.ACL.Bytes(), lastACL) {
+			lastACL = s.ACL.Bytes()
+			*kind += t.aclGrowth(s.ACL)
 		}
 	}
 	return g
 }
 
-// creationGrowth returns what a create adds; n is the node at its path, or nil. Many clients create a node to make sure that
-// it exists, and expect to hear that it does. But an earlier transaction may delete it, so longer data count.
-func (t *Tree) creationGrowth(s *Step, n *znode) int64 {
-	if n != nil && !s.Flags.Sequential() {
-		return int64(len(s.Data) - n.dataBytes())
+// kindOf returns the sum that a step of this session adds to; n is the znode at its path, or nil.
+func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
+	if bytes.HasPrefix(s.Path, []byte(pathSystem+"/")) {
+		return &g.System
 	}
-	last := bytes.LastIndexByte(s.Path, '/')
-	more := textMemory(len(s.Path)-last+sequenceDigits+len(s.Data)) + ownerBytes
-	if s.Op != wire.OpCreateParents {
-		return more
+	if s.Op == wire.OpSetACL {
+		return &g.Access
 	}
-	var c change
-	_, made, _ := t.nearest(&c, s.Path, last)
-	if c.parentPathBytes == 0 || c.parentPathBytes > parentPathBytesMax {
-		return more
+	if s.Flags.Ephemeral() {
+		return &g.Ephemeral
 	}
-	parents := int64(bytes.Count(s.Path[made:last], []byte("/")))
-	return more + parents*(nodeBytes+parentBytes) + int64(c.parentPathBytes+last-made)
+	ownsNode := n != nil && n.kind == kindEphemeral && n.owner() == session
+	if s.Op == wire.OpSetData && ownsNode {
+		return &g.Ephemeral
+	}
+	if len(s.Data) <= smallDataMax && !s.Flags.Sequential() {
+		return &g.Small
+	}
+	return &g.Ordinary
 }
+
+// creationGrowth returns what a create adds without its parents; n is the znode at its path, or nil. Many clients create a znode to
+// make sure that it exists, and expect to hear that it does. But an earlier transaction may delete it, so longer data count.
+func creationGrowth(s *Step, n *znode) int64 {
+	if n != nil && !s.Flags.Sequential() {
+		return dataGrowth(s, n)
+	}
+	return textMemory(nameBytes(s.Path)+sequenceDigits+len(s.Data)) + ownerBytes
+}
+
+// dataGrowth returns by how much a step's data is longer than that of n, which may be nil.
+func dataGrowth(s *Step, n *znode) int64 {
+	if n == nil {
+		return int64(len(s.Data))
+	}
+	return int64(len(s.Data) - n.dataBytes())
+}
+
+// parentsGrowth returns what the missing parents of a path would add.
+func (t *Tree) parentsGrowth(path []byte) int64 {
+	var c change
+	last := bytes.LastIndexByte(path, '/')
+	_, existing, _ := t.nearest(&c, path, last)
+	if c.parentPathBytes == 0 || c.parentPathBytes > parentPathBytesMax { // none is missing, or the operation will fail
+		return 0
+	}
+	parents := int64(bytes.Count(path[existing:last], []byte("/")))
+	return parents*(nodeBytes+parentBytes) + int64(c.parentPathBytes+last-existing)
+}
+
+// aclGrowth returns what an ACL adds when a znode gets it: nothing if another znode has the same.
+func (t *Tree) aclGrowth(list wire.ACLs) int64 {
+	if list.Len() == 0 || t.acls.byRaw[string(list.Bytes())] != nil {
+		return 0
+	}
+	return aclMemory(len(list.Bytes()))
+}
+
+// nameBytes returns the length of a path's last component.
+func nameBytes(path []byte) int { return len(path) - bytes.LastIndexByte(path, '/') - 1 }

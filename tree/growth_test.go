@@ -24,7 +24,7 @@ func TestGrowth(t *testing.T) {
 		{"existing znode", OpCreate, createBody("/a", "", 0, own), nil},
 		{"longer", OpSetData, setBody("/a", strings.Repeat("x", 900), -1), func(g Growth) int64 { return g.Ordinary }},
 		{"sequential", OpCreate, createBody("/a/b", "x", wire.FlagPersistentSequential, openACL), func(g Growth) int64 { return g.Ordinary }},
-		{"parents", OpCreateParents, deep.AppendTTL(nil), func(g Growth) int64 { return g.Ordinary }},
+		{"parents", OpCreateParents, deep.AppendTTL(nil), func(g Growth) int64 { return g.Small }},
 		{"ephemeral", OpMulti, multiBody(subOp{wire.OpCreate, createBody("/a/e", "x", wire.FlagEphemeral, openACL)}),
 			func(g Growth) int64 { return g.Ephemeral }},
 		{"quota", OpCreate, createBody("/zookeeper/quota/a", strings.Repeat("x", 900), 0, openACL), func(g Growth) int64 { return g.System }},

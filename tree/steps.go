@@ -17,6 +17,9 @@ type Step struct {
 	HasVersion bool
 }
 
+// Grows reports whether the step's operation can enlarge the tree.
+func (s *Step) Grows() bool { return s.ACL.Len() > 0 || s.Op == wire.OpSetData }
+
 // decode reads the record of an operation.
 func (s *Step) decode(r *wire.Reader, op wire.OpCode) {
 	*s = Step{Op: op, HasVersion: true}

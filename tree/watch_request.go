@@ -25,6 +25,7 @@ func (t *Tree) WatchRequest(
 			return dst, wire.ErrMarshalling
 		}
 		t.setWatches(w, id, &req, sink)
+		w.compareWithLargest(id)
 		return dst, wire.OK
 	case wire.OpAddWatch, wire.OpCheckWatches, wire.OpRemoveWatches:
 		var req wire.PathModeRequest

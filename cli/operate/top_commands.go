@@ -81,8 +81,9 @@ func newSlowCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "slow ADDRESS|IDENTITY [HOST:PORT]",
 		Short: "Slow the clients of an address or identity for a time",
 		Long: `Make the requests and new sessions of an address, a network or an identity wait. At each
-server, all its clients together get --rate requests a second. No request fails, and no session
-expires: each connection gets at least five answers within its session's timeout.
+server, all its clients together get --rate requests a second. No request fails, no session
+expires, and no lock is lost: each connection gets at least five answers within its session's
+timeout, and holders of locks get their confirmations in time.
 
 It ends by itself, or with 'zabkeeper top release'. A server that restarts learns it from the
 others.

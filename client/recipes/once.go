@@ -52,12 +52,18 @@ func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
 			unsure = true
 		case failedWith(marker, client.ErrNoNode), withDir && failedWith(0, client.ErrNodeExists):
 			withDir = !withDir
-		case results == nil && (unsure || mayHaveHappened(err)):
+		case unsure && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
 			return o.settle(ctx, sentBefore(err, true))
 		default:
 			return err
 		}
 	}
+}
+
+// refusedAsWhole reports whether a multi has failed without a look at its steps. A server that refuses it at a limit blames a step,
+// although an earlier one might have failed.
+func refusedAsWhole(results []client.Result, err error) bool {
+	return results == nil || errors.Is(err, client.ErrMarshalling)
 }
 
 // settle finds out whether a write that was sent has happened, although ctx may have ended: a caller that

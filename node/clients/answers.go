@@ -18,6 +18,10 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.closeWhenSent() // queue and log disagree; the client must reconnect and check
 		return
 	}
+	if res.Err == errNoAnswer {
+		c.closeWhenSent() // the write stays in the queue, so later ones are not answered either
+		return
+	}
 	r := *c.queue.first()
 	c.queue.pop()
 	c.releaseLarge(&r.large)
@@ -37,6 +41,8 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 			c.nameServerZero(start)
 		}
 		c.limitWriteReply(&r, start)
+	} else {
+		c.completeRefusedMulti(&r, start, code)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
 	c.s.writes.Add(c.answered(&r, z, len(c.out.buf)-start))
@@ -99,6 +105,8 @@ func (c *Conn) execute(r *request) {
 		c.out.buf = append(c.out.buf, r.body...)
 	case r.code == wire.OK:
 		c.appendBody(r, start)
+	default:
+		c.completeRefusedMulti(r, start, r.code)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
 	size := len(c.out.buf) - start
@@ -120,11 +128,8 @@ func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
 	var room [64]byte
 	state := c.s.state.Current()
 	c.s.state.Watches.Lock()
-	body, code := room[:0], c.noRoomCode()
-	if c.admitsWatchRequest(r) {
-		body, code = state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, body)
-		c.s.checkWatches()
-	}
+	body, code := state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, room[:0])
+	c.countWatches()
 	c.s.state.Watches.Unlock()
 	header.Err = code
 	start := len(c.out.buf)

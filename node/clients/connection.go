@@ -103,6 +103,7 @@ type Conn struct {
 
 	sampling sampling
 	pace     pace
+	watching watchUse
 
 	waiting       bool // for resume
 	forRoom       bool // it waits until there is room for more requests

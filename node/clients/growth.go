@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -29,64 +28,6 @@ func (c *Conn) noRoomCode() wire.ErrorCode {
 	return wire.ErrQuotaExceeded
 }
 
-// admitsWatch reports whether the client may add a watch. The watches are locked.
-func (c *Conn) admitsWatch(kind tree.WatchKind, path []byte) bool {
-	if !c.s.state.Current().Watches.Admits(tree.WatcherID(c.id), kind, path, c.s.opt.WatchesBytesMax) {
-		c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
-		return false
-	}
-	return true
-}
-
-// admitsWatchRequest is admitsWatch for an operation on watches. It never refuses setWatches, because clients ignore that error,
-// and would wait for events that never come.
-func (c *Conn) admitsWatchRequest(r *request) bool {
-	if r.op != wire.OpAddWatch {
-		return true
-	}
-	var req wire.PathModeRequest
-	body := wire.NewReader(r.body)
-	req.Decode(&body)
-	return !body.OK() || c.admitsWatch(tree.WatchData, req.Path)
-}
-
-// watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin takes in the
-// clients of a server that has failed.
-func (s *Service) watchesOverflow(bytes int64) bool {
-	limit := s.opt.WatchesBytesMax
-	return limit > 0 && bytes > limit+limit/2
-}
-
-// checkWatches has connections closed if there are too many watches. The watches are locked.
-func (s *Service) checkWatches() {
-	if s.watchesOverflow(s.state.Current().Watches.Bytes()) {
-		s.sender.crowded.Store(true)
-		s.sender.wake()
-	}
-}
-
-// shedWatches closes the connections with the most watches until the others may keep theirs. Their sessions continue.
-func (s *Service) shedWatches() {
-	bytes := s.Memory()[PartWatches].Bytes
-	if !s.watchesOverflow(bytes) {
-		return
-	}
-	for _, w := range s.watchers() {
-		if !s.watchesOverflow(bytes) {
-			return
-		}
-		bytes -= w.bytes
-		w.mu.Lock()
-		if w.stage != closed {
-			s.Counters.GrowthRefused[PartWatches].Add(1)
-			s.refused("a client was disconnected, because the watches are far beyond their memory limit and it had the most", refusal{
-				client: w.remote, size: w.bytes, limit: s.opt.WatchesBytesMax, setting: PartWatches.setting(), metric: "growth_refused"})
-			w.cut()
-		}
-		w.mu.Unlock()
-	}
-}
-
 // admitsSession reports whether the client may have the session that it asks for. One that exists is never refused. Beyond the
 // limit, there is a reserve for addresses that ask for few sessions, and a further one for operators.
 func (c *Conn) admitsSession(req *wire.ConnectRequest) bool {
@@ -99,7 +40,13 @@ func (c *Conn) admitsSession(req *wire.ConnectRequest) bool {
 		return true
 	}
 	few := c.s.newcomers.add(c.from.Address, c.s.host.Now())
-	if bytes <= limit || few && bytes <= limit+limit/8 || bytes <= limit+limit/4 && (req.Operator || c.may(auth.Manage)) {
+	if bytes <= limit {
+		return true
+	}
+	if few && bytes <= limit+limit/8 {
+		return true
+	}
+	if bytes <= limit+limit/4 && (req.Operator || c.may(auth.Manage)) {
 		return true
 	}
 	c.refuseGrowth(PartSessions, limit)
@@ -132,7 +79,8 @@ func (n *newcomers) add(address string, now time.Duration) (few bool) {
 				next[address] = newcomersFew
 			}
 		}
-		n.since, n.counts = now, next
+		n.since = now
+		n.counts = next
 	}
 	if len(n.counts) < newcomersMax || n.counts[address] > 0 {
 		n.counts[address]++

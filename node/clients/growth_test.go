@@ -35,39 +35,6 @@ func logs(t *testing.T, log *bytes.Buffer, words ...string) {
 	t.Errorf("no line has %q:\n%s", words, log)
 }
 
-func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
-	const limit = 100_000
-	var log bytes.Buffer
-	v := newServer(t, func(o *Options) { o.WatchesBytesMax, o.Log = limit, zerolog.New(&log) })
-	leaker, other, long := v.connected(), v.connected(), strings.Repeat("x", 1000)
-	leaker.c.remote = "leaker:1"
-	code := ""
-	for i := 0; i < 200 && code != "-5"; i++ {
-		code = leaker.call(wire.OpExists, watching(fmt.Sprint("/", i, long)))
-	}
-	if used := v.s.Memory()[PartWatches].Bytes; code != "-5" || used > limit {
-		t.Fatalf("the last watch got %s; the watches take %d bytes", code, used)
-	}
-	persistent := (&wire.PathModeRequest{Path: []byte("/p" + long + long)}).Append(nil)
-	got := []string{leaker.call(wire.OpAddWatch, persistent), leaker.call(wire.OpGetData, get("/")), other.call(wire.OpAddWatch, persistent)}
-	if want := []string{"-5", "0", "0"}; !slices.Equal(got, want) {
-		t.Errorf("the leaker's addWatch and read, and another's addWatch got %q, want %q", got, want)
-	}
-	v.s.Sweep(0)
-	logs(t, &log, "memory for the watches", `"largest_client":"leaker:1"`)
-	logs(t, &log, "a watch was refused", "leaker:1", "watches_bytes_max")
-
-	// setWatches cannot be refused, so the client with the most watches must leave.
-	again := v.connected()
-	body := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, 0), 0), 60)
-	for i := range 60 {
-		body = wire.AppendString(body, fmt.Sprint("/again", i, long))
-	}
-	if code := again.call(wire.OpSetWatches, wire.AppendInt(body, 0)); code != "0" || !leaker.closed || other.closed || again.closed {
-		t.Errorf("setWatches got %s; closed: the leaker %t, the others %t and %t", code, leaker.closed, other.closed, again.closed)
-	}
-}
-
 func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
 	var log bytes.Buffer
 	v := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*ConnectionBytes, zerolog.New(&log) })

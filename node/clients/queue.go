@@ -1,6 +1,9 @@
 package clients
 
-import "github.com/zabkeeper/zabkeeper/wire"
+import (
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
 
 // kind says what a queued request waits for.
 type kind uint8
@@ -18,10 +21,11 @@ type request struct {
 	submitted bool // waitCommit: the event loop has its transaction
 	xid       int32
 	op        wire.OpCode
-	code      wire.ErrorCode // an error that is already known; OK to execute the request
-	sequence  uint64         // waitCommit: of its transaction
-	round     uint64         // waitIndex: the read index that covers it
-	at        int64          // arrival, for the latency
+	code      wire.ErrorCode  // an error that is already known; OK to execute the request
+	multi     tree.MultiShape // of a well-formed multi
+	sequence  uint64          // waitCommit: of its transaction
+	round     uint64          // waitIndex: the read index that covers it
+	at        int64           // arrival, for the latency
 	body      []byte
 	size      int // its share of the bytes in flight
 	large     int // its share of the bytes of large requests

@@ -29,12 +29,13 @@ type refusal struct {
 func (s *Service) refused(message string, r refusal) {
 	now := s.host.Now()
 	s.logLock.Lock()
-	last, said := s.said[message]
-	if said = said && now-last < refusalEvery; !said {
+	last, known := s.said[message]
+	due := !known || now-last >= refusalEvery
+	if due {
 		s.said[message] = now
 	}
 	s.logLock.Unlock()
-	if said {
+	if !due {
 		return
 	}
 	s.logLater(func() {
@@ -65,7 +66,8 @@ func (s *Service) refused(message string, r refusal) {
 // refuseFrame reports a request that is too long or has no valid length.
 func (c *Conn) refuseFrame() {
 	c.s.Counters.TooLong.Add(1)
-	size, limit := int64(binary.BigEndian.Uint32(c.in.bytes())), c.frameBytesMax
+	size := int64(binary.BigEndian.Uint32(c.in.bytes()))
+	limit := c.frameBytesMax
 	if size <= int64(limit) { // only another operation may be that long
 		limit = c.s.opt.FrameBytesMax
 	}
@@ -80,13 +82,19 @@ func (c *Conn) isAhead(seen zxid.Zxid) bool {
 		return false
 	}
 	c.s.Counters.Ahead.Add(1)
-	c.s.refused("a client was refused, because it has seen a later zxid than this server", refusal{client: c.remote, metric: "clients_ahead_refused",
-		cause: fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
-			"see 'zabkeeper backup restore --help'", seen, applied)})
+	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
+		"see 'zabkeeper backup restore --help'", seen, applied)
+	c.s.refused("a client was refused, because it has seen a later zxid than this server",
+		refusal{client: c.remote, cause: cause, metric: "clients_ahead_refused"})
 	return true
 }
 
-// refusedWrite reports a write that failed because of a limit. The state is locked, and mu is held.
+// errNoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their
+// recipes start again, but they take every error as final.
+const errNoAnswer = wire.ErrConnectionLoss
+
+// refusedWrite reports a write that failed because of a limit, and gives the result an error that the client can handle. The state
+// is locked, and mu is held.
 func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 	if res.Err == wire.ErrNoAuth && (txn.Op == tree.OpReconfig || isInvitation(txn.Op, txn.Body)) {
 		_ = c.demand(auth.Manage) // logs why the access list was asked
@@ -95,41 +103,55 @@ func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 		c.refusedByLeader(why, res)
 		return
 	}
-	if txn.Op != tree.OpMulti && res.Err != wire.ErrQuotaExceeded && res.Err != wire.ErrLimitExceeded {
+	index, failed := failedResult(res)
+	if failed.Err != wire.ErrQuotaExceeded && failed.Err != wire.ErrLimitExceeded {
 		return
 	}
-	failed, number := &res.OpResult, 0
-	var step tree.Step
-	for s := range txn.Steps {
-		if txn.Op == tree.OpMulti && number < len(res.Multi) {
-			failed = &res.Multi[number]
-			number++
-		}
-		if step = *s; failed.Err != wire.OK {
-			break
-		}
+	step, ok := stepAt(txn, index)
+	if !ok {
+		return
 	}
-	switch {
-	case failed.Err == wire.ErrQuotaExceeded:
+	if failed.Err == wire.ErrQuotaExceeded {
 		c.s.Counters.QuotaExceeded.Add(1)
 		c.s.Counters.Namespaces.exceeded(step.Path)
-		c.s.refused("a write was refused, because it exceeds a quota", refusal{client: c.remote, path: string(step.Path), size: int64(len(txn.Body)),
-			setting: "the quota of its path (zabkeeper shell: listquota)", metric: "quota_exceeded"})
+		c.s.refused("a write was refused, because it exceeds a quota", refusal{client: c.remote, path: string(step.Path),
+			size: int64(len(txn.Body)), setting: "the quota of its path (zabkeeper shell: listquota)", metric: "quota_exceeded"})
 		return
-	case failed.Err != wire.ErrLimitExceeded || step.Op == 0:
-		return
-	case res.Cost > tree.TransactionCostMax:
+	}
+	if res.Cost > tree.TransactionCostMax {
 		c.s.Counters.TooCostly.Add(1)
 		c.s.refused("a write was refused, because it changes too much for one transaction; make several of it", refusal{
 			client: c.remote, size: int64(res.Cost), limit: tree.TransactionCostMax, metric: "large_writes_refused"})
-	case step.Flags.Ephemeral():
+	} else if step.Flags.Ephemeral() {
 		c.s.Counters.TooManyOwned.Add(1)
-		c.s.refused("a client could not create an ephemeral znode, because its session has too many; use several sessions", refusal{
-			client: c.remote, limit: int64(c.s.state.Current().Tree.EphemeralsOf(txn.Session)), metric: "ephemerals_refused"})
+		owned := c.s.state.Current().Tree.EphemeralsOf(txn.Session)
+		c.s.refused("a client could not create an ephemeral znode, because its session has too many; use several sessions",
+			refusal{client: c.remote, limit: int64(owned), metric: "ephemerals_refused"})
 	}
-	if c.reader.ReplyBytesMax == 0 && step.Op < wire.OpDeleteRecursive {
+	usesExtensions := c.reader.ReplyBytesMax > 0 || step.Op >= wire.OpDeleteRecursive
+	if !usesExtensions {
 		failed.Err = wire.ErrMarshalling // ZooKeeper's clients fail with an internal error if they do not know a code
 	}
+}
+
+// failedResult returns the result of the step at which a transaction has failed, and its index.
+func failedResult(res *tree.Result) (int, *tree.OpResult) {
+	for i := range res.Multi {
+		if res.Multi[i].Err != wire.OK {
+			return i, &res.Multi[i]
+		}
+	}
+	return 0, &res.OpResult
+}
+
+func stepAt(txn *tree.Transaction, index int) (_ tree.Step, ok bool) {
+	for s := range txn.Steps {
+		if index == 0 {
+			return *s, true
+		}
+		index--
+	}
+	return tree.Step{}, false
 }
 
 func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
@@ -137,9 +159,14 @@ func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
 	case tree.RefusedGrowth:
 		c.refuseGrowth(PartTree, 0)
 		res.Err = c.noRoomCode()
+	case tree.RefusedReserve:
+		c.s.Counters.GrowthRefused[PartTree].Add(1)
+		c.s.refused("a client was disconnected, because the tree is full and the reserve for locks is used up; "+
+			"delete znodes, or raise the limit", refusal{client: c.remote, setting: PartTree.setting(), metric: "growth_refused"})
+		res.Err = errNoAnswer
 	case tree.RefusedWrap:
-		c.s.refused("a write was refused, because it would make a version -1, which means any; delete the znode and create it again",
-			refusal{client: c.remote})
+		c.s.refused("a write was refused, because it would make a version -1, which means any; "+
+			"delete the znode and create it again", refusal{client: c.remote})
 	case tree.RefusedTooLong:
 		c.s.refused("a write was refused, because it is too long for the log", refusal{client: c.remote})
 	}

@@ -59,14 +59,7 @@ func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
 		c.nameServerZero(start)
 	}
 	if res.Watch != tree.WatchNone {
-		c.s.state.Watches.Lock()
-		if c.admitsWatch(res.Watch, res.Path) {
-			state.Watches.Add(tree.WatcherID(c.id), res.Watch, res.Path)
-			c.s.checkWatches()
-		} else {
-			c.failReply(start, c.noRoomCode())
-		}
-		c.s.state.Watches.Unlock()
+		c.addWatch(&res, start)
 	}
 }
 

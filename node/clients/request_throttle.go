@@ -22,13 +22,17 @@ type Throttle struct {
 }
 
 // waitedTooLong reports whether a request must be refused because it has waited longer than RefuseWait. A wait for a
-// leader does not count. mu is held.
+// leader or for a slowdown does not count. mu is held.
 func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	limit := c.s.opt.Throttle.RefuseWait
 	if limit <= 0 || op == wire.OpPing || op == wire.OpCloseSession {
 		return false
 	}
-	if since := max(c.in.at, time.Duration(c.s.releasedAt.Load())); c.s.host.Now()-since <= limit {
+	if c.pace.by != nil { // an operator has slowed it, and was promised that no request fails
+		return false
+	}
+	since := max(c.in.at, time.Duration(c.s.releasedAt.Load()), c.pace.changedAt)
+	if c.s.host.Now()-since <= limit {
 		return false
 	}
 	c.s.Counters.Throttled.Add(1)
@@ -50,11 +54,12 @@ func (c *Conn) reserveLarge(n int) bool {
 
 func (c *Conn) reserve(n int) bool {
 	most := int64(c.s.opt.Throttle.LargeBytesMax)
-	if c.s.Counters.largeBytes.Add(int64(n)) > most && most > 0 {
+	reserved := c.s.Counters.largeBytes.Add(int64(n))
+	if most > 0 && reserved > most {
 		c.s.Counters.largeBytes.Add(-int64(n))
 		c.s.Counters.LargeRejected.Add(1)
 		c.s.refused("a client was disconnected, because there is no room for its large request", refusal{client: c.remote,
-			size: int64(n), limit: int64(c.s.opt.Throttle.LargeBytesMax), setting: "throttle.large_bytes_max", metric: "large_requests_rejected"})
+			size: int64(n), limit: most, setting: "throttle.large_bytes_max", metric: "large_requests_rejected"})
 		return false
 	}
 	c.large = n
@@ -62,7 +67,10 @@ func (c *Conn) reserve(n int) bool {
 }
 
 // moveLarge moves the reservation for the current request to its queue entry. mu is held.
-func (c *Conn) moveLarge(r *request) { r.large, c.large = c.large, 0 }
+func (c *Conn) moveLarge(r *request) {
+	r.large = c.large
+	c.large = 0
+}
 
 // releaseLarge releases a reservation. mu is held.
 func (c *Conn) releaseLarge(n *int) {

@@ -210,7 +210,7 @@ func (c *Conn) request(p []byte) {
 		r.code = wire.ErrNotReadOnly
 	}
 	if r.code != wire.OK {
-		c.inTurn(&r)
+		c.refuseRequest(&r, body)
 		return
 	}
 	switch op.Class() {

@@ -131,6 +131,8 @@ type Service struct {
 	leaderUntil atomic.Int64 // a new leader is expected until then
 	releasedAt  atomic.Int64 // when the last hold ended
 
+	watchRefused atomic.Bool // a connection may wait for recallRefusedWatchers
+
 	indexLock sync.Mutex
 	indexed   []*Conn // connections with waiting syncs
 
@@ -434,6 +436,7 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	s.shedTLSBuffers()
 	s.summarizeExpiries(now)
 	s.endSlowdowns(now)
+	s.recallRefusedWatchers()
 	s.activity.roll(now)
 	s.logLock.Lock()
 	toLog := s.toLog

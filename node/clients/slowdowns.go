@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -9,12 +8,11 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // Slowdown limits the requests and new sessions of some clients for a time. They share the rate, so more connections do not help
 // them. Their requests wait, and none fails. Each connection still gets an answer in a fifth of its session's timeout, so that its
-// client does not give it up.
+// client does not give it up, and the confirmations of leases pass.
 type Slowdown struct {
 	Name    string
 	Matches func(tree.Client) bool
@@ -113,82 +111,5 @@ func (s *Service) wakeSlowed() {
 			c.resume()
 		}
 		c.mu.Unlock()
-	}
-}
-
-// pace says how a connection is slowed. The goroutine that steps it changes it, with Conn.mu held.
-type pace struct {
-	among      *[]*slowdown  // when by was chosen
-	identities int           // the length of the idList then
-	by         *slowdown     // the strictest that matches; nil for none
-	due        time.Duration // of the next request; 0 if it has no turn yet
-	alarm      time.Duration // when to step again, if the current step waits for due
-}
-
-// mustWait reports whether the next request waits until c.pace.due. mu is held.
-func (c *Conn) mustWait(request []byte) bool {
-	if c.s.slowdowns.list.Load() == nil && c.pace.among == nil {
-		return false
-	}
-	if len(request) >= wire.RequestHeaderBytes {
-		if op := wire.OpCode(int32(binary.BigEndian.Uint32(request[4:]))); op == wire.OpPing || op == wire.OpCloseSession {
-			return false
-		}
-	}
-	return c.slowed(c.timeoutMs)
-}
-
-// sessionMustWait is mustWait for a new session. If it returns true, the connection waits.
-func (c *Conn) sessionMustWait(h *hello) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if h.session != 0 || h.submitted || c.connected || c.stage >= draining || !c.slowed(h.timeoutMs) {
-		return false
-	}
-	c.wait()
-	return true
-}
-
-// timerSlack is how far requests may catch up, because timers are late.
-const timerSlack = 20 * time.Millisecond
-
-func (c *Conn) slowed(timeoutMs int32) bool {
-	p, now := &c.pace, c.s.host.Now()
-	if list := c.s.slowdowns.list.Load(); list != p.among || len(c.idList) != p.identities {
-		c.chooseSlowdown(list)
-	}
-	if p.by == nil {
-		return false
-	}
-	if p.due == 0 {
-		c.s.slowdowns.mu.Lock()
-		turn := max(p.by.next, now-timerSlack, 1)
-		if p.due = min(turn, now+time.Duration(timeoutMs)*time.Millisecond/5, p.by.until); p.due == turn {
-			p.by.next = turn + time.Duration(float64(time.Second)/p.by.Rate)
-		}
-		c.s.slowdowns.mu.Unlock()
-	}
-	if now >= p.due {
-		p.due = 0
-		return false
-	}
-	p.alarm = p.due
-	c.waitsForServer.Store(true)
-	return true
-}
-
-func (c *Conn) chooseSlowdown(list *[]*slowdown) {
-	was, client := c.pace, tree.ClientOf(c.idList)
-	c.pace = pace{among: list, identities: len(c.idList)}
-	if list == nil || c.from.Internal {
-		return
-	}
-	for _, d := range *list {
-		if d.Matches(client) && (c.pace.by == nil || d.Rate < c.pace.by.Rate) {
-			c.pace.by = d
-		}
-	}
-	if c.pace.by == was.by {
-		c.pace.due = was.due
 	}
 }

@@ -14,7 +14,7 @@ func (v *server) pass(d time.Duration) {
 	for end := v.now + d; v.now < end; v.settle() {
 		v.now += 10 * time.Millisecond
 		for _, p := range v.clients {
-			p.awake = p.awake || p.c.pace.due != 0 && p.c.pace.due <= v.now
+			p.awake = p.awake || (p.c.pace.alarm != 0 && p.c.pace.alarm <= v.now)
 		}
 	}
 }
@@ -106,5 +106,80 @@ func TestASlowedConnectionSetsATimerOnlyForItsTurn(t *testing.T) {
 	v.now += 2 * time.Second
 	if next := p.c.Step(); next.At != 0 {
 		t.Errorf("while it waits for a leader: %+v", next)
+	}
+}
+
+func confirmation() []byte {
+	return (&wire.LinearizableRequest{Op: wire.OpExists, Body: get("/")}).Append(nil)
+}
+
+func TestSlowingEndsNoLease(t *testing.T) {
+	v := newServer(t)
+	p := v.connected()
+	timeout := time.Duration(p.c.timeoutMs) * time.Millisecond
+	p.call(wire.OpLinearizable, confirmation())
+	slowAll(t, v, 0.01, anyone)
+	p.call(wire.OpGetData, get("/")) // takes the only turn
+	for round := range 10 {
+		for range 20 {
+			p.write(2, wire.OpGetData, get("/"))
+		}
+		v.pass(timeout / 8)
+		if got := len(p.replies()); got > 1 {
+			t.Fatalf("round %d: %d requests of a holder were not slowed", round, got)
+		}
+		p.write(3, wire.OpLinearizable, confirmation())
+		for sent := v.now; !slices.Contains(p.replies(), "3:0"); v.pass(time.Millisecond) {
+			if v.now-sent > timeout/24 {
+				t.Fatalf("round %d: the confirmation waits behind other requests", round)
+			}
+		}
+	}
+	check := (&wire.PathVersionRequest{Path: []byte("/"), Version: -1}).Append(wire.AppendMultiOp(nil, wire.OpCheck))
+	if code := p.call(wire.OpMulti, wire.AppendMultiEnd(check)); code != "0" {
+		t.Errorf("a confirmation by a check got %q", code)
+	}
+}
+
+func TestAFloodOfConfirmationsIsSlowed(t *testing.T) {
+	v := newServer(t)
+	p := v.connected()
+	slowAll(t, v, 0.01, anyone)
+	for range 3 * exemptedMax {
+		p.write(1, wire.OpLinearizable, confirmation())
+	}
+	v.pass(100 * time.Millisecond)
+	if got := len(p.replies()); got > exemptedMax+1 {
+		t.Errorf("%d have passed", got)
+	}
+}
+
+func TestASlowedClientRestoresItsSessionAtOnce(t *testing.T) {
+	v := newServer(t)
+	session := v.dial().hello(wire.ConnectResponse{})
+	slowAll(t, v, 0.01, anyone)
+	p := v.dial()
+	p.hello(session)
+	for range 100 {
+		p.write(1, wire.OpGetData, get("/"))
+	}
+	v.settle()
+	if got := len(p.replies()); got != restoringMax+1 {
+		t.Errorf("%d requests have passed", got)
+	}
+}
+
+func TestSlowedRequestsAreNotRefusedForWaiting(t *testing.T) {
+	v := newServer(t, func(o *Options) { o.Throttle.RefuseWait = 100 * time.Millisecond })
+	p := v.connected()
+	slowAll(t, v, 1, anyone)
+	for range 5 {
+		p.write(1, wire.OpGetData, get("/"))
+	}
+	v.pass(2500 * time.Millisecond)
+	v.s.Release("all")
+	v.settle()
+	if got := p.replies(); !slices.Equal(got, slices.Repeat([]string{"1:0"}, 5)) {
+		t.Errorf("got %q", got)
 	}
 }

@@ -23,6 +23,8 @@ func (c *Conn) write(r *request, body []byte) {
 		r.code = c.checkReconfig(body)
 	case wire.OpMirror:
 		r.code = c.checkMirror(body)
+	case wire.OpMulti:
+		r.multi, r.code = tree.CheckMulti(body)
 	default:
 		r.code = tree.CheckForm(r.op, body, c.reader.Identities, c.s.opt.Settings)
 	}

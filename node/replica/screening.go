@@ -16,6 +16,9 @@ type screening struct {
 	older, newer unapplied
 	olderEnds    zxid.Zxid
 	skip         []byte // the last tree.Wrap.Skip that was proposed for the transaction that waits
+	reserves     reserves
+	// exchangeAfter is the record before the last multi that a full tree has admitted for what it frees; 0 for none.
+	exchangeAfter zxid.Zxid
 }
 
 type unapplied struct{ length, growth int64 }
@@ -23,9 +26,12 @@ type unapplied struct{ length, growth int64 }
 func (s *screening) settle(applied, last zxid.Zxid) {
 	switch {
 	case applied >= last:
-		s.older, s.newer = unapplied{}, unapplied{}
+		s.older = unapplied{}
+		s.newer = unapplied{}
 	case applied >= s.olderEnds:
-		s.older, s.newer, s.olderEnds = s.newer, unapplied{}, last
+		s.older = s.newer
+		s.newer = unapplied{}
+		s.olderEnds = last
 	}
 }
 
@@ -39,48 +45,79 @@ func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
 	s := &r.order.screening
 	s.settle(r.state.Zxid, r.core.Last())
 	if r.state.Tree.VersionsWrap() {
-		if txn, wait = r.avoidWrap(txn); wait {
+		txn, wait = r.avoidWrap(txn)
+		if wait {
 			return nil, true
 		}
 	}
-	s.newer.length += int64(len(txn))
-	limit := r.opt.TreeBytesMax
-	used := r.state.Tree.Bytes() + s.older.growth + s.newer.growth
-	if limit == 0 || used+most <= limit/2 { // so rough an estimate must leave enough room for the exact ones
-		s.newer.growth += most
-		return txn, false
-	}
-	var decoded tree.Transaction
-	if tree.DecodeTransaction(txn, &decoded) != nil {
-		return txn, false
-	}
-	growth := r.state.Tree.Growth(&decoded)
-	if total := growth.Total(); total > 0 && used+total > limit && !r.hasReserve(decoded.Session, growth, used+total) {
+	growth, v := r.judgeGrowth(txn, most)
+	switch v {
+	case admit:
+	case postpone:
+		return nil, true
+	case refuseGrowth:
 		return tree.Refuse(txn, tree.RefusedGrowth), false
+	case refuseReserve:
+		return tree.Refuse(txn, tree.RefusedReserve), false
 	}
-	s.newer.growth += growth.Total()
+	s.newer.length += int64(len(txn))
+	s.newer.growth += growth
 	return txn, false
 }
 
-// fewEphemeralBytes is enough for the locks and registrations of a usual session.
-const fewEphemeralBytes = 16 << 10
+// verdict is what the leader does with a transaction that may enlarge the tree.
+type verdict uint8
 
-// hasReserve reports whether the tree may grow beyond its limit, to these bytes. There are reserves for what keeps
-// applications alive, and for what an operator needs against a leak: quotas, ACLs and new servers.
-func (r *Replica) hasReserve(session uint64, g tree.Growth, bytes int64) bool {
-	t, limit := r.state.Tree, r.opt.TreeBytesMax
-	unapplied := bytes - t.Bytes()
-	switch {
-	case session == 0: // a server's own
-		return true
-	case g.Ordinary > 0,
-		g.Ephemeral > 0 && (bytes > limit+limit/16 || t.EphemeralBytesOf(session)+g.Ephemeral > fewEphemeralBytes),
-		g.Access > 0 && bytes > limit+limit/8,
-		g.System > 0 && t.SystemBytes()+unapplied > limit/16:
-		return false
+const (
+	admit         verdict = iota
+	postpone              // it can be judged only when the tree shows earlier transactions
+	refuseGrowth          // the tree is full, and the transaction has no claim to a reserve
+	refuseReserve         // it has a claim, but other sessions have used the reserve up
+)
+
+// judgeGrowth decides whether the tree has room for a transaction that adds at most this much. If so, it also returns the bytes to
+// count until the transaction is applied.
+func (r *Replica) judgeGrowth(txn []byte, most int64) (growth int64, v verdict) {
+	s := &r.order.screening
+	limit := r.opt.TreeBytesMax
+	used := r.state.Tree.Bytes() + s.older.growth + s.newer.growth
+	if limit == 0 || used+most <= limit/2 { // so rough an estimate must leave enough room for the exact ones
+		return most, admit
 	}
-	return true
+	if s.exchangeAfter != 0 && !r.appliedBeyond(s.exchangeAfter) { // the tree still shows znodes whose room is spent
+		return 0, postpone
+	}
+	var decoded tree.Transaction
+	if tree.DecodeTransaction(txn, &decoded) != nil {
+		return 0, admit // it will fail
+	}
+	g := r.state.Tree.Growth(&decoded)
+	growth = g.Total()
+	if growth == 0 || used+growth <= limit {
+		return growth, admit
+	}
+	if decoded.Session == 0 { // a server's own
+		return growth, admit
+	}
+	v = r.useReserves(&decoded, g, used+growth)
+	if v == admit || v == postpone {
+		return growth, v
+	}
+	if decoded.Op != tree.OpMulti || r.state.Tree.Enlarges(&decoded) {
+		return 0, v
+	}
+	if r.hasUnapplied() { // an earlier transaction may shorten what this one deletes
+		return 0, postpone
+	}
+	s.exchangeAfter = r.core.Last()
+	return 0, admit
 }
+
+// appliedBeyond reports whether the tree shows the record after z, if there is one.
+func (r *Replica) appliedBeyond(z zxid.Zxid) bool { return r.state.Zxid > z || !r.hasUnapplied() }
+
+// hasUnapplied reports whether the log has records that the tree does not show yet.
+func (r *Replica) hasUnapplied() bool { return r.state.Zxid < r.core.Last() }
 
 // changeBytesMin is less than the length of any change of a znode in a transaction.
 const changeBytesMin = 12
@@ -92,8 +129,9 @@ func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 	if tree.DecodeTransaction(txn, &decoded) != nil {
 		return txn, false
 	}
-	s, wrap := &r.order.screening, r.state.Tree.Wrap(&decoded)
-	if r.state.Zxid < r.core.Last() && wrap.Changes >= 0 {
+	s := &r.order.screening
+	wrap := r.state.Tree.Wrap(&decoded)
+	if r.hasUnapplied() && wrap.Changes >= 0 {
 		// Until expiry begins, records of earlier leaders may be unapplied, and their length is unknown.
 		return txn, r.expiry == nil || wrap.Changes <= (s.older.length+s.newer.length)/changeBytesMin
 	}

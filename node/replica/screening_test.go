@@ -31,10 +31,16 @@ func newScreened(t *testing.T, nodes ...wire.MirrorNode) *screened {
 	}
 	s := &screened{solo: newSolo(t, zab.DefaultCounterLimit)}
 	s.state.Tree = loader.Tree()
+	s.newSession()
+	return s
+}
+
+// newSession goes on as another client.
+func (s *screened) newSession() {
+	s.session = 0
 	s.send(tree.OpCreateSession, tree.AppendSessionBody(nil, 60_000, [16]byte{}, 0))
 	s.finish()
 	s.session = uint64(s.state.Zxid)
-	return s
 }
 
 func (s *screened) send(op tree.Op, body []byte) {
@@ -69,7 +75,9 @@ func (s *screened) Reply(_ uint64, _ zxid.Zxid, txn *tree.Transaction, res *tree
 	outcome := "ok"
 	switch why, refused := txn.Refused(); {
 	case refused && res.Err == wire.ErrMarshalling:
-		outcome = [...]string{"too long", "full", "wrap"}[why]
+		outcome = [...]string{"too long", "full", "wrap", "no reserve"}[why]
+	case res.MultiFailed:
+		outcome = "failed"
 	case res.Failed():
 		outcome = res.Err.Name()
 	case txn.Op == tree.OpSetData:
@@ -109,7 +117,7 @@ func TestTreeStopsGrowingAtItsLimit(t *testing.T) {
 	s.create("/0", 0, 0)
 	s.expect(t, "no growth", "ok 1", "NODEEXISTS")
 	s.create("/lock", 2000, wire.FlagEphemeral)
-	s.create("/large", fewEphemeralBytes, wire.FlagEphemeral)
+	s.create("/large", limit/16, wire.FlagEphemeral)
 	s.create("/zookeeper/quota/0", 2000, 0)
 	s.create("/zookeeper/large", limit/16, 0)
 	s.expect(t, "reserves", "ok", "full", "ok", "full")

@@ -1,0 +1,43 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// ZooKeeper's C client reads the results of a multi whatever the reply's header says, and aborts its process if there are none. So
+// a well-formed multi gets a result for each step, even if it is refused as a whole (decision 32).
+
+// refuseRequest answers a request with the error in r.code, in its turn. mu is held.
+func (c *Conn) refuseRequest(r *request, body []byte) {
+	if r.op == wire.OpMulti {
+		r.multi, _ = tree.CheckMulti(body) // a malformed one has no steps to answer
+	}
+	c.inTurn(r)
+}
+
+// completeRefusedMulti completes the reply that began at start with this error, if the request is a well-formed multi. mu is held.
+func (c *Conn) completeRefusedMulti(r *request, start int, code wire.ErrorCode) {
+	if r.multi.Steps == 0 {
+		return
+	}
+	failed := int32(0)
+	if code == wire.ErrMarshalling {
+		// The leader has refused it at a limit. ZooKeeper reports the like, a quota, only in the results. Other errors stay in the
+		// header, because kazoo raises an exception only for that.
+		c.failReply(start, wire.OK)
+		failed = r.multi.FirstGrowing
+	} else if c.reader.Keeper {
+		return // ClickHouse ends its session if bytes follow an error
+	}
+	for i := range r.multi.Steps {
+		result := wire.OK
+		if i == failed {
+			result = code
+		} else if i > failed {
+			result = wire.ErrRuntimeInconsistency
+		}
+		c.out.buf = wire.AppendMultiError(c.out.buf, result)
+	}
+	c.out.buf = wire.AppendMultiEnd(c.out.buf)
+}

@@ -1,0 +1,116 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Libraries take an error for a watch as final: a cache or an election that gets one stops until its client reconnects. So at the
+// limit, a server refuses only what has no other bound, ever more watches on znodes that do not exist, and it makes that client
+// reconnect when there is room again. For all other watches, it disconnects the largest watchers (decision 32).
+
+// watchUse is what a connection has had of the memory for watches. Conn.mu guards it.
+type watchUse struct {
+	// peak is the most that its watches have taken. It may always return to that, because watches that fire are set again.
+	peak int64
+	// borrowed is by how much it has raised peak since there was last room for it; at most watchBytesBorrowed.
+	borrowed int64
+	// refused is set if it got an error for a watch.
+	refused bool
+}
+
+// watchBytesBorrowed is enough for the recipes that a client starts while the watches are at their limit: about 25 watches.
+const watchBytesBorrowed = 4 << 10
+
+// addWatch registers the watch of a read, or replaces the reply that began at start by an error. The state is locked, and mu is held.
+func (c *Conn) addWatch(res *tree.ReadResult, start int) {
+	c.s.state.Watches.Lock()
+	defer c.s.state.Watches.Unlock()
+	watches := c.s.state.Current().Watches
+	id := tree.WatcherID(c.id)
+	if watches.Admits(id, res.Watch, res.Path, c.s.opt.WatchesBytesMax) {
+		if watches.Bytes() < c.s.roomForWatches() {
+			c.watching.borrowed = 0
+		}
+	} else if res.Err == wire.ErrNoNode {
+		_, own := watches.Of(id)
+		beyondPeak := max(0, own+tree.WatchBytes(len(res.Path))-c.watching.peak)
+		if c.watching.borrowed+beyondPeak > watchBytesBorrowed {
+			c.refuseWatch(start)
+			return
+		}
+		c.watching.borrowed += beyondPeak
+	}
+	watches.Add(id, res.Watch, res.Path)
+	c.countWatches()
+}
+
+func (c *Conn) refuseWatch(start int) {
+	c.watching.refused = true
+	c.s.watchRefused.Store(true)
+	c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
+	c.failReply(start, c.noRoomCode())
+}
+
+// countWatches follows a change of the connection's watches, and has connections closed if there are far too many. The watches are
+// locked, and mu is held.
+func (c *Conn) countWatches() {
+	watches := c.s.state.Current().Watches
+	_, own := watches.Of(tree.WatcherID(c.id))
+	c.watching.peak = max(c.watching.peak, own)
+	if c.s.watchesOverflow(watches.Bytes()) {
+		c.s.sender.crowded.Store(true)
+		c.s.sender.wake()
+	}
+}
+
+// roomForWatches returns the bytes below which the watches have room again. The gap to the limit keeps the watches that fire from
+// counting as a cure.
+func (s *Service) roomForWatches() int64 { return s.opt.WatchesBytesMax - s.opt.WatchesBytesMax/16 }
+
+// recallRefusedWatchers closes the connections that got an error for a watch, once there is room again. Their sessions continue, and
+// their libraries read again what they follow. The caller holds no lock.
+func (s *Service) recallRefusedWatchers() {
+	if !s.watchRefused.Load() || s.Memory()[PartWatches].Bytes >= s.roomForWatches() {
+		return
+	}
+	s.watchRefused.Store(false)
+	for _, c := range s.directory.all() {
+		c.mu.Lock()
+		if c.watching.refused && c.stage < draining {
+			s.refused("a client was disconnected, so that it sets again the watches that were refused", refusal{client: c.remote})
+			c.closeWhenSent()
+		}
+		c.mu.Unlock()
+	}
+}
+
+// watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin takes in the
+// clients of a server that has failed.
+func (s *Service) watchesOverflow(bytes int64) bool {
+	limit := s.opt.WatchesBytesMax
+	return limit > 0 && bytes > limit+limit/2
+}
+
+// shedWatches closes the connections with the most watches until the others may keep theirs. Their sessions continue.
+func (s *Service) shedWatches() {
+	bytes := s.Memory()[PartWatches].Bytes
+	if !s.watchesOverflow(bytes) {
+		return
+	}
+	for _, w := range s.watchers() {
+		if !s.watchesOverflow(bytes) {
+			return
+		}
+		bytes -= w.bytes
+		w.mu.Lock()
+		if w.stage != closed {
+			s.Counters.GrowthRefused[PartWatches].Add(1)
+			s.refused("a client was disconnected, because the watches are far beyond their memory limit and it had the most",
+				refusal{client: w.remote, size: w.bytes, limit: s.opt.WatchesBytesMax,
+					setting: PartWatches.setting(), metric: "growth_refused"})
+			w.cut()
+		}
+		w.mu.Unlock()
+	}
+}

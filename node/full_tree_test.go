@@ -1,0 +1,80 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+)
+
+// TestRecipesWorkInAFullTree: a queue's backlog has filled the tree, and no parent of any recipe exists yet.
+func TestRecipesWorkInAFullTree(t *testing.T) {
+	c := newCluster(t, 1, func(o *Options) { o.TreeBytesMax = 1 << 20 })
+	c.awaitServing()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	must := func(what string, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatalf("%s: %v", what, err)
+		}
+	}
+	k, err := client.Dial(ctx, client.Options{Servers: c.addresses(), SessionTimeout: 30 * time.Second})
+	must("dial", err)
+	defer k.Close(ctx)
+
+	queue := recipes.NewQueue(k, "/jobs")
+	for _, size := range []int{50_000, 5000, 500, 0} {
+		for err = nil; err == nil; {
+			err = queue.Put(ctx, make([]byte, size), recipes.DefaultPriority)
+		}
+		if !errors.Is(err, client.ErrQuotaExceeded) {
+			t.Fatalf("the last put: %v", err)
+		}
+	}
+	_, err = k.DeleteRecursive(ctx, "/jobs-__once__", client.AnyVersion, 0) // as servers do after a minute
+	must("delete the container of the markers", err)
+
+	held, err := recipes.NewLock(k, "/locks/of/ours", recipes.LockOptions{}).Acquire(ctx)
+	must("lock", err)
+	must("release", held.Release(ctx))
+	must("go-zookeeper's lock", zk.NewLock(c.connect(), "/others/lock", zk.WorldACL(zk.PermAll)).Lock())
+
+	_, _, created, err := k.ExistsW(ctx, "/services/mailer/a")
+	must("watch", err)
+	registered := make(chan error, 1)
+	go func() { registered <- recipes.Register(ctx, k, "/services/mailer/a", make([]byte, 1000)) }()
+	select {
+	case <-created:
+	case err := <-registered:
+		t.Fatalf("register: %v", err)
+	}
+
+	_, err = queue.Take(ctx)
+	must("take", err)
+	must("put after the take", queue.Put(ctx, make([]byte, 5000), recipes.DefaultPriority))
+}
+
+func TestOnlyATreeFromWithoutALimitRaisesTheDefault(t *testing.T) {
+	const memory = 1024 << 20
+	for _, c := range []struct {
+		name                    string
+		treeMB, memory, limitMB int64
+	}{
+		{"small", 1, memory, 0},
+		{"full, with all reserves used", 432, memory, 0},
+		{"larger", 440, memory, 660},
+		{"near the memory", 700, memory, 768},
+		{"unknown memory", 700, 0, 0},
+	} {
+		limit, raised := limitForLargeTree(c.treeMB<<20, c.memory)
+		if limit != c.limitMB<<20 || raised != (c.limitMB > 0) {
+			t.Errorf("%s: the limit is %d MiB, want %d; raised: %t", c.name, limit>>20, c.limitMB, raised)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package node
+
+import "github.com/zabkeeper/zabkeeper/internal/machine"
+
+// makeRoomForLargeTree raises the default limit of the tree if this server has opened one that the limit would never have allowed.
+// Versions up to 0.3.0 had no limit, and an upgrade must not stop the writes of a cluster that works (decision 32).
+func (n *Node) makeRoomForLargeTree() {
+	bytes := n.state.Current().Tree.Bytes()
+	limit, raised := limitForLargeTree(bytes, machine.Memory())
+	if !raised {
+		return
+	}
+	n.opt.TreeBytesMax = limit
+	n.log.Warn().Int64("tree_mb", bytes>>20).Int64("limit_mb", limit>>20).
+		Msg("the tree is larger than the default of tree_bytes_max allows, so that was raised; the server can run out of memory, " +
+			"above all when it needs a snapshot from the leader: add memory, or delete znodes")
+}
+
+// limitForLargeTree returns the limit for a tree that was not made under a default limit for this much memory. A tree that has
+// only filled that limit and its reserves gets no more room, or each restart would feed a leak.
+func limitForLargeTree(bytes, memory int64) (limit int64, raised bool) {
+	largestDefault := memory / 8 * 3
+	if memory == 0 || bytes <= largestDefault+largestDefault/8 {
+		return 0, false
+	}
+	return min(bytes+bytes/2, memory/4*3), true
+}

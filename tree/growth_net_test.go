@@ -1,0 +1,54 @@
+package tree
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// TestEnlargesAgreesWithApply draws multis over a few paths, so that their steps meet. None may grow unannounced. Only a few, with
+// recursive deletions, may be taken for larger than they are.
+func TestEnlargesAgreesWithApply(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	paths := []string{"/a", "/b", "/a/c", "/a/d", "/b/c", "/a/c/e"}
+	drawStep := func() subOp {
+		path := paths[random.IntN(len(paths))]
+		data := strings.Repeat("x", []int{0, 10, 300, 5000}[random.IntN(4)])
+		switch random.IntN(8) {
+		case 0, 1, 2:
+			return subOp{wire.OpCreate, createBody(path, data, 0, openACL)}
+		case 3, 4:
+			return subOp{wire.OpSetData, setBody(path, data, -1)}
+		case 5, 6:
+			return subOp{wire.OpDelete, pathVersion(path, -1)}
+		}
+		return subOp{wire.OpDeleteRecursive, (&wire.DeleteRecursiveRequest{Path: []byte(path), Version: -1}).Append(nil)}
+	}
+	f := newFixture(t)
+	f.mustCreate("/keeps-the-acl", "", 0)
+	admitted, doubted := 0, 0
+	for round := range 100_000 {
+		steps := make([]subOp, 1+random.IntN(5))
+		for i := range steps {
+			steps[i] = drawStep()
+		}
+		body := multiBody(steps...)
+		txn := f.transaction(OpMulti, body)
+		enlarges := f.tree.Enlarges(&txn)
+		f.apply(OpMulti, body)
+		switch {
+		case f.res.Failed():
+		case f.res.Grown > 0 && !enlarges:
+			t.Fatalf("round %d: the tree grew by %d bytes: %.300q", round, f.res.Grown, body)
+		case f.res.Grown <= 0 && enlarges:
+			doubted++
+		case f.res.Grown <= 0 && len(steps) > 1:
+			admitted++
+		}
+	}
+	if admitted < 1000 || doubted > admitted/20 {
+		t.Errorf("of the multis that did not enlarge the tree, %d were admitted, and %d were not", admitted, doubted)
+	}
+}

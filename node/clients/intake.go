@@ -117,8 +117,8 @@ func (c *Conn) moreOfLongFrame() worker.State {
 		// A frame that would have to wait must not take the room of others.
 		c.forEmptyQueue = c.queue.len() > 0 && c.s.queuesFull()
 		if c.forEmptyQueue || c.full() {
-			c.waitsForServer.Store(true)
 			c.forRoom = true
+			c.waitsForServer.Store(true)
 			return c.wait()
 		}
 		c.claim = &claim{conn: c, bytes: c.in.need}

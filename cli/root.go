@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/operate"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/cli/shell"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -68,13 +69,16 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 			err = fmt.Errorf("%w; the command line has %s", err, odd)
 		}
 		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\nTry '%s --help'.\n",
-			console.PlainWords(console.UsageMistake(ran, err)), ran.CommandPath())
+			errorText(console.UsageMistake(ran, err)), ran.CommandPath())
 		return console.StatusUsage
 	case failed.Cause != nil:
-		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", console.PlainWords(failed.Cause))
+		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", errorText(failed.Cause))
 	}
 	return failed.Status
 }
+
+// errorText is what every command prints for an error, which may quote a client, a server or a file.
+func errorText(err error) string { return printable.Text(console.PlainWords(err)) }
 
 func hasCommand(c *cobra.Command, name string) bool {
 	return slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool { return sub.Name() == name || sub.HasAlias(name) })

@@ -61,7 +61,7 @@ func TestStatusShowsEachServerOnce(t *testing.T) {
 	s, a := newServer(t)
 	s.Word("srvr", answerSrvr("1", "leader"))
 	s.Word("self", `{"number":1,"members":["server.1=`+a+`:2:participant;`+a+`","server.2=localhost:1:2:participant;localhost:1"]}`)
-	if _, stdout, _ := run("", "status", a, "127.0.0.1:1"); strings.Count(stdout, "down") != 1 || !strings.Contains(stdout, "2 127.0.0.1:1") {
+	if _, stdout, _ := run("", "status", a, "127.0.0.1:1"); strings.Count(stdout, " down ") != 1 || !strings.Contains(stdout, "2 127.0.0.1:1") {
 		t.Errorf("got\n%s", stdout)
 	}
 }

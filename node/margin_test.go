@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -46,4 +48,31 @@ func TestRollCallFindsAnIdleDiskThatHangs(t *testing.T) {
 		}
 		return margin.Spare == 0 && margin.Servers[hung].MayStop && margin.Servers[3].MayStop
 	})
+}
+
+// TestRollWritesOnlyForClientsThatMayWrite: others still get an answer, because released commands send the word without their login.
+func TestRollWritesOnlyForClientsThatMayWrite(t *testing.T) {
+	for _, enforce := range [][]string{nil, {"digest"}} {
+		c := newCluster(t, 1, func(o *Options) {
+			o.Auth.Enforce = enforce
+			o.Operators = nil
+		})
+		c.awaitServing()
+		n := c.nodes[0]
+		before := n.state.Applied()
+		var s diagnosis.Self
+		answer, err := client.FourLetterWord(t.Context(), c.addresses()[0], "roll")
+		if err != nil || json.Unmarshal([]byte(answer), &s) != nil {
+			t.Fatalf("got %q, %v", answer, err)
+		}
+		open := enforce == nil
+		if s.Margin == nil || s.Margin.Servers[0].Doubt != "" || s.Untested == open {
+			t.Errorf("enforce_auth = %q: got %+v", enforce, s)
+		}
+		if open {
+			processes.Eventually(t, "the test write is applied", func() bool { return n.state.Applied() > before })
+		} else if after := n.state.Applied(); after != before {
+			t.Errorf("a client without a login has moved the zxid from %s to %s", before, after)
+		}
+	}
 }

@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -24,7 +22,7 @@ func otherEncryption(ctx context.Context, o *node.Options) error {
 		}
 		encrypts, err := speaksTLS(ctx, m.LeaderAddress)
 		switch {
-		case err != nil: // it is down
+		case err != nil: // it does not answer
 			continue
 		case encrypts && o.DialPeer == nil:
 			return fmt.Errorf("server %d encrypts its connections, and this one does not: add --tls with the directory of its certificates or the file with the secret, or server_tls to the settings", m.ID)
@@ -35,7 +33,7 @@ func otherEncryption(ctx context.Context, o *node.Options) error {
 	return nil
 }
 
-// speaksTLS reports whether a port answers a TLS handshake. The error is nil if the port is open.
+// speaksTLS reports whether a port answers a TLS handshake. It returns an error if the port is closed or silent.
 func speaksTLS(ctx context.Context, address string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
@@ -43,10 +41,8 @@ func speaksTLS(ctx context.Context, address string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer nc.Close()                                                                  //nolint:errcheck // nothing was written
-	err = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
-	op, isOp := errors.AsType[*net.OpError](err)
-	return err == nil || isOp && op.Op == "remote error", nil
+	defer nc.Close() //nolint:errcheck // nothing is left to send
+	return remote.SpeaksTLS(ctx, nc)
 }
 
 // searchTime is how long an election may take, and how long a server may look for the others before it compares their

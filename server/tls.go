@@ -18,6 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -215,7 +216,7 @@ func warnOfExpiry(all func() []certificates.Expiry, done <-chan struct{}, log ze
 	for again := true; again; again = wait.For(expiryEvery, done) {
 		for _, x := range all() {
 			if x.Due {
-				log.Warn().Str("file", x.File).Time("expires", x.At).Msg(x.String())
+				log.Warn().EmbedObject(diagnosis.CertificateExpires).Str("file", x.File).Time("expires", x.At).Msg(x.String())
 			}
 		}
 	}

@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // ServerStatus is what a server, also a ZooKeeper, tells about itself.
@@ -33,65 +32,44 @@ type ServerStatus struct {
 }
 
 // Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
-func (s *ServerStatus) Release() string {
-	version, _, _ := strings.Cut(s.Version, ", built on ")
-	if _, own, is := strings.Cut(version, "-zabkeeper-"); is {
-		return own
-	}
-	if version, _, _ = strings.Cut(version, "-"); version != "" { // then comes the commit
-		version = "ZooKeeper " + version
-	}
-	return version
-}
+func (s *ServerStatus) Release() string { return (&diagnosis.Server{Version: s.Version}).Release() }
 
-// The roles of servers that do not report one.
-const (
-	RoleDown       = "down"
-	roleNotServing = "not serving"
-)
+// RoleDown is the role of a server that does not answer.
+const RoleDown = "down"
+
+// StatusOf returns a server's answers, and what its leader knows about it. leader may be nil.
+func StatusOf(s, leader *diagnosis.Server) ServerStatus {
+	status := ServerStatus{Number: s.Number, Address: s.Address, Role: string(s.Role), Epoch: s.Epoch(), Counter: s.Counter(),
+		Zxid: s.Zxid, Connections: s.Connections, Version: s.Version}
+	status.Problem = cmp.Or(s.Waits, s.Problem)
+	if s.Failure != nil {
+		status.Problem = s.Failure.Evidence
+	}
+	if f := leader.Follower(s.Number); f != nil {
+		if f.RoundTripMs > 0 { // earlier releases measure nothing
+			status.RoundTripMs = &f.RoundTripMs
+			status.LagMs = &f.LagMs
+		}
+		if !f.UpToDate {
+			status.Problem = cmp.Or(status.Problem, "not in sync with the leader")
+		}
+	}
+	status.Problem = cmp.Or(status.Problem, leader.Doubt(s.Number))
+	return status
+}
 
 // AskServers fills in what the servers at these addresses answer. timeout is as for Word.
 func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {
-	var all sync.WaitGroup
-	for i := range servers {
-		all.Go(func() {
-			s := &servers[i]
-			answer, err := Word(ctx, s.Address, "srvr", timeout)
-			if err != nil {
-				s.Role, s.Problem = RoleDown, Reason(err)
-				if Mute(err) {
-					s.Problem = "connected, but no answer; clients may need TLS: --ca, --cert"
-				}
-				return
-			}
-			s.parse(answer)
-			if s.Role != roleNotServing {
-				return
-			}
-			if self, err := AskSelfWithin(ctx, s.Address, timeout); err == nil {
-				s.Problem, s.Version = cmp.Or(self.Trouble, self.Why, s.Problem), self.Version
-			}
-		})
+	var named []diagnosis.Server
+	for _, s := range servers {
+		named = append(named, diagnosis.Server{Number: s.Number, Address: s.Address})
 	}
-	all.Wait()
-}
-
-// parse reads the answer to srvr. A server without a leader answers with a sentence
-// instead, which becomes the Problem.
-func (s *ServerStatus) parse(answer string) {
-	s.Role = cmp.Or(client.Line(answer, "Mode: "), roleNotServing)
-	if s.Role == roleNotServing {
-		s.Problem, _, _ = strings.Cut(answer, "\n")
-		return
+	for i, s := range (remote.Asker{Timeout: timeout}).Servers(ctx, named) {
+		servers[i] = StatusOf(&s, nil)
+		if !s.Answered() {
+			servers[i].Role = RoleDown
+		}
 	}
-	s.Problem = cmp.Or(client.Line(answer, "Waiting: "), client.Line(answer, "Warning: "))
-	s.Version = client.Line(answer, "Zookeeper version: ")
-	s.Connections, _ = strconv.Atoi(client.Line(answer, "Connections: ")) // 0 if the answer is malformed
-	zxid, err := strconv.ParseUint(client.Line(answer, "Zxid: "), 0, 64)
-	if err != nil {
-		return // it has ZooKeeper's place, and another server serves its clients
-	}
-	s.Epoch, s.Counter, s.Zxid = int64(zxid>>32), int64(zxid&(1<<32-1)), fmt.Sprintf("0x%x", zxid)
 }
 
 // probeTime is less than the time that container engines allow for a health check.
@@ -109,9 +87,9 @@ func Probe(ctx context.Context, address string, env *Environment) error {
 	defer cancel()
 	servers := []ServerStatus{{Address: address}}
 	AskServers(ctx, servers, probeTime)
-	if s := &servers[0]; s.Role == RoleDown || s.Role == roleNotServing { // a server whose tree is being replaced must not be restarted
-		return console.Exit(console.StatusFailed, errors.New(s.Role+": "+s.Problem))
+	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) { // a server whose tree is being replaced must not be restarted
+		return console.Exit(console.StatusFailed, errors.New(printable.Line(s.Role+": "+s.Problem)))
 	}
-	_, err := fmt.Fprintf(env.Stdout, "Mode: %s\n", servers[0].Role)
+	_, err := fmt.Fprintf(env.Stdout, "Mode: %s\n", printable.Line(servers[0].Role))
 	return err
 }

@@ -17,7 +17,9 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // refusalTime is how long servers may refuse connections before a command gives up. A server
@@ -33,7 +35,8 @@ type Cluster struct {
 
 	name                string
 	scheme, credentials string
-	guessed             bool // the user named no server, so this is localhost
+	guessed             bool // the user named no server, so this is the one on this machine
+	table               *config.Table
 }
 
 // Old returns a ZooKeeper ensemble, which a command reads. The flags that name a cluster and a user belong to the new one.
@@ -91,9 +94,16 @@ func (e *UnreachableError) Error() string {
 		}
 	}
 	if e.guessed && strings.HasSuffix(text, syscall.ECONNREFUSED.Error()) {
-		text += "; start a server with 'zabkeeper serve', or name one with --server"
+		text += e.adviceForOwnServer()
 	}
 	return text
+}
+
+func (e *UnreachableError) adviceForOwnServer() string {
+	if strings.HasPrefix(e.servers[0], "localhost:") {
+		return "; start a server with 'zabkeeper serve', or name one with --server"
+	}
+	return "; that is this machine's server: start it, or name another one with --server"
 }
 
 // FrameVariable raises the limit on a command's requests, for servers with a higher one than usual.
@@ -212,24 +222,4 @@ func refused(err error) bool {
 }
 
 // Reason returns in a few words why a connection could not be made.
-func Reason(err error) string {
-	var dns *net.DNSError
-	var code syscall.Errno
-	switch {
-	case errors.Is(err, client.ErrNotServing):
-		return "the server has no leader, or too many clients; see 'zabkeeper status'"
-	case errors.As(err, &dns) && dns.IsNotFound:
-		return "no such host"
-	case dns != nil:
-		return "the name service does not answer"
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return "no answer"
-	case strings.Contains(err.Error(), "tls: certificate required"):
-		return "the server requires a certificate; name yours with --cert"
-	case errno.Is(err, syscall.ECONNREFUSED): // in the same words on every system
-		return syscall.ECONNREFUSED.Error()
-	case errors.As(err, &code):
-		return code.Error()
-	}
-	return err.Error()
-}
+func Reason(err error) string { return remote.Reason(err) }

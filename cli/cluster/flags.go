@@ -2,7 +2,7 @@
 //
 // Every command that is a client has the same flags and the same order of precedence: an address
 // argument, --server, the entry of clusters.toml that --cluster names, $ZABKEEPER_SERVERS,
-// localhost:2181. An entry of clusters.toml may also hold credentials and certificates; flags
+// this machine's server. An entry of clusters.toml may also hold credentials and certificates; flags
 // override the file, and the file overrides the environment.
 package cluster
 
@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
@@ -67,7 +68,11 @@ of these that you give:
   --server HOST:PORT[,HOST:PORT...][/CHROOT]
   --cluster NAME, or -c NAME: a cluster that you have named in clusters.toml
   $ZABKEEPER_SERVERS
-  localhost:2181
+  the server on this machine, by default localhost:2181
+
+The server on this machine is the one at localhost:2181, or else the one in
+/etc/zabkeeper/server.toml, or else the only one on port 2181. If those settings
+require TLS, commands also take the certificates from them.
 
 clusters.toml is in $XDG_CONFIG_HOME/zabkeeper, by default ~/.config/zabkeeper:
 
@@ -139,7 +144,7 @@ func (f *Flags) AddNames(c *cobra.Command) {
 		short = ""
 	}
 	s.StringVar(&f.server, "server", "",
-		"HOST:PORT[,HOST:PORT...][/CHROOT] (default $ZABKEEPER_SERVERS, or localhost:2181)")
+		"HOST:PORT[,HOST:PORT...][/CHROOT] (default $ZABKEEPER_SERVERS, or this machine's server)")
 	s.StringVarP(&f.name, "cluster", short, "", "name of a cluster in clusters.toml")
 	s.StringVar(&f.auth, "auth", "",
 		"SCHEME:CREDENTIALS to log in with, such as digest:anna:secret or sasl:anna:secret (default $ZABKEEPER_AUTH)")
@@ -168,8 +173,15 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	}
 	given := cmp.Or(address, f.server, p.Servers, variable("ZABKEEPER_SERVERS"))
 	c := &Cluster{guessed: given == ""}
+	defaultTLS := f.Defaults.TLS
+	if given == "" {
+		own := findOwnServer()
+		given = own.address
+		c.table = own.table
+		defaultTLS = cmp.Or(defaultTLS, own.tls)
+	}
 	var err error
-	if c.Servers, c.Chroot, err = parse(cmp.Or(given, "localhost:"+client.DefaultPort) + below); err != nil {
+	if c.Servers, c.Chroot, err = parse(given + below); err != nil {
 		return nil, err
 	}
 	c.name = shortName(c)
@@ -183,7 +195,26 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return nil, err
 	}
-	return c, f.encrypt(p)
+	return c, f.encrypt(p, defaultTLS)
+}
+
+// FindTable returns the cluster of a node table, with the login and the encryption that Find would use.
+func (f *Flags) FindTable(file string) (*Cluster, error) {
+	table, err := config.LoadTable(file)
+	if err != nil {
+		return nil, err
+	}
+	c, err := f.Find("localhost") // any address, so that Find looks for none
+	if err != nil {
+		return nil, err
+	}
+	var servers []string
+	for i := range table.Rows {
+		servers = append(servers, table.Rows[i].ClientAddress())
+	}
+	c = c.At(servers)
+	c.table = table
+	return c, nil
 }
 
 // parse reads a connect string, and explains common mistakes in it.
@@ -223,7 +254,7 @@ func splitAuth(auth string) (scheme, credentials string, err error) {
 }
 
 // encrypt makes every connection of this process encrypted if the user asked for it.
-func (f *Flags) encrypt(p profile) error {
+func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	o := certificates.Options{
 		Trusted:     cmp.Or(f.ca, p.CA, variable("ZABKEEPER_CA")),
 		Certificate: cmp.Or(f.cert, p.Cert, variable("ZABKEEPER_CERT")),
@@ -231,8 +262,8 @@ func (f *Flags) encrypt(p profile) error {
 		Password:    variable("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: variable("ZABKEEPER_CA_PASSWORD"),
 	}
 	named := o.Trusted != "" || o.Certificate != ""
-	if !named && f.Defaults.TLS != nil {
-		o = *f.Defaults.TLS
+	if !named && byDefault != nil {
+		o = *byDefault
 	} else if !named && !f.tls && !p.TLS {
 		return nil
 	}

@@ -40,7 +40,8 @@ sessions.
 
 The servers come from the node table. Without one, the address of any server is enough:
 balance learns the others from it, and follows changes of the membership. It accepts
-clients once the expected number of servers is up.
+clients once the expected number of servers is up. If the servers require TLS, give it
+--ca and --cert for its health checks.
 
 With --status, an HTTP server shows who leads and how many clients each server has. It
 also has metrics for Prometheus, and drains servers:
@@ -62,7 +63,7 @@ also has metrics for Prometheus, and drains servers:
 		"tell zabkeeper's servers the address of each client; their setting 'proxies' must include this machine")
 	cmd.Flags().StringVar(&f.level, "log-level", "info", "trace, debug, info, warn or error")
 	console.Complete(cmd, "log-level", "trace", "debug", "info", "warn", "error")
-	env.Cluster.AddNames(cmd)
+	env.Cluster.AddTo(cmd)
 	cmd.MarkFlagsMutuallyExclusive("nodes", "server")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "cluster")
 	return cmd
@@ -137,10 +138,11 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		o.Servers, o.ConfigVersion, err = balancer.Discover(ctx, c.Servers)
 		return o, err
 	}
-	table, err := config.LoadTable(f.nodes)
+	c, err := env.Cluster.FindTable(f.nodes)
 	if err != nil {
 		return o, err
 	}
+	table := c.Table()
 	for i := range table.Rows {
 		r := &table.Rows[i]
 		if r.ClientPort == 0 {

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -22,15 +23,19 @@ func TestClientPortsOnLoopback(t *testing.T) {
 		"server.1=a:2888:3888:participant;127.0.0.1:12181", "server.2=b:2888:3888:participant;127.0.0.1:12181"}}
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			_, _ = io.ReadFull(c, make([]byte, 4))
+			word := make([]byte, 4)
+			if _, _ = io.ReadFull(c, word); string(word) == "srvr" {
+				_, _ = io.WriteString(c, "Mode: follower\n")
+			}
 			_, _ = json.NewEncoder(c).Encode(self), c.Close()
 		}
 	}()
-	servers := []cluster.ServerStatus{{Address: l.Addr().String(), Role: "follower"}}
-	if others := otherMembers(t.Context(), servers, time.Minute); len(others) > 0 {
-		t.Errorf("it would ask %+v", others)
+	asker := remote.Asker{Timeout: time.Minute}
+	servers := withOthers(t.Context(), asker, []diagnosis.Server{asker.Server(t.Context(), l.Addr().String())}, nil)
+	if len(servers) != 1 {
+		t.Errorf("it has asked %+v", servers)
 	}
-	if got := leaderOutOfReach(t.Context(), servers); got != 2 {
+	if got := leaderOutOfReach(servers); got != 2 {
 		t.Errorf("server %d leads", got)
 	}
 }

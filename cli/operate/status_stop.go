@@ -13,6 +13,9 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -23,7 +26,7 @@ const rollCallTime = 2 * time.Second
 type stopQuestion struct {
 	env     *cluster.Environment
 	server  string // a number or an address
-	servers []cluster.ServerStatus
+	servers []diagnosis.Server
 	timeout time.Duration
 }
 
@@ -50,18 +53,18 @@ func (q *stopQuestion) answer(ctx context.Context, output console.Format) error 
 	if output != console.Text {
 		err = output.Write(q.env.Stdout, v)
 	} else if v.MayStop {
-		_, err = fmt.Fprintf(q.env.Stdout, "server %d may stop: %s\n", v.Number, v.Why)
+		_, err = fmt.Fprintf(q.env.Stdout, "server %d may stop: %s\n", v.Number, printable.Line(v.Why))
 	}
 	if err == nil && !v.MayStop {
-		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", v.Number, v.Why))
+		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", v.Number, printable.Line(v.Why)))
 	}
 	return err
 }
 
 func (q *stopQuestion) ask(ctx context.Context) (*wire.StopVerdict, error) {
-	leader := leaderOf(q.servers)
+	leader := diagnosis.Leader(q.servers)
 	if leader == nil {
-		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, statusVerdict(q.servers, nil, false)))
+		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, statusFailure(q.servers)))
 	}
 	self, err := q.callRoll(ctx, leader)
 	if err != nil {
@@ -74,28 +77,54 @@ func (q *stopQuestion) ask(ctx context.Context) (*wire.StopVerdict, error) {
 }
 
 // callRoll returns the leader's answer, which has a margin.
-func (q *stopQuestion) callRoll(ctx context.Context, leader *cluster.ServerStatus) (*wire.ServerStatus, error) {
-	if isZooKeeper(leader) {
+func (q *stopQuestion) callRoll(ctx context.Context, leader *diagnosis.Server) (*wire.ServerStatus, error) {
+	if leader.IsZooKeeper() {
 		return nil, fmt.Errorf("the leader %s is a ZooKeeper; check in 'zabkeeper status' that all other servers follow it", leader.Address)
 	}
-	before, err := cluster.AskSelfWithin(ctx, leader.Address, q.timeout)
+	before := leader.Self
+	if before == nil {
+		return nil, fmt.Errorf("the leader %s does not answer", leader.Address)
+	}
+	noLongerLeads := fmt.Errorf("%s no longer leads; ask again", leader.Address)
+	if before.Margin == nil { // only leaders that tell a margin know the word roll
+		if before.Serving && before.Leader == before.Number {
+			return q.callRollForEarlier(ctx, leader.Address)
+		}
+		return nil, noLongerLeads
+	}
+	written, err := q.writeWithLogin(ctx, leader)
 	if err != nil {
 		return nil, err
 	}
-	self := before.ServerStatus
-	if self.Margin == nil && self.Serving && self.Leader == self.Number { // only leaders that tell a margin know the word roll
-		return q.callRollForEarlier(ctx, leader.Address)
+	text, err := cluster.Word(ctx, leader.Address, "roll", q.timeout+rollCallTime)
+	if err != nil {
+		return nil, err
 	}
-	if self.Margin != nil {
-		text, err := cluster.Word(ctx, leader.Address, "roll", q.timeout+rollCallTime)
-		if err != nil {
-			return nil, err
-		}
-		if self = (wire.ServerStatus{}); json.Unmarshal([]byte(text), &self) == nil && self.Margin != nil {
-			return &self, nil
-		}
+	var self diagnosis.Self
+	if json.Unmarshal([]byte(text), &self) != nil || self.Margin == nil {
+		return nil, noLongerLeads
 	}
-	return nil, fmt.Errorf("%s no longer leads; ask again", leader.Address)
+	if self.Untested && !written {
+		_, _ = fmt.Fprintln(q.env.Stderr, "Warning: no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
+	}
+	return &self.ServerStatus, nil
+}
+
+// writeWithLogin makes the test write itself if the leader demands a login, which the word roll cannot carry. It returns false if
+// that is not necessary, or if the user has given no login.
+func (q *stopQuestion) writeWithLogin(ctx context.Context, leader *diagnosis.Server) (bool, error) {
+	named, err := q.env.Cluster.Find(leader.Address)
+	if err != nil {
+		return false, err
+	}
+	if len(leader.Self.Clients.Logins) == 0 || !named.LogsIn() {
+		return false, nil
+	}
+	if _, _, err := q.writeRecord(ctx, leader.Address); err != nil {
+		_, _ = fmt.Fprintf(q.env.Stderr, "Warning: the test write has failed: %s\n", printable.Line(err.Error()))
+		return false, nil
+	}
+	return true, nil
 }
 
 // number returns the number of the server in question; 0 if it does not belong to the cluster with this id.
@@ -109,7 +138,7 @@ func (q *stopQuestion) number(ctx context.Context, id string) uint32 {
 		}
 		return self.Number
 	}
-	if i := slices.IndexFunc(q.servers, func(s cluster.ServerStatus) bool { return sameAddress(ctx, s.Address, q.server) }); i >= 0 {
+	if i := slices.IndexFunc(q.servers, func(s diagnosis.Server) bool { return remote.SameAddress(ctx, s.Address, q.server) }); i >= 0 {
 		return q.servers[i].Number
 	}
 	return 0

@@ -1,14 +1,12 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os/signal"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -16,7 +14,11 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // changesShown is how many changes are shown below the table on a terminal.
@@ -25,49 +27,74 @@ const changesShown = 12
 // statusWatch shows the state of the servers and every change of it.
 type statusWatch struct {
 	env      *cluster.Environment
-	servers  []cluster.ServerStatus
-	timeout  time.Duration
+	asker    remote.Asker
 	interval time.Duration
+	output   console.Format
 
-	seen     []cluster.ServerSelf // the last answers, by server
-	troubled []bool               // by server: a problem was reported, and its end was not
+	servers  []diagnosis.Server // with their last answers
+	verdict  diagnosis.Verdict
+	places   []place            // by server
+	reported [][]diagnosis.Code // by server: the troubles that were reported, and whose end was not
 	changes  []string
 	leader   string // the last result of whoLeads
 }
 
-// run shows changes until a signal or a key ends it.
+// place is where a server stands in its cluster. A change of it is reported.
+type place struct {
+	role          role.Role
+	leader, epoch uint32
+}
+
+// run shows changes until a signal or a key ends it. The servers have been asked once.
 func (w *statusWatch) run(ctx context.Context) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
-	_, screen := console.Terminal(w.env.Stdout)
-	if screen {
+	if w.drawsTable() {
 		defer endByKey(w.env.Stdin, cancel)()
 	}
-	w.seen = make([]cluster.ServerSelf, len(w.servers))
-	w.troubled = make([]bool, len(w.servers))
-	for {
-		lines := w.poll(ctx)
-		if ctx.Err() != nil {
-			return nil
-		}
-		w.changes = append(w.changes, lines...)
-		w.changes = w.changes[max(0, len(w.changes)-changesShown):]
-		var err error
-		if screen {
-			text := w.table() + "\n" + strings.Join(w.changes, "") + "Press q to quit.\n"
-			_, err = io.WriteString(w.env.Stdout, "\x1b[H\x1b[J"+strings.ReplaceAll(text, "\n", "\r\n"))
-		} else {
-			_, err = io.WriteString(w.env.Stdout, strings.Join(lines, ""))
-		}
-		if err != nil {
+	w.places = make([]place, len(w.servers))
+	w.reported = make([][]diagnosis.Code, len(w.servers))
+	for ctx.Err() == nil {
+		w.verdict = diagnosis.Diagnose(w.servers)
+		if err := w.show(w.findChanges()); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(w.interval):
+		if wait.For(w.interval, ctx.Done()) {
+			w.servers = w.asker.Servers(ctx, w.servers)
 		}
 	}
+	return nil
+}
+
+func (w *statusWatch) drawsTable() bool {
+	_, terminal := console.Terminal(w.env.Stdout)
+	return terminal && w.output == console.Text
+}
+
+// show prints the changes of one round, or the state that they have led to.
+func (w *statusWatch) show(changes []string) error {
+	if w.drawsTable() {
+		w.changes = append(w.changes, changes...)
+		w.changes = w.changes[max(0, len(w.changes)-changesShown):]
+		lines := slices.Concat(statusScreenOf(w.env.Stdout).lines(w.servers, w.verdict), []string{""}, w.changes)
+		_, err := io.WriteString(w.env.Stdout, "\x1b[H\x1b[J"+strings.Join(lines, "\r\n")+"\r\nPress q to quit.\r\n")
+		return err
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	if w.output == console.Text {
+		_, err := fmt.Fprintln(w.env.Stdout, strings.Join(changes, "\n"))
+		return err
+	}
+	if w.output == console.YAML {
+		if _, err := fmt.Fprintln(w.env.Stdout, "---"); err != nil {
+			return err
+		}
+	}
+	document := statusDocument(w.servers, w.verdict)
+	document["changes"] = changes
+	return w.output.Write(w.env.Stdout, document)
 }
 
 // endByKey calls end when q is pressed, or Ctrl-C, until the function it returns is called.
@@ -91,121 +118,99 @@ func endByKey(stdin io.Reader, end func()) (stop func()) {
 	return func() { _ = term.Restore(int(tty.Fd()), cooked) } // there is no remedy
 }
 
-// poll asks every server and returns a line for each change.
-func (w *statusWatch) poll(ctx context.Context) []string {
-	now := make([]cluster.ServerSelf, len(w.servers))
-	var all sync.WaitGroup
-	for i := range w.servers {
-		all.Go(func() {
-			now[i].Number, now[i].Mode, now[i].Address = w.seen[i].Number, cluster.RoleDown, w.servers[i].Address
-			if s, err := cluster.AskSelfWithin(ctx, w.servers[i].Address, w.timeout); err == nil {
-				now[i] = *s
-			}
-		})
-	}
-	all.Wait()
-	var lines []string
+// findChanges returns a line for each change since the last round.
+func (w *statusWatch) findChanges() (lines []string) {
 	at := time.Now().Format("15:04:05.000")
-	for i := range now {
-		if was := &w.seen[i]; was.Mode != now[i].Mode || was.Leader != now[i].Leader || was.Epoch != now[i].Epoch {
-			lines = append(lines, fmt.Sprintf("%s %s: %s\n", at, now[i].Name(), inWords(&now[i])))
+	add := func(s *diagnosis.Server, text string) {
+		name := s.Address
+		if s.Number != 0 {
+			name = fmt.Sprintf("server %d", s.Number)
+		}
+		lines = append(lines, printable.Line(at+" "+name+": "+text))
+	}
+	for i := range w.servers {
+		s := &w.servers[i]
+		if now := placeOf(s); now != w.places[i] {
+			w.places[i] = now
+			add(s, inWords(s))
 		}
 	}
-	w.seen = now
-	for i := range now {
-		problem := w.problem(&now[i])
-		if had := w.troubled[i]; !had && problem != "" || had && problem == "" && now[i].Serving {
-			lines = append(lines, fmt.Sprintf("%s %s: %s\n", at, now[i].Name(), cmp.Or(problem, "healthy again")))
-			w.troubled[i] = !had
+	for i := range w.servers {
+		for _, text := range w.troubleChanges(i) {
+			add(&w.servers[i], text)
 		}
 	}
 	if leader := w.whoLeads(); leader != w.leader {
 		w.leader = leader
-		lines = append(lines, at+" "+leader+"\n")
+		lines = append(lines, printable.Line(at+" "+leader))
 	}
 	return lines
 }
 
+// toldByPlace are the troubles that a server's change of place has already shown.
+var toldByPlace = []diagnosis.Code{diagnosis.ServerDown, diagnosis.NoService}
+
+// troubleChanges returns the new troubles of a server, or that the earlier ones are over.
+func (w *statusWatch) troubleChanges(i int) (texts []string) {
+	s := &w.servers[i]
+	troubled := false
+	for _, f := range w.verdict.Findings {
+		if f.Address != s.Address || f.Severity == diagnosis.Notice {
+			continue
+		}
+		troubled = true
+		if !slices.Contains(toldByPlace, f.Code) && !slices.Contains(w.reported[i], f.Code) {
+			w.reported[i] = append(w.reported[i], f.Code)
+			texts = append(texts, fmt.Sprintf("%s (%s)", f.Evidence, f.Code))
+		}
+	}
+	if !troubled && len(w.reported[i]) > 0 {
+		w.reported[i] = nil
+		return []string{"healthy again"}
+	}
+	return texts
+}
+
+func placeOf(s *diagnosis.Server) place {
+	if s.Self == nil {
+		return place{role: s.Role, epoch: uint32(s.Epoch())}
+	}
+	return place{role.Role(s.Self.Mode), s.Self.Leader, s.Self.Epoch}
+}
+
 // inWords describes what a server does, such as "following server 2, epoch 3".
-func inWords(s *cluster.ServerSelf) string {
-	var text string
-	switch s.Mode {
-	case "leader", "standalone":
-		text = fmt.Sprintf("leading, epoch %d", s.Epoch)
-	case "follower":
-		text = fmt.Sprintf("following server %d, epoch %d", s.Leader, s.Epoch)
-	case "observer":
-		text = fmt.Sprintf("observing server %d, epoch %d", s.Leader, s.Epoch)
-	case cluster.RoleDown:
-		return cluster.RoleDown
-	default:
-		text = s.Mode
+func inWords(s *diagnosis.Server) string {
+	if s.Self == nil {
+		return string(s.Role)
 	}
-	if s.Epoch == 0 && s.Leader != 0 {
-		text = fmt.Sprintf("looking for a leader, joining server %d", s.Leader)
+	p := placeOf(s)
+	text := string(p.role)
+	switch {
+	case p.epoch == 0 && p.leader != 0:
+		text = fmt.Sprintf("looking for a leader, joining server %d", p.leader)
+	case p.role.Leads():
+		text = fmt.Sprintf("leading, epoch %d", p.epoch)
+	case p.role == role.Follower:
+		text = fmt.Sprintf("following server %d, epoch %d", p.leader, p.epoch)
+	case p.role == role.Observer:
+		text = fmt.Sprintf("observing server %d, epoch %d", p.leader, p.epoch)
 	}
-	if s.Why != "" {
-		text += " (" + s.Why + ")"
+	if s.Self.Why != "" {
+		text += " (" + s.Self.Why + ")"
 	}
 	return text
 }
 
-// asFollower returns what the leader knows about a server, or nil.
-func (w *statusWatch) asFollower(s *cluster.ServerSelf) *wire.FollowerStatus {
-	if leader := w.leading(); leader != nil && s.Mode != cluster.RoleDown {
-		if i := slices.IndexFunc(leader.Followers, func(f wire.FollowerStatus) bool { return f.Number == s.Number }); i >= 0 {
-			return &leader.Followers[i]
-		}
-	}
-	return nil
-}
-
-// problem says what is wrong with a server that runs; "" if nothing is.
-func (w *statusWatch) problem(s *cluster.ServerSelf) string {
-	if f := w.asFollower(s); s.Trouble == "" && f != nil && !f.UpToDate && f.LagMs >= lagNoticed {
-		return notInSync
-	}
-	return cmp.Or(s.Trouble, s.Warning)
-}
-
-// leading returns the server that leads, or nil.
-func (w *statusWatch) leading() (leader *cluster.ServerSelf) {
-	for i := range w.seen {
-		s := &w.seen[i]
-		leads := (s.Mode == "leader" || s.Mode == "standalone") && s.Serving
-		if leads && (leader == nil || s.Epoch > leader.Epoch) {
-			leader = s
-		}
-	}
-	return leader
-}
-
 // whoLeads returns a sentence about which server leads.
 func (w *statusWatch) whoLeads() string {
-	leader := w.leading()
-	if leader == nil {
-		return "no server leads, so no clients are served"
+	leader := diagnosis.Leader(w.servers)
+	switch {
+	case leader != nil && leader.Number != 0:
+		return fmt.Sprintf("server %d leads epoch %d", leader.Number, placeOf(leader).epoch)
+	case leader != nil:
+		return fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())
+	case slices.ContainsFunc(w.servers, func(s diagnosis.Server) bool { return s.Role.Follows() }):
+		return "the leader does not answer"
 	}
-	return fmt.Sprintf("server %d leads epoch %d", leader.Number, leader.Epoch)
-}
-
-func (w *statusWatch) table() string {
-	rows := []string{"SERVER\tADDRESS\tROLE\tLEADER\tEPOCH\tLAST ZXID\tROUND TRIP\tLAG\tWHY"}
-	seen := slices.Clone(w.seen)
-	slices.SortStableFunc(seen, func(a, b cluster.ServerSelf) int { return int(a.Number) - int(b.Number) })
-	for _, s := range seen {
-		state, distance := "-\t-\t-\t-\t-\t", "-\t-"
-		if f := w.asFollower(&s); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
-			distance = fmt.Sprintf("%.1fms\t%dms", f.RoundTripMs, f.LagMs)
-		}
-		if s.Mode != cluster.RoleDown {
-			state = fmt.Sprintf("%d\t%d\t%s\t%s\t%s", s.Leader, s.Epoch, s.Zxid, distance, cmp.Or(w.problem(&s), s.Why))
-		}
-		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, s.Address, s.Mode, state))
-	}
-	lines := console.Table(rows)
-	if leader := w.leading(); leader != nil && leader.Margin != nil && len(leader.Margin.Servers) > 1 {
-		lines = append(lines, leader.Margin.Summary)
-	}
-	return strings.Join(lines, "\n") + "\n" + w.leader + "\n"
+	return "no server leads, so no clients are served"
 }

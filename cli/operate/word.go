@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 )
 
 // Words are ZooKeeper's four-letter words that print something.
@@ -47,7 +48,7 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 					failed = append(failed, fmt.Errorf("%s: %w", server, err))
 					continue
 				}
-				if _, err := io.WriteString(env.Stdout, strings.TrimSuffix(answer, "\n")+"\n"); err != nil {
+				if _, err := io.WriteString(env.Stdout, printable.Text(strings.TrimSuffix(answer, "\n"))+"\n"); err != nil {
 					return console.Exit(console.StatusFailed, err)
 				}
 			}

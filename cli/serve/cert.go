@@ -70,8 +70,8 @@ func (r *certRequest) run(env *cluster.Environment) error {
 		return err
 	}
 	if founds {
-		_, _ = fmt.Fprintf(env.Stderr, "creating a new certificate authority (CA) in %s; copy its files to the other machines, "+
-			"because servers refuse certificates of another CA\n", r.dir)
+		_, _ = fmt.Fprintf(env.Stderr, "creating a new certificate authority (CA) in %s; give each server ca.pem and its own "+
+			"certificate, because servers refuse certificates of another CA, and keep ca-key.pem away from them\n", r.dir)
 	}
 	validity := time.Duration(r.days) * day
 	if err := certificates.Make(r.dir, validity, requests); err != nil {

@@ -64,6 +64,8 @@ func explain(address string, err error) error {
 	var authority x509.UnknownAuthorityError
 	var header tls.RecordHeaderError
 	switch {
+	case errors.Is(err, context.DeadlineExceeded): // silence says nothing about the server's settings
+		return fmt.Errorf("%s does not answer: %w", address, err)
 	case isWeaklySigned(err):
 		return fmt.Errorf("TLS with %s: the server's certificate is refused: %w", address, errWeakSignature)
 	case errors.As(err, &authority):

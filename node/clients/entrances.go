@@ -46,6 +46,14 @@ func (c *Conn) MayNotOperate() string {
 	}
 }
 
+// MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal, because the
+// caller answers others, too.
+func (c *Conn) MayCauseWrite() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.may(auth.UseTree) || c.may(auth.Manage)
+}
+
 // mayAsk reports whether a client may send this request while only operators are served. Others can only log in. mu is held.
 func (c *Conn) mayAsk(op wire.OpCode) bool {
 	switch op {

@@ -243,10 +243,8 @@ func (e *Engine) Step() worker.Next {
 func (e *Engine) tick() {
 	was := e.lastTick
 	e.lastTick = e.host.Now()
-	if gap := e.lastTick - was; was > 0 && gap > time.Duration(clock.PauseMax)*time.Millisecond {
-		e.Counters.Pauses.Observe(gap)
-		e.opt.Log.Warn().Dur("ms", gap).
-			Msg("this server was paused: the machine is overloaded, or the process was stopped for a while")
+	if gap := e.lastTick - was; was > 0 && gap > pauseMin {
+		e.notePause(gap)
 	}
 	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
 	e.noteHealth()

@@ -6,15 +6,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // health is what is wrong with a server that runs and answers.
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
+	full       atomic.Bool  // the disk has no room for the next file of the log
 	writesWait atomic.Bool
 	damaged    atomic.Bool  // stored data has been damaged for mendTime
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
+	pausedFor  atomic.Int64 // all pauses of the process up to that tick
 	lagging    bool
 	behind     []zxid.ServerID // a leader's followers whose lag was logged
 	looked     time.Duration
@@ -31,18 +35,19 @@ func (e *Engine) noteHealth() {
 	if core.Stuck() {
 		stuckFor = time.Duration(core.DiskWait()) * time.Millisecond
 	}
-	if was := time.Duration(h.stuckFor.Swap(int64(stuckFor))); was == 0 && stuckFor > 0 {
-		log.Error().Dur("ms", stuckFor).Msg("the disk does not complete its writes, so this server does not count toward " +
-			"the majority; check the disk, and stop no other server until it works")
+	was := time.Duration(h.stuckFor.Swap(int64(stuckFor)))
+	if was == 0 && stuckFor > 0 {
+		o := e.diskObservation()
+		log.Error().EmbedObject(o.Code).Dur("ms", stuckFor).Msg(o.Evidence + ", so this server does not count toward the majority")
 	} else if was > 0 && stuckFor == 0 {
 		log.Info().Dur("ms", was).Msg("the disk works again")
 	}
 	if wait := core.WritesWait(); h.writesWait.Swap(wait) != wait && wait {
-		log.Error().Msg(writesWait + "; 'zabkeeper status' shows which ones lag")
+		log.Error().EmbedObject(diagnosis.WritesWait).Msg(writesWait + "; 'zabkeeper status' shows which ones lag")
 	}
 	if core.Lagging() && !h.lagging {
 		e.why = "this server is too far behind its leader; check its disk and its network"
-		log.Warn().Str("why", e.why).Msg("sending clients to other servers")
+		log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg("sending clients to other servers")
 	}
 	h.lagging = core.Lagging()
 	if e.lastTick-h.looked >= followersEvery {
@@ -59,7 +64,7 @@ func (e *Engine) noteLaggards() {
 			continue
 		}
 		if !slices.Contains(e.health.behind, f.Server) {
-			e.opt.Log.Warn().Uint32("server", uint32(f.Server)).Int64("lag_ms", int64(f.Lag)).
+			e.opt.Log.Warn().EmbedObject(diagnosis.NotInSync).Uint32("server", uint32(f.Server)).Int64("lag_ms", int64(f.Lag)).
 				Msg("a follower is no longer in sync; check its disk and its network")
 		}
 		behind = append(behind, f.Server)
@@ -86,22 +91,77 @@ func (e *Engine) stalledFor() time.Duration {
 	return e.host.Now() - time.Duration(at)
 }
 
+// notePause handles a gap between two ticks in which the process did not run.
+func (e *Engine) notePause(gap time.Duration) {
+	e.health.pausedFor.Add(int64(gap))
+	e.Counters.Pauses.Observe(gap)
+	e.opt.Log.Warn().EmbedObject(diagnosis.Pauses).Dur("ms", gap).
+		Msg("this server was paused: the machine is overloaded, or the process was stopped for a while")
+}
+
+// pauseMin is the gap between two ticks from which the process counts as paused.
+const pauseMin = time.Duration(clock.PauseMax) * time.Millisecond
+
+// paused returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a pause which the
+// event loop has not noticed yet. Any goroutine may call it.
+func (e *Engine) paused(now time.Duration) time.Duration {
+	tickedAt := time.Duration(e.health.tickedAt.Load()) // first, so that a tick in between cannot hide a pause
+	total := time.Duration(e.health.pausedFor.Load())
+	if tickedAt > 0 && now-tickedAt > pauseMin {
+		total += now - tickedAt
+	}
+	return total
+}
+
+// DiskFull reports whether the log cannot get its next file for lack of space. Any goroutine may call it.
+func (e *Engine) DiskFull() bool { return e.health.full.Load() }
+
+// diskObservation returns what is wrong with the disk; it has no code if nothing is. A full disk completes no write either, but
+// its cause is known.
+func (e *Engine) diskObservation() diagnosis.Observation {
+	stuckFor := e.StuckFor().Round(time.Second)
+	switch {
+	case e.DiskFull() && e.StuckFor() > 0:
+		return diagnosis.Observation{Code: diagnosis.DiskFull, Evidence: fmt.Sprintf("the disk is full, and writes have waited for %v", stuckFor)}
+	case e.DiskFull():
+		return diagnosis.Observation{Code: diagnosis.DiskFull, Evidence: "the disk is full: it has no room for the next file of the log"}
+	case e.StuckFor() > 0:
+		return diagnosis.Observation{Code: diagnosis.DiskStuck, Evidence: fmt.Sprintf("the disk has completed no write for %v", stuckFor)}
+	}
+	return diagnosis.Observation{}
+}
+
+// Observations returns what is wrong with the event loop, the disk and the stored data. Any goroutine may call it.
+func (e *Engine) Observations() (all []diagnosis.Observation) {
+	if d := e.stalledFor(); d > stallMax {
+		evidence := fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))
+		all = append(all, diagnosis.Observation{Code: diagnosis.Stalled, Evidence: evidence})
+	}
+	if o := e.diskObservation(); o.Code != "" {
+		all = append(all, o)
+	}
+	if e.WritesWait() {
+		all = append(all, diagnosis.Observation{Code: diagnosis.WritesWait, Evidence: writesWait})
+	}
+	if e.health.damaged.Load() {
+		all = append(all, diagnosis.Observation{Code: diagnosis.DataDamaged, Evidence: "stored data is damaged and not replaced yet"})
+	}
+	return all
+}
+
 // Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call it.
 func (e *Engine) Trouble() string {
 	if e.Stopping() {
 		return "this server is stopping"
 	}
-	if d := e.stalledFor(); d > stallMax {
-		return fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))
-	}
-	if d := e.StuckFor(); d > 0 {
-		return fmt.Sprintf("the disk has completed no write for %v", d.Round(time.Second))
-	}
-	if e.WritesWait() {
-		return writesWait
-	}
-	if e.health.damaged.Load() {
-		return "stored data is damaged and not replaced yet; see the server's log, and do not restart it"
+	for _, o := range e.Observations() {
+		if o.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
+			continue // the log's present file still has room
+		}
+		if o.Code == diagnosis.DataDamaged { // a probe that fails must not tempt anybody
+			return o.Evidence + "; see the server's log, and do not restart it"
+		}
+		return o.Evidence
 	}
 	return ""
 }

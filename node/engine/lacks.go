@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -23,6 +24,7 @@ const (
 // for it.
 func (e *Engine) noRoom(err error, blocked bool) {
 	now := e.host.Now()
+	e.health.full.Store(vfs.LacksSpace(err))
 	if blocked && e.blockedSince == 0 {
 		e.blockedSince = now
 	}
@@ -33,11 +35,13 @@ func (e *Engine) noRoom(err error, blocked bool) {
 	} else if e.noRoomLogged == 0 || now-e.noRoomLogged > noRoomEvery {
 		e.noRoomLogged = now
 		what := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
+		var code diagnosis.Code
 		if vfs.LacksSpace(err) {
-			what = "the disk is full: free space in the data directory; until then, this server " +
+			code = diagnosis.DiskFull
+			what = "the disk is full; until it has room, this server " +
 				"leads only if most others have no room either, and writes wait when its log is full"
 		}
-		e.opt.Log.Error().Err(err).Msg(what)
+		e.opt.Log.Error().EmbedObject(code).Err(err).Msg(what)
 	}
 	e.replica.SetRoom(false)
 }
@@ -45,6 +49,7 @@ func (e *Engine) noRoom(err error, blocked bool) {
 // roomAgain lets the server lead again.
 func (e *Engine) roomAgain() {
 	e.blockedSince = 0
+	e.health.full.Store(false)
 	e.opt.Log.Info().Msg("there is room for the next log segment again")
 	e.replica.SetRoom(true)
 }
@@ -62,7 +67,8 @@ func (e *Engine) Lack(err error) bool {
 func (e *Engine) relieve(err error) {
 	if now := e.host.Now(); e.relievedAt == 0 || now-e.relievedAt >= relieveEvery {
 		e.relievedAt = now
-		e.opt.Log.Error().Err(err).Int("closed", e.clients.Relieve()).Msg("the server lacks file descriptors or memory for " +
-			"itself and closes connections of clients; raise the limit of open files (LimitNOFILE, ulimit -n), or set max_connections")
+		e.opt.Log.Error().EmbedObject(diagnosis.FilesLow).Err(err).Int("closed", e.clients.Relieve()).
+			Msg("the server lacks file descriptors or memory for " +
+				"itself and closes connections of clients; raise the limit of open files (LimitNOFILE, ulimit -n), or set max_connections")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -155,6 +156,7 @@ func (w *logWriter) seal() error {
 func (w *logWriter) execute() error {
 	w.quiet.Store(false)
 	start, whole := w.e.host.Now(), w.ops
+	pausedBefore := w.e.paused(start)
 	records := 0
 	for i := range w.ops {
 		records += len(w.ops[i].Records)
@@ -173,13 +175,15 @@ func (w *logWriter) execute() error {
 	}
 	w.ops = reuse.Emptied(whole)
 	now := w.e.host.Now()
-	w.e.Counters.Sync.Observe(now - start)
+	paused := max(0, w.e.paused(now)-pausedBefore)
+	took := max(0, now-start-paused)
+	w.e.Counters.Sync.Observe(took)
 	if records > 0 {
 		w.e.Counters.Batches.Add(records)
 	}
-	if now-start >= slowSync {
+	if took >= slowSync {
 		w.e.Counters.SlowSyncs.Add(1)
-		w.e.opt.Log.Warn().Dur("ms", now-start).Msg("the disk was slow to sync the log, which delays every write")
+		w.e.opt.Log.Warn().EmbedObject(diagnosis.SlowDisk).Dur("ms", took).Msg("the disk was slow to sync the log, which delays every write")
 	}
 	w.sealAt = now + sealAfter
 	w.e.wake(true)

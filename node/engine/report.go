@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -136,5 +137,5 @@ func (e *Engine) noteMissing() {
 	}
 	e.missingLogged = true
 	e.why = why + servers(missing)
-	e.opt.Log.Warn().Str("why", e.why).Msg(advice)
+	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg(advice)
 }

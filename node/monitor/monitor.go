@@ -60,6 +60,7 @@ type Monitor struct {
 	trees     Trees
 	treeBusy  sync.Mutex
 	space     spaceGauge
+	recent    recent
 }
 
 // Server holds the parts of a server that a Monitor observes. Watch adds the clients.
@@ -87,8 +88,11 @@ func (m *Monitor) certificates() []certificates.Expiry {
 	return m.opt.Certificates()
 }
 
-// Watch adds the server's clients.
-func (m *Monitor) Watch(s *clients.Service) { m.clients = s }
+// Watch adds the server's clients, and keeps track of recent events until the server ends.
+func (m *Monitor) Watch(s *clients.Service) {
+	m.clients = s
+	go m.sample()
+}
 
 // ask runs f in the event loop and waits for it. If the server ends first, or is a stand-in, f does not run.
 func (m *Monitor) ask(f func(r *replica.Replica)) {
@@ -118,6 +122,8 @@ func (m *Monitor) role() role.Role { return m.status().role() }
 // alone reports whether the server is standalone, so that ZooKeeper's answers do not mention other servers.
 func (m *Monitor) alone() bool { return m.role() == role.Standalone }
 
+// allowed reports whether a word is answered. Commands of all releases find a cluster's servers with self before they log in, so it
+// cannot be switched off. The words roll and oper check the client themselves.
 func (m *Monitor) allowed(word string) bool {
 	switch word {
 	case "srvr", "self", "roll", "oper":

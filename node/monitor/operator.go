@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -97,13 +98,18 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 }
 
 func (m *Monitor) wordSelf() string {
-	d := m.status().Self
-	m.ask(func(r *replica.Replica) { d = m.describeSelf(r) })
-	d.Warning = m.memoryWarning()
-	return jsonLine(&d)
+	if m.standIn != nil {
+		return jsonLine(&diagnosis.Self{ServerStatus: m.status().Self})
+	}
+	var self diagnosis.Self
+	m.ask(func(r *replica.Replica) { self.ServerStatus = m.describeSelf(r) })
+	self.Warning = m.warning()
+	self.Observations = m.observe()
+	self.Figures = m.selfFigures()
+	return jsonLine(&self)
 }
 
-func jsonLine(d *wire.ServerStatus) string {
+func jsonLine(d *diagnosis.Self) string {
 	b, err := json.Marshal(d)
 	if err != nil {
 		return ""

@@ -51,6 +51,7 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	collectMemory(out)
 	c.m.collectRoom(out)
+	c.m.collectTroubles(out)
 	c.collectOwn(out)
 }
 

@@ -8,7 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client.
@@ -23,10 +25,13 @@ func (m *Monitor) countMemory(f *figures) {
 	}
 }
 
-// memoryWarning says which parts of the state are near their limits; "" if none is. Anyone may read it, so it names no client.
-func (m *Monitor) memoryWarning() string {
+// warning says what needs an operator although the server works; "" for nothing. Anyone may read it, so it names no client.
+func (m *Monitor) warning() string {
 	if m.standIn != nil {
 		return ""
+	}
+	if m.engine.DiskFull() {
+		return "the disk is full"
 	}
 	var full []string
 	for _, u := range m.clients.Memory() {
@@ -42,8 +47,11 @@ func (m *Monitor) memoryWarning() string {
 
 var (
 	nearLimit = prometheus.NewDesc("state_near_limit",
-		"The share of its memory limit that a part of the state uses, with the largest subtree and client. Absent below three quarters.",
-		[]string{"key", "subtree", "client"}, nil)
+		"The share of its memory limit that a part of the state uses, and the top-level znode above the largest subtree. "+
+			"Absent below three quarters.",
+		[]string{"key", "subtree"}, nil)
+	observed = prometheus.NewDesc("trouble", "1 for each trouble that this server reports to 'zabkeeper status' and the web page.",
+		[]string{"code", "severity"}, nil)
 	diskFree = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
 	diskSize = prometheus.NewDesc("disk_size_bytes", "Size of the file systems of the log and of the snapshots.", []string{"key"}, nil)
 )
@@ -55,9 +63,8 @@ func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
 	}
 	for _, u := range m.clients.Memory() {
 		if u.NearLimit() {
-			h := m.clients.Largest(u)
 			out <- prometheus.MustNewConstMetric(nearLimit, prometheus.GaugeValue, float64(u.Bytes)/float64(u.Max),
-				u.Part.String(), h.Subtree, h.Client)
+				u.Part.String(), m.largestNamespace(u))
 		}
 	}
 	for _, d := range m.space.measure(m.disk.Dirs()) {
@@ -65,6 +72,30 @@ func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.of)
 			out <- prometheus.MustNewConstMetric(diskSize, prometheus.GaugeValue, float64(d.size), d.of)
 		}
+	}
+}
+
+// largestNamespace returns the top-level znode above the largest subtree. Metrics have no access control, so they name no deeper
+// path and no client.
+func (m *Monitor) largestNamespace(u clients.Usage) string {
+	if u.Part != clients.PartTree {
+		return ""
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(m.clients.Largest(u).Subtree, "/"), "/")
+	return "/" + name
+}
+
+// collectTroubles adds the codes of the server's observations.
+func (m *Monitor) collectTroubles(out chan<- prometheus.Metric) {
+	if m.standIn != nil {
+		return
+	}
+	seen := map[diagnosis.Code]bool{}
+	for _, o := range m.observe() {
+		if !seen[o.Code] {
+			out <- prometheus.MustNewConstMetric(observed, prometheus.GaugeValue, 1, string(o.Code), string(o.Code.Entry().Severity))
+		}
+		seen[o.Code] = true
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -44,7 +45,7 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "self":
 		return m.wordSelf()
 	case "roll":
-		return m.wordRoll()
+		return m.wordRoll(c)
 	}
 	if m.status().Mode == state.Closed && word != "mntr" {
 		return notServing
@@ -133,7 +134,7 @@ func (m *Monitor) wordServer() string {
 	if why := cmp.Or(m.waits(), status.Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
-	if why := cmp.Or(status.trouble, m.memoryWarning()); why != "" {
+	if why := cmp.Or(status.trouble, m.warning()); why != "" {
 		s += "Warning: " + why + "\n"
 	}
 	for _, c := range m.certificates() {
@@ -289,6 +290,7 @@ func bySession(a, b dataWatch) int {
 	return cmp.Or(cmp.Compare(a.session, b.session), strings.Compare(a.path, b.path))
 }
 
+// wordWatches lists watches. A client can watch a path that no znode could have, such as one with line ends or escape sequences.
 func (m *Monitor) wordWatches(word string) string {
 	if word == "wchs" {
 		conns, paths, total := m.watchCounts()
@@ -301,7 +303,7 @@ func (m *Monitor) wordWatches(word string) string {
 	watches := m.dataWatches(order)
 	var b strings.Builder
 	for i, w := range watches {
-		head, item := w.path, fmt.Sprintf("0x%x", w.session)
+		head, item := printable.Line(w.path), fmt.Sprintf("0x%x", w.session)
 		same := i > 0 && watches[i-1].path == w.path
 		if word == "wchc" {
 			head, item, same = item, head, i > 0 && watches[i-1].session == w.session

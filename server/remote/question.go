@@ -12,25 +12,41 @@ import (
 // AskTime is how long a near server may take to accept a connection, and then to answer a question.
 const AskTime = 3 * time.Second
 
-// question connects to a server, and calls ask with a dialer for that connection. Looking up the name does not count against
-// the timeout. Connecting may take that long, and so may the answer, plus a few of the round trips that connecting has shown.
-func question[T any](ctx context.Context, address string, timeout time.Duration,
-	ask func(context.Context, client.Dialer) (T, error)) (answer T, err error) {
+// Asker asks servers questions that need no session.
+type Asker struct {
+	Dial    client.Dialer // nil for client.DefaultDialer
+	Timeout time.Duration // far servers get more
+}
+
+// connect connects to a server, and returns a dialer for that connection, with a context that limits the answer. Looking up the name
+// does not count against the timeout. Connecting may take that long, and so may the answer, plus a few of the round trips that
+// connecting has shown.
+func (a Asker) connect(ctx context.Context, address string) (context.Context, context.CancelFunc, client.Dialer) {
 	names.Await(ctx, address)
 	began := time.Now()
-	dialing, cancel := context.WithTimeout(ctx, timeout)
+	dialing, stopDialing := context.WithTimeout(ctx, a.Timeout)
+	defer stopDialing()
+	nc, err := a.dialer()(dialing, "tcp", address)
+	answering, cancel := context.WithTimeout(ctx, a.Timeout+3*time.Since(began))
+	return answering, cancel, func(context.Context, string, string) (net.Conn, error) { return nc, err }
+}
+
+func (a Asker) dialer() client.Dialer {
+	if a.Dial == nil {
+		return client.DefaultDialer
+	}
+	return a.Dial
+}
+
+func (a Asker) word(ctx context.Context, address, word string) (string, error) {
+	ctx, cancel, dial := a.connect(ctx, address)
 	defer cancel()
-	nc, err := client.DefaultDialer(dialing, "tcp", address)
-	ctx, cancel = context.WithTimeout(ctx, timeout+3*time.Since(began))
-	defer cancel()
-	return ask(ctx, func(context.Context, string, string) (net.Conn, error) { return nc, err })
+	return client.Ask(ctx, dial, address, word)
 }
 
 // Word sends a four-letter word to a server. Far servers get more time than timeout.
 func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
-	return question(ctx, address, timeout, func(ctx context.Context, dial client.Dialer) (string, error) {
-		return client.Ask(ctx, dial, address, word)
-	})
+	return Asker{Timeout: timeout}.word(ctx, address, word)
 }
 
 // AskSelf asks the server at address about itself.
@@ -40,11 +56,11 @@ func AskSelf(ctx context.Context, address string) (*Self, error) {
 
 // AskSelfWithin is AskSelf with a timeout as for Word.
 func AskSelfWithin(ctx context.Context, address string, timeout time.Duration) (*Self, error) {
-	return question(ctx, address, timeout, func(ctx context.Context, dial client.Dialer) (*Self, error) {
-		s, err := client.Status(ctx, dial, address)
-		if err != nil {
-			return nil, err
-		}
-		return &Self{*s, address}, nil
-	})
+	ctx, cancel, dial := Asker{Timeout: timeout}.connect(ctx, address)
+	defer cancel()
+	s, err := client.Status(ctx, dial, address)
+	if err != nil {
+		return nil, err
+	}
+	return &Self{*s, address}, nil
 }

@@ -88,15 +88,15 @@ func TestStuckDisksShow(t *testing.T) {
 	watched := func() (string, int) { return watch.LogTail(), 0 }
 	row := victim.Client + ` +follower .* \d+\.\dms +`
 	const stuck = "the disk has completed no write for "
-	awaitAnswer(t, 0, `ROUND TRIP +LAG(.|\n)*`+row+`\d+ms`, table)
+	awaitAnswer(t, 0, `RTT +LAG(.|\n)*`+row+`\d+ms`, table)
 
 	resume := disks.HangSyncs(t, victim.PID())
 	awaitAnswer(t, http.StatusServiceUnavailable, stuck, ready)
 	awaitAnswer(t, 1, stuck, local)
-	awaitAnswer(t, 0, row+`\d{4,}ms +`+stuck, table)
+	awaitAnswer(t, 0, row+`\d{4,}ms\n(.|\n)*disk_stuck .*\n.*`+stuck, table)
 	awaitAnswer(t, 0, fmt.Sprintf(`Warning: server %d lags by \d+ms`, victim.ID), func() (string, int) { return status("--local", leader.Client) })
 	awaitAnswer(t, 0, `zk_synced_followers\t1\n`, mntr)
-	awaitAnswer(t, 0, fmt.Sprintf("server %d: (%s|not in sync)", victim.ID, stuck), watched)
+	awaitAnswer(t, 0, fmt.Sprintf("server %d: (%s|.*not in sync)", victim.ID, stuck), watched)
 
 	resumeOther := disks.HangSyncs(t, followers[1].PID())
 	awaitAnswer(t, 1, "the leader cannot commit", table)

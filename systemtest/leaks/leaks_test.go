@@ -99,7 +99,7 @@ func TestLeaks(t *testing.T) {
 		"a write was refused", "a watch was refused", "a new session was refused"} {
 		processes.Eventually(t, "the log has "+words, func() bool { return strings.Contains(first.ReadLog(), words) })
 	}
-	processes.Eventually(t, "the metric for the alert names subtree and client", func() bool {
+	processes.Eventually(t, "the metric for the alert names only the top-level znode", func() bool {
 		return nearLimit.MatchString(scrape(metrics[first.ID-1]))
 	})
 	for _, l := range leakers {
@@ -152,7 +152,7 @@ func findCauses(t *testing.T, server string) (subtree, watcher, opener string) {
 
 var ended = regexp.MustCompile(`Ended [1-9]`)
 
-var nearLimit = regexp.MustCompile(`state_near_limit\{client="` + znodesFrom + `:\d+",key="tree",subtree="/app/jobs"\}`)
+var nearLimit = regexp.MustCompile(`state_near_limit\{key="tree",subtree="/app"\}`)
 
 func scrape(port int) string {
 	resp, err := (&http.Client{Timeout: time.Minute}).Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", port)) //nolint:noctx // it has a timeout

@@ -67,6 +67,8 @@ func writeText(out io.Writer, st Status) {
 	serving := "is serving clients"
 	if !st.Serving {
 		serving = "is waiting for servers"
+	} else if st.Healthy == 0 {
+		serving = "cannot serve clients"
 	}
 	_, _ = fmt.Fprintf(out, "The router %s. Servers: %d up, %d expected. Clients: %d connected, %d refused.\n",
 		serving, st.Healthy, st.Expected, st.Clients, st.Refused)

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestOwnServer(t *testing.T) {
+	const (
+		member   = "id = 2\nnodes = \"nodes.txt\"\n"
+		required = "[tls]\nrequired = true\nclients = \"want\"\ncertificate = \"server.pem\"\ntrusted = \"ca.pem\"\n"
+	)
+	for _, c := range []struct {
+		name, settings, listening, want string
+		tls                             bool
+	}{
+		{"nothing is known", "", "", "localhost:2181", false},
+		{"the package's defaults", "# nothing\n", "", "localhost:2181", false},
+		{"a member that is down", member, "", "192.0.2.2:2181", false},
+		{"a member that runs", member, "192.0.2.2", "192.0.2.2:2181", false},
+		{"another server at localhost", member + required, "127.0.0.1 192.0.2.2", "localhost:2181", false},
+		{"required TLS", member + required, "192.0.2.2", "192.0.2.2:2181", true},
+		{"required TLS on all addresses", member + "client_address = \":2181\"\n" + required, "::", "192.0.2.2:2181", true},
+		{"another port on all addresses", "client_address = \":2190\"\n", "", "localhost:2190", false},
+		{"settings with a mistake", "nonsense", "192.0.2.7", "192.0.2.7:2181", false},
+		{"several servers without settings", "", "192.0.2.7 192.0.2.8", "localhost:2181", false},
+	} {
+		dir := t.TempDir()
+		files := map[string]string{"nodes.txt": "1 192.0.2.1 7101 7201 2181\n2 192.0.2.2 7101 7201 2181\n3 192.0.2.3 7101 7201 2181\n"}
+		files["server.pem"] = ""
+		files["ca.pem"] = ""
+		if c.settings != "" {
+			files["server.toml"] = "data = \"data\"\n" + c.settings
+		}
+		for name, text := range files {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var listening []netip.Addr
+		for _, a := range strings.Fields(c.listening) {
+			listening = append(listening, netip.MustParseAddr(a))
+		}
+		if got := chooseOwnServer(filepath.Join(dir, "server.toml"), listening); got.address != c.want || (got.tls != nil) != c.tls {
+			t.Errorf("%s: got %+v, want %s", c.name, got, c.want)
+		}
+	}
+}

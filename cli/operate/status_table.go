@@ -1,0 +1,188 @@
+package operate
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
+)
+
+// usualWidth is the width of the output of status if no terminal says otherwise.
+const usualWidth = 80
+
+// statusScreen is where status prints. Only a terminal loses columns or gets evidence in several lines, because scripts
+// count the columns and search for the words.
+type statusScreen struct {
+	width    int
+	terminal bool
+	colours  console.Colours
+}
+
+func statusScreenOf(out io.Writer) statusScreen {
+	screen := statusScreen{width: usualWidth, colours: console.ColoursFor(out)}
+	if tty, is := console.Terminal(out); is {
+		screen.terminal = true
+		if width, _, err := term.GetSize(int(tty.Fd())); err == nil && width > 0 {
+			screen.width = width
+		}
+	}
+	return screen
+}
+
+// lines returns the table of servers, the findings, and who leads.
+func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.Verdict) []string {
+	leader := diagnosis.Leader(servers)
+	lines := screen.fit(statusCells(servers, leader))
+	for i := range servers {
+		troubled := slices.ContainsFunc(verdict.Findings, func(f diagnosis.Finding) bool {
+			return f.Address == servers[i].Address && f.Severity != diagnosis.Notice
+		})
+		if troubled {
+			lines[i+1] = screen.colours.Red(lines[i+1])
+		} else if leader == &servers[i] {
+			lines[i+1] = screen.colours.Green(lines[i+1])
+		}
+	}
+	lines = append(lines, screen.findings(verdict.Findings)...)
+	if leader == nil {
+		return lines
+	}
+	if len(verdict.Findings) > 0 {
+		lines = append(lines, "")
+	}
+	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
+		lines = append(lines, printable.Line(margin.Summary))
+	}
+	return append(lines, printable.Line(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
+}
+
+// statusCells returns the headings and a row for each server.
+func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]string {
+	rows := [][]string{{"SERVER", "ROLE", "EPOCH", "LAST ZXID", "CLIENTS", "VERSION", "RTT", "LAG"}}
+	measured := false
+	for i := range servers {
+		s := &servers[i]
+		name := s.Address
+		if s.Number != 0 {
+			name = fmt.Sprintf("%d %s", s.Number, s.Address)
+		}
+		row := []string{printable.Line(name), printable.Line(string(s.Role))}
+		if s.Zxid == "" {
+			row = append(row, "-", "-", "-")
+		} else {
+			row = append(row, strconv.FormatInt(s.Epoch(), 10), s.Zxid, strconv.Itoa(s.Connections))
+		}
+		row = append(row, printable.Line(cmp.Or(s.Release(), "-")))
+		if f := leader.Follower(s.Number); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
+			row = append(row, fmt.Sprintf("%.1fms", f.RoundTripMs), fmt.Sprintf("%dms", f.LagMs))
+			measured = true
+		} else {
+			row = append(row, "-", "-")
+		}
+		rows = append(rows, row)
+	}
+	if !measured {
+		return withoutColumn(withoutColumn(rows, "RTT"), "LAG")
+	}
+	return rows
+}
+
+func withoutColumn(rows [][]string, heading string) [][]string {
+	column := slices.Index(rows[0], heading)
+	if column < 0 {
+		return rows
+	}
+	for i := range rows {
+		rows[i] = slices.Delete(rows[i], column, column+1)
+	}
+	return rows
+}
+
+// fit aligns a table. If it is too wide, the columns move closer together. Then a terminal loses those that matter least.
+func (screen statusScreen) fit(rows [][]string) []string {
+	spare := []string{"EPOCH", "RTT", "VERSION", "CLIENTS"}
+	for {
+		if lines, width := align(rows, 2); width <= screen.width {
+			return lines
+		}
+		lines, width := align(rows, 1)
+		if width <= screen.width || !screen.terminal || len(spare) == 0 {
+			return lines
+		}
+		rows = withoutColumn(rows, spare[0])
+		spare = spare[1:]
+	}
+}
+
+// align returns the lines of a table with a gap between its columns, and the width of the longest.
+func align(rows [][]string, gap int) (lines []string, width int) {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+		}
+	}
+	for _, row := range rows {
+		var padded strings.Builder
+		for i, cell := range row {
+			fmt.Fprintf(&padded, "%-*s", widths[i]+gap, cell)
+		}
+		line := strings.TrimRight(padded.String(), " ")
+		lines = append(lines, line)
+		width = max(width, utf8.RuneCountInString(line))
+	}
+	return lines, width
+}
+
+// findings returns a paragraph for each code: the evidence from each server, and the next step.
+func (screen statusScreen) findings(all []diagnosis.Finding) (lines []string) {
+	for i, f := range all {
+		if i == 0 || all[i-1].Code != f.Code {
+			heading := printable.Line(fmt.Sprintf("%s (%s): %s", f.Code, f.Severity, f.Code.Entry().Summary))
+			lines = append(lines, "")
+			for _, line := range wrap(heading, screen.width) {
+				if f.Severity != diagnosis.Notice {
+					line = screen.colours.Red(line)
+				}
+				lines = append(lines, line)
+			}
+		}
+		evidence := printable.Line("  " + f.Subject() + ": " + f.Evidence)
+		if screen.terminal {
+			lines = append(lines, wrap(evidence, screen.width)...)
+		} else {
+			lines = append(lines, evidence)
+		}
+		if i == len(all)-1 || all[i+1].Code != f.Code {
+			lines = append(lines, wrap("  Next: "+f.Next, screen.width)...)
+		}
+	}
+	return lines
+}
+
+// wrap breaks a text between words, and indents the further lines. A word that is longer than a line stays whole.
+func wrap(text string, width int) (lines []string) {
+	const indent = "    "
+	line := text[:len(text)-len(strings.TrimLeft(text, " "))]
+	for i, word := range strings.Fields(text) {
+		switch {
+		case i == 0:
+			line += word
+		case utf8.RuneCountInString(line+" "+word) > width:
+			lines = append(lines, line)
+			line = indent + word
+		default:
+			line += " " + word
+		}
+	}
+	return append(lines, line)
+}

@@ -1,0 +1,144 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"github.com/rs/zerolog"
+)
+
+// Code names a kind of trouble, for programs and for searching.
+type Code string
+
+// The codes. The catalogue describes them.
+const (
+	DiskFull           Code = "disk_full"
+	DiskStuck          Code = "disk_stuck"
+	NoLeader           Code = "no_leader"
+	WritesWait         Code = "writes_wait"
+	MemoryFull         Code = "memory_full"
+	DataDamaged        Code = "data_damaged"
+	ServerDown         Code = "server_down"
+	NoAnswer           Code = "no_answer"
+	TLSFailed          Code = "tls_failed"
+	Stalled            Code = "stalled"
+	NoService          Code = "not_serving"
+	NotInSync          Code = "not_in_sync"
+	NoSpare            Code = "no_spare"
+	MemoryLow          Code = "memory_low"
+	DiskLow            Code = "disk_low"
+	FilesLow           Code = "files_low"
+	CertificateExpires Code = "certificate_expires"
+	MembersDiffer      Code = "members_differ"
+	Waiting            Code = "waiting"
+	BackupsOld         Code = "backups_old"
+	Reported           Code = "reported"
+	LeaderChanges      Code = "leader_changes"
+	Pauses             Code = "pauses"
+	SlowDisk           Code = "slow_disk"
+	SlowRequests       Code = "slow_requests"
+	SessionsExpired    Code = "sessions_expired"
+)
+
+// Severity says how soon an operator must act.
+type Severity string
+
+// The severities.
+const (
+	OK       Severity = "ok"
+	Notice   Severity = "notice"   // it has happened in the last minutes, and may be over
+	Warning  Severity = "warning"  // clients are served, but somebody must act
+	Critical Severity = "critical" // requests fail, or data is at risk
+)
+
+// Entry is what the catalogue says about a code.
+type Entry struct {
+	Code     Code
+	Severity Severity
+	Section  string // the anchor of a heading in docs/troubleshooting.md
+	Summary  string
+	Next     string
+}
+
+// Catalogue has all codes, the most urgent first, and causes before their effects.
+var Catalogue = []Entry{
+	{DiskFull, Critical, "a-disk-is-full", "A disk is full.",
+		"Enlarge the disk, or remove other programs' files from it. Delete nothing in the data directory."},
+	{DiskStuck, Critical, "a-disk-is-stuck", "A disk is stuck.",
+		"Look for I/O errors in dmesg, and for a frozen or detached volume. Stop no other server until the disk works."},
+	{NoLeader, Critical, "there-is-no-leader", "There is no leader, so nothing can be written.",
+		"Start the servers that are stopped, and check that they reach each other. Never wipe a data directory now."},
+	{WritesWait, Critical, "a-disk-is-stuck", "Writes are not being committed.",
+		"Check the disks and the network of the servers that lag."},
+	{MemoryFull, Critical, "memory-runs-out", "A memory limit is reached, and requests are refused.",
+		"Run 'zabkeeper top' to see who uses the memory. Free some of it, or raise the limit."},
+	{DataDamaged, Critical, "a-server-does-not-serve-clients", "Stored data is damaged.",
+		"Read the server's log. Do not restart it, because it repairs the data from its memory."},
+
+	{ServerDown, Warning, "a-server-is-down", "A server is not running.",
+		"Read the end of its log with 'journalctl -u zabkeeper', and start it again. If it runs, check its address."},
+	{NoAnswer, Warning, "a-server-is-down", "A server does not answer.",
+		"Check that its machine and its process run, and that the network reaches it. Then read its log."},
+	{TLSFailed, Warning, "a-command-fails-with-a-tls-error", "A server cannot be asked because of TLS.",
+		"Name the cluster's CA with --ca and your certificate with --cert, and check the dates and names in the certificates."},
+	{Stalled, Warning, "a-server-freezes", "A server has stopped handling requests.",
+		"Check its machine for swapping and for a CPU limit, and read its log."},
+	{NoService, Warning, "a-server-does-not-serve-clients", "A server does not serve clients.",
+		"Repair what it waits for. If it is catching up, let it: a restart only delays that."},
+	{NotInSync, Warning, "one-more-failure-would-stop-writes", "A server is not in sync.",
+		"Wait if it is catching up. Otherwise check its disk and its network."},
+	{NoSpare, Warning, "one-more-failure-would-stop-writes", "One more failure would stop writes.",
+		"Keep the remaining servers running, and repair the others. 'zabkeeper status' shows why they do not count."},
+	{MemoryLow, Warning, "memory-runs-out", "Memory is running out.",
+		"Run 'zabkeeper top' to see who uses the memory. Growth is refused at 100%."},
+	{DiskLow, Warning, "a-disk-is-full", "A disk is nearly full.",
+		"Enlarge the disk, or remove other programs' files from it. Writes wait when most servers have a full disk."},
+	{FilesLow, Warning, "file-descriptors-run-out", "File descriptors are running out.",
+		"Find the clients with the most connections with 'zabkeeper top --sort sessions', or raise LimitNOFILE."},
+	{CertificateExpires, Warning, "a-certificate-expires", "A certificate must be renewed.",
+		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
+	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",
+		"Start or restart the servers that it waits for, with the same table. 'zabkeeper status' names them."},
+	{Waiting, Warning, "a-server-does-not-serve-clients", "A migration or another change is not complete.",
+		"Complete the migration, restore or change of members that is under way."},
+	{BackupsOld, Warning, "backups-are-old", "The backups are old.",
+		"Read the messages of 'zabkeeper backup create', and start it if it has exited."},
+	{Reported, Warning, "a-server-does-not-serve-clients", "A server reports a problem.",
+		"Read the server's log."},
+
+	{LeaderChanges, Notice, "the-leader-keeps-changing", "The leader has changed several times.",
+		"Run 'zabkeeper status --watch', or read the log, to see the reason for each change."},
+	{Pauses, Notice, "a-server-freezes", "A server has frozen several times.",
+		"Check its machine for swapping, a CPU limit, other busy programs, and pauses of the virtual machine."},
+	{SlowDisk, Notice, "requests-are-slow", "A disk is slow.",
+		"Give the transaction log a disk that nothing else uses. Every write waits for the disks of a majority."},
+	{SlowRequests, Notice, "requests-are-slow", "Requests are slow.",
+		"Run 'zabkeeper top' to find a client that floods the cluster. Then check the disks and the network."},
+	{SessionsExpired, Notice, "a-session-has-expired", "Sessions have expired.",
+		"Search the servers' logs for 'session expired', which names each client."},
+}
+
+// guide is the page whose sections the catalogue names.
+const guide = "https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md"
+
+// rank returns the place of a code in the catalogue. A code from a later version counts as Reported.
+func (c Code) rank() int {
+	i := slices.IndexFunc(Catalogue, func(e Entry) bool { return e.Code == c })
+	if i < 0 {
+		return Reported.rank()
+	}
+	return i
+}
+
+// Entry returns what the catalogue says about the code.
+func (c Code) Entry() Entry { return Catalogue[c.rank()] }
+
+// Guide returns the URL of the section on this trouble.
+func (e Entry) Guide() string { return guide + "#" + e.Section }
+
+// MarshalZerologObject adds the code and the next step to a line of the log, whose message is the evidence. Use it with
+// EmbedObject. The empty code adds nothing.
+func (c Code) MarshalZerologObject(line *zerolog.Event) {
+	if c != "" {
+		line.Str("code", string(c)).Str("next", c.Entry().Next)
+	}
+}

@@ -1,0 +1,23 @@
+package socket
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"testing"
+)
+
+func TestListening(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.11:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := netip.MustParseAddrPort(l.Addr().String())
+	if got := Listening(own.Port()); !slices.Contains(got, own.Addr()) {
+		t.Errorf("got %v, want %v", got, own.Addr())
+	}
+	l.Close()
+	if got := Listening(own.Port()); slices.Contains(got, own.Addr()) {
+		t.Errorf("got %v after the listener was closed", got)
+	}
+}

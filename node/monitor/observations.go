@@ -1,0 +1,136 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/node/state"
+)
+
+// The limits here and in recent.go are also those of packaging/monitoring/alerts.yaml.
+const (
+	// filesLowPercent is the share of its file descriptors from which a server runs out of them.
+	filesLowPercent = 85
+	// A disk is nearly full with less than a tenth of its size, unless that much is left:
+	diskEnoughBytes = 5 << 30
+	// It also is without room for two more snapshots and for this:
+	diskLogBytes = 128 << 20
+)
+
+// observations collects what is wrong with a server.
+type observations []diagnosis.Observation
+
+func (o *observations) add(code diagnosis.Code, format string, args ...any) {
+	*o = append(*o, diagnosis.Observation{Code: code, Evidence: fmt.Sprintf(format, args...)})
+}
+
+// observe returns what is wrong with this node. It does not wait for the event loop or for the disk. Anyone may read the result, so it
+// names no znode and no client.
+func (m *Monitor) observe() observations {
+	found := observations(m.engine.Observations())
+	now := m.counts()
+	m.observeService(&found)
+	m.observeMemory(&found, now)
+	m.observeSpace(&found)
+	m.observeFiles(&found)
+	for _, c := range m.certificates() {
+		if c.Due {
+			fact, _, _ := strings.Cut(c.String(), "; ") // the rest is advice
+			found.add(diagnosis.CertificateExpires, "%s", fact)
+		}
+	}
+	m.observeRecent(&found, now)
+	return found
+}
+
+func (m *Monitor) observeService(found *observations) {
+	status := m.status()
+	switch status.Mode {
+	case state.ReadWrite:
+	case state.ReadOnly:
+		found.add(diagnosis.NoService, "it has no leader, and serves only read-only clients")
+	case state.Hidden, state.Mirrored:
+		found.add(diagnosis.Waiting, "%s", m.waits())
+	default:
+		found.add(diagnosis.NoService, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
+	}
+	if status.membersDiffer {
+		found.add(diagnosis.MembersDiffer, "%s", status.Waiting)
+	}
+}
+
+func (m *Monitor) observeMemory(found *observations, now counts) {
+	before := m.recent.since(shortWindow)
+	for _, u := range m.clients.Memory() {
+		if !u.NearLimit() {
+			continue
+		}
+		evidence := fmt.Sprintf("the memory for the %s is %d%% full", u.Part, u.Bytes*100/u.Max)
+		if refused := now.refused[u.Part] - before.refused[u.Part]; refused > 0 {
+			found.add(diagnosis.MemoryFull, "%s, and %s refused in the last %s", evidence, requestsWere(refused), minutes(shortWindow))
+		} else if u.Bytes >= u.Max {
+			found.add(diagnosis.MemoryFull, "%s", evidence)
+		} else {
+			found.add(diagnosis.MemoryLow, "%s", evidence)
+		}
+	}
+}
+
+func requestsWere(n uint64) string {
+	if n == 1 {
+		return "1 request was"
+	}
+	return fmt.Sprintf("%d requests were", n)
+}
+
+func (m *Monitor) observeSpace(found *observations) {
+	if m.engine.DiskFull() {
+		return // the engine has said so
+	}
+	m.state.RLock()
+	needed := 2*m.state.Current().Tree.Bytes() + diskLogBytes
+	m.state.RUnlock()
+	for _, d := range m.recent.lastSpace() {
+		if d.size > 0 && d.free < max(needed, min(d.size/10, diskEnoughBytes)) {
+			found.add(diagnosis.DiskLow, "the disk for the %s has %d of %d MiB left", d.of, d.free>>20, d.size>>20)
+			return // it is usually the same disk
+		}
+	}
+}
+
+// observeFiles counts connections, because listing all open files takes too long for every question.
+func (m *Monitor) observeFiles(found *observations) {
+	limit := machine.FitClients(0, 1)
+	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {
+		found.add(diagnosis.FilesLow, "%d clients are connected, and the limit of open files allows %d", open, limit)
+	}
+}
+
+// selfFigures returns the figures for the web page.
+func (m *Monitor) selfFigures() *diagnosis.Figures {
+	reads := m.clients.Counters.Reads.Get()
+	writes := m.clients.Counters.Writes.Get()
+	f := &diagnosis.Figures{
+		UptimeMs: time.Since(m.started).Milliseconds(),
+		Reads:    int64(reads.Count),
+		Writes:   int64(writes.Count),
+		ReadMs:   reads.Total.Seconds() * 1000,
+		WriteMs:  writes.Total.Seconds() * 1000,
+	}
+	for _, u := range m.clients.Memory() {
+		f.Memory = append(f.Memory, diagnosis.Memory{Part: u.Part.String(), Bytes: u.Bytes, Max: u.Max})
+	}
+	m.state.RLock()
+	defer m.state.RUnlock()
+	m.state.Watches.Lock()
+	defer m.state.Watches.Unlock()
+	s := m.state.Current()
+	f.Sessions = int64(s.Tree.SessionCount())
+	f.Watches = int64(s.Watches.Count())
+	f.DataBytes = int64(s.Tree.DataBytes())
+	return f
+}

@@ -1,0 +1,137 @@
+package monitor
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/latency"
+)
+
+const (
+	// sampleEvery is how often the counters are saved, so that the monitor can tell what has happened recently.
+	sampleEvery = 5 * time.Second
+	shortWindow = 5 * time.Minute
+	longWindow  = 15 * time.Minute
+
+	// usualTimes is how often something may happen in a window without being a trouble.
+	usualTimes = 3
+	slowSync   = 250 * time.Millisecond
+	slowWrite  = time.Second
+)
+
+// counts are the counters from which observations are made.
+type counts struct {
+	elections, pauses, expired uint64
+	syncs, writes              durations
+	refused                    map[clients.Part]uint64
+}
+
+// durations counts measurements, and those of them that were too long.
+type durations struct{ all, slow uint64 }
+
+func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
+	for i, n := range h.Counts {
+		d.all += n
+		if i > 0 && latency.Bound(i-1) >= limit {
+			d.slow += n
+		}
+	}
+	return d
+}
+
+// since returns the measurements after an earlier count.
+func (d durations) since(before durations) durations {
+	if d.all < before.all || d.slow < before.slow { // srst has reset them
+		return d
+	}
+	return durations{d.all - before.all, d.slow - before.slow}
+}
+
+// tooSlow reports whether more than one in a hundred were slow, and not just a few.
+func (d durations) tooSlow() bool { return d.slow > usualTimes && d.slow*100 > d.all }
+
+func (m *Monitor) counts() counts {
+	e := &m.engine.Counters
+	c := counts{
+		elections: e.Elections.Load(),
+		pauses:    e.Pauses.Get().Count,
+		expired:   e.Expired.Load(),
+		syncs:     countSlow(e.Sync.Get(), slowSync),
+		writes:    countSlow(m.clients.Counters.Writes.Get(), slowWrite),
+		refused:   map[clients.Part]uint64{},
+	}
+	for part := range m.clients.Counters.GrowthRefused {
+		c.refused[clients.Part(part)] = m.clients.Counters.GrowthRefused[part].Load()
+	}
+	return c
+}
+
+// recent keeps the counts of the last longWindow, and the last measurement of the disks.
+type recent struct {
+	mu      sync.Mutex
+	samples []counts // the oldest first
+	space   []space
+}
+
+func (r *recent) add(c counts, measured []space) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.samples = append(r.samples, c)
+	if len(r.samples) > int(longWindow/sampleEvery) {
+		r.samples = r.samples[1:]
+	}
+	if measured != nil {
+		r.space = measured
+	}
+}
+
+// since returns the counts at the beginning of a window. They are 0 if the server has started within it.
+func (r *recent) since(window time.Duration) counts {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := len(r.samples) - int(window/sampleEvery)
+	if i < 0 {
+		return counts{}
+	}
+	return r.samples[i]
+}
+
+func (r *recent) lastSpace() []space {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.space
+}
+
+// sample runs until the server ends.
+func (m *Monitor) sample() {
+	for wait.For(sampleEvery, m.ended) {
+		m.recent.add(m.counts(), m.space.measure(m.disk.Dirs()))
+	}
+}
+
+func (m *Monitor) observeRecent(found *observations, now counts) {
+	before := m.recent.since(longWindow)
+	if n := now.elections - before.elections; n > usualTimes {
+		found.add(diagnosis.LeaderChanges, "it has looked for a leader %d times in the last %s", n, minutes(longWindow))
+	}
+	if n := now.pauses - before.pauses; n > usualTimes {
+		found.add(diagnosis.Pauses, "its process was paused %d times in the last %s", n, minutes(longWindow))
+	}
+	before = m.recent.since(shortWindow)
+	if d := now.syncs.since(before.syncs); d.tooSlow() {
+		found.add(diagnosis.SlowDisk, "%d of %d syncs in the last %s took more than %v", d.slow, d.all, minutes(shortWindow), slowSync)
+	}
+	if d := now.writes.since(before.writes); d.tooSlow() {
+		found.add(diagnosis.SlowRequests, "%d of %d writes in the last %s took more than %v", d.slow, d.all, minutes(shortWindow), slowWrite)
+	}
+	if n := now.expired - before.expired; n > 0 {
+		found.add(diagnosis.SessionsExpired, "%s expired in the last %s", wording.Plural(int(n), "session"), minutes(shortWindow))
+	}
+}
+
+func minutes(d time.Duration) string { return fmt.Sprintf("%d minutes", d/time.Minute) }

@@ -1,0 +1,140 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+)
+
+var (
+	errOnlyTLS = errors.New("the port accepts only TLS, and it was asked without")
+	errHungUp  = errors.New("it closes the connection without an answer, as a server at its limit of connections does")
+)
+
+// srvr asks the one question that every server answers. A port for TLS is as silent as a frozen server then, because it waits for a
+// fifth byte. So halfway through the wait, srvr looks for evidence of TLS.
+func (a Asker) srvr(ctx context.Context, address string) (string, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	check := time.AfterFunc(a.Timeout/2, func() {
+		if a.acceptsOnlyTLS(ctx, address) {
+			cancel(errOnlyTLS)
+		}
+	})
+	defer check.Stop()
+	answer, err := a.word(ctx, address, "srvr")
+	switch {
+	case err != nil && errors.Is(context.Cause(ctx), errOnlyTLS):
+		return "", errOnlyTLS
+	case err == nil && answer == "":
+		return "", errHungUp
+	}
+	return answer, err
+}
+
+// acceptsOnlyTLS reports whether a port hangs up on five plain bytes, and answers a handshake. It tries the bytes first, because a
+// frozen server without TLS would later log the handshake as a client's malformed request.
+func (a Asker) acceptsOnlyTLS(ctx context.Context, address string) bool {
+	nc, err := a.dialer()(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	if _, encrypted := nc.(*tls.Conn); encrypted {
+		_ = nc.Close() // nothing was written
+		return false
+	}
+	answer, err := client.Ask(ctx, func(context.Context, string, string) (net.Conn, error) { return nc, nil }, address, "ruok\n")
+	if answer != "" || (err != nil && !hungUp(err)) {
+		return false
+	}
+	nc, err = a.dialer()(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	defer nc.Close() //nolint:errcheck // nothing is left to send
+	speaks, _ := SpeaksTLS(ctx, nc)
+	return speaks
+}
+
+// SpeaksTLS reports whether the other end of a connection answers a TLS handshake. It returns an error if the other end does nothing
+// at all, which shows neither.
+func SpeaksTLS(ctx context.Context, nc net.Conn) (bool, error) {
+	err := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
+	if err == nil || isAlert(err) {
+		return true, nil
+	}
+	return false, ctx.Err()
+}
+
+// isAlert reports whether the other end has refused with a message of TLS.
+func isAlert(err error) bool {
+	op, isOp := errors.AsType[*net.OpError](err)
+	return isOp && op.Op == "remote error"
+}
+
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE)
+}
+
+// refusesTLS reports whether one end has refused the other's certificate or encryption.
+func refusesTLS(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
+	return untrusted || notTLS || isAlert(err)
+}
+
+// failureOf says what an error shows about a server, and no more.
+func failureOf(err error) diagnosis.Finding {
+	_, noAddress := errors.AsType[*net.DNSError](err)
+	switch {
+	case errors.Is(err, errOnlyTLS), refusesTLS(err):
+		return diagnosis.Find(diagnosis.TLSFailed, Reason(err))
+	case errno.Is(err, syscall.ECONNREFUSED):
+		return diagnosis.Find(diagnosis.ServerDown, Reason(err))
+	case timedOut(err) && !noAddress:
+		return diagnosis.Find(diagnosis.NoAnswer, "does not answer")
+	case hungUp(err) && strings.HasPrefix(err.Error(), "TLS with"):
+		return diagnosis.Find(diagnosis.NoAnswer, "it closes the connection during the TLS handshake, as a port without TLS does, "+
+			"and a server at its limit of connections")
+	case hungUp(err):
+		return diagnosis.Find(diagnosis.NoAnswer, errHungUp.Error())
+	}
+	return diagnosis.Find(diagnosis.NoAnswer, Reason(err))
+}
+
+func timedOut(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// Reason returns in a few words why a connection could not be made.
+func Reason(err error) string {
+	var dns *net.DNSError
+	var code syscall.Errno
+	switch {
+	case errors.Is(err, client.ErrNotServing):
+		return "the server has no leader, or too many clients; see 'zabkeeper status'"
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return "no such host"
+	case dns != nil:
+		return "the name service does not answer"
+	case timedOut(err):
+		return "no answer"
+	case strings.Contains(err.Error(), "tls: certificate required"):
+		return "the server requires a certificate; name yours with --cert"
+	case errno.Is(err, syscall.ECONNREFUSED): // in the same words on every system
+		return syscall.ECONNREFUSED.Error()
+	case errors.As(err, &code):
+		return code.Error()
+	}
+	return err.Error()
+}

@@ -1,0 +1,164 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Server asks one server, which may be a ZooKeeper, about its state.
+func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
+	s := diagnosis.Server{Address: address}
+	answer, err := a.srvr(ctx, address)
+	if err != nil {
+		failure := failureOf(err)
+		s.Failure = &failure
+		s.Role = diagnosis.Down
+		if failure.Code == diagnosis.TLSFailed {
+			s.Role = diagnosis.Unknown
+		}
+		return s
+	}
+	parseSrvr(answer, &s)
+	s.Self = a.self(ctx, address)
+	if s.Self == nil {
+		return s
+	}
+	s.Number = s.Self.Number
+	if s.Role == diagnosis.NotServing { // srvr has not said why
+		s.Problem = cmp.Or(s.Self.Trouble, s.Self.Why, s.Problem)
+		s.Version = s.Self.Version
+	}
+	return s
+}
+
+// self returns nil if there is no answer. ZooKeeper does not know the question.
+func (a Asker) self(ctx context.Context, address string) *diagnosis.Self {
+	text, err := a.word(ctx, address, "self")
+	if err != nil {
+		return nil
+	}
+	var self diagnosis.Self
+	if json.Unmarshal([]byte(text), &self) != nil {
+		return nil
+	}
+	return &self
+}
+
+// parseSrvr reads the answer to srvr. A server without a leader answers with one sentence instead. A malformed number is 0.
+func parseSrvr(answer string, s *diagnosis.Server) {
+	s.Role = role.Role(client.Line(answer, "Mode: "))
+	if s.Role == "" {
+		s.Role = diagnosis.NotServing
+		firstLine, _, _ := strings.Cut(answer, "\n")
+		s.Problem = fmt.Sprintf("%.200s", firstLine) // it may be another program
+		return
+	}
+	s.Waits = client.Line(answer, "Waiting: ")
+	s.Problem = client.Line(answer, "Warning: ")
+	s.Version = client.Line(answer, "Zookeeper version: ")
+	s.Connections, _ = strconv.Atoi(client.Line(answer, "Connections: "))
+	s.Znodes, _ = strconv.Atoi(client.Line(answer, "Node count: "))
+	s.Received, _ = strconv.ParseInt(client.Line(answer, "Received: "), 10, 64)
+	if zxid, err := strconv.ParseUint(client.Line(answer, "Zxid: "), 0, 64); err == nil { // an earlier stand-in has none
+		s.Zxid = fmt.Sprintf("0x%x", zxid)
+	}
+}
+
+// Servers asks servers side by side, and returns them with their answers. A number or a member's line that the caller knows stays.
+func (a Asker) Servers(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
+	asked := slices.Clone(servers)
+	var all sync.WaitGroup
+	for i, known := range servers {
+		if known.OutOfReach {
+			continue
+		}
+		all.Go(func() {
+			s := a.Server(ctx, known.Address)
+			s.Number = cmp.Or(known.Number, s.Number)
+			s.Member = known.Member
+			asked[i] = s
+		})
+	}
+	all.Wait()
+	return asked
+}
+
+// WithOthers returns the servers that were asked, and after them the other members of their cluster, which it asks.
+// A server without an address gets that of its line.
+func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagnosis.Server {
+	asked = slices.Clone(asked)
+	members := membersOf(asked)
+	var others []diagnosis.Server
+	for i := range members {
+		m := &members[i]
+		s := findMember(ctx, asked, m, members)
+		switch {
+		case s != nil:
+			s.Number = m.Number // if it is down, only its cluster knows that
+			s.Address = cmp.Or(s.Address, m.ClientAddress())
+			s.Member = m
+		case m.ClientPort == 0 || m.OnlyLocal(members):
+			others = append(others,
+				diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m, Role: diagnosis.Unknown, OutOfReach: true})
+		default:
+			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m})
+		}
+	}
+	return append(asked, a.Servers(ctx, others)...)
+}
+
+// membersOf returns the members according to the first server that names any.
+func membersOf(servers []diagnosis.Server) []wire.EnsembleServer {
+	for _, s := range servers {
+		if s.Self == nil {
+			continue
+		}
+		if members := (&Self{s.Self.ServerStatus, s.Address}).Ensemble(); len(members) > 0 {
+			return members
+		}
+	}
+	return nil
+}
+
+// findMember returns the server that is the member m, or nil.
+func findMember(ctx context.Context, servers []diagnosis.Server, m *wire.EnsembleServer, members []wire.EnsembleServer) *diagnosis.Server {
+	i := slices.IndexFunc(servers, func(s diagnosis.Server) bool { return s.Number == m.Number })
+	if i < 0 && !m.OnlyLocal(members) {
+		i = slices.IndexFunc(servers, func(s diagnosis.Server) bool {
+			return s.Number == 0 && SameAddress(ctx, s.Address, m.ClientAddress())
+		})
+	}
+	if i < 0 {
+		return nil
+	}
+	return &servers[i]
+}
+
+// SameAddress reports whether two addresses, which may have names, lead to the same port.
+func SameAddress(ctx context.Context, a, b string) bool {
+	if a == b {
+		return true
+	}
+	hostA, portA, errA := net.SplitHostPort(a)
+	hostB, portB, errB := net.SplitHostPort(b)
+	if errA != nil || errB != nil || portA != portB {
+		return false
+	}
+	atA, _ := names.Lookup(ctx, hostA) // a name that is unknown here is another server's
+	atB, _ := names.Lookup(ctx, hostB)
+	return slices.ContainsFunc(atA, func(ip netip.Addr) bool { return slices.Contains(atB, ip) })
+}

@@ -1,0 +1,93 @@
+package remote
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+)
+
+// FuzzSrvr parses arbitrary answers to srvr.
+func FuzzSrvr(f *testing.F) {
+	f.Add("Zookeeper version: 3.9\nConnections: 3\nZxid: 0x300000013\nMode: leader\n")
+	f.Add("Mode: \nZxid: 0x-1\nConnections: 99999999999999999999")
+	f.Fuzz(func(t *testing.T, answer string) {
+		var s diagnosis.Server
+		if n := allocation.Bytes(func() { parseSrvr(answer, &s) }); n > 64<<10 {
+			t.Errorf("%d bytes allocated for %d", n, len(answer))
+		}
+		if s.Epoch() < 0 || s.Counter() < 0 || !strings.Contains(answer, s.Version) {
+			t.Errorf("got %+v out of %q", s, answer)
+		}
+	})
+}
+
+// keeper returns the certificates of a new CA.
+func keeper(t *testing.T) *certificates.Keeper {
+	dir := t.TempDir()
+	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
+		t.Fatal(err)
+	}
+	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), AnyHost: true,
+		Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// TestOnlyEvidenceNamesACause: a frozen server and a port for TLS are equally silent at first.
+func TestOnlyEvidenceNamesACause(t *testing.T) {
+	ours := keeper(t)
+	serve := func(l net.Listener, answer string) {
+		for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
+			go func() {
+				if _, err := io.ReadFull(nc, make([]byte, 4)); err == nil {
+					io.WriteString(nc, answer)
+				}
+				nc.Close()
+			}()
+		}
+	}
+	frozen := func(net.Listener) {}
+	encrypted := func(l net.Listener) { go serve(ours.Listener(l, false), "Mode: leader\n") }
+	for _, c := range []struct {
+		name     string
+		server   func(net.Listener)
+		dial     client.Dialer
+		timeout  time.Duration
+		code     diagnosis.Code
+		evidence string
+	}{
+		{"frozen", frozen, nil, 100 * time.Millisecond, diagnosis.NoAnswer, "does not answer"},
+		{"frozen, asked with TLS", frozen, ours.Dial, 100 * time.Millisecond, diagnosis.NoAnswer, "does not answer"},
+		{"stopped", func(l net.Listener) { l.Close() }, nil, time.Minute, diagnosis.ServerDown, "connection refused"},
+		{"full", func(l net.Listener) { go serve(l, "") }, nil, time.Minute, diagnosis.NoAnswer, "closes the connection"},
+		{"TLS, asked without", encrypted, nil, 4 * time.Second, diagnosis.TLSFailed, "accepts only TLS"},
+		{"another CA", encrypted, keeper(t).Dial, time.Minute, diagnosis.TLSFailed, "unknown authority"},
+		{"TLS", encrypted, ours.Dial, time.Minute, "", ""},
+	} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.server(l)
+		s := Asker{Dial: c.dial, Timeout: c.timeout}.Server(t.Context(), l.Addr().String())
+		l.Close()
+		var got diagnosis.Finding
+		if s.Failure != nil {
+			got = *s.Failure
+		}
+		if got.Code != c.code || !strings.Contains(got.Evidence, c.evidence) || s.Answered() != (c.code == "") {
+			t.Errorf("%s: got %s, %+v", c.name, s.Role, got)
+		}
+	}
+}

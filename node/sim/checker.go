@@ -38,6 +38,7 @@ type checker struct {
 	leading        zxid.ServerID // the last established leader
 	successor      zxid.ServerID // the one that this leader has handed over to
 	deposed        []zxid.ServerID
+	deposedAt      int64 // when the last of them got a successor
 	leftBehind     []leftBehind
 	snapshots      int
 	newestState    zxid.Zxid // of any server
@@ -224,6 +225,7 @@ func (k *checker) leads(s *server, e zxid.Epoch) {
 		}
 		if k.leading != 0 && s.id != k.successor {
 			k.deposed = append(k.deposed, k.leading)
+			k.deposedAt = k.w.sched.now
 		}
 		k.leading, k.successor = s.id, 0
 	}

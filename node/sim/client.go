@@ -157,7 +157,9 @@ func (c *client) disconnected(k *socket) {
 	if c.conn != k {
 		return
 	}
-	if c.welcomed && !k.lost && !c.closing && !k.leaseEnded && k.s.keepsClients() {
+	surprised := c.welcomed && !k.lost && !c.closing
+	excused := k.leaseEnded || c.waitsForBrokenOldLeader()
+	if surprised && !excused && k.s.keepsClients() {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
 	}
 	if c.welcomed && !c.closing {

@@ -130,6 +130,18 @@ func (w *World) changeUnnoticed(r *rand.Rand) {
 	}
 }
 
+// waitsForBrokenOldLeader reports whether the client has a request that may have gone to the previous leader, and that leader is
+// both broken and of an old release. Its server cannot send such a request again, and must close the connection
+// (rule renewal-adopts-nothing).
+func (c *client) waitsForBrokenOldLeader() bool {
+	k := c.w.check
+	if len(k.deposed) == 0 || len(c.calls) == 0 || c.calls[0].at > k.deposedAt {
+		return false
+	}
+	previous := c.w.servers[k.deposed[len(k.deposed)-1]-1]
+	return previous.old() && previous.broken
+}
+
 // mustKeepClients reports whether a server must keep its clients although it has no leader. A snapshot ends a hold.
 func (s *server) mustKeepClients() bool {
 	k := s.w.check

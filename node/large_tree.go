@@ -6,7 +6,7 @@ import "github.com/zabkeeper/zabkeeper/internal/machine"
 // Versions up to 0.3.0 had no limit, and an upgrade must not stop the writes of a cluster that works (decision 32).
 func (n *Node) makeRoomForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
-	limit, raised := limitForLargeTree(bytes, machine.Memory())
+	limit, raised := limitForLargeTree(bytes, machine.Memory().Bytes)
 	if !raised {
 		return
 	}

@@ -10,12 +10,12 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/zookeeper-settings.md again")
+var update = flag.Bool("update", false, "write the pages of settings again")
 
 const pageBegin = `# ZooKeeper's settings
 
-An unchanged ` + "`zoo.cfg`, `java.env`" + ` or container means what it meant in ZooKeeper. These are the exceptions;
-[all keys](#all-keys) follow in alphabetical order. For your files, this command names each line that zabkeeper ignores or
+An unchanged ` + "`zoo.cfg`, `java.env`" + ` or container means the same to zabkeeper as it did to ZooKeeper. This page first lists the
+exceptions, and then [all keys](#all-keys) in alphabetical order. For your own files, this command names each line that zabkeeper ignores or
 treats differently, and checks whether the server would start:
 
     zabkeeper config check --zoocfg zoo.cfg
@@ -25,8 +25,9 @@ treats differently, and checks whether the server would start:
 const pageReading = `
 ## How values are read
 
-ZooKeeper often reads a value in another way than its word suggests. This server mostly does the same, with a warning: ` + "`skipACL=true`" + `
-does not turn access lists off, because only ` + "`yes`" + ` does. The column "Value" below says which rule a key has:
+ZooKeeper does not always read a value as you would expect. zabkeeper mostly reads it in the same way, and warns you. For example,
+ ` + "`skipACL=true`" + `
+does not turn ACLs off, because only ` + "`yes`" + ` does. The column "Value" below says which rule a key has:
 
 | Value | Rule |
 |---|---|
@@ -39,7 +40,7 @@ does not turn access lists off, because only ` + "`yes`" + ` does. The column "V
 
 ## Lines that ZooKeeper reads in another way
 
-Earlier versions of this server obeyed these lines of a file, so it still does, with a warning:
+ZooKeeper ignores or rejects the following lines. zabkeeper obeys them with a warning, so that existing files keep working:
 
 | Line | Here | In ZooKeeper |
 |---|---|---|
@@ -48,8 +49,8 @@ Earlier versions of this server obeyed these lines of a file, so it still does, 
 | ` + "`yes`" + ` for %s | on | off |
 | a number above 2147483647 | obeyed, up to this server's limit | the default, or does not start |
 
-If access depends on it, [the safer reading wins](decisions/0023-the-safer-reading-of-a-setting-wins.md). For these keys, a line with the prefix is ignored if it would lower the protection,
-and has precedence if it raises it: %s.
+If access depends on it, [the safer reading wins](decisions/0023-the-safer-reading-of-a-setting-wins.md). For the
+following keys, a line with the prefix is ignored if it would weaken the protection, and takes precedence if it strengthens it: %s.
 
 ## java.env
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -18,7 +19,7 @@ func main() {
 	servers := flag.String("servers", "localhost:2181", "connect string")
 	address := flag.String("address", "localhost:8080", "where peers reach this instance")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, *servers, *address, log.Default()); ctx.Err() == nil {
 		log.Fatal(err)
@@ -36,7 +37,15 @@ func run(ctx context.Context, servers, address string, out *log.Logger) error {
 	defer all.Wait()
 	peers := recipes.NewCache(c, "/mailer/peers")
 	count := func(recipes.Change) { out.Println("peers:", len(peers.Children("/mailer/peers"))) }
-	apply := func(s struct{ Workers int }, err error) { out.Println("workers:", s.Workers, err) } // after an error, keep the old ones
+	workers := 1
+	apply := func(settings struct{ Workers int }, err error) {
+		if err != nil {
+			out.Println("workers:", workers, "as before:", err)
+			return
+		}
+		workers = settings.Workers
+		out.Println("workers:", workers, "from now on")
+	}
 	all.Go(func() { fail(recipes.Register(ctx, c, "/mailer/peers/"+address, []byte(address))) })
 	all.Go(func() { fail(peers.Run(ctx, count)) })
 	all.Go(func() { fail(recipes.Follow(ctx, c, "/settings/mailer", apply)) })

@@ -68,7 +68,7 @@ func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(manual), "\n## Entrances\n")
+	_, table, _ := strings.Cut(string(manual), "\n## Ports\n")
 	table, _, _ = strings.Cut(table, "\n## ")
 	for name, p := range policies {
 		t.Run(name, func(t *testing.T) {

@@ -97,7 +97,7 @@ func page(features []feature) ([]byte, error) {
 	b.WriteString("# What is different from ZooKeeper\n\n" +
 		"Clients and their libraries need no change. These are the differences from ZooKeeper 3.9.\n\n" +
 		"`exists` needs the permission READ, as in ZooKeeper since 3.8.4 and 3.9.2. Earlier versions do not check it, so look at your\n" +
-		"access lists if you come from one of them.\n" +
+		"ACLs if you come from one of them.\n" +
 		different + "\n## Not tested yet\n\n")
 	for i := range features {
 		if f := &features[i]; len(f.tests) == 0 {

@@ -10,7 +10,7 @@ import (
 type Admin struct {
 	Address  string `toml:"address"`
 	Commands string `toml:"commands"` // path prefix of the commands
-	Write    bool   `toml:"write"`    // lets the web page change nodes, if access lists allow it
+	Write    bool   `toml:"write"`    // lets the web page change nodes, if ACLs allow it
 	// Snapshot and Restore enable the commands that return and replace the whole tree. They need all
 	// permissions on the root node, which every client has by default.
 	Snapshot bool `toml:"snapshot"`

@@ -8,7 +8,7 @@ import (
 
 // SASL says who may log in.
 type SASL struct {
-	Enabled bool              `toml:"enabled"` // allow sasl identities in access lists even if there are no users
+	Enabled bool              `toml:"enabled"` // allow sasl identities in ACLs even if there are no users
 	Users   map[string]string `toml:"users"`   // passwords by name
 	// JAASFile has more users, as ZooKeeper's DigestLoginModule expects them. The loaders
 	// add them to Users.
@@ -31,7 +31,7 @@ type X509 struct {
 	SuperUser string `toml:"super_user"` // subject of the super user's certificate
 }
 
-// Known reports whether access lists may contain sasl identities.
+// Known reports whether ACLs may contain sasl identities.
 func (s *SASL) Known() bool {
 	return s.Enabled || len(s.Users) > 0 || s.JAASFile != "" || s.Keytab != ""
 }

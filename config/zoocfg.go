@@ -140,7 +140,7 @@ func (z *zooCfg) basics() {
 		z.c.AuditLog = filepath.Join(z.c.Data, "zookeeper_audit.log")
 	}
 	if z.c.SkipACL {
-		z.warn(z.values["skipACL"].property, "access lists are off: every client may read and change everything",
+		z.warn(z.values["skipACL"].property, "ACLs are off: every client may read and change everything",
 			"remove it to turn them on")
 	}
 	if z.values["minSessionTimeout"].read == int64(0) { // no minimum; 0 is the default here

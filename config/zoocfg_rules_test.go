@@ -16,7 +16,7 @@ func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 	}{
 		{"skipACL=true", func(c *Config) any { return c.SkipACL }, false, "reads this as off"},
 		{"skipACL=YES", func(c *Config) any { return c.SkipACL }, false, "reads this as off"},
-		{"skipACL=yes", func(c *Config) any { return c.SkipACL }, true, "access lists are off"},
+		{"skipACL=yes", func(c *Config) any { return c.SkipACL }, true, "ACLs are off"},
 		{"skipACL=no", func(c *Config) any { return c.SkipACL }, false, ""},
 		{"zookeeper.skipACL=yes", func(c *Config) any { return c.SkipACL }, false, "if you want that, write skipACL"},
 		{"allowSaslFailedClients=yes", func(c *Config) any { return c.SASL.AllowFailed }, false, "reads this as off"},

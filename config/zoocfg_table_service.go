@@ -60,7 +60,7 @@ var zooRequests = []zooKey{
 	{"znode.container.maxNeverUsedIntervalMs", "3.6", asFlag, longRule, "0", "ContainerManager",
 		setsTime("never_used_interval").below(0, 0)},
 	{"enableEagerACLCheck", "3.6", inBoth, trueRule, "false", "ZooKeeperServer",
-		needless("access lists are checked when a write is applied")},
+		needless("ACLs are checked when a write is applied")},
 	{"maxResponseCacheSize", "3.6", inBoth, integerRule, "400", "ZooKeeperServer", needless(noCaches)},
 	{"maxGetChildrenResponseCacheSize", "3.6", inBoth, integerRule, "400", "ZooKeeperServer", needless(noCaches)},
 	{"watchManagerName", "3.6", inBoth, textRule, "WatchManager", "WatchManagerFactory", needless(ownWatches)},

@@ -150,7 +150,7 @@ func (c *Comparison) difference(a, b *nodeView) string {
 		what = append(what, "no data in one, and empty data in the other")
 	}
 	if !slices.Equal(a.acl, b.acl) {
-		what = append(what, fmt.Sprintf("access lists %v and %v", a.acl, b.acl))
+		what = append(what, fmt.Sprintf("ACLs %v and %v", a.acl, b.acl))
 	}
 	if !slices.Equal(a.names, b.names) {
 		what = append(what, missing(a.names, b.names)...)

@@ -21,7 +21,7 @@ func nameLockedNodes(t *tree.Tree, log zerolog.Logger) {
 	}
 	for len(named) > 0 {
 		n := min(len(named), lockedInLine)
-		log.Warn().Strs("znodes", named[:n]).Int("total", count).Msg("these znodes have an access list that allows nothing. If they " +
+		log.Warn().Strs("znodes", named[:n]).Int("total", count).Msg("these znodes have an ACL that allows nothing. If they " +
 			"came from ZooKeeper, it may have been lost: log in as the super user, and set it again with setAcl")
 		named = named[n:]
 	}

@@ -32,7 +32,7 @@ func (n *Node) recover() (zab.Recovered, error) {
 	n.disk = d
 	n.recovery = monitor.Recovery{Took: time.Since(began), Replayed: found.Replayed}
 	if found.SetAside != "" {
-		n.log.Warn().Str("dir", n.opt.DataDir).Str("names", found.SetAside+"*").Msg("this server founded a cluster alone before it had " +
+		n.log.Warn().Str("dir", n.opt.DataDir).Str("names", found.SetAside+"*").Msg("this server ran standalone before it had " +
 			"this node table, and no client has written to it: its files are set aside and can be deleted")
 	}
 	if found.Damaged != nil {

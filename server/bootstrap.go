@@ -92,7 +92,7 @@ func (s *statefulSet) scaled(ended <-chan struct{}, dir string) <-chan struct{} 
 				return
 			}
 			if err == nil && now != s.founding {
-				s.log.Info().Int("pods", now).Msg("the number of pods has changed before the cluster was founded; starting again")
+				s.log.Info().Int("pods", now).Msg("the number of pods has changed before the cluster was bootstrapped; starting again")
 				close(changed)
 				return
 			}

@@ -24,8 +24,8 @@ import (
 func afterReplacement(found *replace.Survey) (warnings config.Problems) {
 	for _, scheme := range slices.Sorted(maps.Keys(found.Schemes)) {
 		if !slices.Contains([]string{"world", "digest", "ip", "sasl", "x509"}, scheme) {
-			warnings = append(warnings, config.Problem{Value: found.Schemes[scheme], Fix: "set access lists with other schemes first",
-				What: fmt.Sprintf("its access list, and maybe others, has the scheme %q, with which no client can log in here", scheme)})
+			warnings = append(warnings, config.Problem{Value: found.Schemes[scheme], Fix: "set ACLs with other schemes first",
+				What: fmt.Sprintf("its ACL, and maybe others, has the scheme %q, with which no client can log in here", scheme)})
 		}
 	}
 	return warnings
@@ -36,7 +36,7 @@ func afterReplacement(found *replace.Survey) (warnings config.Problems) {
 func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, knowAll bool) (mistakes, warnings config.Problems) {
 	c := p.Config
 	turnsAway := func(value, whom string) {
-		problem := config.Problem{Value: value, What: "while a ZooKeeper leads, this server turns away " + whom,
+		problem := config.Problem{Value: value, What: "while a ZooKeeper leads, this server rejects " + whom,
 			Fix: "replace the other ZooKeepers soon, because in the end the leader has all these clients"}
 		if knowAll {
 			warnings = append(warnings, problem)
@@ -52,7 +52,7 @@ func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, kno
 			Fix:  "if it has more clients, raise the limit on the ZooKeepers first"})
 	}
 	if path := found.Schemes["ip"]; path != "" {
-		turnsAway(path, "clients to which an access list with the scheme ip, such as this one, gives other rights than to the server's own address")
+		turnsAway(path, "clients to which an ACL with the scheme ip, such as this one, gives other rights than to the server's own address")
 	}
 	if i := slices.IndexFunc(p.Warnings, func(w config.Problem) bool { return strings.Contains(w.Value, "leaderServes") }); i >= 0 {
 		mistakes = append(mistakes, config.Problem{Value: p.Warnings[i].Value, What: "replaced servers proxy their clients to the leader, " +

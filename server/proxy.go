@@ -328,7 +328,7 @@ func (w *proxy) guard(c, server net.Conn) bool {
 	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
 		turnedAway.Store(true)
 		_ = server.Close()
-		w.refusals.otherRights.note(c, fmt.Errorf("an access list has ip:%s", network))
+		w.refusals.otherRights.note(c, fmt.Errorf("an ACL has ip:%s", network))
 	}}
 	defer w.rights.remove(r)
 	if w.rights.add(r) {

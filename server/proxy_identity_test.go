@@ -140,7 +140,7 @@ func TestKerberosClientsAreTurnedAway(t *testing.T) {
 		_ = c.Close()
 		refused, _ := p.duringReplacement(t.Context(), &replace.Survey{}, false)
 		confirmed, warnings := p.duringReplacement(t.Context(), &replace.Survey{}, true)
-		if len(refused) > 0 != away || len(confirmed) > 0 || strings.Contains(warnings.Error(), "turns away all clients") != away {
+		if len(refused) > 0 != away || len(confirmed) > 0 || strings.Contains(warnings.Error(), "rejects all clients") != away {
 			t.Errorf("%s: config check says %q, and then %q and %q", principal, refused, confirmed, warnings)
 		}
 	}

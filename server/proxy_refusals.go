@@ -33,8 +33,8 @@ func newRefusals(log zerolog.Logger) *refusals {
 	r.unreachable = kind(log, "a client was refused, because the ZooKeeper that leads cannot be reached at its address for clients")
 	r.hungUp = kind(log.With().Str("setting", "maxClientCnxns").Logger(), "a client was refused by the ZooKeeper that leads; if it logs too many "+
 		"connections, it counts all clients of this server as one: raise its limit, or let clients connect to it")
-	r.noPassage = kind(log, "a client was turned away, so that it connects to a ZooKeeper")
-	r.otherRights = kind(log, "a client was turned away, so that it connects to a ZooKeeper: the one that leads would give it the rights "+
+	r.noPassage = kind(log, "a client was rejected, so that it connects to a ZooKeeper")
+	r.otherRights = kind(log, "a client was rejected, so that it connects to a ZooKeeper: the one that leads would give it the rights "+
 		"of this server's address")
 	return r
 }

@@ -242,8 +242,8 @@ func newDiffCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff HOST:PORT[,HOST:PORT...][/PATH] HOST:PORT[,HOST:PORT...][/PATH]",
 		Short: "Compare the data of two clusters",
-		Long: `Compare the data and access lists of two clusters, node by node, while both serve
-clients. Both can run zabkeeper or ZooKeeper. A node that differs is read again before it
+		Long: `Compare the data and ACLs of two clusters, znode by znode, while both serve
+clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again before it
 is reported. The exit status is 1 if there are differences.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -72,7 +72,7 @@ its session, 2 if not.
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")
 	check.Flags().BoolVar(&f.OneByOne, "one-by-one", true, "with --zoocfg: the other ZooKeepers keep running while this one is replaced")
 	check.Flags().BoolVar(&clientsKnowAll, "clients-know-all-servers", false,
-		"with --zoocfg: confirm that clients which this server turns away can connect to the other servers")
+		"with --zoocfg: confirm that clients which this server rejects can connect to the other servers")
 	output.AddTo(check)
 	c.AddCommand(check)
 	return c

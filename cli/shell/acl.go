@@ -14,15 +14,15 @@ import (
 
 func aclCommands() []*command {
 	return []*command{
-		{name: "getAcl", args: "PATH", short: "Print a node's ACL: who may do what",
+		{name: "getAcl", args: "PATH", short: "Print a znode's ACL: who may do what",
 			minArgs: 1, maxArgs: 1, paths: 1, flags: statFlag, run: runGetACL},
-		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a node's ACL: who may do what",
+		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a znode's ACL: who may do what",
 			minArgs: 2, maxArgs: 2, paths: 1, changes: true, run: runSetACL,
 			long: "PERMS are letters from cdrwa: create and delete children, read, write, administer.",
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
 				versionFlag(f, "ACL")
-				f.BoolP("recursive", "R", false, "also set it on everything below the node")
+				f.BoolP("recursive", "R", false, "also set it on everything below the znode")
 			}},
 		{name: "addauth", args: "SCHEME AUTH", short: "Log in: digest USER:PASSWORD, or sasl USER:PASSWORD",
 			minArgs: 1, maxArgs: 2, changes: true, run: runAddAuth},

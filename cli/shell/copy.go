@@ -19,16 +19,16 @@ const (
 )
 
 func copyCommand() *command {
-	return &command{name: "cp", args: "FROM TO", short: "Copy a node with its data and ACL",
+	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
 		minArgs: 2, maxArgs: 2, paths: 2, changes: true, noTimeout: true, topLevel: true, run: runCopy,
-		long:  "TO must not exist yet. With -r, ephemeral nodes are left out: they belong to their sessions.",
+		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.",
 		flags: func(f *pflag.FlagSet) { f.BoolP("recursive", "r", false, "also copy everything below it") }}
 }
 
 func moveCommand() *command {
-	return &command{name: "mv", args: "FROM TO", short: "Move a node and everything below it in one transaction",
+	return &command{name: "mv", args: "FROM TO", short: "Move a znode and everything below it in one transaction",
 		minArgs: 2, maxArgs: 2, paths: 2, changes: true, noTimeout: true, topLevel: true, run: runMove,
-		long: "TO must not exist yet. If another client changes one of the nodes, nothing is moved."}
+		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved."}
 }
 
 // copiedNode is a node with everything that a copy needs.

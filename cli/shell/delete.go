@@ -12,12 +12,12 @@ import (
 )
 
 func deleteAllCommand() *command {
-	return &command{name: "deleteall", args: "PATH", short: "Delete a node and everything below it",
+	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
 		minArgs: 1, maxArgs: 1, paths: 1, changes: true, noTimeout: true, topLevel: true, run: runDeleteAll,
-		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 nodes.",
+		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes.",
 		flags: func(f *pflag.FlagSet) {
-			f.IntP("batch", "b", 0, "delete this many nodes per transaction")
-			f.Int("limit", 0, "delete nothing if there are more nodes than this")
+			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
+			f.Int("limit", 0, "delete nothing if there are more znodes than this")
 		}}
 }
 

@@ -19,9 +19,9 @@ import (
 )
 
 func editCommand() *command {
-	return &command{name: "edit", args: "PATH", short: "Edit a node's data in $VISUAL or $EDITOR",
+	return &command{name: "edit", args: "PATH", short: "Edit a znode's data in $VISUAL or $EDITOR",
 		minArgs: 1, maxArgs: 1, paths: 1, changes: true, noTimeout: true, topLevel: true, run: runEdit,
-		long: `If another client changes the node in the meantime, its data stays. You see the difference,
+		long: `If another client changes the znode in the meantime, its data stays. You see the difference,
 and your text is kept in a file.`}
 }
 

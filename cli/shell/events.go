@@ -16,9 +16,9 @@ func watchCommands() []*command {
 		{name: "addWatch", args: "PATH", short: "Print changes from now on, while you run other commands",
 			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runAddWatch,
 			flags: func(f *pflag.FlagSet) {
-				f.StringP("mode", "m", "PERSISTENT_RECURSIVE", "PERSISTENT for only the node, or PERSISTENT_RECURSIVE")
+				f.StringP("mode", "m", "PERSISTENT_RECURSIVE", "PERSISTENT for only the znode, or PERSISTENT_RECURSIVE")
 			}},
-		{name: "removewatches", args: "PATH", short: "Remove the watches on a node",
+		{name: "removewatches", args: "PATH", short: "Remove the watches on a znode",
 			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runRemoveWatches,
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("children", "c", false, "only watches on its children")

@@ -18,12 +18,12 @@ func newExportCommand(env *cluster.Environment) *cobra.Command {
 	return &cobra.Command{
 		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Write a subtree to standard output, as JSON",
-		Long: `Write the data and ACLs of a subtree as JSON, one node per line, parents first.
-'zabkeeper import' reads it. Ephemeral nodes and /zookeeper are left out. Containers and
-nodes with a TTL become ordinary nodes. If you may not read a node, its path is printed
+		Long: `Write the data and ACLs of a subtree as JSON, one znode per line, parents first.
+'zabkeeper import' reads it. Ephemeral znodes and /zookeeper are left out. Containers and
+znodes with a TTL become ordinary znodes. If you may not read a znode, its path is printed
 on standard error, and the exit status is 1.
 
-The output is not a snapshot: if nodes change while this runs, it may have the old data
+The output is not a snapshot: if znodes change while this runs, it may have the old data
 of one and the new data of another. The command also works with ZooKeeper, so you can
 copy a tree from one cluster to another:
 

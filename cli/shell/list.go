@@ -15,17 +15,17 @@ import (
 )
 
 func listCommand() *command {
-	return &command{name: "ls", args: "[PATH]", short: "List a node's children",
+	return &command{name: "ls", args: "[PATH]", short: "List a znode's children",
 		maxArgs: 1, paths: 1, topLevel: true, run: runList, noTimeout: true,
 		flags: func(f *pflag.FlagSet) {
 			readFlags(f)
-			f.BoolP("recursive", "R", false, "list the node and everything below it, one path per line")
+			f.BoolP("recursive", "R", false, "list the znode and everything below it, one path per line")
 			f.BoolP("long", "l", false, "also print each child's versions and size")
-			f.Bool("values", false, "also print each node's data")
+			f.Bool("values", false, "also print each znode's data")
 			f.String("prefix", "", "only names that start with `TEXT`")
 			f.String("after", "", "only names that sort after `NAME`")
 			f.Int("limit", 0, "list at most this many children")
-			f.Int("page", 0, "fetch this many at a time, for nodes with very many children")
+			f.Int("page", 0, "fetch this many at a time, for znodes with very many children")
 		}}
 }
 

@@ -26,15 +26,15 @@ const (
 type limit struct{ flag, letter, key, usage string }
 
 var limits = []limit{
-	{"count", "n", "count", "warn above this many nodes"},
+	{"count", "n", "count", "warn above this many znodes"},
 	{"bytes", "b", "bytes", "warn above this many bytes of data"},
-	{"count-hard", "N", "countHardLimit", "refuse more nodes than this, if the servers enforce quotas"},
+	{"count-hard", "N", "countHardLimit", "refuse more znodes than this, if the servers enforce quotas"},
 	{"bytes-hard", "B", "byteHardLimit", "refuse more bytes than this, if the servers enforce quotas"},
 }
 
 func quotaCommands() []*command {
 	return []*command{
-		{name: "setquota", args: "PATH", short: "Limit the nodes and bytes in a node and everything below it",
+		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
 			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runSetQuota,
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limits {
@@ -42,9 +42,9 @@ func quotaCommands() []*command {
 					f.Lookup(l.flag).DefValue = "none"
 				}
 			}},
-		{name: "listquota", args: "PATH", short: "Print a node's quota and its use",
+		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
 			minArgs: 1, maxArgs: 1, paths: 1, run: runListQuota},
-		{name: "delquota", args: "PATH", short: "Remove a node's quota",
+		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
 			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runDeleteQuota,
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limits {

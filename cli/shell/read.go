@@ -17,7 +17,7 @@ import (
 
 func readCommands() []*command {
 	return []*command{
-		{name: "get", args: "PATH", short: "Print a node's data",
+		{name: "get", args: "PATH", short: "Print a znode's data",
 			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
 			long: "A newline follows the data. 'read' prints the data as it is.", flags: func(f *pflag.FlagSet) {
 				readFlags(f)
@@ -27,23 +27,23 @@ func readCommands() []*command {
 		treeCommand(),
 		findCommand(),
 		sizeCommand(),
-		{name: "stat", args: "PATH", short: "Print a node's versions, timestamps and sizes",
-			long:    "Operators also see the client that owns an ephemeral node.",
+		{name: "stat", args: "PATH", short: "Print a znode's versions, timestamps and sizes",
+			long:    "Operators also see the client that owns an ephemeral znode.",
 			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
 				watchFlag(f)
 				linearizableFlag(f)
 			}},
-		{name: "read", args: "PATH", short: "Print a node's data without adding a newline",
+		{name: "read", args: "PATH", short: "Print a znode's data without adding a newline",
 			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runRead},
-		{name: "getAllChildrenNumber", args: "PATH", short: "Count the nodes below a node",
+		{name: "getAllChildrenNumber", args: "PATH", short: "Count the znodes below a znode",
 			minArgs: 1, maxArgs: 1, paths: 1, run: runCount},
-		{name: "getEphemerals", args: "[PATH]", short: "List this session's ephemeral nodes",
+		{name: "getEphemerals", args: "[PATH]", short: "List this session's ephemeral znodes",
 			maxArgs: 1, paths: 1, run: runEphemerals},
 	}
 }
 
 func statFlag(f *pflag.FlagSet) {
-	f.BoolP("stat", "s", false, "also print the node's versions, timestamps and sizes")
+	f.BoolP("stat", "s", false, "also print the znode's versions, timestamps and sizes")
 }
 
 func watchFlag(f *pflag.FlagSet) {

@@ -23,13 +23,13 @@ func watchCommand() *command {
 		minArgs: 1, maxArgs: -1, paths: 1, noTimeout: true, topLevel: true, run: runWatch,
 		long: `This runs until Ctrl-C, through lost connections and expired sessions. It prints each change
 once and in order. If data is overwritten before it can be read, only the fact that it changed
-is printed. If a node changes several times while the connection is lost, only the last change
+is printed. If a znode changes several times while the connection is lost, only the last change
 is printed, with the number of those that were missed.
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
 deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment.`,
 		flags: func(f *pflag.FlagSet) {
-			f.BoolP("recursive", "r", false, "also watch everything below the node")
+			f.BoolP("recursive", "r", false, "also watch everything below the znode")
 			f.BoolP("initial", "i", false, "first print what exists already")
 		}}
 }

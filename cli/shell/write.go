@@ -21,33 +21,33 @@ const dataHelp = "If DATA is -, it is read from standard input, except in script
 
 func writeCommands() []*command {
 	return []*command{
-		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a node",
+		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
 			minArgs: 1, maxArgs: 3, paths: 1, changes: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
-				f.BoolP("ephemeral", "e", false, "delete the node when this session ends")
-				f.BoolP("container", "c", false, "delete the node when its last child is deleted")
+				f.BoolP("ephemeral", "e", false, "delete the znode when this session ends")
+				f.BoolP("container", "c", false, "delete the znode when its last child is deleted")
 				f.BoolP("parents", "p", false, "also create missing parents")
-				f.IntP("ttl", "t", 0, "delete the node after this many `MILLISECONDS` without children or changes")
+				f.IntP("ttl", "t", 0, "delete the znode after this many `MILLISECONDS` without children or changes")
 				fileFlag(f)
 			}},
-		{name: "set", args: "PATH [DATA]", short: "Replace a node's data",
+		{name: "set", args: "PATH [DATA]", short: "Replace a znode's data",
 			minArgs: 1, maxArgs: 2, paths: 1, changes: true, topLevel: true, run: runSet,
 			long: dataHelp,
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
-				versionFlag(f, "node")
+				versionFlag(f, "znode")
 				fileFlag(f)
 			}},
-		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a node's data",
+		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a znode's data",
 			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, changes: true, run: runAppend},
 		editCommand(),
 		copyCommand(),
 		moveCommand(),
-		{name: "delete", args: "PATH", short: "Delete a node without children",
+		{name: "delete", args: "PATH", short: "Delete a znode without children",
 			minArgs: 1, maxArgs: 1, paths: 1, changes: true, topLevel: true, run: runDelete,
-			flags: func(f *pflag.FlagSet) { versionFlag(f, "node") }},
+			flags: func(f *pflag.FlagSet) { versionFlag(f, "znode") }},
 		deleteAllCommand(),
 	}
 }

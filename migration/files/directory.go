@@ -152,7 +152,7 @@ func (f *Found) CheckACLs() error {
 	if len(f.LostACLs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the access lists of znodes are neither in %s nor in the log: %s; use the directory of another server, "+
+	return fmt.Errorf("the ACLs of znodes are neither in %s nor in the log: %s; use the directory of another server, "+
 		"or delete these znodes in ZooKeeper", f.Snapshot, Sample(f.LostACLs))
 }
 

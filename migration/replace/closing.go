@@ -21,7 +21,7 @@ To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs
 func (o *Options) close() error {
 	text := fmt.Appendf(nil, closingText, o.Place.Data)
 	if err := vfs.WriteFile(o.beside(o.logs()), o.closing(), text); err != nil {
-		return fmt.Errorf("could not close ZooKeeper's files: %w", err)
+		return fmt.Errorf("could not fence ZooKeeper's files: %w", err)
 	}
 	return o.mark()
 }

@@ -154,8 +154,8 @@ func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
 		return err
 	}
 	if s.core.Joined() {
-		s.Log.Info().Msg("the other servers have already founded a cluster: this one joins them, and gets a copy of their data; " +
-			"ZooKeeper's files are closed")
+		s.Log.Info().Msg("the other servers already run as a cluster: this one joins them, and gets a copy of their data; " +
+			"ZooKeeper's files are fenced")
 		return nil
 	}
 	return e.during("the servers continue without ZooKeeper, and this one writes its first snapshot", func() error {
@@ -338,7 +338,7 @@ func (s *server) begin(incarnation zab.Incarnation) error {
 	founders := slices.DeleteFunc(slices.Clone(cfg.Members), func(m zab.Member) bool { return m.Incarnation == zab.Incarnation{} })
 	s.Log.Info().Int("znodes", s.state.Tree.NodeCount()).Stringer("up_to", d.Last).Int("founders", len(founders)).
 		Int("servers", len(cfg.Members)).Dur("took", time.Since(s.began)).
-		Msg("the servers continue with ZooKeeper's data as a cluster of their own; ZooKeeper's files are closed")
+		Msg("the servers continue with ZooKeeper's data as a cluster of their own; ZooKeeper's files are fenced")
 	return nil
 }
 

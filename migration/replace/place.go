@@ -69,7 +69,7 @@ func (p Place) Owner() (Owner, error) {
 	}
 	switch own, reopened := exists(filepath.Join(p.Data, datadir.IdentityFile)), len(found) > 0 && p.reopened(); {
 	case own && reopened:
-		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were closed, and an operator has opened them again. To take ZooKeeper's "+
+		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were fenced, and the fence has been removed. To take ZooKeeper's "+
 			"place again, and delete what zabkeeper had, remove %s. To continue with zabkeeper's data, remove %s", ErrBoth,
 			filepath.Join(p.Data, datadir.IdentityFile), strings.Join(found, " and "))
 	case own || p.joined():

@@ -100,7 +100,7 @@ func (o *Options) Standalone() error {
 	}
 	o.Log.Info().Int("znodes", state.Tree.NodeCount()).Int("sessions", found.Sessions).Stringer("up_to", last).
 		Dur("took", time.Since(began)).Str("closed_by", o.closing()).
-		Msg("continuing with ZooKeeper's data; ZooKeeper's files are closed, and no longer needed unless you go back")
+		Msg("continuing with ZooKeeper's data; ZooKeeper's files are fenced, and no longer needed unless you go back")
 	return nil
 }
 

@@ -112,7 +112,7 @@ func (s *surveyor) verdict() error {
 			"make them smaller, or delete them", dataBytesMax>>20, files.Sample(slices.Sorted(maps.Keys(s.large))))
 	}
 	if s.longACL != "" {
-		long = fmt.Errorf("the access list of %s has more than %d entries; shorten it, and restart ZooKeeper", s.longACL, tree.ACLEntriesMax)
+		long = fmt.Errorf("the ACL of %s has more than %d entries; shorten it, and restart ZooKeeper", s.longACL, tree.ACLEntriesMax)
 	}
 	return errors.Join(large, long)
 }

@@ -179,7 +179,7 @@ func (e *drawn) mustPass(m *machine) {
 		return !strings.Contains(said, "deadline exceeded")
 	})
 	last := !slices.ContainsFunc(e.machines, func(o *machine) bool { return o != m && !o.replaced })
-	if away := strings.Contains(said, "turns away"); away == ok || away != e.turnsAway() && !last {
+	if away := strings.Contains(said, "this server rejects"); away == ok || away != e.turnsAway() && !last {
 		e.t.Fatalf("server %d must turn clients away: %t; config check says: %s", m.number, e.turnsAway(), said)
 	}
 	if !ok {

@@ -207,6 +207,9 @@ func (e *Engine) SetTransport(p Peers) {
 // Finish lets the pending disk work complete. The event loop must not step again.
 func (e *Engine) Finish() {
 	e.ending.Store(true)
+	for _, file := range e.sending.opened.finish() {
+		e.closeLater(file)
+	}
 	e.log.finish()
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
@@ -18,6 +19,7 @@ type sending struct {
 	checking   bool // the newest snapshot is being read for them
 	handOverAt time.Duration
 	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
+	opened     openedSnapshots
 }
 
 // recipient is a link that waits for a snapshot. Pings keep it open in the meantime.
@@ -88,8 +90,50 @@ func (w *snapshotOpener) Step() worker.Next {
 		})
 		return worker.Next{State: worker.Done}
 	}
-	e.Post(func() { e.transfer(w.to, z, raw) })
+	if !e.sending.opened.add(raw) {
+		_ = raw.Close() // it was only read
+		return worker.Next{State: worker.Done}
+	}
+	e.Post(func() {
+		e.sending.opened.remove(raw)
+		e.transfer(w.to, z, raw)
+	})
 	return worker.Next{State: worker.Done}
+}
+
+// openedSnapshots owns the files between their opener and the event loop, which may end before it takes them. There is at most one
+// for each link. Any goroutine may use it.
+type openedSnapshots struct {
+	mu        sync.Mutex
+	files     []*snapshot.Raw
+	loopEnded bool
+}
+
+// add returns false if the event loop has ended. The caller must then close the file.
+func (o *openedSnapshots) add(file *snapshot.Raw) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.loopEnded {
+		return false
+	}
+	o.files = append(o.files, file)
+	return true
+}
+
+func (o *openedSnapshots) remove(file *snapshot.Raw) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.files = slices.DeleteFunc(o.files, func(f *snapshot.Raw) bool { return f == file })
+}
+
+// finish returns the files that the event loop will never take, and refuses further ones.
+func (o *openedSnapshots) finish() []*snapshot.Raw {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.loopEnded = true
+	files := o.files
+	o.files = nil
+	return files
 }
 
 // transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no longer

@@ -12,8 +12,8 @@ func HungUp(nc net.Conn) (yes bool) {
 	return yes
 }
 
-// Undelivered returns how many of the bytes that were written to a connection the other machine has not acknowledged. Call it after
-// CloseWrite. It returns 0 if the system cannot tell.
+// Undelivered returns how many of the bytes that were written to a connection the other machine has not acknowledged. It
+// returns 0 if the system cannot tell.
 func Undelivered(nc net.Conn) (bytes int) {
 	inspect(nc, func(fd uintptr) { bytes = undelivered(fd) })
 	return bytes

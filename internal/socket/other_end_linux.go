@@ -13,5 +13,17 @@ func undelivered(fd uintptr) int {
 	if err != nil {
 		return 0
 	}
-	return max(0, bytes-1) // the end of the stream counts as one
+	if bytes > 0 && sentEnd(fd) {
+		bytes-- // the system counts the end of the stream as one byte
+	}
+	return bytes
+}
+
+// sentEnd reports whether this side of a connection was closed for writing.
+func sentEnd(fd uintptr) bool {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return false
+	}
+	return info.State != unix.BPF_TCP_ESTABLISHED && info.State != unix.BPF_TCP_CLOSE_WAIT
 }

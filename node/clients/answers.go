@@ -31,7 +31,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.closeWhenSent()
 		return
 	}
-	c.wrote = true
+	c.delivery.noteAnswer(time.Duration(r.at))
 	c.out.grow()
 	start := len(c.out.buf)
 	c.out.buf = wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: code}.Append(wire.BeginFrame(c.out.buf))

@@ -95,8 +95,7 @@ type Conn struct {
 	queued        int  // its part of Service.queued
 	forEmptyQueue bool // its long frame waits until the queue is empty
 
-	cutWrites bool // the connection was cut with writes in flight, or with unsent output that may answer one
-	wrote     bool // a write was answered
+	delivery delivery
 
 	closedAt       time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
 	unvouchedSince time.Duration // since when a request has waited for the event loop to vouch; 0 if none does
@@ -339,38 +338,11 @@ func (c *Conn) finish() {
 		return
 	}
 	c.stage = closed
+	c.checkDelivery() // now, because with TLS the end of the stream is data, too
 	c.socket.CloseWrite()
 	c.closedAt = c.s.host.Now()
 	c.deadline.Store(int64(c.closedAt + lingerTimeout))
 	c.resume()
-}
-
-const (
-	// lingerTimeout is how long the input of a closed connection is still read.
-	lingerTimeout = time.Second
-	// lingerMax is the same while the answer to a write may still be on its way. It is longer than any drain.
-	lingerMax = 10 * time.Second
-)
-
-// lingers reports whether a closed connection must stay beyond its deadline.
-func (c *Conn) lingers(now time.Duration) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.answersUnderWay(now)
-}
-
-// answersUnderWay reports whether closing the socket now could destroy the answer to a write. What the system has accepted need
-// not have reached the client's machine. And a client that still sends has not read to the end: it would get a reset, and give up
-// what it has not read. mu is held.
-func (c *Conn) answersUnderWay(now time.Duration) bool {
-	if !c.wrote || c.closedAt == 0 || now-c.closedAt >= lingerMax {
-		return false
-	}
-	if now-time.Duration(c.droppedAt.Load()) < lingerTimeout {
-		return true
-	}
-	socket, ok := c.socket.(Inspector)
-	return ok && socket.Undelivered() > 0
 }
 
 // abort closes the connection at once.
@@ -383,7 +355,7 @@ func (c *Conn) abort() {
 // cut is abort with mu held. It releases the room of the connection's requests.
 func (c *Conn) cut() {
 	if c.s.serving.Stopping() && c.losesAnswers() {
-		c.cutWrites = true
+		c.delivery.lost = true
 	}
 	c.stage = closed
 	c.closedAt = 0
@@ -403,7 +375,9 @@ func (c *Conn) cut() {
 	}
 	c.queue = queue{}
 	c.countQueue()
-	c.cutWrites = c.cutWrites || writes > 0
+	if writes > 0 {
+		c.delivery.lost = true
+	}
 	c.releaseLarge(&c.large)
 	c.s.admission.leave(writes, bytes)
 	c.socket.Close()

@@ -42,22 +42,10 @@ func (d *departures) dismiss() (left, inDoubt int) {
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
 
-// losesAnswers reports whether cutting the connection now may destroy the answer to a write that its client waits for. mu is held.
-func (c *Conn) losesAnswers() bool {
-	if !c.wrote {
-		return false
-	}
-	socket, ok := c.socket.(Inspector)
-	if !ok {
-		return c.out.len() > 0
-	}
-	return !socket.HungUp() && c.out.len()+socket.Undelivered() > 0
-}
-
 func (c *Conn) leftInDoubt() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.cutWrites || c.stage == closed && c.queue.len() > 0
+	return c.delivery.lost || c.stage == closed && c.queue.len() > 0
 }
 
 // depart takes a connection one step toward its end, and reports whether the process may end without harm to its client.

@@ -72,6 +72,27 @@ func TestDrainWaitsForAnswersUnderWay(t *testing.T) {
 	}
 }
 
+// Output that is lost after the last answer to a write has arrived, such as events or the end of a TLS stream, leaves no doubt.
+func TestDrainForgetsDeliveredAnswers(t *testing.T) {
+	v := newServer(t)
+	lostEarly, lostLate := v.connected(), v.connected()
+	lostEarly.write(1, wire.OpCreate, create("/a", 1))
+	lostLate.write(1, wire.OpCreate, create("/b", 1))
+	v.settle()
+	v.now += deliveryCheckEvery
+	lostEarly.write(2, wire.OpPing, nil)
+	v.settle()
+	lostEarly.undelivered = 20
+	dismiss := v.s.TurnAway()
+	dismiss()
+	lostLate.undelivered = 24
+	v.now += lingerTimeout
+	v.sweep()
+	if left, inDoubt := dismiss(); left != 0 || inDoubt != 0 {
+		t.Errorf("%d clients are left and %d in doubt, although all have their answers", left, inDoubt)
+	}
+}
+
 // Without a quorum, the hold ends before the drain does.
 func TestDrainCountsClientsInDoubt(t *testing.T) {
 	v := newServer(t)

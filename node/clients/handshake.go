@@ -174,8 +174,7 @@ func (c *Conn) attach() worker.State {
 // session elsewhere by now, so its request must not be carried out (rule no-attach-for-a-client-that-left). A server that was
 // frozen finds such requests when it wakes up.
 func (c *Conn) abandonedByClient() bool {
-	socket, ok := c.socket.(Inspector)
-	return ok && c.hello.session != 0 && socket.HungUp()
+	return c.hello.session != 0 && c.hungUp()
 }
 
 // submitSession submits a transaction that creates a session, or attaches an existing one to this connection.

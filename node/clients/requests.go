@@ -81,6 +81,7 @@ func (c *Conn) receive() worker.State {
 func (c *Conn) prepare(payload []byte) (may, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.checkDeliveryOnInput()
 	vouched := c.checkVoucher()
 	if c.stage >= draining {
 		return true, false // let it end

@@ -210,8 +210,11 @@ func (c *Core) learnCommit(l *link, z zxid.Zxid) {
 func (c *Core) rebind(l *link) {
 	cfg := c.members.newest()
 	m := cfg.Member(l.peer)
-	if m == nil || !m.Voter || m.Incarnation == l.incarnation || c.members.pending() || !c.CanPropose() {
+	if m == nil || !m.Voter || m.Incarnation == l.incarnation {
 		return
+	}
+	if c.members.pending() || !c.CanPropose() {
+		return // the next review tries again
 	}
 	if c.opt.AtAddress != nil && !c.opt.AtAddress(m, l.incarnation) {
 		return
@@ -251,7 +254,7 @@ func (c *Core) checkServing() {
 		c.follow.serving = true
 		c.event(Event{Kind: ServingStarted, Server: c.leader, Epoch: c.epoch, Zxid: c.delivered})
 	}
-	if cfg := c.members.committed.c; c.started == nil && cfg != nil && (c.lead.serving || c.follow.serving) {
-		c.started = cfg.Members
+	if c.lead.serving || c.follow.serving {
+		c.noteStarted()
 	}
 }

@@ -110,7 +110,7 @@ type Core struct {
 
 	lead      leadership
 	follow    followership
-	yieldNext clock.Millis // earliest time of the next yieldToTable
+	yieldNext clock.Millis // earliest time of the next yield to another node table
 	started   []Member     // the members when this server was started; nil while it does not know them
 
 	firstTick  clock.Millis

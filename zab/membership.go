@@ -8,10 +8,12 @@ type configAt struct {
 	c  *Configuration
 }
 
-// membership tracks the configurations that one server knows: those in its own log that are not known
-// to be committed, in order, and the newest one that is committed, whichever server reported it.
+// membership tracks the configurations that one server knows.
 type membership struct {
-	inLog     []configAt
+	// inLog are the configurations in this server's log that its commit point has not passed, in order.
+	inLog []configAt
+	// committed is the newest configuration that is known to be committed. Another server may have reported it, so it can
+	// be ahead of this server's log, and of some entries of inLog.
 	committed configAt
 }
 
@@ -22,8 +24,10 @@ func (ms *membership) learn(p configAt) {
 	}
 }
 
+// appended notes a configuration that was added to the log.
 func (ms *membership) appended(p configAt) { ms.inLog = append(ms.inLog, p) }
 
+// truncated drops the configurations after the new end of the log.
 func (ms *membership) truncated(last zxid.Zxid) {
 	for len(ms.inLog) > 0 && ms.inLog[len(ms.inLog)-1].at > last {
 		ms.inLog = ms.inLog[:len(ms.inLog)-1]
@@ -62,7 +66,8 @@ func (ms *membership) inForce() []configAt {
 	base := ms.committed
 	later := ms.later()
 	if n := len(later); n >= 2 {
-		base, later = later[n-2], later[n-1:]
+		base = later[n-2]
+		later = later[n-1:]
 	}
 	var out []configAt
 	if base.c != nil {
@@ -80,9 +85,11 @@ func (ms *membership) votes(id zxid.ServerID) bool {
 // and does not allocate.
 func (ms *membership) any(holds func(*Configuration) bool) bool {
 	later := ms.later()
-	if n := len(later); n > 0 && holds(later[n-1].c) {
+	n := len(later)
+	if n > 0 && holds(later[n-1].c) {
 		return true
-	} else if n > 1 {
+	}
+	if n > 1 {
 		return holds(later[n-2].c)
 	}
 	return ms.committed.c != nil && holds(ms.committed.c)

@@ -42,7 +42,7 @@ type Options struct {
 	// TableIncomplete is set if the table lacks this server's own address. Then it asks for nothing either.
 	TableIncomplete bool
 	// Complete returns the whole address of a member of the node table, which may lack the port for clients; nil if the
-	// table has it.
+	// table has it. Complete and AtAddress are called within steps, so they must not wait for a lock or write a log.
 	Complete func(*Member) string
 	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.
 	AtAddress func(*Member, Incarnation) bool

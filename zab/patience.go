@@ -43,16 +43,24 @@ func (c *Core) patience(timeout clock.Millis, id zxid.ServerID) clock.Millis {
 
 // Alive reports a heartbeat which says that id hears this server and has the same leader (rule heartbeats-bridge-a-stall).
 func (c *Core) Alive(id zxid.ServerID) {
-	bridged := func(timeout, heard clock.Millis) bool {
-		p := c.patience(timeout, id)
-		return c.now-heard+p <= grown(p, (stallsMax-1)*p, c.opt.Timing.SyncLimit)
-	}
-	if l := c.lead.peer(id); l != nil && bridged(c.opt.Timing.Quorum, l.heard) {
+	if l := c.lead.peer(id); l != nil && c.mayBridge(c.opt.Timing.Quorum, id, l.heard) {
 		c.lead.heard[l.incarnation] = c.now
 	}
-	if f := &c.follow; c.role == Following && id == c.leader && bridged(f.patience, f.lastContact) {
+	if c.role != Following || id != c.leader {
+		return
+	}
+	f := &c.follow
+	if c.mayBridge(f.patience, id, f.lastContact) {
 		f.alive = c.now
 	}
+}
+
+// mayBridge reports whether a heartbeat may stand in for a link that has been silent since heard. The heartbeat buys one more
+// timeout, and all of them together must stay within stallsMax timeouts.
+func (c *Core) mayBridge(timeout clock.Millis, id zxid.ServerID, heard clock.Millis) bool {
+	one := c.patience(timeout, id)
+	all := grown(one, (stallsMax-1)*one, c.opt.Timing.SyncLimit)
+	return c.now-heard+one <= all
 }
 
 // Disagrees reports a heartbeat which says that id has another leader, or none. If this server has only just chosen to follow id, that
@@ -81,11 +89,23 @@ func (c *Core) hearFollower(l *link, m *Message) {
 	if m.Kind == Ping {
 		return // from another leader
 	}
-	l.heard, c.lead.heard[l.incarnation] = c.now, c.now
-	copies := m.Kind == Arriving || m.Kind == Pong && m.Time == 0
-	if copies && c.phase != Broadcast && (l.stage >= copying || l.id == c.lead.donor) {
+	l.heard = c.now
+	c.lead.heard[l.incarnation] = c.now
+	if c.phase == Broadcast || !reportsTransfer(m) {
+		return
+	}
+	if l.stage >= copying || l.id == c.lead.donor {
 		c.progress()
 	}
+}
+
+// reportsTransfer reports whether a message shows that a long one is on its way: to this server, or to the other one, which
+// then sends pongs that answer no ping.
+func reportsTransfer(m *Message) bool {
+	if m.Kind == Pong {
+		return m.Time == 0
+	}
+	return m.Kind == Arriving
 }
 
 // hearLeader notes a message on l. Pings may be stuck behind a long message, so its first bytes are answered like one
@@ -109,8 +129,9 @@ func (c *Core) answers(l *link) bool {
 // The others may have paused, and would lose their clients with the link.
 func (c *Core) hangUp() {
 	for _, l := range slices.Clone(c.lead.links) {
-		awaited := c.phase == Pull && l.id == c.lead.donor
-		if c.now-l.heard > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit) || awaited && !c.answers(l) {
+		silent := c.now-l.heard > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit)
+		donorLost := c.phase == Pull && l.id == c.lead.donor && !c.answers(l)
+		if silent || donorLost {
 			c.closeLink(l.id)
 			c.dropLink(l.id)
 		}
@@ -178,7 +199,8 @@ func (c *Core) checkLeader() {
 // (rule dial-ahead).
 func (c *Core) Expect(id zxid.ServerID) {
 	if c.role == Looking && id != c.opt.Self {
-		c.expected, c.ready.Dial = id, id
+		c.expected = id
+		c.ready.Dial = id
 	}
 }
 

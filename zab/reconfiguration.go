@@ -28,11 +28,13 @@ func (c *Core) Reconfigure(members []Member, origin zxid.ServerID, request uint6
 	if err != nil {
 		return err
 	}
-	next.Origin, next.Request = origin, request
+	next.Origin = origin
+	next.Request = request
 	c.orderMembers(next)
 	return nil
 }
 
+// orderMembers proposes a configuration.
 func (c *Core) orderMembers(next *Configuration) {
 	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, next) })
 	c.meet(deviation.Change)
@@ -56,6 +58,7 @@ func (c *Core) CheckReconfigure(members []Member) error {
 	return err
 }
 
+// nextConfiguration returns the configuration with these members, or the reason why it must not be proposed.
 func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	invariant.Hold(c.CanPropose(), "zab: server %d reconfigures while it does not serve", c.opt.Self)
 	if c.members.pending() {
@@ -64,16 +67,12 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	cfg := c.members.newest()
 	next := &Configuration{Cluster: cfg.Cluster, Members: slices.Clone(members), Table: cfg.Table}
 	if len(cfg.Members) == 1 {
+		// A server that is alone has no members that an earlier version could have added, so its first table counts.
 		next.Table = cmp.Or(next.Table, noTable)
 	}
 	for i := range next.Members {
 		m := &next.Members[i]
-		m.Incarnation = Incarnation{}
-		if old := cfg.Member(m.ID); old != nil && (old.Voter || !m.Voter) {
-			m.Incarnation = old.Incarnation
-		} else if l := c.lead.peer(m.ID); l != nil && l.stage == upToDate {
-			m.Incarnation = l.incarnation
-		}
+		m.Incarnation = c.directoryOf(m, cfg)
 	}
 	if !next.encodes() {
 		return nil, ErrReconfigMembers
@@ -84,6 +83,22 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	return next, nil
 }
 
+// directoryOf returns the data directory that m gets in the configuration after cfg (rule votes-belong-to-directories). A
+// member keeps its own. A server that joins or becomes a voter gets the one with which it is up to date now; otherwise it
+// gets none, and rebind names it later.
+func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
+	if old := cfg.Member(m.ID); old != nil {
+		promoted := m.Voter && !old.Voter
+		if !promoted {
+			return old.Incarnation
+		}
+	}
+	if l := c.lead.peer(m.ID); l != nil && l.stage == upToDate {
+		return l.incarnation
+	}
+	return Incarnation{}
+}
+
 // withinReach reports whether a voter of next can acknowledge soon: it is this server, or it is
 // connected and nearly up to date.
 func (c *Core) withinReach(next *Configuration, m *Member) bool {
@@ -91,7 +106,12 @@ func (c *Core) withinReach(next *Configuration, m *Member) bool {
 		return c.bound(next)
 	}
 	l := c.lead.peer(m.ID)
-	return l != nil && c.synced(l) && l.counted(next) && l.matched+upToDateLag >= c.committed
+	return l != nil && l.counted(next) && c.nearlyCurrent(l)
+}
+
+// nearlyCurrent reports whether a follower keeps up, and has nearly all committed records.
+func (c *Core) nearlyCurrent(l *link) bool {
+	return c.synced(l) && l.matched+upToDateLag >= c.committed
 }
 
 // leaving reports whether the newest configuration does not count this leader's vote. Such a leader
@@ -103,7 +123,7 @@ func (c *Core) leaving() bool {
 
 // boundSomewhere reports whether a configuration in force counts this server's vote. A server that
 // a pending configuration removes may still have to lead, because it can be the only one that has
-// that record. Found by the simulator, seed 20001534.
+// that record.
 func (c *Core) boundSomewhere() bool {
 	return c.members.any(c.bound)
 }
@@ -114,28 +134,38 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	if c.role != Leading || c.phase != Broadcast || c.members.pending() {
 		return false
 	}
-	var successor *link
-	for _, l := range c.lead.links {
-		if (to == 0 || l.peer == to) && c.synced(l) && l.counted(c.members.committed.c) &&
-			(successor == nil || l.matched > successor.matched) {
-			successor = l
-		}
-	}
+	successor := c.successor(to)
 	if successor == nil {
 		return false
 	}
-	to = successor.peer
-	left := Event{Kind: LeadershipOffered, Server: to, Epoch: c.epoch}
+	offered := Event{Kind: LeadershipOffered, Server: successor.peer, Epoch: c.epoch}
 	for _, l := range c.lead.links {
 		// The successor should have everything that was proposed so far.
 		if l.stage >= copying {
 			c.pump(l)
 		}
-		c.send(l.id, Message{Kind: HandOver, Epoch: c.epoch, Seq: uint64(to)})
+		c.send(l.id, Message{Kind: HandOver, Epoch: c.epoch, Seq: uint64(successor.peer)})
 	}
 	c.becomeLooking(reason)
-	c.event(left)
+	c.event(offered)
 	return true
+}
+
+// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, no other
+// server will do.
+func (c *Core) successor(wanted zxid.ServerID) (best *link) {
+	for _, l := range c.lead.links {
+		if wanted != 0 && l.peer != wanted {
+			continue
+		}
+		if !c.synced(l) || !l.counted(c.members.committed.c) {
+			continue
+		}
+		if best == nil || l.matched > best.matched {
+			best = l
+		}
+	}
+	return best
 }
 
 // onHandOver stops following: the leader has named its successor. That is only a hint about whom to

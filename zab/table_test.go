@@ -31,6 +31,12 @@ func (s *script) wait() (seen []Event) {
 	return seen
 }
 
+// wanted returns the members that the leader's table asks for.
+func (s *script) wanted() []Member {
+	situation := s.tableSituation()
+	return membersOf(situation.Wanted())
+}
+
 func (s *script) membersAre(when string, want ...zxid.ServerID) {
 	s.t.Helper()
 	var ids []zxid.ServerID
@@ -171,7 +177,7 @@ func TestTableSaysHowServersVote(t *testing.T) {
 	}
 	s.opt.Table[0].Vote.Group = 1
 	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: bound().Members[:1]}}
-	if m := s.tableMembers()[0]; m.Vote.Group != 1 {
+	if m := s.wanted()[0]; m.Vote.Group != 1 {
 		t.Errorf("the first server of a cluster with groups is %+v", m)
 	}
 }
@@ -185,7 +191,7 @@ func TestFirstTableCountsAsAWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.members.committed.c = grown
-	if m := s.tableMembers(); len(m) != 2 {
+	if m := s.wanted(); len(m) != 2 {
 		t.Errorf("members %v, but the table has servers 1 and 2", m)
 	}
 	if s.opt.TableHash = 0; s.foundation().Table != noTable {

@@ -27,6 +27,7 @@ var rings = map[string][]string{
 	"zab/record":                  {"zab/zxid"},
 	"zab/quorum":                  {"zab/zxid"},
 	"zab":                         {"internal/deviation", "zab"},
+	"zab/internal/nodetable":      {"zab/zxid", "zab/quorum"},
 	"election":                    {"zab/zxid", "zab/quorum"},
 	"internal/role":               {},
 	"wire":                        {},
@@ -54,7 +55,7 @@ var rings = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "election", "tree", "wire", "wire/zookeeper", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

@@ -154,6 +154,9 @@ func (m *mutant) notice(t *testing.T) string {
 			t.Fatal(err)
 		}
 		touched = append(touched, "./"+path.Dir(file))
+		if strings.HasPrefix(file, "zab/internal/") { // its tests need a Core
+			touched = append(touched, "./zab")
+		}
 	}
 	slices.Sort(touched)
 	touched = slices.Compact(touched)

@@ -1,0 +1,295 @@
+// Package nodetable decides what an edited node table asks for, and when the members may follow it (decision 12). This is
+// policy, and no part of the protocol: its result is an ordinary change of members, which the broadcast checks and orders
+// like one that an operator has asked for.
+//
+// Contract. The package is pure and has no state. The caller describes a Situation, and carries out the Step.
+package nodetable
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Row is a server in a node table or in a configuration. Lists of rows are in ascending order of their numbers.
+type Row struct {
+	ID      zxid.ServerID
+	Voter   bool
+	Vote    quorum.Vote
+	Address string
+}
+
+// Table is the node table that a server runs with.
+type Table struct {
+	Rows []Row
+	// Hash identifies the table; 0 if the server has none.
+	Hash uint64
+	// Incomplete is set if the table lacks this server's own address.
+	Incomplete bool
+	// WrittenFor is set only if the server updates the table's file when the members change. It has the members at the time
+	// when the server read the file.
+	WrittenFor []Row
+}
+
+// Server is what a leader knows about itself or a follower.
+type Server struct {
+	ID    zxid.ServerID
+	Table uint64 // the hash of its node table
+	// Votes is set if the configuration counts the votes of its data directory.
+	Votes    bool
+	UpToDate bool
+}
+
+// Situation is everything on which the decisions depend.
+type Situation struct {
+	Self  zxid.ServerID
+	Table Table
+
+	// Members are those of the committed configuration, with the addresses that they have given for themselves since.
+	Members []Row
+	// Completed is set if one of those addresses is not in the configuration yet.
+	Completed bool
+	// Follows is the hash of the table that the members were last brought in line with. Version 0.2.0 stores 0.
+	Follows uint64
+	// Founders is set if the members have not changed since the cluster was founded.
+	Founders bool
+
+	// Connected are the leader and its followers; empty on other servers.
+	Connected []Server
+}
+
+// Action is what a leader should do.
+type Action uint8
+
+const (
+	// Wait changes nothing.
+	Wait Action = iota
+	// Follow makes Step.Rows the members, and stores that they follow the leader's table.
+	Follow
+	// Readdress gives the members the addresses in Step.Rows.
+	Readdress
+	// Yield hands the leadership to one of Step.Successors.
+	Yield
+)
+
+// Step is the result of Next.
+type Step struct {
+	Action     Action
+	Rows       []Row
+	Successors []zxid.ServerID
+}
+
+// Next returns what a leader should do now. A table needs a quorum of the present voters and one of the new voters
+// (rule quorum-of-tables).
+func (s *Situation) Next() Step {
+	if !s.asks() || !s.quorumHas(s.Table.Hash) {
+		return s.withoutChange()
+	}
+	wanted := s.Wanted()
+	if len(s.awaited(wanted)) > 0 {
+		return s.takeAddress(wanted)
+	}
+	if !s.newQuorumHasTable(wanted) {
+		return Step{}
+	}
+	return Step{Action: Follow, Rows: wanted}
+}
+
+// withoutChange is Next for a leader whose own table changes nothing.
+func (s *Situation) withoutChange() Step {
+	// Only a server's own file may have its port for clients, and the server may not run while the members change.
+	if s.Completed {
+		return Step{Action: Readdress, Rows: s.Members}
+	}
+	// If another table removes this leader, the leader can never be started with it (rule yield-to-the-table).
+	var successors []zxid.ServerID
+	for _, other := range s.Connected {
+		edited := other.Table != 0 && other.Table != s.Follows && other.Table != s.Table.Hash
+		if edited && s.quorumHas(other.Table) {
+			successors = append(successors, other.ID)
+		}
+	}
+	if len(successors) == 0 {
+		return Step{}
+	}
+	return Step{Action: Yield, Successors: successors}
+}
+
+// takeAddress gives a server that founded its cluster without a node table the address that it has in one now. Without an
+// address, no server could become a member next to it, with a table or with a command.
+func (s *Situation) takeAddress(wanted []Row) Step {
+	if len(s.Members) != 1 || s.Members[0].Address != "" {
+		return Step{}
+	}
+	own := find(wanted, s.Self)
+	if own == nil || own.Address == "" {
+		return Step{}
+	}
+	founder := s.Members[0]
+	founder.Address = own.Address
+	return Step{Action: Readdress, Rows: []Row{founder}}
+}
+
+// asks reports whether this server has a table that the members have not been brought in line with yet
+// (rule tables-ask-once).
+func (s *Situation) asks() bool {
+	if s.Table.Hash == 0 || s.Table.Incomplete {
+		return false
+	}
+	return s.Table.Hash != s.Follows && !s.outdated()
+}
+
+// outdated reports whether the members have changed since this server read its table, and the table's file with them.
+func (s *Situation) outdated() bool {
+	if s.Table.WrittenFor == nil {
+		return false
+	}
+	return !slices.EqualFunc(s.Table.WrittenFor, s.Members, func(a, b Row) bool { return a.ID == b.ID && a.Voter == b.Voter })
+}
+
+// quorumHas reports whether a quorum of the present voters runs with a table.
+func (s *Situation) quorumHas(table uint64) bool {
+	return isQuorum(s.Members, func(id zxid.ServerID) bool {
+		server := s.server(id)
+		return server.Table == table && server.Votes
+	})
+}
+
+// newQuorumHasTable reports whether a quorum of the wanted voters runs with this server's table. A server that becomes a
+// voter gets its vote with the change.
+func (s *Situation) newQuorumHasTable(wanted []Row) bool {
+	return isQuorum(wanted, func(id zxid.ServerID) bool {
+		server := s.server(id)
+		willVote := server.Votes || !s.isVoter(id)
+		return server.Table == s.Table.Hash && willVote
+	})
+}
+
+// Wanted returns the members that the node table asks for. If an earlier version has changed the members since the cluster
+// was founded, it is not known which table they follow. Then servers only join or move.
+func (s *Situation) Wanted() []Row {
+	wanted := slices.Clone(s.Table.Rows)
+	if s.Follows != 0 || s.Founders || len(s.Members) == 1 {
+		return wanted
+	}
+	for _, member := range s.Members {
+		i, listed := slices.BinarySearchFunc(wanted, member.ID, compareID)
+		if !listed {
+			wanted = slices.Insert(wanted, i, member)
+			continue
+		}
+		if member.Voter == wanted[i].Voter { // an address names the role too
+			member.Address = wanted[i].Address
+		}
+		wanted[i] = member
+	}
+	return wanted
+}
+
+// awaited returns the voters that the change has to wait for: those that are new or have another address, and are not up to
+// date with the same table yet. Without this, a wrong address in all tables would cost a vote (rule new-rows-at-hand).
+func (s *Situation) awaited(wanted []Row) (ids []zxid.ServerID) {
+	for _, row := range wanted {
+		if !row.Voter || row.ID == s.Self {
+			continue
+		}
+		if s.isVoter(row.ID) && find(s.Members, row.ID).Address == row.Address {
+			continue
+		}
+		if server := s.server(row.ID); !server.UpToDate || server.Table != s.Table.Hash {
+			ids = append(ids, row.ID)
+		}
+	}
+	return ids
+}
+
+// Request is a change of the members that a node table asks for, and what it waits for; see zab.TableRequest.
+type Request struct {
+	Adds, Removes, Changes []zxid.ServerID
+	Elsewhere, Awaits      []zxid.ServerID
+	TooFew                 bool
+}
+
+// Request returns what this server's node table asks for; nil for nothing.
+func (s *Situation) Request() *Request {
+	if !s.asks() {
+		return nil
+	}
+	wanted := s.Wanted()
+	r := differences(s.Members, wanted)
+	if len(r.Adds)+len(r.Changes)+len(r.Removes) == 0 {
+		return nil
+	}
+	r.TooFew = !isQuorum(s.Members, func(id zxid.ServerID) bool { return !slices.Contains(r.Removes, id) })
+	if len(s.Connected) == 0 {
+		return r // only a leader knows more
+	}
+	if !s.quorumHas(s.Table.Hash) {
+		for _, member := range s.Members {
+			if member.Voter && s.server(member.ID).Table != s.Table.Hash {
+				r.Elsewhere = append(r.Elsewhere, member.ID)
+			}
+		}
+	}
+	r.Awaits = s.awaited(wanted)
+	return r
+}
+
+func differences(members, wanted []Row) *Request {
+	r := &Request{}
+	for _, row := range wanted {
+		member := find(members, row.ID)
+		switch {
+		case member == nil:
+			r.Adds = append(r.Adds, row.ID)
+		case member.Voter != row.Voter, !member.Vote.Equal(row.Vote), member.Address != row.Address:
+			r.Changes = append(r.Changes, row.ID)
+		}
+	}
+	for _, member := range members {
+		if find(wanted, member.ID) == nil {
+			r.Removes = append(r.Removes, member.ID)
+		}
+	}
+	return r
+}
+
+// server returns what the leader knows about a server, which is nothing if that is not connected.
+func (s *Situation) server(id zxid.ServerID) Server {
+	for _, server := range s.Connected {
+		if server.ID == id {
+			return server
+		}
+	}
+	return Server{ID: id}
+}
+
+func (s *Situation) isVoter(id zxid.ServerID) bool {
+	member := find(s.Members, id)
+	return member != nil && member.Voter
+}
+
+func compareID(row Row, id zxid.ServerID) int { return cmp.Compare(row.ID, id) }
+
+// find returns the row of a server, or nil.
+func find(rows []Row, id zxid.ServerID) *Row {
+	for i := range rows {
+		if rows[i].ID == id {
+			return &rows[i]
+		}
+	}
+	return nil
+}
+
+// isQuorum reports whether the voters for which has is true are a quorum.
+func isQuorum(rows []Row, has func(zxid.ServerID) bool) bool {
+	var count quorum.Count
+	for _, row := range rows {
+		if row.Voter {
+			count.Add(row.Vote, has(row.ID))
+		}
+	}
+	return count.Quorum()
+}

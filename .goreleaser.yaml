@@ -16,8 +16,8 @@ archives:
   - wrap_in_directory: true
     files:
       - LICENSE
-      - README.md
-      - CHANGELOG.md
+      - src: bin/root/usr/share/doc/zabkeeper # the manual, with README.md
+        dst: .
       - src: bin/root/usr/share/man/man1/*
         dst: man1
         strip_parent: true

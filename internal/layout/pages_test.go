@@ -3,6 +3,7 @@ package layout
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -17,10 +18,15 @@ var (
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// readPage returns a page without its code, and the anchors of its headings.
+// readPage returns a page of the repository without its code, and the anchors of its headings.
 func readPage(t *testing.T, name string) (text string, anchors []string) {
 	t.Helper()
-	b, err := os.ReadFile(path.Join(root, name))
+	return readPageIn(t, root, name)
+}
+
+func readPageIn(t *testing.T, dir, name string) (text string, anchors []string) {
+	t.Helper()
+	b, err := os.ReadFile(path.Join(dir, name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,46 +37,75 @@ func readPage(t *testing.T, name string) (text string, anchors []string) {
 	return text, anchors
 }
 
-// findPages returns the names of the files that match a pattern.
-func findPages(t *testing.T, pattern string) []string {
+// findPages returns the names of the files in a directory that match one of the patterns.
+func findPages(t *testing.T, dir string, patterns ...string) []string {
 	t.Helper()
-	pages, err := fs.Glob(os.DirFS(root), pattern)
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("%s: %d pages, %v", pattern, len(pages), err)
+	var all []string
+	for _, pattern := range patterns {
+		pages, err := fs.Glob(os.DirFS(dir), pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("%s: %d pages, %v", pattern, len(pages), err)
+		}
+		all = append(all, pages...)
 	}
-	return pages
+	return all
 }
 
-// TestLinksOfPages: links between pages lead somewhere, and the index of each folder has one to every page.
-func TestLinksOfPages(t *testing.T) {
-	pages := append(findPages(t, "docs/*.md"), findPages(t, "docs/*/*.md")...)
-	fromIndex := []string{"docs/index.md"}
-	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "SECURITY.md") {
-		text, _ := readPage(t, page)
-		for _, link := range pageLink.FindAllStringSubmatch(text, -1) {
-			if strings.Contains(link[1], "://") {
-				continue
-			}
-			file, anchor, _ := strings.Cut(link[1], "#")
-			target := page
-			if file != "" {
-				target = path.Join(path.Dir(page), file)
-			}
-			if path.Base(page) == "index.md" {
-				fromIndex = append(fromIndex, target)
-			}
-			if _, err := os.Stat(path.Join(root, target)); err != nil {
-				t.Errorf("%s: the link %s leads nowhere", page, link[1])
-			} else if anchor != "" {
-				if _, anchors := readPage(t, target); !slices.Contains(anchors, anchor) {
-					t.Errorf("%s: %s has no heading for the link %s", page, target, link[1])
-				}
+// repositoryLink is how a copy of the manual links to a file that it does not contain.
+const repositoryLink = "https://github.com/zabkeeper/zabkeeper/blob/main/"
+
+// checkLinks checks the links of a page in a copy of the manual, and returns the files to which they lead.
+func checkLinks(t *testing.T, dir, page string) (targets []string) {
+	t.Helper()
+	text, _ := readPageIn(t, dir, page)
+	for _, link := range pageLink.FindAllStringSubmatch(text, -1) {
+		file, anchor, _ := strings.Cut(link[1], "#")
+		within := dir
+		target := path.Join(path.Dir(page), file)
+		switch {
+		case strings.HasPrefix(file, repositoryLink):
+			within = root
+			target = strings.TrimPrefix(file, repositoryLink)
+		case strings.Contains(file, "://"):
+			continue
+		case file == "":
+			target = page
+		}
+		targets = append(targets, target)
+		if _, err := os.Stat(path.Join(within, target)); err != nil {
+			t.Errorf("%s: the link %s leads nowhere", page, link[1])
+		} else if anchor != "" {
+			if _, anchors := readPageIn(t, within, target); !slices.Contains(anchors, anchor) {
+				t.Errorf("%s: %s has no heading for the link %s", page, target, link[1])
 			}
 		}
 	}
-	for _, page := range pages {
+	return targets
+}
+
+// TestLinksOfPages: links between pages lead somewhere, and an index has one to every page.
+func TestLinksOfPages(t *testing.T) {
+	fromIndex := []string{"docs/index.md"}
+	for _, page := range findPages(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
+		targets := checkLinks(t, root, page)
+		if path.Base(page) == "index.md" {
+			fromIndex = append(fromIndex, targets...)
+		}
+	}
+	for _, page := range findPages(t, root, "docs/*.md", "docs/*/*.md") {
 		if !slices.Contains(fromIndex, page) {
 			t.Errorf("no index.md has a link to %s", page)
 		}
+	}
+}
+
+// TestLinksOfThePackagedManual checks the copy that the packages and the archives contain, which lacks the source code.
+func TestLinksOfThePackagedManual(t *testing.T) {
+	dir := t.TempDir()
+	if output, err := exec.CommandContext(t.Context(), root+"/packaging/copy-manual.sh", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	for _, page := range findPages(t, dir, "*.md", "docs/*.md", "docs/*/*.md") {
+		checkLinks(t, dir, page)
 	}
 }

@@ -1,0 +1,22 @@
+#!/bin/sh
+# Copies the manual to a directory, for the packages and the archives. The files of settings and of deployments that it links to
+# come along. Links to source code lead to the repository instead.
+#
+#   copy-manual.sh DIRECTORY
+set -eu
+mkdir -p "$1"
+copy=$(cd "$1" && pwd)
+cd "$(dirname "$0")/.."
+
+rm -rf "$copy/docs" "$copy/packaging" # an earlier version may have had other files
+mkdir -p "$copy/config" "$copy/packaging"
+cp -R README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs "$copy"
+cp config/sample.toml "$copy/config"
+cp -R packaging/container packaging/kubernetes packaging/monitoring "$copy/packaging"
+
+source='cli|client|election|embedded|examples|internal|migration|node|server|systemtest|test_scripts|tools|tree|wire|zab'
+find "$copy" -name '*.md' | while IFS= read -r page; do
+  sed -E "s#\]\((\.\./)*(($source)/[^)]*)\)#](https://github.com/zabkeeper/zabkeeper/blob/main/\2)#g" "$page" >"$page.new"
+  mv "$page.new" "$page"
+done
+chmod -R u=rwX,go=rX "$copy"

@@ -34,6 +34,9 @@ func Need(t testing.TB) {
 	}
 }
 
+// Available reports whether this machine lets tests create control groups.
+func Available() bool { return missing() == "" }
+
 var missing = sync.OnceValue(func() string {
 	if what := processes.Lacking(); what != "" {
 		return what
@@ -96,31 +99,59 @@ func Squeeze(t testing.TB, pid int, bytes int) (stop func()) {
 	return limit(t, "memory", strconv.Itoa(bytes), pid)
 }
 
+// Container returns a command that runs its arguments with this much memory and no swap, from their start on. If they need more,
+// the kernel kills them. Call it before registering the cleanup that ends them.
+func Container(t testing.TB, bytes int) (command []string) {
+	t.Helper()
+	dir := create(t, "memory", strconv.Itoa(bytes))
+	t.Cleanup(func() { remove(dir) })
+	for _, file := range []string{"memory.swappiness", "memory.swap.max"} {
+		_ = os.WriteFile(filepath.Join(dir, file), []byte("0"), 0o644) // each version has one of them
+	}
+	return []string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(dir, "cgroup.procs")}
+}
+
 // limit moves a process into a new group with this limit.
 func limit(t testing.TB, controller, value string, pid int) (stop func()) {
 	t.Helper()
+	dir := create(t, controller, value)
+	process := []byte(strconv.Itoa(pid))
+	stop = func() {
+		// This fails if the process has ended.
+		_ = os.WriteFile(filepath.Join(parent(controller), "cgroup.procs"), process, 0o644)
+		remove(dir)
+	}
+	t.Cleanup(stop)
+	err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), process, 0o644)
+	if err != nil && !errors.Is(err, syscall.ESRCH) {
+		t.Fatal(err)
+	}
+	return stop
+}
+
+// create creates an empty group with this limit.
+func create(t testing.TB, controller, value string) (dir string) {
+	t.Helper()
 	sweep(controller)
-	dir := filepath.Join(parent(controller), fmt.Sprintf("%s%d.%d", prefix, os.Getpid(), created.Add(1)))
+	dir = filepath.Join(parent(controller), fmt.Sprintf("%s%d.%d", prefix, os.Getpid(), created.Add(1)))
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	back := filepath.Join(parent(controller), "cgroup.procs")
-	stop = func() {
-		// This fails if the process has ended.
-		_ = os.WriteFile(back, []byte(strconv.Itoa(pid)), 0o644)
-		for try := 0; os.Remove(dir) != nil && exists(dir) && try < 100; try++ {
-			time.Sleep(20 * time.Millisecond)
-		}
+	if err := os.WriteFile(filepath.Join(dir, limitFile(controller)), []byte(value), 0o644); err != nil {
+		remove(dir)
+		t.Fatal(err)
 	}
-	t.Cleanup(stop)
-	for _, w := range []struct{ file, value string }{{limitFile(controller), value},
-		{"cgroup.procs", strconv.Itoa(pid)}} {
-		if err := os.WriteFile(filepath.Join(dir, w.file), []byte(w.value), 0o644); err != nil &&
-			!errors.Is(err, syscall.ESRCH) {
-			t.Fatal(err)
+	return dir
+}
+
+// remove removes a group. That fails for a moment after its last process has ended.
+func remove(dir string) {
+	for range 100 {
+		if os.Remove(dir) == nil || !exists(dir) {
+			return
 		}
+		time.Sleep(20 * time.Millisecond)
 	}
-	return stop
 }
 
 // sweep removes the groups of processes that no longer run.

@@ -1,0 +1,229 @@
+package leaks
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/groups"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+var (
+	firstSeed     = flag.Uint64("first", 1, "the seed of the first drawn workload")
+	workloads     = flag.Uint64("workloads", 2, "how many workloads to draw")
+	recoverWithin = flag.Duration("recover", time.Minute, "how soon after the cure all recipes must work")
+)
+
+// workload is what a seed decides.
+type workload struct {
+	seed     uint64
+	memoryMB int
+	writers  int
+	sizes    sizes    // of the values that fill the tree
+	rounds   []change // each rewrites all of them
+	storm    int      // the size of a value that all writers write and read at the same moment
+	random   bool     // values cannot be compressed
+	secure   bool     // with TLS
+	watches  bool     // a client leaks watches
+	sessions bool     // a client leaks sessions
+	absence  bool     // a follower is away during the rounds
+}
+
+// sizes is a range of bytes.
+type sizes struct{ least, most int }
+
+// draw gives each order of magnitude the same chance.
+func (s sizes) draw(r *rand.Rand) int {
+	return int(float64(s.least) * math.Pow(float64(s.most+1)/float64(s.least), r.Float64()))
+}
+
+var allSizes = sizes{10, 1_000_000}
+
+// change says how a round changes the sizes of values.
+type change string
+
+const (
+	vary   change = "vary"
+	shrink change = "shrink"
+	grow   change = "grow"
+)
+
+func (c change) of(s sizes) sizes {
+	switch c {
+	case shrink:
+		return sizes{allSizes.least, max(allSizes.least, s.most/8)}
+	case grow:
+		return sizes{s.most, min(allSizes.most, 2*s.most)}
+	default:
+		return s
+	}
+}
+
+func drawWorkload(seed uint64) workload {
+	r := rand.New(rand.NewPCG(seed, 0))
+	w := workload{
+		seed:     seed,
+		memoryMB: drawMemory(r),
+		writers:  min(500, sizes{1, 700}.draw(r)),
+		storm:    min(allSizes.most, sizes{20_000, 2_000_000}.draw(r)),
+		random:   r.IntN(5) == 0,
+		secure:   r.IntN(3) == 0,
+		watches:  r.IntN(2) == 0,
+		sessions: r.IntN(3) == 0,
+		absence:  r.IntN(2) == 0,
+	}
+	a, b := allSizes.draw(r), allSizes.draw(r)
+	w.sizes = sizes{min(a, b), max(a, b)}
+	if r.IntN(6) == 0 {
+		w.sizes = sizes{700, 990} // the longest values that share memory with others
+	}
+	for range 1 + r.IntN(2) {
+		w.rounds = append(w.rounds, []change{vary, vary, shrink, grow}[r.IntN(4)])
+	}
+	return w
+}
+
+// drawMemory prefers small servers: they have the least margin, and fill soonest.
+func drawMemory(r *rand.Rand) (megabytes int) {
+	switch n := r.IntN(100); {
+	case n < 76:
+		return 256
+	case n < 84:
+		return 384
+	case n < 94:
+		return 512
+	case n < 98:
+		return 1024
+	default:
+		return 2048
+	}
+}
+
+// TestWorkloads drives three servers to their memory limits, with a workload that a seed draws. It judges processes, not
+// counters: no server may die, and after the cure the recipes of real libraries must work without a restart.
+func TestWorkloads(t *testing.T) {
+	programs := buildApplications(t)
+	for seed := *firstSeed; seed < *firstSeed+*workloads; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			w := drawWorkload(seed)
+			t.Logf("%+v", w)
+			w.run(t, programs)
+		})
+	}
+}
+
+func (w workload) run(t *testing.T, programs map[string][]string) {
+	c, secure := w.startCluster(t)
+	defer w.judgeServers(t, c)
+	admin := processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: sessionTimeout})
+	config := createConfig(t, admin)
+	apps := startApplications(t, programs, c.Addresses())
+	apps.tell("begin early")
+	followers := c.Followers()
+	away := followers[0]
+	staying := []string{c.AwaitLeader().Client, followers[1].Client}
+	l := newLoad(t, w, c, staying, secure)
+	defer l.close()
+
+	l.fill()
+	l.leak()
+	apps.tell("begin late")
+	config.change()
+	if w.absence {
+		w.judgeServer(t, away)
+		away.Kill()
+	}
+	for _, how := range w.rounds {
+		l.rewrite(how.of(w.sizes))
+		l.topUp()
+		config.change()
+	}
+	l.storm()
+	if w.absence {
+		c.Start(away)
+		l.storm()
+		c.AwaitServing(away)
+		t.Logf("the follower has installed a snapshot: %v", strings.Contains(away.ReadLog(), "snapshot from the leader installed"))
+	}
+	config.change()
+
+	l.close()
+	operator(t, "deleteall", "--server", strings.Join(c.Addresses(), ","), "--timeout", "50s", loadPath)
+	cured := time.Now()
+	apps.tell("resign")
+	apps.await(config.version, cured.Add(*recoverWithin)) // no change after the cure has helped the caches
+	config.change()
+	apps.await(config.version, cured.Add(*recoverWithin))
+	t.Logf("all recipes work %v after the cure", time.Since(cured).Round(time.Millisecond))
+}
+
+// startCluster starts three servers that die if they take more than their memory. secure is nil without TLS.
+func (w workload) startCluster(t *testing.T) (c *processes.Cluster, secure *tls.Config) {
+	specs := processes.Loopback(t, 3)
+	for i := range specs {
+		if groups.Available() {
+			specs[i].Command = groups.Container(t, w.memoryMB<<20)
+		} else { // Go maps 68 MiB that it does not use
+			specs[i].Command = []string{"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$@"`, (w.memoryMB+68)<<10), "sh"}
+		}
+	}
+	// A short log makes a follower need a snapshot after a short absence.
+	settings := "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 4194304\nsnapshot_bytes = 33554432\n"
+	if w.secure {
+		dir := t.TempDir()
+		operator(t, "cert", "--dir", dir)
+		settings += fmt.Sprintf("[tls]\nunified = true\nclients = 'none'\ncertificate = %q\n", filepath.Join(dir, "server-1.pem"))
+		authority, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		secure = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
+		secure.RootCAs.AppendCertsFromPEM(authority)
+	}
+	c = processes.Prepare(t, specs, settings)
+	c.StartAll()
+	if log := c.Servers[0].ReadLog(); !strings.Contains(log, fmt.Sprintf(`"memory_mb":%d,`, w.memoryMB)) {
+		t.Fatalf("the server does not know that it has %d MiB:\n%s", w.memoryMB, log)
+	}
+	return c, secure
+}
+
+func (w workload) judgeServers(t *testing.T, c *processes.Cluster) {
+	for _, s := range c.Servers {
+		w.judgeServer(t, s)
+	}
+}
+
+// judgeServer checks that a server runs. Without a control group, it also compares the peak of the resident size with the limit.
+func (w workload) judgeServer(t *testing.T, s *processes.Server) {
+	if !s.Running() {
+		t.Errorf("server %d has died", s.ID)
+		return
+	}
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
+	kilobytes, err := strconv.Atoi(strings.Trim(client.Line(string(status), "VmHWM:"), " \tkB"))
+	if err != nil {
+		t.Errorf("server %d has no resident size: %v", s.ID, err)
+	}
+	peak := kilobytes >> 10
+	if groups.Available() {
+		t.Logf("server %d lives in a control group of %d MiB; its peak was %d MiB", s.ID, w.memoryMB, peak)
+		return
+	}
+	t.Logf("server %d has no control group, only ulimit -d of %d MiB; its peak was %d MiB", s.ID, w.memoryMB, peak)
+	if peak > w.memoryMB {
+		t.Errorf("server %d has taken more than its memory", s.ID)
+	}
+}

@@ -100,38 +100,43 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 	}
 	var s Step
 	r := wire.NewReader(txn.Body)
-	if s.decode(&r, txn.Op.code()); !r.OK() {
+	s.decode(&r, txn.Op.code())
+	if !r.OK() {
 		return wire.ErrMarshalling
 	}
-	res.Target, res.DataBytes = s.Path, len(s.Data)
+	res.Target = s.Path
+	res.DataBytes = len(s.Data)
 	return t.applyStep(c, &s, &res.OpResult)
 }
 
 func (t *Tree) applyStep(c *change, s *Step, res *OpResult) wire.ErrorCode {
-	switch s.Op {
-	case wire.OpDelete:
-		return t.delete(c, s)
-	case wire.OpSetData:
-		return t.setData(c, s, res)
-	case wire.OpSetACL:
-		return t.setACL(c, s, res)
-	case wire.OpCheck:
-		return t.check(c, s)
-	case wire.OpDeleteRecursive:
-		return t.deleteRecursive(c, s, res)
-	case wire.OpCreateParents:
+	switch operationOf(s.Op).action {
+	case actionCreate:
+		if s.Op != wire.OpCreate || s.Flags == wire.FlagContainer {
+			res.Type = wire.OpCreate2
+		}
+		return t.create(c, s, res)
+	case actionCreateParents:
 		return t.createParents(c, s, res)
-	case wire.OpCheckNotExists:
+	case actionDelete:
+		return t.delete(c, s)
+	case actionDeleteRecursive:
+		return t.deleteRecursive(c, s, res)
+	case actionSetData:
+		return t.setData(c, s, res)
+	case actionSetACL:
+		return t.setACL(c, s, res)
+	case actionCheck:
+		return t.check(c, s)
+	case actionCheckNotExists:
 		return t.checkNotExists(c, s.Path)
-	case wire.OpCheckCzxid:
+	case actionCheckCzxid:
 		return t.checkCzxid(c, s)
-	case wire.OpDeleteContainer:
+	case actionReap:
 		return t.reap(c, s.Path)
+	case actionOwn: // no Step decodes so
 	}
-	if s.Op != wire.OpCreate || s.Flags == wire.FlagContainer {
-		res.Type = wire.OpCreate2
-	}
-	return t.create(c, s, res)
+	return wire.ErrMarshalling
 }
 
 func (t *Tree) create(c *change, s *Step, res *OpResult) wire.ErrorCode {
@@ -153,7 +158,8 @@ func (t *Tree) create(c *change, s *Step, res *OpResult) wire.ErrorCode {
 	if code != wire.OK {
 		return code
 	}
-	if res.Stat = n.stat(); !c.replayed {
+	res.Stat = n.stat()
+	if !c.replayed {
 		res.Path = n.path()
 	}
 	return wire.OK

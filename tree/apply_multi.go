@@ -67,7 +67,9 @@ func (t *Tree) multi(c *change, body []byte, res *Result) wire.ErrorCode {
 			continue
 		}
 		r.Type = op
-		if failed = wire.ErrLimitExceeded; !c.exhausted() {
+		if c.exhausted() {
+			failed = wire.ErrLimitExceeded
+		} else {
 			failed = t.applyStep(c, &s, r)
 		}
 		r.Err = failed

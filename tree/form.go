@@ -23,23 +23,27 @@ func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) w
 	}
 	var s Step
 	r := wire.NewReader(body)
-	if s.decode(&r, op); !r.OK() {
+	s.decode(&r, op)
+	if !r.OK() {
 		return wire.ErrMarshalling
 	}
-	switch op {
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
+	switch operationOf(op).action {
+	case actionCreate:
 		return firstCode(checkCreateMode(op, &s, settings), checkSlash(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax))
-	case wire.OpCreateParents:
+	case actionCreateParents:
 		return firstCode(checkCreateParents(&s, settings), checkACL(s.ACL, ids, settings, ACLEntriesMax))
-	case wire.OpDelete:
+	case actionDelete:
 		return checkDeletePath(s.Path)
-	case wire.OpDeleteRecursive:
+	case actionDeleteRecursive:
 		s.lowerLimit(body[:len(body)-len(r.Rest())])
 		return checkDeleteRecursive(&s, wire.DeleteLimitMax)
-	case wire.OpSetData:
+	case actionSetData:
 		return wire.CheckPath(s.Path)
+	case actionSetACL:
+		return firstCode(wire.CheckPath(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax))
+	case actionCheck, actionCheckNotExists, actionCheckCzxid, actionReap, actionOwn: // no client may send these alone
 	}
-	return firstCode(wire.CheckPath(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax)) // setACL
+	return wire.ErrUnimplemented
 }
 
 func firstCode(codes ...wire.ErrorCode) wire.ErrorCode {

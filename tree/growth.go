@@ -31,14 +31,23 @@ func (t *Tree) SystemBytes() int64 { return t.nodes.find(pathSystem).subtreeMemo
 // or ACL, and for those of a copy, which must follow its original.
 func GrowthMax(encoded []byte) int64 {
 	const fixed = 1024
-	switch length := int64(len(encoded)); TransactionOp(encoded) {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpSetData, OpSetACL:
-		return fixed + 4*length
-	case OpMulti, OpCreateParents: // two bytes of a path can make a parent
-		return fixed + 700*length
-	default:
+	perByte := TransactionOp(encoded).operation().growth.bytesPerByte()
+	if perByte == 0 {
 		return 0
 	}
+	return fixed + perByte*int64(len(encoded))
+}
+
+// bytesPerByte bounds what each byte of a transaction can add to the tree; 0 if the memory limit has nothing to judge.
+func (g growthType) bytesPerByte() int64 {
+	switch g {
+	case addsNode, changesData, changesACL:
+		return 4
+	case addsNodeAndParents, growthOfSteps: // two bytes of a path can make a parent
+		return 700
+	case growthNone, freesNode, freesSubtree, growthUnlimited:
+	}
+	return 0
 }
 
 // Growth estimates what txn would add.
@@ -48,20 +57,20 @@ func (t *Tree) Growth(txn *Transaction) (g Growth) {
 		n := t.nodes.findBytes(s.Path)
 		kind := g.kindOf(s, n, txn.Session)
 		var more int64
-		switch s.Op {
-		case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
+		switch operationOf(s.Op).growth {
+		case addsNode:
 			more = creationGrowth(s, n)
-		case wire.OpCreateParents:
+		case addsNodeAndParents:
 			more = creationGrowth(s, n)
 			if kind == &g.Ephemeral { // its parents outlive the session
 				g.Small += t.parentsGrowth(s.Path)
 			} else {
 				*kind += t.parentsGrowth(s.Path)
 			}
-		case wire.OpSetData:
+		case changesData:
 			more = dataGrowth(s, n)
-		case wire.OpSetACL:
-		default:
+		case changesACL:
+		case growthNone, freesNode, freesSubtree, growthOfSteps, growthUnlimited:
 			continue
 		}
 		*kind += max(0, more)

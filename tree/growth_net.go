@@ -15,20 +15,21 @@ func (t *Tree) Enlarges(txn *Transaction) bool {
 	b := balance{t: t, changed: map[string]plannedNode{}, acls: map[string]bool{},
 		removed: map[*znode]bool{}, freedIn: map[*znode]int64{}}
 	for s := range txn.Steps {
-		switch s.Op {
-		case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents:
+		switch operationOf(s.Op).growth {
+		case addsNode, addsNodeAndParents:
 			if b.collides(s) {
 				return false
 			}
 			b.create(s)
-		case wire.OpSetData:
+		case changesData:
 			b.setData(s)
-		case wire.OpSetACL:
+		case changesACL:
 			b.addACL(s.ACL)
-		case wire.OpDelete:
+		case freesNode:
 			b.delete(s.Path)
-		case wire.OpDeleteRecursive:
+		case freesSubtree:
 			b.deleteRecursive(s.Path)
+		case growthNone, growthOfSteps, growthUnlimited:
 		}
 	}
 	return b.bytes > 0
@@ -98,7 +99,7 @@ func (b *balance) collides(s *Step) bool {
 func (b *balance) create(s *Step) {
 	b.addACL(s.ACL)
 	b.addChild(s.Path)
-	if s.Op == wire.OpCreateParents {
+	if operationOf(s.Op).growth == addsNodeAndParents {
 		b.bytes += b.t.parentsGrowth(s.Path)
 	}
 	created := plannedNode{exists: true, dataBytes: len(s.Data)}

@@ -44,32 +44,35 @@ func (r *Result) AppendReply(dst []byte, op wire.OpCode) []byte {
 	if r.Err != wire.OK {
 		return dst
 	}
-	switch op {
-	case wire.OpCreate:
-		return wire.AppendString(dst, r.Path)
-	case wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
-		return r.Stat.Append(wire.AppendString(dst, r.Path))
-	case wire.OpSetData, wire.OpSetACL:
-		return r.Stat.Append(dst)
-	case wire.OpReconfig:
+	switch reply := operationOf(op).reply; reply {
+	case replyConfig:
 		return r.Stat.Append(wire.AppendBuffer(dst, r.Config))
-	case wire.OpMulti:
+	case replyResults:
 		for i := range r.Multi {
 			dst = r.Multi[i].appendMulti(dst)
 		}
 		return wire.AppendMultiEnd(dst)
-	case wire.OpMirror:
+	case replyMirror:
 		return r.Mirror.Append(dst)
+	default:
+		return r.appendStep(dst, reply)
 	}
-	return r.appendExtension(dst, op)
 }
 
-func (r *OpResult) appendExtension(dst []byte, op wire.OpCode) []byte {
-	switch op {
-	case wire.OpDeleteRecursive:
-		return wire.AppendInt(dst, r.Count)
-	case wire.OpCreateParents:
+// appendStep appends the reply to an operation on one znode.
+func (r *OpResult) appendStep(dst []byte, reply replyType) []byte {
+	switch reply {
+	case replyPath:
+		return wire.AppendString(dst, r.Path)
+	case replyPathStat:
+		return r.Stat.Append(wire.AppendString(dst, r.Path))
+	case replyPathStatCount:
 		return wire.AppendInt(r.Stat.Append(wire.AppendString(dst, r.Path)), r.Count)
+	case replyStat:
+		return r.Stat.Append(dst)
+	case replyCount:
+		return wire.AppendInt(dst, r.Count)
+	case replyEmpty, replyConfig, replyResults, replyMirror:
 	}
 	return dst
 }
@@ -78,14 +81,5 @@ func (r *OpResult) appendMulti(dst []byte) []byte {
 	if r.Type == wire.OpError {
 		return wire.AppendMultiError(dst, r.Err)
 	}
-	dst = wire.AppendMultiResult(dst, r.Type)
-	switch r.Type {
-	case wire.OpCreate:
-		return wire.AppendString(dst, r.Path)
-	case wire.OpCreate2:
-		return r.Stat.Append(wire.AppendString(dst, r.Path))
-	case wire.OpSetData:
-		return r.Stat.Append(dst)
-	}
-	return r.appendExtension(dst, r.Type)
+	return r.appendStep(wire.AppendMultiResult(dst, r.Type), operationOf(r.Type).reply)
 }

@@ -18,52 +18,70 @@ type Step struct {
 }
 
 // Grows reports whether the step's operation can enlarge the tree.
-func (s *Step) Grows() bool { return s.ACL.Len() > 0 || s.Op == wire.OpSetData }
+func (s *Step) Grows() bool { return operationOf(s.Op).growth.bytesPerByte() > 0 }
 
 // decode reads the record of an operation.
 func (s *Step) decode(r *wire.Reader, op wire.OpCode) {
-	*s = Step{Op: op, HasVersion: true}
-	switch op {
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents:
+	*s = Step{Op: op}
+	switch operationOf(op).record {
+	case recordCreate:
 		var req wire.CreateRequest
-		if op == wire.OpCreateTTL || op == wire.OpCreateParents {
-			req.DecodeTTL(r)
-		} else {
-			req.Decode(r)
-		}
-		s.Path, s.Data, s.ACL, s.Flags, s.TTLMs, s.HasVersion = req.Path, req.Data, req.ACL, req.Flags, req.TTLMs, false
-	case wire.OpDelete, wire.OpCheck:
+		req.Decode(r)
+		s.setCreate(&req)
+	case recordCreateTTL:
+		var req wire.CreateRequest
+		req.DecodeTTL(r)
+		s.setCreate(&req)
+	case recordPath:
+		s.Path = r.Buffer()
+	case recordPathVersion:
 		var req wire.PathVersionRequest
 		req.Decode(r)
-		s.Path, s.Version = req.Path, req.Version
-	case wire.OpSetData:
+		s.setTarget(req.Path, req.Version)
+	case recordSetData:
 		var req wire.SetDataRequest
 		req.Decode(r)
-		s.Path, s.Data, s.Version = req.Path, req.Data, req.Version
-	case wire.OpSetACL:
+		s.setTarget(req.Path, req.Version)
+		s.Data = req.Data
+	case recordSetACL:
 		var req wire.SetACLRequest
 		req.Decode(r)
-		s.Path, s.ACL, s.Version = req.Path, req.ACL, req.Version
-	case wire.OpDeleteRecursive:
+		s.setTarget(req.Path, req.Version)
+		s.ACL = req.ACL
+	case recordDeleteRecursive:
 		var req wire.DeleteRecursiveRequest
 		req.Decode(r)
-		s.Path, s.Version, s.Limit = req.Path, req.Version, req.Limit
-	case wire.OpCheckCzxid:
+		s.setTarget(req.Path, req.Version)
+		s.Limit = req.Limit
+	case recordCheckCzxid:
 		var req wire.CheckCzxidRequest
 		req.Decode(r)
-		s.Path, s.Czxid, s.Version = req.Path, req.Czxid, req.Version
-	case wire.OpCheckNotExists, wire.OpDeleteContainer:
-		s.Path, s.HasVersion = r.Buffer(), false
-	default:
+		s.setTarget(req.Path, req.Version)
+		s.Czxid = req.Czxid
+	case recordOwn:
 		r.Fail()
 	}
+}
+
+func (s *Step) setCreate(req *wire.CreateRequest) {
+	s.Path = req.Path
+	s.Data = req.Data
+	s.ACL = req.ACL
+	s.Flags = req.Flags
+	s.TTLMs = req.TTLMs
+}
+
+func (s *Step) setTarget(path []byte, version int32) {
+	s.Path = path
+	s.Version = version
+	s.HasVersion = true
 }
 
 // decodeInMulti reads an operation of a multi. It fails if the operation is not allowed there, has no
 // path, or has invalid flags.
 func (s *Step) decodeInMulti(r *wire.Reader, op wire.OpCode) {
 	s.decode(r, op)
-	if op == wire.OpSetACL || op == wire.OpDeleteContainer || s.Path == nil || !s.Flags.Valid() {
+	if operationOf(op).usage == alone || s.Path == nil || !s.Flags.Valid() {
 		r.Fail()
 	}
 }
@@ -74,7 +92,8 @@ func (txn *Transaction) Steps(yield func(*Step) bool) {
 	if txn.Op != OpMulti {
 		var s Step
 		r := wire.NewReader(txn.Body)
-		if s.decode(&r, txn.Op.code()); r.OK() && s.Path != nil {
+		s.decode(&r, txn.Op.code())
+		if r.OK() && s.Path != nil {
 			yield(&s)
 		}
 		return
@@ -82,7 +101,8 @@ func (txn *Transaction) Steps(yield func(*Step) bool) {
 	m := wire.NewMultiReader(txn.Body)
 	for op, more := m.Next(); more; op, more = m.Next() {
 		var s Step
-		if s.decodeInMulti(&m.Reader, op); !m.OK() || !yield(&s) {
+		s.decodeInMulti(&m.Reader, op)
+		if !m.OK() || !yield(&s) {
 			return
 		}
 	}

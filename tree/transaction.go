@@ -33,37 +33,6 @@ const (
 	OpMirror          Op = 104 // see mirror.go
 )
 
-// renumbered lists the operations that have another number in transactions than in clients' requests.
-var renumbered = [...]struct {
-	op   Op
-	code wire.OpCode
-}{
-	{OpDeleteRecursive, wire.OpDeleteRecursive}, {OpCreateParents, wire.OpCreateParents}, {OpMirror, wire.OpMirror},
-	{OpCreateSession, wire.OpCreateSession}, {OpCloseSession, wire.OpCloseSession},
-}
-
-// OpFor returns the transaction that carries out a client's write, or false when
-// the operation is not a write.
-func OpFor(op wire.OpCode) (Op, bool) {
-	isWrite := op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
-	for _, r := range renumbered {
-		if r.code == op {
-			return r.op, isWrite
-		}
-	}
-	return Op(op), isWrite
-}
-
-// code is the inverse of OpFor.
-func (op Op) code() wire.OpCode {
-	for _, r := range renumbered {
-		if r.op == op {
-			return r.code
-		}
-	}
-	return wire.OpCode(op)
-}
-
 // Settings are the leader's settings that affect the outcome. They are part of the transaction,
 // because no local setting may influence Apply.
 type Settings uint8

@@ -35,26 +35,24 @@ func (c *Conn) audit(txn *tree.Transaction, res *tree.Result) {
 	if res.Failed() {
 		e.Result = Failure
 	}
-	if txn.Op == tree.OpReconfig || txn.Op == tree.OpSetConfig {
-		e.Operation = "reconfig"
-		c.s.opt.Audit(e)
+	if txn.Op == tree.OpMulti && !res.Failed() {
+		index := 0
+		for step := range txn.Steps {
+			c.auditStep(e, step, &res.Multi[index])
+			index++
+		}
 		return
 	}
-	if txn.Op == tree.OpMulti && res.Failed() {
-		e.Operation = "multiOperation"
-		c.s.opt.Audit(e)
-		return
+	if txn.Op != tree.OpMulti {
+		if step, ok := stepAt(txn, 0); ok {
+			c.auditStep(e, &step, &res.OpResult)
+			return
+		}
 	}
-	number := 0
-	for step := range txn.Steps {
-		of := &res.OpResult
-		if txn.Op == tree.OpMulti && number < len(res.Multi) {
-			of = &res.Multi[number]
-		}
-		number++
-		if describe(e, step, of) {
-			c.s.opt.Audit(e)
-		}
+	// There is no single znode to name. A write that the leader has refused has lost its path on the way.
+	e.Operation = txn.Op.AuditName()
+	if e.Operation != "" {
+		c.s.opt.Audit(e)
 	}
 }
 
@@ -72,30 +70,28 @@ func (c *Conn) entry(session uint64) *Audited {
 		User: strings.Join(names, ","), IP: c.from.Address, Result: Success}
 }
 
-// describe fills in what a step changed. It returns false for a step that changes nothing.
-func describe(e *Audited, step *tree.Step, res *tree.OpResult) bool {
-	e.Znode, e.ZnodeType, e.ACL = string(step.Path), "", ""
-	switch step.Op {
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents:
-		e.Operation, e.ZnodeType = "create", znodeType(step)
-		if res.Path != "" {
+// auditStep records what a step has changed, with the client and the result in e.
+func (c *Conn) auditStep(e *Audited, step *tree.Step, res *tree.OpResult) {
+	e.Operation = step.AuditName()
+	e.Znode = string(step.Path)
+	e.ZnodeType = ""
+	e.ACL = ""
+	switch e.Operation {
+	case "":
+		return
+	case "create":
+		e.ZnodeType = znodeType(step)
+		if res.Path != "" { // with its sequence number
 			e.Znode = res.Path
 		}
-	case wire.OpDelete, wire.OpDeleteRecursive:
-		e.Operation = "delete"
-	case wire.OpSetData:
-		e.Operation = "setData"
-	case wire.OpSetACL:
-		e.Operation = "setAcl"
+	case "setAcl":
 		var list []string
 		for _, a := range step.ACL.List() {
 			list = append(list, a.String())
 		}
 		e.ACL = strings.Join(list, ",")
-	default:
-		return false
 	}
-	return true
+	c.s.opt.Audit(e)
 }
 
 func znodeType(step *tree.Step) string {

@@ -1,8 +1,10 @@
 package clients
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -18,5 +20,18 @@ func TestAuditedUser(t *testing.T) {
 	v.settle()
 	if len(users) != 1 || users[0] != "10.0.0.1,x\uFFFDsuper" {
 		t.Errorf("got %q", users)
+	}
+}
+
+func TestWritesThatTheLeaderRefusesAreAudited(t *testing.T) {
+	var entries []string
+	v := newServer(t, func(o *Options) { o.Audit = func(e *Audited) { entries = append(entries, e.Operation+" "+e.Result) } })
+	p := v.connected()
+	p.write(1, wire.OpCreate, create("/a", 0))
+	p.stepAll()
+	v.refuseFirst(tree.RefusedGrowth)
+	v.settle()
+	if want := []string{"create failure"}; !slices.Equal(entries, want) {
+		t.Errorf("got %q, want %q", entries, want)
 	}
 }

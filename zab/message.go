@@ -2,6 +2,7 @@ package zab
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -12,57 +13,34 @@ type Kind uint8
 // The message kinds, with the direction: F from follower to leader, L from leader to follower.
 // Kinds from PassThrough on belong to the layer above; the core ignores them.
 const (
-	FollowerInfo Kind = 1  // F: Accepted, Zxid (last), Blank, ConfigZxid, Table
-	AskInfo      Kind = 2  // L: asks for a fresh FollowerInfo on a live link (renewal)
-	NewEpoch     Kind = 3  // L: Epoch, Seq
-	AckEpoch     Kind = 4  // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config
-	NackEpoch    Kind = 5  // F: Accepted
-	HistoryPull  Kind = 6  // L: Epoch, Zxid, Spans, Base; asks the donor for its history
-	Truncate     Kind = 7  // both: Zxid, the last common record
-	Proposal     Kind = 8  // both: Prev, Runs, Commit
-	Acknowledge  Kind = 9  // both: Zxid, cumulative
-	Commit       Kind = 10 // L: Zxid, cumulative
-	UpToDate     Kind = 11 // L: Zxid, the record to apply before serving clients; AdoptsNothing
-	Ping         Kind = 12 // L: Seq, Time, Commit
-	Pong         Kind = 13 // F: Seq, Time, Zxid (durable); without Seq and Time it answers Arriving
-	ReadRequest  Kind = 14 // F: Seq
-	ReadGrant    Kind = 15 // L: Seq, Zxid
-	Goodbye      Kind = 16 // both: the sender ends this link on purpose
-	HandOver     Kind = 17 // L: Epoch, Seq (the successor's number)
+	FollowerInfo Kind = leaderport.FollowerInfo // F: Accepted, Zxid (last), Blank, ConfigZxid, Table
+	AskInfo      Kind = leaderport.AskInfo      // L: asks for a fresh FollowerInfo on a live link (renewal)
+	NewEpoch     Kind = leaderport.NewEpoch     // L: Epoch, Seq
+	AckEpoch     Kind = leaderport.AckEpoch     // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config
+	NackEpoch    Kind = leaderport.NackEpoch    // F: Accepted
+	HistoryPull  Kind = leaderport.HistoryPull  // L: Epoch, Zxid, Spans, Base; asks the donor for its history
+	Truncate     Kind = leaderport.Truncate     // both: Zxid, the last common record
+	Proposal     Kind = leaderport.Proposal     // both: Prev, Runs, Commit
+	Acknowledge  Kind = leaderport.Acknowledge  // both: Zxid, cumulative
+	Commit       Kind = leaderport.Commit       // L: Zxid, cumulative
+	UpToDate     Kind = leaderport.UpToDate     // L: Zxid, the record to apply before serving clients; AdoptsNothing
+	Ping         Kind = leaderport.Ping         // L: Seq, Time, Commit
+	Pong         Kind = leaderport.Pong         // F: Seq, Time, Zxid (durable); without Seq and Time it answers Arriving
+	ReadRequest  Kind = leaderport.ReadRequest  // F: Seq
+	ReadGrant    Kind = leaderport.ReadGrant    // L: Seq, Zxid
+	Goodbye      Kind = leaderport.Goodbye      // both: the sender ends this link on purpose
+	HandOver     Kind = leaderport.HandOver     // L: Epoch, Seq (the successor's number)
 
 	// Arriving is never sent. The transport reports with it that a long message or a snapshot is coming in.
-	Arriving Kind = 63
+	Arriving Kind = leaderport.Arriving
 
-	PassThrough Kind = 64
+	PassThrough Kind = leaderport.PassThrough
 )
-
-var kindNames = [...]string{
-	FollowerInfo: "follower_info",
-	AskInfo:      "ask_info",
-	NewEpoch:     "new_epoch",
-	AckEpoch:     "ack_epoch",
-	NackEpoch:    "nack_epoch",
-	HistoryPull:  "history_pull",
-	Truncate:     "sync_trunc",
-	Proposal:     "transaction_proposal",
-	Acknowledge:  "transaction_acknowledge",
-	Commit:       "transaction_commit",
-	UpToDate:     "up_to_date",
-	Ping:         "ping",
-	Pong:         "pong",
-	ReadRequest:  "read_index",
-	ReadGrant:    "read_index_ok",
-	Goodbye:      "goodbye",
-	HandOver:     "handoff",
-}
 
 // String returns the message's name in logs and documentation.
 func (k Kind) String() string {
-	if k > 0 && int(k) < len(kindNames) {
-		return kindNames[k]
-	}
-	if k == Arriving {
-		return "arriving"
+	if name := leaderport.Name(uint8(k)); name != "" && k < PassThrough {
+		return name
 	}
 	return "pass_through"
 }

@@ -55,7 +55,7 @@ var rings = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/deviation", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).
@@ -113,7 +113,7 @@ func hasModule(dir string) bool {
 }
 
 // everywhere may be imported by every package.
-var everywhere = []string{"internal/clock", "internal/formats", "internal/invariant", "internal/reuse"}
+var everywhere = []string{"internal/clock", "internal/formats", "internal/invariant", "internal/leaderport", "internal/reuse"}
 
 func allowed(ring []string, imported string) bool {
 	if slices.Contains(everywhere, imported) {

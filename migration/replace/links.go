@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -21,8 +22,8 @@ import (
 
 // What stand-ins send each other on leader_port. Servers that have no stand-in ignore it.
 const (
-	statusKind = zab.PassThrough + 32 // a standin.Status as JSON
-	fetchKind  = zab.PassThrough + 33 // asks for the history
+	statusKind zab.Kind = leaderport.StandInStatus // a standin.Status as JSON
+	fetchKind  zab.Kind = leaderport.StandInFetch  // asks for the history
 )
 
 // eventsMax bounds the events that wait for the stand-in. The others' servers wait when there are more.

@@ -6,20 +6,20 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Message kinds that the transport itself sends on leader_port. Their numbers lie between the core's and
-// PassThrough, and the handler never sees them.
+// Message kinds that the transport itself sends on leader_port. The handler never sees them.
 const (
-	snapshotBegin       zab.Kind = 48 // Zxid, Seq: size
-	snapshotChunk       zab.Kind = 49 // Payload, Seq: offset
-	snapshotEnd         zab.Kind = 50 // Seq: CRC-32C of all bytes
-	snapshotAcknowledge zab.Kind = 51 // Seq: bytes written, Vote: the sink has finished
-	snapshotOffer       zab.Kind = 52 // Zxid, Seq: bytes that the receiver has from an earlier link
-	snapshotResume      zab.Kind = 53 // in place of snapshotBegin, after an offer
+	snapshotBegin       zab.Kind = leaderport.SnapshotBegin       // Zxid, Seq: size
+	snapshotChunk       zab.Kind = leaderport.SnapshotChunk       // Payload, Seq: offset
+	snapshotEnd         zab.Kind = leaderport.SnapshotEnd         // Seq: CRC-32C of all bytes
+	snapshotAcknowledge zab.Kind = leaderport.SnapshotAcknowledge // Seq: bytes written, Vote: the sink has finished
+	snapshotOffer       zab.Kind = leaderport.SnapshotOffer       // Zxid, Seq: bytes that the receiver has from an earlier link
+	snapshotResume      zab.Kind = leaderport.SnapshotResume      // in place of snapshotBegin, after an offer
 )
 
 // field identifies an element after the first six of a message.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -17,20 +18,19 @@ import (
 // Kinds of messages that a follower's replica sends to its leader's over the broadcast's links.
 const (
 	// TransactionRequest carries clients' framed transactions.
-	TransactionRequest zab.Kind = zab.PassThrough
+	TransactionRequest zab.Kind = leaderport.TransactionRequest
 	// SessionTouch carries the sessions whose clients were active recently, as u64 each.
-	SessionTouch zab.Kind = zab.PassThrough + 1
+	SessionTouch zab.Kind = leaderport.SessionTouch
 	// ElectionCall asks the leader to step down, so that a new election starts.
-	ElectionCall zab.Kind = zab.PassThrough + 2
+	ElectionCall zab.Kind = leaderport.ElectionCall
 	// HandOverCall asks the leader to give its leadership to the server in Seq.
-	HandOverCall zab.Kind = zab.PassThrough + 3
+	HandOverCall zab.Kind = leaderport.HandOverCall
 )
 
 // KindName returns the name of any message on leader_port in logs and documentation.
 func KindName(k zab.Kind) string {
-	names := [...]string{"transaction_request", "session_touch", "election_call", "handoff_call"}
-	if k >= zab.PassThrough && int(k-zab.PassThrough) < len(names) {
-		return names[k-zab.PassThrough]
+	if name := leaderport.Name(uint8(k)); name != "" {
+		return name
 	}
 	return k.String()
 }

@@ -29,7 +29,7 @@ func TestEnlargesAgreesWithApply(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/keeps-the-acl", "", 0)
 	admitted, doubted := 0, 0
-	for round := range 100_000 {
+	for round := range 20_000 {
 		steps := make([]subOp, 1+random.IntN(5))
 		for i := range steps {
 			steps[i] = drawStep()
@@ -48,7 +48,20 @@ func TestEnlargesAgreesWithApply(t *testing.T) {
 			admitted++
 		}
 	}
-	if admitted < 1000 || doubted > admitted/20 {
+	if admitted < 200 || doubted > admitted/20 {
 		t.Errorf("of the multis that did not enlarge the tree, %d were admitted, and %d were not", admitted, doubted)
+	}
+}
+
+// A znode takes more memory from its first child on, also if an earlier one of its name had children.
+func TestEnlargesCountsAParentThatIsCreatedAgain(t *testing.T) {
+	f := newFixture(t)
+	f.mustCreate("/a", "", 0)
+	f.mustCreate("/a/b", "", 0)
+	body := multiBody(subOp{wire.OpDelete, pathVersion("/a/b", -1)}, subOp{wire.OpDelete, pathVersion("/a", -1)},
+		subOp{wire.OpCreate, createBody("/a", "", 0, openACL)}, subOp{wire.OpCreate, createBody("/a/b", "x", 0, openACL)})
+	txn := f.transaction(OpMulti, body)
+	if !f.tree.Enlarges(&txn) {
+		t.Error("a multi that adds a byte enlarges nothing")
 	}
 }

@@ -42,7 +42,10 @@ func (b *tokenBucket) init(o ConnectionThrottle, now time.Duration) {
 	if o.FillTime <= 0 {
 		o.FillTime = time.Millisecond
 	}
-	b.opt, b.tokens, b.filled, b.stepped = o, o.Tokens, now, now
+	b.opt = o
+	b.tokens = o.Tokens
+	b.filled = now
+	b.stepped = now
 }
 
 // weight returns the tokens that a connection costs.
@@ -58,30 +61,38 @@ func (b *tokenBucket) weight(renewed, local bool) int {
 	return b.opt.GlobalWeight
 }
 
-// take reports whether a connection is allowed, and removes its tokens. luck is a random number below 1.
-func (b *tokenBucket) take(cost int, now time.Duration, luck float64) bool {
+// take reports whether a connection is allowed, and removes its tokens. draw is a random number below 1.
+func (b *tokenBucket) take(cost int, now time.Duration, draw float64) bool {
 	o := &b.opt
 	if o.Tokens <= 0 {
 		return true
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n := (now - b.filled) / o.FillTime; n > 0 {
-		b.filled += n * o.FillTime
-		full := time.Duration(o.Tokens - b.tokens)
-		b.tokens += int(min(full, min(n, full)*time.Duration(o.FillCount)))
-	}
+	b.refill(now)
 	b.missing.Add(o.Tokens - b.tokens)
-	b.step(now)
-	if luck < b.drop || b.tokens < cost {
+	b.adjustDrop(now)
+	if draw < b.drop || b.tokens < cost {
 		return false
 	}
 	b.tokens -= cost
 	return true
 }
 
-// step adjusts the share that is refused at random. b.mu is held.
-func (b *tokenBucket) step(now time.Duration) {
+// refill adds the tokens of the periods that have passed. b.mu is held.
+func (b *tokenBucket) refill(now time.Duration) {
+	periods := (now - b.filled) / b.opt.FillTime
+	if periods <= 0 {
+		return
+	}
+	b.filled += periods * b.opt.FillTime
+	missing := int64(b.opt.Tokens - b.tokens)
+	useful := min(int64(periods), missing) // so that the product cannot overflow
+	b.tokens += int(min(missing, useful*int64(b.opt.FillCount)))
+}
+
+// adjustDrop adjusts the share that is refused at random. b.mu is held.
+func (b *tokenBucket) adjustDrop(now time.Duration) {
 	o := &b.opt
 	if o.FreezeTime <= 0 || now-b.stepped < o.FreezeTime {
 		return
@@ -117,7 +128,7 @@ func (c *Conn) letsIn(renewed, local bool) bool {
 	if s.serving.Stopping() {
 		return false
 	}
-	if s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.luck()) {
+	if s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.drawForBucket()) {
 		return true
 	}
 	s.Counters.Rejected.Add(1)
@@ -126,8 +137,8 @@ func (c *Conn) letsIn(renewed, local bool) bool {
 	return false
 }
 
-// luck returns a random number below 1.
-func (s *Service) luck() float64 {
+// drawForBucket returns a random number below 1.
+func (s *Service) drawForBucket() float64 {
 	if s.bucket.opt.Tokens <= 0 {
 		return 0
 	}

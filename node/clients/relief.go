@@ -12,15 +12,15 @@ const reliefTime = time.Second
 // the server needs some for itself. It returns how many it closed.
 func (s *Service) Relieve() int {
 	s.refuseUntil.Store(int64(s.host.Now() + reliefTime))
-	list := s.directory.crowd()
+	list := s.directory.newestOfLargestHosts()
 	for _, c := range list {
 		c.abort()
 	}
 	return len(list)
 }
 
-// crowd returns the newest connections of the addresses that have the most, up to a tenth of all.
-func (d *directory) crowd() []*Conn {
+// newestOfLargestHosts returns the newest connections of the addresses that have the most, up to a tenth of all.
+func (d *directory) newestOfLargestHosts() []*Conn {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	most := 0

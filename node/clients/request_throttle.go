@@ -49,7 +49,10 @@ func (o *Options) largeFrom() int {
 // reserveLarge reserves room for a request of n bytes, once, while it is received or handled. It returns false
 // if there is no room. mu is held.
 func (c *Conn) reserveLarge(n int) bool {
-	return n <= c.s.opt.largeFrom() || c.large > 0 || c.reserve(n)
+	if n <= c.s.opt.largeFrom() || c.large > 0 {
+		return true
+	}
+	return c.reserve(n)
 }
 
 func (c *Conn) reserve(n int) bool {

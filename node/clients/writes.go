@@ -32,7 +32,8 @@ func (c *Conn) write(r *request, body []byte) {
 		c.inTurn(r)
 		return
 	}
-	r.kind, r.size = waitCommit, len(body)
+	r.kind = waitCommit
+	r.size = len(body)
 	c.moveLarge(r)
 	if c.queue.looked == len(c.queue.items) && c.queue.maySubmit() {
 		c.encode(r, body) // the usual case: no copy of the body
@@ -66,10 +67,11 @@ func (c *Conn) encode(r *request, body []byte) {
 		c.upgrade()
 	}
 	c.queue.sequence++
-	r.submitted, r.sequence = true, tree.RequestSequence(c.queue.sequence)
+	r.submitted = true
+	r.sequence = tree.RequestSequence(c.queue.sequence)
 	op, _ := tree.OpFor(r.op)
 	ids := c.reader.Identities
-	if r.op == wire.OpMirror || isInvitation(op, body) && c.may(auth.Manage) {
+	if r.op == wire.OpMirror || (isInvitation(op, body) && c.may(auth.Manage)) {
 		ids = superIdentities
 	}
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.sequence),
@@ -88,7 +90,7 @@ func (c *Conn) encode(r *request, body []byte) {
 	c.pending.bytes += r.size
 }
 
-// submission holds the transactions of a step for the event loop.
+// submission holds the transactions of a step for the event loop, which gets them together when the step ends.
 type submission struct {
 	framed   []byte // transactions
 	writes   int
@@ -125,10 +127,17 @@ func (c *Conn) submit() bool {
 func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)
-	if p.Decode(&r); !r.OK() {
+	p.Decode(&r)
+	if !r.OK() {
 		return r.Code()
 	}
-	if !c.s.opt.Reconfig && (!c.command || c.demand(auth.Manage) != nil) {
+	if c.s.opt.Reconfig {
+		return wire.OK
+	}
+	if !c.command {
+		return wire.ErrReconfigDisabled
+	}
+	if err := c.demand(auth.Manage); err != nil {
 		return wire.ErrReconfigDisabled
 	}
 	return wire.OK
@@ -143,7 +152,7 @@ const mirrorFrameBytesMax = 15<<20 + 64<<10
 
 // checkMirror allows operators to copy another cluster into this one.
 func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
-	if c.demand(auth.Manage) != nil {
+	if err := c.demand(auth.Manage); err != nil {
 		return wire.ErrNoAuth
 	}
 	c.frameBytesMax = mirrorFrameBytesMax

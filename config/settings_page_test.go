@@ -115,7 +115,7 @@ func settingsPage() string {
 	})
 	var b strings.Builder
 	b.WriteString(pageBegin)
-	b.WriteString("| The server does not start with | Why, and what to do |\n|---|---|\n")
+	b.WriteString("## Exceptions\n\n| The server does not start with | Why, and what to do |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return joined(e.refused, e.fix) })
 	b.WriteString("| `weight.N=0` | every voter's vote counts; make that server an observer |\n")
 	b.WriteString("\n| No effect, with a warning | What is missing |\n|---|---|\n")

@@ -89,6 +89,9 @@ func stepsOf(page string) (steps []string) {
 			continue
 		}
 		for _, c := range commandsAt(all, i) {
+			if runsElsewhere(c) {
+				continue
+			}
 			steps = append(steps, c.text)
 			for _, line := range c.shown {
 				steps = append(steps, pattern(strings.TrimSpace(line)).String())
@@ -96,6 +99,16 @@ func stepsOf(page string) (steps []string) {
 		}
 	}
 	return steps
+}
+
+// runsElsewhere reports whether a reader skips a command.
+func runsElsewhere(c command) bool {
+	for _, e := range elsewhere {
+		if e.commands.MatchString(c.text) {
+			return true
+		}
+	}
+	return false
 }
 
 // within reports whether all has the steps, in their order.

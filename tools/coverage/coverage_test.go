@@ -92,7 +92,7 @@ func FuzzY(f *testing.F) {}
 		}
 	}
 	for text, want := range map[string]string{
-		"## X\nL02, O05 | what | why | so": "| what | why | so |\n",
+		"## X\nL02, O05 | what | why | so": "**what**\nwhy\nso\n",
 		"R01 | what | why | so":            `"R01" is not a feature with tests`,
 		"L02 | what | why":                 "does not have four parts",
 	} {

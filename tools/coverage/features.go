@@ -61,13 +61,13 @@ func assign(features []feature, found *found) error {
 	return nil
 }
 
-// differences returns differences.txt as tables. Each difference needs a feature with tests.
+// differences returns differences.txt as paragraphs. Each difference needs a feature with tests.
 func differences(text string, features []feature) (string, error) {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if heading, ok := strings.CutPrefix(line, "## "); ok {
-			fmt.Fprintf(&b, "\n## %s\n\n| Difference | Reason | What it means for you |\n|---|---|---|\n", heading)
+			fmt.Fprintf(&b, "\n## %s\n", heading)
 			continue
 		}
 		if line == "" || line[0] == '#' {
@@ -82,7 +82,7 @@ func differences(text string, features []feature) (string, error) {
 				return "", fmt.Errorf("%w: differences.txt: %q is not a feature with tests", errFeatures, id)
 			}
 		}
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(parts[1:], " | "))
+		fmt.Fprintf(&b, "\n**%s**\n%s\n%s\n", parts[1], parts[2], parts[3])
 	}
 	return b.String(), nil
 }
@@ -107,7 +107,7 @@ func page(features []feature) ([]byte, error) {
 	b.WriteString("\n## For contributors: features with tests\n\n" +
 		"Most of these tests also run against ZooKeeper 3.8. `go run ./tools/coverage -tests` names them, and `make coverage` writes\n" +
 		"this page from `features.txt` and `differences.txt` in `tools/coverage`. There are also the\n" +
-		"[clients' own tests](../internals/correctness.md#the-clients-own-tests).\n\n| | |\n|---|---|\n")
+		"[clients' own tests](../internals/correctness.md#the-clients-own-tests).\n\n")
 	for _, l := range letters {
 		var tested []string
 		for i := range features {
@@ -116,7 +116,7 @@ func page(features []feature) ([]byte, error) {
 			}
 		}
 		if len(tested) > 0 {
-			fmt.Fprintf(&b, "| %s | %s |\n", l.name, strings.Join(tested, "; "))
+			fmt.Fprintf(&b, "- **%s:** %s\n", l.name, strings.Join(tested, "; "))
 		}
 	}
 	return []byte(b.String()), nil

@@ -30,7 +30,7 @@ type Activity struct {
 	Session                 uint64
 	Client                  *tree.Client
 	Path                    string  // of a multi, the first; an ancestor if it is long; "" if there is none
-	Requests, Writes, Bytes float64 // a second
+	Requests, Writes, Bytes float64 // per second
 }
 
 type sample struct {
@@ -120,11 +120,15 @@ func (s *Service) Activity() (list []Activity) {
 	return list
 }
 
-// sampling is a connection's part of it. Conn.mu guards it.
+// sampling is what a connection needs to add its frames to the sample. Conn.mu guards it.
 type sampling struct {
-	last     uint64       // random number
-	client   *tree.Client // shared by its samples
-	clientOf int          // the length of the idList that it names
+	// last is the state of the connection's sequence of random numbers.
+	last uint64
+
+	// client is shared by the connection's samples. It was made when the connection had clientOf identities. Identities are only
+	// ever added, so another number means that client is out of date.
+	client   *tree.Client
+	clientOf int
 }
 
 // drawn decides whether a frame of this weight is in the sample. It runs for every frame. mu is held.
@@ -138,9 +142,11 @@ func (c *Conn) draw() uint64 { return (c.sampling.last+c.id*0xd1b54a32d192ed03)>
 
 // sampleFrame adds a request, or a reply to it, that was drawn. mu is held.
 func (c *Conn) sampleFrame(op wire.OpCode, body []byte, size int, request bool) {
-	if op != wire.OpPing {
-		c.sample(pathOf(op, body), sample{bytes: uint32(size), request: request, write: request && op.Class() == wire.ClassWrite})
+	if op == wire.OpPing {
+		return
 	}
+	write := request && op.Class() == wire.ClassWrite
+	c.sample(pathOf(op, body), sample{bytes: uint32(size), request: request, write: write})
 }
 
 // sample adds a frame that was drawn. mu is held.
@@ -151,9 +157,13 @@ func (c *Conn) sample(path []byte, s sample) {
 	if c.sampling.clientOf != len(c.idList) {
 		client := tree.ClientOf(c.idList)
 		client.Identities = slices.Clone(client.Identities[:min(len(client.Identities), identitiesShownMax)])
-		c.sampling.client, c.sampling.clientOf = &client, len(c.idList)
+		c.sampling.client = &client
+		c.sampling.clientOf = len(c.idList)
 	}
-	s.session, s.client, s.path, s.priority = c.reader.Session, c.sampling.client, string(path), s.weight()<<drawBits/c.draw()
+	s.session = c.reader.Session
+	s.client = c.sampling.client
+	s.path = string(path)
+	s.priority = (s.weight() << drawBits) / c.draw()
 	c.s.activity.add(s)
 }
 
@@ -163,7 +173,8 @@ func pathOf(op wire.OpCode, body []byte) []byte {
 	switch {
 	case op == wire.OpLinearizable && len(body) >= 4:
 		r := wire.NewReader(body)
-		op, body = wire.OpCode(r.Int()), body[4:]
+		op = wire.OpCode(r.Int())
+		body = body[4:]
 	case op == wire.OpSetWatches || op == wire.OpSetWatches2 || op.Class() == wire.ClassConnection:
 		return nil
 	}
@@ -171,7 +182,8 @@ func pathOf(op wire.OpCode, body []byte) []byte {
 		body = body[min(len(body), multiHeaderBytes):]
 	}
 	r := wire.NewReader(body)
-	if path := r.Buffer(); r.OK() && bytes.HasPrefix(path, []byte("/")) {
+	path := r.Buffer()
+	if r.OK() && bytes.HasPrefix(path, []byte("/")) {
 		return path
 	}
 	return nil

@@ -14,7 +14,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	if c.stage == closed {
 		return
 	}
-	if c.queue.len() == 0 || !c.queue.first().submitted || c.queue.first().sequence != sequence {
+	if !c.expectsResult(sequence) {
 		c.closeWhenSent() // queue and log disagree; the client must reconnect and check
 		return
 	}
@@ -45,16 +45,29 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.completeRefusedMulti(&r, start, code)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
-	c.s.writes.Add(c.answered(&r, z, len(c.out.buf)-start))
+	took := c.answered(&r, z, len(c.out.buf)-start)
+	c.s.writes.Add(took)
 	if r.op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
 	}
 	c.advance()
 }
 
+// expectsResult reports whether the first request in the queue is the submitted write with this sequence number. mu is held.
+func (c *Conn) expectsResult(sequence uint64) bool {
+	if c.queue.len() == 0 {
+		return false
+	}
+	first := c.queue.first()
+	return first.submitted && first.sequence == sequence
+}
+
 // answerable reports whether the first request in the queue can be answered now. mu is held.
 func (c *Conn) answerable(r *request) bool {
-	return r.kind == waitTurn || r.kind == waitIndex && r.round <= c.s.reached.Load()
+	if r.kind == waitIndex {
+		return r.round <= c.s.reached.Load()
+	}
+	return r.kind == waitTurn
 }
 
 // advance answers requests from the front of the queue until one must wait. Requests before a submitted write
@@ -62,12 +75,16 @@ func (c *Conn) answerable(r *request) bool {
 // has read earlier replies. The state is locked, and mu is held.
 func (c *Conn) advance() {
 	c.leftToSender = false
-	for c.cost = 0; c.queue.len() > 0 && c.stage < draining && c.answerable(c.queue.first()); {
+	c.cost = 0
+	for c.queue.len() > 0 && c.stage < draining {
+		r := c.queue.first()
+		if !c.answerable(r) {
+			break
+		}
 		if c.queue.writes == 0 && (c.outputFull() || c.cost >= stepCostMax) {
 			c.leftToSender = true
 			break
 		}
-		r := c.queue.first()
 		c.execute(r)
 		c.releaseLarge(&r.large)
 		if c.stage == closed {
@@ -76,7 +93,8 @@ func (c *Conn) advance() {
 		c.queue.pop()
 		c.encodeNext()
 	}
-	if c.submit() {
+	submitted := c.submit()
+	if submitted {
 		c.s.loop.Wake(false)
 	}
 	c.countQueue()
@@ -87,7 +105,9 @@ func (c *Conn) advance() {
 func (c *Conn) execute(r *request) {
 	z := c.s.state.Current().Zxid
 	header := wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: r.code}
-	if r.code == wire.ErrUnimplemented && r.op.Class() == wire.ClassUnknown {
+	// ZooKeeper has no zxid in the answer to an unknown operation, to a login, and to a client that it disconnects.
+	unknownOp := r.code == wire.ErrUnimplemented && r.op.Class() == wire.ClassUnknown
+	if unknownOp {
 		header.Zxid = -1
 	}
 	if r.op == wire.OpAuth || r.op == wire.OpSASL || finalAnswer(r.code) {
@@ -111,10 +131,13 @@ func (c *Conn) execute(r *request) {
 	c.out.buf = wire.EndFrame(c.out.buf, start)
 	size := len(c.out.buf) - start
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
+
+	// The guess for the next reply is a maximum that slowly decays.
 	c.queue.answerBytes = max(size, c.queue.answerBytes-c.queue.answerBytes/64)
-	c.answers.Add(c.answered(r, z, size))
+	took := c.answered(r, z, size)
+	c.answers.Add(took)
 	switch {
-	case finalAnswer(r.code) || header.Zxid == -1:
+	case finalAnswer(r.code) || unknownOp:
 		c.closeWhenSent()
 	case r.op == wire.OpCloseSession && r.code == wire.OK:
 		c.s.locals.remove(c.reader.Session)
@@ -152,25 +175,31 @@ func (c *Conn) event(ev *tree.Event) {
 	if c.stage >= draining || !ev.Readable(c.reader.Identities) {
 		return
 	}
-	c.out.event(ev.Frame())
-	if size := len(ev.Frame()); c.drawn(size) {
-		c.sample([]byte(ev.Path), sample{bytes: uint32(size)})
+	frame := ev.Frame()
+	c.out.event(frame)
+	drawn := c.drawn(len(frame))
+	if drawn {
+		c.sample([]byte(ev.Path), sample{bytes: uint32(len(frame))})
 	}
-	c.s.Counters.WatchBytes.Add(uint64(len(ev.Frame())))
+	c.s.Counters.WatchBytes.Add(uint64(len(frame)))
 	c.stats.traffic.Sent++
-	c.stats.traffic.BytesSent += uint64(len(ev.Frame()))
+	c.stats.traffic.BytesSent += uint64(len(frame))
 	c.checkOutput()
 }
 
 // answered counts a reply of this many bytes and returns how long it took.
 func (c *Conn) answered(r *request, z zxid.Zxid, bytes int) time.Duration {
-	d := time.Duration(int64(c.s.host.Now()) - r.at)
-	c.stats.traffic.answered(bytes, r.at+int64(d))
-	if c.drawn(bytes) {
+	now := int64(c.s.host.Now())
+	took := time.Duration(now - r.at)
+	c.stats.traffic.answered(bytes, now)
+	drawn := c.drawn(bytes)
+	if drawn {
 		c.sampleFrame(r.op, r.body, bytes, false)
 	}
-	c.stats.lastOp, c.stats.lastZxid = r.op, z
-	c.stats.lastLatency, c.stats.lastResponse = d, r.at+int64(d)
-	c.stats.latency.Add(d)
-	return d
+	c.stats.lastOp = r.op
+	c.stats.lastZxid = z
+	c.stats.lastLatency = took
+	c.stats.lastResponse = now
+	c.stats.latency.Add(took)
+	return took
 }

@@ -47,7 +47,8 @@ func (c *Conn) addIdentities(ids []tree.Identity) error {
 	if !whole {
 		return errManyIdentities
 	}
-	c.idList, c.reader.Identities = all, encoded
+	c.idList = all
+	c.reader.Identities = encoded
 	c.admitted = c.s.opt.Auth.Admits(all)
 	return nil
 }
@@ -63,13 +64,11 @@ func (c *Conn) authFailed(scheme string, err error) {
 func (c *Conn) authenticate(body []byte) (code wire.ErrorCode, answered bool) {
 	var p wire.AuthPacket
 	r := wire.NewReader(body)
-	if p.Decode(&r); !r.OK() {
+	p.Decode(&r)
+	if !r.OK() {
 		return wire.ErrMarshalling, true
 	}
-	ids, err := []tree.Identity{tree.Super}, error(nil)
-	if string(p.Scheme) != wire.SchemeOperator || !c.command || !c.may(auth.Manage) {
-		ids, err = c.s.opt.Auth.Identify(string(p.Scheme), p.Auth, &c.from)
-	}
+	ids, err := c.identify(string(p.Scheme), p.Auth)
 	if string(p.Scheme) == "ensemble" {
 		c.s.countEnsemble(p.Auth, err)
 	}
@@ -81,6 +80,14 @@ func (c *Conn) authenticate(body []byte) (code wire.ErrorCode, answered bool) {
 		return wire.ErrAuthFailed, !errors.Is(err, auth.ErrElsewhere)
 	}
 	return wire.OK, true
+}
+
+// identify returns the identities that credentials prove. A command of an operator needs none to become the superuser. mu is held.
+func (c *Conn) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
+	if scheme == wire.SchemeOperator && c.command && c.may(auth.Manage) {
+		return []tree.Identity{tree.Super}, nil
+	}
+	return c.s.opt.Auth.Identify(scheme, credentials, &c.from)
 }
 
 // countEnsemble counts requests with the name of an ensemble.
@@ -100,7 +107,8 @@ func (s *Service) countEnsemble(name []byte, err error) {
 func (c *Conn) login(body []byte) (token []byte, code wire.ErrorCode, answered bool) {
 	var p wire.SASLToken
 	r := wire.NewReader(body)
-	if p.Decode(&r); !r.OK() || p.Token == nil {
+	p.Decode(&r)
+	if !r.OK() || p.Token == nil {
 		return nil, wire.ErrMarshalling, false
 	}
 	token, ids, err := c.s.opt.Auth.RespondFrom(&c.saslLogin, p.Token, &c.from)
@@ -137,15 +145,4 @@ func (c *Conn) users() (list []wire.ID) {
 		list = append(list, wire.ID{Scheme: id.Scheme, ID: user})
 	}
 	return list
-}
-
-// Shed closes this percentage of the connections and returns how many it closed. Clients continue their
-// sessions on other servers.
-func (s *Service) Shed(percentage int) int {
-	all := s.Connections()
-	all = all[:(len(all)*percentage+99)/100]
-	for _, c := range all {
-		c.closeGracefully()
-	}
-	return len(all)
 }

@@ -41,7 +41,7 @@ type Inspector interface {
 	Undelivered() int
 }
 
-// phase is the state of a connection.
+// phase says how a connection handles its next input. Only the goroutine that steps the connection changes it.
 type phase uint8
 
 const (
@@ -49,9 +49,9 @@ const (
 	asking                  // received a four-letter word
 	connecting              // receiving the client's first request
 	attaching               // creating a session, or taking it over
-	inSession
-	forwarded // another cluster serves the client
-	ending    // everything was answered; further input is dropped
+	inSession               // handling the requests of a session
+	forwarded               // another cluster serves the client
+	ending                  // everything was answered; further input is dropped
 )
 
 // Conn is a client's connection. Only one goroutine at a time steps it and supplies its bytes.
@@ -72,50 +72,71 @@ type Conn struct {
 	hello         *hello // while attaching
 
 	// Other goroutines read these without mu:
-	session        atomic.Uint64
-	deadline       atomic.Int64 // when to close the connection; 0 for never
-	waitsUntil     atomic.Int64 // the client surely waits for its session until then; 0 before it has asked
-	grown          atomic.Int64 // what its writes have added to the tree's bytes
-	tlsBytes       atomic.Int64 // its part of Service.tlsBytes
-	lease          lease
-	heard          atomic.Bool  // a frame was received since the last sweep
-	waitsForServer atomic.Bool  // requests wait because this server is busy
-	isClient       atomic.Bool  // it has asked for a session
-	awaitsLeader   atomic.Bool  // the client connected while there was none
-	isForwarded    atomic.Bool  // another cluster serves the client
-	droppedAt      atomic.Int64 // when input was last dropped because the connection is ending
+	session     atomic.Uint64
+	lease       lease
+	grown       atomic.Int64 // what its writes have added to the tree's bytes
+	tlsBytes    atomic.Int64 // its part of Service.tlsBytes
+	heard       atomic.Bool  // a frame was received since the last sweep
+	isForwarded atomic.Bool  // another cluster serves the client
+
+	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the lingering
+	// after the last reply. In between, the session's timeout applies instead.
+	deadline atomic.Int64
+
+	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that it may have
+	// tried another server, and a late transaction from here would take the session away from its new connection.
+	waitsUntil atomic.Int64
+
+	// waitsForServer is set while requests wait because this server is busy or has no leader. The client's pings wait, too, so
+	// it counts as active.
+	waitsForServer atomic.Bool
+
+	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is set while
+	// that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode changes the mode and
+	// then reads the flags. So one of the two always sees the other.
+	isClient     atomic.Bool
+	awaitsLeader atomic.Bool
+
+	// droppedAt is when input last arrived after the connection began to end. It shows that the client has not yet read the end
+	// of the stream.
+	droppedAt atomic.Int64
 
 	mu sync.Mutex // guards the rest
 	client
-	queue queue
-	out   output
-	stage stage
-	stats stats
-
-	queued        int  // its part of Service.queued
-	forEmptyQueue bool // its long frame waits until the queue is empty
-
+	queue    queue
+	out      output
+	stage    stage
+	stats    stats
 	delivery delivery
-
-	closedAt       time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
-	unvouchedSince time.Duration // since when a request has waited for the event loop to vouch; 0 if none does
-
 	sampling sampling
 	pace     pace
 	watching watchUse
 
-	waiting       bool // for resume
-	forRoom       bool // it waits until there is room for more requests
-	waitsForIndex bool // it is in Service.indexed
-	leftToSender  bool // the sender must answer the first requests in the queue
+	queued int // its part of Service.queued
 
-	// Of the current step or request:
-	stateLocked bool
-	cost        int // of reading the state
-	large       int // size of the request if it is a large one
-	pending     submission
-	answers     latency.Sum
-	reads       tally
+	closedAt       time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
+	unvouchedSince time.Duration // since when a request has waited for the event loop to vouch; 0 if none does
+
+	// waiting is set while the connection's worker is parked, until resume wakes it. Each step checks again whether it must wait,
+	// so a needless resume is harmless. The next two flags say which changes of the queue must resume it.
+	waiting       bool
+	forRoom       bool // it waits until there is room for more requests
+	forEmptyQueue bool // its long frame waits until the queue is empty
+
+	// waitsForIndex is set while the connection is in Service.indexed, because a sync in its queue waits for a read index.
+	waitsForIndex bool
+
+	// leftToSender is set if the first request in the queue could be answered, but the current step had no state lock, no budget
+	// or no room in the output for it. The sender answers it once the output is sent.
+	leftToSender bool
+
+	// These belong to the current step or request:
+	stateLocked bool        // the step holds the state's read lock, so it may answer reads at once
+	cost        int         // of reading the state, in the tree's units
+	large       int         // size of the request if it is a large one
+	pending     submission  // transactions that go to the event loop together, at the end of the step
+	answers     latency.Sum // how long the answered reads took
+	reads       tally       // their bytes
 }
 
 // client says who is connected, and what it may do.
@@ -135,14 +156,15 @@ type client struct {
 	hidden      bool // only operators are served
 }
 
-// stage says how far a connection has ended.
+// stage says how far a connection has come toward its end. It only advances. Any goroutine may advance it, with Conn.mu, and the
+// phase follows at the connection's next step.
 type stage uint8
 
 const (
 	open     stage = iota
-	leaving        // a request to close the session is queued; later requests are ignored
+	leaving        // the client closes its session, or the server drains; later requests are ignored
 	draining       // it closes once all output is sent
-	closed
+	closed         // the sending side is closed, or the whole socket
 )
 
 // stats holds what the four-letter words report about a connection. Conn.mu guards it.
@@ -232,15 +254,6 @@ func (c *Conn) more() worker.State {
 	return worker.Input
 }
 
-// gone cleans up after a client that has disconnected.
-func (c *Conn) gone() worker.State {
-	c.abort()
-	c.s.forget(c)
-	c.in.drop()
-	c.in.received(0, nil)
-	return worker.Done
-}
-
 // greet distinguishes a four-letter word from the length of a frame.
 func (c *Conn) greet() worker.State {
 	b := c.in.bytes()
@@ -254,7 +267,8 @@ func (c *Conn) greet() worker.State {
 		return worker.Again
 	}
 	c.phase = connecting
-	if _, ok := wire.FourLetterWord([4]byte(b[:4])); ok && c.s.opt.Word != nil {
+	_, isWord := wire.FourLetterWord([4]byte(b[:4]))
+	if isWord && c.s.opt.Word != nil {
 		c.phase = asking
 		c.mu.Lock()
 		c.stats.traffic.Received++
@@ -279,28 +293,6 @@ func (c *Conn) answerWord() worker.State {
 	return c.end()
 }
 
-// end drops all further input. Pending output is still sent.
-func (c *Conn) end() worker.State {
-	c.phase = ending
-	return worker.Again
-}
-
-// linger reads and drops input after the last reply, because closing a socket with unread input resets the
-// connection, and the client could lose the reply.
-func (c *Conn) linger() worker.State {
-	c.droppedAt.Store(int64(c.in.at))
-	c.in.drop()
-	if c.in.err != nil {
-		return c.gone()
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stage != closed {
-		return c.wait() // until all output is sent
-	}
-	return worker.Input
-}
-
 // wait stops the connection until resume. mu is held.
 func (c *Conn) wait() worker.State {
 	c.waiting = true
@@ -313,73 +305,4 @@ func (c *Conn) resume() {
 		c.waiting = false
 		c.socket.Wake()
 	}
-}
-
-// closeGracefully closes the connection after sending all pending output.
-func (c *Conn) closeGracefully() {
-	c.mu.Lock()
-	c.closeWhenSent()
-	c.mu.Unlock()
-}
-
-// closeWhenSent closes the connection as soon as all output is sent. mu is held.
-func (c *Conn) closeWhenSent() {
-	c.stage = max(c.stage, draining)
-	if c.out.len() == 0 && !c.out.sending {
-		c.finish()
-	}
-	c.resume()
-}
-
-// finish closes the sending side. Input is still read for a while, so that no reset destroys the last reply.
-// mu is held.
-func (c *Conn) finish() {
-	if c.stage == closed {
-		return
-	}
-	c.stage = closed
-	c.checkDelivery() // now, because with TLS the end of the stream is data, too
-	c.socket.CloseWrite()
-	c.closedAt = c.s.host.Now()
-	c.deadline.Store(int64(c.closedAt + lingerTimeout))
-	c.resume()
-}
-
-// abort closes the connection at once.
-func (c *Conn) abort() {
-	c.mu.Lock()
-	c.cut()
-	c.mu.Unlock()
-}
-
-// cut is abort with mu held. It releases the room of the connection's requests.
-func (c *Conn) cut() {
-	if c.s.serving.Stopping() && c.losesAnswers() {
-		c.delivery.lost = true
-	}
-	c.stage = closed
-	c.closedAt = 0
-	c.out.full, c.out.fullBytes, c.out.buf, c.out.unsent = nil, 0, nil, nil
-	for len(c.out.held) > 0 {
-		c.releaseEvents()
-	}
-	c.countOutput()
-	writes, bytes := 0, 0
-	for i := c.queue.head; i < len(c.queue.items); i++ {
-		r := &c.queue.items[i]
-		if r.submitted {
-			writes++
-			bytes += r.size
-		}
-		c.releaseLarge(&r.large)
-	}
-	c.queue = queue{}
-	c.countQueue()
-	if writes > 0 {
-		c.delivery.lost = true
-	}
-	c.releaseLarge(&c.large)
-	c.s.admission.leave(writes, bytes)
-	c.socket.Close()
-	c.resume()
 }

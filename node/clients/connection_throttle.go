@@ -122,13 +122,11 @@ func (b *tokenBucket) deficit() TokenDeficit {
 	return TokenDeficit{b.drop, b.missing}
 }
 
-// letsIn reports whether a client gets this kind of session: the server is not stopping, and the token bucket admits it.
-func (c *Conn) letsIn(renewed, local bool) bool {
+// takeTokens takes the tokens for this kind of session from the bucket. If there are too few, it logs that and returns false.
+func (c *Conn) takeTokens(renewed, local bool) bool {
 	s := c.s
-	if s.serving.Stopping() {
-		return false
-	}
-	if s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.drawForBucket()) {
+	taken := s.bucket.take(s.bucket.weight(renewed, local), s.host.Now(), s.drawForBucket())
+	if taken {
 		return true
 	}
 	s.Counters.Rejected.Add(1)

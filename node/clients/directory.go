@@ -10,13 +10,17 @@ import (
 
 // directory finds connections by number and by session.
 type directory struct {
+	serving *serving.Machine
+
 	mu        sync.Mutex
-	next      uint64
+	next      uint64 // the number of the newest connection
 	conns     map[uint64]*Conn
-	order     []*Conn          // in order of creation; nil for closed ones
 	bySession map[uint64]*Conn // global sessions attached to this server
-	byHost    map[string]int
-	serving   *serving.Machine
+	byHost    map[string]int   // how many connections each address has
+
+	// order has the connections in order of creation, because a walk over a map would make the simulator's runs differ. A
+	// connection that ends leaves nil at its Conn.place, until more than half of the entries are nil.
+	order []*Conn
 }
 
 // init chooses a random first connection number out of 2^47. So a logged reply of an earlier run of this
@@ -66,7 +70,8 @@ func (d *directory) remove(c *Conn) {
 	if s := c.session.Load(); d.bySession[s] == c {
 		delete(d.bySession, s)
 	}
-	if d.byHost[c.from.Address]--; d.byHost[c.from.Address] <= 0 {
+	d.byHost[c.from.Address]--
+	if d.byHost[c.from.Address] <= 0 {
 		delete(d.byHost, c.from.Address)
 	}
 }

@@ -21,6 +21,8 @@
 // The event loop calls Reply, WatchEvent, SessionMoved and SessionClosed with the state write-locked,
 // ReadIndexReached with the state read-locked, and Flush, Hold and SetMode without a lock.
 //
+// Which clients are served is the state in package serving. SetMode and Hold change it, on the event loop's decision.
+//
 // Locks are taken in this order: the state, Conn.mu, the watches. The directory, the intake, the admission, the local
 // sessions, the token bucket and the sender's queue have their own locks; code that holds one of these takes
 // no other lock.

@@ -24,34 +24,43 @@ const (
 func (s *Service) TurnAway() (dismiss func() (left, inDoubt int)) {
 	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
 	all := s.directory.all()
-	return (&departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}).dismiss
+	d := &departures{staying: all, group: max(groupMin, len(all)/groupsMax+1)}
+	return d.dismiss
 }
 
 // dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers
 // (rule drain-leaves-no-doubt). It returns how many clients are left, and how many have left without the answer to a write.
 func (d *departures) dismiss() (left, inDoubt int) {
 	n := min(d.group, len(d.staying))
-	d.leaving = slices.DeleteFunc(append(d.leaving, d.staying[:n]...), func(c *Conn) bool {
+	d.leaving = append(d.leaving, d.staying[:n]...)
+	d.staying = d.staying[n:]
+	d.leaving = slices.DeleteFunc(d.leaving, func(c *Conn) bool {
 		gone := c.depart()
 		if gone && c.leftInDoubt() {
 			d.inDoubt++
 		}
 		return gone
 	})
-	d.staying = d.staying[n:]
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
 
+// leftInDoubt reports whether a connection has ended without the answer to a write.
 func (c *Conn) leftInDoubt() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.delivery.lost || c.stage == closed && c.queue.len() > 0
+	if c.delivery.lost {
+		return true
+	}
+	return c.stage == closed && c.queue.len() > 0
 }
 
 // depart takes a connection one step toward its end, and reports whether the process may end without harm to its client.
 func (c *Conn) depart() (gone bool) {
-	if !c.isClient.Load() || c.isForwarded.Load() || c.s.directory.find(c.id) == nil {
-		return true
+	if !c.isClient.Load() || c.isForwarded.Load() {
+		return true // it has no session on this server
+	}
+	if c.s.directory.find(c.id) == nil {
+		return true // it has ended
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +69,8 @@ func (c *Conn) depart() (gone bool) {
 		return int64(now) >= c.deadline.Load() && !c.answersUnderWay(now)
 	}
 	c.stage = max(c.stage, leaving)
-	if attaching := !c.connected && c.waitsUntil.Load() != 0; c.queue.len() == 0 && !attaching {
+	awaitsSession := !c.connected && c.waitsUntil.Load() != 0
+	if c.queue.len() == 0 && !awaitsSession {
 		c.closeWhenSent()
 	}
 	return false

@@ -27,7 +27,7 @@ func (s *Service) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalE
 // may reports whether the gate admits the client. mu is held.
 func (c *Conn) may(need auth.Need) bool { return c.s.gate().Admit(need, &c.from, c.idList) == nil }
 
-// demand is may for a request that fails otherwise. It logs and returns the refusal. mu is held.
+// demand asks the gate for a request that needs its consent. It logs and returns the refusal, or returns nil. mu is held.
 func (c *Conn) demand(need auth.Need) *auth.RefusalError {
 	return c.s.logRefusal(c.s.gate().Admit(need, &c.from, c.idList), c.remote)
 }
@@ -54,19 +54,23 @@ func (c *Conn) MayCauseWrite() bool {
 	return c.may(auth.UseTree) || c.may(auth.Manage)
 }
 
-// mayAsk reports whether a client may send this request while only operators are served. Others can only log in. mu is held.
-func (c *Conn) mayAsk(op wire.OpCode) bool {
+// screenHidden logs and returns the refusal of a request while only operators are served, or returns nil. Other clients can only
+// log in. mu is held.
+func (c *Conn) screenHidden(op wire.OpCode) *auth.RefusalError {
 	switch op {
 	case wire.OpAuth, wire.OpSASL, wire.OpPing, wire.OpCloseSession:
-		return true
+		return nil
 	}
-	return c.demand(auth.Manage) == nil
+	return c.demand(auth.Manage)
 }
 
 // isInvitation reports whether a write creates the invitation of a server.
 func isInvitation(op tree.Op, body []byte) bool {
+	if op != tree.OpCreateTTL && op != tree.OpCreate2 {
+		return false
+	}
 	r := wire.NewReader(body)
-	return (op == tree.OpCreateTTL || op == tree.OpCreate2) && bytes.HasPrefix(r.Buffer(), []byte(tree.PathInvitations))
+	return bytes.HasPrefix(r.Buffer(), []byte(tree.PathInvitations))
 }
 
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands that concern
@@ -78,24 +82,30 @@ func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connectio
 		s.refused("a client of the admin commands could not log in", refusal{client: remote, cause: fmt.Errorf("%.100s", err.Error())})
 		return err
 	}
-	gate, need := s.gate(), auth.UseTree
+	gate := s.gate()
+	need := auth.UseTree
 	if auth.IsSuper(ids) {
 		need = auth.Connect // a request has only one login, and SASL cannot be that
 	}
-	refusal := gate.Admit(need, from, ids)
-	if refusal == nil && gate.Admit(auth.Manage, from, ids) != nil && !s.owns(ids, everywhere) {
-		refusal = auth.ErrNotOwner
+	if refusal := gate.Admit(need, from, ids); refusal != nil {
+		return s.logRefusal(refusal, remote)
 	}
-	if s.logRefusal(refusal, remote) != nil {
-		return refusal
+	isOperator := gate.Admit(auth.Manage, from, ids) == nil
+	if !isOperator && !s.owns(ids, everywhere) {
+		return s.logRefusal(auth.ErrNotOwner, remote)
 	}
 	return nil
 }
 
+// owns reports whether these identities own the root znode, and have these permissions on all znodes.
 func (s *Service) owns(ids []tree.Identity, everywhere wire.Perms) bool {
 	s.state.RLock()
 	defer s.state.RUnlock()
 	t := s.state.Current().Tree
-	who, anyone := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: s.opt.Settings}, &tree.Reader{Settings: s.opt.Settings}
-	return t.Governs(who) && !t.Governs(anyone) && t.AllowsEverywhere(who, everywhere)
+	anyone := &tree.Reader{Settings: s.opt.Settings}
+	if t.Governs(anyone) {
+		return false // an open root has no owner
+	}
+	who := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: s.opt.Settings}
+	return t.Governs(who) && t.AllowsEverywhere(who, everywhere)
 }

@@ -63,9 +63,13 @@ func (c *Conn) holdEvents(held heldEvents) {
 	if len(o.buf) > 0 {
 		o.closeBuffer()
 	}
-	o.full, o.held, o.heldBytes = append(o.full, nil), append(o.held, held), o.heldBytes+held.Bytes
+	o.full = append(o.full, nil) // marks the place of the events in the output
+	o.held = append(o.held, held)
+	o.heldBytes += held.Bytes
 	bytes := int64(held.Batch.Bytes())
-	if o.pinned.Add(bytes); held.shared.holders.Add(1) == 1 {
+	o.pinned.Add(bytes)
+	holders := held.shared.holders.Add(1)
+	if holders == 1 {
 		c.s.countUnread(bytes)
 	}
 }
@@ -75,9 +79,12 @@ func (c *Conn) releaseEvents() {
 	o := &c.out
 	held := o.held[0]
 	o.held[0] = heldEvents{}
-	o.held, o.heldBytes = o.held[1:], o.heldBytes-held.Bytes
+	o.held = o.held[1:]
+	o.heldBytes -= held.Bytes
 	bytes := int64(held.Batch.Bytes())
-	if o.pinned.Add(-bytes); held.shared.holders.Add(-1) == 0 {
+	o.pinned.Add(-bytes)
+	holders := held.shared.holders.Add(-1)
+	if holders == 0 {
 		c.s.countUnread(-bytes)
 	}
 }

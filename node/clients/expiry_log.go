@@ -23,9 +23,9 @@ const (
 
 // expiryLog says which sessions have expired. Only the event loop uses it.
 type expiryLog struct {
-	began time.Duration // the period
-	lines int
-	storm *storm // nil if every expiry has been logged
+	began time.Duration // when the current period began
+	lines int           // how many expiries got a line in it
+	storm *storm        // nil if every expiry has been logged
 }
 
 // storm sums up expiries that got no line of their own.
@@ -37,9 +37,11 @@ type storm struct {
 
 // Expired logs an expiry. The event loop calls it without a lock.
 func (s *Service) Expired(x *tree.Expiry) {
-	l, now := &s.expiries, s.host.Now()
+	l := &s.expiries
+	now := s.host.Now()
 	if l.lines == 0 || now-l.began >= expiryPeriod {
-		l.began, l.lines = now, 0
+		l.began = now
+		l.lines = 0
 	}
 	address := cmp.Or(x.Client.Address, "unknown")
 	if l.lines >= expiryLinesMax {

@@ -1,10 +1,8 @@
 package clients
 
 import (
-	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -12,52 +10,103 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// hello holds the client's connect request.
+// hello is what a connection keeps of the client's connect request while it gets its session.
 type hello struct {
 	session   uint64 // 0 for a new one
 	timeoutMs int32
 	password  [wire.PasswordBytes]byte
-	mode      state.Mode // the server's mode when the client connected
-	submitted bool       // sent to the event loop; the replicated session table decides
+
+	// mode is the server's mode when the client was admitted. A local session is only created while that mode lasts.
+	mode state.Mode
+
+	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session table
+	// decides, and the connection only waits for the result.
+	submitted bool
 }
 
 // connect handles the client's first request.
 func (c *Conn) connect() worker.State {
-	p, ok := c.in.frame(c.frameBytesMax)
-	if ok && p == nil {
+	payload, ok := c.in.frame(c.frameBytesMax)
+	if ok && payload == nil {
 		return c.more()
 	}
+	c.isClient.Store(true) // before the mode is read, so that SetMode finds it
 	if !ok {
 		c.refuseFrame()
+		return c.turnAway()
 	}
 	var req wire.ConnectRequest
-	r := wire.NewReader(p)
+	r := wire.NewReader(payload)
 	req.Decode(&r)
-	c.isClient.Store(true) // before the mode is read, so that SetMode finds it
+	if !r.OK() {
+		return c.turnAway()
+	}
+
 	mode := c.s.state.Mode()
-	if ok && r.OK() && mode == state.Closed && c.s.expectsLeader() {
+	if mode == state.Closed && c.s.expectsLeader() {
 		return c.awaitLeader()
 	}
-	if ok && r.OK() && mode == state.Hidden && !c.seesMirror(&req, mode) && c.forward() {
-		return worker.Input
+	if !c.modeAdmits(&req, mode) {
+		if mode == state.Hidden {
+			return c.forward()
+		}
+		return c.turnAway()
 	}
-	local := mode == state.ReadOnly || c.s.opt.LocalSessions.Enabled
-	if !ok || !r.OK() || mode == state.Closed || mode == state.ReadOnly && !req.ReadOnly ||
-		mode >= state.Hidden && !c.seesMirror(&req, mode) || c.isAhead(zxid.Zxid(req.LastZxidSeen)) ||
-		!c.admitsSession(&req) || !c.letsIn(req.SessionID != 0, local) { // last, because it takes a token
-		c.closeGracefully()
-		return c.end()
+
+	// The following checks count and log their refusals.
+	if c.isAhead(zxid.Zxid(req.LastZxidSeen)) {
+		return c.turnAway()
 	}
+	if !c.admitsSession(&req) {
+		return c.turnAway()
+	}
+	if c.s.serving.Stopping() {
+		return c.turnAway()
+	}
+	// The throttle comes last, so that only a client that gets its session uses up tokens.
+	renewed := req.SessionID != 0
+	gotTokens := c.takeTokens(renewed, c.s.newSessionsAreLocal(mode))
+	if !gotTokens {
+		return c.turnAway()
+	}
+	c.beginAttach(&req, mode)
+	return worker.Again
+}
+
+// turnAway closes the connection without an answer, which makes a client try its next server.
+func (c *Conn) turnAway() worker.State {
+	c.closeGracefully()
+	return c.end()
+}
+
+// modeAdmits reports whether a server in this mode serves the client that sent req.
+func (c *Conn) modeAdmits(req *wire.ConnectRequest, mode state.Mode) bool {
+	switch mode {
+	case state.ReadWrite:
+		return true
+	case state.ReadOnly:
+		return req.ReadOnly
+	case state.Hidden, state.Mirrored:
+		return c.seesMirror(req, mode)
+	default:
+		return false
+	}
+}
+
+// beginAttach consumes the connect request of an admitted client.
+func (c *Conn) beginAttach(req *wire.ConnectRequest, mode state.Mode) {
 	c.in.skip(c.in.need)
-	c.hasReadOnly, c.command, c.hidden = req.HasReadOnly, req.Operator, mode == state.Hidden
+	c.hasReadOnly = req.HasReadOnly
+	c.command = req.Operator
+	c.hidden = mode == state.Hidden
 	c.hello = &hello{session: uint64(req.SessionID), timeoutMs: c.s.clampTimeout(req.TimeoutMs), mode: mode}
 	if len(req.Password) == wire.PasswordBytes {
 		copy(c.hello.password[:], req.Password)
 	}
 	c.deadline.Store(0)
-	c.waitsUntil.Store(int64(c.s.host.Now() + min(leaderSoon, time.Duration(c.hello.timeoutMs)*time.Millisecond/4)))
+	timeout := time.Duration(c.hello.timeoutMs) * time.Millisecond
+	c.waitsUntil.Store(int64(c.s.host.Now() + min(leaderSoon, timeout/4)))
 	c.phase = attaching
-	return worker.Again
 }
 
 // awaitLeader lets a client wait for the next leader, because many clients pause for up to a second before they connect again.
@@ -75,70 +124,15 @@ func (c *Conn) awaitLeader() worker.State {
 	return c.wait()
 }
 
-// retryConnect handles the request of a client in awaitLeader once more.
+// retryConnect wakes a client that waits in awaitLeader, so that its request is handled again.
 func (c *Conn) retryConnect() {
-	if c.awaitsLeader.Swap(false) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.resume()
-	}
-}
-
-// seesMirror reports whether a client may connect while the tree is a copy of another cluster's. Sessions of
-// that cluster must stay there. A hidden copy is only for operators who ask for a read-only session, which
-// distinguishes them from other clients on their machine. Their commands may still have to log in; see mayAsk.
-func (c *Conn) seesMirror(req *wire.ConnectRequest, mode state.Mode) bool {
-	return c.s.beganHere(uint64(req.SessionID)) && (mode == state.Mirrored || req.Operator || req.ReadOnly && c.may(auth.Manage))
-}
-
-// beganHere reports whether a session began in this cluster. Here the first byte of its id is 0, except for local
-// sessions. In ZooKeeper it is the number of a server, which can be 0 too.
-func (s *Service) beganHere(session uint64) bool {
-	if !tree.IsLocalSession(session) && session>>56 != 0 {
-		return false
-	}
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return !s.state.Current().Tree.FromOriginal(session)
-}
-
-// forward passes the client on to the cluster that this one copies, or that is taking its place. It returns false if
-// the client cannot get there. The copy answers nothing itself (decision 11).
-func (c *Conn) forward() bool {
-	c.s.state.RLock()
-	m := c.s.state.Current().Tree.Mirror()
-	_, moved, _ := m.Successor()
-	servers := strings.FieldsFunc(m.Forward, func(r rune) bool { return r == ',' })
-	c.s.state.RUnlock()
-	if !moved && len(servers) == 0 || c.in.err != nil {
-		return false
-	}
-	c.isForwarded.Store(true)
-	c.phase = forwarded
-	c.socket.Forward(c.in.bytes(), servers)
-	return true
-}
-
-// awaitsOtherCluster reports whether the client was forwarded, and no server of the other cluster has answered yet.
-func (c *Conn) awaitsOtherCluster() bool { return c.isForwarded.Load() && c.deadline.Load() != 0 }
-
-// Forwarded reports whether a server of the other cluster has answered the client. If not, that cluster may have ended,
-// and this one is about to take over. So the client waits here, and is not sent away: many clients pause for up to a second
-// before they connect again.
-func (c *Conn) Forwarded(answered bool) {
-	if answered {
-		c.deadline.Store(0)
-		c.in.drop()
-		c.in.received(0, nil) // returns the buffer
+	waited := c.awaitsLeader.Swap(false)
+	if !waited {
 		return
 	}
-	c.isForwarded.Store(false)
-	c.phase = connecting
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage >= draining {
-		c.phase = ending
-	}
+	c.resume()
 }
 
 func (s *Service) clampTimeout(ms int32) int32 {
@@ -155,8 +149,11 @@ func (c *Conn) attach() worker.State {
 		c.abort()
 		return c.end()
 	}
-	if !c.hello.submitted && c.attachLocal(c.hello) == localUnknown {
-		c.submitSession(c.hello)
+	if !c.hello.submitted {
+		outcome := c.attachLocal(c.hello)
+		if outcome == localUnknown {
+			c.submitSession(c.hello)
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -166,7 +163,8 @@ func (c *Conn) attach() worker.State {
 	case !c.connected:
 		return c.wait()
 	}
-	c.hello, c.phase = nil, inSession
+	c.hello = nil
+	c.phase = inSession
 	return worker.Again
 }
 
@@ -189,7 +187,8 @@ func (c *Conn) submitSession(h *hello) {
 	txn.Body = tree.AppendSessionBody(nil, h.timeoutMs, h.password, c.id)
 	c.mu.Lock()
 	c.queue.sequence++
-	txn.Request, txn.Identities = tree.RequestNumber(c.id, c.queue.sequence), c.reader.Identities
+	txn.Request = tree.RequestNumber(c.id, c.queue.sequence)
+	txn.Identities = c.reader.Identities
 	c.s.loop.Submit(tree.AppendFramed(nil, &txn))
 	c.mu.Unlock()
 	c.s.loop.Wake(false) // many clients may connect at once; let the loop order them together
@@ -197,26 +196,34 @@ func (c *Conn) submitSession(h *hello) {
 
 // established handles the result of submitSession or of an upgrade. The state is locked, and mu is held.
 func (c *Conn) established(res *tree.Result) {
-	switch {
-	case c.stage >= draining:
-	case c.connected && res.Failed():
-		c.closeWhenSent() // the upgrade failed, and so does the write that needed it
-	case c.connected:
-	case res.Failed():
-		c.refuse()
-	case c.lease.ending(c.s.host.Now()):
-		c.cutUnconfirmed()
-	default:
-		c.welcome(&res.Session)
+	if c.stage >= draining {
+		return
 	}
+	if c.connected { // it is an upgrade, which the client does not see
+		if res.Failed() {
+			c.closeWhenSent() // the write that needed the upgrade fails, too
+		}
+		return
+	}
+	if res.Failed() {
+		c.refuse()
+		return
+	}
+	if c.lease.ending(c.s.host.Now()) { // the transaction took so long that the session may be about to expire
+		c.cutUnconfirmed()
+		return
+	}
+	c.welcome(&res.Session)
 }
 
 // welcome sends the client its session. mu is held.
 func (c *Conn) welcome(s *tree.Session) {
 	c.session.Store(s.ID)
-	c.timeoutMs, c.password, c.reader.Session = s.TimeoutMs, s.Password, s.ID
+	c.reader.Session = s.ID
+	c.timeoutMs = s.TimeoutMs
+	c.password = s.Password
 	c.connected = true
-	c.heard.Store(true) // its lease began before the session did
+	c.heard.Store(true) // report the session soon, because its lease has been running since the request
 	c.s.logClient(c, "client connected")
 	c.answerConnect(&wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID),
 		Password: s.Password, ReadOnly: c.readOnly})

@@ -32,24 +32,35 @@ func (s *Service) release() {
 }
 
 // LimitHold disconnects the held clients that should try another server. stranded is how long this server has had reason to think
-// that others serve; a client spends at most a quarter of its timeout on that. If this server is alone, a majority may be counting
-// the timeout down, so the client gets a third of it to reconnect, as by its own timer.
+// that others serve clients. alone reports that it hears no quorum.
 func (s *Service) LimitHold(stranded time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.directory.all() {
-		c.mu.Lock()
-		timeout := time.Duration(c.timeoutMs) * time.Millisecond
-		switch {
-		case c.stage >= draining:
-		case !c.connected:
-			if c.givenUp(now) {
-				c.cut()
-			}
-		case stranded > timeout/4 || alone && c.lease.age(now) >= timeout*2/3:
+		c.limitHold(now, stranded, alone)
+	}
+}
+
+func (c *Conn) limitHold(now, stranded time.Duration, alone bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage >= draining {
+		return
+	}
+	if !c.connected {
+		if c.givenUp(now) {
 			c.cut()
-			s.Counters.HoldClosed.Add(1)
 		}
-		c.mu.Unlock()
+		return
+	}
+	timeout := time.Duration(c.timeoutMs) * time.Millisecond
+	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
+	strandedTooLong := stranded > timeout/4
+	// A majority that this server does not hear may be counting the timeout down. The client needs the last third to reconnect,
+	// which is also what its own timer leaves it.
+	mayExpire := alone && c.lease.age(now) >= timeout*2/3
+	if strandedTooLong || mayExpire {
+		c.cut()
+		c.s.Counters.HoldClosed.Add(1)
 	}
 }
 
@@ -61,14 +72,19 @@ func (c *Conn) givenUp(now time.Duration) bool {
 
 // Awaited implements replica.Waiters.
 func (s *Service) Awaited(txn *tree.Transaction) bool {
-	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil && c.awaits(txn) {
-		return true
+	awaited := false
+	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil {
+		awaited = c.confirmAwaited(txn)
 	}
-	s.locals.finished(txn)
-	return false
+	if !awaited {
+		s.locals.finished(txn)
+	}
+	return awaited
 }
 
-func (c *Conn) awaits(txn *tree.Transaction) bool {
+// confirmAwaited reports whether the connection still waits for a transaction. It closes the connection first if the client may
+// have given up on it.
+func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if txn.Op == tree.OpAttachSession && c.givenUp(c.s.host.Now()) {
@@ -83,12 +99,14 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
 		s.locals.remove(txn.Session)
 	}
-	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.stage < draining {
-			s.Counters.HoldClosed.Add(1)
-			c.closeWhenSent()
-		}
+	c := s.directory.find(tree.RequestConnection(txn.Request))
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage < draining {
+		s.Counters.HoldClosed.Add(1)
+		c.closeWhenSent()
 	}
 }

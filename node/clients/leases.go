@@ -12,12 +12,17 @@ import (
 //
 // The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a long time.
 
-// lease says how long a connection's session is sure to last.
+// lease says how long a connection's session is sure to last: until from plus timeout.
 type lease struct {
-	// from is a time such that no leader counts the session's timeout from an earlier one; 0 without a global session.
-	from, timeout atomic.Int64
-	// The oldest and the newest report that is not confirmed; 0 for none. Only the event loop uses them.
-	first, latest time.Duration
+	// from is the earliest time from which any leader can be counting the session's timeout. It is 0 without a global session.
+	from    atomic.Int64
+	timeout atomic.Int64
+
+	// first and latest are the times of the oldest and the newest unconfirmed report that names the session; 0 for none. A
+	// confirmed report moves from to its time. Reports between the two are not remembered, which only delays a renewal. Only
+	// the event loop uses them.
+	first  time.Duration
+	latest time.Duration
 }
 
 // begin starts the lease. Call it before the transaction for the session is submitted.
@@ -28,10 +33,20 @@ func (l *lease) begin(now time.Duration, timeoutMs int32) {
 
 // reported notes that the session is in the report of this time.
 func (l *lease) reported(now time.Duration) {
-	if l.latest = now; l.first == 0 {
+	l.latest = now
+	if l.first == 0 {
 		l.first = now
 	}
 }
+
+// clearReports forgets the unconfirmed reports.
+func (l *lease) clearReports() {
+	l.first = 0
+	l.latest = 0
+}
+
+// exists reports whether the connection has a global session, or has asked for one.
+func (l *lease) exists() bool { return l.from.Load() != 0 }
 
 // age returns how much of the lease is used up; 0 without a global session.
 func (l *lease) age(now time.Duration) time.Duration {
@@ -49,7 +64,7 @@ func (l *lease) ending(now time.Duration) bool {
 // over reports whether nothing is left of the lease.
 func (l *lease) over(now time.Duration) bool { return int64(l.age(now)) >= l.timeout.Load() }
 
-// LeaseStart returns a time such that no leader counts the session's timeout from an earlier one; 0 without a global session.
+// LeaseStart returns the earliest time from which any leader can be counting the session's timeout; 0 without a global session.
 func (c *Conn) LeaseStart() time.Duration { return time.Duration(c.lease.from.Load()) }
 
 // reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop uses them.
@@ -79,16 +94,23 @@ func (r *reports) add(round uint64, at time.Duration) {
 }
 
 func (r *reports) confirm(round uint64, now time.Duration) {
-	if at, found := takeReports(&r.unconfirmed, round); found {
+	at, found := takeReports(&r.unconfirmed, round)
+	if found {
 		r.confirmed = at
 		r.confirmedAt = now
 	}
 }
 
 func (r *reports) reach(round uint64) {
-	if at, found := takeReports(&r.pending, round); found {
+	at, found := takeReports(&r.pending, round)
+	if found {
 		r.reached = at
 	}
+}
+
+// overdue reports whether this server has waited this long to apply the read index of a report.
+func (r *reports) overdue(now, limit time.Duration) bool {
+	return len(r.pending) > 0 && now-r.pending[0].at >= limit
 }
 
 // takeReports removes the reports up to a round from a list, and returns the time of the newest.
@@ -106,34 +128,46 @@ func takeReports(list *[]report, round uint64) (newest time.Duration, found bool
 // applied them.
 func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.confirm(round, s.host.Now()) }
 
-// renewLease extends c's lease by the confirmed reports. It returns false if c has none.
-func (s *Service) renewLease(c *Conn) bool {
-	l, r := &c.lease, &s.reports
+// renewLease extends c's lease by the confirmed reports, if it has a lease. It closes the connection if they were confirmed too late.
+func (s *Service) renewLease(c *Conn) {
+	l := &c.lease
+	r := &s.reports
 	from := l.from.Load()
-	switch {
-	case from == 0:
-		return false
-	case c.session.Load() == 0: // the leader counts from when it applies the transaction, which was not committed at that time
-		l.from.Store(max(from, int64(r.reached)))
-	case l.first == 0 || l.first > r.confirmed:
-	case int64(r.confirmedAt) >= from+l.timeout.Load(): // the session may have expired before the report arrived
-		s.endLease(c)
-	case l.latest <= r.confirmed:
-		l.from.Store(int64(l.latest))
-		l.first, l.latest = 0, 0
-	default:
-		l.from.Store(int64(l.first))
-		l.first = l.latest
+	if from == 0 {
+		return
 	}
-	return true
+	if c.session.Load() == 0 {
+		// The transaction for the session is not applied yet, so it was not committed at the time that this server has reached.
+		// A leader counts the timeout only from when it applies that transaction.
+		l.from.Store(max(from, int64(r.reached)))
+		return
+	}
+	if l.first == 0 || l.first > r.confirmed {
+		return // no report of this session was confirmed since the last renewal
+	}
+	if int64(r.confirmedAt) >= from+l.timeout.Load() {
+		s.endLease(c) // the session may have expired before the report arrived
+		return
+	}
+	if l.latest <= r.confirmed {
+		l.from.Store(int64(l.latest))
+		l.clearReports()
+		return
+	}
+	l.from.Store(int64(l.first))
+	l.first = l.latest
 }
+
+// hasLeasedSession reports whether the connection has a global session.
+func (c *Conn) hasLeasedSession() bool { return c.lease.exists() && c.session.Load() != 0 }
 
 // forgetReports gives up the reports that are not confirmed, and has their sessions reported again. They may be lost with the link,
 // so the grant of a later round must not confirm them.
 func (s *Service) forgetReports() {
 	for _, c := range s.directory.all() {
-		if l := &c.lease; s.renewLease(c) && l.first != 0 {
-			l.first, l.latest = 0, 0
+		s.renewLease(c)
+		if c.lease.exists() && c.lease.first != 0 {
+			c.lease.clearReports()
 			c.heard.Store(true)
 		}
 	}
@@ -149,11 +183,12 @@ func (s *Service) forgetReports() {
 func (s *Service) EndLeases(patience time.Duration) {
 	now := s.host.Now()
 	s.vouch(now, patience)
-	if !s.holding() && (len(s.reports.pending) == 0 || now-s.reports.pending[0].at < patience) {
+	if !s.holding() && !s.reports.overdue(now, patience) {
 		return
 	}
 	for _, c := range s.directory.all() {
-		if s.renewLease(c) && c.session.Load() != 0 && c.lease.ending(now) {
+		s.renewLease(c)
+		if c.hasLeasedSession() && c.lease.ending(now) {
 			s.endLease(c)
 		}
 	}
@@ -167,10 +202,11 @@ func (s *Service) endLease(c *Conn) {
 
 // cutUnconfirmed closes a connection whose lease has ended. mu is held.
 func (c *Conn) cutUnconfirmed() {
-	if c.stage != closed {
-		c.cut()
-		c.s.Counters.Unconfirmed.Add(1)
-		c.s.refused("a client was disconnected, because the leader has not confirmed in time that its session goes on",
-			refusal{client: c.remote, metric: "unconfirmed_sessions_closed"})
+	if c.stage == closed {
+		return
 	}
+	c.cut()
+	c.s.Counters.Unconfirmed.Add(1)
+	c.s.refused("a client was disconnected, because the leader has not confirmed in time that its session goes on",
+		refusal{client: c.remote, metric: "unconfirmed_sessions_closed"})
 }

@@ -45,15 +45,24 @@ func LocalIDs(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
 	return tree.LocalSessionBit | run<<localIDCounterBits
 }
 
+// localSession is one entry of localSessions, whose lock guards it.
 type localSession struct {
-	id        uint64
-	timeout   time.Duration
-	password  [wire.PasswordBytes]byte
-	conn      *Conn         // nil while another connection takes over
-	deadline  time.Duration // monotonic
-	writes    int           // submitted but not applied yet
-	upgrading bool          // it is becoming a global session
-	waiting   []*Conn       // connections that want to take over
+	id       uint64
+	timeout  time.Duration
+	password [wire.PasswordBytes]byte
+	conn     *Conn         // nil while another connection takes over
+	deadline time.Duration // when it expires, by the server's clock
+
+	// writes counts the transactions that are submitted but not applied yet. A new connection must wait for them, or its reads
+	// could miss the client's own earlier writes.
+	writes int
+
+	// upgrading is set while the transaction that makes the session global is on its way. Until then the session neither expires
+	// nor moves to another connection.
+	upgrading bool
+
+	// waiting are the connections that want to take the session over, and wait for the writes or the upgrade.
+	waiting []*Conn
 }
 
 // release wakes the connections that wait for writes of an earlier connection.
@@ -70,9 +79,9 @@ type localSessions struct {
 	mu      sync.Mutex
 	byID    map[uint64]*localSession
 	serving *serving.Machine
-	ids     uint64
+	ids     uint64 // the part of ids that is unique to this run; see LocalIDs
 	counter uint64
-	scanned time.Duration
+	scanned time.Duration // the last call of expire
 }
 
 func (l *localSessions) init(ids uint64, machine *serving.Machine) {
@@ -140,10 +149,11 @@ func (l *localSessions) add(s *localSession, mode state.Mode, now time.Duration)
 type localOutcome uint8
 
 const (
-	localUnknown localOutcome = iota // no such session
-	localWait                        // call again when woken
-	localClose                       // close the returned connection and call again
-	localRefused                     // wrong password
+	localUnknown   localOutcome = iota // no such session
+	localWait                          // call again when woken
+	localClose                         // close the returned connection and call again
+	localRefused                       // the password is wrong, or the session has ended
+	localElsewhere                     // the client must try another server
 	localDone
 )
 
@@ -176,10 +186,13 @@ func (l *localSessions) attach(c *Conn, h *hello, now time.Duration) (localOutco
 func (l *localSessions) wrote(id uint64, n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s := l.byID[id]; s != nil {
-		if s.writes += n; s.writes == 0 {
-			s.release()
-		}
+	s := l.byID[id]
+	if s == nil {
+		return
+	}
+	s.writes += n
+	if s.writes == 0 {
+		s.release()
 	}
 }
 
@@ -264,4 +277,14 @@ func (l *localSessions) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.byID)
+}
+
+// connection returns the last connection of a session, or nil.
+func (l *localSessions) connection(id uint64) *Conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s := l.byID[id]; s != nil {
+		return s.conn
+	}
+	return nil
 }

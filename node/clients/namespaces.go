@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The limits of Namespaces: the first children of the root node that clients use count, unless their names are very long.
+// Namespaces counts only the first namespacesMax children of the root node that clients use, and none with a very long name.
 const (
 	namespacesMax     = 256
 	namespaceBytesMax = 256
@@ -79,10 +79,10 @@ func namespaceOf(path []byte) []byte {
 
 // tally collects sizes of requests, which usually have the same namespace, so that most need no lock.
 type tally struct {
-	name string
-	sum  latency.NumberSum
+	name string            // the namespace of the latest requests
+	sum  latency.NumberSum // their sizes, since the last flush
 	in   *Namespaces
-	of   func(*Namespace) *latency.NumberSum
+	of   func(*Namespace) *latency.NumberSum // selects the sum that flush adds to: reads or writes
 }
 
 func (t *tally) add(path []byte, size int) {

@@ -7,29 +7,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Client returns who is connected.
-func (c *Conn) Client() tree.Client {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return tree.ClientOf(c.idList)
-}
-
-// Session returns the client's session, or 0 if it has none or the connection is closing, and its address with the port.
-func (c *Conn) Session() (id uint64, remote string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stage < draining {
-		id = c.session.Load()
-	}
-	return id, c.remote
-}
-
-// Grown returns the bytes that the connection's writes have added to the tree.
-func (c *Conn) Grown() int64 { return c.grown.Load() }
-
-// Watcher returns the connection's number in the registry of watches.
-func (c *Conn) Watcher() tree.WatcherID { return tree.WatcherID(c.id) }
-
 // Operator logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the cluster.
 // It logs a refusal, unless the client only tries whether it may.
 func (c *Conn) Operator(scheme string, credentials []byte, tries bool) error {
@@ -66,21 +43,24 @@ func (s *Service) Sync() (reached func() bool) {
 // EndLocalSessions ends the local sessions that match, and returns how many they were.
 func (s *Service) EndLocalSessions(matches func(session uint64, c tree.Client) bool) (ended int) {
 	for _, session := range s.locals.list() {
-		if c := s.locals.connection(session.ID); c != nil && matches(session.ID, c.Client()) {
-			s.locals.remove(session.ID)
-			c.closeGracefully()
-			ended++
+		c := s.locals.connection(session.ID)
+		if c == nil || !matches(session.ID, c.Client()) {
+			continue
 		}
+		s.locals.remove(session.ID)
+		c.closeGracefully()
+		ended++
 	}
 	return ended
 }
 
-// connection returns the last connection of a session, or nil.
-func (l *localSessions) connection(id uint64) *Conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s := l.byID[id]; s != nil {
-		return s.conn
+// Shed closes this percentage of the connections and returns how many it closed. Clients continue their
+// sessions on other servers.
+func (s *Service) Shed(percentage int) int {
+	all := s.Connections()
+	all = all[:(len(all)*percentage+99)/100]
+	for _, c := range all {
+		c.closeGracefully()
 	}
-	return nil
+	return len(all)
 }

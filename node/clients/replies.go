@@ -33,18 +33,14 @@ func (c *Conn) appendBody(r *request, start int) {
 
 // appendRead appends the result of a read. It registers a watch only if the client gets the result.
 func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
-	state := c.s.state.Current()
-	out, res := state.Tree.Read(op, body, &c.reader, c.out.buf)
+	out, res := c.s.state.Current().Tree.Read(op, body, &c.reader, c.out.buf)
 	c.out.buf = out
 	c.cost += res.Cost
 	if res.Err != wire.OK {
-		c.failReply(start, res.Err)
-		if res.TooMuch {
-			c.s.Counters.ReplyRefused.Add(1)
-			c.s.refused("a client got an error, because the result of "+op.String()+" is too long; it can read pages", refusal{
-				client: c.remote, metric: "large_replies_refused"})
-		}
-	} else if limit := c.replyLimit(); limit > 0 && c.payloadBytes(start) > limit {
+		c.failRead(op, &res, start)
+		return
+	}
+	if limit := c.replyLimit(); limit > 0 && c.payloadBytes(start) > limit {
 		code := wire.ErrReplyTooLarge
 		if c.reader.ReplyBytesMax == 0 {
 			code = wire.ErrMarshalling // a code that ZooKeeper's clients know
@@ -52,10 +48,10 @@ func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
 		c.refuseReply(r, start, limit, code)
 		return
 	}
-	if res.Err == wire.OK && len(res.Path) > 0 {
+	if len(res.Path) > 0 {
 		c.reads.add(res.Path, c.payloadBytes(start)-wire.ReplyHeaderBytes)
 	}
-	if op == wire.OpGetData && res.Err == wire.OK && string(res.Path) == configPath && c.callsServerZero() {
+	if op == wire.OpGetData && string(res.Path) == configPath && c.callsServerZero() {
 		c.nameServerZero(start)
 	}
 	if res.Watch != tree.WatchNone {
@@ -63,17 +59,32 @@ func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
 	}
 }
 
+// failRead answers a read with its error. It may still register a watch, as exists does for a missing znode.
+func (c *Conn) failRead(op wire.OpCode, res *tree.ReadResult, start int) {
+	c.failReply(start, res.Err)
+	if res.TooMuch {
+		c.s.Counters.ReplyRefused.Add(1)
+		c.s.refused("a client got an error, because the result of "+op.String()+" is too long; it can read pages", refusal{
+			client: c.remote, metric: "large_replies_refused"})
+	}
+	if res.Watch != tree.WatchNone {
+		c.addWatch(res, start)
+	}
+}
+
 // failReply replaces the reply that began at start by an error.
 func (c *Conn) failReply(start int, code wire.ErrorCode) {
-	c.out.buf = c.out.buf[:start+wire.FrameHeaderBytes+wire.ReplyHeaderBytes]
-	binary.BigEndian.PutUint32(c.out.buf[start+16:], uint32(code))
+	headerEnd := start + wire.FrameHeaderBytes + wire.ReplyHeaderBytes
+	c.out.buf = c.out.buf[:headerEnd]
+	binary.BigEndian.PutUint32(c.out.buf[headerEnd-4:], uint32(code)) // the last field of the header
 }
 
 // appendSync returns the path of the request, valid or not.
 func (c *Conn) appendSync(r *request, start int) {
 	var p wire.PathRequest
 	body := wire.NewReader(r.body)
-	if p.Decode(&body); !body.OK() {
+	p.Decode(&body)
+	if !body.OK() {
 		c.failReply(start, body.Code())
 		return
 	}
@@ -84,7 +95,8 @@ func (c *Conn) appendSync(r *request, start int) {
 func (c *Conn) setReplyLimit(r *request, start int) {
 	var limit wire.ReplyLimit
 	body := wire.NewReader(r.body)
-	switch limit.Decode(&body); {
+	limit.Decode(&body)
+	switch {
 	case !body.OK():
 		c.failReply(start, wire.ErrMarshalling)
 	case limit.Bytes != 0 && limit.Bytes < wire.ReplyLimitMin:

@@ -30,15 +30,16 @@ func (c *Conn) serve() worker.State {
 		return c.receive()
 	}
 	c.heard.Store(true)
-	may, reads := c.prepare(payload)
-	if !may {
+	accepts, reads := c.prepare(payload)
+	if !accepts {
 		return worker.Parked
 	}
 	if reads {
 		c.s.state.RLock()
 	}
 	c.mu.Lock()
-	c.stateLocked, c.cost = reads, 0
+	c.stateLocked = reads
+	c.cost = 0
 	next := c.requests()
 	c.stateLocked = false
 	submitted := c.submit()
@@ -78,7 +79,7 @@ func (c *Conn) receive() worker.State {
 
 // prepare reports whether this server accepts requests now, and whether the step reads the state. If it
 // accepts none, the connection is woken later.
-func (c *Conn) prepare(payload []byte) (may, reads bool) {
+func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.checkDeliveryOnInput()
@@ -86,9 +87,12 @@ func (c *Conn) prepare(payload []byte) (may, reads bool) {
 	if c.stage >= draining {
 		return true, false // let it end
 	}
-	if !vouched || !c.s.serving.State().Open() {
-		c.waitsForServer.Store(true)
-		c.wait()
+	if !vouched {
+		c.waitForServer()
+		return false, false
+	}
+	if !c.s.serving.State().Open() { // rule silent-without-a-leader
+		c.waitForServer()
 		return false, false
 	}
 	isLongWrite := len(payload) > shortInputBytes && !readsState(payload)
@@ -97,11 +101,21 @@ func (c *Conn) prepare(payload []byte) (may, reads bool) {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
 	if !ok {
-		c.waitsForServer.Store(true)
-		c.wait()
+		c.waitForServer()
 		return false, false
 	}
 	return true, c.queue.len() == 0 && readsState(payload)
+}
+
+// waitForServer parks a connection whose requests this server cannot take now. mu is held.
+func (c *Conn) waitForServer() worker.State {
+	c.waitsForServer.Store(true)
+	return c.wait()
+}
+
+// opOf returns the operation of a request that has a complete header.
+func opOf(payload []byte) wire.OpCode {
+	return wire.OpCode(int32(binary.BigEndian.Uint32(payload[4:])))
 }
 
 // readsState reports whether a request reads the state. It is called for the first request of a step: if that
@@ -110,7 +124,7 @@ func readsState(payload []byte) bool {
 	if len(payload) < wire.RequestHeaderBytes {
 		return false
 	}
-	switch wire.OpCode(int32(binary.BigEndian.Uint32(payload[4:]))).Class() {
+	switch opOf(payload).Class() {
 	case wire.ClassWrite, wire.ClassReconfig, wire.ClassSync:
 		return false
 	}
@@ -124,13 +138,12 @@ func (c *Conn) requests() worker.State {
 	}
 	scarce := c.s.admission.scarce.Load()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
-		switch {
-		case c.stage >= draining:
+		if c.stage >= draining {
 			return c.end()
-		case c.full():
-			c.waitsForServer.Store(true)
+		}
+		if c.full() {
 			c.forRoom = true
-			return c.wait()
+			return c.waitForServer()
 		}
 		p, ok := c.in.frame(c.frameBytesMax)
 		if ok && p == nil {
@@ -139,14 +152,19 @@ func (c *Conn) requests() worker.State {
 		if scarce && n > 0 && !readsState(p) {
 			return worker.Again // prepare decides about each write
 		}
-		if ok = ok && c.mayBeLong(p); !ok {
+		if !ok || !c.mayBeLong(p) {
 			c.refuseFrame()
+			return c.endRequests()
 		}
-		if !ok || len(p) < wire.RequestHeaderBytes || !c.reserveLarge(len(p)) {
-			c.closeWhenSent()
-			return c.end()
+		if len(p) < wire.RequestHeaderBytes {
+			return c.endRequests()
 		}
-		if c.mustWait(p) {
+		reserved := c.reserveLarge(len(p))
+		if !reserved {
+			return c.endRequests()
+		}
+		slowed := c.mustWait(p)
+		if slowed {
 			return c.wait()
 		}
 		c.in.skip(c.in.need)
@@ -154,6 +172,12 @@ func (c *Conn) requests() worker.State {
 		c.releaseLarge(&c.large)
 	}
 	return worker.Again
+}
+
+// endRequests closes the connection after its pending output, because its next request cannot be handled. mu is held.
+func (c *Conn) endRequests() worker.State {
+	c.closeWhenSent()
+	return c.end()
 }
 
 // full reports whether the client must wait before it may send more requests. mu is held.
@@ -180,48 +204,47 @@ const keeperFrameBytesMax = 15 << 20
 
 // mayBeLong reports whether a request has the right to its length, which is within frameBytesMax.
 func (c *Conn) mayBeLong(p []byte) bool {
-	return c.frameBytesMax != keeperFrameBytesMax || len(p) <= c.s.opt.FrameBytesMax ||
-		wire.OpCode(int32(binary.BigEndian.Uint32(p[4:]))) == wire.OpMultiRead
+	if c.frameBytesMax != keeperFrameBytesMax {
+		return true // the connection has no higher limit than others
+	}
+	return len(p) <= c.s.opt.FrameBytesMax || opOf(p) == wire.OpMultiRead
 }
 
 // request handles one request. mu is held.
 func (c *Conn) request(p []byte) {
-	xid, op := int32(binary.BigEndian.Uint32(p)), wire.OpCode(int32(binary.BigEndian.Uint32(p[4:])))
+	xid := int32(binary.BigEndian.Uint32(p))
+	op := opOf(p)
 	body := p[wire.RequestHeaderBytes:]
 	if c.stage == leaving {
 		return
 	}
+	size := wire.FrameHeaderBytes + len(p)
 	c.stats.traffic.Received++
-	c.stats.traffic.BytesReceived += uint64(wire.FrameHeaderBytes + len(p))
-	if size := wire.FrameHeaderBytes + len(p); c.drawn(requestWeight + size) {
+	c.stats.traffic.BytesReceived += uint64(size)
+	drawn := c.drawn(requestWeight + size)
+	if drawn {
 		c.sampleFrame(op, body, size, true)
 	}
 	if op != wire.OpPing {
 		c.stats.lastXid = xid
 	}
 	r := request{xid: xid, op: op, at: int64(c.in.at)}
-	switch {
-	case !c.admitted && op != wire.OpAuth && op != wire.OpSASL && c.demand(auth.UseTree) != nil:
-		r.code = wire.ErrSessionClosedRequireSASLAuth
-	case c.hidden && !c.mayAsk(op):
-		r.code = wire.ErrNoAuth
-	case c.waitedTooLong(op):
-		r.code = wire.ErrThrottledOp
-	case c.readOnly && refusedReadOnly(op):
-		r.code = wire.ErrNotReadOnly
-	}
+	r.code = c.screen(op)
 	if r.code != wire.OK {
 		c.refuseRequest(&r, body)
 		return
 	}
 	switch op.Class() {
 	case wire.ClassRead, wire.ClassWatch:
-		r.body, r.list = body, canBeLong(op)
+		r.body = body
+		r.list = canBeLong(op)
 		c.inTurn(&r)
 	case wire.ClassWrite, wire.ClassReconfig:
 		c.write(&r, body)
 	case wire.ClassSync:
-		r.kind, r.round, r.body = waitIndex, c.s.loop.ReadIndex(), slices.Clone(body)
+		r.kind = waitIndex
+		r.round = c.s.loop.ReadIndex()
+		r.body = slices.Clone(body)
 		c.enqueue(&r)
 		c.s.waitForIndex(c)
 	case wire.ClassConnection:
@@ -230,6 +253,30 @@ func (c *Conn) request(p []byte) {
 		r.code = wire.ErrUnimplemented
 		c.inTurn(&r)
 	}
+}
+
+// screen returns the error with which a request is refused before its body is read, or wire.OK. It logs and counts a refusal. mu
+// is held.
+func (c *Conn) screen(op wire.OpCode) wire.ErrorCode {
+	isLogin := op == wire.OpAuth || op == wire.OpSASL
+	if !c.admitted && !isLogin {
+		if refusal := c.demand(auth.UseTree); refusal != nil {
+			return wire.ErrSessionClosedRequireSASLAuth
+		}
+	}
+	if c.hidden {
+		if refusal := c.screenHidden(op); refusal != nil {
+			return wire.ErrNoAuth
+		}
+	}
+	throttled := c.waitedTooLong(op)
+	if throttled {
+		return wire.ErrThrottledOp
+	}
+	if c.readOnly && refusedReadOnly(op) {
+		return wire.ErrNotReadOnly
+	}
+	return wire.OK
 }
 
 // canBeLong reports whether the reply to a read can grow with the tree.
@@ -241,6 +288,7 @@ func canBeLong(op wire.OpCode) bool {
 	return op.Class() == wire.ClassRead
 }
 
+// connectionRequest handles a request that concerns only the connection. mu is held.
 func (c *Conn) connectionRequest(r *request, body []byte) {
 	answered := true
 	switch r.op {

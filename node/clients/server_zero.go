@@ -11,7 +11,8 @@ func (c *Conn) callsServerZero() bool { return c.s.opt.ServerZero && !c.command 
 func numberServerZero(body []byte) []byte {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)
-	if p.Decode(&r); !r.OK() {
+	p.Decode(&r)
+	if !r.OK() {
 		return body
 	}
 	p.NumberServerZero()

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/latency"
@@ -127,51 +126,57 @@ type Service struct {
 	voucher   voucher
 	reached   atomic.Uint64 // the last completed round of read indexes
 
-	refuseUntil atomic.Int64 // new connections are refused until then
-	leaderUntil atomic.Int64 // a new leader is expected until then
-	releasedAt  atomic.Int64 // when the last hold ended
+	// refuseUntil is the time until which Open refuses every connection, because the machine has run out of file descriptors or
+	// memory; see Relieve.
+	refuseUntil atomic.Int64
+
+	// leaderUntil is the time until which a closed server lets new clients wait for a leader, instead of turning them away.
+	leaderUntil atomic.Int64
+
+	// releasedAt is when the last hold ended. The time that a request has spent in a hold does not count as overload.
+	releasedAt atomic.Int64
 
 	watchRefused atomic.Bool // a connection may wait for recallRefusedWatchers
 
 	indexLock sync.Mutex
 	indexed   []*Conn // connections with waiting syncs
 
-	// Used only by the event loop:
+	// Only the event loop uses these:
 	reports  reports
 	expiries expiryLog
-	dirty    []*Conn              // connections with new output since the last Flush
-	spent    int                  // cost of replies from queues since the last Spent
-	writes   latency.Histogram    // since the last Flush
-	event    *tree.Event          // the last event since then
-	told     int                  // how many clients got it
-	written  tally                // bytes that all servers' clients have written since then
-	batch    *sharedBatch         // the last one since then
 	warned   [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
+
+	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the tree's units. The
+	// replica adds it to the cost of applying, to decide when a step has taken long enough.
+	spent int
+
+	// The event loop collects these while it applies a batch of records, so that it takes their locks only once, in Flush:
+	dirty   []*Conn           // connections with new output
+	writes  latency.Histogram // how long the answered writes took
+	written tally             // bytes that the clients of all servers have written
+	event   *tree.Event       // the latest event
+	told    int               // how many clients got that event
+	batch   *sharedBatch      // the latest batch of events
 
 	logLock sync.Mutex
 	toLog   []func()
 	said    map[string]time.Duration // when each kind of refusal was last logged
 }
 
-// logLater calls write during the next sweep, which holds no lock.
-func (s *Service) logLater(write func()) {
-	s.logLock.Lock()
-	defer s.logLock.Unlock()
-	if len(s.toLog) < logLaterMax {
-		s.toLog = append(s.toLog, write)
-	}
-}
-
-// logLaterMax limits the log entries that clients can cause between two sweeps.
-const logLaterMax = 100
-
 // New returns a service without connections.
 func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service {
 	if o.StepBytes == 0 {
 		o.StepBytes = DefaultStepBytes
 	}
-	s := &Service{opt: o, loop: loop, state: shared, serving: shared.Serving(), host: host, said: map[string]time.Duration{},
-		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests}}
+	s := &Service{
+		opt:       o,
+		loop:      loop,
+		state:     shared,
+		serving:   shared.Serving(),
+		host:      host,
+		said:      map[string]time.Duration{},
+		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests},
+	}
 	s.written = tally{in: &s.Counters.Namespaces, of: bytesWritten}
 	if o.WriteBytesMax > 0 {
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
@@ -182,15 +187,26 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.locals.init(o.IDs, s.serving)
 	s.bucket.init(o.ConnectionThrottle, host.Now())
 	s.expectLeader()
-	s.sender.shed = func() { s.shedOutput(); s.shedWatches() }
+	s.sender.shed = func() {
+		s.shedOutput()
+		s.shedWatches()
+	}
 	s.sender.wake = host.Start("sender", &s.sender)
 	return s
 }
 
 // Open returns a new connection, or nil if a limit is reached. The caller steps it until it is done.
 func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn {
-	c := &Conn{s: s, socket: socket, from: from, remote: remote, opened: s.host.WallMs(), queue: queue{answerBytes: answerBytesGuess},
-		frameBytesMax: s.opt.FrameBytesMax, reads: tally{in: &s.Counters.Namespaces, of: bytesRead}}
+	c := &Conn{
+		s:             s,
+		socket:        socket,
+		from:          from,
+		remote:        remote,
+		opened:        s.host.WallMs(),
+		queue:         queue{answerBytes: answerBytesGuess},
+		frameBytesMax: s.opt.FrameBytesMax,
+		reads:         tally{in: &s.Counters.Namespaces, of: bytesRead},
+	}
 	if err := c.addIdentities([]tree.Identity{{Scheme: "ip", ID: from.Address}}); err != nil {
 		return nil
 	}
@@ -200,7 +216,8 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 		s.Counters.Rejected.Add(1)
 		return nil
 	}
-	if ok, limit, setting := s.directory.add(c, s.opt.ClientsPerHost, s.opt.ClientsMax); !ok {
+	added, limit, setting := s.directory.add(c, s.opt.ClientsPerHost, s.opt.ClientsMax)
+	if !added {
 		s.Counters.Rejected.Add(1)
 		if setting != "" {
 			s.refused("a client could not connect, because there are too many connections", refusal{client: remote,
@@ -234,217 +251,12 @@ func (s *Service) forget(c *Conn) {
 	s.Counters.Reads.Merge(c.answers)
 	c.reads.flush()
 	c.mu.Unlock()
-	for more := true; more; { // others must not wait for the end of a client with a million watches
+	// The locks are released in between, so that other clients need not wait until a million watches are removed.
+	for more := true; more; {
 		s.state.RLock()
 		s.state.Watches.Lock()
 		more = s.state.Current().Watches.RemoveSome(tree.WatcherID(c.id))
 		s.state.Watches.Unlock()
 		s.state.RUnlock()
 	}
-}
-
-// waitForIndex makes c continue when a read index covers its sync. c.mu is held.
-func (s *Service) waitForIndex(c *Conn) {
-	if !c.waitsForIndex {
-		c.waitsForIndex = true
-		s.indexLock.Lock()
-		s.indexed = append(s.indexed, c)
-		s.indexLock.Unlock()
-	}
-}
-
-// ReadIndexReached answers the syncs up to this round.
-func (s *Service) ReadIndexReached(round uint64) {
-	s.reached.Store(round)
-	s.ReadIndexConfirmed(round)
-	s.reports.reach(round)
-	s.indexLock.Lock()
-	conns := s.indexed
-	s.indexed = nil
-	s.indexLock.Unlock()
-	for _, c := range conns {
-		c.mu.Lock()
-		c.waitsForIndex = false
-		if c.stage < draining {
-			c.advance()
-			if c.queue.indexes > 0 {
-				s.waitForIndex(c)
-			}
-		}
-		s.markDirty(c)
-		c.mu.Unlock()
-	}
-}
-
-// WatchEvent implements tree.EventSink.
-func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
-	if s.event != ev {
-		s.countEvent()
-		s.event = ev
-	}
-	s.told++
-	s.spent += eventCost
-	if c := s.directory.find(uint64(w)); c != nil {
-		c.mu.Lock()
-		c.event(ev)
-		s.markDirty(c)
-		c.mu.Unlock()
-	}
-}
-
-// countEvent notes how many clients the last event was for.
-func (s *Service) countEvent() {
-	if s.event != nil {
-		s.Counters.Watchers[s.event.Type].Add(s.told)
-		s.event, s.told = nil, 0
-	}
-}
-
-// Reply implements replica.Sink.
-func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
-	s.locals.finished(txn)
-	c := s.directory.find(tree.RequestConnection(req))
-	if c == nil {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if txn.Op == tree.OpCreateSession || txn.Op == tree.OpAttachSession {
-		if txn.Op == tree.OpAttachSession {
-			s.Counters.Renewed.Add(1)
-		}
-		c.established(res)
-	} else {
-		if s.opt.Audit != nil {
-			c.audit(txn, res)
-		}
-		if res.Failed() {
-			c.refusedWrite(txn, res)
-		} else {
-			c.noteGrowth(res)
-		}
-		c.cost = 0
-		c.complete(tree.RequestSequence(req), z, res)
-		s.spent += c.cost
-	}
-	s.markDirty(c)
-}
-
-// SessionMoved implements replica.Sink.
-func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) {
-	var c *Conn
-	if owner == s.opt.Server {
-		c = s.directory.find(tree.RequestConnection(req))
-	}
-	if old := s.directory.attach(session, c); old != nil && old != c {
-		s.closeOnFlush(old)
-	}
-}
-
-// Spent implements replica.Sink.
-func (s *Service) Spent() int {
-	spent := s.spent
-	s.spent = 0
-	return spent
-}
-
-// SessionClosed implements replica.Sink.
-func (s *Service) SessionClosed(res *tree.Result) {
-	c := s.directory.attach(res.Session.ID, nil)
-	s.auditEnd(c, res)
-	if c != nil {
-		s.closeOnFlush(c)
-	}
-}
-
-func (s *Service) closeOnFlush(c *Conn) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.closeWhenSent()
-	s.markDirty(c)
-}
-
-// markDirty adds c to the connections that the next Flush sends to. c.mu is held.
-func (s *Service) markDirty(c *Conn) {
-	if !c.out.scheduled {
-		c.out.scheduled = true
-		s.dirty = append(s.dirty, c)
-	}
-}
-
-// flushAtOnce is the number of connections up to which the event loop sends replies itself.
-const flushAtOnce = 4
-
-// Flush sends new output. For a few connections it does so at once; otherwise the sender does it, so that the
-// next batch need not wait. busy reports that another batch is waiting.
-func (s *Service) Flush(busy bool) {
-	if s.writes.Count > 0 {
-		s.Counters.Writes.MergeAll(&s.writes)
-		s.writes = latency.Histogram{}
-	}
-	s.countEvent()
-	s.written.flush()
-	s.batch = nil
-	switch {
-	case len(s.dirty) == 0:
-		return
-	case len(s.dirty) <= flushAtOnce && !busy:
-		for _, c := range s.dirty {
-			c.send()
-		}
-	default:
-		s.sender.add(s.dirty...)
-	}
-	clear(s.dirty)
-	s.dirty = s.dirty[:0]
-}
-
-// Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
-// since the last call. every is the period of the calls.
-func (s *Service) Sweep(every time.Duration) (heard []uint64) {
-	now, wait, held, leases := s.host.Now(), s.expectsLeader(), s.holding(), false
-	for _, c := range s.directory.all() {
-		if !wait {
-			c.retryConnect()
-		}
-		if at := c.deadline.Load(); at > 0 && int64(now) >= at && !c.lingers(now) {
-			if c.session.Load() == 0 {
-				s.Counters.Silent.Add(1)
-			}
-			c.abort()
-			continue
-		}
-		// A client whose requests wait because this server is busy counts as active.
-		id := c.session.Load()
-		leases = s.renewLease(c) || leases
-		if active := c.heard.Swap(false) || c.waitsForServer.Load(); active && id != 0 && !s.locals.touch(id, now) {
-			if held {
-				c.heard.Store(true) // for the first report after the hold
-				continue
-			}
-			heard = append(heard, id)
-			c.lease.reported(now)
-		}
-	}
-	if leases && !held {
-		s.reports.add(s.loop.ReadIndex(), now)
-	}
-	for _, l := range s.locals.expire(now, every+time.Duration(clock.PauseMax)*time.Millisecond) {
-		s.expireLocally(l, now)
-	}
-	s.closeStalled(now)
-	s.shedTLSBuffers()
-	s.summarizeExpiries(now)
-	s.endSlowdowns(now)
-	s.recallRefusedWatchers()
-	s.activity.roll(now)
-	s.logLock.Lock()
-	toLog := s.toLog
-	s.toLog = nil
-	s.logLock.Unlock()
-	s.warnOfMemory(now) // before the refusals that it explains
-	for _, write := range toLog {
-		write()
-	}
-	return heard
 }

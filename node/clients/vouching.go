@@ -9,22 +9,22 @@ import (
 // other servers may expire a session whose client still gets answers. So a connection accepts requests only while the loop has
 // looked at the leases a moment ago (rule answer-only-while-vouched-for).
 
-// voucher is the event loop's word that connections may accept requests.
+// voucher is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
 type voucher struct {
-	// until is when the word runs out. It is 0 before the first call of EndLeases: a loop that ends no leases gives no word, and
-	// its connections need none.
+	// until is when the voucher expires. It is 0 before the first call of EndLeases, and then never expires: a loop that ends no
+	// leases issues no voucher, and its connections need none.
 	until atomic.Int64
 	// period is the time between two calls of EndLeases.
 	period atomic.Int64
 }
 
 const (
-	// vouchedPeriods is for how many periods the word holds. Four are an eighth of the shortest session, and so end before a lease
-	// that had a fifth left.
+	// vouchedPeriods is for how many periods a voucher is valid. Four periods are an eighth of the shortest session, so the
+	// voucher expires before any lease that had a fifth left when it was issued.
 	vouchedPeriods = 4
-	// overduePeriods is how long a loop that has returned needs to notice that its first report is overdue.
+	// overduePeriods is how long a loop needs after a stall to notice that its first report is overdue.
 	overduePeriods = 2
-	// vouchedPeriodMin keeps the word from running out between two ticks, if sessions may be very short.
+	// vouchedPeriodMin keeps the voucher from expiring between two ticks, if sessions may be very short.
 	vouchedPeriodMin = 10 * time.Millisecond
 )
 
@@ -33,10 +33,10 @@ func (v *voucher) expired(now time.Duration) bool {
 	return until != 0 && int64(now) > until
 }
 
-// vouch renews the loop's word. If that had run out, it first disconnects the clients whose sessions may have expired since, or
-// could before the loop knows whether it still has a leader. Afterwards it lets the others go on.
+// vouch renews the voucher. If that had expired, it first disconnects the clients whose sessions may have expired by now, or could
+// expire before the loop knows whether it still has a leader. Then it wakes the remaining connections.
 func (s *Service) vouch(now, period time.Duration) {
-	if period == 0 { // a call outside the usual rhythm
+	if period == 0 { // the end of a hold, and not the periodic call
 		return
 	}
 	period = max(period, vouchedPeriodMin)
@@ -45,7 +45,8 @@ func (s *Service) vouch(now, period time.Duration) {
 		conns = s.directory.all()
 	}
 	for _, c := range conns {
-		if s.renewLease(c) && c.session.Load() != 0 && c.lease.over(now+overduePeriods*period) {
+		s.renewLease(c)
+		if c.hasLeasedSession() && c.lease.over(now+overduePeriods*period) {
 			s.endLease(c)
 		}
 	}
@@ -58,8 +59,8 @@ func (s *Service) vouch(now, period time.Duration) {
 	}
 }
 
-// checkVoucher reports whether the event loop vouches for the connection. If not, it sets an alarm, and closes the connection in
-// the loop's stead when its lease is ending. The loop first gets two periods to return, because after a pause of the whole process
+// checkVoucher reports whether the event loop vouches for the connection. If not, it sets an alarm, and closes the connection
+// itself when its lease is ending. The loop first gets two periods to run again, because after a pause of the whole process
 // it is only a moment behind. mu is held.
 func (c *Conn) checkVoucher() bool {
 	now := c.s.host.Now()
@@ -75,7 +76,7 @@ func (c *Conn) checkVoucher() bool {
 		c.cutUnconfirmed()
 		return false
 	}
-	// The alarm also covers a word that ran out while the loop renewed it, and so woke no connection.
+	// The alarm also covers a voucher that expired while the loop was renewing it. The loop then wakes no connection.
 	c.pace.alarm = now + grace
 	return false
 }

@@ -9,10 +9,8 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/election"
-	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
-	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -98,28 +96,6 @@ type Options struct {
 	Observer Observer // nil for none
 }
 
-// Counters hold the engine's statistics.
-type Counters struct {
-	Elections, Diffs, Snaps atomic.Uint64
-	Sync, Snapshot          latency.Meter
-	Pauses                  latency.Meter   // of the event loop that were longer than clock.PauseMax
-	SlowSyncs               atomic.Uint64   // syncs that took at least slowSync
-	Applied                 atomic.Uint64   // records
-	Received                atomic.Uint64   // records from a leader
-	Learned                 atomic.Uint64   // records that were applied while another server led
-	Batches                 latency.Numbers // records that one sync covered
-	Expired                 atomic.Uint64   // sessions that this server expired
-	Scrubs                  atomic.Uint64   // readings of all stored files
-	Proposals               Proposals
-	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
-	ObserverSync            latency.Meter // the same, as an observer
-	Looking                 latency.Meter // how long each search for a leader took, until clients were served
-	LookingToLead           latency.Meter // the same, for searches after which this server led
-	Holds                   latency.Meter // how long clients were kept without a leader
-	Resent                  atomic.Uint64 // transactions that were sent late or again
-	LeadsSince              atomic.Int64  // when it became leader, by the server's clock; 0 if it is not leader
-}
-
 // Engine is one server's event loop and disk work.
 type Engine struct {
 	opt      Options
@@ -144,37 +120,65 @@ type Engine struct {
 	drain     *drain // nil unless a drain is in progress
 	drainOnce sync.Once
 
-	lastTick      time.Duration
-	lastSweep     time.Duration
-	lastLeases    time.Duration
-	sweepEvery    time.Duration // how often active sessions are reported
-	servedLast    time.Duration // when the server last had a leader, or when it started
-	followsSince  time.Duration // when this server chose its leader; 0 once it serves clients
-	looksSince    time.Duration // when the search for a leader began; 0 if there is a leader
-	noRoomLogged  time.Duration // when a full disk was last logged
-	relievedAt    time.Duration // when clients last had to leave room
-	blockedSince  time.Duration // when the log had to wait for its next segment; 0 if it does not
-	timed         timedBatch
-	why           string          // reason for the current role, in words
-	missing       []zxid.ServerID // servers that a new cluster waits for
+	// Other goroutines read these:
+	role       atomic.Pointer[Role]
+	tableWaits atomic.Pointer[string]
+	ending     atomic.Bool // the event loop has ended, so the workers abandon what the disk does not need
+
+	// Only the event loop uses the rest.
+
+	lastTick   time.Duration
+	lastLeases time.Duration // when leases were last checked
+	lastSweep  time.Duration // when active sessions were last reported
+
+	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest session, so that
+	// the lease of such a session has time left for the leader's answer.
+	sweepEvery time.Duration
+
+	// servedLast is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
+	servedLast time.Duration
+
+	// The current search for a leader, for the statistics and the log:
+	looksSince   time.Duration // when it began; 0 if there is a leader
+	followsSince time.Duration // when this server chose its leader; 0 once it serves clients
+	receivedAt   uint64        // Counters.Received at that time
+	why          string        // the reason for the current role, in words
+	leaderLosses leaderLosses
+
+	// missing are the servers without which no leader can be elected, as of the last check. missingLogged is set once the log
+	// names them.
+	missing       []zxid.ServerID
 	missingLogged bool
-	setback       setback
-	linked        map[zab.LinkID]zxid.ServerID // the server at the other end
-	receivedAt    uint64                       // Counters.Received when this server chose its leader
-	send          []zab.Message
-	sentTo        []zab.LinkID
-	round         taken
-	ending        atomic.Bool
-	role          atomic.Pointer[Role]
-	tableWaits    atomic.Pointer[string]
+
+	// While the machine lacks disk space, file descriptors or memory:
+	noRoomLogged time.Duration // when a full disk was last logged
+	relievedAt   time.Duration // when clients last had to leave room
+	blockedSince time.Duration // when the log had to wait for its next segment; 0 if it does not
+
+	linked map[zab.LinkID]zxid.ServerID // the server at the other end of each link
+	timed  timedBatch
+
+	// Buffers that every step reuses:
+	round  taken         // the input of the step
+	send   []zab.Message // the messages for one link
+	sentTo []zab.LinkID  // the links whose messages have been sent
 }
 
 // New returns the engine of a server that has recovered its state. Call Start next.
 func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host worker.Host) *Engine {
-	e := &Engine{opt: o, host: host, disk: d, state: shared, serving: shared.Serving(), peers: noPeers{}, servedLast: host.Now(), looksSince: max(host.Now(), 1),
-		linked: make(map[zab.LinkID]zxid.ServerID),
-		// The shortest session's lease must have time left for the leader's answer to a report.
-		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second))}
+	now := host.Now()
+	e := &Engine{
+		opt:        o,
+		host:       host,
+		disk:       d,
+		state:      shared,
+		serving:    shared.Serving(),
+		peers:      noPeers{},
+		servedLast: now,
+		looksSince: max(now, 1),
+		linked:     make(map[zab.LinkID]zxid.ServerID),
+		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second)),
+	}
 	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
 	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
 	o.Replica.Zab.AtAddress = e.atAddress
@@ -213,170 +217,6 @@ func (e *Engine) Finish() {
 	e.log.finish()
 }
 
-// TickEvery is the resolution of all protocol timeouts.
-const TickEvery = 10 * time.Millisecond
-
-// Step implements worker.Worker: a round of the event loop.
-func (e *Engine) Step() worker.Next {
-	if e.host.Now()-e.lastTick >= TickEvery/2 {
-		e.tick()
-	}
-	e.inbox.take(&e.round)
-	for i := range e.round.events {
-		e.handle(&e.round.events[i])
-		e.round.events[i] = event{}
-	}
-	if e.replica.Core().Redials() != 0 {
-		e.replica.CheckConnections(e.peers.Hears)
-	}
-	e.replica.SubmitAwaited(e.round.submits)
-	if e.round.reads && !e.holding() { // release asks again
-		e.replica.ReadIndex(e.round.read)
-	}
-	more := e.carryOut()
-	if o := e.opt.Observer; o != nil {
-		o.RoundEnded()
-	}
-	if more {
-		return worker.Next{}
-	}
-	return worker.Next{State: worker.Parked, At: e.lastTick + TickEvery}
-}
-
-func (e *Engine) tick() {
-	was := e.lastTick
-	e.lastTick = e.host.Now()
-	if gap := e.lastTick - was; was > 0 && gap > pauseMin {
-		e.notePause(gap)
-	}
-	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
-	e.noteHealth()
-	for _, x := range e.replica.Expiries() {
-		if x.SilenceMs > 0 {
-			e.Counters.Expired.Add(1)
-		}
-		e.clients.Expired(&x)
-	}
-	e.sweepRoster()
-	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
-		e.lastLeases = e.lastTick
-		e.clients.EndLeases(e.sweepEvery / 4)
-		if e.holding() {
-			e.limitHold()
-		}
-	}
-	if e.lastTick-e.lastSweep >= e.sweepEvery {
-		if e.lastSweep = e.lastTick; e.lastTick-was >= e.sweepEvery {
-			e.lastSweep -= max(0, e.sweepEvery-2*TickEvery) // the pings that arrived during the pause are still unread
-		}
-		e.sweep()
-		e.noteMissing()
-		e.noteTable()
-		e.heal()
-	}
-	if e.drain != nil {
-		e.continueDrain()
-	}
-	if len(e.sending.waiting) > 0 {
-		e.serveRecipients(0)
-	}
-}
-
-// sweep reports the active sessions to the leader.
-func (e *Engine) sweep() {
-	if heard := e.clients.Sweep(e.sweepEvery); len(heard) > 0 {
-		e.replica.Touch(heard)
-	}
-}
-
-func (e *Engine) handle(in *event) {
-	switch {
-	case in.do != nil:
-		in.do()
-	case in.seq > 0:
-		e.persisted(in)
-	}
-	if len(in.messages) > 0 && e.tracing() {
-		e.traceReceived(in.link, in.messages)
-	}
-	for _, m := range in.messages {
-		e.witnessMessage(in.link, m)
-		e.replica.Message(in.link, m)
-	}
-}
-
-// carryOut does what the replica asks for until it asks for nothing more. It returns true if it stopped
-// earlier, because applying took so long that the clock must be checked first.
-func (e *Engine) carryOut() (more bool) {
-	for !more {
-		rd := e.replica.Ready()
-		if o := e.opt.Observer; o != nil {
-			seen := rd // so that rd stays on the stack
-			o.Ready(&seen)
-		}
-		e.noteDecisions(&rd)
-		if rd.Resent > 0 {
-			e.Counters.Resent.Add(uint64(rd.Resent))
-		}
-		e.noteProgress(rd.Persist)
-		e.log.enqueue(rd.Persist)
-		e.sendAll(&rd)
-		for _, q := range rd.ReadLog {
-			e.host.Start("log reader", &logReader{e, q})
-		}
-		for _, id := range rd.SendSnapshot {
-			e.sendSnapshot(id)
-		}
-		if rd.Apply {
-			more = e.apply()
-		}
-		if rd.Confirmed != 0 {
-			e.clients.ReadIndexConfirmed(rd.Confirmed)
-		}
-		e.grant(rd.ReadIndex)
-		if !rd.Apply {
-			break
-		}
-	}
-	e.log.noteDecided(e.replica.Decided())
-	e.updateMode()
-	return more
-}
-
-// apply applies committed records and sends the replies. It reports whether more records are left.
-func (e *Engine) apply() (more bool) {
-	before := e.state.Applied()
-	e.state.Lock()
-	more = e.replica.Apply(e.clients)
-	e.state.NoteApplied()
-	e.state.Unlock()
-	count := uint64(e.state.Applied().Counter())
-	if e.state.Applied().Epoch() == before.Epoch() {
-		count = uint64(e.state.Applied() - before)
-	}
-	e.Counters.Applied.Add(count)
-	if !e.replica.Core().IsLeader() {
-		e.Counters.Learned.Add(count)
-	}
-	if o := e.opt.Observer; o != nil {
-		o.Applied(before)
-	}
-	e.clients.Flush(e.Busy())
-	e.considerSnapshot()
-	return more
-}
-
-// grant answers the syncs of all rounds up to this one.
-func (e *Engine) grant(round uint64) {
-	if round == 0 {
-		return
-	}
-	e.state.RLock()
-	e.clients.ReadIndexReached(round)
-	e.state.RUnlock()
-	e.clients.Flush(e.Busy())
-}
-
 // Busy reports whether the server is loaded enough for batches to form. Then each stage should take
 // everything that waits, and the stages run in parallel. Any goroutine may call it.
 func (e *Engine) Busy() bool { return e.log.pending.Load() > pendingQuiet }
@@ -389,6 +229,3 @@ func (e *Engine) Replica() *replica.Replica { return e.replica }
 
 // Sealed reports whether all disk work is done and the log is sealed.
 func (e *Engine) Sealed() bool { return e.log.pending.Load() == 0 && e.log.quiet.Load() }
-
-// Do runs f in the event loop's next step. f may use the replica.
-func (e *Engine) Do(f func(r *replica.Replica)) { e.Post(func() { f(e.replica) }) }

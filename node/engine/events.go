@@ -32,23 +32,17 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 			e.looksSince = e.host.Now()
 		}
 	case zab.BecameFollowing:
-		e.followsSince, e.receivedAt = e.host.Now(), e.Counters.Received.Load()
+		e.followsSince = e.host.Now()
+		e.receivedAt = e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.noteSynchronized()
 		e.refreshPeers() // synchronization may have removed a configuration from the log
-		if e.looksSince > 0 {
-			took := e.host.Now() - e.looksSince
-			e.Counters.Looking.Observe(took)
-			if e.replica.Core().IsLeader() {
-				e.Counters.LookingToLead.Observe(took)
-			}
-			e.looksSince = 0
-		}
+		e.noteLeaderFound()
 		if e.replica.Core().IsLeader() {
 			e.Counters.LeadsSince.Store(int64(e.host.Now()))
 		}
 	case zab.SyncStarted:
-		if ev.Detail == snapshotSync {
+		if ev.Snapshot {
 			e.Counters.Snaps.Add(1)
 		} else {
 			e.Counters.Diffs.Add(1)
@@ -59,6 +53,19 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 		e.noteMembership()
 		e.refreshPeers()
 	default: // nothing else
+	}
+}
+
+// noteLeaderFound measures how long the search for a leader took.
+func (e *Engine) noteLeaderFound() {
+	if e.looksSince == 0 {
+		return
+	}
+	took := e.host.Now() - e.looksSince
+	e.looksSince = 0
+	e.Counters.Looking.Observe(took)
+	if e.replica.Core().IsLeader() {
+		e.Counters.LookingToLead.Observe(took)
 	}
 }
 

@@ -19,9 +19,11 @@ type health struct {
 	damaged    atomic.Bool  // stored data has been damaged for mendTime
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	pausedFor  atomic.Int64 // all pauses of the process up to that tick
-	lagging    bool
-	behind     []zxid.ServerID // a leader's followers whose lag was logged
-	looked     time.Duration
+
+	// Only the event loop uses these:
+	lagging bool            // this server was too far behind its leader at the last tick
+	behind  []zxid.ServerID // a leader's followers whose lag was logged
+	looked  time.Duration   // when the followers were last checked
 }
 
 // followersEvery is how often a leader looks for followers that lag.
@@ -29,31 +31,49 @@ const followersEvery = time.Second
 
 // noteHealth logs what has changed, and publishes it.
 func (e *Engine) noteHealth() {
-	h, core, log := &e.health, e.replica.Core(), &e.opt.Log
-	h.tickedAt.Store(int64(e.lastTick))
-	var stuckFor time.Duration
-	if core.Stuck() {
-		stuckFor = time.Duration(core.DiskWait()) * time.Millisecond
-	}
-	was := time.Duration(h.stuckFor.Swap(int64(stuckFor)))
-	if was == 0 && stuckFor > 0 {
-		o := e.diskObservation()
-		log.Error().EmbedObject(o.Code).Dur("ms", stuckFor).Msg(o.Evidence + ", so this server does not count toward the majority")
-	} else if was > 0 && stuckFor == 0 {
-		log.Info().Dur("ms", was).Msg("the disk works again")
-	}
-	if wait := core.WritesWait(); h.writesWait.Swap(wait) != wait && wait {
-		log.Error().EmbedObject(diagnosis.WritesWait).Msg(writesWait + "; 'zabkeeper status' shows which ones lag")
-	}
-	if core.Lagging() && !h.lagging {
-		e.why = "this server is too far behind its leader; check its disk and its network"
-		log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg("sending clients to other servers")
-	}
-	h.lagging = core.Lagging()
-	if e.lastTick-h.looked >= followersEvery {
-		h.looked = e.lastTick
+	e.health.tickedAt.Store(int64(e.lastTick))
+	e.noteStuckDisk()
+	e.noteWaitingWrites()
+	e.noteOwnLag()
+	if e.lastTick-e.health.looked >= followersEvery {
+		e.health.looked = e.lastTick
 		e.noteLaggards()
 	}
+}
+
+// noteStuckDisk logs when the disk stops completing writes, and when it works again.
+func (e *Engine) noteStuckDisk() {
+	var stuckFor time.Duration
+	if core := e.replica.Core(); core.Stuck() {
+		stuckFor = millis(core.DiskWait())
+	}
+	was := time.Duration(e.health.stuckFor.Swap(int64(stuckFor)))
+	if was == 0 && stuckFor > 0 {
+		o := e.diskObservation()
+		e.opt.Log.Error().EmbedObject(o.Code).Dur("ms", stuckFor).
+			Msg(o.Evidence + ", so this server does not count toward the majority")
+	} else if was > 0 && stuckFor == 0 {
+		e.opt.Log.Info().Dur("ms", was).Msg("the disk works again")
+	}
+}
+
+// noteWaitingWrites logs when a leader becomes unable to commit.
+func (e *Engine) noteWaitingWrites() {
+	waiting := e.replica.Core().WritesWait()
+	wasWaiting := e.health.writesWait.Swap(waiting)
+	if waiting && !wasWaiting {
+		e.opt.Log.Error().EmbedObject(diagnosis.WritesWait).Msg(writesWait + "; 'zabkeeper status' shows which ones lag")
+	}
+}
+
+// noteOwnLag logs when this server falls too far behind its leader to serve clients.
+func (e *Engine) noteOwnLag() {
+	lagging := e.replica.Core().Lagging()
+	if lagging && !e.health.lagging {
+		e.why = "this server is too far behind its leader; check its disk and its network"
+		e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg("sending clients to other servers")
+	}
+	e.health.lagging = lagging
 }
 
 // noteLaggards logs the followers that have stopped keeping up.
@@ -158,7 +178,7 @@ func (e *Engine) Trouble() string {
 		if o.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
 			continue // the log's present file still has room
 		}
-		if o.Code == diagnosis.DataDamaged { // a probe that fails must not tempt anybody
+		if o.Code == diagnosis.DataDamaged { // a failing probe suggests a restart, which would lose the good copy in memory
 			return o.Evidence + "; see the server's log, and do not restart it"
 		}
 		return o.Evidence

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -29,8 +30,11 @@ type inbox struct {
 type taken struct {
 	events  []event
 	submits []byte // clients' framed transactions
-	read    uint64 // the next round of read indexes, from 1
-	reads   bool   // a client waits for that round
+
+	// read is the number of the next round of read indexes, from 1, and reads is set if a client waits for it. A sync may only
+	// join a round that has not begun, because the answer must include every write that was complete before the sync.
+	read  uint64
+	reads bool
 }
 
 // submitsKeep is the largest transaction buffer that is reused.
@@ -43,13 +47,12 @@ func (b *inbox) take(t *taken) {
 	if cap(t.submits) > submitsKeep {
 		t.submits = nil
 	}
-	t.events, b.events = b.events, reuse.Emptied(t.events)
-	t.submits, b.submits = b.submits, t.submits[:0]
-	t.read, t.reads = b.read, b.reads
+	next := taken{events: reuse.Emptied(t.events), submits: t.submits[:0], read: b.read}
 	if b.reads {
-		b.reads = false
-		b.read++
+		next.read++
 	}
+	*t = b.taken
+	b.taken = next
 }
 
 func (b *inbox) add(in event) {
@@ -84,3 +87,6 @@ func (e *Engine) ReadIndex() uint64 {
 
 // Wake implements clients.Loop.
 func (e *Engine) Wake(now bool) { e.wake(now) }
+
+// Do runs f in the event loop's next step. f may use the replica.
+func (e *Engine) Do(f func(r *replica.Replica)) { e.Post(func() { f(e.replica) }) }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,7 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/disk"
-	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -38,19 +36,25 @@ type logWriter struct {
 
 	mu    sync.Mutex
 	queue []zab.PersistOp
-	done  bool
+	done  bool // the event loop has ended, so the queue gets no more
 
-	pending atomic.Int64  // unfinished operations
-	decided atomic.Uint64 // the newest record that is applied and durable
-	behind  atomic.Bool   // the log was sealed before its last records were decided
-	quiet   atomic.Bool   // the log is sealed
+	pending atomic.Int64 // unfinished operations
+	quiet   atomic.Bool  // the log is sealed
 
-	// Used only by the worker:
-	ops     []zab.PersistOp
-	sealAt  time.Duration // when to seal the log; 0 while it is sealed
-	sealed  zxid.Zxid     // the newest record that the seal marks as decided
-	roomAt  time.Duration // when to check for room again; 0 if there is room
-	retryAt time.Duration // when to repeat ops for which the machine lacked something
+	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records up to it as
+	// committed, so that a restarted server can apply them without a leader.
+	decided atomic.Uint64
+
+	// behind is set if the log was sealed before its last records were decided. The event loop then wakes the worker whenever
+	// decided advances, so that it seals the log again.
+	behind atomic.Bool
+
+	// Only the worker uses these:
+	ops     []zab.PersistOp // taken from queue, and not complete yet
+	sealAt  time.Duration   // when to seal the log; 0 while it is sealed
+	sealed  zxid.Zxid       // the newest record that the seal marks as decided
+	roomAt  time.Duration   // when to check for room again; 0 if there is room
+	retryAt time.Duration   // when to repeat ops for which the machine lacked something
 }
 
 func (w *logWriter) init(e *Engine) {
@@ -90,6 +94,7 @@ func (w *logWriter) noteDecided(z zxid.Zxid) {
 	}
 }
 
+// Step implements worker.Worker. It does the most urgent work: persist operations, then the seal, then housekeeping.
 func (w *logWriter) Step() worker.Next {
 	w.mu.Lock()
 	if len(w.ops) == 0 {
@@ -111,21 +116,34 @@ func (w *logWriter) Step() worker.Next {
 	case w.roomAt > 0 && now >= w.roomAt:
 		w.findRoom()
 	default:
-		w.trim()
-		if w.sealAt == 0 && w.sealed < zxid.Zxid(w.decided.Load()) {
-			w.sealAt = now + sealAfter
-		}
-		return worker.Next{State: worker.Parked, At: earliest(w.sealAt, w.roomAt)}
+		return w.idle(now)
 	}
-	if err != nil && disk.Lacks(err) && !done {
-		w.retryAt = w.e.host.Now() + lackRetry
-		w.sealAt, w.roomAt = w.retryAt, w.retryAt
-		w.e.Post(func() { w.e.noRoom(err, true) })
-	} else if err != nil {
-		w.e.opt.Fail(stopReason(err))
-		return worker.Next{State: worker.Done}
+	if err == nil {
+		return worker.Next{State: worker.Again}
 	}
-	return worker.Next{}
+	if disk.Lacks(err) && !done {
+		w.retryLater(err)
+		return worker.Next{State: worker.Again}
+	}
+	w.e.opt.Fail(stopReason(err))
+	return worker.Next{State: worker.Done}
+}
+
+// idle removes old files if that was requested, and parks the worker until its next timer.
+func (w *logWriter) idle(now time.Duration) worker.Next {
+	w.trim()
+	if w.sealAt == 0 && w.sealed < zxid.Zxid(w.decided.Load()) {
+		w.sealAt = now + sealAfter
+	}
+	return worker.Next{State: worker.Parked, At: earliest(w.sealAt, w.roomAt)}
+}
+
+// retryLater postpones all disk work, because the machine lacks space, file descriptors or memory.
+func (w *logWriter) retryLater(err error) {
+	w.retryAt = w.e.host.Now() + lackRetry
+	w.sealAt = w.retryAt
+	w.roomAt = w.retryAt
+	w.e.Post(func() { w.e.noRoom(err, true) })
 }
 
 // stopReason says why a server cannot continue after its disk work has failed.
@@ -138,24 +156,31 @@ func stopReason(err error) error {
 
 // earliest returns the earlier of two times; 0 means never.
 func earliest(a, b time.Duration) time.Duration {
-	if a == 0 || b > 0 && b < a {
+	if a == 0 {
 		return b
 	}
-	return a
+	if b == 0 {
+		return a
+	}
+	return min(a, b)
 }
 
 // seal marks the idle log's records as durable, and the decided ones as committed.
 func (w *logWriter) seal() error {
-	w.sealAt, w.sealed = 0, zxid.Zxid(w.decided.Load())
+	w.sealAt = 0
+	w.sealed = zxid.Zxid(w.decided.Load())
 	err := w.e.disk.Idle(w.sealed)
 	w.behind.Store(w.sealed < w.e.disk.Last())
 	w.quiet.Store(err == nil)
 	return err
 }
 
+// execute carries out the waiting operations, and reports each to the event loop when it is durable. After an error, ops holds
+// those that remain.
 func (w *logWriter) execute() error {
 	w.quiet.Store(false)
-	start, whole := w.e.host.Now(), w.ops
+	start := w.e.host.Now()
+	whole := w.ops
 	pausedBefore := w.e.paused(start)
 	records := 0
 	for i := range w.ops {
@@ -164,27 +189,20 @@ func (w *logWriter) execute() error {
 	last := &w.ops[len(w.ops)-1]
 	done, err := w.e.disk.Execute(w.ops, func(op *zab.PersistOp) {
 		w.e.inbox.add(event{seq: op.Seq, link: op.Link, install: op.Kind == zab.PersistInstall})
-		if op != last {
+		if op != last { // for the last one the loop is woken below, and may then run on this goroutine
 			w.e.wake(false)
 		}
 	})
 	w.pending.Add(-int64(done))
 	clear(w.ops[:done]) // the records would keep their buffers alive
-	if w.ops = w.ops[done:]; err != nil {
+	w.ops = w.ops[done:]
+	if err != nil {
 		return err
 	}
 	w.ops = reuse.Emptied(whole)
 	now := w.e.host.Now()
 	paused := max(0, w.e.paused(now)-pausedBefore)
-	took := max(0, now-start-paused)
-	w.e.Counters.Sync.Observe(took)
-	if records > 0 {
-		w.e.Counters.Batches.Add(records)
-	}
-	if took >= slowSync {
-		w.e.Counters.SlowSyncs.Add(1)
-		w.e.opt.Log.Warn().EmbedObject(diagnosis.SlowDisk).Dur("ms", took).Msg("the disk was slow to sync the log, which delays every write")
-	}
+	w.countSync(max(0, now-start-paused), records)
 	w.sealAt = now + sealAfter
 	w.e.wake(true)
 	w.trim() // with slow syncs, the worker may never be idle
@@ -192,15 +210,16 @@ func (w *logWriter) execute() error {
 	return nil
 }
 
-// persisted tells the replica which disk work is complete.
-func (e *Engine) persisted(in *event) {
-	if o := e.opt.Observer; o != nil {
-		o.Durable(in.seq)
+// countSync adds a sync of this many records to the statistics, and logs it if it was slow.
+func (w *logWriter) countSync(took time.Duration, records int) {
+	w.e.Counters.Sync.Observe(took)
+	if records > 0 {
+		w.e.Counters.Batches.Add(records)
 	}
-	if in.install {
-		e.install(in.link, in.seq)
-	} else {
-		e.replica.Core().Persisted(in.seq)
+	if took >= slowSync {
+		w.e.Counters.SlowSyncs.Add(1)
+		w.e.opt.Log.Warn().EmbedObject(diagnosis.SlowDisk).Dur("ms", took).
+			Msg("the disk was slow to sync the log, which delays every write")
 	}
 }
 
@@ -227,19 +246,4 @@ func (w *logWriter) trim() {
 	if trimmed {
 		w.e.Post(func() { w.e.replica.Core().Rebased(base) })
 	}
-}
-
-// logReader is the worker that reads old records for a follower.
-type logReader struct {
-	e *Engine
-	q zab.LogRead
-}
-
-func (r *logReader) Step() worker.Next {
-	raw, err := r.e.disk.ReadLog(r.q.After, r.q.MaxBytes)
-	if err != nil && !r.e.Lack(err) && !errors.Is(err, wal.ErrTrimmed) && !errors.Is(err, wal.ErrUnknown) {
-		r.e.Post(r.e.logUnreadable)
-	}
-	r.e.Post(func() { r.e.replica.Core().LogRead(r.q.Link, r.q.After, raw) })
-	return worker.Next{State: worker.Done}
 }

@@ -49,11 +49,15 @@ func (a *acks) forget(server zxid.ServerID) {
 	delete(a.byServer, server)
 }
 
+// note counts the records of a batch.
 func (p *Proposals) note(ops []zab.PersistOp) {
-	count, last, least, longest := int64(0), int64(0), p.Least.Load(), p.Longest.Load()
+	var count, last int64
+	least := p.Least.Load()
+	longest := p.Longest.Load()
 	for i := range ops {
 		for _, r := range ops[i].Records {
-			count, last = count+1, int64(len(r.Raw))
+			count++
+			last = int64(len(r.Raw))
 			longest = max(longest, last)
 			if least == 0 || last < least {
 				least = last
@@ -96,17 +100,27 @@ func (e *Engine) noteProgress(persist []zab.PersistOp) {
 		return
 	}
 	e.Counters.Proposals.note(persist)
-	if cfg := core.Configuration(); e.timed.last == 0 && core.Last() > core.Committed() && cfg != nil {
-		e.timed = timedBatch{last: core.Last(), since: e.host.Now(), waits: e.timed.waits[:0]}
-		for i := range cfg.Members {
-			e.timed.waits = append(e.timed.waits, cfg.Members[i].ID)
-		}
+	if e.timed.last == 0 && core.Last() > core.Committed() {
+		e.beginMeasuring(core)
+	}
+}
+
+// beginMeasuring makes the records that are not committed yet the timed batch.
+func (e *Engine) beginMeasuring(core *zab.Core) {
+	cfg := core.Configuration()
+	if cfg == nil {
+		return
+	}
+	e.timed = timedBatch{last: core.Last(), since: e.host.Now(), waits: e.timed.waits[:0]}
+	for i := range cfg.Members {
+		e.timed.waits = append(e.timed.waits, cfg.Members[i].ID)
 	}
 }
 
 // measure notes which servers have acknowledged the timed batch.
 func (e *Engine) measure(core *zab.Core) {
-	b, took := &e.timed, e.host.Now()-e.timed.since
+	b := &e.timed
+	took := e.host.Now() - b.since
 	if !b.committed && core.Committed() >= b.last {
 		b.committed = true
 		e.Counters.Proposals.Acked.Observe(took)

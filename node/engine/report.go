@@ -48,13 +48,14 @@ var reports = map[zab.EventKind]struct {
 
 func (e *Engine) logEvent(ev *zab.Event) {
 	how := reports[ev.Kind]
-	if ev.Detail == snapshotSync {
+	if ev.Snapshot {
 		how.level = zerolog.InfoLevel
 	}
 	if ev.Kind == zab.ServingStarted && e.members.removed {
 		how.text = "up to date, without a vote and without clients"
 	}
-	if e.setback.repeats(ev) {
+	repeated := e.leaderLosses.note(ev)
+	if repeated {
 		how.level = zerolog.DebugLevel
 	}
 	if how.text == "" {
@@ -87,31 +88,29 @@ func (e *Engine) logEvent(ev *zab.Event) {
 	l.Msg(how.text)
 }
 
-// setback is why this server has last lost a leader, and how often in a row without serving clients in between.
-type setback struct {
+// leaderLosses counts how often in a row this server has lost a leader for the same reason, without serving clients in between.
+type leaderLosses struct {
 	why string
 	retry
 }
 
-// repeats reports whether an event only repeats an attempt that keeps failing for the same reason. Ever fewer of them are logged.
-func (s *setback) repeats(ev *zab.Event) bool {
+// note counts an event, and reports whether it only repeats an attempt that keeps failing for the same reason. The longer that
+// goes on, the fewer attempts are logged.
+func (s *leaderLosses) note(ev *zab.Event) (repeated bool) {
 	switch ev.Kind { //nolint:exhaustive // other events repeat nothing
 	case zab.ServingStarted:
-		*s = setback{}
+		*s = leaderLosses{}
 	case zab.BecameFollowing:
 		return !s.worthLogging()
 	case zab.BecameLooking:
 		if ev.Detail != s.why {
-			*s = setback{why: ev.Detail}
+			*s = leaderLosses{why: ev.Detail}
 		}
 		s.failures++
 		return !s.worthLogging()
 	}
 	return false
 }
-
-// snapshotSync is ZooKeeper's word for synchronizing a follower with a snapshot.
-const snapshotSync = "SNAP"
 
 // unheardAfter is how long a server looks for a leader before it logs which servers it does not hear.
 const unheardAfter = 5 * time.Second
@@ -129,7 +128,8 @@ func (e *Engine) noteMissing() {
 			" and that no second server has the number of this one"
 	}
 	if !slices.Equal(missing, e.missing) {
-		e.missing, e.missingLogged = missing, false
+		e.missing = missing
+		e.missingLogged = false
 		return
 	}
 	if len(missing) == 0 || e.missingLogged {

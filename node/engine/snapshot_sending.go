@@ -16,8 +16,8 @@ import (
 // sending is the event loop's state of the snapshots that other servers need.
 type sending struct {
 	waiting    []recipient
-	checking   bool // the newest snapshot is being read for them
-	handOverAt time.Duration
+	checking   bool                  // the newest snapshot is being read for them, to find damage
+	handOverAt time.Duration         // when this leader may next hand over because it cannot write a snapshot
 	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
 	opened     openedSnapshots
 }
@@ -45,32 +45,45 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 // serveRecipients does the next step for the links that wait. good is a snapshot that was just read without errors, or 0. Any other
 // is read first, because a server that gets a damaged one can only ask again.
 func (e *Engine) serveRecipients(good zxid.Zxid) {
-	s, now := &e.sending, e.host.Now()
+	s := &e.sending
+	now := e.host.Now()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return !s.awaits(r.link) })
 	due := func(r recipient) bool { return now >= e.transferRetry(r.server).at }
 	if !slices.ContainsFunc(s.waiting, due) {
 		return
 	}
-	switch z := e.disk.NewestSnapshot(); {
-	case z == 0 || z < e.replica.Core().Base():
-		if e.needSnapshot(); e.snapshots.writer != nil {
+	z := e.disk.NewestSnapshot()
+	if z == 0 || z < e.replica.Core().Base() { // there is none that the log continues
+		e.needSnapshot()
+		if e.snapshots.writer != nil {
 			e.snapshots.writer.urgent.Store(true)
 		}
-	case z == good:
-		for _, r := range s.waiting {
-			if due(r) {
-				e.host.Start("snapshot opener", &snapshotOpener{e, r})
-			}
-		}
-		s.waiting = slices.DeleteFunc(s.waiting, due)
-	case !s.checking:
-		s.checking = true
-		e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: func(int64) {
-			s.checking = false
-			e.heal()
-			e.serveRecipients(z)
-		}})
+		return
 	}
+	if z != good {
+		e.checkSnapshot(z)
+		return
+	}
+	for _, r := range s.waiting {
+		if due(r) {
+			e.host.Start("snapshot opener", &snapshotOpener{e, r})
+		}
+	}
+	s.waiting = slices.DeleteFunc(s.waiting, due)
+}
+
+// checkSnapshot reads a snapshot to find damage, unless such a check is running, and then serves the recipients.
+func (e *Engine) checkSnapshot(z zxid.Zxid) {
+	if e.sending.checking {
+		return
+	}
+	e.sending.checking = true
+	done := func(int64) {
+		e.sending.checking = false
+		e.heal()
+		e.serveRecipients(z)
+	}
+	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: done})
 }
 
 // snapshotOpener is the worker that opens the newest snapshot for a recipient, because a disk may block in open.
@@ -90,7 +103,8 @@ func (w *snapshotOpener) Step() worker.Next {
 		})
 		return worker.Next{State: worker.Done}
 	}
-	if !e.sending.opened.add(raw) {
+	added := e.sending.opened.add(raw)
+	if !added {
 		_ = raw.Close() // it was only read
 		return worker.Next{State: worker.Done}
 	}
@@ -190,22 +204,13 @@ func (e *Engine) transferEnded(to zxid.ServerID, err error) {
 
 // leaveRecipients lets another server lead if followers wait for a snapshot that this one keeps failing to write.
 func (e *Engine) leaveRecipients() {
-	s, now := &e.sending, e.host.Now()
-	if len(s.waiting) > 0 && now >= s.handOverAt && e.replica.Core().HandOver(0, "this server cannot write the snapshot that a follower needs") {
+	s := &e.sending
+	now := e.host.Now()
+	if len(s.waiting) == 0 || now < s.handOverAt {
+		return
+	}
+	offered := e.replica.Core().HandOver(0, "this server cannot write the snapshot that a follower needs")
+	if offered {
 		s.handOverAt = now + handOverEvery
 	}
-}
-
-// receiveFailed logs why this server could not store a snapshot. The sender slows down its attempts. Any goroutine may call it.
-func (e *Engine) receiveFailed(err error) error {
-	if err != nil {
-		e.Lack(err)
-		e.Post(func() {
-			r := &e.snapshots.received
-			if r.failures++; r.worthLogging() {
-				e.opt.Log.Error().Err(err).Int("failures", r.failures).Msg("could not store a snapshot from another server")
-			}
-		})
-	}
-	return err
 }

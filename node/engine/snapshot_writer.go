@@ -36,7 +36,8 @@ const logLagRetry = time.Millisecond
 
 // Step implements worker.Worker and does one piece of the work.
 func (w *snapshotWriter) Step() worker.Next {
-	s, start := w.snapshot, w.e.host.Now()
+	s := w.snapshot
+	start := w.e.host.Now()
 	if w.e.ending.Load() {
 		w.end(errEnding)
 		return worker.Next{State: worker.Done}
@@ -48,20 +49,22 @@ func (w *snapshotWriter) Step() worker.Next {
 	} else if s.Lags() {
 		return worker.Next{State: worker.Parked, At: start + logLagRetry}
 	}
-	if done, err := s.Write(); done || err != nil {
+	done, err := s.Write()
+	if done || err != nil {
 		w.end(err)
 		return worker.Next{State: worker.Done}
 	}
 	now := w.e.host.Now()
 	w.worked += now - start
 	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
-		return worker.Next{}
+		return worker.Next{State: worker.Again}
 	}
 	rest := min(paceRest*w.worked, paceRestMax)
 	w.worked = 0
 	return worker.Next{State: worker.Parked, At: now + rest}
 }
 
+// end releases the image of the tree, removes the file after an error, and reports to the event loop.
 func (w *snapshotWriter) end(err error) {
 	w.e.state.Lock()
 	w.snapshot.Release()

@@ -4,23 +4,32 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/disk"
-	"github.com/zabkeeper/zabkeeper/node/peer"
-	"github.com/zabkeeper/zabkeeper/node/replica"
-	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
-	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // snapshots is the event loop's state of snapshots.
 type snapshots struct {
-	writer   *snapshotWriter // nil if none is being written
-	jitter   int             // random number of extra records, so that servers do not take snapshots at the same time
-	covered  disk.Logged     // what the log had when the newest snapshot began
-	nodes    int64           // number of nodes when the last one began; 0 before the first one since the start
-	data     int64           // their bytes of data
-	retryAt  time.Duration
-	needed   retry // of snapshots that cannot wait until retryAt
-	received retry // of snapshots from other servers
+	writer *snapshotWriter // nil if none is being written
+
+	// covered is what the log had when the newest snapshot began. A restart replays what was logged since then.
+	covered disk.Logged
+
+	// jitter is a random number of extra records before the next snapshot, so that servers do not write theirs at the same time.
+	// It is 0 until it is drawn.
+	jitter int
+
+	// nodes and data are the number of znodes and their bytes when the last snapshot began. They are 0 before the first one since
+	// the start.
+	nodes int64
+	data  int64
+
+	// retryAt is when the next periodic snapshot may begin after one has failed. A snapshot for a follower, or in place of damaged
+	// files, cannot wait that long, and has its own back-off in needed.
+	retryAt time.Duration
+	needed  retry
+
+	// received counts the failures to store a snapshot from another server, for the log.
+	received retry
 }
 
 // A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records in a
@@ -38,10 +47,14 @@ const snapshotRetry = time.Minute
 
 // considerSnapshot starts a snapshot if enough was logged since the last one.
 func (e *Engine) considerSnapshot() {
-	s, logged := &e.snapshots, e.disk.Logged()
+	s := &e.snapshots
+	logged := e.disk.Logged()
 	if s.writer != nil {
-		if logged.Records-s.writer.covers.Records > replayRecordsMax/4 || logged.Bytes-s.writer.covers.Bytes > replayBytesMax/4 {
-			s.writer.urgent.Store(true) // a restart replays what is logged in the meantime, too
+		// A restart also replays what is logged while the snapshot is written, so that must not become too much.
+		records := logged.Records - s.writer.covers.Records
+		bytes := logged.Bytes - s.writer.covers.Bytes
+		if records > replayRecordsMax/4 || bytes > replayBytesMax/4 {
+			s.writer.urgent.Store(true)
 		}
 		return
 	}
@@ -75,9 +88,15 @@ func (e *Engine) startSnapshot() {
 	s.jitter = 0
 	e.state.Lock()
 	t := e.state.Current().Tree
-	s.nodes, s.data = int64(t.NodeCount()), t.DataBytes()
-	s.writer = &snapshotWriter{e: e, snapshot: e.disk.BeginSnapshot(e.state.Current()),
-		digest: t.Digest(), began: e.host.Now(), covers: e.disk.Logged()}
+	s.nodes = int64(t.NodeCount())
+	s.data = t.DataBytes()
+	s.writer = &snapshotWriter{
+		e:        e,
+		snapshot: e.disk.BeginSnapshot(e.state.Current()),
+		digest:   t.Digest(),
+		began:    e.host.Now(),
+		covers:   e.disk.Logged(),
+	}
 	e.state.Unlock()
 	e.host.Start("snapshot writer", s.writer)
 }
@@ -85,6 +104,7 @@ func (e *Engine) startSnapshot() {
 // Uncovered returns how many records the newest snapshot lacks. The event loop must not step at the same time.
 func (e *Engine) Uncovered() int64 { return e.disk.Logged().Records - e.snapshots.covered.Records }
 
+// snapshotDone handles the result of the snapshot writer.
 func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	s := &e.snapshots
 	covers := s.writer.covers
@@ -93,12 +113,14 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		s.retryAt = e.host.Now() + snapshotRetry
 		e.Lack(err)
-		if s.needed.failed(e.host.Now(), time.Second, snapshotRetry); s.needed.failures > 1 {
+		s.needed.failed(e.host.Now(), time.Second, snapshotRetry)
+		if s.needed.failures > 1 {
 			e.leaveRecipients()
 		}
 		return
 	}
-	s.covered, s.needed = covers, retry{}
+	s.covered = covers
+	s.needed = retry{}
 	if o := e.opt.Observer; o != nil {
 		o.SnapshotWritten(z, digest)
 	}
@@ -107,67 +129,3 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	e.log.wake()
 	e.serveRecipients(z)
 }
-
-// snapshotSink takes a snapshot that the leader sends.
-type snapshotSink struct {
-	e  *Engine
-	id zab.LinkID
-	r  *snapshot.Receiver
-}
-
-// SnapshotBegin implements peer.Handler.
-func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.SnapshotSink, error) {
-	r, err := e.disk.Receive(z, size)
-	if err != nil {
-		return nil, e.receiveFailed(err)
-	}
-	e.Post(func() { e.endHold(holdEndBySnapshot) }) // they need not wait for all of it
-	return &snapshotSink{e: e, id: id, r: r}, nil
-}
-
-func (s *snapshotSink) Write(p []byte) (int, error) {
-	n, err := s.r.Write(p)
-	return n, s.e.receiveFailed(err)
-}
-
-// Finish verifies the file and adds it to this server's snapshots. The state in memory is replaced once the
-// log has been emptied.
-func (s *snapshotSink) Finish() error {
-	a, received, err := s.e.disk.FinishReceiving(s.r)
-	if err != nil {
-		return s.e.receiveFailed(err)
-	}
-	s.e.Post(func() {
-		s.e.traceSnapshot(s.e.linked[s.id], s.e.opt.Self.ID, a.Zxid)
-		if s.e.replica.Core().SnapshotReceived(s.id, received) {
-			s.e.disk.Offer(s.id, a)
-		}
-	})
-	return nil
-}
-
-// Resume implements peer.ResumableSink.
-func (s *snapshotSink) Resume(id zab.LinkID) { s.id = id }
-
-func (s *snapshotSink) Abort() { _ = s.r.Abort() }
-
-// install replaces the state in memory by a received snapshot, after the log was emptied for it.
-func (e *Engine) install(link zab.LinkID, seq uint64) {
-	e.endHold(holdEndBySnapshot)
-	a := e.disk.Take(link)
-	e.state.Lock()
-	a.Watches, a.ZooKeeper = e.state.Current().Watches, e.state.Current().ZooKeeper
-	e.replica.Core().Persisted(seq)
-	e.replica.Install(a)
-	e.state.Replace(a)
-	e.state.Unlock()
-	e.snapshots.covered, e.snapshots.received = e.disk.Logged(), retry{}
-	e.opt.Log.Info().Stringer("zxid", a.Zxid).Int("znodes", a.Tree.NodeCount()).
-		Msg("snapshot from the leader installed")
-	if o := e.opt.Observer; o != nil {
-		o.Installed()
-	}
-}
-
-// Arrived returns the snapshot that was received on a link and waits to be installed.
-func (e *Engine) Arrived(link zab.LinkID) *replica.State { return e.disk.Arrived(link) }

@@ -51,18 +51,25 @@ func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
 // traceMessage logs the zxid that a message is about. A proposal is about its last record, as the acknowledgement
 // that answers it. A message about an epoch has counter 0.
 func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
-	about, records := max(m.Zxid, m.Commit), 0
+	about := max(m.Zxid, m.Commit)
 	switch {
 	case m.Kind == zab.NackEpoch:
 		about = zxid.New(m.Accepted, 0)
-	case m.Kind == zab.NewEpoch || about == 0 && m.Epoch != 0:
+	case m.Kind == zab.NewEpoch, about == 0 && m.Epoch != 0:
 		about = zxid.New(m.Epoch, 0)
 	case about == 0 && m.Kind >= zab.PassThrough:
 		about = zxid.New(e.replica.Core().Last().Epoch(), 0)
 	}
+	records := 0
 	for _, run := range m.Runs {
-		for r, err := record.Decode(run); err == nil; r, err = record.Decode(run) {
-			about, records, run = r.Zxid, records+1, run[len(r.Raw):]
+		for {
+			r, err := record.Decode(run)
+			if err != nil {
+				break // the end of the run
+			}
+			about = r.Zxid
+			records++
+			run = run[len(r.Raw):]
 		}
 	}
 	e.trace(replica.KindName(m.Kind), from, to, about, "records", records)

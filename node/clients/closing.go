@@ -1,0 +1,122 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/worker"
+)
+
+// A connection ends in one of two ways. closeWhenSent lets it send its output, then closes the sending side, and reads input for a
+// while longer. cut closes the socket at once, and discards output and requests. In both cases the connection's own goroutine then
+// reads an error, and removes the connection in gone.
+
+// closeGracefully closes the connection after sending all pending output.
+func (c *Conn) closeGracefully() {
+	c.mu.Lock()
+	c.closeWhenSent()
+	c.mu.Unlock()
+}
+
+// closeWhenSent closes the connection as soon as all output is sent. mu is held.
+func (c *Conn) closeWhenSent() {
+	c.stage = max(c.stage, draining)
+	if c.out.len() == 0 && !c.out.sending {
+		c.finish()
+	}
+	c.resume()
+}
+
+// finish closes the sending side. Input is still read for a while, so that no reset destroys the last reply.
+// mu is held.
+func (c *Conn) finish() {
+	if c.stage == closed {
+		return
+	}
+	c.stage = closed
+	c.checkDelivery() // now, because with TLS the end of the stream is data, too
+	c.socket.CloseWrite()
+	c.closedAt = c.s.host.Now()
+	c.deadline.Store(int64(c.closedAt + lingerTimeout))
+	c.resume()
+}
+
+// abort closes the connection at once.
+func (c *Conn) abort() {
+	c.mu.Lock()
+	c.cut()
+	c.mu.Unlock()
+}
+
+// cut is abort with mu held. It releases the room of the connection's requests.
+func (c *Conn) cut() {
+	if c.s.serving.Stopping() && c.losesAnswers() {
+		c.delivery.lost = true
+	}
+	c.stage = closed
+	c.closedAt = 0
+	c.dropOutput()
+	writes, bytes := c.dropQueue()
+	if writes > 0 {
+		c.delivery.lost = true
+	}
+	c.releaseLarge(&c.large)
+	c.s.admission.leave(writes, bytes)
+	c.socket.Close()
+	c.resume()
+}
+
+// dropOutput discards what was not sent. A goroutine that is sending notices that unsent is nil. mu is held.
+func (c *Conn) dropOutput() {
+	c.out.full = nil
+	c.out.fullBytes = 0
+	c.out.buf = nil
+	c.out.unsent = nil
+	for len(c.out.held) > 0 {
+		c.releaseEvents()
+	}
+	c.countOutput()
+}
+
+// dropQueue discards the unanswered requests, and returns the number and the size of the submitted writes among them. mu is held.
+func (c *Conn) dropQueue() (writes, bytes int) {
+	for i := c.queue.head; i < len(c.queue.items); i++ {
+		r := &c.queue.items[i]
+		if r.submitted {
+			writes++
+			bytes += r.size
+		}
+		c.releaseLarge(&r.large)
+	}
+	c.queue = queue{}
+	c.countQueue()
+	return writes, bytes
+}
+
+// end drops all further input. Pending output is still sent.
+func (c *Conn) end() worker.State {
+	c.phase = ending
+	return worker.Again
+}
+
+// linger reads and drops input after the last reply, because closing a socket with unread input resets the
+// connection, and the client could lose the reply.
+func (c *Conn) linger() worker.State {
+	c.droppedAt.Store(int64(c.in.at))
+	c.in.drop()
+	if c.in.err != nil {
+		return c.gone()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage != closed {
+		return c.wait() // until all output is sent
+	}
+	return worker.Input
+}
+
+// gone cleans up after a client that has disconnected.
+func (c *Conn) gone() worker.State {
+	c.abort()
+	c.s.forget(c)
+	c.in.drop()
+	c.in.received(0, nil)
+	return worker.Done
+}

@@ -1,0 +1,110 @@
+package clients
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+)
+
+// Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
+// since the last call. every is the period of the calls.
+func (s *Service) Sweep(every time.Duration) (heard []uint64) {
+	now := s.host.Now()
+	heard = s.sweepConnections(now)
+
+	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
+	for _, l := range s.locals.expire(now, pauseMax) {
+		s.expireLocally(l, now)
+	}
+	s.closeStalled(now)
+	s.shedTLSBuffers()
+	s.summarizeExpiries(now)
+	s.endSlowdowns(now)
+	s.recallRefusedWatchers()
+	s.activity.roll(now)
+	s.writeLog(now)
+	return heard
+}
+
+// sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the read
+// index whose grant will confirm that the leader got this report; see lease.
+func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
+	expectsLeader := s.expectsLeader()
+	holding := s.holding()
+	anyLease := false
+	for _, c := range s.directory.all() {
+		if !expectsLeader {
+			c.retryConnect() // if there is still no leader, that turns the client away
+		}
+		if c.timedOut(now) {
+			if c.session.Load() == 0 {
+				s.Counters.Silent.Add(1)
+			}
+			c.abort()
+			continue
+		}
+		id := c.session.Load()
+		s.renewLease(c)
+		if c.lease.exists() {
+			anyLease = true
+		}
+		active := c.takeActivity()
+		if !active || id == 0 {
+			continue
+		}
+		local := s.locals.touch(id, now)
+		if local {
+			continue
+		}
+		if holding {
+			c.heard.Store(true) // for the first report after the hold
+			continue
+		}
+		heard = append(heard, id)
+		c.lease.reported(now)
+	}
+	if anyLease && !holding {
+		s.reports.add(s.loop.ReadIndex(), now)
+	}
+	return heard
+}
+
+// timedOut reports whether the connection is past its deadline, and need not stay for an answer that is on its way.
+func (c *Conn) timedOut(now time.Duration) bool {
+	deadline := c.deadline.Load()
+	if deadline == 0 || int64(now) < deadline {
+		return false
+	}
+	return !c.lingers(now)
+}
+
+// takeActivity reports whether the client was active since the last call. A client whose requests wait because this server is
+// busy counts as active.
+func (c *Conn) takeActivity() bool {
+	heard := c.heard.Swap(false)
+	return heard || c.waitsForServer.Load()
+}
+
+// logLaterMax limits the log entries that clients can cause between two sweeps.
+const logLaterMax = 100
+
+// logLater calls write during the next sweep, which holds no lock.
+func (s *Service) logLater(write func()) {
+	s.logLock.Lock()
+	defer s.logLock.Unlock()
+	if len(s.toLog) < logLaterMax {
+		s.toLog = append(s.toLog, write)
+	}
+}
+
+// writeLog writes the entries that logLater has collected.
+func (s *Service) writeLog(now time.Duration) {
+	s.logLock.Lock()
+	toLog := s.toLog
+	s.toLog = nil
+	s.logLock.Unlock()
+	s.warnOfMemory(now) // before the refusals that it explains
+	for _, write := range toLog {
+		write()
+	}
+}

@@ -1,0 +1,29 @@
+package engine
+
+import (
+	"sync/atomic"
+
+	"github.com/zabkeeper/zabkeeper/node/latency"
+)
+
+// Counters hold the engine's statistics.
+type Counters struct {
+	Elections, Diffs, Snaps atomic.Uint64
+	Sync, Snapshot          latency.Meter
+	Pauses                  latency.Meter   // of the event loop that were longer than clock.PauseMax
+	SlowSyncs               atomic.Uint64   // syncs that took at least slowSync
+	Applied                 atomic.Uint64   // records
+	Received                atomic.Uint64   // records from a leader
+	Learned                 atomic.Uint64   // records that were applied while another server led
+	Batches                 latency.Numbers // records that one sync covered
+	Expired                 atomic.Uint64   // sessions that this server expired
+	Scrubs                  atomic.Uint64   // readings of all stored files
+	Proposals               Proposals
+	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
+	ObserverSync            latency.Meter // the same, as an observer
+	Looking                 latency.Meter // how long each search for a leader took, until clients were served
+	LookingToLead           latency.Meter // the same, for searches after which this server led
+	Holds                   latency.Meter // how long clients were kept without a leader
+	Resent                  atomic.Uint64 // transactions that were sent late or again
+	LeadsSince              atomic.Int64  // when it became leader, by the server's clock; 0 if it is not leader
+}

@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Role is the server's role in its cluster, in the words that operators see.
+type Role struct {
+	Mode   string // standalone, leader, follower, observer, looking, read-only
+	Phase  string
+	Leader zxid.ServerID
+	Epoch  zxid.Epoch
+	Why    string // why it does not serve clients; "" if it does
+}
+
+// Role returns the server's role after the last step. Any goroutine may call it.
+func (e *Engine) Role() Role { return *e.role.Load() }
+
+// noteRole publishes the role if it has changed.
+func (e *Engine) noteRole() {
+	core := e.replica.Core()
+	r := Role{Mode: string(e.currentRole()), Phase: core.Phase().String()}
+	r.Leader, r.Epoch = core.Leader()
+	if e.state.Mode() == state.Closed {
+		r.Why = e.Why()
+	}
+	if old := e.role.Load(); old == nil || *old != r {
+		changed := r // a copy, so that r stays on the stack in the steps that change nothing
+		e.role.Store(&changed)
+	}
+}
+
+func (e *Engine) currentRole() role.Role {
+	if e.state.Mode() == state.ReadOnly {
+		return role.ReadOnly
+	}
+	core := e.replica.Core()
+	switch core.Role() {
+	case zab.Leading:
+		cfg := core.Configuration()
+		if e.opt.Standalone && cfg != nil && len(cfg.Members) == 1 {
+			return role.Standalone
+		}
+		return role.Leader
+	case zab.Following:
+		if !core.Voter() {
+			return role.Observer
+		}
+		return role.Follower
+	default:
+		return role.Looking
+	}
+}

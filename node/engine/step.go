@@ -1,0 +1,197 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// TickEvery is the resolution of all protocol timeouts.
+const TickEvery = 10 * time.Millisecond
+
+// Step implements worker.Worker. It is one round of the event loop: time, then input, then the results.
+func (e *Engine) Step() worker.Next {
+	if e.host.Now()-e.lastTick >= TickEvery/2 {
+		e.tick()
+	}
+	e.inbox.take(&e.round)
+	for i := range e.round.events {
+		e.handle(&e.round.events[i])
+		e.round.events[i] = event{}
+	}
+	if e.replica.Core().Redials() != 0 {
+		e.replica.CheckConnections(e.peers.Hears)
+	}
+	e.replica.SubmitAwaited(e.round.submits)
+	if e.round.reads && !e.holding() { // after a hold, release asks for a read index
+		e.replica.ReadIndex(e.round.read)
+	}
+	more := e.carryOut()
+	if o := e.opt.Observer; o != nil {
+		o.RoundEnded()
+	}
+	if more {
+		return worker.Next{State: worker.Again}
+	}
+	return worker.Next{State: worker.Parked, At: e.lastTick + TickEvery}
+}
+
+// tick advances the replica's clock, and does the periodic work that is due.
+func (e *Engine) tick() {
+	previous := e.lastTick
+	e.lastTick = e.host.Now()
+	gap := e.lastTick - previous
+	if previous > 0 && gap > pauseMin {
+		e.notePause(gap)
+	}
+	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
+	e.noteHealth()
+	for _, x := range e.replica.Expiries() {
+		if x.SilenceMs > 0 {
+			e.Counters.Expired.Add(1)
+		}
+		e.clients.Expired(&x)
+	}
+	e.sweepRoster()
+	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
+		e.lastLeases = e.lastTick
+		e.clients.EndLeases(e.sweepEvery / 4)
+		if e.holding() {
+			e.limitHold()
+		}
+	}
+	if e.lastTick-e.lastSweep >= e.sweepEvery {
+		e.lastSweep = e.lastTick
+		if gap >= e.sweepEvery {
+			// The pings that arrived during this pause are still unread, so report again after two ticks.
+			e.lastSweep -= max(0, e.sweepEvery-2*TickEvery)
+		}
+		e.sweep()
+		e.noteMissing()
+		e.noteTable()
+		e.heal()
+	}
+	if e.drain != nil {
+		e.continueDrain()
+	}
+	if len(e.sending.waiting) > 0 {
+		e.serveRecipients(0)
+	}
+}
+
+// sweep reports the active sessions to the leader.
+func (e *Engine) sweep() {
+	heard := e.clients.Sweep(e.sweepEvery)
+	if len(heard) > 0 {
+		e.replica.Touch(heard)
+	}
+}
+
+// handle passes one input to the replica.
+func (e *Engine) handle(in *event) {
+	switch {
+	case in.do != nil:
+		in.do()
+	case in.seq > 0:
+		e.persisted(in)
+	}
+	if len(in.messages) > 0 && e.tracing() {
+		e.traceReceived(in.link, in.messages)
+	}
+	for _, m := range in.messages {
+		e.witnessMessage(in.link, m)
+		e.replica.Message(in.link, m)
+	}
+}
+
+// carryOut does what the replica asks for until it asks for nothing more. It returns true if it stopped
+// earlier, because applying took so long that the clock must be checked first.
+func (e *Engine) carryOut() (more bool) {
+	for !more {
+		rd := e.replica.Ready()
+		if o := e.opt.Observer; o != nil {
+			seen := rd // so that rd stays on the stack
+			o.Ready(&seen)
+		}
+		e.noteDecisions(&rd)
+		if rd.Resent > 0 {
+			e.Counters.Resent.Add(uint64(rd.Resent))
+		}
+		e.noteProgress(rd.Persist)
+		e.log.enqueue(rd.Persist)
+		e.sendAll(&rd)
+		for _, q := range rd.ReadLog {
+			e.host.Start("log reader", &logReader{e, q})
+		}
+		for _, id := range rd.SendSnapshot {
+			e.sendSnapshot(id)
+		}
+		if rd.Apply {
+			more = e.apply()
+		}
+		if rd.Confirmed != 0 {
+			e.clients.ReadIndexConfirmed(rd.Confirmed)
+		}
+		e.grant(rd.ReadIndex)
+		if !rd.Apply {
+			break
+		}
+	}
+	e.log.noteDecided(e.replica.Decided())
+	e.updateMode()
+	return more
+}
+
+// apply applies committed records and sends the replies. It reports whether more records are left.
+func (e *Engine) apply() (more bool) {
+	before := e.state.Applied()
+	e.state.Lock()
+	more = e.replica.Apply(e.clients)
+	e.state.NoteApplied()
+	e.state.Unlock()
+	count := recordsBetween(before, e.state.Applied())
+	e.Counters.Applied.Add(count)
+	if !e.replica.Core().IsLeader() {
+		e.Counters.Learned.Add(count)
+	}
+	if o := e.opt.Observer; o != nil {
+		o.Applied(before)
+	}
+	e.clients.Flush(e.Busy())
+	e.considerSnapshot()
+	return more
+}
+
+// recordsBetween returns how many records follow before, up to and including last. If the epochs differ, it counts only those of
+// the last epoch.
+func recordsBetween(before, last zxid.Zxid) uint64 {
+	if last.Epoch() != before.Epoch() {
+		return uint64(last.Counter())
+	}
+	return uint64(last - before)
+}
+
+// grant answers the syncs of all rounds up to this one.
+func (e *Engine) grant(round uint64) {
+	if round == 0 {
+		return
+	}
+	e.state.RLock()
+	e.clients.ReadIndexReached(round)
+	e.state.RUnlock()
+	e.clients.Flush(e.Busy())
+}
+
+// persisted tells the replica which disk work is complete.
+func (e *Engine) persisted(in *event) {
+	if o := e.opt.Observer; o != nil {
+		o.Durable(in.seq)
+	}
+	if in.install {
+		e.install(in.link, in.seq)
+	} else {
+		e.replica.Core().Persisted(in.seq)
+	}
+}

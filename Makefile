@@ -18,6 +18,7 @@ CYCLES ?= 2000
 POWERCUTS ?= 100
 CLUSTERS ?= 4
 FAILOVERS ?= 20
+WORKLOADS ?= 100
 TIER2 = ./systemtest/faults/install_tools.sh && set -o pipefail && go test -count=$(ROUNDS) -timeout 24h -v ./systemtest/faults -tier 2
 QUIETLY = 2>&1 | grep --line-buffered -vE '^=== (RUN|PAUSE|CONT)'
 SECONDS ?= 5
@@ -30,11 +31,13 @@ migrations: ROUNDS ?= 20
 bench-compare: ROUNDS ?= 5
 faults: DURATION ?= 60s
 faults: PARALLEL ?= 2
+workloads: SEED ?= 1
+workloads: PARALLEL ?= 2
 search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare search mutants faults cycles failover migrations applications upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare search mutants faults cycles failover workloads migrations applications upstream run stop clients clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z][a-z -]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -173,6 +176,10 @@ cycles: ## as root, kill CLUSTERS (4) clusters with CYCLES (2000) kill -9 and PO
 
 failover: ## as root, measure how long writes wait when the leader is killed or isolated, FAILOVERS (20) times each
 	$(TIER2) -run Failover -failovers $(FAILOVERS) $(QUIETLY)
+
+workloads: ## drive servers to their memory limits with WORKLOADS (100) drawn workloads, from SEED (1), PARALLEL (2) at a time (needs Debian)
+	./systemtest/install.sh
+	set -o pipefail; go test -count=1 -timeout 0 -v -run Workloads ./systemtest/leaks -first $(SEED) -workloads $(WORKLOADS) -parallel $(PARALLEL) -recover 10s $(QUIETLY)
 
 migrations: ## move live clients from ZooKeeper and back, ROUNDS (20) times, half of them with a kill and some with a million znodes; replace as many ensembles in place; then compare as many copies (needs Maven)
 	./systemtest/install.sh && set -o pipefail && go test -count=1 -timeout 24h -v -run 'TestMigrate|TestSwaps|TestCopies' ./systemtest/migration -rate 5000 -back -rounds $(ROUNDS) -copies $(ROUNDS) -multis 1000 $(QUIETLY)

@@ -112,6 +112,9 @@ func TestImagesOfLargeNodesComeInSmallPieces(t *testing.T) {
 	for i := range 12 {
 		f.delete(fmt.Sprint("/", i), -1)
 	}
+	if !img.Backlogged() {
+		t.Error("the deleted nodes wait for Next, but the image reports no backlog")
+	}
 	var whole, piece []byte
 	for done := false; !done; whole = append(whole, piece...) {
 		if piece, done = img.Next(piece[:0], 128); len(piece) > 3*imagePieceBytes {

@@ -43,7 +43,8 @@ func (a *admission) leave(writes, bytes int) {
 	}
 	var waiting []*Conn
 	if len(a.waiting) > 0 && !a.full() {
-		waiting, a.waiting = a.waiting, nil
+		waiting = a.waiting
+		a.waiting = nil
 	}
 	a.mu.Unlock()
 	for _, c := range waiting {

@@ -11,7 +11,8 @@ import (
 // one when the socket has data.
 const inputBytes = 32 << 10
 
-// shortInputBytes is the size of a buffer while connections wait for memory, because each of them keeps what it has read.
+// shortInputBytes is the size of new buffers while the server is short of memory for requests. A connection that must
+// wait keeps what it has read.
 const shortInputBytes = 4 << 10
 
 var inputBuffers = sync.Pool{New: func() any { b := make([]byte, inputBytes); return &b }}

@@ -40,62 +40,6 @@ func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 // ConnectionBytes is what an idle connection takes, with its goroutine.
 const ConnectionBytes = 10 << 10
 
-// What encryption adds to ConnectionBytes. The buffer for a record grows with the longest one, and never shrinks.
-const (
-	tlsIdleBytes        = 14 << 10
-	tlsRecordBytes      = 40 << 10 // more once the client has sent a record that is not short
-	tlsShortRecordBytes = 2 << 10
-)
-
-// countTLS sets what encryption adds to the connection's memory. Only the goroutine that steps the connection calls it.
-func (c *Conn) countTLS(bytes int64) {
-	if before := c.tlsBytes.Load(); bytes != before {
-		c.tlsBytes.Store(bytes)
-		c.s.tlsBytes.Add(bytes - before)
-	}
-}
-
-// Bytes estimates the memory of the connection while it is idle.
-func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tlsBytes.Load() }
-
-// shedTLSBuffers closes idle connections whose buffers for records have grown, if these take the sessions far beyond their limit.
-// Nothing else frees such a buffer. The clients reconnect, and their sessions continue.
-func (s *Service) shedTLSBuffers() {
-	limit := s.opt.SessionsBytesMax
-	if limit == 0 || s.tlsBytes.Load() == 0 {
-		return
-	}
-	excess := s.Memory()[PartSessions].Bytes - 2*limit
-	if excess <= 0 {
-		return
-	}
-	for _, c := range s.directory.all() {
-		if excess <= 0 {
-			return
-		}
-		if c.tlsBytes.Load() > tlsIdleBytes && c.leavesIfIdle() {
-			excess -= tlsRecordBytes
-		}
-	}
-}
-
-// leavesIfIdle closes the connection for shedTLSBuffers, unless it has requests. It reports whether the connection is ending.
-func (c *Conn) leavesIfIdle() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stage >= draining {
-		return true
-	}
-	if c.queue.len() > 0 || c.waitsForServer.Load() {
-		return false
-	}
-	c.s.Counters.GrowthRefused[PartSessions].Add(1)
-	c.s.refused("a client was disconnected to free its TLS buffers, because the sessions are far beyond their memory limit",
-		refusal{client: c.remote, limit: c.s.opt.SessionsBytesMax, setting: PartSessions.setting(), metric: "growth_refused"})
-	c.closeWhenSent()
-	return true
-}
-
 // Memory returns the usage of each part. The caller holds no lock.
 func (s *Service) Memory() [parts]Usage {
 	sessions := int64(s.directory.count())*ConnectionBytes + s.tlsBytes.Load()
@@ -133,37 +77,60 @@ func shownPath(path string) string {
 }
 
 // Largest finds the holders of a part. It visits every connection. The caller holds no lock.
-func (s *Service) Largest(u Usage) (h Holders) {
+func (s *Service) Largest(u Usage) Holders {
 	switch u.Part {
 	case PartTree:
-		for _, c := range s.directory.all() {
-			if grown := c.grown.Load(); grown > max(h.ClientBytes, u.Bytes/100) {
-				h.Client, h.Session, h.ClientBytes = c.remote, c.session.Load(), grown
-			}
-		}
-		s.state.RLock()
-		largest := s.state.Current().Tree.LargestSubtrees(1)[0]
-		s.state.RUnlock()
-		h.Subtree, h.SubtreeBytes = shownPath(largest.Path), largest.Bytes
+		return s.largestInTree(u.Bytes)
 	case PartWatches:
-		if list := s.watchers(); len(list) > 0 {
-			h.Client, h.Session, h.ClientBytes = list[0].remote, list[0].session.Load(), list[0].bytes
-		}
+		return s.largestWatcher()
 	default:
-		bytes := map[string]int64{}
-		for _, c := range s.directory.all() {
-			bytes[c.from.Address] += c.Bytes()
+		return s.largestAddress()
+	}
+}
+
+// largestInTree names the largest subtree, and the client that has added the most, if that is more than a hundredth.
+func (s *Service) largestInTree(treeBytes int64) (h Holders) {
+	for _, c := range s.directory.all() {
+		grown := c.grown.Load()
+		if grown > max(h.ClientBytes, treeBytes/100) {
+			h = c.asHolder(grown)
 		}
-		for address, sessions := range s.newcomers.all() {
-			bytes[address] += int64(sessions) * tree.SessionBytes
-		}
-		for _, address := range slices.Sorted(maps.Keys(bytes)) {
-			if bytes[address] > h.ClientBytes {
-				h.Client, h.ClientBytes = address, bytes[address]
-			}
+	}
+	s.state.RLock()
+	largest := s.state.Current().Tree.LargestSubtrees(1)[0]
+	s.state.RUnlock()
+	h.Subtree = shownPath(largest.Path)
+	h.SubtreeBytes = largest.Bytes
+	return h
+}
+
+func (s *Service) largestWatcher() Holders {
+	list := s.watchers()
+	if len(list) == 0 {
+		return Holders{}
+	}
+	return list[0].asHolder(list[0].bytes)
+}
+
+// largestAddress names the address whose connections and recent sessions take the most.
+func (s *Service) largestAddress() (h Holders) {
+	bytes := map[string]int64{}
+	for _, c := range s.directory.all() {
+		bytes[c.from.Address] += c.Bytes()
+	}
+	for address, sessions := range s.newcomers.all() {
+		bytes[address] += int64(sessions) * tree.SessionBytes
+	}
+	for _, address := range slices.Sorted(maps.Keys(bytes)) {
+		if bytes[address] > h.ClientBytes {
+			h = Holders{Client: address, ClientBytes: bytes[address]}
 		}
 	}
 	return h
+}
+
+func (c *Conn) asHolder(bytes int64) Holders {
+	return Holders{Client: c.remote, Session: c.session.Load(), ClientBytes: bytes}
 }
 
 type watcher struct {
@@ -191,28 +158,34 @@ func (s *Service) watchers() (list []watcher) {
 // warnOfMemory logs the parts that are near their limits, each once a minute, and that they no longer are.
 func (s *Service) warnOfMemory(now time.Duration) {
 	for _, u := range s.Memory() {
-		warned := &s.warned[u.Part]
-		due := *warned == 0 || now-*warned >= refusalEvery
-		if !due || !u.NearLimit() && *warned == 0 {
+		warnedAt := s.warned[u.Part]
+		if warnedAt != 0 && now-warnedAt < refusalEvery {
 			continue
 		}
-		if !u.NearLimit() {
-			*warned = 0
-			s.opt.Log.Info().Int64("bytes", u.Bytes).Int64("limit", u.Max).Msgf("the memory for the %s is no longer near its limit", u.Part)
-			continue
+		switch {
+		case u.NearLimit():
+			s.warned[u.Part] = max(now, 1)
+			s.logNearLimit(u)
+		case warnedAt != 0:
+			s.warned[u.Part] = 0
+			s.opt.Log.Info().Int64("bytes", u.Bytes).Int64("limit", u.Max).
+				Msgf("the memory for the %s is no longer near its limit", u.Part)
 		}
-		*warned = max(now, 1)
-		h, e := s.Largest(u), s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", u.Part.setting())
-		if h.Subtree != "" {
-			e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)
-		}
-		if h.Client != "" {
-			e.Str("largest_client", h.Client).Int64("client_bytes", h.ClientBytes)
-		}
-		if h.Session != 0 {
-			e.Str("session", fmt.Sprintf("0x%x", h.Session))
-		}
-		e.Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
-			u.Part, u.Bytes*100/u.Max)
 	}
+}
+
+func (s *Service) logNearLimit(u Usage) {
+	h := s.Largest(u)
+	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", u.Part.setting())
+	if h.Subtree != "" {
+		e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)
+	}
+	if h.Client != "" {
+		e.Str("largest_client", h.Client).Int64("client_bytes", h.ClientBytes)
+	}
+	if h.Session != 0 {
+		e.Str("session", fmt.Sprintf("0x%x", h.Session))
+	}
+	e.Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
+		u.Part, u.Bytes*100/u.Max)
 }

@@ -50,8 +50,8 @@ func (o *output) grow() {
 	}
 }
 
-// event adds an event. It does not enlarge long buffers: many clients can get the same events, so that all their buffers
-// would be copied at the same time, while everybody waits.
+// event adds an event. It starts a new buffer rather than enlarge a long one. Many clients can get the same events, and
+// the event loop would have to copy all their buffers at once.
 func (o *output) event(frame []byte) {
 	if len(o.buf) > 0 && len(o.buf)+len(frame) > outBufferKeep {
 		o.closeBuffer()
@@ -61,21 +61,25 @@ func (o *output) event(frame []byte) {
 }
 
 func (o *output) closeBuffer() {
-	o.full, o.fullBytes, o.buf = append(o.full, o.buf), o.fullBytes+len(o.buf), nil
+	o.full = append(o.full, o.buf)
+	o.fullBytes += len(o.buf)
+	o.buf = nil
 }
 
-// memory returns what the output keeps alive, if that is much.
+// memory returns the bytes that the output keeps alive. Small buffers do not count.
 func (o *output) memory() int64 { return o.unread.Load() + o.pinned.Load() }
 
 // next moves the next buffer to unsent, and returns it. It is empty if there is nothing to send.
 func (o *output) next() []byte {
 	switch {
 	case len(o.full) > 0:
-		o.unsent, o.full[0] = o.full[0], nil
+		o.unsent = o.full[0]
+		o.full[0] = nil
 		o.full = o.full[1:]
 		o.fullBytes -= len(o.unsent)
 	case len(o.buf) > 0:
-		o.unsent, o.buf = o.buf, nil
+		o.unsent = o.buf
+		o.buf = nil
 	default:
 		return nil
 	}
@@ -101,13 +105,17 @@ func (c *Conn) countOutput() {
 }
 
 func (s *Service) countUnread(more int64) {
-	if most := s.opt.UnreadBytesMax; s.unread.Add(more) > most && most > 0 && more > 0 {
+	unread := s.unread.Add(more)
+	if more <= 0 || s.opt.UnreadBytesMax == 0 {
+		return
+	}
+	if unread > s.opt.UnreadBytesMax {
 		s.sender.crowded.Store(true)
 		s.sender.wake()
 	}
 }
 
-// shedOutput closes the connections with the most unread output until the others may keep theirs.
+// shedOutput closes the connections with the most unread output until the rest is within the limit.
 func (s *Service) shedOutput() {
 	if s.opt.UnreadBytesMax == 0 || s.unread.Load() <= s.opt.UnreadBytesMax {
 		return
@@ -170,18 +178,21 @@ func (c *Conn) Sent(err error) {
 
 // sendAll sends the output. The caller has set sending. mu is held, except while the socket is used.
 func (c *Conn) sendAll() {
-	for copied := false; c.out.len() > 0; {
+	copied := false // whether shared events were copied in this call
+	for c.out.len() > 0 {
 		var b []byte
 		switch {
 		case !c.out.eventsAreNext():
 			b = c.out.next()
 		case copied: // other clients must not wait until a thousand watchers have got a megabyte each
 			c.countOutput()
-			c.out.sending, c.out.scheduled = false, true
+			c.out.sending = false
+			c.out.scheduled = true
 			c.s.sender.add(c)
 			return
 		default:
-			b, copied = c.nextEvents(), true
+			b = c.nextEvents()
+			copied = true
 		}
 		if len(b) == 0 {
 			c.out.unsent = nil
@@ -266,13 +277,15 @@ func (s *sender) close() {
 }
 
 func (s *sender) Step() worker.Next {
-	if s.crowded.Swap(false) {
+	crowded := s.crowded.Swap(false)
+	if crowded {
 		s.shed()
 	}
 	if s.next == len(s.batch) {
 		clear(s.batch)
 		s.mu.Lock()
-		s.batch, s.queue, s.next = s.queue, s.batch[:0], 0
+		s.batch, s.queue = s.queue, s.batch[:0] // swap the buffers
+		s.next = 0
 		closed := s.closed
 		s.mu.Unlock()
 		switch {

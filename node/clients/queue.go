@@ -99,17 +99,24 @@ func (q *queue) pop() {
 	*r = request{}
 	q.head++
 	switch {
-	case q.head == len(q.items) && cap(q.items) > 256:
-		q.items, q.head, q.looked = nil, 0, 0
 	case q.head == len(q.items):
-		q.items, q.head, q.looked = q.items[:0], 0, 0
-	case q.head > 256 && q.head*2 > len(q.items):
+		q.items = q.items[:0]
+		if cap(q.items) > queueItemsKept {
+			q.items = nil
+		}
+		q.head = 0
+		q.looked = 0
+	case q.head > queueItemsKept && q.head*2 > len(q.items):
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
+		q.items = q.items[:n]
 		q.looked -= q.head
-		q.items, q.head = q.items[:n], 0
+		q.head = 0
 	}
 }
+
+// queueItemsKept is how many unused items a queue may keep.
+const queueItemsKept = 256
 
 // Limits for the requests between two submitted writes: their number, the number of those with long replies,
 // and the expected bytes of all replies.
@@ -127,6 +134,11 @@ func (q *queue) maySubmit() bool {
 		return true
 	}
 	first := q.first()
-	return first.kind == waitCommit && first.submitted && q.syncs == 0 &&
-		q.reads <= betweenReadsMax && q.lists <= betweenListsMax && q.reads*q.answerBytes <= betweenBytesMax
+	if first.kind != waitCommit || !first.submitted {
+		return false
+	}
+	if q.syncs > 0 {
+		return false // its answer may come after the write is applied
+	}
+	return q.reads <= betweenReadsMax && q.lists <= betweenListsMax && q.reads*q.answerBytes <= betweenBytesMax
 }

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -43,7 +43,7 @@ type links struct {
 
 	// Only the stand-in's goroutine uses these.
 	linked   map[zxid.ServerID]zab.LinkID
-	problems map[zxid.ServerID]string
+	problems map[zxid.ServerID]linkProblem
 	dialled  time.Time
 }
 
@@ -57,7 +57,7 @@ type expected struct {
 func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	o := e.Network
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
-	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]string)
+	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]linkProblem)
 	o.Handler, o.Greet, l.table, l.newDraft = l, l.greet, e, newDraft
 	l.transport, err = peer.Start(o)
 	return err
@@ -126,7 +126,7 @@ func (l *links) ElectionMessage(*election.Message) {}
 
 // Refused implements peer.Handler.
 func (l *links) Refused(id zxid.ServerID) {
-	l.post(func(*server) { l.problems[id] = "is not running" })
+	l.post(func(*server) { l.problems[id] = linkProblem{text: "is not running"} })
 }
 
 // greet accepts the members of the ensemble. They must agree about who these are.
@@ -168,21 +168,32 @@ func (l *links) PeerHello(h peer.Hello) {
 		l.post(func(s *server) { s.core.Exists(h.Cluster) })
 		return
 	}
-	problem := "is starting"
-	if h.Refused != nil {
-		problem = "cannot be reached: " + h.Refused.Error()
-	}
-	if errors.Is(h.Refused, peer.ErrHello) {
-		problem = wasRefused + strings.TrimPrefix(h.Refused.Error(), peer.ErrHello.Error()+": ")
-	}
+	problem := problemOf(h.Refused)
 	l.post(func(*server) {
-		if h.Refused != nil || !strings.HasPrefix(l.problems[h.Server], wasRefused) { // each of two servers greets the other one
-			l.problems[h.Server] = problem
+		// Each of two servers greets the other one. The hello that is accepted must not hide the one that is refused.
+		if h.Refused == nil && l.problems[h.Server].refused {
+			return
 		}
+		l.problems[h.Server] = problem
 	})
 }
 
-const wasRefused = "was refused: "
+// linkProblem is why there is no link with a server.
+type linkProblem struct {
+	text    string // continues the words "server N"
+	refused bool
+}
+
+// problemOf describes a server that has no link yet, by the error of its last hello.
+func problemOf(err error) linkProblem {
+	if err == nil {
+		return linkProblem{text: "is starting"}
+	}
+	if errors.Is(err, peer.ErrHello) {
+		return linkProblem{text: "was refused: " + refusal.OwnReason(err), refused: true}
+	}
+	return linkProblem{text: "cannot be reached: " + err.Error()}
+}
 
 // LinkUp implements peer.Handler.
 func (l *links) LinkUp(id zab.LinkID, from zxid.ServerID, _ zab.Incarnation) {

@@ -33,7 +33,7 @@ func (s *server) reportSituation() {
 	}
 	var problems []string
 	for _, id := range now.Missing {
-		if p := s.links.problems[id]; p != "" {
+		if p := s.links.problems[id].text; p != "" {
 			problems = append(problems, fmt.Sprintf("server %d %s", id, p))
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -153,23 +153,23 @@ func TestAskOnly(t *testing.T) {
 // TestProblems: the reason for which a server was refused stays until it is accepted.
 func TestProblems(t *testing.T) {
 	s := idle(t)
-	for _, h := range []peer.Hello{{Server: 1}, {Server: 1, Refused: fmt.Errorf("%w: other rows", peer.ErrHello)}, {Server: 1}} {
+	for _, h := range []peer.Hello{{Server: 1}, {Server: 1, Refused: refusal.Errorf("other rows")}, {Server: 1}} {
 		s.links.PeerHello(h)
 	}
-	for !strings.Contains(s.links.problems[1], "other rows") {
+	for !strings.Contains(s.links.problems[1].text, "other rows") {
 		(<-s.links.events)(s)
 	}
 	for len(s.links.events) > 0 {
 		(<-s.links.events)(s)
 	}
-	if got := s.links.problems[1]; got != "was refused: other rows" {
+	if got := s.links.problems[1].text; got != "was refused: other rows" {
 		t.Errorf("server 1 %s", got)
 	}
 	s.links.LinkUp(1, 1, zab.Incarnation{})
 	for s.links.linked[1] == 0 {
 		(<-s.links.events)(s)
 	}
-	if got := s.links.problems[1]; got != "" {
+	if got := s.links.problems[1].text; got != "" {
 		t.Errorf("a connected server %s", got)
 	}
 }

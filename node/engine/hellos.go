@@ -2,9 +2,9 @@ package engine
 
 import (
 	"errors"
-	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -91,7 +91,7 @@ func (e *Engine) stopIfCopy(h *peer.Hello) {
 	}
 	wasStopped := e.members.stopped.Swap(true)
 	if !wasStopped {
-		e.opt.Fail(e.disk.Refuse(strings.TrimPrefix(h.Refused.Error(), "peer: hello ")))
+		e.opt.Fail(e.disk.Refuse(refusal.Summary(h.Refused)))
 	}
 }
 

@@ -3,9 +3,9 @@ package peer
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -102,11 +102,11 @@ func decodeHello(p []byte) (Hello, error) {
 	n := d.array(2)
 	var h Hello
 	if magic := d.uint(1<<64 - 1); d.err == nil && magic != helloMagic {
-		return Hello{}, fmt.Errorf("%w: magic %#x, want %#x; is this a zabkeeper server?", ErrHello, magic, helloMagic)
+		return Hello{}, refusal.Errorf("magic %#x, want %#x; is this a zabkeeper server?", magic, helloMagic)
 	}
 	h.Version = d.uint(1<<64 - 1)
 	if d.err == nil && h.Version != protocolVersion {
-		return h, fmt.Errorf("%w: protocol version %d, want %d", ErrHello, h.Version, protocolVersion)
+		return h, refusal.Errorf("protocol version %d, want %d", h.Version, protocolVersion)
 	}
 	if d.err == nil && n < 10 {
 		return h, fmt.Errorf("%w: hello of %d elements, want 10", ErrMalformed, n)
@@ -134,12 +134,12 @@ func decodeHello(p []byte) (Hello, error) {
 	return h, d.err
 }
 
-func (t *Transport) hello(p port, refusal error) *Hello {
+func (t *Transport) hello(p port, refused error) *Hello {
 	h := &Hello{Version: protocolVersion, Cluster: t.opt.Cluster(), Server: t.opt.Self, Incarnation: t.opt.Incarnation,
 		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof,
 		Progress: t.opt.Progress, port: p}
-	if refusal != nil {
-		h.refusal = strings.TrimPrefix(refusal.Error(), ErrHello.Error()+": ")
+	if refused != nil {
+		h.refusal = refusal.OwnReason(refused)
 	}
 	return h
 }
@@ -150,15 +150,14 @@ func (t *Transport) judge(h *Hello, p port, want zxid.ServerID) (replace bool, e
 	h.Dialled = want != 0
 	switch {
 	case h.format1:
-		return false, fmt.Errorf("%w: %w: server %d runs version 0.1.0; stop all servers, and then start all of them "+
-			"with the new version", ErrHello, ErrVersion, h.Server)
+		return false, refusal.Errorf("%w: server %d runs version 0.1.0; stop all servers, and then start all of them "+
+			"with the new version", ErrVersion, h.Server)
 	case h.refusal != "":
-		return false, fmt.Errorf("%w by server %d: %s", ErrHello, h.Server, h.refusal)
+		return false, refusal.By(uint32(h.Server), h.refusal)
 	case h.port != p:
-		return false, fmt.Errorf("%w: a connection for %v reached %v; compare the node tables", ErrHello, h.port, p)
+		return false, refusal.Errorf("a connection for %v reached %v; compare the node tables", h.port, p)
 	case want != 0 && h.Server != want:
-		return false, fmt.Errorf("%w: server %d answered instead of server %d; compare the node tables",
-			ErrHello, h.Server, want)
+		return false, refusal.Errorf("server %d answered instead of server %d; compare the node tables", h.Server, want)
 	}
 	h.Follows = !h.Dialled && p == portLeader
 	if !h.Dialled {
@@ -166,7 +165,7 @@ func (t *Transport) judge(h *Hello, p port, want zxid.ServerID) (replace bool, e
 	}
 	if t.opt.Greet == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {
-			return false, fmt.Errorf("%w: server %d is not in the node table", ErrHello, h.Server)
+			return false, refusal.Errorf("server %d is not in the node table", h.Server)
 		}
 		return true, nil
 	}
@@ -174,7 +173,7 @@ func (t *Transport) judge(h *Hello, p port, want zxid.ServerID) (replace bool, e
 		if _, unsure := errors.AsType[*UnsureError](err); unsure {
 			t.askAgain(h.Server)
 		}
-		err = fmt.Errorf("%w: %w", ErrHello, err)
+		err = &refusal.Error{Reason: err}
 	}
 	return replace, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -63,7 +64,7 @@ var (
 	ErrChecksum  = errors.New("peer: wrong checksum")
 	ErrMalformed = errors.New("peer: malformed")
 	ErrProtocol  = errors.New("peer: message out of place")
-	ErrHello     = errors.New("peer: hello refused")
+	ErrHello     = refusal.ErrHello
 )
 
 // Options do not change while a Transport runs.

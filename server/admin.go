@@ -23,7 +23,11 @@ func serveAdmin(port *httpPort, c *config.Config, n *node.Node, confined bool) e
 	admit := func(confined bool) func(*http.Request) (page.Browser, error) {
 		return func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r, confined) }
 	}
-	site := page.New(page.Options{Admit: admit(confined), Status: n.DialInternal, Commands: c.Admin.Commands, Write: c.Admin.Write})
+	others, err := clientDialer(c)
+	if err != nil { // the server itself works, so it must start
+		port.log.Warn().Err(err).Msg("the web page cannot use TLS to ask the other servers; check the files in [tls]")
+	}
+	site := page.New(page.Options{Admit: admit(confined), Status: n.DialInternal, Others: others, Commands: c.Admin.Commands, Write: c.Admin.Write})
 	mux := http.NewServeMux()
 	mux.Handle("/", site)
 	commands := n.Commands(c.Admin.Commands, adminTrees(c, n))

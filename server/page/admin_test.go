@@ -70,6 +70,16 @@ func TestRequests(t *testing.T) {
 		{"PUT", "/api/subtree?path=/a", "", "{\"path\":\"/\",\"text\":\"\xfc\"}", 400, "UTF-8"},
 		{"PUT", "/api/subtree?path=/a&apply=other", "", `{"path":"/","text":"2"}`, 409, "import again"},
 		{"PUT", "/api/subtree?path=/a", "", `{"nonesuch":1}`, 400, "node 1 of the input"},
+		{"PUT", "/api/acl?path=/a&version=0", "", `["world:anyone:cdrwa","ip:10.0.0.1:r"]`, 200, "null"},
+		{"GET", "/api/node?path=/a", "", "", 200, `"acl":["world:anyone:cdrwa","ip:10.0.0.1:r"]`},
+		{"PUT", "/api/acl?path=/a&version=0", "", `["world:anyone:r"]`, 409, "version does not match"},
+		{"PUT", "/api/acl?path=/a", "", `["world:anyone:r"]`, 400, "version"},
+		{"PUT", "/api/acl?path=/a&version=1", "", `[]`, 400, "at least one entry"},
+		{"PUT", "/api/acl?path=/a&version=1", "", `["world:anyone:x"]`, 400, "unknown permission"},
+		{"POST", "/api/acl?path=/a&version=1", "", `["world:anyone:r"]`, 405, ""},
+		{"GET", "/api/deletion?path=/a", "", "", 200, `"znodes":1,`},
+		{"GET", "/api/deletion?path=/", "", "", 400, "root"},
+		{"DELETE", "/api/subtree?path=/a", "", "", 409, "nothing was deleted"},
 		{"GET", "/api/node?path=/nonesuch", "", "", 404, "node does not exist"},
 		{"GET", "/api/node?path=no/path", "", "", 400, ""},
 		{"DELETE", "/api/node?path=/a&version=1", "", "", 200, "null"},
@@ -89,9 +99,10 @@ func TestRequests(t *testing.T) {
 
 func TestPageIsReadOnlyByDefault(t *testing.T) {
 	p := newPage(t, false)
-	for _, method := range []string{"PUT", "DELETE"} {
-		if w := p.ask(t, method, "/api/node?path=/a&create&version=0", "", ""); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "admin.write") {
-			t.Errorf("%s: %d %s", method, w.Code, w.Body)
+	for _, route := range []string{"PUT node", "DELETE node", "PUT subtree", "DELETE subtree", "GET deletion", "PUT acl"} {
+		method, name, _ := strings.Cut(route, " ")
+		if w := p.ask(t, method, "/api/"+name+"?path=/a&create&version=0", "", ""); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "admin.write") {
+			t.Errorf("%s: %d %s", route, w.Code, w.Body)
 		}
 	}
 }

@@ -1,62 +1,70 @@
 package page
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"net/http"
-	"sync"
-	"time"
+	"slices"
 
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
+// server is what the page shows of a server.
 type server struct {
-	wire.ServerStatus        // Mode can also be "down"
+	wire.ServerStatus        // Mode can also be "down" or "unknown"
 	Address           string `json:"address"`
 	Self              bool   `json:"self"` // the server that serves this page
+
+	Role      role.Role          `json:"role"` // as status shows it
+	Release   string             `json:"release,omitempty"`
+	Connected *int               `json:"connections,omitempty"` // nil if it has not answered
+	Znodes    int                `json:"znodes,omitempty"`
+	Figures   *diagnosis.Figures `json:"figures,omitempty"`
 }
 
-// askTime is the time for a near server's answer, less than the page's refresh interval.
-const askTime = 800 * time.Millisecond
+var errSilent = errors.New("it has not answered a question about itself in time, so it may be frozen or overloaded")
 
-// cluster returns the state of each member. A server that does not answer counts as down.
+// cluster returns the state of each member, and the verdict that status gives. It waits as long as status does, so that both
+// call the same servers down.
 func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), askTime)
-	defer cancel()
-	self, err := client.Status(ctx, p.opt.Status, "this server") // which may serve no clients
-	if err != nil {
-		refuse(w, err)
+	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
+	if own.Self == nil { // then the members are unknown
+		refuse(w, errSilent)
 		return
 	}
-	own := server{ServerStatus: *self, Self: true}
-	members := own.Ensemble()
-	if len(members) == 0 {
-		own.Voter = true
-		answer(w, map[string]any{"servers": []server{own}})
-		return
+	all := remote.Asker{Dial: p.opt.Others, Timeout: remote.AskTime}.WithOthers(r.Context(), []diagnosis.Server{own})
+	slices.SortStableFunc(all, func(a, b diagnosis.Server) int { return cmp.Compare(a.Number, b.Number) })
+	var servers []server
+	for i := range all {
+		s := describeServer(&all[i])
+		s.Self = s.Number == own.Number
+		s.Voter = s.Voter || len(all) == 1
+		servers = append(servers, s)
 	}
-	servers := make([]server, len(members))
-	var all sync.WaitGroup
-	for i, m := range members {
-		all.Go(func() {
-			s := own
-			if m.Number != own.Number && m.OnlyLocal(members) {
-				s = server{ServerStatus: wire.ServerStatus{Mode: "unknown", Why: "its address for clients is only valid on its own machine"}}
-			} else if m.Number != own.Number {
-				s = server{ServerStatus: wire.ServerStatus{Mode: "down"}}
-				status, err := remote.AskSelfWithin(r.Context(), m.ClientAddress(), askTime)
-				if err == nil {
-					s.ServerStatus = status.ServerStatus
-				} else if errors.Is(err, client.ErrNotZabkeeper) { // such as a ZooKeeper that will take over
-					s.Why = err.Error()
-				}
-			}
-			s.Number, s.Address, s.Voter = m.Number, m.ClientAddress(), !m.Observer
-			servers[i] = s
-		})
+	answer(w, map[string]any{"servers": servers, "verdict": diagnosis.Diagnose(all)})
+}
+
+func describeServer(d *diagnosis.Server) server {
+	s := server{Address: d.Address, Role: d.Role, Release: d.Release(), Znodes: d.Znodes}
+	s.Mode = string(d.Role)
+	s.Zxid = d.Zxid
+	s.Epoch = uint32(d.Epoch())
+	if d.Self != nil {
+		s.ServerStatus = d.Self.ServerStatus
+		s.Figures = d.Self.Figures
 	}
-	all.Wait()
-	answer(w, map[string]any{"servers": servers})
+	s.Number = d.Number
+	if d.Member != nil {
+		s.Voter = !d.Member.Observer
+	}
+	if d.Answered() {
+		s.Connected = new(max(d.Connections-1, 0)) // without the one that has asked
+	}
+	if d.OutOfReach {
+		s.Why = "its address for clients is only valid on its own machine"
+	}
+	return s
 }

@@ -22,8 +22,10 @@ var files embed.FS
 type Options struct {
 	// Admit returns the browser behind a request, or why it gets no data of the tree.
 	Admit func(*http.Request) (Browser, error)
-	// Status opens a connection on which the page asks this server about the cluster.
+	// Status opens a connection on which the page asks this server about the cluster. The server trusts it as an operator.
 	Status client.Dialer
+	// Others opens connections to the client ports of the other servers; nil for client.DefaultDialer.
+	Others client.Dialer
 	// Commands is the path of ZooKeeper's admin commands, which return the sessions.
 	Commands string
 	Write    bool // allow changes of nodes
@@ -64,6 +66,9 @@ func New(o Options) *Page {
 	p.mux.HandleFunc("PUT /api/node", p.as(p.changes(writeNode)))
 	p.mux.HandleFunc("DELETE /api/node", p.as(p.changes(deleteNode)))
 	p.mux.HandleFunc("PUT /api/subtree", p.as(p.changes(importSubtree)))
+	p.mux.HandleFunc("GET /api/deletion", p.as(p.changes(describeDeletion)))
+	p.mux.HandleFunc("DELETE /api/subtree", p.as(p.changes(deleteSubtree)))
+	p.mux.HandleFunc("PUT /api/acl", p.as(p.changes(writeACL)))
 	return p
 }
 
@@ -163,6 +168,9 @@ func refuse(w http.ResponseWriter, err error) {
 		{errRequest, http.StatusBadRequest},
 		{subtree.ErrInput, http.StatusBadRequest},
 		{errStale, http.StatusConflict},
+		{errStaleDeletion, http.StatusConflict},
+		{client.ErrInvalidACL, http.StatusBadRequest},
+		{errDeletion, http.StatusRequestEntityTooLarge},
 		{errExport, http.StatusRequestEntityTooLarge},
 		{errImport, http.StatusRequestEntityTooLarge},
 		{client.ErrTooLarge, http.StatusRequestEntityTooLarge},

@@ -2,11 +2,19 @@ package page
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
+
+// tokenHeader carries the token from 'zabkeeper top --page-token'.
+const tokenHeader = "Zabkeeper-Token"
+
+var errClosed = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-token', or log in as the super user that super_digest defines",
+	top.ErrNotOperator)
 
 // topReport answers with the report that zabkeeper top shows.
 func (p *Page) topReport(w http.ResponseWriter, r *http.Request) {
@@ -26,6 +34,9 @@ func (p *Page) owner(w http.ResponseWriter, r *http.Request) {
 // answers the browser and returns nil.
 func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *top.Answer {
 	a, err := p.sendTop(r, q)
+	if errors.Is(err, top.ErrNotOperator) && r.Header.Get(tokenHeader) == "" {
+		err = errClosed // the server's reason is about commands: a browser looks like any other user's
+	}
 	if err != nil {
 		refuse(w, err)
 	}
@@ -41,17 +52,26 @@ func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if scheme == "digest" { // SASL needs a session
+	q.Token = r.Header.Get(tokenHeader)
+	if scheme == "digest" && q.Token == "" { // SASL needs a session
 		q.Login = &top.Login{Scheme: scheme, Credentials: login}
 	}
 	if err := q.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", errRequest, err)
 	}
-	nc, err := b.Connect()
+	ctx, cancel := context.WithTimeout(r.Context(), requestTime+q.Timeout())
+	defer cancel()
+	nc, err := p.connectForTop(ctx, b, q.Token)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestTime+q.Timeout())
-	defer cancel()
 	return top.Ask(ctx, nc, q)
+}
+
+// connectForTop returns the browser's own connection. With a token, the page asks for the browser, and the server checks the token.
+func (p *Page) connectForTop(ctx context.Context, b Browser, token string) (net.Conn, error) {
+	if token == "" {
+		return b.Connect()
+	}
+	return p.opt.Status(ctx, "tcp", "this server")
 }

@@ -35,7 +35,7 @@ func StartBrowser(chromium, dir string) (*Browser, error) {
 		return nil, err
 	}
 	b := &Browser{in: bufio.NewReader(read), out: write}
-	b.cmd = exec.Command(chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+	b.cmd = exec.Command(chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
 		"--remote-debugging-pipe", "--user-data-dir="+dir)
 	b.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	b.cmd.ExtraFiles = []*os.File{theirIn, theirOut}

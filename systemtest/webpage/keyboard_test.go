@@ -100,6 +100,7 @@ func keyboardOnly(v *visit, c *client.Client) {
 	v.sees("5 bytes")
 	v.tabTo("Delete")
 	v.key("Enter")
+	v.awaitFocus("Cancel")
 	v.key("Tab")
 	v.key("Enter")
 	v.sees("3 children")

@@ -25,15 +25,15 @@ func topAndOwners(v *visit) {
 	const identity = "digest:<b>billingU+202E"
 
 	v.open("#/tree/workers/0")
-	v.sees("Only operators see the client.")
+	v.sees("Seeing the client needs admin rights.")
 	v.tabTo("Top")
 	v.key("Enter")
-	v.sees("Log in as the super user")
+	v.sees("log in as the super user")
 	if strings.Contains(v.text(), "billing") {
 		v.Errorf("Ann sees another client: %s", v.text())
 	}
 	for _, path := range []string{"api/top", "api/owner?session=0x100000001"} {
-		for _, headers := range []string{"{}", "{Authorization: 'digest super:guess'}"} {
+		for _, headers := range []string{"{}", "{Authorization: 'digest super:guess'}", "{'Zabkeeper-Token': 'GUESS'}", "{'Zabkeeper-Token': ' '}"} {
 			if status := v.run(fmt.Sprintf(`fetch(%q, {headers: %s}).then(r => r.status)`, path, headers)); status != 403.0 {
 				v.Errorf("%s with %s: got status %v, want 403", path, headers, status)
 			}
@@ -46,7 +46,7 @@ func topAndOwners(v *visit) {
 	v.picture("top", 1280, 900, "light")
 	v.picture("top-phone", 390, 844, "dark")
 	row, _ := v.run(`[...document.querySelectorAll('tr')].filter(r => r.innerText.includes('<b>billing'))
-		.map(r => ['Session', 'Client', 'Server', 'Ephemerals'].map(name => r.querySelector('[data-name=' + name + ']').innerText).join(' '))[0]`).(string)
+		.map(r => ['Session', 'Client', 'Server', 'Ephemerals'].map(name => r.querySelector('[data-name=' + name + ']').innerText.split('\n')[0]).join(' '))[0]`).(string)
 	out, err := processes.Run("top", "owner", "/workers/0", v.cluster.Addresses()[2], "--auth", "digest:super:test")
 	if cells := strings.Fields(row); err != nil || len(cells) != 4 || !strings.Contains(out, cells[0]) || !strings.Contains(out, cells[1]) ||
 		cells[2] != "2" || cells[3] != "37" {

@@ -114,6 +114,7 @@ func (v *visit) picture(name string, width, height int, scheme string) {
 	if *pictures == "" {
 		return
 	}
+	defer v.do("Emulation.clearDeviceMetricsOverride", nil)
 	v.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1,
 		"mobile": false})
 	v.do("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme",
@@ -161,8 +162,10 @@ func TestPage(t *testing.T) {
 	v.open("")
 	v.sees("leads")
 	v.sees("One more server may fail.")
+	v.verdict("ok", "The cluster is healthy.")
+	figures(v, c)
 	for _, scheme := range []string{"light", "dark"} {
-		v.picture("cluster-"+scheme, 1280, 560, scheme)
+		v.picture("cluster-"+scheme, 1280, 630, scheme)
 		v.picture("cluster-phone-"+scheme, 390, 844, scheme)
 	}
 
@@ -170,7 +173,7 @@ func TestPage(t *testing.T) {
 	v.sees(`"memory": "512Mi"`)
 	v.sees(`text & <i>more</i>`)
 	v.sees("\"2\": 72057594037927937,\n  \"1\": [\n    1.10,\n    {},\n    \"a\\\",:[\"\n  ]\n}")
-	v.picture("node", 1280, 640, "light")
+	v.picture("node", 1280, 860, "light")
 	v.picture("node-phone", 390, 844, "dark")
 	v.open("#/tree/services")
 	v.sees("233 children")
@@ -197,6 +200,8 @@ func TestPage(t *testing.T) {
 	keyboardOnly(v, c)
 	edit(v, c)
 	exportAndImport(v, c)
+	deleteSubtree(v, c)
+	editACL(v, c)
 	topAndOwners(v)
 	loseServers(v)
 }
@@ -279,7 +284,7 @@ func edit(v *visit, c *client.Client) {
 		v.Fatal(err)
 	}
 	v.click("Save")
-	v.sees("Another client has changed this node")
+	v.sees("Another client has changed this znode")
 	v.click("Cancel")
 	v.sees("theirs")
 	v.click("Edit")
@@ -290,6 +295,7 @@ func edit(v *visit, c *client.Client) {
 		v.Errorf("the line ends of Windows became %q, %v", data, err)
 	}
 	v.click("Delete")
+	v.sees("Delete this znode?")
 	v.run(`document.querySelector('#remove .main').click()`)
 	processes.Eventually(v, "the node is deleted", func() bool {
 		_, found, err := c.Exists(v.Context(), "/services/from the page")
@@ -310,11 +316,15 @@ func loseServers(v *visit) {
 	}
 	first.Kill()
 	v.sees(fmt.Sprintf("Writes stop if server 1 or %d fails.", second.ID))
+	v.verdict("warning", "server_down", fmt.Sprint("Server ", first.ID))
+	v.picture("server-down", 1280, 800, "dark")
 	second.Kill()
-	v.sees("No server leads")
+	v.verdict("critical", "no_leader")
+	v.picture("no-leader", 1280, 880, "light")
 	v.picture("no-leader-phone", 390, 844, "dark")
 	v.cluster.Servers[0].Kill()
-	v.sees("This server does not answer.")
+	v.verdict("unknown", "This server does not answer.")
+	v.picture("no-answer", 1280, 300, "light")
 	v.cluster.Start(v.cluster.Servers[0])
 	v.cluster.Start(first)
 	v.sees("leads")

@@ -59,12 +59,54 @@ export function trouble(text) {
   bar.hidden = !text
 }
 
-// table has a heading for each cell, which phones show beside it.
-export function table(rows) {
-  return el('table', {}, el('thead', {}, el('tr', {}, ...(rows[0] ?? []).map(([name]) => el('th', {}, name)))),
-    el('tbody', {}, ...rows.map(cells => el('tr', {}, ...cells.map(([name, value]) => {
-      const cell = el('td', {}, value)
-      cell.dataset.name = name
-      return cell
-    })))))
+// table has a heading for each cell, which phones show beside it. A cell is a name, a value, and perhaps a class.
+// heading returns what stands for a name above its column.
+export function table(rows, heading = name => name) {
+  const headings = (rows[0] ?? []).map(([name, , className = '']) => el('th', { className }, heading(name)))
+  const cell = ([name, value, className = '']) => {
+    const made = el('td', { className }, value === '' ? null : value)
+    made.dataset.name = name
+    return made
+  }
+  return el('div', { className: 'scrolls' },
+    el('table', {}, el('thead', {}, el('tr', {}, ...headings)), el('tbody', {}, ...rows.map(cells => el('tr', {}, ...cells.map(cell))))))
 }
+
+// renew gives an element new children, but keeps the old nodes that are the same, and so the focus and the selection in them.
+export function renew(parent, children) {
+  const old = [...parent.childNodes]
+  children.forEach((child, i) => {
+    if (!old[i]) parent.append(child)
+    else if (old[i].cloneNode().isEqualNode(child.cloneNode())) renew(old[i], [...child.childNodes])
+    else old[i].replaceWith(child)
+  })
+  for (const surplus of old.slice(children.length)) surplus.remove()
+}
+
+// crumbs shows a path with a link for each of its ancestors. Its text is the path, so that it can be copied.
+export function crumbs(path, linkTo) {
+  const names = path.split('/').filter(Boolean)
+  const all = el('nav', { className: 'crumbs', ariaLabel: 'Ancestors' }, el('a', { href: linkTo('/'), ariaLabel: 'The root' }, '/'))
+  names.forEach((name, i) => {
+    if (i > 0) all.append(el('span', { className: 'soft' }, '/'))
+    const last = i === names.length - 1
+    all.append(last ? el('b', {}, stored(name)) : el('a', { href: linkTo('/' + names.slice(0, i + 1).join('/')) }, stored(name)))
+  })
+  return all
+}
+
+// asks opens a dialog, and calls then with its form when it was agreed to.
+export function asks(id, then) {
+  const dialog = document.getElementById(id)
+  dialog.returnValue = ''
+  dialog.onclose = () => {
+    const form = dialog.querySelector('form')
+    if (dialog.returnValue === 'ok') then(form)
+    form.reset()
+  }
+  dialog.showModal()
+  return dialog
+}
+
+// reload shows the current view again.
+export const reload = () => dispatchEvent(new HashChangeEvent('hashchange'))

@@ -11,10 +11,24 @@ export function logOut() { login = null }
 
 export function user() { return login?.name }
 
+// A token only reads, and expires. So it may outlast a reload, though not its tab.
+let token = ''
+try { token = sessionStorage.getItem('token') ?? '' } catch { /* the browser forbids storage */ }
+
+export const hasToken = () => token !== ''
+
+export function setToken(text) {
+  token = text
+  try { sessionStorage.setItem('token', text) } catch { /* it lasts until the next reload */ }
+}
+
 export async function ask(method, url, body, signal) {
+  const headers = {}
+  if (login) headers.Authorization = login.header
+  if (token) headers['Zabkeeper-Token'] = token
   let answer
   try {
-    answer = await fetch(url, { method, body, signal, headers: login ? { Authorization: login.header } : {} })
+    answer = await fetch(url, { method, body, signal, headers })
   } catch {
     throw Object.assign(new Error('This server does not answer'), { unreachable: true })
   }
@@ -59,7 +73,5 @@ export async function command(name) {
 export const pause = ms => new Promise(over => setTimeout(over, ms))
 
 export const hex = id => '0x' + BigInt.asUintN(64, BigInt(id)).toString(16)
-
-export const time = ms => new Date(ms).toLocaleString()
 
 export const link = path => '#/tree' + path.split('/').map(encodeURIComponent).join('/')

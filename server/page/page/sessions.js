@@ -1,6 +1,7 @@
 // The clients that are connected to this server, and what each has in the tree.
 import { el, stored, table, trouble } from './elements.js'
-import { command, hex, time, link } from './server.js'
+import { time } from './numbers.js'
+import { command, hex, link } from './server.js'
 
 const rowsMax = 500
 
@@ -37,9 +38,9 @@ export async function showSessions(view, path, left) {
       ['Session', el('span', { className: 'mono' }, hex(c.session_id))],
       ['Client', el('span', { className: 'mono' }, c.remote_socket_address)],
       ['Since', time(c.established)],
-      ['Timeout', c.session_timeout / 1000 + ' s'],
-      ['Requests', Number(c.packets_received).toLocaleString()],
-      ['Ephemeral nodes', nodes(paths[c.session_id])],
+      ['Timeout', c.session_timeout / 1000 + ' s', 'number'],
+      ['Requests', Number(c.packets_received).toLocaleString(), 'number'],
+      ['Ephemeral znodes', nodes(paths[c.session_id])],
       ['Watches', nodes(watches[c.session_id])],
     ])) : el('p', { className: 'soft' }, only && find.value === only ? 'This session is connected to another server, or has ended.' : 'None'))
     if (found.length > rowsMax) rows.append(el('p', { className: 'soft' }, `and ${found.length - rowsMax} more`))

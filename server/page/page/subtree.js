@@ -38,7 +38,7 @@ function showChanges(card, path, text, { changes, digest }, reload) {
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
   apply.addEventListener('click', () => api('PUT', 'subtree', { path, apply: digest }, text).then(reload, e => trouble(e.message)))
   card.replaceChildren(el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
-    el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Nodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
+    el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
     ...changes.map(c => el('section', { className: 'change' },
       el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
       el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))

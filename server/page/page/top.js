@@ -1,8 +1,11 @@
 // Who uses the cluster most, as 'zabkeeper top' shows it, and who owns a session.
-import { el, spelled, stored, table, trouble, unspelled } from './elements.js'
-import { link, pause, poll } from './server.js'
+import { crumbs, el, reload, spelled, stored, table, trouble, unspelled } from './elements.js'
+import { bytes, number } from './numbers.js'
+import { hasToken, link, pause, poll, setToken } from './server.js'
 
-const columns = ['requests', 'writes', 'bytes', 'watches', 'ephemerals', 'sessions', 'znodes', 'stored']
+// columns has the names by which the server sorts, by heading.
+const columns = { 'Requests/s': 'requests', 'Writes/s': 'writes', 'Bytes/s': 'bytes', Watches: 'watches', Ephemerals: 'ephemerals',
+  Sessions: 'sessions', Znodes: 'znodes', Stored: 'stored' }
 
 // The order outlasts the view, so that it holds for the next subtree.
 let sortedBy = ''
@@ -12,11 +15,11 @@ const topLink = path => link(path).replace('#/tree', '#/top')
 export function showTop(view, path, left) {
   const subtree = el('input', { value: spelled(path), spellcheck: false, ariaLabel: 'Subtree' })
   const sort = el('select', { ariaLabel: 'Sort by' }, el('option', { value: '' }, 'the leaders of each column'),
-    ...columns.map(name => el('option', { value: name, selected: name === sortedBy }, `most ${name}`)))
+    ...Object.values(columns).map(name => el('option', { value: name, selected: name === sortedBy }, `most ${name}`)))
   const hold = el('button', { type: 'button' }, 'Pause')
   const form = el('form', { className: 'path wraps' }, subtree, el('button', {}, 'Go'), sort, hold)
-  const tables = el('div', { className: 'cards' }, el('p', { className: 'soft' }, 'Asking the servers…'))
-  view.replaceChildren(form, tables)
+  const tables = el('div', { className: 'cards top' }, el('p', { className: 'soft' }, 'Asking the servers…'))
+  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, topLink), form), tables)
 
   let round = null // ends when the user pauses, or sorts in another way
   function restart(paused) {
@@ -25,11 +28,19 @@ export function showTop(view, path, left) {
     hold.textContent = paused ? 'Continue' : 'Pause'
     if (round) refresh(tables, { path, sort: sortedBy }, AbortSignal.any([left, round.signal]))
   }
+  function sortBy(name) {
+    sortedBy = name
+    sort.value = name
+    restart(false)
+  }
   form.addEventListener('submit', event => {
     event.preventDefault()
     location.hash = topLink('/' + unspelled(subtree.value).split('/').filter(Boolean).join('/'))
   })
-  sort.addEventListener('change', () => { sortedBy = sort.value; restart(false) })
+  sort.addEventListener('change', () => sortBy(sort.value))
+  tables.addEventListener('click', ({ target }) => {
+    if (target.matches('th button')) sortBy(target.value === sortedBy ? '' : target.value)
+  })
   hold.addEventListener('click', () => restart(round !== null))
   restart(false)
 }
@@ -47,7 +58,8 @@ async function refresh(tables, query, ended) {
       wait = Math.max(wait, report.pause_ms)
     } catch (e) {
       if (ended.aborted) return
-      trouble(e.status === 403 ? `${e.message}. Log in as the super user, with the scheme digest.` : e.message)
+      if (e.status === 403 && e.message.startsWith('only operators')) return askForToken(tables.parentElement)
+      trouble(e.message)
       tables.replaceChildren()
       if (e.status < 500) return // asking again would not help
     }
@@ -55,30 +67,53 @@ async function refresh(tables, query, ended) {
   }
 }
 
-const number = n => (n ?? 0).toLocaleString(undefined, { maximumFractionDigits: n < 100 ? 1 : 0 })
-
-function bytes(n) {
-  const unit = n < 1024 ? 0 : Math.min(Math.floor(Math.log2(n) / 10), 4)
-  return `${number(n / 1024 ** unit)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][unit]}`
+// askForToken replaces the view. A browser cannot prove who runs it, but the command can.
+function askForToken(view) {
+  trouble(hasToken() ? 'This server does not accept the token. It may have expired, or the server has restarted. Create another one.' : '')
+  setToken('')
+  const field = el('input', { ariaLabel: 'Token', placeholder: 'Token', required: true, pattern: ' *[A-Z2-7]+ *', autocomplete: 'off', spellcheck: false })
+  const form = el('form', { className: 'card locked' }, el('h1', {}, 'Top needs admin rights'),
+    el('p', {}, "It shows every client's address, identity and paths. Run this on any server's machine, as root or as the server's user:"),
+    el('pre', {}, 'zabkeeper top --page-token'),
+    el('div', { className: 'path' }, field, el('button', { className: 'main' }, 'Open Top')),
+    el('p', { className: 'soft' }, 'The token is valid for an hour, and changes nothing. If the servers have a super_digest, you can log in as the super user instead.'))
+  form.addEventListener('submit', event => {
+    event.preventDefault()
+    setToken(field.value.trim())
+    reload()
+  })
+  view.replaceChildren(form)
 }
 
-const usage = u => [['Requests/s', number(u.requests_per_second)], ['Writes/s', number(u.writes_per_second)], ['Bytes/s', bytes(u.bytes_per_second)],
-  ['Watches', number(u.watches)], ['Ephemerals', number(u.ephemerals)], ['Stored', bytes(u.stored_bytes)]]
+// Zeros fade, so that the eye finds the other numbers.
+const numberCell = ([name, text]) => [name, text, /^0( B)?$/.test(text) ? 'number zero' : 'number']
 
-const identities = list => el('div', {}, ...(list ?? []).map(id => el('div', {}, stored(id))))
+const usage = u => [['Requests/s', number(u.requests_per_second)], ['Writes/s', number(u.writes_per_second)], ['Bytes/s', bytes(u.bytes_per_second)],
+  ['Watches', number(u.watches)], ['Ephemerals', number(u.ephemerals)], ['Stored', bytes(u.stored_bytes)]].map(numberCell)
+
+// The list above the tables sorts, too, so the keyboard passes these buttons by.
+function heading(name) {
+  if (!columns[name]) return name
+  const sorted = columns[name] === sortedBy
+  return el('button', { type: 'button', tabIndex: -1, value: columns[name], className: sorted ? 'sorted' : '' }, sorted ? '▼ ' + name : name)
+}
+
+const session = c => el('span', {}, stored(c.session), c.sessions ? null : el('span', { className: 'badge', title: 'It has ended, or left its server' }, 'left'))
+
+const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(id => el('div', {}, stored(id))))
 
 function cards(report) {
   const card = (title, rows, cells) => el('section', { className: 'card' }, el('h2', {}, title),
-    rows?.length ? table(rows.map(cells)) : el('p', { className: 'soft' }, 'None'))
+    rows?.length ? table(rows.map(cells), heading) : el('p', { className: 'soft' }, 'None'))
   return [
     ...report.servers.filter(s => s.problem).map(s => el('p', { className: 'card old' },
       `Server ${s.number}: ${s.problem}. The traffic and watches of its clients are missing.`)),
     ...report.slowed?.length ? [card('Slowed', report.slowed, s => [['Address or identity', stored(s.target)],
-      ['Requests/s', String(s.requests_per_second)], ['Time left', `${number(Math.ceil(s.left_ms / 1000))} s`], ['At servers', s.servers.join(', ')]])] : [],
-    card('Sessions', report.clients, c => [['Session', stored(c.session)], ['Client', stored(c.address ?? 'unknown')],
-      ['Server', String(c.server ?? '')], ...usage(c), ['Identities', identities(c.identities)]]),
-    card('Addresses', report.addresses, a => [['Address', stored(a.address ?? 'unknown')], ['Sessions', number(a.sessions)], ...usage(a)]),
-    card('Subtrees', report.subtrees, s => [['Subtree', el('a', { href: topLink(s.path) }, stored(s.path))], ['Znodes', number(s.znodes)], ...usage(s)]),
+      ['Limit', `${s.requests_per_second} requests/s`], ['Time left', `${number(Math.ceil(s.left_ms / 1000))} s`], ['At servers', s.servers.join(', ')]])] : [],
+    card('Sessions', report.clients, c => [['Session', session(c)], ['Client', el('div', {}, stored(c.address ?? 'unknown'), identities(c.identities))],
+      ['Server', String(c.server ?? ''), 'number'], ...usage(c)]),
+    card('Addresses', report.addresses, a => [['Address', stored(a.address ?? 'unknown')], ['Sessions', number(a.sessions), 'number'], ...usage(a)]),
+    card('Subtrees', report.subtrees, s => [['Subtree', el('a', { href: topLink(s.path) }, stored(s.path))], ['Znodes', number(s.znodes), 'number'], ...usage(s)]),
   ]
 }
 
@@ -88,6 +123,6 @@ export function ownerOf(session) {
   poll('owner', { session }).then(o => {
     const where = o.connected ? `connected to server ${o.server}` : o.problem ? `last seen at server ${o.server}; ${o.problem}` : `not connected; last seen at server ${o.server}`
     shown.append(stored(o.address ?? 'an unknown address'), el('span', {}, ', ' + where), identities(o.identities))
-  }, e => shown.append(el('span', { className: 'soft' }, e.status === 403 ? 'Only operators see the client.' : e.message)))
+  }, e => shown.append(e.status === 403 ? el('a', { href: '#/top/' }, 'Seeing the client needs admin rights.') : el('span', { className: 'soft' }, e.message)))
   return shown
 }

@@ -1,7 +1,10 @@
 // The tree: the children of a node beside what the node has.
+import { aclButton, describeACL } from './acl.js'
 import { asText, formsOf, fromBase64 } from './data.js'
-import { el, spelled, stored, trouble, unspelled } from './elements.js'
-import { api, mayWrite, time, link } from './server.js'
+import { deleteButton } from './deletion.js'
+import { asks, crumbs, el, reload, spelled, stored, trouble, unspelled } from './elements.js'
+import { time } from './numbers.js'
+import { api, mayWrite, link } from './server.js'
 import { subtreeButtons } from './subtree.js'
 import { ownerOf } from './top.js'
 
@@ -16,7 +19,8 @@ export async function showTree(view, path, left) {
   const from = cameFrom
   cameFrom = path
   addEventListener('keydown', event => onKey(event, path), { signal: left })
-  view.replaceChildren(goTo(path), el('div', { className: 'tree' }, el('section', { className: 'card' }), el('section', { className: 'card' })))
+  const waiting = () => el('section', { className: 'card' }, el('p', { className: 'soft waiting' }, 'Waiting for the server…'))
+  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, link), goTo(path)), el('div', { className: 'tree' }, waiting(), waiting()))
   const [list, detail] = view.querySelectorAll('.tree > section')
   try {
     const node = await api('GET', 'node', { path })
@@ -30,7 +34,7 @@ export async function showTree(view, path, left) {
     if (left.aborted) return
     trouble(e.status === 403 ? `Permission denied. Log in as a user who may read ${path}.` : e.message)
     list.replaceChildren(el('a', { href: link(parent(path)) }, '↑ ' + parent(path)))
-    detail.replaceChildren(el('h2', {}, stored(path)))
+    detail.replaceChildren(el('h2', {}, stored(path)), el('p', { className: 'soft' }, 'This znode cannot be shown.'))
   }
 }
 
@@ -111,22 +115,24 @@ function showNode(card, path, node) {
   choice.addEventListener('change', render)
   render()
   const s = node.stat
-  const facts = [['Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version}, access list ${s.acl_version}`],
+  const facts = [['Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version} of the data, ${s.acl_version} of the ACL`],
     ['Length', s.length === 1 ? '1 byte' : `${s.length.toLocaleString()} bytes`], ['Transactions', `${s.czxid} created, ${s.mzxid} changed, ${s.pzxid} children`],
-    ['Access', (node.acl ?? []).join(', ')], s.owner ? ['Ephemeral', el('a', { href: '#/sessions/' + s.owner }, `of session ${s.owner}`)] : null,
+    s.owner ? ['Ephemeral', el('a', { href: '#/sessions/' + s.owner }, `of session ${s.owner}`)] : null,
     s.owner ? ['Owner', ownerOf(s.owner)] : null]
-  const bar = el('div', { className: 'bar' }, el('h2', {}, stored(path)), bytes.length ? choice : null)
+  const bar = el('div', { className: 'bar title' }, el('h2', {}, stored(path.slice(path.lastIndexOf('/') + 1) || '/')))
+  const dataBar = el('div', { className: 'bar' }, el('h3', {}, 'Data'), bytes.length ? choice : null)
+  const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'))
   if (!s.owner) bar.append(...subtreeButtons(card, path, reload))
   if (mayWrite()) {
     if (!s.owner) bar.append(createButton(path))
-    if (forms.text) bar.append(editButton(card, path, node, asText(bytes)))
-    if (path !== '/') bar.append(deleteButton(path, s.version))
+    if (path !== '/') bar.append(deleteButton(path, () => { location.hash = link(parent(path)) }))
+    if (forms.text) dataBar.append(editButton(card, path, node, asText(bytes)))
+    aclBar.append(aclButton(card, path, node))
   }
-  card.replaceChildren(bar, bytes.length ? text : el('p', { className: 'soft' }, node.data === null ? 'No data (null)' : 'No data (0 bytes)'),
-    el('dl', {}, ...facts.filter(Boolean).flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)])))
+  card.replaceChildren(bar, dataBar, bytes.length ? text : el('p', { className: 'soft' }, node.data === null ? 'No data (null)' : 'No data (0 bytes)'),
+    el('section', { className: 'part' }, aclBar, describeACL(node.acl ?? [])),
+    el('dl', { className: 'part' }, ...facts.filter(Boolean).flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)])))
 }
-
-const reload = () => dispatchEvent(new HashChangeEvent('hashchange'))
 
 // change does something, and says why where it was refused.
 async function change(method, parameters, body, then) {
@@ -135,12 +141,12 @@ async function change(method, parameters, body, then) {
     trouble('')
     then()
   } catch (e) {
-    trouble(e.status === 409 && e.message.includes('version') ? 'Another client has changed this node since you read it. Cancel shows what it has now.' : e.message)
+    trouble(e.status === 409 && e.message.includes('version') ? 'Another client has changed this znode since you read it. Cancel shows what it has now.' : e.message)
   }
 }
 
 function editButton(card, path, node, text) {
-  const edit = el('button', { type: 'button' }, 'Edit')
+  const edit = el('button', { type: 'button' }, 'Edit data')
   const end = text.includes('\r\n') ? '\r\n' : '\n' // a textarea only has \n
   edit.addEventListener('click', () => {
     if (text.replace(/\r\n?|\n/g, end) !== text) return trouble("This data has different line ends. Use 'zabkeeper edit'.")
@@ -164,19 +170,6 @@ function editButton(card, path, node, text) {
   return edit
 }
 
-// asks opens a dialog, and calls then with its form when it was agreed to.
-function asks(id, then) {
-  const dialog = document.getElementById(id)
-  dialog.returnValue = ''
-  dialog.onclose = () => {
-    const form = dialog.querySelector('form')
-    if (dialog.returnValue === 'ok') then(form)
-    form.reset()
-  }
-  dialog.showModal()
-  return dialog
-}
-
 function createButton(path) {
   const create = el('button', { type: 'button' }, 'New child')
   create.addEventListener('click', () => asks('create', form => {
@@ -184,12 +177,4 @@ function createButton(path) {
     change('PUT', { path: made, create: '' }, form.data.value, () => { location.hash = link(made) })
   }))
   return create
-}
-
-function deleteButton(path, version) {
-  const remove = el('button', { type: 'button' }, 'Delete')
-  remove.addEventListener('click', () => {
-    asks('remove', () => change('DELETE', { path, version }, undefined, () => { location.hash = link(parent(path)) })).querySelector('p').replaceChildren(stored(path))
-  })
-  return remove
 }

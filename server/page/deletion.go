@@ -1,0 +1,146 @@
+package page
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// Limits of a deletion, which is one transaction.
+const (
+	deletionMax      = 5000      // znodes
+	deletionBytesMax = 512 << 10 // of their paths
+	deletionShown    = 200       // paths in the confirmation
+)
+
+var (
+	errDeletion      = errors.New("this subtree is too large to delete on the page; use 'zabkeeper deleteall'")
+	errStaleDeletion = errors.New("the subtree has changed since you read what would be deleted, so nothing was deleted; try again")
+)
+
+// deletion is what deleting a subtree would remove.
+type deletion struct {
+	Znodes     int      `json:"znodes"`
+	Ephemerals int      `json:"ephemerals"`
+	Unreadable int      `json:"unreadable"` // znodes whose size and kind the user may not see
+	Bytes      int64    `json:"bytes"`
+	Paths      []string `json:"paths"`  // the first ones, parents before their children
+	Digest     string   `json:"digest"` // of all paths and versions
+
+	all       []doomed
+	pathBytes int
+}
+
+// doomed is a znode of a deletion. Its stat is nil if the user may not read it.
+type doomed struct {
+	path string
+	stat *client.Stat
+}
+
+func (d *deletion) add(path string, stat *client.Stat) error {
+	d.all = append(d.all, doomed{path, stat})
+	d.Znodes++
+	d.pathBytes += len(path)
+	if d.Znodes > deletionMax || d.pathBytes > deletionBytesMax {
+		return errDeletion
+	}
+	if len(d.Paths) < deletionShown {
+		d.Paths = append(d.Paths, path)
+	}
+	if stat == nil {
+		d.Unreadable++
+		return nil
+	}
+	d.Bytes += int64(stat.DataLength)
+	if stat.EphemeralOwner != 0 {
+		d.Ephemerals++
+	}
+	return nil
+}
+
+// addChildren adds the children of a znode that the user may read.
+func (d *deletion) addChildren(ctx context.Context, c *client.Client, parent doomed) error {
+	if parent.stat == nil || parent.stat.NumChildren == 0 {
+		return nil
+	}
+	for child, err := range c.AllChildren(ctx, parent.path, client.PageOptions{Stats: true}) {
+		if err != nil {
+			return err
+		}
+		var stat *client.Stat
+		if child.HasStat {
+			stat = &child.Stat
+		}
+		if err := d.add(parent.path+"/"+child.Name, stat); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// planDeletion reads a subtree level by level.
+func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion, error) {
+	if root == "/" {
+		return nil, fmt.Errorf("%w: the root cannot be deleted", errRequest)
+	}
+	_, stat, err := c.Get(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	d := &deletion{}
+	if err := d.add(root, &stat); err != nil {
+		return nil, err
+	}
+	sum := sha256.New()
+	for i := 0; i < len(d.all); i++ {
+		one := d.all[i]
+		if err := d.addChildren(ctx, c, one); err != nil {
+			return nil, err
+		}
+		changed := int64(0)
+		if one.stat != nil {
+			changed = one.stat.Mzxid
+		}
+		_, _ = fmt.Fprintf(sum, "%q %d\n", one.path, changed) // to memory
+	}
+	d.Digest = hex.EncodeToString(sum.Sum(nil))
+	return d, nil
+}
+
+func describeDeletion(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	return planDeletion(ctx, c, r.FormValue("path"))
+}
+
+// deleteSubtree deletes exactly the znodes whose digest the browser sends, or none. Each is named in the transaction, so it
+// fails if another client adds a child at the last moment, which a recursive delete would take along.
+func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	d, err := planDeletion(ctx, c, r.FormValue("path"))
+	if err != nil {
+		return nil, err
+	}
+	if r.FormValue("digest") != d.Digest {
+		return nil, errStaleDeletion
+	}
+	var ops client.Ops
+	for _, one := range slices.Backward(d.all) {
+		version := int32(client.AnyVersion)
+		if one.stat != nil {
+			version = one.stat.Version
+		}
+		ops.Delete(one.path, version)
+	}
+	_, err = c.Multi(ctx, &ops)
+	if errors.Is(err, client.ErrNotEmpty) && d.Unreadable > 0 {
+		return nil, fmt.Errorf("%w: a znode that you may not read has children, so nothing was deleted", client.ErrNoAuth)
+	}
+	if errors.Is(err, client.ErrNotEmpty) || errors.Is(err, client.ErrBadVersion) || errors.Is(err, client.ErrNoNode) {
+		return nil, errStaleDeletion
+	}
+	return nil, err
+}

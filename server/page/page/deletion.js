@@ -1,0 +1,48 @@
+// Deletion of a node with everything below it, after a look at what will go.
+import { asks, el, stored, trouble } from './elements.js'
+import { bytes, number, plural } from './numbers.js'
+import { api } from './server.js'
+
+export function deleteButton(path, then) {
+  const button = el('button', { type: 'button', className: 'risky' }, 'Delete')
+  const remove = async digest => {
+    await api('DELETE', 'subtree', { path, digest })
+    then()
+  }
+  const failed = e => trouble(e.message)
+  button.addEventListener('click', () => {
+    api('GET', 'deletion', { path }).then(plan => {
+      if (button.isConnected) confirm(plan, () => remove(plan.digest).catch(failed))
+    }, failed)
+  })
+  return button
+}
+
+function confirm(plan, agreed) {
+  trouble('')
+  const several = plan.znodes > 1
+  const dialog = asks('remove', agreed)
+  dialog.querySelector('h2').textContent = several ? `Delete ${number(plan.znodes)} znodes?` : 'Delete this znode?'
+  dialog.querySelector('p').textContent = consequences(plan)
+  const more = plan.znodes - plan.paths.length
+  dialog.querySelector('pre').replaceChildren(...plan.paths.map(path => el('div', {}, stored(path))),
+    more ? el('div', { className: 'soft' }, `and ${number(more)} more`) : '')
+
+  // A subtree does not go by a slip of the hand. Typing the number also makes sure that it was read.
+  const label = dialog.querySelector('label')
+  const field = label.querySelector('input')
+  label.hidden = !several
+  label.firstChild.textContent = `To confirm, type ${plan.znodes}`
+  Object.assign(field, { required: several, pattern: String(plan.znodes), inputMode: 'numeric' })
+  const cancel = dialog.querySelector('[value=cancel]')
+  cancel.onclick = () => dialog.close('cancel')
+  if (several) field.focus()
+  else cancel.focus()
+}
+
+function consequences({ bytes: size, ephemerals, unreadable }) {
+  const sentences = [`This removes ${bytes(size)} of data, and cannot be undone.`]
+  if (ephemerals) sentences.push(`It includes ${plural(ephemerals, 'ephemeral znode')}: a running client may lose a lock or a registration.`)
+  if (unreadable) sentences.push(`It includes ${plural(unreadable, 'znode')} that you may not read.`)
+  return sentences.join(' ')
+}

@@ -45,9 +45,14 @@ type load struct {
 }
 
 func newLoad(t *testing.T, w workload, c *processes.Cluster, servers []string, secure *tls.Config) *load {
-	l := &load{workload: w, t: t, cluster: c, servers: servers, secure: secure, value: make([]byte, allSizes.most)}
+	l := &load{workload: w, t: t, cluster: c, servers: servers, secure: secure, value: make([]byte, 2*allSizes.most)}
+	noise := 16 // of 256 bytes; the log of values that are all zeros would be too short to need a snapshot
 	if w.random {
-		_, _ = rand.NewChaCha8([32]byte{}).Read(l.value)
+		noise = 256
+	}
+	source := rand.NewChaCha8([32]byte{})
+	for piece := range slices.Chunk(l.value, 256) {
+		_, _ = source.Read(piece[:min(noise, len(piece))])
 	}
 	for i := range w.writers {
 		l.writers = append(l.writers, l.newWriter("127.0.0.1", i))
@@ -194,7 +199,9 @@ type writer struct {
 	requests     int
 }
 
-func (w *writer) value(s sizes) []byte { return w.l.value[:min(s.draw(w.random), len(w.l.value))] }
+func (w *writer) value(s sizes) []byte {
+	return w.l.value[w.random.IntN(allSizes.most):][:min(s.draw(w.random), allSizes.most)]
+}
 
 func (w *writer) add(op wire.OpCode, body frames.Record) {
 	w.requests++

@@ -180,7 +180,7 @@ func (w workload) startCluster(t *testing.T) (c *processes.Cluster, secure *tls.
 		}
 	}
 	// A short log makes a follower need a snapshot after a short absence.
-	settings := "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 4194304\nsnapshot_bytes = 33554432\n"
+	settings := "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 2097152\nsnapshot_bytes = 33554432\n"
 	if w.secure {
 		dir := t.TempDir()
 		operator(t, "cert", "--dir", dir)

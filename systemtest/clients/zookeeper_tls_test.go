@@ -1,18 +1,13 @@
 package clients
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -24,35 +19,20 @@ func TestZooKeepersUpgradeToTLS(t *testing.T) {
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper"}}); err != nil {
 		t.Fatal(err)
 	}
-	ports := processes.FreePorts(t, 3*size)
-	text, addresses := "tickTime=2000\ninitLimit=10\nsyncLimit=5\nclientPortAddress=127.0.0.1\n", []string{}
-	for i := range size {
-		text += fmt.Sprintf("server.%d=127.0.0.1:%d:%d\n", i+1, ports[3*i], ports[3*i+1])
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", ports[3*i+2]))
+	cluster := processes.Empty(t)
+	for i, spec := range processes.Loopback(t, size) {
+		cluster.Add(i+1, spec)
 	}
-	servers := make([]*process.Process, size)
-	start := func(i int, settings string) {
-		data := filepath.Join(dir, fmt.Sprint(i+1))
-		file := data + ".cfg"
-		err := errors.Join(os.MkdirAll(data, 0o755), os.WriteFile(filepath.Join(data, "myid"), []byte(fmt.Sprint(i+1)), 0o644),
-			os.WriteFile(file, []byte(fmt.Sprintf("%sdataDir=%s\nclientPort=%d\n%s", text, data, ports[3*i+2], settings)), 0o644))
-		if err == nil {
-			servers[i], err = process.Start(exec.Command(processes.Binary, "serve", "--zoocfg", file), data+".log")
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	configure := func(s *processes.Server, settings string) {
+		text := "tickTime=2000\ninitLimit=10\nsyncLimit=5\nclientPortAddress=127.0.0.1\n"
+		text += processes.ServerLines(cluster.Servers...)
+		cluster.WriteZooCfg(s, fmt.Sprintf("%sdataDir=%s\nclientPort=%d\n%s", text, s.Data, s.Ports[2], settings))
 	}
-	serves := func(i int) {
-		processes.Eventually(t, fmt.Sprintf("server %d serves", i+1), func() bool { return processes.Status(addresses[i], "Mode") != "" })
+	for _, s := range cluster.Servers {
+		configure(s, "")
 	}
-	for i := range servers {
-		start(i, "")
-		defer func() { servers[i].Kill() }()
-	}
-	for i := range servers {
-		serves(i)
-	}
+	cluster.StartAll()
+	addresses := cluster.Addresses()
 	sessions := map[*client.Client]int64{}
 	for range idle {
 		c := processes.Connect(t, client.Options{Servers: addresses, SessionTimeout: 10 * time.Second})
@@ -63,10 +43,11 @@ func TestZooKeepersUpgradeToTLS(t *testing.T) {
 	writeDuring(t, client.Options{Servers: addresses}, func() {
 		for _, step := range []string{"sslQuorum=false\nportUnification=true\n", "sslQuorum=true\nportUnification=true\n",
 			"sslQuorum=true\nportUnification=false\n"} {
-			for i, s := range servers {
+			for _, s := range cluster.Servers {
 				s.End(time.Minute)
-				start(i, step+keys)
-				serves(i)
+				configure(s, step+keys)
+				cluster.Start(s)
+				cluster.AwaitServing(s)
 			}
 		}
 	})
@@ -75,7 +56,7 @@ func TestZooKeepersUpgradeToTLS(t *testing.T) {
 			t.Errorf("a session was lost: %v", err)
 		}
 	}
-	if log, _ := os.ReadFile(filepath.Join(dir, "1.log")); strings.Contains(string(log), "cannot encrypt") {
+	if log := cluster.Servers[0].ReadLog(); strings.Contains(log, "cannot encrypt") {
 		t.Errorf("handshakes failed:\n%s", log)
 	}
 }

@@ -46,7 +46,7 @@ func TestAuditLog(t *testing.T) {
 	}
 	var got []string
 	processes.Eventually(t, fmt.Sprintf("the audit log has %d lines", len(want)), func() bool {
-		b, _ := os.ReadFile(filepath.Join(s.dir, "data", "zookeeper_audit.log"))
+		b, _ := os.ReadFile(filepath.Join(s.server.Data, "zookeeper_audit.log"))
 		got = strings.Split(strings.TrimSpace(string(b)), "\n")
 		return len(got) >= len(want)
 	})

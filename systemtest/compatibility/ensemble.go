@@ -107,7 +107,8 @@ func newMembers(kind, dir string, ports []int, c Configuration) (servers []*Serv
 	}
 	for i := range c.Numbers {
 		own := c
-		own.myid = strconv.Itoa(c.Numbers[i])
+		own.member = true
+		own.number = c.Numbers[i]
 		if c.SecurePorts != nil {
 			own.Lines += fmt.Sprintf("secureClientPort=%d\n", c.SecurePorts[i])
 		}

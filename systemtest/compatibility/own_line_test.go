@@ -5,11 +5,9 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -43,18 +41,13 @@ func publish(t *testing.T, outer, inner int) {
 }
 
 // serveZooCfg starts a server, which ends with the test.
-func (i *installation) serveZooCfg(file string) *process.Process {
+func (i *installation) serveZooCfg(file string) *processes.Server {
 	i.Helper()
-	p, err := process.Start(exec.Command(processes.Binary, "serve", "--zoocfg", file), file+".log")
-	if err != nil {
-		i.Fatal(err)
-	}
-	i.Cleanup(func() {
-		if p.Kill(); i.Failed() {
-			i.Log(p.LogTail())
-		}
-	})
-	return p
+	c := processes.Empty(i.T)
+	s := c.Add(1, processes.Spec{})
+	s.ZooCfg = file
+	c.Start(s)
+	return s
 }
 
 // TestOwnLineDiffers: servers behind mapped ports found a cluster, and go on without each of them in turn. The last one
@@ -89,7 +82,7 @@ func TestOwnLineDiffers(t *testing.T) {
 					return err == nil
 				})
 			}
-			servers := []*process.Process{i.serveZooCfg(files[0]), i.serveZooCfg(files[1]), i.serveZooCfg(files[2])}
+			servers := []*processes.Server{i.serveZooCfg(files[0]), i.serveZooCfg(files[1]), i.serveZooCfg(files[2])}
 			for n := range servers {
 				write(n)
 			}

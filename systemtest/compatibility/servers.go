@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -47,14 +45,14 @@ const (
 	MaxSessionMs = 30_000
 )
 
-// Server is a process that serves clients, or several processes of one ensemble (see Several).
+// Server is a process that serves clients, or several processes of one ensemble (see Several). It is a
+// processes.Server with the settings that comparisons need.
 type Server struct {
 	*process.Process
-	Name    string // its kind
-	Address string // for clients
-	dir     string
-	command []string
-	within  time.Duration // it must serve
+	Name    string            // its kind
+	Address string            // for clients
+	server  *processes.Server // its files and its command; the process is also in the embedded field
+	within  time.Duration     // it must serve
 
 	members     []*Server // of Several
 	connections atomic.Int64
@@ -81,7 +79,8 @@ type Configuration struct {
 	// Machines are where the servers of an ensemble run; nil for this machine. Only Host and Command count.
 	Machines []processes.Spec
 	machine  processes.Spec // of the server
-	myid     string         // the number of the server in its ensemble; "" for a server on its own
+	number   int            // of the server in its ensemble
+	member   bool           // of an ensemble
 	// StartTime is how long the server may take to serve; 0 for a minute.
 	StartTime time.Duration
 }
@@ -136,19 +135,17 @@ func StartZabkeeper(dir string, port int, c Configuration) (*Server, error) {
 	return s, s.Start()
 }
 
-// Java returns the command that runs ZooKeeper, except for its zoo.cfg. Without jars, it is Debian's.
-func Java(jars string, flags ...string) []string {
-	return slices.Concat([]string{"java"}, flags, []string{"-cp", cmp.Or(jars, processes.ZooKeeperJars),
-		"org.apache.zookeeper.server.quorum.QuorumPeerMain"})
-}
+// Java is processes.Java.
+func Java(jars string, flags ...string) []string { return processes.Java(jars, flags...) }
 
 func newServer(kind, dir string, port int, c Configuration) (*Server, error) {
-	c.Host = cmp.Or(c.Host, "127.0.0.1")
-	cfg, err := writeConfiguration(dir, port, c)
-	if err != nil {
+	spec := processes.Spec{Host: cmp.Or(c.Host, "127.0.0.1"), Ports: [3]int{2: port}, Command: c.machine.Command}
+	s := processes.NewServer(c.number, dir, spec)
+	s.Log = filepath.Join(dir, "log")
+	if err := writeConfiguration(s, c); err != nil {
 		return nil, err
 	}
-	command := append([]string{processes.Binary, "serve", "--log-level", "warn", "--zoocfg", cfg}, c.Flags...)
+	s.Args = s.ZabkeeperArgs(processes.Binary, append([]string{"--log-level", "warn"}, c.Flags...)...)
 	if kind == ZooKeeper {
 		// The servers do not remove containers and TTL nodes while answers are compared. Syncs are off:
 		// these tests never cut the power.
@@ -157,11 +154,9 @@ func newServer(kind, dir string, port int, c Configuration) (*Server, error) {
 		if c.JAAS != "" {
 			flags = append(flags, "-Djava.security.auth.login.config="+filepath.Join(dir, jaasName))
 		}
-		command = append(Java(c.Jars, flags...), cfg)
+		s.Args = s.ZooKeeperArgs(c.Jars, flags...)
 	}
-	command = slices.Concat(c.machine.Command, command)
-	address := net.JoinHostPort(c.Host, strconv.Itoa(port))
-	return &Server{Name: kind, Address: address, dir: dir, command: command, within: cmp.Or(c.StartTime, time.Minute)}, nil
+	return &Server{Name: kind, Address: s.Client, server: s, within: cmp.Or(c.StartTime, time.Minute)}, nil
 }
 
 // jaasName is the file with the users.
@@ -183,22 +178,22 @@ nio.sessionlessCnxnTimeout=2000
 znode.container.checkIntervalMs=86400000
 `
 
-func writeConfiguration(dir string, port int, c Configuration) (file string, err error) {
-	data := filepath.Join(dir, "data")
-	text := fmt.Sprintf(configuration, TickMs, MinSessionMs, MaxSessionMs, data, port, c.Host, superDigest) + c.Lines
+func writeConfiguration(s *processes.Server, c Configuration) error {
+	text := fmt.Sprintf(configuration, TickMs, MinSessionMs, MaxSessionMs, s.Data, s.Ports[2], s.Host, superDigest) + c.Lines
 	if c.Logs {
-		text += "dataLogDir=" + filepath.Join(dir, "logs") + "\n"
+		text += "dataLogDir=" + filepath.Join(s.Dir, "logs") + "\n"
 	}
-	err = os.MkdirAll(data, 0o755)
 	if c.JAAS != "" {
 		text += "java.security.auth.login.config=" + jaasName + "\n"
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, jaasName), []byte(c.JAAS), 0o600))
 	}
-	if c.myid != "" {
-		err = errors.Join(err, os.WriteFile(filepath.Join(data, "myid"), []byte(c.myid), 0o644))
+	err := s.WriteZooCfg(text)
+	if c.JAAS != "" {
+		err = errors.Join(err, os.WriteFile(filepath.Join(s.Dir, jaasName), []byte(c.JAAS), 0o600))
 	}
-	file = filepath.Join(dir, "zoo.cfg")
-	return file, errors.Join(err, os.WriteFile(file, []byte(text), 0o644))
+	if c.member {
+		err = errors.Join(err, s.WriteMyID())
+	}
+	return err
 }
 
 // Start starts the process, which must not run, and waits until it serves.
@@ -210,11 +205,11 @@ func (s *Server) Start() error {
 }
 
 // Launch starts the process, which must not run.
-func (s *Server) Launch() (err error) {
-	cmd := exec.Command(s.command[0], s.command[1:]...)
-	if s.Process, err = process.Start(cmd, filepath.Join(s.dir, "log")); err != nil {
+func (s *Server) Launch() error {
+	if err := s.server.Launch(); err != nil {
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
+	s.Process = s.server.Process
 	return nil
 }
 

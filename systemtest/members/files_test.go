@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,79 +12,46 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// machine has a loopback address of its own, and runs one server.
-type machine struct {
-	*process.Process
-	number int
-	host   string
-	ports  [3]int // server_port, leader_port and client_port
-	http   int
-	dir    string
-}
-
-func (m *machine) clients() string { return fmt.Sprintf("%s:%d", m.host, m.ports[2]) }
-
-func (m *machine) write(t *testing.T, name, text string) string {
-	t.Helper()
-	file := filepath.Join(m.dir, name)
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-// way is how operators configure a server. It edits the machine's files and returns the command of its service. A server that is
+// way is how operators configure a server. It edits the server's files and the command of its service. A server that is
 // the only one has no table.
-type way func(t *testing.T, m *machine, all []*machine) *exec.Cmd
+type way func(s *site, m *processes.Server, all []*processes.Server)
 
-func nodeTable(t *testing.T, m *machine, all []*machine) *exec.Cmd {
-	data := filepath.Join(m.dir, "data")
+func nodeTable(s *site, m *processes.Server, all []*processes.Server) {
+	m.Args = []string{processes.Binary, "serve", "--data", m.Data}
 	if len(all) == 1 {
-		return exec.Command(processes.Binary, "serve", "--data", data, "--client-address", m.clients())
+		m.Args = append(m.Args, "--client-address", m.Client)
+		return
 	}
-	text := "# number IP server_port leader_port client_port\n"
-	for _, o := range all {
-		text += fmt.Sprintf("%d %s %d %d %d\n", o.number, o.host, o.ports[0], o.ports[1], o.ports[2])
-	}
-	return exec.Command(processes.Binary, "serve", "--id", fmt.Sprint(m.number), "--nodes", m.write(t, "nodes.txt", text), "--data", data)
+	m.Args = append(m.Args, "--id", fmt.Sprint(m.ID), "--nodes", s.writeTable(m, all))
 }
 
 // zooCfg is as ZooKeeper's oldest manuals have it.
-func zooCfg(t *testing.T, m *machine, all []*machine) *exec.Cmd {
-	data := filepath.Join(m.dir, "data")
-	if err := os.MkdirAll(data, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	text := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n", data, m.ports[2])
+func zooCfg(s *site, m *processes.Server, all []*processes.Server) {
+	text := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n", m.Data, m.Ports[2])
 	if len(all) > 1 {
-		m.write(t, "data/myid", fmt.Sprint(m.number))
-		for _, o := range all {
-			text += fmt.Sprintf("server.%d=%s:%d:%d\n", o.number, o.host, o.ports[1], o.ports[0])
-		}
+		text += processes.ServerLines(all...)
 	}
-	return exec.Command(processes.Binary, "serve", "--zoocfg", m.write(t, "zoo.cfg", text))
+	s.cluster.WriteZooCfg(m, text)
 }
 
 // container has the variables of the official image. As in many compose files, a server writes 0.0.0.0 for itself. It then learns
 // its address from the others, so one that has moved must know it.
-func container(_ *testing.T, m *machine, all []*machine) *exec.Cmd {
+func container(_ *site, m *processes.Server, all []*processes.Server) {
 	var servers []string
 	for _, o := range all {
-		host := o.host
-		if o == m && m.host != movedTo {
+		host := o.Host
+		if o == m && m.Host != movedTo {
 			host = "0.0.0.0"
 		}
-		servers = append(servers, fmt.Sprintf("server.%d=%s:%d:%d;%d", o.number, host, o.ports[1], o.ports[0], o.ports[2]))
+		servers = append(servers, fmt.Sprintf("server.%d=%s:%d:%d;%d", o.ID, host, o.Ports[1], o.Ports[0], o.Ports[2]))
 	}
-	c := exec.Command(processes.Binary, "container")
-	c.Env = append(os.Environ(), fmt.Sprint("ZOO_MY_ID=", m.number), "ZOO_SERVERS="+strings.Join(servers, " "),
-		"ZOO_DATA_DIR="+m.dir+"/data", "ZOO_DATA_LOG_DIR="+m.dir+"/log", "ZOO_CONF_DIR="+m.dir+"/conf")
-	return c
+	m.Args = []string{processes.Binary, "container"}
+	m.Env = []string{fmt.Sprint("ZOO_MY_ID=", m.ID), "ZOO_SERVERS=" + strings.Join(servers, " "),
+		"ZOO_DATA_DIR=" + m.Data, "ZOO_DATA_LOG_DIR=" + m.Dir + "/log", "ZOO_CONF_DIR=" + m.Dir + "/conf"}
 }
 
 // movedTo is the new address of server 3.
@@ -95,48 +61,60 @@ const movedTo = "127.0.0.33"
 type site struct {
 	*testing.T
 	way     way
-	dir     string
+	cluster *processes.Cluster
 	k       *client.Client
 	session int64
 	written atomic.Int32
 }
 
-// newMachine prepares a machine. Ports of loopback are free on all its addresses.
-func (s *site) newMachine(number int, host string) *machine {
+// newMachine prepares a server with a loopback address of its own. Ports of loopback are free on all its addresses.
+func (s *site) newMachine(number int, host string) *processes.Server {
 	s.Helper()
-	ports := processes.FreePorts(s, 4)
-	m := &machine{number: number, host: host, ports: [3]int(ports), http: ports[3], dir: filepath.Join(s.dir, fmt.Sprint(number, "-", host))}
-	if err := os.Mkdir(m.dir, 0o755); err != nil {
+	return s.cluster.Add(number, processes.Spec{Host: host, Ports: [3]int(processes.FreePorts(s, 3))})
+}
+
+func (s *site) write(m *processes.Server, name, text string) (file string) {
+	s.Helper()
+	file = filepath.Join(m.Dir, name)
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		s.Fatal(err)
 	}
-	s.Cleanup(func() {
-		if m.Kill(); s.Failed() && m.Process != nil {
-			s.Logf("server %d at %s:\n%s", number, host, m.LogTail())
-		}
-	})
-	return m
+	return file
+}
+
+// writeTable gives m a node table with all these servers.
+func (s *site) writeTable(m *processes.Server, all []*processes.Server) (file string) {
+	s.Helper()
+	text := "# number IP server_port leader_port client_port\n"
+	for _, o := range all {
+		text += fmt.Sprintf("%d %s %d %d %d\n", o.ID, o.Host, o.Ports[0], o.Ports[1], o.Ports[2])
+	}
+	return s.write(m, "nodes.txt", text)
+}
+
+// restart ends a server in order if it runs, starts it, and waits until it serves.
+func (s *site) restart(m *processes.Server) {
+	s.Helper()
+	m.End(time.Minute)
+	s.cluster.Start(m)
+	s.cluster.AwaitServing(m)
 }
 
 // configure edits the files of these machines, and restarts or starts one server after the other.
-func (s *site) configure(all ...*machine) {
+func (s *site) configure(all ...*processes.Server) {
 	s.Helper()
 	for _, m := range all {
-		command := s.way(s.T, m, all)
-		m.End(time.Minute)
-		var err error
-		if m.Process, err = process.Start(command, m.dir+".log"); err != nil {
-			s.Fatal(err)
-		}
-		processes.Eventually(s, fmt.Sprintf("server %d serves again", m.number), func() bool { return processes.Status(m.clients(), "Mode") != "" })
+		s.way(s, m, all)
+		s.restart(m)
 	}
 }
 
 // awaitMembers waits until these are the members, as /zookeeper/config lists them, and all of them vote.
-func (s *site) awaitMembers(all ...*machine) {
+func (s *site) awaitMembers(all ...*processes.Server) {
 	s.Helper()
 	want := ""
 	for _, m := range all {
-		want += fmt.Sprintf("%d %s:%d:%d %s\n", m.number, m.host, m.ports[1], m.ports[0], m.clients())
+		want += fmt.Sprintf("%d %s:%d:%d %s\n", m.ID, m.Host, m.Ports[1], m.Ports[0], m.Client)
 	}
 	got := ""
 	defer func() {
@@ -155,7 +133,7 @@ func (s *site) awaitMembers(all ...*machine) {
 			return false
 		}
 		for _, m := range all {
-			if mode := processes.Status(m.clients(), "Mode"); mode != "leader" && mode != "follower" {
+			if mode := m.Mode(); mode != "leader" && mode != "follower" {
 				return false
 			}
 		}
@@ -195,19 +173,19 @@ func TestEditedFiles(t *testing.T) {
 	for name, way := range map[string]way{"node table": nodeTable, "zoo.cfg": zooCfg, "container": container} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := &site{T: t, way: way, dir: t.TempDir()}
-			if err := os.Chmod(filepath.Dir(s.dir), 0o755); err != nil { // a container's server is another user
+			s := &site{T: t, way: way, cluster: processes.Empty(t)}
+			if err := os.Chmod(filepath.Dir(t.TempDir()), 0o755); err != nil { // a container's server is another user
 				t.Fatal(err)
 			}
-			var m []*machine
+			var m []*processes.Server
 			var addresses []string
 			for i := range 5 {
 				m = append(m, s.newMachine(i+1, fmt.Sprintf("127.0.0.%d", i+1)))
-				addresses = append(addresses, m[i].clients())
+				addresses = append(addresses, m[i].Client)
 			}
 			moved := s.newMachine(3, movedTo)
 			s.configure(m[0])
-			defer s.writeAlways(append(addresses, moved.clients()))()
+			defer s.writeAlways(append(addresses, moved.Client))()
 			s.awaitWrites()
 
 			s.configure(m[:3]...)

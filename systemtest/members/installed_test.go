@@ -5,18 +5,15 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // packaged starts a server with the settings of the package, and those that an operator has appended to them.
-func (s *site) packaged(m *machine, appended string) {
+func (s *site) packaged(m *processes.Server, httpPort int, appended string) {
 	s.Helper()
 	sample, err := os.ReadFile("../../config/sample.toml")
 	if err != nil {
@@ -26,36 +23,31 @@ func (s *site) packaged(m *machine, appended string) {
 	for line := range strings.Lines(string(sample)) {
 		text.WriteString("# " + line)
 	}
-	fmt.Fprintf(&text, "data = %q\nclient_address = %q\nhttp_address = \"%s:%d\"\n%s", m.dir+"/data", m.clients(), m.host, m.http, appended)
-	m.End(time.Minute)
-	if m.Process, err = process.Start(exec.Command(processes.Binary, "serve", "--config", m.write(s.T, "server.toml", text.String())), m.dir+".log"); err != nil {
-		s.Fatal(err)
-	}
+	fmt.Fprintf(&text, "data = %q\nclient_address = %q\nhttp_address = \"%s:%d\"\n%s", m.Data, m.Client, m.Host, httpPort, appended)
+	m.Args = []string{processes.Binary, "serve", "--config", s.write(m, "server.toml", text.String())}
+	s.restart(m)
 }
 
 // TestInstalledBeforeTheNodeTable does what README.md and docs/operate/installing.md say, in their order: it installs and starts the service on
 // three machines, uses the first one, and only then gives all of them the node table.
 func TestInstalledBeforeTheNodeTable(t *testing.T) {
-	s := &site{T: t, dir: t.TempDir()}
-	var m []*machine
-	table := ""
+	s := &site{T: t, cluster: processes.Empty(t)}
+	httpPorts := processes.FreePorts(t, 3)
+	var m []*processes.Server
 	for i := range 3 {
 		m = append(m, s.newMachine(i+1, fmt.Sprintf("127.0.1.%d", i+1)))
-		s.packaged(m[i], "")
-		table += fmt.Sprintf("%d %s %d %d %d\n", i+1, m[i].host, m[i].ports[0], m[i].ports[1], m[i].ports[2])
+		s.packaged(m[i], httpPorts[i], "")
 	}
-	awaitServing(t, m[0].clients(), m[1].clients(), m[2].clients())
-	s.k = processes.Connect(t, client.Options{Servers: []string{m[0].clients()}})
+	s.k = processes.Connect(t, client.Options{Servers: []string{m[0].Client}})
 	if _, err := s.k.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, at := range m {
-		at.write(t, "nodes.txt", table)
-		s.packaged(at, fmt.Sprintf("nodes = \"nodes.txt\"\nid = %d\n", at.number))
-		awaitServing(t, at.clients())
+	for i, at := range m {
+		s.writeTable(at, m)
+		s.packaged(at, httpPorts[i], fmt.Sprintf("nodes = \"nodes.txt\"\nid = %d\n", at.ID))
 		if at == m[0] {
 			processes.Eventually(t, "the first server says whom it waits for", func() bool {
-				resp, err := http.Get(fmt.Sprintf("http://%s:%d/readyz", at.host, at.http))
+				resp, err := http.Get(fmt.Sprintf("http://%s:%d/readyz", at.Host, httpPorts[i]))
 				if err != nil {
 					return false
 				}

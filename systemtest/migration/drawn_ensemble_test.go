@@ -19,7 +19,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/process"
-	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -96,12 +95,10 @@ func (d *drawing) turnsAway() bool {
 
 // machine has a zoo.cfg, with which it runs ZooKeeper or zabkeeper.
 type machine struct {
-	*process.Process
-	number               int
-	dir, host            string
-	plain, secure, admin string // addresses
-	flags                []string
-	replaced             bool
+	*processes.Server
+	secure, admin string   // addresses
+	flags         []string // for a JVM
+	replaced      bool
 }
 
 // drawn is the ensemble of a drawing.
@@ -109,6 +106,7 @@ type drawn struct {
 	*drawing
 	t        *testing.T
 	dir      string // with certificates and keytabs
+	cluster  *processes.Cluster
 	machines []*machine
 }
 
@@ -134,32 +132,33 @@ DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=
 // setUp writes the files of all machines.
 func setUp(t *testing.T, d *drawing) *drawn {
 	t.Helper()
-	e := &drawn{drawing: d, t: t, dir: t.TempDir()}
+	e := &drawn{drawing: d, t: t, dir: t.TempDir(), cluster: processes.Empty(t)}
 	numbers := slices.Clone(d.Numbers)
 	if d.Observer {
 		numbers = append(numbers, 9)
 	}
 	ports, lines := processes.FreePorts(t, 4+max(len(numbers), 1)), ""
 	for i := range max(len(numbers), 1) {
-		m := &machine{number: 1, dir: t.TempDir(), host: fmt.Sprintf("127.0.0.%d", i+2)}
-		at := func(port int) string { return net.JoinHostPort(m.host, fmt.Sprint(port)) }
-		m.plain, m.secure, m.admin = at(ports[4]), at(ports[2]), at(ports[3])
+		spec := processes.Spec{Host: fmt.Sprintf("127.0.0.%d", i+2), Ports: [3]int{2: ports[4]}}
 		if d.Ports != "same" {
-			m.plain = at(ports[4+i])
+			spec.Ports[2] = ports[4+i]
 		}
+		at := func(port int) string { return net.JoinHostPort(spec.Host, fmt.Sprint(port)) }
+		m := &machine{Server: e.cluster.Add(1, spec), secure: at(ports[2]), admin: at(ports[3])}
+		m.Data = filepath.Join(m.Dir, d.Data)
 		if d.Unified {
-			m.secure = m.plain
+			m.secure = m.Client
 		}
 		if e.machines = append(e.machines, m); numbers == nil {
 			break
 		}
-		m.number = numbers[i]
-		lines += fmt.Sprintf("server.%d=%s:%d", m.number, at(ports[0]), ports[1])
+		m.ID = numbers[i]
+		lines += fmt.Sprintf("server.%d=%s:%d", m.ID, at(ports[0]), ports[1])
 		if i == len(d.Numbers) {
 			lines += ":observer"
 		}
 		if d.Ports == "in the lines" {
-			lines += ";" + m.plain
+			lines += ";" + m.Client
 		}
 		lines += "\n"
 	}
@@ -170,12 +169,6 @@ func setUp(t *testing.T, d *drawing) *drawn {
 	}
 	for _, m := range e.machines {
 		e.configure(m, lines)
-		t.Cleanup(func() {
-			if t.Failed() {
-				t.Logf("server %d, replaced: %t\n%s", m.number, m.replaced, m.LogTail())
-			}
-			m.Kill()
-		})
 	}
 	return e
 }
@@ -188,7 +181,7 @@ func (e *drawn) write(file, text string) {
 }
 
 func (e *drawn) configure(m *machine, servers string) {
-	in := m.dir + "/"
+	in := m.Dir + "/"
 	if e.Relative {
 		in = "./"
 	}
@@ -196,20 +189,20 @@ func (e *drawn) configure(m *machine, servers string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	listen := func(port, host, address string) {
 		_, number, _ := net.SplitHostPort(address)
-		add("%s=%s\n%s=%s", port, number, host, m.host)
+		add("%s=%s\n%s=%s", port, number, host, m.Host)
 	}
 	if e.Log != "" {
 		add("dataLogDir=%s%s", in, e.Log)
 	}
 	if e.Ports != "in the lines" {
-		listen("clientPort", "clientPortAddress", m.plain)
+		listen("clientPort", "clientPortAddress", m.Client)
 	}
 	if e.has("admin.enableServer=true") { // ZooKeeper lacks the libraries for it here
 		listen("admin.serverPort", "admin.serverAddress", m.admin)
 	}
 	if e.TLS != "" {
 		add("serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\nssl.trustStore.location=%s/ca.pem", e.dir)
-		add("ssl.keyStore.location=%s/%s.pem", e.dir, map[string]string{"per host": m.host, "shared": "all"}[e.TLS])
+		add("ssl.keyStore.location=%s/%s.pem", e.dir, map[string]string{"per host": m.Host, "shared": "all"}[e.TLS])
 		add("authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider\nclient.portUnification=%t", e.Unified)
 	}
 	if e.TLS != "" && !e.Unified {
@@ -226,23 +219,26 @@ func (e *drawn) configure(m *machine, servers string) {
 	if e.Kerberos {
 		add("authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
 		jaas += fmt.Sprintf("Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true isInitiator=false "+
-			"keyTab=\"%s/%s.keytab\" principal=\"zookeeper/%[2]s@%s\"; };\n", e.dir, m.host, drawnRealm)
+			"keyTab=\"%s/%s.keytab\" principal=\"zookeeper/%[2]s@%s\"; };\n", e.dir, m.Host, drawnRealm)
 		m.flags = append(m.flags, "-Djava.security.krb5.conf="+e.dir+"/krb5.conf")
 	}
 	if jaas != "" {
-		e.write(m.dir+"/conf/jaas.conf", jaas)
-		m.flags = append(m.flags, "-Djava.security.auth.login.config="+m.dir+"/conf/jaas.conf")
+		e.write(m.Dir+"/conf/jaas.conf", jaas)
+		m.flags = append(m.flags, "-Djava.security.auth.login.config="+m.Dir+"/conf/jaas.conf")
 	}
-	e.write(m.dir+"/conf/zoo.cfg", drawnZooCfg+strings.Join(lines, "\n")+"\n"+servers)
-	e.write(filepath.Join(m.dir, e.Data, "myid"), fmt.Sprintln(m.number))
+	m.Env = []string{"SERVER_JVMFLAGS=" + strings.Join(m.flags, " ")}
+	m.WorkDir = m.Dir
+	m.ZooCfg = "conf/zoo.cfg"
+	e.write(filepath.Join(m.Dir, m.ZooCfg), drawnZooCfg+strings.Join(lines, "\n")+"\n"+servers)
+	e.write(filepath.Join(m.Data, "myid"), fmt.Sprintln(m.ID))
 }
 
 func (e *drawn) makeCertificates() {
 	all := certificates.Request{File: "all.pem", Name: "servers", Hosts: []string{"127.0.0.1"}}
 	requests := []certificates.Request{{File: "app.pem", Name: "app", Hosts: []string{"127.0.0.1"}}}
 	for _, m := range e.machines {
-		all.Hosts = append(all.Hosts, m.host)
-		requests = append(requests, certificates.Request{File: m.host + ".pem", Name: m.host, Hosts: []string{m.host}})
+		all.Hosts = append(all.Hosts, m.Host)
+		requests = append(requests, certificates.Request{File: m.Host + ".pem", Name: m.Host, Hosts: []string{m.Host}})
 	}
 	if err := certificates.Make(e.dir, 1000*time.Hour, append(requests, all)); err != nil {
 		e.t.Fatal(err)
@@ -272,7 +268,7 @@ func (e *drawn) startKDC() {
 	e.write(e.dir+"/krb5.conf", fmt.Sprintf(drawnKerberos, drawnRealm, port, e.dir))
 	script := fmt.Sprintf("addprinc -randkey app\nktadd -k %s/app.keytab app\n", e.dir)
 	for _, m := range e.machines {
-		script += fmt.Sprintf("addprinc -randkey zookeeper/%[2]s\nktadd -k %[1]s/%[2]s.keytab zookeeper/%[2]s\n", e.dir, m.host)
+		script += fmt.Sprintf("addprinc -randkey zookeeper/%[2]s\nktadd -k %[1]s/%[2]s.keytab zookeeper/%[2]s\n", e.dir, m.Host)
 	}
 	processes.Must(e.t, e.kerberized(processes.NeedProgram(e.t, "kdb5_util"), "create", "-s", "-P", "master")...)
 	if _, err := processes.Command(script, e.kerberized("kadmin.local")...); err != nil {
@@ -296,20 +292,6 @@ func (e *drawn) kerberized(command ...string) []string {
 		"KRB5CCNAME=FILE:" + e.dir + "/tickets"}, command...)
 }
 
-func (m *machine) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "SERVER_JVMFLAGS="+strings.Join(m.flags, " "))
-	return cmd
-}
-
-func (e *drawn) launch(m *machine, args ...string) {
-	e.t.Helper()
-	var err error
-	if m.Process, err = process.Start(m.command(args...), filepath.Join(m.dir, filepath.Base(args[0])+".out")); err != nil {
-		e.t.Fatal(err)
-	}
-}
-
 // startZooKeeper starts a JVM that costs little: it compiles once, verifies nothing, and has a small heap.
 func (e *drawn) startZooKeeper(m *machine) {
 	e.t.Helper()
@@ -321,7 +303,8 @@ func (e *drawn) startZooKeeper(m *machine) {
 		flags = append(flags, "-Dzookeeper.admin.enableServer=false")
 	}
 	m.replaced = false
-	e.launch(m, append(compatibility.Java(classPath, append(flags, e.archiveFlag(m))...), "conf/zoo.cfg")...)
+	m.Args = m.ZooKeeperArgs(classPath, append(flags, e.archiveFlag(m))...)
+	e.cluster.Start(m.Server)
 }
 
 // archivers has the machine whose JVM writes the archive of a version.
@@ -336,7 +319,7 @@ func (e *drawn) archive() string {
 func (e *drawn) archiveFlag(m *machine) string {
 	if strings.Contains(*drawings, "-") && !e.Kill && e.refusal() == "" {
 		if _, taken := archivers.LoadOrStore(e.Version, m); !taken {
-			return "-XX:ArchiveClassesAtExit=" + m.dir + "/classes.jsa"
+			return "-XX:ArchiveClassesAtExit=" + m.Dir + "/classes.jsa"
 		}
 	}
 	if _, err := os.Stat(e.archive()); err != nil {
@@ -357,7 +340,8 @@ func absolute(t *testing.T, file string) string {
 func (e *drawn) startZabkeeper(m *machine) {
 	e.t.Helper()
 	m.replaced = true
-	e.launch(m, processes.Binary, "serve", "--zoocfg", "conf/zoo.cfg")
+	m.Args = m.ZabkeeperArgs(processes.Binary)
+	e.cluster.Start(m.Server)
 }
 
 func (e *drawn) stop(m *machine) {
@@ -365,21 +349,21 @@ func (e *drawn) stop(m *machine) {
 		m.Kill()
 	}
 	m.End(time.Minute)
-	_ = os.Rename(m.dir+"/classes.jsa", e.archive()) // if this JVM has written one
+	_ = os.Rename(m.Dir+"/classes.jsa", e.archive()) // if this JVM has written one
 }
 
 // check runs 'config check'.
 func (m *machine) check(flags ...string) (said string, ok bool) {
-	out, err := m.command(append([]string{processes.Binary, "config", "check", "--zoocfg", "conf/zoo.cfg"}, flags...)...).CombinedOutput()
+	out, err := m.Cmd(append([]string{processes.Binary, "config", "check", "--zoocfg", m.ZooCfg}, flags...)...).CombinedOutput()
 	return string(out), err == nil
 }
 
 // await waits until a machine's program says something.
 func (e *drawn) await(m *machine, what string, holds func() bool) {
 	e.t.Helper()
-	processes.Within(e.t, 3*time.Minute, fmt.Sprintf("server %d %s", m.number, what), func() bool {
+	processes.Within(e.t, 3*time.Minute, fmt.Sprintf("server %d %s", m.ID, what), func() bool {
 		if m.Ended() {
-			e.t.Fatalf("server %d has ended before it %s", m.number, what)
+			e.t.Fatalf("server %d has ended before it %s", m.ID, what)
 		}
 		ok := holds()
 		if !ok {
@@ -394,7 +378,7 @@ func (e *drawn) awaitAll() (leader *machine) {
 	e.t.Helper()
 	for _, m := range e.machines {
 		e.await(m, "serves", func() bool {
-			mode := processes.Status(m.plain, "Mode")
+			mode := m.Mode()
 			if mode == "leader" || mode == "standalone" {
 				leader = m
 			}

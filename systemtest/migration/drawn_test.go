@@ -71,7 +71,7 @@ func (e *drawn) startFresh() {
 		}
 		e.startZabkeeper(m)
 	}
-	k := connect(e.t, e.awaitAll().plain)
+	k := connect(e.t, e.awaitAll().Client)
 	if _, err := k.Create(e.t.Context(), "/fresh", nil, client.CreateOptions{}); errors.Join(err, k.Close(e.t.Context())) != nil {
 		e.t.Fatalf("the new cluster accepts no write: %v", err)
 	}
@@ -79,10 +79,10 @@ func (e *drawn) startFresh() {
 		m.Kill()
 	}
 	for _, m := range e.machines {
-		if err := errors.Join(os.RemoveAll(m.dir+"/data"), os.RemoveAll(m.dir+"/log")); err != nil {
+		if err := errors.Join(os.RemoveAll(m.Dir+"/data"), os.RemoveAll(m.Dir+"/log")); err != nil {
 			e.t.Fatal(err)
 		}
-		e.write(filepath.Join(m.dir, e.Data, "myid"), fmt.Sprintln(m.number))
+		e.write(filepath.Join(m.Data, "myid"), fmt.Sprintln(m.ID))
 	}
 }
 
@@ -93,8 +93,8 @@ func (e *drawn) replace(r *rand.Rand) {
 	if want := e.refusal(); want != "" {
 		m := e.machines[0]
 		e.await(m, "has data", func() bool {
-			found, _ := filepath.Glob(filepath.Join(m.dir, e.Data, "version-2/snapshot.*"))
-			return len(found) > 0 && !slices.ContainsFunc(e.machines, func(m *machine) bool { return processes.Word(m.plain, "ruok") == "" })
+			found, _ := filepath.Glob(filepath.Join(m.Data, "version-2/snapshot.*"))
+			return len(found) > 0 && !slices.ContainsFunc(e.machines, func(m *machine) bool { return m.Word("ruok") == "" })
 		})
 		if said, ok := e.check(m, "--clients-know-all-servers"); ok || !strings.Contains(said, want) {
 			e.t.Fatalf("config check should refuse because of %q, but says: %s", want, said)
@@ -115,7 +115,7 @@ func (e *drawn) replace(r *rand.Rand) {
 		all.noteFuzzy(next)
 		e.startZabkeeper(next)
 		e.probe(next)
-		all.verify(fmt.Sprint("after server ", next.number))
+		all.verify(fmt.Sprint("after server ", next.ID))
 	}
 	rest := slices.DeleteFunc(slices.Clone(e.machines), func(m *machine) bool { return m.replaced })
 	all.during(func() {})
@@ -151,7 +151,7 @@ func (e *drawn) replace(r *rand.Rand) {
 func (e *drawn) check(m *machine, flags ...string) (said string, ok bool) {
 	e.t.Helper()
 	names := func() (all []string) {
-		_ = filepath.WalkDir(m.dir, func(name string, _ fs.DirEntry, _ error) error { // ZooKeeper changes its own files
+		_ = filepath.WalkDir(m.Dir, func(name string, _ fs.DirEntry, _ error) error { // ZooKeeper changes its own files
 			if !strings.Contains(name, "version-2/") && !strings.Contains(name, "zoo.cfg.") || strings.Contains(name, "rehearsal") {
 				all = append(all, name)
 			}
@@ -180,13 +180,13 @@ func (e *drawn) mustPass(m *machine) {
 	})
 	last := !slices.ContainsFunc(e.machines, func(o *machine) bool { return o != m && !o.replaced })
 	if away := strings.Contains(said, "this server rejects"); away == ok || away != e.turnsAway() && !last {
-		e.t.Fatalf("server %d must turn clients away: %t; config check says: %s", m.number, e.turnsAway(), said)
+		e.t.Fatalf("server %d must turn clients away: %t; config check says: %s", m.ID, e.turnsAway(), said)
 	}
 	if !ok {
 		said, ok = e.check(m, "--clients-know-all-servers")
 	}
 	if !ok || !strings.Contains(said, "can take the place") {
-		e.t.Fatalf("server %d: config check says: %s", m.number, said)
+		e.t.Fatalf("server %d: config check says: %s", m.ID, said)
 	}
 }
 
@@ -197,10 +197,10 @@ func (e *drawn) advised(m *machine) (next *machine) {
 	e.t.Helper()
 	e.await(m, "names the next server", func() bool {
 		var self wire.ServerStatus
-		_ = json.Unmarshal([]byte(processes.Word(m.plain, "self")), &self) // otherwise, it names none
+		_ = json.Unmarshal([]byte(m.Word("self")), &self) // otherwise, it names none
 		found := advice.FindStringSubmatch(self.Why)
 		for _, other := range e.machines {
-			if found != nil && found[1] == strconv.Itoa(other.number) && !other.replaced {
+			if found != nil && found[1] == strconv.Itoa(other.ID) && !other.replaced {
 				next = other
 			}
 		}
@@ -213,10 +213,10 @@ func (e *drawn) advised(m *machine) (next *machine) {
 func (e *drawn) probe(m *machine) {
 	e.t.Helper()
 	want := "follower"
-	if !slices.Contains(e.Numbers, m.number) {
+	if !slices.Contains(e.Numbers, m.ID) {
 		want = "observer"
 	}
-	e.await(m, "is a "+want, func() bool { return processes.Status(m.plain, "Mode") == want })
+	e.await(m, "is a "+want, func() bool { return m.Mode() == want })
 	if e.TLS == "per host" {
 		e.await(m, "is a "+want+" over TLS", func() bool {
 			self, err := client.Status(e.t.Context(), e.keeper().Dial, m.secure)
@@ -226,7 +226,7 @@ func (e *drawn) probe(m *machine) {
 	if e.has("admin.enableServer=true") {
 		r, err := (&http.Client{Timeout: time.Minute}).Get("http://" + m.admin + "/commands/ruok") //nolint:noctx // it has a timeout
 		if err != nil || r.Body.Close() != nil || r.StatusCode != http.StatusOK {
-			e.t.Errorf("the admin port of server %d answers %+v, %v", m.number, r, err)
+			e.t.Errorf("the admin port of server %d answers %+v, %v", m.ID, r, err)
 		}
 	}
 }
@@ -237,7 +237,7 @@ func (e *drawn) awaitCluster() {
 	want := fmt.Sprintf("zk_synced_followers\t%d\n", len(e.Numbers)-1)
 	e.await(e.machines[0], "belongs to a cluster in which all voters have their vote", func() bool {
 		leader := e.awaitAll()
-		return e.Numbers == nil || strings.Contains(processes.Word(leader.plain, "mntr"), want)
+		return e.Numbers == nil || strings.Contains(leader.Word("mntr"), want)
 	})
 }
 
@@ -298,7 +298,7 @@ func (e *drawn) compare(want map[string]string, when string) {
 		got := readTree(e.t, k)
 		for _, p := range slices.Concat(slices.Sorted(maps.Keys(want)), slices.Sorted(maps.Keys(got))) {
 			if got[p] != want[p] {
-				e.t.Fatalf("%s, server %d has another %s:\n%s\nZooKeeper had\n%s", when, m.number, p, got[p], want[p])
+				e.t.Fatalf("%s, server %d has another %s:\n%s\nZooKeeper had\n%s", when, m.ID, p, got[p], want[p])
 			}
 		}
 		_ = k.Close(e.t.Context())
@@ -323,7 +323,7 @@ func (e *drawn) client(number int, secure bool, servers ...*machine) *client.Cli
 	}
 	o := client.Options{SessionTimeout: sessionTimeout, Dialer: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).DialContext}
 	for _, m := range servers {
-		if o.Servers = append(o.Servers, m.plain); secure {
+		if o.Servers = append(o.Servers, m.Client); secure {
 			o.Servers[len(o.Servers)-1], o.Dialer = m.secure, e.keeper().Dial
 		}
 	}
@@ -380,7 +380,7 @@ func (e *drawn) startClients(r *rand.Rand, leader, first *machine) *users {
 	if e.Kerberos {
 		var servers []string
 		for _, m := range e.machines {
-			servers = append(servers, m.plain)
+			servers = append(servers, m.Client)
 		}
 		python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
 		u.kazoo = startLoads(t, servers, append([]string{"kazoo"}, e.kerberized(python, "kazoo_kerberos.py")...))[0]
@@ -466,7 +466,7 @@ func (u *users) verify(when string) {
 
 // noteFuzzy counts a stopped ZooKeeper if its newest snapshot has changes that its log repeats.
 func (u *users) noteFuzzy(m *machine) {
-	dir, err := files.Find(filepath.Join(m.dir, u.Data), filepath.Join(m.dir, cmp.Or(u.Log, u.Data)))
+	dir, err := files.Find(filepath.Join(m.Dir, u.Data), filepath.Join(m.Dir, cmp.Or(u.Log, u.Data)))
 	o := &overlap{}
 	if err == nil {
 		_, err = dir.Load(func() zookeeper.Receiver { *o = overlap{}; return o })

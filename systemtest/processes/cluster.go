@@ -21,6 +21,7 @@ type Cluster struct {
 	dir      string
 	table    string // the node table
 	settings string // file; empty for the defaults
+	added    int    // number of calls of Add
 	Program  string // the binary that servers run from their next start on
 	Servers  []*Server
 	Planned  []*Server // have addresses, and start with Join
@@ -62,10 +63,32 @@ func NewWith(t testing.TB, size int, settings string) *Cluster {
 	return c
 }
 
+// Empty returns a cluster without a node table and without servers.
+func Empty(t testing.TB) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, dir: t.TempDir(), Program: Binary}
+	t.Cleanup(c.end)
+	return c
+}
+
+// Add adds a server with an empty directory of its own, and does not start it. It is in no node table, so it needs a
+// zoo.cfg or Args. Several servers may have the same number.
+func (c *Cluster) Add(id int, spec Spec) *Server {
+	c.t.Helper()
+	c.added++
+	dir := filepath.Join(c.dir, fmt.Sprint("machine-", c.added))
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		c.t.Fatal(err)
+	}
+	s := NewServer(id, dir, spec)
+	c.Servers = append(c.Servers, s)
+	return s
+}
+
 // Prepare writes the files of a cluster, and starts nothing. The settings are for all servers.
 func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, dir: t.TempDir(), Program: Binary}
+	c := Empty(t)
 	if settings != "" {
 		c.Configure(settings)
 	}
@@ -73,7 +96,7 @@ func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 	for i, spec := range specs {
 		id := i + 1
 		fmt.Fprintf(&table, "%d %s %d %d %d %s\n", id, cmp.Or(spec.Name, spec.Host), spec.Ports[0], spec.Ports[1], spec.Ports[2], spec.Words)
-		s := c.server(id, strconv.Itoa(id), spec.Host, spec.Ports[2])
+		s := c.server(id, strconv.Itoa(id), spec.Host, spec.Ports)
 		s.command = spec.Command
 		if spec.Data != "" {
 			s.Data = spec.Data
@@ -84,13 +107,19 @@ func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 		c.Servers = append(c.Servers, s)
 	}
 	c.table = c.write("nodes", table.String())
-	t.Cleanup(c.end)
 	return c
 }
 
-func (c *Cluster) server(id int, name, host string, port int) *Server {
-	return &Server{ID: id, Data: filepath.Join(c.dir, name), Client: fmt.Sprintf("%s:%d", host, port),
-		Log: filepath.Join(c.dir, name+".log")}
+// server returns a server that starts from the node table, or joins.
+func (c *Cluster) server(id int, name, host string, ports [3]int) *Server {
+	return &Server{
+		ID:     id,
+		Data:   filepath.Join(c.dir, name),
+		Log:    filepath.Join(c.dir, name+".log"),
+		Host:   host,
+		Ports:  ports,
+		Client: fmt.Sprintf("%s:%d", host, ports[2]),
+	}
 }
 
 func (c *Cluster) write(name, text string) (file string) {
@@ -112,10 +141,15 @@ func (c *Cluster) end() {
 	for _, s := range c.Servers {
 		s.Kill()
 	}
-	if c.t.Failed() {
-		for _, s := range c.Servers {
-			c.t.Logf("last lines of server %d:\n%s", s.ID, s.LastLines(15))
+	if !c.t.Failed() {
+		return
+	}
+	for _, s := range c.Servers {
+		lines := 15
+		if s.Dir != "" {
+			lines = 150 // it may be a ZooKeeper, which logs a reason before long stack traces
 		}
+		c.t.Logf("last lines of server %d:\n%s", s.ID, s.LastLines(lines))
 	}
 }
 
@@ -126,7 +160,7 @@ func (c *Cluster) Plan(n int) {
 	for i := range n {
 		id := len(c.Servers) + len(c.Planned) + 1
 		p := ports[3*i : 3*i+3]
-		s := c.server(id, strconv.Itoa(id), "127.0.0.1", p[2])
+		s := c.server(id, strconv.Itoa(id), "127.0.0.1", [3]int(p))
 		s.join = []string{"--host", "127.0.0.1", "--ports", fmt.Sprintf("%d,%d,%d", p[0], p[1], p[2]), "--join"}
 		c.Planned = append(c.Planned, s)
 	}
@@ -166,7 +200,7 @@ func (c *Cluster) Twin(s *Server) *Server {
 	}
 	rows := strings.Split(strings.TrimSpace(string(text)), "\n")
 	rows[s.ID-1] = fmt.Sprintf("%d 127.0.0.1 %d %d %d", s.ID, ports[0], ports[1], ports[2])
-	twin := c.server(s.ID, fmt.Sprintf("%d.twin", s.ID), "127.0.0.1", ports[2])
+	twin := c.server(s.ID, fmt.Sprintf("%d.twin", s.ID), "127.0.0.1", [3]int(ports))
 	twin.command, twin.settings = s.command, s.settings
 	table := c.table
 	c.table = c.write(fmt.Sprintf("nodes.twin.%d", s.ID), strings.Join(rows, "\n")+"\n")

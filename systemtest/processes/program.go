@@ -1,5 +1,12 @@
-// Package processes runs real zabkeeper servers for tests. It builds the program once, starts, kills
-// and restarts servers, and reads their state.
+// Package processes runs real servers for tests. It builds the program once, starts, kills and restarts
+// servers, and reads their state.
+//
+// A Cluster belongs to a test: it fails the test on errors, ends its servers with it, and shows their logs if
+// the test has failed. New and Prepare make one with a node table. For servers that are configured in any other
+// way, begin with Empty, and Add each server. Then write its zoo.cfg (Cluster.WriteZooCfg), or set its Args
+// to run a ZooKeeper (Server.ZooKeeperArgs) or any other command.
+//
+// A Server also works without a test, for callers that handle errors themselves: see NewServer.
 package processes
 
 import (

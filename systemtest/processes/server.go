@@ -3,8 +3,11 @@ package processes
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,22 +18,86 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
-// Server is one server of a cluster.
+// Server is one server of a cluster: its files, its addresses, and its latest process.
 type Server struct {
 	*process.Process // nil before the first start
 	ID               int
-	Data             string   // its data directory
-	Client           string   // the address for clients
-	Log              string   // its log file
-	join             []string // flags that replace the node table
-	settings         string   // a file that replaces the cluster's settings; empty for none
-	command          []string // a program that runs zabkeeper, with its arguments
+	Dir              string // for its own files; only servers from NewServer and Cluster.Add have one
+	Data             string // its data directory
+	Log              string // its log file
+	Host             string
+	Ports            [3]int // server_port, leader_port and client_port
+	Client           string // the address for clients
+
+	// These fields take effect when the server starts.
+	ZooCfg   string   // a file that replaces the node table and the settings; empty for none
+	Args     []string // the program and all its arguments; nil lets Cluster.Start run the cluster's Program
+	Env      []string // variables in addition to those of this process
+	WorkDir  string   // empty for that of this process
+	OwnGroup bool     // it gets a process group of its own, so that Ctrl-C does not reach it
+
+	join     []string // flags that replace the node table
+	settings string   // a file that replaces the cluster's settings; empty for none
+	command  []string // a program that runs the server's program, with its arguments
 }
 
-// Start starts a server.
+// NewServer returns a server that keeps its files in dir, and belongs to no Cluster. It creates nothing. The caller
+// sets Args, calls Launch, and must end the process. Of the spec, Name, Words and Settings are not used.
+func NewServer(id int, dir string, spec Spec) *Server {
+	return &Server{
+		ID:      id,
+		Dir:     dir,
+		Data:    cmp.Or(spec.Data, filepath.Join(dir, "data")),
+		Log:     dir + ".log",
+		Host:    spec.Host,
+		Ports:   spec.Ports,
+		Client:  net.JoinHostPort(spec.Host, strconv.Itoa(spec.Ports[2])),
+		command: spec.Command,
+	}
+}
+
+// Launch starts the program in Args, and does not wait for it.
+func (s *Server) Launch() error { return s.launch(s.Args) }
+
+func (s *Server) launch(args []string) error {
+	cmd := s.Cmd(args...)
+	if s.OwnGroup {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	}
+	p, err := process.Start(cmd, s.Log)
+	if err != nil {
+		return fmt.Errorf("server %d: %w", s.ID, err)
+	}
+	s.Process = p
+	return nil
+}
+
+// Cmd returns a command that runs on the server's machine, with its variables and in its working directory.
+func (s *Server) Cmd(args ...string) *exec.Cmd {
+	args = slices.Concat(s.command, args)
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = s.WorkDir
+	cmd.Env = append(cmd.Environ(), s.Env...)
+	return cmd
+}
+
+// Start starts a server, and does not wait for it.
 func (c *Cluster) Start(s *Server) {
 	c.t.Helper()
-	args := append(slices.Clone(s.command), c.Program, "serve", "--id", strconv.Itoa(s.ID), "--data", s.Data)
+	if err := s.launch(c.args(s)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// args returns the program that s runs next, and its arguments.
+func (c *Cluster) args(s *Server) []string {
+	if s.Args != nil {
+		return s.Args
+	}
+	if s.ZooCfg != "" {
+		return s.ZabkeeperArgs(c.Program)
+	}
+	args := []string{c.Program, "serve", "--id", strconv.Itoa(s.ID), "--data", s.Data}
 	if s.join == nil {
 		args = append(args, "--nodes", c.table)
 	}
@@ -38,10 +105,7 @@ func (c *Cluster) Start(s *Server) {
 	if settings := cmp.Or(s.settings, c.settings); settings != "" {
 		args = append(args, "--config", settings)
 	}
-	var err error
-	if s.Process, err = process.Start(exec.Command(args[0], args[1:]...), s.Log); err != nil {
-		c.t.Fatal(err)
-	}
+	return args
 }
 
 // StartAll starts the servers that do not run, and waits until all serve.

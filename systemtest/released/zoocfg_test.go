@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -19,26 +17,19 @@ import (
 func TestZooCfg(t *testing.T) {
 	for _, name := range []string{"prefix", "words", "zookeeper"} {
 		t.Run(name, func(t *testing.T) {
-			dir, ports := t.TempDir(), processes.FreePorts(t, 3)
-			text := strings.NewReplacer("$DIR", dir, "$ADMIN", strconv.Itoa(ports[1]), "$METRICS", strconv.Itoa(ports[2])).Replace(
+			c := processes.Empty(t)
+			s := c.Add(1, processes.Loopback(t, 1)[0])
+			ports := processes.FreePorts(t, 2)
+			text := strings.NewReplacer("$DIR", s.Dir, "$ADMIN", strconv.Itoa(ports[0]), "$METRICS", strconv.Itoa(ports[1])).Replace(
 				strings.Join(lines(t, "zoocfg/"+name+".cfg"), "\n"))
-			for file, content := range map[string]string{
-				"zoo.cfg":   fmt.Sprintf("dataDir=%s/data\nclientPortAddress=127.0.0.1\nclientPort=%d\n%s", dir, ports[0], text),
-				"jaas.conf": `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="secret"; };`,
-			} {
-				if err := os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			server, err := process.Start(exec.Command(processes.Binary, "serve", "--zoocfg", filepath.Join(dir, "zoo.cfg")), filepath.Join(dir, "log"))
-			if err != nil {
+			c.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n%s", s.Data, s.Ports[2], text))
+			const jaas = `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="secret"; };`
+			if err := os.WriteFile(filepath.Join(s.Dir, "jaas.conf"), []byte(jaas), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(server.Kill)
-			address := fmt.Sprintf("127.0.0.1:%d", ports[0])
-			processes.Eventually(t, "the server serves", func() bool { return processes.Status(address, "Mode") != "" })
+			c.StartAll()
 			for line := range strings.SplitSeq(text, "\n") {
-				expect(t, address, line)
+				expect(t, s.Client, line)
 			}
 		})
 	}

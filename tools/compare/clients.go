@@ -45,7 +45,7 @@ func withClients(ctx context.Context, e *ensemble, do func(*clients) error) erro
 		}
 	}()
 	for _, s := range slices.Repeat(e.servers, clientsPerServer) {
-		session, err := client.Dial(dialling, client.Options{Servers: []string{s.client}, SessionTimeout: clientsTimeout})
+		session, err := client.Dial(dialling, client.Options{Servers: []string{s.Client}, SessionTimeout: clientsTimeout})
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (c *clients) writes(ctx context.Context, v values, kind string, ms int, d t
 		var took []float64
 		for end := time.Now().Add(d / 2); time.Now().Before(end); {
 			begin := time.Now()
-			if _, err := c.all[s.number-1].Set(ctx, ownNode, newValue(), -1); err != nil {
+			if _, err := c.all[s.ID-1].Set(ctx, ownNode, newValue(), -1); err != nil {
 				return err
 			}
 			took = append(took, millis(time.Since(begin)))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // TestOneRoundWithRealServers runs the whole program on three servers.
@@ -77,8 +78,8 @@ func TestAFailureIsARunAndEndsNothing(t *testing.T) {
 }
 
 func TestAServerThatDoesNotStartSaysWhy(t *testing.T) {
-	k := &kind{name: "none", role: func(*server) string { return "" },
-		command: func(*ensemble, *server) ([]string, error) {
+	k := &kind{name: "none", role: func(*processes.Server) string { return "" },
+		command: func(*ensemble, *processes.Server) ([]string, error) {
 			return []string{"sh", "-c", "echo no disk left; exit 1"}, nil
 		}}
 	e, err := newEnsemble(k, filepath.Join(t.TempDir(), "e"), options{})

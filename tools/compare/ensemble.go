@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +19,8 @@ const (
 	ensembleSize = 3
 	// serveTimeout is how long servers may take to start. A JVM with a million nodes needs long.
 	serveTimeout = 3 * time.Minute
+	// endTimeout is how long a server has to end after it was asked to.
+	endTimeout = 20 * time.Second
 )
 
 // options of an ensemble beyond the defaults.
@@ -36,7 +37,7 @@ type ensemble struct {
 	kind    *kind
 	dir     string
 	options options
-	servers []*server
+	servers []*processes.Server
 }
 
 // newEnsemble creates an ensemble but does not start it.
@@ -50,13 +51,15 @@ func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
 	}
 	e := &ensemble{kind: k, dir: dir, options: o}
 	for i := range o.size {
-		s := &server{number: i + 1, dir: filepath.Join(dir, strconv.Itoa(i+1)), ports: [3]int(ports[3*i : 3*i+3])}
-		s.host = "127.0.0.1"
+		spec := processes.Spec{Host: "127.0.0.1"}
 		if o.machines != nil {
-			s.host, s.enter = o.machines[i].Host, o.machines[i].Command
+			spec = processes.Spec{Host: o.machines[i].Host, Command: o.machines[i].Command}
 		}
-		s.client = net.JoinHostPort(s.host, strconv.Itoa(s.ports[0]))
-		if err := os.MkdirAll(filepath.Join(s.dir, "data"), 0o755); err != nil {
+		spec.Ports = [3]int(ports[3*i : 3*i+3])
+		s := processes.NewServer(i+1, filepath.Join(dir, strconv.Itoa(i+1)), spec)
+		s.WorkDir = s.Dir
+		s.OwnGroup = true // Ctrl-C is for this program, which then ends its servers in order
+		if err := os.MkdirAll(s.Data, 0o755); err != nil {
 			return nil, err
 		}
 		e.servers = append(e.servers, s)
@@ -74,11 +77,11 @@ func (e *ensemble) launch() error {
 		if err != nil {
 			return err
 		}
-		launch := func() error { return s.launch(slices.Concat(s.enter, command)) }
+		s.Args = command
 		if e.options.disk != nil {
-			err = e.options.disk.Start(launch)
+			err = e.options.disk.Start(s.Launch)
 		} else {
-			err = launch()
+			err = s.Launch()
 		}
 		if err != nil {
 			return err
@@ -99,12 +102,20 @@ func (e *ensemble) start(ctx context.Context) error {
 func (e *ensemble) await(ctx context.Context) error { return e.awaitAll(ctx, e.running()) }
 
 // awaitAll waits until these servers serve: a server may report a role a moment before it accepts sessions.
-func (e *ensemble) awaitAll(ctx context.Context, servers []*server) error {
+func (e *ensemble) awaitAll(ctx context.Context, servers []*processes.Server) error {
 	for _, s := range servers {
 		serves := func() bool { return e.kind.role(s) != "" && e.kind.probe(s) == nil }
-		if err := s.await(ctx, "to serve", serveTimeout, serves); err != nil {
+		if err := await(ctx, s, "to serve", serves); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// await polls until holds returns true, the server ends, or serveTimeout has passed.
+func await(ctx context.Context, s *processes.Server, what string, holds func() bool) error {
+	if err := s.Await(ctx, serveTimeout, holds); err != nil {
+		return fmt.Errorf("server %d: %s: %w", s.ID, what, err)
 	}
 	return nil
 }
@@ -122,12 +133,12 @@ func (e *ensemble) remove() error {
 	return os.RemoveAll(e.dir)
 }
 
-func (e *ensemble) running() []*server {
-	return slices.DeleteFunc(slices.Clone(e.servers), func(s *server) bool { return s.Ended() })
+func (e *ensemble) running() []*processes.Server {
+	return slices.DeleteFunc(slices.Clone(e.servers), func(s *processes.Server) bool { return s.Ended() })
 }
 
 // with returns a running server that has this role.
-func (e *ensemble) with(role string) (*server, error) {
+func (e *ensemble) with(role string) (*processes.Server, error) {
 	for _, s := range e.running() {
 		if e.kind.role(s) == role {
 			return s, nil
@@ -140,7 +151,7 @@ func (e *ensemble) with(role string) (*server, error) {
 func (e *ensemble) addresses() string {
 	var list []string
 	for _, s := range e.running() {
-		list = append(list, s.client)
+		list = append(list, s.Client)
 	}
 	return strings.Join(list, ",")
 }

@@ -2,17 +2,16 @@ package main
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -30,62 +29,53 @@ var peerNames = []string{zabkeeper, zooKeeper, etcd, floor}
 // kind says how to start and query the servers of a peer.
 type kind struct {
 	name    string
-	command func(e *ensemble, s *server) ([]string, error)
-	role    func(s *server) string // leader or follower; empty if it does not serve
-	probe   func(s *server) error  // writes something and waits for the acknowledgement
+	command func(e *ensemble, s *processes.Server) ([]string, error)
+	role    func(s *processes.Server) string // leader or follower; empty if it does not serve
+	probe   func(s *processes.Server) error  // writes something and waits for the acknowledgement
 }
 
 func (l *lab) kinds() map[string]*kind {
 	return map[string]*kind{
-		zabkeeper: {name: zabkeeper, role: modeOf, probe: probeZooKeeper,
-			command: func(e *ensemble, s *server) ([]string, error) {
-				cfg, err := writeZooCfg(e, s)
-				return []string{l.zabkeeper, "serve", "--log-level", "warn", "--zoocfg", cfg}, err
+		zabkeeper: {name: zabkeeper, role: (*processes.Server).Mode, probe: probeZooKeeper,
+			command: func(e *ensemble, s *processes.Server) ([]string, error) {
+				err := writeZooCfg(e, s)
+				return s.ZabkeeperArgs(l.zabkeeper, "--log-level", "warn"), err
 			}},
-		zooKeeper: {name: zooKeeper, role: modeOf, probe: probeZooKeeper,
-			command: func(e *ensemble, s *server) ([]string, error) {
-				cfg, err := writeZooCfg(e, s)
-				return append(compatibility.Java("", "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"), cfg), err
+		zooKeeper: {name: zooKeeper, role: (*processes.Server).Mode, probe: probeZooKeeper,
+			command: func(e *ensemble, s *processes.Server) ([]string, error) {
+				err := writeZooCfg(e, s)
+				return s.ZooKeeperArgs("", "-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"), err
 			}},
 		etcd: {name: etcd, role: etcdRole, probe: probeEtcd, command: etcdCommand},
-		floor: {name: floor, role: func(*server) string { return floor }, probe: probeZooKeeper,
-			command: func(e *ensemble, s *server) ([]string, error) {
-				leader := fmt.Sprintf("127.0.0.1:%d", e.servers[0].ports[1])
-				return []string{l.floor, strconv.Itoa(s.number), s.client, leader, filepath.Join(s.dir, "data", "log")}, nil
+		floor: {name: floor, role: func(*processes.Server) string { return floor }, probe: probeZooKeeper,
+			command: func(e *ensemble, s *processes.Server) ([]string, error) {
+				leader := fmt.Sprintf("127.0.0.1:%d", e.servers[0].Ports[1])
+				return []string{l.floor, strconv.Itoa(s.ID), s.Client, leader, filepath.Join(s.Data, "log")}, nil
 			}},
 	}
 }
 
 // writeZooCfg writes a zoo.cfg for zabkeeper and ZooKeeper. It has the defaults, except that the number
 // of connections from one host is not limited.
-func writeZooCfg(e *ensemble, s *server) (string, error) {
-	data := filepath.Join(s.dir, "data")
-	var b strings.Builder
-	fmt.Fprintf(&b, "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n"+
+func writeZooCfg(e *ensemble, s *processes.Server) error {
+	text := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n"+
 		"clientPortAddress=%s\n"+
 		"maxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*\nautopurge.snapRetainCount=3\n"+
-		"autopurge.purgeInterval=1\n", data, s.ports[0], s.host)
-	for _, o := range e.servers {
-		fmt.Fprintf(&b, "server.%d=%s:%d:%d\n", o.number, o.host, o.ports[1], o.ports[2])
-	}
-	b.WriteString(e.options.lines)
-	cfg := filepath.Join(s.dir, "zoo.cfg")
-	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(s.number)), 0o644); err != nil {
-		return "", err
-	}
-	return cfg, os.WriteFile(cfg, []byte(b.String()), 0o644)
+		"autopurge.purgeInterval=1\n", s.Data, s.Ports[2], s.Host)
+	text += processes.ServerLines(e.servers...) + e.options.lines
+	return errors.Join(s.WriteZooCfg(text), s.WriteMyID())
 }
 
 // etcdQuotaBytes is enough for a million keys and their history.
 const etcdQuotaBytes = 8 << 30
 
-func etcdCommand(e *ensemble, s *server) ([]string, error) {
+func etcdCommand(e *ensemble, s *processes.Server) ([]string, error) {
 	var cluster []string
 	for _, o := range e.servers {
-		cluster = append(cluster, fmt.Sprintf("m%d=http://127.0.0.1:%d", o.number, o.ports[1]))
+		cluster = append(cluster, fmt.Sprintf("m%d=http://127.0.0.1:%d", o.ID, o.Ports[1]))
 	}
-	client, peer := "http://"+s.client, fmt.Sprintf("http://127.0.0.1:%d", s.ports[1])
-	return []string{"etcd", "--name", fmt.Sprintf("m%d", s.number), "--data-dir", filepath.Join(s.dir, "data"),
+	client, peer := "http://"+s.Client, fmt.Sprintf("http://127.0.0.1:%d", s.Ports[1])
+	return []string{"etcd", "--name", fmt.Sprintf("m%d", s.ID), "--data-dir", s.Data,
 		"--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 		"--initial-cluster", strings.Join(cluster, ","), "--initial-cluster-state", "new",
@@ -95,12 +85,10 @@ func etcdCommand(e *ensemble, s *server) ([]string, error) {
 // askTimeout is how long a query to a server may take.
 const askTimeout = 2 * time.Second
 
-func modeOf(s *server) string { return processes.Status(s.client, "Mode") }
-
 var askHTTP = &http.Client{Timeout: askTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
-func etcdRole(s *server) string {
-	r, err := askHTTP.Get("http://" + s.client + "/metrics")
+func etcdRole(s *processes.Server) string {
+	r, err := askHTTP.Get("http://" + s.Client + "/metrics")
 	if err != nil {
 		return ""
 	}
@@ -116,9 +104,9 @@ func etcdRole(s *server) string {
 }
 
 // probeEtcd writes a key through the HTTP gateway, which needs no client library.
-func probeEtcd(s *server) error {
+func probeEtcd(s *processes.Server) error {
 	key := base64.StdEncoding.EncodeToString([]byte("probe"))
-	r, err := askHTTP.Post("http://"+s.client+"/v3/kv/put", "application/json",
+	r, err := askHTTP.Post("http://"+s.Client+"/v3/kv/put", "application/json",
 		strings.NewReader(fmt.Sprintf(`{"key":%q}`, key)))
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // lab has what the measures need: the programs, a directory for all data, and the ensembles that stay
@@ -190,3 +191,9 @@ func joinInts(list []int) string {
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// pause waits for d, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) error {
+	wait.For(d, ctx.Done())
+	return context.Cause(ctx)
+}

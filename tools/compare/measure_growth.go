@@ -109,7 +109,7 @@ func takeCatchUp(ctx context.Context, l *lab, e *ensemble, add func(values)) err
 }
 
 // catchUp starts f, whose last zxid is was, and returns how many transactions per second it catches up.
-func catchUp(ctx context.Context, e *ensemble, f *server, was uint64) (float64, error) {
+func catchUp(ctx context.Context, e *ensemble, f *processes.Server, was uint64) (float64, error) {
 	leader, err := e.with("leader")
 	if err != nil {
 		return 0, err
@@ -122,7 +122,7 @@ func catchUp(ctx context.Context, e *ensemble, f *server, was uint64) (float64, 
 	if err := e.launch(); err != nil {
 		return 0, err
 	}
-	err = f.await(ctx, "to catch up", serveTimeout, func() bool {
+	err = await(ctx, f, "to catch up", func() bool {
 		is, ok := zxidOf(f)
 		return ok && is >= target
 	})
@@ -130,8 +130,8 @@ func catchUp(ctx context.Context, e *ensemble, f *server, was uint64) (float64, 
 }
 
 // zxidOf returns the zxid of the last transaction that a server has applied.
-func zxidOf(s *server) (uint64, bool) {
-	z, err := strconv.ParseUint(processes.Status(s.client, "Zxid"), 0, 64)
+func zxidOf(s *processes.Server) (uint64, bool) {
+	z, err := strconv.ParseUint(processes.Status(s.Client, "Zxid"), 0, 64)
 	return z, err == nil
 }
 

@@ -98,14 +98,14 @@ func (l *lab) withSessions(ctx context.Context, e *ensemble, n int) (values, err
 // openSessions returns how many connections the servers have.
 func openSessions(e *ensemble) (sum int) {
 	for _, s := range e.servers {
-		n, _ := strconv.Atoi(client.Line(processes.Word(s.client, "mntr"), "zk_num_alive_connections"))
+		n, _ := strconv.Atoi(client.Line(processes.Word(s.Client, "mntr"), "zk_num_alive_connections"))
 		sum += n
 	}
 	return sum
 }
 
 func awaitSessions(ctx context.Context, e *ensemble, n int) error {
-	return e.servers[0].await(ctx, fmt.Sprintf("%d sessions", n), serveTimeout, func() bool {
+	return await(ctx, e.servers[0], fmt.Sprintf("%d sessions", n), func() bool {
 		return openSessions(e) >= n
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 const (
@@ -160,7 +161,7 @@ func poll(ctx context.Context, what string, holds func() bool) error {
 }
 
 // writesSnapshot looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
-func writesSnapshot(s *server) bool {
+func writesSnapshot(s *processes.Server) bool {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
 	return slices.ContainsFunc(open, func(fd string) bool {
 		name, _ := os.Readlink(fd) // it may be closed by now

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // probeZooKeeper opens a session and writes to the root node.
-func probeZooKeeper(s *server) error {
-	nc, err := net.DialTimeout("tcp", s.client, askTimeout)
+func probeZooKeeper(s *processes.Server) error {
+	nc, err := net.DialTimeout("tcp", s.Client, askTimeout)
 	if err != nil {
 		return err
 	}

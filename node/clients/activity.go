@@ -11,9 +11,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A server keeps a sample of its clients' traffic in the last seconds, from which operators learn who does what. A frame is in
-// the sample with the probability weight/threshold. When a period's sample is full, its threshold doubles. So memory and work are
-// bounded, light traffic is counted exactly, and neither a rare large frame nor a brief connection is overlooked.
+// A server keeps a sample of its clients' traffic in the last seconds, from which operators learn who does what. A
+// frame is in the sample with the probability weight/threshold. When a period's sample is full, its threshold doubles.
+// So memory and work are bounded, light traffic is counted exactly, and neither a rare large frame nor a brief
+// connection is overlooked.
 const (
 	activityPeriod  = time.Second
 	activityPeriods = 5 // and the current one
@@ -125,8 +126,8 @@ type sampling struct {
 	// last is the state of the connection's sequence of random numbers.
 	last uint64
 
-	// client is shared by the connection's samples. It was made when the connection had clientOf identities. Identities are only
-	// ever added, so another number means that client is out of date.
+	// client is shared by the connection's samples. It was made when the connection had clientOf identities. Identities
+	// are only ever added, so another number means that client is out of date.
 	client   *tree.Client
 	clientOf int
 }

@@ -53,7 +53,8 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.advance()
 }
 
-// expectsResult reports whether the first request in the queue is the submitted write with this sequence number. mu is held.
+// expectsResult reports whether the first request in the queue is the submitted write with this sequence number.
+// mu is held.
 func (c *Conn) expectsResult(sequence uint64) bool {
 	if c.queue.len() == 0 {
 		return false

@@ -82,7 +82,8 @@ func (c *Conn) authenticate(body []byte) (code wire.ErrorCode, answered bool) {
 	return wire.OK, true
 }
 
-// identify returns the identities that credentials prove. A command of an operator needs none to become the superuser. mu is held.
+// identify returns the identities that credentials prove. A command of an operator needs none to become the superuser.
+// mu is held.
 func (c *Conn) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
 	if scheme == wire.SchemeOperator && c.command && c.may(auth.Manage) {
 		return []tree.Identity{tree.Super}, nil

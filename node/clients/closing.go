@@ -4,9 +4,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// A connection ends in one of two ways. closeWhenSent lets it send its output, then closes the sending side, and reads input for a
-// while longer. cut closes the socket at once, and discards output and requests. In both cases the connection's own goroutine then
-// reads an error, and removes the connection in gone.
+// A connection ends in one of two ways. closeWhenSent lets it send its output, then closes the sending side, and reads
+// input for a while longer. cut closes the socket at once, and discards output and requests. In both cases the
+// connection's own goroutine then reads an error, and removes the connection in gone.
 
 // closeGracefully closes the connection after sending all pending output.
 func (c *Conn) closeGracefully() {
@@ -75,7 +75,8 @@ func (c *Conn) dropOutput() {
 	c.countOutput()
 }
 
-// dropQueue discards the unanswered requests, and returns the number and the size of the submitted writes among them. mu is held.
+// dropQueue discards the unanswered requests, and returns the number and the size of the submitted writes among them.
+// mu is held.
 func (c *Conn) dropQueue() (writes, bytes int) {
 	for i := c.queue.head; i < len(c.queue.items); i++ {
 		r := &c.queue.items[i]

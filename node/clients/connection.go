@@ -25,8 +25,8 @@ type Socket interface {
 	Close()
 	// Wake makes a connection step again that waits for resume. It may be called with any lock held.
 	Wake()
-	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has
-	// sent so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
+	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has sent
+	// so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
 	// connection.
 	Forward(received []byte, servers []string)
 	// Recall makes Forward give up, unless a server has answered.
@@ -79,26 +79,27 @@ type Conn struct {
 	heard       atomic.Bool  // a frame was received since the last sweep
 	isForwarded atomic.Bool  // another cluster serves the client
 
-	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the lingering
-	// after the last reply. In between, the session's timeout applies instead.
+	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the
+	// lingering after the last reply. In between, the session's timeout applies instead.
 	deadline atomic.Int64
 
-	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that it may have
-	// tried another server, and a late transaction from here would take the session away from its new connection.
+	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that
+	// it may have tried another server, and a late transaction from here would take the session away from its new
+	// connection.
 	waitsUntil atomic.Int64
 
-	// waitsForServer is set while requests wait because this server is busy or has no leader. The client's pings wait, too, so
-	// it counts as active.
+	// waitsForServer is set while requests wait because this server is busy or has no leader. The client's pings wait,
+	// too, so it counts as active.
 	waitsForServer atomic.Bool
 
-	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is set while
-	// that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode changes the mode and
-	// then reads the flags. So one of the two always sees the other.
+	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is
+	// set while that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode
+	// changes the mode and then reads the flags. So one of the two always sees the other.
 	isClient     atomic.Bool
 	awaitsLeader atomic.Bool
 
-	// droppedAt is when input last arrived after the connection began to end. It shows that the client has not yet read the end
-	// of the stream.
+	// droppedAt is when input last arrived after the connection began to end. It shows that the client has not yet read
+	// the end of the stream.
 	droppedAt atomic.Int64
 
 	mu sync.Mutex // guards the rest
@@ -117,17 +118,18 @@ type Conn struct {
 	closedAt       time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
 	unvouchedSince time.Duration // since when a request has waited for the event loop to vouch; 0 if none does
 
-	// waiting is set while the connection's worker is parked, until resume wakes it. Each step checks again whether it must wait,
-	// so a needless resume is harmless. The next two flags say which changes of the queue must resume it.
+	// waiting is set while the connection's worker is parked, until resume wakes it. Each step checks again whether it
+	// must wait, so a needless resume is harmless. The next two flags say which changes of the queue must resume it.
 	waiting       bool
 	forRoom       bool // it waits until there is room for more requests
 	forEmptyQueue bool // its long frame waits until the queue is empty
 
-	// waitsForIndex is set while the connection is in Service.indexed, because a sync in its queue waits for a read index.
+	// waitsForIndex is set while the connection is in Service.indexed, because a sync in its queue waits for a read
+	// index.
 	waitsForIndex bool
 
-	// leftToSender is set if the first request in the queue could be answered, but the current step had no state lock, no budget
-	// or no room in the output for it. The sender answers it once the output is sent.
+	// leftToSender is set if the first request in the queue could be answered, but the current step had no state lock,
+	// no budget or no room in the output for it. The sender answers it once the output is sent.
 	leftToSender bool
 
 	// These belong to the current step or request:
@@ -156,8 +158,8 @@ type client struct {
 	hidden      bool // only operators are served
 }
 
-// stage says how far a connection has come toward its end. It only advances. Any goroutine may advance it, with Conn.mu, and the
-// phase follows at the connection's next step.
+// stage says how far a connection has come toward its end. It only advances. Any goroutine may advance it, with
+// Conn.mu, and the phase follows at the connection's next step.
 type stage uint8
 
 const (
@@ -183,8 +185,8 @@ func (c *Conn) Buffer() []byte {
 	return c.in.room(c.s.intake.crowded.Load() || c.s.admission.scarce.Load())
 }
 
-// ReleaseBuffer gives back the buffer, unless it holds the beginning of a request, and reports whether it did. A caller that must
-// block in a read calls it first, and waits with memory of its own.
+// ReleaseBuffer gives back the buffer, unless it holds the beginning of a request, and reports whether it did. A caller
+// that must block in a read calls it first, and waits with memory of its own.
 func (c *Conn) ReleaseBuffer() bool {
 	if len(c.in.bytes()) > 0 {
 		return false

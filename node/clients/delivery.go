@@ -2,19 +2,21 @@ package clients
 
 import "time"
 
-// delivery tracks the answers to a connection's writes on their way to the client. A server that stops must not destroy one,
-// because the client could not tell whether its write was carried out (rule drain-leaves-no-doubt). Conn.mu guards it.
+// delivery tracks the answers to a connection's writes on their way to the client. A server that stops must not destroy
+// one, because the client could not tell whether its write was carried out (rule drain-leaves-no-doubt). Conn.mu guards
+// it.
 type delivery struct {
-	// answered is set by the first answer to a write, and stays set: the protocol never tells the server that the client has
-	// read an answer.
+	// answered is set by the first answer to a write, and stays set: the protocol never tells the server that the
+	// client has read an answer.
 	answered bool
 
-	// inTransit is set by every answer to a write, and cleared once the system reports that the client's machine has received all
-	// output. Later output that does not arrive, such as watch events or the end of a TLS stream, leaves no write in doubt.
+	// inTransit is set by every answer to a write, and cleared once the system reports that the client's machine has
+	// received all output. Later output that does not arrive, such as watch events or the end of a TLS stream, leaves
+	// no write in doubt.
 	inTransit bool
 
-	// checkAt is the earliest time at which input from the client makes the connection ask the system. Every write postpones it,
-	// so a client that keeps writing causes no system call.
+	// checkAt is the earliest time at which input from the client makes the connection ask the system. Every write
+	// postpones it, so a client that keeps writing causes no system call.
 	checkAt time.Duration
 
 	// lost is set if the connection was cut with writes in flight, or during a drain with an answer in transit.
@@ -53,8 +55,8 @@ func (c *Conn) checkDelivery() {
 	}
 }
 
-// checkDeliveryOnInput is checkDelivery for a client that has just sent something. That is the best moment, because its packet
-// also acknowledges what it has received. mu is held.
+// checkDeliveryOnInput is checkDelivery for a client that has just sent something. That is the best moment, because its
+// packet also acknowledges what it has received. mu is held.
 func (c *Conn) checkDeliveryOnInput() {
 	if !c.delivery.inTransit || c.in.at < c.delivery.checkAt {
 		return
@@ -69,7 +71,8 @@ func (c *Conn) hungUp() bool {
 	return ok && socket.HungUp()
 }
 
-// losesAnswers reports whether cutting the connection now may destroy the answer to a write that its client waits for. mu is held.
+// losesAnswers reports whether cutting the connection now may destroy the answer to a write that its client waits for.
+// mu is held.
 func (c *Conn) losesAnswers() bool {
 	if !c.delivery.inTransit {
 		return false
@@ -87,8 +90,8 @@ func (c *Conn) lingers(now time.Duration) bool {
 	return c.answersUnderWay(now)
 }
 
-// answersUnderWay reports whether closing the socket of a connection that has sent everything could still destroy the answer to
-// a write. mu is held.
+// answersUnderWay reports whether closing the socket of a connection that has sent everything could still destroy the
+// answer to a write. mu is held.
 func (c *Conn) answersUnderWay(now time.Duration) bool {
 	if !c.delivery.answered {
 		return false
@@ -96,7 +99,8 @@ func (c *Conn) answersUnderWay(now time.Duration) bool {
 	if c.closedAt == 0 || now-c.closedAt >= lingerMax {
 		return false
 	}
-	// A client that still sends has not read to the end of the stream. It would get a reset, and discard what it has not read.
+	// A client that still sends has not read to the end of the stream. It would get a reset, and discard what it has
+	// not read.
 	if now-time.Duration(c.droppedAt.Load()) < lingerTimeout {
 		return true
 	}

@@ -18,8 +18,8 @@ type directory struct {
 	bySession map[uint64]*Conn // global sessions attached to this server
 	byHost    map[string]int   // how many connections each address has
 
-	// order has the connections in order of creation, because a walk over a map would make the simulator's runs differ. A
-	// connection that ends leaves nil at its Conn.place, until more than half of the entries are nil.
+	// order has the connections in order of creation, because a walk over a map would make the simulator's runs differ.
+	// A connection that ends leaves nil at its Conn.place, until more than half of the entries are nil.
 	order []*Conn
 }
 

@@ -28,8 +28,9 @@ func (s *Service) TurnAway() (dismiss func() (left, inDoubt int)) {
 	return d.dismiss
 }
 
-// dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their answers
-// (rule drain-leaves-no-doubt). It returns how many clients are left, and how many have left without the answer to a write.
+// dismiss stops accepting the requests of one more group of clients, and closes the connections that have all their
+// answers (rule drain-leaves-no-doubt). It returns how many clients are left, and how many have left without the answer
+// to a write.
 func (d *departures) dismiss() (left, inDoubt int) {
 	n := min(d.group, len(d.staying))
 	d.leaving = append(d.leaving, d.staying[:n]...)
@@ -54,7 +55,8 @@ func (c *Conn) leftInDoubt() bool {
 	return c.stage == closed && c.queue.len() > 0
 }
 
-// depart takes a connection one step toward its end, and reports whether the process may end without harm to its client.
+// depart takes a connection one step toward its end, and reports whether the process may end without harm to its
+// client.
 func (c *Conn) depart() (gone bool) {
 	if !c.isClient.Load() || c.isForwarded.Load() {
 		return true // it has no session on this server

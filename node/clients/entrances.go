@@ -27,7 +27,8 @@ func (s *Service) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalE
 // may reports whether the gate admits the client. mu is held.
 func (c *Conn) may(need auth.Need) bool { return c.s.gate().Admit(need, &c.from, c.idList) == nil }
 
-// demand asks the gate for a request that needs its consent. It logs and returns the refusal, or returns nil. mu is held.
+// demand asks the gate for a request that needs its consent. It logs and returns the refusal, or returns nil.
+// mu is held.
 func (c *Conn) demand(need auth.Need) *auth.RefusalError {
 	return c.s.logRefusal(c.s.gate().Admit(need, &c.from, c.idList), c.remote)
 }
@@ -46,16 +47,16 @@ func (c *Conn) MayNotOperate() string {
 	}
 }
 
-// MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal, because the
-// caller answers others, too.
+// MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
+// because the caller answers others, too.
 func (c *Conn) MayCauseWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.may(auth.UseTree) || c.may(auth.Manage)
 }
 
-// screenHidden logs and returns the refusal of a request while only operators are served, or returns nil. Other clients can only
-// log in. mu is held.
+// screenHidden logs and returns the refusal of a request while only operators are served, or returns nil. Other clients
+// can only log in. mu is held.
 func (c *Conn) screenHidden(op wire.OpCode) *auth.RefusalError {
 	switch op {
 	case wire.OpAuth, wire.OpSASL, wire.OpPing, wire.OpCloseSession:
@@ -73,9 +74,10 @@ func isInvitation(op tree.Op, body []byte) bool {
 	return bytes.HasPrefix(r.Buffer(), []byte(tree.PathInvitations))
 }
 
-// Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands that concern
-// the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
-// an open root, so the access lists of all other znodes must give the owner the permissions in everywhere.
+// Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
+// that concern the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can
+// make up a login and take an open root, so the access lists of all other znodes must give the owner the permissions in
+// everywhere.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
 	if err != nil {

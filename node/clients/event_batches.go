@@ -10,7 +10,8 @@ import (
 // eventCost is what delivering an event to one connection costs the event loop, in the tree's units.
 const eventCost = 2
 
-// fewEventBytes is the length up to which a connection copies its events at once, and does not keep the whole batch alive.
+// fewEventBytes is the length up to which a connection copies its events at once, and does not keep the whole batch
+// alive.
 const fewEventBytes = 1 << 10
 
 // sharedBatch counts a batch of events as unread output once, while any connection holds it.
@@ -92,7 +93,8 @@ func (c *Conn) releaseEvents() {
 // eventsAreNext reports whether the output continues with held events.
 func (o *output) eventsAreNext() bool { return len(o.full) > 0 && o.full[0] == nil }
 
-// nextEvents is output.next if eventsAreNext. The result is empty if the client may see none of the next events. mu is held.
+// nextEvents is output.next if eventsAreNext. The result is empty if the client may see none of the next events.
+// mu is held.
 func (c *Conn) nextEvents() []byte {
 	o := &c.out
 	o.unsent = c.copyEvents(&o.held[0], slices.Grow(takeBuffer(), outBufferKeep))

@@ -18,11 +18,13 @@ func (c *Conn) seesMirror(req *wire.ConnectRequest, mode state.Mode) bool {
 	if mode == state.Mirrored {
 		return true
 	}
-	// A hidden copy is only for operators. Our own commands say that they are, and may still have to log in; see screenHidden.
+	// A hidden copy is only for operators. Our own commands say that they are, and may still have to log in; see
+	// screenHidden.
 	if req.Operator {
 		return true
 	}
-	// Other tools must ask for a read-only session, which distinguishes them from ordinary clients on an operator's machine.
+	// Other tools must ask for a read-only session, which distinguishes them from ordinary clients on an operator's
+	// machine.
 	return req.ReadOnly && c.may(auth.Manage)
 }
 
@@ -37,8 +39,8 @@ func (s *Service) beganHere(session uint64) bool {
 	return !s.state.Current().Tree.FromOriginal(session)
 }
 
-// forward passes the client on to the cluster that this one copies, or that is taking its place. If there is none, it turns the
-// client away. The copy answers nothing itself (decision 11).
+// forward passes the client on to the cluster that this one copies, or that is taking its place. If there is none, it
+// turns the client away. The copy answers nothing itself (decision 11).
 func (c *Conn) forward() worker.State {
 	c.s.state.RLock()
 	m := c.s.state.Current().Tree.Mirror()
@@ -61,8 +63,8 @@ func (c *Conn) forward() worker.State {
 func (c *Conn) awaitsOtherCluster() bool { return c.isForwarded.Load() && c.deadline.Load() != 0 }
 
 // Forwarded reports whether a server of the other cluster has answered the client. If not, that cluster may have ended,
-// and this one is about to take over. So the client waits here, and is not sent away: many clients pause for up to a second
-// before they connect again.
+// and this one is about to take over. So the client waits here, and is not sent away: many clients pause for up to a
+// second before they connect again.
 func (c *Conn) Forwarded(answered bool) {
 	if answered {
 		c.deadline.Store(0)

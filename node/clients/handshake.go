@@ -19,8 +19,8 @@ type hello struct {
 	// mode is the server's mode when the client was admitted. A local session is only created while that mode lasts.
 	mode state.Mode
 
-	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session table
-	// decides, and the connection only waits for the result.
+	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session
+	// table decides, and the connection only waits for the result.
 	submitted bool
 }
 
@@ -109,7 +109,8 @@ func (c *Conn) beginAttach(req *wire.ConnectRequest, mode state.Mode) {
 	c.phase = attaching
 }
 
-// awaitLeader lets a client wait for the next leader, because many clients pause for up to a second before they connect again.
+// awaitLeader lets a client wait for the next leader, because many clients pause for up to a second before they connect
+// again.
 func (c *Conn) awaitLeader() worker.State {
 	c.deadline.Store(0)
 	c.awaitsLeader.Store(true) // before the mode is read, so that SetMode finds it
@@ -168,9 +169,9 @@ func (c *Conn) attach() worker.State {
 	return worker.Again
 }
 
-// abandonedByClient reports whether a client has asked to continue its session here, and has then hung up. It may be using the
-// session elsewhere by now, so its request must not be carried out (rule no-attach-for-a-client-that-left). A server that was
-// frozen finds such requests when it wakes up.
+// abandonedByClient reports whether a client has asked to continue its session here, and has then hung up. It may be
+// using the session elsewhere by now, so its request must not be carried out (rule no-attach-for-a-client-that-left). A
+// server that was frozen finds such requests when it wakes up.
 func (c *Conn) abandonedByClient() bool {
 	return c.hello.session != 0 && c.hungUp()
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Hold keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a ping
-// (rule silent-without-a-leader). SetMode ends the hold: with ReadWrite the clients go on, and otherwise they are disconnected.
+// Hold keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a
+// ping (rule silent-without-a-leader). SetMode ends the hold: with ReadWrite the clients go on, and otherwise they are
+// disconnected.
 func (s *Service) Hold() {
 	if s.serving.State() != serving.ReadWrite && !s.holding() {
 		return // only the clients of ReadWrite can go on with a new leader
@@ -31,8 +32,8 @@ func (s *Service) release() {
 	}
 }
 
-// LimitHold disconnects the held clients that should try another server. stranded is how long this server has had reason to think
-// that others serve clients. alone reports that it hears no quorum.
+// LimitHold disconnects the held clients that should try another server. stranded is how long this server has had
+// reason to think that others serve clients. alone reports that it hears no quorum.
 func (s *Service) LimitHold(stranded time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.directory.all() {
@@ -55,8 +56,8 @@ func (c *Conn) limitHold(now, stranded time.Duration, alone bool) {
 	timeout := time.Duration(c.timeoutMs) * time.Millisecond
 	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
 	strandedTooLong := stranded > timeout/4
-	// A majority that this server does not hear may be counting the timeout down. The client needs the last third to reconnect,
-	// which is also what its own timer leaves it.
+	// A majority that this server does not hear may be counting the timeout down. The client needs the last third to
+	// reconnect, which is also what its own timer leaves it.
 	mayExpire := alone && c.lease.age(now) >= timeout*2/3
 	if strandedTooLong || mayExpire {
 		c.cut()
@@ -82,8 +83,8 @@ func (s *Service) Awaited(txn *tree.Transaction) bool {
 	return awaited
 }
 
-// confirmAwaited reports whether the connection still waits for a transaction. It closes the connection first if the client may
-// have given up on it.
+// confirmAwaited reports whether the connection still waits for a transaction. It closes the connection first if the
+// client may have given up on it.
 func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,8 +94,8 @@ func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	return c.stage < draining
 }
 
-// Abandon implements replica.Waiters. A local session ends, because nothing could keep the write from being applied after its
-// client has reconnected.
+// Abandon implements replica.Waiters. A local session ends, because nothing could keep the write from being applied
+// after its client has reconnected.
 func (s *Service) Abandon(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
 		s.locals.remove(txn.Session)

@@ -61,7 +61,8 @@ func (c *Conn) Client() tree.Client {
 	return tree.ClientOf(c.idList)
 }
 
-// Session returns the client's session, or 0 if it has none or the connection is closing, and its address with the port.
+// Session returns the client's session, or 0 if it has none or the connection is closing, and its address with the
+// port.
 func (c *Conn) Session() (id uint64, remote string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

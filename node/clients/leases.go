@@ -6,21 +6,24 @@ import (
 	"time"
 )
 
-// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of active
-// sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later leaders give a
-// full timeout. A client whose reports are not confirmed is disconnected in time (rule leave-before-expiry).
+// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of
+// active sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later
+// leaders give a full timeout. A client whose reports are not confirmed is disconnected in time
+// (rule leave-before-expiry).
 //
-// The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a long time.
+// The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a
+// long time.
 
 // lease says how long a connection's session is sure to last: until from plus timeout.
 type lease struct {
-	// from is the earliest time from which any leader can be counting the session's timeout. It is 0 without a global session.
+	// from is the earliest time from which any leader can be counting the session's timeout. It is 0 without a global
+	// session.
 	from    atomic.Int64
 	timeout atomic.Int64
 
-	// first and latest are the times of the oldest and the newest unconfirmed report that names the session; 0 for none. A
-	// confirmed report moves from to its time. Reports between the two are not remembered, which only delays a renewal. Only
-	// the event loop uses them.
+	// first and latest are the times of the oldest and the newest unconfirmed report that names the session; 0 for
+	// none. A confirmed report moves from to its time. Reports between the two are not remembered, which only delays a
+	// renewal. Only the event loop uses them.
 	first  time.Duration
 	latest time.Duration
 }
@@ -64,10 +67,12 @@ func (l *lease) ending(now time.Duration) bool {
 // over reports whether nothing is left of the lease.
 func (l *lease) over(now time.Duration) bool { return int64(l.age(now)) >= l.timeout.Load() }
 
-// LeaseStart returns the earliest time from which any leader can be counting the session's timeout; 0 without a global session.
+// LeaseStart returns the earliest time from which any leader can be counting the session's timeout; 0 without a global
+// session.
 func (c *Conn) LeaseStart() time.Duration { return time.Duration(c.lease.from.Load()) }
 
-// reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop uses them.
+// reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop
+// uses them.
 type reports struct {
 	// unconfirmed are the reports whose rounds the leader has not granted yet, oldest first.
 	unconfirmed []report
@@ -75,8 +80,8 @@ type reports struct {
 	confirmed, confirmedAt time.Duration
 	// pending are the reports whose read indexes this server has not applied yet, granted or not, oldest first.
 	pending []report
-	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader had
-	// committed by then.
+	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader
+	// had committed by then.
 	reached time.Duration
 }
 
@@ -124,11 +129,12 @@ func takeReports(list *[]report, round uint64) (newest time.Duration, found bool
 	return newest, n > 0
 }
 
-// ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need not have
-// applied them.
+// ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need
+// not have applied them.
 func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.confirm(round, s.host.Now()) }
 
-// renewLease extends c's lease by the confirmed reports, if it has a lease. It closes the connection if they were confirmed too late.
+// renewLease extends c's lease by the confirmed reports, if it has a lease. It closes the connection if they were
+// confirmed too late.
 func (s *Service) renewLease(c *Conn) {
 	l := &c.lease
 	r := &s.reports
@@ -137,8 +143,8 @@ func (s *Service) renewLease(c *Conn) {
 		return
 	}
 	if c.session.Load() == 0 {
-		// The transaction for the session is not applied yet, so it was not committed at the time that this server has reached.
-		// A leader counts the timeout only from when it applies that transaction.
+		// The transaction for the session is not applied yet, so it was not committed at the time that this server has
+		// reached. A leader counts the timeout only from when it applies that transaction.
 		l.from.Store(max(from, int64(r.reached)))
 		return
 	}
@@ -161,8 +167,8 @@ func (s *Service) renewLease(c *Conn) {
 // hasLeasedSession reports whether the connection has a global session.
 func (c *Conn) hasLeasedSession() bool { return c.lease.exists() && c.session.Load() != 0 }
 
-// forgetReports gives up the reports that are not confirmed, and has their sessions reported again. They may be lost with the link,
-// so the grant of a later round must not confirm them.
+// forgetReports gives up the reports that are not confirmed, and has their sessions reported again. They may be lost
+// with the link, so the grant of a later round must not confirm them.
 func (s *Service) forgetReports() {
 	for _, c := range s.directory.all() {
 		s.renewLease(c)
@@ -175,9 +181,9 @@ func (s *Service) forgetReports() {
 	s.reports.pending = nil
 }
 
-// EndLeases disconnects the clients whose leases are ending. It does nothing while this server applies the read indexes of its
-// reports within patience: then only silent clients can lose their sessions, and this server learns of it at once. Prompt grants
-// are not enough for that, because the record that ends a session may be among those that wait.
+// EndLeases disconnects the clients whose leases are ending. It does nothing while this server applies the read indexes
+// of its reports within patience: then only silent clients can lose their sessions, and this server learns of it at
+// once. Prompt grants are not enough for that, because the record that ends a session may be among those that wait.
 //
 // The event loop calls it once in every period of that length, and so vouches for the connections that stay.
 func (s *Service) EndLeases(patience time.Duration) {

@@ -53,12 +53,12 @@ type localSession struct {
 	conn     *Conn         // nil while another connection takes over
 	deadline time.Duration // when it expires, by the server's clock
 
-	// writes counts the transactions that are submitted but not applied yet. A new connection must wait for them, or its reads
-	// could miss the client's own earlier writes.
+	// writes counts the transactions that are submitted but not applied yet. A new connection must wait for them, or
+	// its reads could miss the client's own earlier writes.
 	writes int
 
-	// upgrading is set while the transaction that makes the session global is on its way. Until then the session neither expires
-	// nor moves to another connection.
+	// upgrading is set while the transaction that makes the session global is on its way. Until then the session
+	// neither expires nor moves to another connection.
 	upgrading bool
 
 	// waiting are the connections that want to take the session over, and wait for the writes or the upgrade.

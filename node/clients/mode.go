@@ -39,7 +39,8 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 	}
 }
 
-// disconnectAll closes the service, and ends its connections and local sessions. It returns how many clients had a session.
+// disconnectAll closes the service, and ends its connections and local sessions. It returns how many clients had a
+// session.
 func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	s.serving.Become(serving.Closed)
 	s.locals.removeAll()
@@ -73,8 +74,8 @@ func (s *Service) Close() {
 // holding reports whether the clients wait for a leader.
 func (s *Service) holding() bool { return s.serving.State() == serving.Holding }
 
-// leaderSoon is how long new clients may wait after this server has started or lost its leader. An election usually takes a
-// fraction of it.
+// leaderSoon is how long new clients may wait after this server has started or lost its leader. An election usually
+// takes a fraction of it.
 const leaderSoon = time.Second
 
 // expectLeader lets new clients wait for a leader during the next moments, instead of being refused.

@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Namespaces counts only the first namespacesMax children of the root node that clients use, and none with a very long name.
+// Namespaces counts only the first namespacesMax children of the root node that clients use, and none with a very long
+// name.
 const (
 	namespacesMax     = 256
 	namespaceBytesMax = 256

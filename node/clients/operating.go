@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Operator logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the cluster.
-// It logs a refusal, unless the client only tries whether it may.
+// Operator logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
+// cluster. It logs a refusal, unless the client only tries whether it may.
 func (c *Conn) Operator(scheme string, credentials []byte, tries bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

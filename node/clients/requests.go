@@ -255,8 +255,8 @@ func (c *Conn) request(p []byte) {
 	}
 }
 
-// screen returns the error with which a request is refused before its body is read, or wire.OK. It logs and counts a refusal. mu
-// is held.
+// screen returns the error with which a request is refused before its body is read, or wire.OK. It logs and counts a
+// refusal. mu is held.
 func (c *Conn) screen(op wire.OpCode) wire.ErrorCode {
 	isLogin := op == wire.OpAuth || op == wire.OpSASL
 	if !c.admitted && !isLogin {

@@ -4,7 +4,8 @@ import "github.com/zabkeeper/zabkeeper/wire"
 
 const configPath = "/zookeeper/config"
 
-// callsServerZero reports whether the client knows the server wire.NumberOfZero as 0. Our own commands use its number here.
+// callsServerZero reports whether the client knows the server wire.NumberOfZero as 0. Our own commands use its number
+// here.
 func (c *Conn) callsServerZero() bool { return c.s.opt.ServerZero && !c.command }
 
 // numberServerZero returns a reconfig with that number instead of 0.

@@ -26,8 +26,8 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	return heard
 }
 
-// sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the read
-// index whose grant will confirm that the leader got this report; see lease.
+// sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the
+// read index whose grant will confirm that the leader got this report; see lease.
 func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 	expectsLeader := s.expectsLeader()
 	holding := s.holding()
@@ -78,8 +78,8 @@ func (c *Conn) timedOut(now time.Duration) bool {
 	return !c.lingers(now)
 }
 
-// takeActivity reports whether the client was active since the last call. A client whose requests wait because this server is
-// busy counts as active.
+// takeActivity reports whether the client was active since the last call. A client whose requests wait because this
+// server is busy counts as active.
 func (c *Conn) takeActivity() bool {
 	heard := c.heard.Swap(false)
 	return heard || c.waitsForServer.Load()

@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// Connections answer reads and pings without the event loop, but only the loop reports sessions and ends leases. If it stalls, the
-// other servers may expire a session whose client still gets answers. So a connection accepts requests only while the loop has
-// looked at the leases a moment ago (rule answer-only-while-vouched-for).
+// Connections answer reads and pings without the event loop, but only the loop reports sessions and ends leases. If it
+// stalls, the other servers may expire a session whose client still gets answers. So a connection accepts requests only
+// while the loop has looked at the leases a moment ago (rule answer-only-while-vouched-for).
 
 // voucher is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
 type voucher struct {
-	// until is when the voucher expires. It is 0 before the first call of EndLeases, and then never expires: a loop that ends no
-	// leases issues no voucher, and its connections need none.
+	// until is when the voucher expires. It is 0 before the first call of EndLeases, and then never expires: a loop
+	// that ends no leases issues no voucher, and its connections need none.
 	until atomic.Int64
 	// period is the time between two calls of EndLeases.
 	period atomic.Int64
 }
 
 const (
-	// vouchedPeriods is for how many periods a voucher is valid. Four periods are an eighth of the shortest session, so the
-	// voucher expires before any lease that had a fifth left when it was issued.
+	// vouchedPeriods is for how many periods a voucher is valid. Four periods are an eighth of the shortest session, so
+	// the voucher expires before any lease that had a fifth left when it was issued.
 	vouchedPeriods = 4
 	// overduePeriods is how long a loop needs after a stall to notice that its first report is overdue.
 	overduePeriods = 2
@@ -33,8 +33,8 @@ func (v *voucher) expired(now time.Duration) bool {
 	return until != 0 && int64(now) > until
 }
 
-// vouch renews the voucher. If that had expired, it first disconnects the clients whose sessions may have expired by now, or could
-// expire before the loop knows whether it still has a leader. Then it wakes the remaining connections.
+// vouch renews the voucher. If that had expired, it first disconnects the clients whose sessions may have expired by
+// now, or could expire before the loop knows whether it still has a leader. Then it wakes the remaining connections.
 func (s *Service) vouch(now, period time.Duration) {
 	if period == 0 { // the end of a hold, and not the periodic call
 		return
@@ -59,9 +59,9 @@ func (s *Service) vouch(now, period time.Duration) {
 	}
 }
 
-// checkVoucher reports whether the event loop vouches for the connection. If not, it sets an alarm, and closes the connection
-// itself when its lease is ending. The loop first gets two periods to run again, because after a pause of the whole process
-// it is only a moment behind. mu is held.
+// checkVoucher reports whether the event loop vouches for the connection. If not, it sets an alarm, and closes the
+// connection itself when its lease is ending. The loop first gets two periods to run again, because after a pause of
+// the whole process it is only a moment behind. mu is held.
 func (c *Conn) checkVoucher() bool {
 	now := c.s.host.Now()
 	if !c.s.voucher.expired(now) {

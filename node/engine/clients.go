@@ -27,24 +27,24 @@ type Clients interface {
 	Sweep(every time.Duration) []uint64
 }
 
-// clientService is the event loop's view of a clients.Service. The engine decides on the serving state, and the service changes
-// it, together with its connections.
+// clientService is the event loop's view of a clients.Service. The engine decides on the serving state, and the service
+// changes it, together with its connections.
 type clientService interface {
 	Clients
 	replica.Waiters
 	// Hold makes the clients wait for a leader, until SetMode.
 	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. stranded is how long other servers may have been
-	// serving clients. alone reports that this server hears no quorum.
+	// LimitHold disconnects the waiting clients that should try another server. stranded is how long other servers may
+	// have been serving clients. alone reports that this server hears no quorum.
 	LimitHold(stranded time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. The loop calls dismiss at every tick, which disconnects the remaining clients
-	// after their last answers.
+	// TurnAway refuses new clients from now on. The loop calls dismiss at every tick, which disconnects the remaining
+	// clients after their last answers.
 	TurnAway() (dismiss func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)
 	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
 	EndLeases(patience time.Duration)
-	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the grant, and
-	// not the records up to the index.
+	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the
+	// grant, and not the records up to the index.
 	ReadIndexConfirmed(round uint64)
 }

@@ -11,12 +11,12 @@ type drain struct {
 	since time.Duration
 	limit time.Duration // how long it may take
 
-	// dismiss disconnects the clients that have all their answers. It returns how many clients are left, and how many have left
-	// without the answer to a write.
+	// dismiss disconnects the clients that have all their answers. It returns how many clients are left, and how many
+	// have left without the answer to a write.
 	dismiss func() (left, inDoubt int)
 
-	// clientsFirst reverses the usual order for a leader whose hand-over could take the whole limit. It keeps leading until its
-	// clients have left, or until only leaveTime remains.
+	// clientsFirst reverses the usual order for a leader whose hand-over could take the whole limit. It keeps leading
+	// until its clients have left, or until only leaveTime remains.
 	clientsFirst bool
 
 	// done is called at the end; complete reports that no client is left.
@@ -24,18 +24,19 @@ type drain struct {
 }
 
 const (
-	// DrainMax is the longest drain. It leaves time to stop within the ten seconds after which Docker kills a container.
+	// DrainMax is the longest drain. It leaves time to stop within the ten seconds after which Docker kills a
+	// container.
 	DrainMax = 7 * time.Second
-	// dismissTime is what a drain needs without any wait for other servers: for all groups of clients to begin to leave, and for
-	// the last one to hang up.
+	// dismissTime is what a drain needs without any wait for other servers: for all groups of clients to begin to
+	// leave, and for the last one to hang up.
 	dismissTime = 2 * time.Second
 	// leaveTime is the part of the limit that a leader reserves for telling the others that it leaves.
 	leaveTime = 500 * time.Millisecond
 )
 
-// Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when it has the
-// answers to all its accepted requests. The event loop calls done when that is complete, or has taken too long. Any goroutine may
-// call Drain; only the first call counts.
+// Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when
+// it has the answers to all its accepted requests. The event loop calls done when that is complete, or has taken too
+// long. Any goroutine may call Drain; only the first call counts.
 func (e *Engine) Drain(done func(complete bool)) {
 	e.drainOnce.Do(func() {
 		e.serving.Advance(serving.Refusing)
@@ -72,8 +73,8 @@ func (e *Engine) continueDrain() {
 	d.clientsFirst = false
 	e.replica.Retire()
 
-	// Clients stay until the other servers have a leader, because they could not connect there before. This server's vote helps
-	// in the meantime. The wait may use half of the limit.
+	// Clients stay until the other servers have a leader, because they could not connect there before. This server's
+	// vote helps in the meantime. The wait may use half of the limit.
 	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= d.limit/2 {
 		return
 	}

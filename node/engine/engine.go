@@ -131,8 +131,8 @@ type Engine struct {
 	lastLeases time.Duration // when leases were last checked
 	lastSweep  time.Duration // when active sessions were last reported
 
-	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest session, so that
-	// the lease of such a session has time left for the leader's answer.
+	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
+	// session, so that the lease of such a session has time left for the leader's answer.
 	sweepEvery time.Duration
 
 	// servedLast is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
@@ -145,8 +145,8 @@ type Engine struct {
 	why          string        // the reason for the current role, in words
 	leaderLosses leaderLosses
 
-	// missing are the servers without which no leader can be elected, as of the last check. missingLogged is set once the log
-	// names them.
+	// missing are the servers without which no leader can be elected, as of the last check. missingLogged is set once
+	// the log names them.
 	missing       []zxid.ServerID
 	missingLogged bool
 

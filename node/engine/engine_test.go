@@ -65,7 +65,7 @@ func (m *machine) Sweep(time.Duration) []uint64                             { m.
 func (m *machine) Relieve() int                                             { m.relieved++; return 1 }
 func (m *machine) SetMode(mode state.Mode, _ bool) {
 	m.modes = append(m.modes, mode)
-	m.state.SetMode(mode)
+	m.state.SetMode(mode) //nolint:staticcheck // as a program for an earlier release, which must keep working
 }
 
 // boot starts the engine of server 1 with this node table.

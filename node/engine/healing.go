@@ -46,7 +46,8 @@ func (r *retry) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
 
 // heal starts a scrub when that is due, and does the next step of replacing what is damaged.
 func (e *Engine) heal() {
-	h, now := &e.healing, e.host.Now()
+	h := &e.healing
+	now := e.host.Now()
 	e.considerScrub()
 	damage := e.disk.Damage()
 	if damage.Err == nil {
@@ -78,7 +79,8 @@ func (e *Engine) heal() {
 }
 
 func (e *Engine) considerScrub() {
-	h, began := &e.healing, e.host.Now()
+	h := &e.healing
+	began := e.host.Now()
 	pause := cmp.Or(e.opt.ScrubPause, scrubPauseMin)
 	if h.scrubAt == 0 {
 		h.scrubAt = began + pause
@@ -88,7 +90,8 @@ func (e *Engine) considerScrub() {
 	}
 	h.scrubbing = true
 	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubAll(), paced: true, done: func(read int64) {
-		h.scrubbing, h.scrubAt = false, e.host.Now()+max(pause, scrubRest*scrubTime(read))
+		h.scrubbing = false
+		h.scrubAt = e.host.Now() + max(pause, scrubRest*scrubTime(read))
 		e.Counters.Scrubs.Add(1)
 	}})
 }

@@ -94,7 +94,8 @@ func (e *Engine) noteLaggards() {
 
 const writesWait = "writes wait, because too few servers get them on their disks"
 
-// StuckFor returns how long this server's disk has made no progress, or 0 if it is not stuck. Any goroutine may call it.
+// StuckFor returns how long this server's disk has made no progress, or 0 if it is not stuck. Any goroutine may call
+// it.
 func (e *Engine) StuckFor() time.Duration { return time.Duration(e.health.stuckFor.Load()) }
 
 // WritesWait reports whether this server leads, but has committed nothing for a while. Any goroutine may call it.
@@ -122,8 +123,8 @@ func (e *Engine) notePause(gap time.Duration) {
 // pauseMin is the gap between two ticks from which the process counts as paused.
 const pauseMin = time.Duration(clock.PauseMax) * time.Millisecond
 
-// paused returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a pause which the
-// event loop has not noticed yet. Any goroutine may call it.
+// paused returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a
+// pause which the event loop has not noticed yet. Any goroutine may call it.
 func (e *Engine) paused(now time.Duration) time.Duration {
 	tickedAt := time.Duration(e.health.tickedAt.Load()) // first, so that a tick in between cannot hide a pause
 	total := time.Duration(e.health.pausedFor.Load())
@@ -136,8 +137,8 @@ func (e *Engine) paused(now time.Duration) time.Duration {
 // DiskFull reports whether the log cannot get its next file for lack of space. Any goroutine may call it.
 func (e *Engine) DiskFull() bool { return e.health.full.Load() }
 
-// diskObservation returns what is wrong with the disk; it has no code if nothing is. A full disk completes no write either, but
-// its cause is known.
+// diskObservation returns what is wrong with the disk; it has no code if nothing is. A full disk completes no write
+// either, but its cause is known.
 func (e *Engine) diskObservation() diagnosis.Observation {
 	stuckFor := e.StuckFor().Round(time.Second)
 	switch {
@@ -169,7 +170,8 @@ func (e *Engine) Observations() (all []diagnosis.Observation) {
 	return all
 }
 
-// Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call it.
+// Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call
+// it.
 func (e *Engine) Trouble() string {
 	if e.Stopping() {
 		return "this server is stopping"

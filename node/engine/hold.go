@@ -8,15 +8,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
-// hold has the times of the current hold, in which this server keeps its clients without a leader (decision 24). They are only
-// meaningful in the state serving.Holding.
+// hold has the times of the current hold, in which this server keeps its clients without a leader (decision 24). They
+// are only meaningful in the state serving.Holding.
 type hold struct {
 	// since is when the hold began.
 	since time.Duration
 
-	// electing is when this server last saw an election in progress, or when the hold began. During an election no server can
-	// serve the clients, so they lose nothing by waiting here. After this time the others may have a leader that this server
-	// cannot reach, and the clients would be better off there.
+	// electing is when this server last saw an election in progress, or when the hold began. During an election no
+	// server can serve the clients, so they lose nothing by waiting here. After this time the others may have a leader
+	// that this server cannot reach, and the clients would be better off there.
 	electing time.Duration
 }
 
@@ -67,8 +67,8 @@ func (e *Engine) beginHold() {
 	e.clients.Hold()
 }
 
-// continueHold runs after every step of a hold. It releases the clients if there is a leader again, and disconnects them if
-// waiting has become useless.
+// continueHold runs after every step of a hold. It releases the clients if there is a leader again, and disconnects
+// them if waiting has become useless.
 func (e *Engine) continueHold(wanted state.Mode) {
 	if wanted == state.ReadWrite {
 		e.release()
@@ -83,7 +83,8 @@ func (e *Engine) continueHold(wanted state.Mode) {
 	}
 }
 
-// limitHold disconnects the clients that have waited too long (rule holds-end). The end of their leases is checked separately.
+// limitHold disconnects the clients that have waited too long (rule holds-end). The end of their leases is checked
+// separately.
 func (e *Engine) limitHold() {
 	now := e.host.Now()
 	joinTime := millis(e.replica.Core().JoinTime())
@@ -108,9 +109,9 @@ func (e *Engine) limitHold() {
 
 func millis(ms clock.Millis) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// release ends a hold and lets the clients go on. Reports of active sessions and requests for read indexes may have been lost
-// with the old leader, so it repeats both. The reports go first, because a client takes the answer to a sync as proof that the
-// leader knows of its earlier requests (decision 22).
+// release ends a hold and lets the clients go on. Reports of active sessions and requests for read indexes may have
+// been lost with the old leader, so it repeats both. The reports go first, because a client takes the answer to a sync
+// as proof that the leader knows of its earlier requests (decision 22).
 func (e *Engine) release() {
 	took := e.recordHold()
 	e.opt.Log.Debug().Dur("ms", took).Msg("clients have waited for the leader, and go on")
@@ -128,7 +129,8 @@ func (e *Engine) endHold(why holdEnd) {
 	took := e.recordHold()
 	e.opt.Log.Info().Str("why", string(why)).Dur("ms", took).Msg("disconnecting the clients that have waited for a leader")
 
-	// The write that removed this server, or that handed the tree over, may be one of theirs. Its client must get the answer.
+	// The write that removed this server, or that handed the tree over, may be one of theirs. Its client must get the
+	// answer.
 	gracefully := e.members.removed || !e.replica.State().Tree.Mirror().InCharge()
 	e.clients.SetMode(state.Closed, gracefully)
 }

@@ -31,8 +31,9 @@ type taken struct {
 	events  []event
 	submits []byte // clients' framed transactions
 
-	// read is the number of the next round of read indexes, from 1, and reads is set if a client waits for it. A sync may only
-	// join a round that has not begun, because the answer must include every write that was complete before the sync.
+	// read is the number of the next round of read indexes, from 1, and reads is set if a client waits for it. A sync
+	// may only join a round that has not begun, because the answer must include every write that was complete before
+	// the sync.
 	read  uint64
 	reads bool
 }

@@ -29,21 +29,30 @@ func (e *Engine) noRoom(err error, blocked bool) {
 		e.blockedSince = now
 	}
 	if vfs.Lacks(err) && !vfs.LacksSpace(err) {
-		if e.relieve(err); !blocked || now-e.blockedSince < blockedMax {
-			return
+		e.relieve(err)
+		if !blocked || now-e.blockedSince < blockedMax {
+			return // clients may still leave room in time
 		}
-	} else if e.noRoomLogged == 0 || now-e.noRoomLogged > noRoomEvery {
-		e.noRoomLogged = now
-		what := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
-		var code diagnosis.Code
-		if vfs.LacksSpace(err) {
-			code = diagnosis.DiskFull
-			what = "the disk is full; until it has room, this server " +
-				"leads only if most others have no room either, and writes wait when its log is full"
-		}
-		e.opt.Log.Error().EmbedObject(code).Err(err).Msg(what)
+	} else {
+		e.logNoRoom(err, now)
 	}
 	e.replica.SetRoom(false)
+}
+
+// logNoRoom logs why the log cannot get its next file, unless it has just done so.
+func (e *Engine) logNoRoom(err error, now time.Duration) {
+	if e.noRoomLogged != 0 && now-e.noRoomLogged <= noRoomEvery {
+		return
+	}
+	e.noRoomLogged = now
+	what := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
+	var code diagnosis.Code
+	if vfs.LacksSpace(err) {
+		code = diagnosis.DiskFull
+		what = "the disk is full; until it has room, this server " +
+			"leads only if most others have no room either, and writes wait when its log is full"
+	}
+	e.opt.Log.Error().EmbedObject(code).Err(err).Msg(what)
 }
 
 // roomAgain lets the server lead again.
@@ -64,11 +73,15 @@ func (e *Engine) Lack(err error) bool {
 	return true
 }
 
+// relieve closes some connections of clients, unless it has just done so.
 func (e *Engine) relieve(err error) {
-	if now := e.host.Now(); e.relievedAt == 0 || now-e.relievedAt >= relieveEvery {
-		e.relievedAt = now
-		e.opt.Log.Error().EmbedObject(diagnosis.FilesLow).Err(err).Int("closed", e.clients.Relieve()).
-			Msg("the server lacks file descriptors or memory for " +
-				"itself and closes connections of clients; raise the limit of open files (LimitNOFILE, ulimit -n), or set max_connections")
+	now := e.host.Now()
+	if e.relievedAt != 0 && now-e.relievedAt < relieveEvery {
+		return
 	}
+	e.relievedAt = now
+	closed := e.clients.Relieve()
+	e.opt.Log.Error().EmbedObject(diagnosis.FilesLow).Err(err).Int("closed", closed).
+		Msg("the server lacks file descriptors or memory for itself and closes connections of clients; " +
+			"raise the limit of open files (LimitNOFILE, ulimit -n), or set max_connections")
 }

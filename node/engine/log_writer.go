@@ -41,12 +41,12 @@ type logWriter struct {
 	pending atomic.Int64 // unfinished operations
 	quiet   atomic.Bool  // the log is sealed
 
-	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records up to it as
-	// committed, so that a restarted server can apply them without a leader.
+	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records
+	// up to it as committed, so that a restarted server can apply them without a leader.
 	decided atomic.Uint64
 
-	// behind is set if the log was sealed before its last records were decided. The event loop then wakes the worker whenever
-	// decided advances, so that it seals the log again.
+	// behind is set if the log was sealed before its last records were decided. The event loop then wakes the worker
+	// whenever decided advances, so that it seals the log again.
 	behind atomic.Bool
 
 	// Only the worker uses these:
@@ -175,8 +175,8 @@ func (w *logWriter) seal() error {
 	return err
 }
 
-// execute carries out the waiting operations, and reports each to the event loop when it is durable. After an error, ops holds
-// those that remain.
+// execute carries out the waiting operations, and reports each to the event loop when it is durable. After an error,
+// ops holds those that remain.
 func (w *logWriter) execute() error {
 	w.quiet.Store(false)
 	start := w.e.host.Now()

@@ -59,8 +59,8 @@ func (e *Engine) wantedMode() state.Mode {
 	return state.Hidden
 }
 
-// canServe reports whether this server is up to date with a leader, and may use that for clients. A removed server soon serves
-// none, so its clients move on. A joined server that is not a member yet serves them.
+// canServe reports whether this server is up to date with a leader, and may use that for clients. A removed server soon
+// serves none, so its clients move on. A joined server that is not a member yet serves them.
 func (e *Engine) canServe() bool {
 	if !e.replica.Core().Serving() {
 		return false

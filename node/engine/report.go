@@ -88,14 +88,15 @@ func (e *Engine) logEvent(ev *zab.Event) {
 	l.Msg(how.text)
 }
 
-// leaderLosses counts how often in a row this server has lost a leader for the same reason, without serving clients in between.
+// leaderLosses counts how often in a row this server has lost a leader for the same reason, without serving clients in
+// between.
 type leaderLosses struct {
 	why string
 	retry
 }
 
-// note counts an event, and reports whether it only repeats an attempt that keeps failing for the same reason. The longer that
-// goes on, the fewer attempts are logged.
+// note counts an event, and reports whether it only repeats an attempt that keeps failing for the same reason. The
+// longer that goes on, the fewer attempts are logged.
 func (s *leaderLosses) note(ev *zab.Event) (repeated bool) {
 	switch ev.Kind { //nolint:exhaustive // other events repeat nothing
 	case zab.ServingStarted:
@@ -115,8 +116,8 @@ func (s *leaderLosses) note(ev *zab.Event) (repeated bool) {
 // unheardAfter is how long a server looks for a leader before it logs which servers it does not hear.
 const unheardAfter = 5 * time.Second
 
-// noteMissing logs which servers a new cluster waits for, or an old one to elect a leader. It does so only at the second
-// check, because servers that start together need a moment to connect.
+// noteMissing logs which servers a new cluster waits for, or an old one to elect a leader. It does so only at the
+// second check, because servers that start together need a moment to connect.
 func (e *Engine) noteMissing() {
 	missing := e.replica.Election().Missing()
 	why := "a new cluster starts with all its voters: waiting for "

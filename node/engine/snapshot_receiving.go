@@ -52,8 +52,8 @@ func (s *snapshotSink) Resume(id zab.LinkID) { s.id = id }
 
 func (s *snapshotSink) Abort() { _ = s.r.Abort() }
 
-// receiveFailed logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows down its
-// attempts. Any goroutine may call it.
+// receiveFailed logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows
+// down its attempts. Any goroutine may call it.
 func (e *Engine) receiveFailed(err error) error {
 	if err == nil {
 		return nil

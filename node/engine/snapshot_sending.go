@@ -32,7 +32,8 @@ const (
 	// After a failed transfer, the next one to that server waits from transferRetryMin up to transferRetryMax.
 	transferRetryMin = 100 * time.Millisecond
 	transferRetryMax = 10 * time.Second
-	// handOverEvery limits how often a leader hands over because it cannot write a snapshot. Its successor may fail too.
+	// handOverEvery limits how often a leader hands over because it cannot write a snapshot. Its successor may fail
+	// too.
 	handOverEvery = 5 * time.Minute
 )
 
@@ -42,8 +43,8 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 	e.serveRecipients(0)
 }
 
-// serveRecipients does the next step for the links that wait. good is a snapshot that was just read without errors, or 0. Any other
-// is read first, because a server that gets a damaged one can only ask again.
+// serveRecipients does the next step for the links that wait. good is a snapshot that was just read without errors, or
+// 0. Any other is read first, because a server that gets a damaged one can only ask again.
 func (e *Engine) serveRecipients(good zxid.Zxid) {
 	s := &e.sending
 	now := e.host.Now()
@@ -115,8 +116,8 @@ func (w *snapshotOpener) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
-// openedSnapshots owns the files between their opener and the event loop, which may end before it takes them. There is at most one
-// for each link. Any goroutine may use it.
+// openedSnapshots owns the files between their opener and the event loop, which may end before it takes them. There is
+// at most one for each link. Any goroutine may use it.
 type openedSnapshots struct {
 	mu        sync.Mutex
 	files     []*snapshot.Raw
@@ -150,8 +151,8 @@ func (o *openedSnapshots) finish() []*snapshot.Raw {
 	return files
 }
 
-// transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no longer
-// continue the snapshot. Then serveRecipients decides again.
+// transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no
+// longer continue the snapshot. Then serveRecipients decides again.
 func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
 	if !e.sending.awaits(r.link) || z < e.replica.Core().Base() {
 		e.closeLater(raw)

@@ -14,17 +14,17 @@ type snapshots struct {
 	// covered is what the log had when the newest snapshot began. A restart replays what was logged since then.
 	covered disk.Logged
 
-	// jitter is a random number of extra records before the next snapshot, so that servers do not write theirs at the same time.
-	// It is 0 until it is drawn.
+	// jitter is a random number of extra records before the next snapshot, so that servers do not write theirs at the
+	// same time. It is 0 until it is drawn.
 	jitter int
 
-	// nodes and data are the number of znodes and their bytes when the last snapshot began. They are 0 before the first one since
-	// the start.
+	// nodes and data are the number of znodes and their bytes when the last snapshot began. They are 0 before the first
+	// one since the start.
 	nodes int64
 	data  int64
 
-	// retryAt is when the next periodic snapshot may begin after one has failed. A snapshot for a follower, or in place of damaged
-	// files, cannot wait that long, and has its own back-off in needed.
+	// retryAt is when the next periodic snapshot may begin after one has failed. A snapshot for a follower, or in place
+	// of damaged files, cannot wait that long, and has its own back-off in needed.
 	retryAt time.Duration
 	needed  retry
 
@@ -32,8 +32,8 @@ type snapshots struct {
 	received retry
 }
 
-// A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records in a
-// second, or a gigabyte, and must not take long whatever the size of the tree.
+// A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records
+// in a second, or a gigabyte, and must not take long whatever the size of the tree.
 const (
 	// nodeCostBytes is the number of log bytes that cost as much as writing one node to a snapshot, with a safety
 	// factor of two.
@@ -75,7 +75,8 @@ func (e *Engine) considerSnapshot() {
 	}
 }
 
-// needSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just failed.
+// needSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
+// failed.
 func (e *Engine) needSnapshot() {
 	if s := &e.snapshots; s.writer == nil && e.host.Now() >= s.needed.at {
 		e.startSnapshot()

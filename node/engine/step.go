@@ -164,8 +164,8 @@ func (e *Engine) apply() (more bool) {
 	return more
 }
 
-// recordsBetween returns how many records follow before, up to and including last. If the epochs differ, it counts only those of
-// the last epoch.
+// recordsBetween returns how many records follow before, up to and including last. If the epochs differ, it counts only
+// those of the last epoch.
 func recordsBetween(before, last zxid.Zxid) uint64 {
 	if last.Epoch() != before.Epoch() {
 		return uint64(last.Counter())

@@ -36,9 +36,9 @@ type Status struct {
 
 func (s Status) role() role.Role { return role.Role(s.Role.Mode) }
 
-// ForStandIn returns the monitor of a server that stands in for a ZooKeeper. Such a monitor has no engine, clients, state or
-// disk. Answers get what they need from the functions in this file, which work in both phases. An answer that uses a part
-// directly must check standIn, or be listed in needNode.
+// ForStandIn returns the monitor of a server that stands in for a ZooKeeper. Such a monitor has no engine, clients,
+// state or disk. Answers get what they need from the functions in this file, which work in both phases. An answer that
+// uses a part directly must check standIn, or be listed in needNode.
 func ForStandIn(o Options, status func() Status) *Monitor {
 	m := New(o, Server{})
 	m.standIn = status
@@ -76,7 +76,8 @@ func (m *Monitor) status() Status {
 	return s
 }
 
-// requestStatistics describes the requests of all clients. A stand-in has none, because the leading ZooKeeper handles them.
+// requestStatistics describes the requests of all clients. A stand-in has none, because the leading ZooKeeper handles
+// them.
 type requestStatistics struct {
 	traffic     clients.Traffic
 	outstanding int

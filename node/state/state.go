@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Mode says which new clients a server accepts. It is the serving state as clients and operators see it: a server that holds
-// its clients without a leader is Closed.
+// Mode says which new clients a server accepts. It is the serving state as clients and operators see it: a server that
+// holds its clients without a leader is Closed.
 type Mode uint32
 
 // The modes.

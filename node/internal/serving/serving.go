@@ -1,8 +1,8 @@
 // Package serving holds the one answer to the question whether a server serves clients, and which ones (decision 40).
 //
-// Contract. A Machine has a State and a Shutdown. Only Become and Advance change them. The event loop decides the state; any
-// goroutine may read both, or advance the shutdown. Reading takes no lock. The package does not touch connections: the caller
-// that changes the state also closes or wakes them.
+// Contract. A Machine has a State and a Shutdown. Only Become and Advance change them. The event loop decides the
+// state; any goroutine may read both, or advance the shutdown. Reading takes no lock. The package does not touch
+// connections: the caller that changes the state also closes or wakes them.
 package serving
 
 import (
@@ -28,13 +28,14 @@ const (
 	Hidden
 	// Mirrored lets clients read such a copy.
 	Mirrored
-	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the answers to accepted requests as
-	// the log brings them, but the server accepts no further request (decision 24).
+	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the answers to accepted
+	// requests as the log brings them, but the server accepts no further request (decision 24).
 	Holding
 )
 
-// transitions lists the states that may follow each state. A connection has the rights of the state in which it began, so every
-// change passes through Closed, which ends all connections. The exception is a hold, whose purpose is to keep them.
+// transitions lists the states that may follow each state. A connection has the rights of the state in which it began,
+// so every change passes through Closed, which ends all connections. The exception is a hold, whose purpose is to keep
+// them.
 var transitions = [...][]State{
 	Closed:    {ReadWrite, ReadOnly, Hidden, Mirrored},
 	ReadWrite: {Closed, Holding},
@@ -50,8 +51,9 @@ func (s State) Allows(next State) bool { return slices.Contains(transitions[s], 
 // Open reports whether connections may accept requests.
 func (s State) Open() bool { return s != Closed && s != Holding }
 
-// Shutdown says how far a server has come on its way to stop. It only advances, and may skip stages. It is separate from the
-// State, because a server that drains still serves its clients, or holds them through a change of leader (decision 25).
+// Shutdown says how far a server has come on its way to stop. It only advances, and may skip stages. It is separate
+// from the State, because a server that drains still serves its clients, or holds them through a change of leader
+// (decision 25).
 type Shutdown uint32
 
 // The stages of a shutdown, in order.
@@ -68,8 +70,8 @@ const (
 
 // Machine is the serving state of one server. Its zero value is Closed and Running.
 type Machine struct {
-	// mu orders the changes, because another goroutine may stop the server while the event loop changes the state. Code that
-	// holds mu takes no other lock.
+	// mu orders the changes, because another goroutine may stop the server while the event loop changes the state. Code
+	// that holds mu takes no other lock.
 	mu       sync.Mutex
 	state    atomic.Uint32
 	shutdown atomic.Uint32
@@ -84,8 +86,8 @@ func (m *Machine) Shutdown() Shutdown { return Shutdown(m.shutdown.Load()) }
 // Stopping reports whether the shutdown has begun.
 func (m *Machine) Stopping() bool { return m.Shutdown() != Running }
 
-// Become changes the state, which the table of transitions must allow. It does nothing if the server is in that state already,
-// or has stopped.
+// Become changes the state, which the table of transitions must allow. It does nothing if the server is in that state
+// already, or has stopped.
 func (m *Machine) Become(next State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -54,17 +54,18 @@ following keys, a line with the prefix is ignored if it would weaken the protect
 
 ## java.env
 
-The server reads ` + "`zookeeper-env.sh`, `java.env` and Debian's `environment` in `$ZOOCFGDIR` or beside the `zoo.cfg`" + ` as bash would, with
-its own environment: variables, ` + "`if`, `case`, `test`" + ` and included files. It runs no command, loop or function. If a setting
-depends on one, as in ` + "`-Dzookeeper.superUser=$(cat /etc/admin)`" + `, or if it cannot read a file, it does not start, and names the line.
+The server reads ` + "`zookeeper-env.sh`, `java.env` and Debian's `environment` in `$ZOOCFGDIR` or beside the `zoo.cfg`" + ` as bash would, starting
+from its own environment. It understands variables, ` + "`if`, `case`, `test`" + ` and included files. It does not run commands, loops or functions. If a setting
+depends on one of those, as in ` + "`-Dzookeeper.superUser=$(cat /etc/admin)`" + `, the server refuses to start and names the line. It also
+refuses if it cannot read a file.
 Options for Java itself, such as ` + "`-Xmx$(heap)`" + `, do no harm. It warns if a setting depends on a variable that is not set.
 Unusual expansions, such as ` + "`${A/#a/b}`" + `, count as commands.
 
 ## Java's command line
 
-The server reads the options in these places. A later one wins.
+The server reads Java options from the following variables. If two of them set the same key, the later one wins.
 
-| Who reads it for ZooKeeper | Variables |
+| With ZooKeeper, read by | Variables |
 |---|---|
 | Java, first | ` + "`JAVA_TOOL_OPTIONS`, `JDK_JAVA_OPTIONS`" + ` |
 | ZooKeeper's and Debian's scripts | ` + "`JAVA_OPTS`, `SERVER_JVMFLAGS`, `JVMFLAGS`, `ZOOMAIN`. For `/etc/zookeeper/conf`, also from `/etc/default/zookeeper`" + ` |

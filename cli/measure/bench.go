@@ -29,23 +29,23 @@ func newBenchCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Put load on zabkeeper or ZooKeeper servers, and report operations per second,
 latencies and, with --pids, the resources that the servers used. Workloads:
 
-  set, create   write; each connection has its own nodes
-  get           read random nodes
-  list          list the children of a node that has --nodes of them
+  set, create   write; each connection has its own znodes
+  get           read random znodes
+  list          list the children of a znode that has --nodes of them
   mixed         get and set; --reads is the share of get
   latency       set on one connection, one request at a time
   watch         time from a change until the last of --connections watchers has its event
   sessions      open --connections sessions and keep them alive
   failover      write while you stop servers: reports the longest gap, and whether
                 every server has every acknowledged write
-  fill          create --nodes nodes and keep them, to measure servers with many
-                nodes; the result names their parent
+  fill          create --nodes znodes and keep them, to measure servers with many
+                znodes; the result names their parent
 
 Each connection keeps --in-flight requests under way. With --rate, requests start at
 a fixed rate instead, and latency counts from the scheduled start, even if a server
 stalls.
 
-All nodes are created below a new node PARENT/bench-N, which is deleted at the end,
+All znodes are created below a new znode PARENT/bench-N, which is deleted at the end,
 except after fill.
 
 Exit status: 1 if servers refused or lost something, 3 if none could be reached.`,
@@ -73,7 +73,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 		"(default 50; create 200; watch, sessions 1000; fill 20; failover 10)")
 	f.IntVarP(&o.InFlight, "in-flight", "i", 0, "requests under way on each connection (default 10)")
 	f.IntVarP(&o.Rate, "rate", "r", 0, "requests per second over all connections (default: as many as possible)")
-	f.IntVarP(&o.Nodes, "nodes", "n", 0, "nodes to use, or children to list (default 1000; list 100)")
+	f.IntVarP(&o.Nodes, "nodes", "n", 0, "znodes to use, or children to list (default 1000; list 100)")
 	f.IntVar(&o.ValueBytes, "value", 100, "size of a value in bytes")
 	f.Float64Var(&o.Reads, "reads", 0.9, "mixed: the share of reads")
 	f.DurationVarP(&o.Duration, "duration", "d", 5*time.Second, "how long to measure")

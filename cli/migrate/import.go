@@ -35,14 +35,14 @@ func newImportCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "import [DIRECTORY | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Import ZooKeeper's data directory, or the output of 'export'",
 		Long: `With a DIRECTORY, import the data directory of a stopped ZooKeeper server into an empty
-cluster: nodes with their zxids, versions and times, ACLs, and sessions with their
-ephemeral nodes. Clients reconnect with their sessions and continue. Use the directory of
+cluster: znodes with their zxids, versions and times, ACLs, and sessions with their
+ephemeral znodes. Clients reconnect with their sessions and continue. Use the directory of
 the server with the highest zxid. If that server has a dataLogDir, add it with --logs.
 
-Otherwise read an export from FILE or standard input, and create its nodes at PATH,
-whose parent must exist. Nodes that exist with other data are listed and stay as they are,
+Otherwise read an export from FILE or standard input, and create its znodes at PATH,
+whose parent must exist. Znodes that exist with other data are listed and stay as they are,
 unless you use --replace. Nothing is deleted. Sequential creates go on after the imported
-nodes. If an import is interrupted, run it again to continue.`,
+znodes. If an import is interrupted, run it again to continue.`,
 		Example: `  zabkeeper import /var/lib/zookeeper localhost:2181
   zabkeeper export old:2181 | zabkeeper import new:2181
   zabkeeper import export.json localhost:2181/app`,
@@ -89,8 +89,8 @@ nodes. If an import is interrupted, run it again to continue.`,
 	}
 	c.Flags().StringVar(&from.logs, "logs", "", "ZooKeeper's dataLogDir, if it is not DIRECTORY")
 	c.Flags().BoolVar(&from.incomplete, "incomplete", false, "import DIRECTORY even if its last transactions are missing")
-	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite nodes that have other data")
-	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential nodes by at most this much in all (default: 1000000, and 100 for each such node)")
+	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite znodes that have other data")
+	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential znodes by at most this much in all (default: 1000000, and 100 for each such znode)")
 	c.Flags().BoolVar(&im.dry, "dry-run", false, "check everything and print what would be done, but do nothing")
 	return c
 }

@@ -103,7 +103,7 @@ func newMigrateCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Move the clients of a live ZooKeeper ensemble to a new cluster",
 		Long: `Copy a ZooKeeper ensemble to an empty zabkeeper cluster while clients write. When the
 copy is up to date, end the ensemble and let the new cluster take over. Znodes keep their
-zxids, versions and times. Clients keep their sessions, ephemeral nodes and locks, if
+zxids, versions and times. Clients keep their sessions, ephemeral znodes and locks, if
 their connect string also contains the new servers.
 
 The ensemble needs reconfigEnabled=true. Check that with --dry-run. Until the ensemble

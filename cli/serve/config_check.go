@@ -26,7 +26,7 @@ Then open the certificates, and try the directories and addresses. Run it as the
 user on the server's machine, or use --text-only.
 
 If the data directory has ZooKeeper's data, also rehearse the replacement in a scratch
-directory, and say which clients the server would turn away while a ZooKeeper leads.
+directory, and say which clients the server would reject while a ZooKeeper leads.
 
 Exit status: 0 if a server would start with this configuration and no client would lose
 its session, 2 if not.

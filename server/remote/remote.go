@@ -64,5 +64,5 @@ const OperatorFrameBytesMax = 1 << 30
 
 // NotOperator adds to a refusal who may manage a cluster.
 func NotOperator(refusal error) error {
-	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and without a forwarder, log in as the super user with --auth, or add this machine's address to operators", refusal)
+	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and not through a tunnel, log in as the super user with --auth, or add this machine's address to operators", refusal)
 }

@@ -41,7 +41,7 @@ var policies = map[string]policy{
 		"tls.address":      "tls read",
 		"admin.address":    "page,dump,tls page,tls dump",
 		"balance --listen": "read"},
-		causes: []string{"may come from a forwarder", "clients of a proxy", "only the super user and operators"}},
+		causes: []string{"may come through a tunnel", "clients of a proxy", "only the super user and operators"}},
 	"TLS only": {tls: "required = true\nclients = \"need\"",
 		causes: []string{"TLS handshake failed", "must use TLS", "need a certificate"}},
 	"enforce_auth": {settings: `enforce_auth = ["sasl"]`, tls: optionalTLS, causes: []string{"only clients that have logged in"}},

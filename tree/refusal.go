@@ -9,9 +9,11 @@ const (
 	RefusedTooLong Refusal = iota // for a record
 	RefusedGrowth                 // the tree has reached the leader's limit
 	RefusedWrap                   // it would make a version -1
-	// RefusedReserve is for a lock or a registration, when other sessions have used up the reserve of a full tree. Servers up to 0.4.0
-	// do not know it, and answer with a marshalling error.
-	RefusedReserve
+
+	// Servers up to 0.4.0 do not know the following, and answer with a marshalling error.
+
+	RefusedReserve // the session may use the reserve of a full tree, but other sessions have used it up
+	RefusedShare   // it would create an ephemeral znode or a container, but the session has used up its share of the reserve
 )
 
 // Refuse returns a transaction that fails in the place of an encoded one; nil if that is malformed.

@@ -112,6 +112,7 @@ type Conn struct {
 	sampling sampling
 	pace     pace
 	watching watchUse
+	recall   recall
 
 	queued int // its part of Service.queued
 

@@ -159,6 +159,10 @@ func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
 	case tree.RefusedGrowth:
 		c.refuseGrowth(PartTree, 0)
 		res.Err = c.noRoomCode()
+	case tree.RefusedShare:
+		c.refuseGrowth(PartTree, 0)
+		res.Err = c.noRoomCode()
+		c.recallBelow(PartTree, c.s.roomInTree())
 	case tree.RefusedReserve:
 		c.s.Counters.GrowthRefused[PartTree].Add(1)
 		c.s.refused("a client was disconnected, because the tree is full and the reserve for locks is used up; "+
@@ -170,6 +174,16 @@ func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
 	case tree.RefusedTooLong:
 		c.s.refused("a write was refused, because it is too long for the log", refusal{client: c.remote})
 	}
+}
+
+// roomInTree returns the bytes below which a tree that is full now has room again. The leader's limit may be lower than this
+// server's. The state is locked.
+func (s *Service) roomInTree() int64 {
+	full := s.state.Current().Tree.Bytes()
+	if s.opt.TreeBytesMax > 0 {
+		full = min(full, s.opt.TreeBytesMax)
+	}
+	return full - full/32
 }
 
 // noteGrowth accounts for a write that has succeeded. mu is held.

@@ -91,3 +91,29 @@ func TestALockWithoutReserveGetsNoError(t *testing.T) {
 		t.Errorf("%d writes still count as in flight", writes)
 	}
 }
+
+// TestALockBeyondItsShareStartsAgainAfterTheCure: a client that has filled the tree itself gets errors. If one of them has hit a
+// lock, only a reconnect restarts that.
+func TestALockBeyondItsShareStartsAgainAfterTheCure(t *testing.T) {
+	v := newServer(t)
+	locker, writer := v.connected(), v.connected()
+	writer.call(wire.OpCreate, create("/large", 100_000))
+	for p, why := range map[*peer]tree.Refusal{locker: tree.RefusedShare, writer: tree.RefusedGrowth} {
+		p.write(1, wire.OpCreate, create("/a", 0))
+		p.stepAll()
+		v.refuseFirst(why)
+		v.settle()
+		if got := p.replies(); !slices.Equal(got, []string{"1:-5"}) {
+			t.Errorf("refusal %d: got %q", why, got)
+		}
+	}
+	v.s.Sweep(0)
+	if locker.ended {
+		t.Fatal("it was disconnected while the tree was full")
+	}
+	writer.call(wire.OpSetData, set("/large"))
+	v.s.Sweep(0)
+	if !locker.ended || writer.ended {
+		t.Errorf("disconnected are: the client with the lock %t, the other %t", locker.ended, writer.ended)
+	}
+}

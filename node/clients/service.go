@@ -136,7 +136,7 @@ type Service struct {
 	// releasedAt is when the last hold ended. The time that a request has spent in a hold does not count as overload.
 	releasedAt atomic.Int64
 
-	watchRefused atomic.Bool // a connection may wait for recallRefusedWatchers
+	recalls recalls
 
 	indexLock sync.Mutex
 	indexed   []*Conn // connections with waiting syncs

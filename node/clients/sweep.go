@@ -20,7 +20,7 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	s.shedTLSBuffers()
 	s.summarizeExpiries(now)
 	s.endSlowdowns(now)
-	s.recallRefusedWatchers()
+	s.recallRefused()
 	s.activity.roll(now)
 	s.writeLog(now)
 	return heard

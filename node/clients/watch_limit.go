@@ -15,8 +15,6 @@ type watchUse struct {
 	peak int64
 	// borrowed is by how much it has raised peak since there was last room for it; at most watchBytesBorrowed.
 	borrowed int64
-	// refused is set if it got an error for a watch.
-	refused bool
 }
 
 // watchBytesBorrowed is enough for the recipes that a client starts while the watches are at their limit: about 25 watches.
@@ -46,8 +44,7 @@ func (c *Conn) addWatch(res *tree.ReadResult, start int) {
 }
 
 func (c *Conn) refuseWatch(start int) {
-	c.watching.refused = true
-	c.s.watchRefused.Store(true)
+	c.recallBelow(PartWatches, c.s.roomForWatches())
 	c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
 	c.failReply(start, c.noRoomCode())
 }
@@ -67,23 +64,6 @@ func (c *Conn) countWatches() {
 // roomForWatches returns the bytes below which the watches have room again. The gap to the limit keeps the watches that fire from
 // counting as a cure.
 func (s *Service) roomForWatches() int64 { return s.opt.WatchesBytesMax - s.opt.WatchesBytesMax/16 }
-
-// recallRefusedWatchers closes the connections that got an error for a watch, once there is room again. Their sessions continue, and
-// their libraries read again what they follow. The caller holds no lock.
-func (s *Service) recallRefusedWatchers() {
-	if !s.watchRefused.Load() || s.Memory()[PartWatches].Bytes >= s.roomForWatches() {
-		return
-	}
-	s.watchRefused.Store(false)
-	for _, c := range s.directory.all() {
-		c.mu.Lock()
-		if c.watching.refused && c.stage < draining {
-			s.refused("a client was disconnected, so that it sets again the watches that were refused", refusal{client: c.remote})
-			c.closeWhenSent()
-		}
-		c.mu.Unlock()
-	}
-}
 
 // watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin takes in the
 // clients of a server that has failed.

@@ -82,7 +82,7 @@ func (r *Replica) useReserves(txn *tree.Transaction, g tree.Growth, bytes int64)
 	}
 
 	own := rs.shareOf(txn.Session, t)
-	if v := r.checkShare(txn.Session, own, g); v != admit {
+	if v := r.checkShare(txn, own, g); v != admit {
 		return v
 	}
 	if g.Small > 0 && bytes > rs.end(unitsForSmall) {
@@ -99,13 +99,13 @@ func (r *Replica) useReserves(txn *tree.Transaction, g tree.Growth, bytes int64)
 }
 
 // checkShare decides whether a session's share has room for this growth.
-func (r *Replica) checkShare(session uint64, own *share, g tree.Growth) verdict {
+func (r *Replica) checkShare(txn *tree.Transaction, own *share, g tree.Growth) verdict {
 	t := r.state.Tree
 	rs := &r.order.screening.reserves
 	treeShowsShare := r.appliedBeyond(own.after)
 	if g.Ephemeral > 0 {
-		if t.EphemeralBytesOf(session)+g.Ephemeral > shareBytes {
-			return refuseGrowth
+		if t.EphemeralBytesOf(txn.Session)+g.Ephemeral > shareBytes {
+			return refuseShare
 		}
 		if !treeShowsShare {
 			return postpone
@@ -122,10 +122,23 @@ func (r *Replica) checkShare(session uint64, own *share, g tree.Growth) verdict 
 		own.reviewed = r.now
 		rs.forgetDeleted(own, t)
 	}
-	if own.smallBytes+g.Small > room {
-		return refuseGrowth
+	if own.smallBytes+g.Small <= room {
+		return admit
 	}
-	return admit
+	if g.Ephemeral > 0 || createsContainer(txn) {
+		return refuseShare
+	}
+	return refuseGrowth
+}
+
+// createsContainer reports whether a transaction creates a parent as Curator's recipes do.
+func createsContainer(txn *tree.Transaction) bool {
+	for s := range txn.Steps {
+		if s.Op == wire.OpCreateContainer || s.Flags == wire.FlagContainer {
+			return true
+		}
+	}
+	return false
 }
 
 // measure places the reserves, given the size of a full tree.

@@ -72,13 +72,14 @@ func TestLocksGetTheirParentsInAFullTree(t *testing.T) {
 }
 
 func TestALeakOfOneSessionLeavesTheReservesToOthers(t *testing.T) {
-	for _, flags := range []wire.CreateFlags{wire.FlagPersistent, wire.FlagContainer, wire.FlagEphemeral} {
+	refusals := map[wire.CreateFlags]string{wire.FlagPersistent: "full", wire.FlagContainer: "no share", wire.FlagEphemeral: "no share"}
+	for flags, refusal := range refusals {
 		s := newFull(t)
 		for i := range 2000 { // all at once: the leader must count what it has not applied
 			s.create(fmt.Sprint("/leak", i), 0, flags)
 		}
 		outcomes := s.finish()
-		if !slices.Contains(outcomes, "full") || slices.Contains(outcomes, "no reserve") {
+		if !slices.Contains(outcomes, refusal) || slices.Contains(outcomes, "no reserve") {
 			t.Errorf("flags %d: the leak got %q", flags, slices.Compact(outcomes))
 		}
 		s.newSession()

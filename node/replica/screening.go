@@ -57,6 +57,8 @@ func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
 		return nil, true
 	case refuseGrowth:
 		return tree.Refuse(txn, tree.RefusedGrowth), false
+	case refuseShare:
+		return tree.Refuse(txn, tree.RefusedShare), false
 	case refuseReserve:
 		return tree.Refuse(txn, tree.RefusedReserve), false
 	}
@@ -72,6 +74,7 @@ const (
 	admit         verdict = iota
 	postpone              // it can be judged only when the tree shows earlier transactions
 	refuseGrowth          // the tree is full, and the transaction has no claim to a reserve
+	refuseShare           // it belongs to a lock or a registration, but its session has used up its share of the reserve
 	refuseReserve         // it has a claim, but other sessions have used the reserve up
 )
 

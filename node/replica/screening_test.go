@@ -75,7 +75,7 @@ func (s *screened) Reply(_ uint64, _ zxid.Zxid, txn *tree.Transaction, res *tree
 	outcome := "ok"
 	switch why, refused := txn.Refused(); {
 	case refused && res.Err == wire.ErrMarshalling:
-		outcome = [...]string{"too long", "full", "wrap", "no reserve"}[why]
+		outcome = [...]string{"too long", "full", "wrap", "no reserve", "no share"}[why]
 	case res.MultiFailed:
 		outcome = "failed"
 	case res.Failed():
@@ -120,7 +120,7 @@ func TestTreeStopsGrowingAtItsLimit(t *testing.T) {
 	s.create("/large", limit/16, wire.FlagEphemeral)
 	s.create("/zookeeper/quota/0", 2000, 0)
 	s.create("/zookeeper/large", limit/16, 0)
-	s.expect(t, "reserves", "ok", "full", "ok", "full")
+	s.expect(t, "reserves", "ok", "no share", "ok", "full")
 
 	s.opt.TreeBytesMax = limit / 4
 	s.send(tree.OpDelete, (&wire.PathVersionRequest{Path: []byte("/1"), Version: -1}).Append(nil))

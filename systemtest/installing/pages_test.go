@@ -53,7 +53,9 @@ func TestPages(t *testing.T) {
 	needMachines(t)
 	pages := pagesOfManual(t)
 	const longest = "../../docs/first-cluster.md" // waits for an alert
-	pages = slices.DeleteFunc(append(pages, "../../README.md"), func(page string) bool { return page == longest })
+	pages = slices.DeleteFunc(append(pages, "../../README.md"), func(page string) bool {
+		return page == longest || page == troubleshooting // which has a test of its own
+	})
 	pages = slices.Insert(pages, 0, longest)
 	skipped := make([]atomic.Int64, len(elsewhere))
 	var run atomic.Int64

@@ -1,0 +1,220 @@
+package installing
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// host is a machine that starts in a moment, because it boots nothing: it has its own network, processes and files, and scripts in
+// place of systemctl and journalctl.
+type host struct {
+	t    *testing.T
+	name string
+	root string // its files, as this process sees them
+	init string // the ID of its first process
+	env  []string
+}
+
+// hostScript becomes a host's first process. Its arguments are an empty directory and the program.
+const hostScript = `set -e
+mount -t tmpfs none "$1"
+mkdir "$1/changes" "$1/work" "$1/root"
+mount -t overlay none -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/root"
+cd "$1/root"
+mount -t proc none proc
+mount --rbind /dev dev
+mkdir -p etc/zabkeeper etc/systemd/system
+for own in etc/zabkeeper etc/systemd/system usr/local/bin root run; do mount -t tmpfs none $own; done
+mount -t tmpfs -o size=200m none var/lib
+touch usr/local/bin/zabkeeper
+mount --bind "$2" usr/local/bin/zabkeeper
+exec chroot . bash -c 'touch /run/host-is-up; while true; do sleep 3600; done'
+`
+
+// systemctl runs the command of a unit, with its limit of open files. It restarts nothing by itself.
+const systemctl = `#!/bin/bash
+unit=/etc/systemd/system/$2.service
+if [ "$1" != start ] && kill "$(cat /run/$2.pid)"; then
+	while kill -0 "$(cat /run/$2.pid)" 2>/dev/null; do sleep 0.05; done
+fi
+if [ "$1" != stop ]; then
+	files=$(sed -n 's/^LimitNOFILE=//p' $unit)
+	ulimit -n "$files" 2>/dev/null # unless it is above this machine's limit
+	$(sed -n 's|^ExecStart=.*/bin/||p' $unit) >>/run/$2.log 2>&1 </dev/null &
+	echo $! >/run/$2.pid
+fi
+`
+
+const journalctl = `#!/bin/sh
+cat /run/$2.log
+`
+
+func newHost(t *testing.T, name string, cable []string) *host {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "files"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	command := slices.Concat(cable, []string{"unshare", "--mount", "--pid", "--fork", "--kill-child",
+		"sh", "-c", hostScript, "sh", filepath.Join(dir, "files"), processes.Binary})
+	p, err := process.Start(exec.Command(command[0], command[1:]...), filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.Kill) // and with it all processes of the host
+	h := &host{t: t, name: name}
+	processes.Eventually(t, name+" is up", func() bool {
+		if p.Ended() {
+			t.Fatalf("%s: %s", name, p.LogTail())
+		}
+		h.init = strings.Join(childrenOf(strconv.Itoa(p.PID())), "")
+		h.root = "/proc/" + h.init + "/root"
+		_, err := os.Stat(h.root + "/run/host-is-up")
+		return err == nil
+	})
+	h.write("/usr/local/bin/systemctl", systemctl)
+	h.write("/usr/local/bin/journalctl", journalctl)
+	return h
+}
+
+func childrenOf(pid string) []string {
+	children, _ := os.ReadFile("/proc/" + pid + "/task/" + pid + "/children") // none if it has ended
+	return strings.Fields(string(children))
+}
+
+// try runs a command in root's home directory.
+func (h *host) try(command string) (string, error) {
+	return processes.Command("", slices.Concat(
+		[]string{"nsenter", "--net", "--mount", "--pid", "--root", "--wd", "--target", h.init},
+		[]string{"env", "-i", "HOME=/root", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, h.env,
+		[]string{"bash", "-o", "pipefail", "-ec", "cd; " + command})...)
+}
+
+func (h *host) run(command string) string {
+	h.t.Helper()
+	out, err := h.try(command)
+	if err != nil {
+		h.t.Fatalf("%s: %v", h.name, err)
+	}
+	return strings.TrimSpace(out)
+}
+
+// background starts a command that runs until the end of the test, and returns its process ID on the host.
+func (h *host) background(command string) string {
+	h.t.Helper()
+	return h.run(command + " >>/run/background.log 2>&1 & echo $!")
+}
+
+func (h *host) read(file string) string {
+	text, _ := os.ReadFile(h.root + file) // a missing file is empty
+	return string(text)
+}
+
+func (h *host) write(file, text string) {
+	h.t.Helper()
+	if err := os.WriteFile(h.root+file, []byte(text), 0o700); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *host) log() string { return h.read("/run/zabkeeper.log") }
+
+func (h *host) signalServer(name string) {
+	h.t.Helper()
+	h.run("kill -" + name + " $(cat /run/zabkeeper.pid)")
+}
+
+// serverPID returns the server's process ID outside the host.
+func (h *host) serverPID() int {
+	h.t.Helper()
+	for _, pid := range childrenOf(h.init) {
+		if command, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.HasPrefix(string(command), "zabkeeper\x00serve") {
+			n, _ := strconv.Atoi(pid) // the kernel has written it
+			return n
+		}
+	}
+	h.t.Fatalf("%s runs no server", h.name)
+	return 0
+}
+
+// site is the cluster of first-cluster.md, and the reader's machine at 10.0.0.7, whose commands use TLS.
+type site struct {
+	servers map[int]*host
+	desk    *host
+}
+
+// siteChanges are where a site differs from the page.
+type siteChanges struct {
+	settings string            // come before the page's
+	replace  *strings.Replacer // in settings and units
+}
+
+// siteSettings keep the files of the log small, because the hosts' disks are in memory.
+const siteSettings = "segment_bytes = 1048576\n"
+
+// exports finds the variables that a page sets.
+var exports = regexp.MustCompile(`(?m)^\$ export (.*)$`)
+
+func newSite(t *testing.T, changes siteChanges) *site {
+	page := readFile(t, "../../"+firstCluster)
+	files := map[string]string{"zabkeeper.service": readFile(t, "../../packaging/zabkeeper.service")}
+	for _, b := range blocks(page) {
+		files[b.file] += strings.Join(b.lines, "\n") + "\n"
+	}
+	files["cluster.toml"] = "data = \"/var/lib/zabkeeper\"\n" + siteSettings + changes.settings + "\n" + files["cluster.toml"]
+	if !strings.Contains(files["cluster.toml"], "[admin]") {
+		files["cluster.toml"] += "[admin]\naddress = \"localhost:8080\"\n"
+	}
+	if changes.replace != nil {
+		for name, text := range files {
+			files[name] = changes.replace.Replace(text)
+		}
+	}
+
+	cables := network.Apart(t, "10.0.0.7/24", "10.0.0.1/24", "10.0.0.2/24", "10.0.0.3/24")
+	s := &site{desk: newHost(t, "the reader's machine", cables[0]), servers: map[int]*host{}}
+	s.desk.write("/root/nodes.txt", files["nodes.txt"])
+	s.desk.run("zabkeeper cert --nodes nodes.txt --dir tls")
+	for _, line := range exports.FindAllStringSubmatch(page, -1) {
+		s.desk.env = append(s.desk.env, strings.Fields(line[1])...)
+	}
+	for n := 1; n <= 3; n++ {
+		h := newHost(t, fmt.Sprintf("server %d", n), cables[n])
+		h.write("/etc/zabkeeper/server.toml", files["cluster.toml"])
+		h.write("/etc/zabkeeper/nodes.txt", files["nodes.txt"])
+		h.write("/etc/zabkeeper/ca.pem", s.desk.read("/root/tls/ca.pem"))
+		h.write("/etc/zabkeeper/server.pem", s.desk.read(fmt.Sprintf("/root/tls/server-%d.pem", n)))
+		for _, unit := range []string{"zabkeeper.service", "zabkeeper-backup.service"} {
+			h.write("/etc/systemd/system/"+unit, files[unit])
+		}
+		s.servers[n] = h
+		t.Cleanup(func() {
+			if log := h.log(); t.Failed() {
+				t.Logf("the log of %s ends with:\n%s", h.name, log[max(0, len(log)-2000):])
+			}
+		})
+	}
+	for _, h := range s.servers {
+		h.run("systemctl start zabkeeper")
+	}
+	return s
+}
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

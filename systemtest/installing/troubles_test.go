@@ -1,0 +1,309 @@
+package installing
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// troubles has a test for each entry of troubleshooting.md, in its order.
+var troubles = []struct {
+	heading string
+	test    func(*entry)
+	changes siteChanges
+}{
+	{heading: "May I stop this server?", test: mayStop},
+	{heading: "One more failure would stop writes", test: noSpare},
+	{heading: "A server is down", test: serverDown},
+	{heading: "There is no leader", test: noLeader},
+	{heading: "A server does not serve clients", test: cutOff},
+	{heading: "The members differ from the list", test: membersDiffer},
+	{heading: "A disk is stuck", test: stuckDisk},
+	{heading: "A disk is full", test: fullDisks},
+	{heading: "Memory runs out", test: leak, changes: siteChanges{settings: "tree_bytes_max = 2000000"}},
+	{heading: "Requests are slow", test: slowRequests},
+	{heading: "A session has expired", test: expiredSession},
+	{heading: "A lock does not become free", test: heldLock},
+	{heading: "A znode was deleted or changed", test: deletedZnode},
+	{heading: "The leader keeps changing", test: elections},
+	{heading: "A server freezes", test: pauses},
+	{heading: "File descriptors run out", test: manyConnections, changes: siteChanges{
+		settings: "max_client_connections = 0", replace: strings.NewReplacer("LimitNOFILE=100000", "LimitNOFILE=200")}},
+	{heading: "Backups are old", test: oldBackups},
+	{heading: "A certificate expires", test: expiringCertificate},
+	{heading: "A command fails with a TLS error", test: requiredTLS, changes: siteChanges{
+		replace: strings.NewReplacer("unified = true", "required = true", `clients = "want"`, `clients = "need"`)}},
+}
+
+// exampleSession stands for a session on the page.
+const exampleSession = "0x100000004"
+
+func mayStop(e *entry) {
+	toolsCauseNoWarning(e)
+	e.follow(e.servers[2])
+	e.follow(e.servers[2])
+	e.healthy()
+	e.servers[3].run("systemctl stop zabkeeper")
+	e.diagnosed(e.servers[1], cause{diagnosis.NoSpare, 0}, diagnosis.ServerDown)
+	e.follow(e.servers[2])
+}
+
+// toolsCauseNoWarning uses a healthy cluster in all ordinary ways. Only a pause, which shows that this machine is overloaded, excuses a warning.
+func toolsCauseNoWarning(e *entry) {
+	before := map[*host]int{}
+	for _, h := range e.servers {
+		before[h] = len(h.log())
+	}
+	e.healthy()
+	e.desk.run("zabkeeper create /app; zabkeeper word srvr; zabkeeper status --nodes nodes.txt --may-stop 1; zabkeeper node list")
+	e.servers[1].run("zabkeeper top --once; zabkeeper word mntr; zabkeeper status --local; zabkeeper get /app; curl -sS localhost:7000/metrics")
+	logged := ""
+	for h, length := range before {
+		logged += h.log()[length:]
+	}
+	warned := strings.Contains(logged, `"level":"warn"`) || strings.Contains(logged, `"level":"error"`)
+	if warned && !strings.Contains(logged, `"code":"pauses"`) {
+		e.Errorf("healthy servers have logged:\n%s", logged)
+	}
+}
+
+func noSpare(e *entry) {
+	e.servers[3].run("systemctl stop zabkeeper")
+	e.diagnosed(e.servers[1], cause{diagnosis.NoSpare, 0}, diagnosis.ServerDown)
+	e.follow(e.servers[1])
+	e.servers[3].run("systemctl start zabkeeper")
+	e.healthy()
+}
+
+func serverDown(e *entry) {
+	e.servers[1].signalServer("KILL")
+	e.diagnosed(e.servers[2], cause{diagnosis.ServerDown, 1}, diagnosis.NoSpare)
+	if out := e.follow(e.servers[1]); !strings.Contains(out, " leads epoch ") {
+		e.Errorf("on the machine of the server that is down, status does not find the others:\n%s", out)
+	}
+	e.healthy()
+
+	e.servers[2].signalServer("STOP")
+	e.diagnosed(e.servers[1], cause{diagnosis.NoAnswer, 2}, diagnosis.NoSpare)
+	e.follow(e.servers[1])
+	e.servers[2].signalServer("CONT")
+	e.healthy()
+}
+
+func noLeader(e *entry) {
+	e.servers[2].signalServer("KILL")
+	e.servers[3].signalServer("KILL")
+	e.follow(e.servers[1])
+	e.diagnosed(e.servers[1], cause{diagnosis.NoLeader, 0}, diagnosis.ServerDown, diagnosis.NoService)
+	e.logged(e.servers[1], diagnosis.NoService)
+	e.follow(e.servers[2])
+	e.desk.run("zabkeeper create /works")
+}
+
+// firewall drops what servers send to each other.
+const firewall = `table inet firewall { chain input { type filter hook input priority 0;
+	tcp dport { 7101, 7201 } drop; tcp sport { 7101, 7201 } drop; }; }
+`
+
+func cutOff(e *entry) {
+	e.servers[2].write("/root/firewall", firewall)
+	e.servers[2].run("nft -f firewall")
+	e.follow(e.servers[1])
+	e.diagnosed(e.servers[2], cause{diagnosis.NoService, 2}, diagnosis.NoSpare)
+	e.logged(e.servers[2], diagnosis.NoService)
+	e.servers[2].run("nft delete table inet firewall")
+	e.healthy()
+}
+
+func membersDiffer(e *entry) {
+	h := e.servers[1]
+	table := h.read("/etc/zabkeeper/nodes.txt")
+	h.write("/etc/zabkeeper/nodes.txt", table+"4 10.0.0.4 7101 7201 2181\n")
+	h.run("systemctl restart zabkeeper")
+	e.diagnosed(e.servers[2], cause{diagnosis.MembersDiffer, 1})
+	e.follow(h)
+	h.write("/etc/zabkeeper/nodes.txt", table)
+	e.follow(h)
+	e.healthy()
+}
+
+// keepSetting writes from the reader's machine until the test ends. A disk is only judged while there are writes.
+func keepSetting(e *entry) {
+	e.desk.run("zabkeeper create /app")
+	e.desk.background("while sleep 0.1; do echo set /app x; done | zabkeeper cli")
+}
+
+func stuckDisk(e *entry) {
+	keepSetting(e)
+	resume := disks.HangSyncs(e, e.servers[2].serverPID())
+	e.follow(e.servers[1])
+	e.diagnosed(e.servers[1], cause{diagnosis.DiskStuck, 2}, diagnosis.NoSpare, diagnosis.NoService)
+	e.logged(e.servers[2], diagnosis.DiskStuck)
+	resume()
+	e.healthy()
+}
+
+// fullDisks fills two disks until all writes wait, which must not look like stuck disks.
+func fullDisks(e *entry) {
+	for _, n := range []int{2, 3} {
+		e.servers[n].run("mount -o remount,size=20m /var/lib; cat /dev/zero >/var/lib/other || true")
+	}
+	e.desk.run("head -c 300000 /dev/urandom >value; zabkeeper create /app")
+	e.desk.background("while sleep 0.1; do zabkeeper set /app --file value || true; done")
+	effects := []diagnosis.Code{diagnosis.DiskFull, diagnosis.WritesWait, diagnosis.NoSpare, diagnosis.NoService, diagnosis.NoLeader}
+	e.find(e.servers[1], "zabkeeper status", "(the disk is full, and writes have waited)")
+	e.diagnosed(e.servers[1], cause{diagnosis.DiskFull, 2}, effects...)
+	e.follow(e.servers[2])
+	e.logged(e.servers[2], diagnosis.DiskFull)
+	for _, n := range []int{2, 3} {
+		e.servers[n].run("rm /var/lib/other; mount -o remount,size=400m /var/lib")
+	}
+	e.healthy()
+}
+
+// sessionOf returns the session that owns the only child of a znode, and that child.
+func sessionOf(e *entry, parent string) (session, child string) {
+	child = e.find(e.servers[1], "zabkeeper ls "+parent, `([\w.-]+\d{10})`)
+	return e.find(e.servers[1], "zabkeeper top owner "+parent+"/"+child, `session (0x[0-9a-f]+)`), child
+}
+
+func leak(e *entry) {
+	e.desk.background("zabkeeper lock /locks/job -- sleep 600")
+	session, _ := sessionOf(e, "/locks/job")
+	e.desk.background("sleep 600 | zabkeeper cli")
+	e.desk.run(`zabkeeper create -p /app/jobs
+		for i in $(seq 120); do echo create /app/jobs/$i $(printf %020000d 0); done | zabkeeper cli 10.0.0.1:2181 || true`)
+	e.diagnosed(e.servers[2], cause{diagnosis.MemoryFull, 1}, diagnosis.MemoryLow, diagnosis.MemoryFull)
+	e.logged(e.servers[1], diagnosis.MemoryFull)
+	if metrics := e.desk.run("curl -sS 10.0.0.1:7000/metrics"); strings.Contains(metrics, "jobs") || strings.Contains(metrics, "10.0.0.7") ||
+		!strings.Contains(metrics, `trouble{code="memory_full"`) {
+		e.Errorf("the metrics must name the trouble, but no deep path and no client:\n%s", metrics)
+	}
+	e.follow(e.servers[1])
+	e.actual = []string{exampleSession, session}
+	e.follow(e.servers[1])
+	e.healthy()
+}
+
+func slowRequests(e *entry) {
+	keepSetting(e)
+	disks.SlowSyncs(e, e.servers[2].serverPID(), 300*time.Millisecond)
+	e.follow(e.servers[1])
+	e.follow(e.servers[1])
+	e.diagnosed(e.servers[1], cause{diagnosis.SlowDisk, 2})
+}
+
+func expiredSession(e *entry) {
+	holder := e.desk.background("zabkeeper lock --session-timeout 4s /locks/job -- sleep 600")
+	session, _ := sessionOf(e, "/locks/job")
+	e.desk.run("kill -KILL " + holder)
+	e.diagnosed(e.servers[1], cause{diagnosis.SessionsExpired, 0})
+	e.actual = []string{exampleSession, session}
+	var leader *host
+	processes.Eventually(e, "a server has logged the expiry", func() bool {
+		for _, h := range e.servers {
+			if strings.Contains(h.log(), "session expired") {
+				leader = h
+			}
+		}
+		return leader != nil
+	})
+	if out := e.follow(leader); !strings.Contains(out, session) {
+		e.Errorf("the log does not name session %s:\n%s", session, out)
+	}
+	e.follow(e.servers[1])
+}
+
+func heldLock(e *entry) {
+	e.desk.background("zabkeeper lock --name nightly-job /locks/job -- sleep 600")
+	session, child := sessionOf(e, "/locks/job")
+	e.healthy()
+	if out := e.follow(e.servers[1]); !strings.Contains(out, "nightly-job") {
+		e.Errorf("the list does not name the holder:\n%s", out)
+	}
+	e.actual = []string{exampleSession, session, "CHILD", child}
+	e.follow(e.servers[1])
+	e.follow(e.servers[1])
+	e.servers[1].run("zabkeeper lock --timeout 30s /locks/job -- true")
+}
+
+func deletedZnode(e *entry) {
+	e.desk.run("zabkeeper create -p /app/config; zabkeeper delete /app/config")
+	e.healthy()
+	e.follow(e.servers[2])
+}
+
+func elections(e *entry) {
+	h := e.servers[1]
+	for range 4 {
+		e.find(h, "zabkeeper cli start", "(leads epoch)")
+	}
+	e.follow(h)
+	e.diagnosed(h, cause{diagnosis.LeaderChanges, 1})
+}
+
+func pauses(e *entry) {
+	h := e.servers[2]
+	for n := 1; n <= 4; n++ {
+		h.run("server=$(cat /run/zabkeeper.pid); kill -STOP $server; sleep 0.5; kill -CONT $server")
+		processes.Eventually(e, "the server has noticed its pause", func() bool { return strings.Count(h.log(), `"code":"pauses"`) >= n })
+	}
+	e.follow(e.servers[1])
+	e.diagnosed(e.servers[1], cause{diagnosis.Pauses, 2})
+	e.logged(h, diagnosis.Pauses)
+}
+
+func manyConnections(e *entry) {
+	e.desk.background("zabkeeper bench --workload get --nodes 1 --connections 88 --rate 10 --duration 10m 10.0.0.1:2181")
+	e.diagnosed(e.servers[2], cause{diagnosis.FilesLow, 1})
+	e.follow(e.servers[1])
+	e.healthy()
+}
+
+func oldBackups(e *entry) {
+	h := e.servers[1]
+	h.run("systemctl start zabkeeper-backup")
+	e.find(h, "zabkeeper backup verify /backups", "(OK)")
+	h.run("systemctl stop zabkeeper-backup")
+	e.healthy()
+	e.actual = []string{"2h", "1ms"}
+	before := h.run("zabkeeper backup list /backups")
+	e.desk.run("zabkeeper create /new")
+	e.follow(h)
+	processes.Eventually(e, "there is a new backup", func() bool {
+		now, err := h.try("zabkeeper backup list /backups")
+		return err == nil && strings.Count(now, "\n") > strings.Count(before, "\n")+1
+	})
+}
+
+func expiringCertificate(e *entry) {
+	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.desk.read("/root/tls/server-2.pem")) }
+	request := certificates.Request{File: "server-2.pem", Name: "server-2", Hosts: []string{"10.0.0.2"}}
+	if err := certificates.Make(e.desk.root+"/root/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
+		e.Fatal(err)
+	}
+	renew()
+	e.diagnosed(e.servers[1], cause{diagnosis.CertificateExpires, 2})
+	e.follow(e.servers[1])
+	e.follow(e.desk)
+	renew()
+	e.healthy()
+}
+
+// requiredTLS has begun with a healthy verdict, so the page and the commands on a server's machine have found their own way to use TLS.
+func requiredTLS(e *entry) {
+	e.servers[1].run("zabkeeper top --once; zabkeeper word srvr; zabkeeper status --local; zabkeeper status --may-stop 2; zabkeeper ls /")
+	e.desk.background("zabkeeper balance --nodes nodes.txt --listen 10.0.0.7:2181 --status localhost:8181")
+	e.find(e.desk, "curl -sS localhost:8181", "(Servers: 3 up)")
+	e.desk.env = nil
+	e.follow(e.desk)
+	e.follow(e.desk)
+	for flags, evidence := range map[string]string{"--ca tls/ca.pem": "requires a certificate", "--tls": "unknown authority"} {
+		e.find(e.desk, fmt.Sprintf("zabkeeper status %s 10.0.0.1:2181", flags), "(?s)(tls_failed.*"+evidence+")")
+	}
+}

@@ -28,3 +28,23 @@ func TestClientThatIsAheadIsLoggedAndCounted(t *testing.T) {
 		t.Errorf("%d refusals were counted, and the log has %s", n, &log)
 	}
 }
+
+func TestUsualLagIsNoWarning(t *testing.T) {
+	var log bytes.Buffer
+	v := newServer(t, func(o *Options) { o.Log = zerolog.New(&log) })
+	warns := func() bool {
+		p := v.dial()
+		hello := wire.ConnectRequest{LastZxidSeen: int64(v.s.state.Applied()) + 2, TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)}
+		p.in = wire.EndFrame(hello.Append(wire.BeginFrame(p.in)), 0)
+		v.settle()
+		v.s.Sweep(time.Second)
+		return strings.Contains(log.String(), "later zxid")
+	}
+	if warns() {
+		t.Errorf("a lag of two transactions is logged: %s", &log)
+	}
+	v.now += catchUpTime
+	if !warns() {
+		t.Error("a server that does not catch up logs nothing")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -186,6 +187,7 @@ func (s *Service) logNearLimit(u Usage) {
 	if h.Session != 0 {
 		e.Str("session", fmt.Sprintf("0x%x", h.Session))
 	}
+	e.EmbedObject(diagnosis.MemoryLow)
 	e.Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
 		u.Part, u.Bytes*100/u.Max)
 }

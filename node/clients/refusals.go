@@ -2,13 +2,12 @@ package clients
 
 import (
 	"encoding/binary"
-	"fmt"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // refusalEvery is how often each kind of refusal is logged.
@@ -40,6 +39,9 @@ func (s *Service) refused(message string, r refusal) {
 	}
 	s.logLater(func() {
 		e := s.opt.Log.Warn().Str("client", r.client)
+		if r.metric == "growth_refused" {
+			e.EmbedObject(diagnosis.MemoryFull)
+		}
 		if r.cause != nil {
 			e.Err(r.cause)
 		}
@@ -73,20 +75,6 @@ func (c *Conn) refuseFrame() {
 	}
 	c.s.refused("a client was disconnected, because its request is too long", refusal{client: c.remote,
 		size: size, limit: int64(limit), setting: "frame_bytes_max", metric: "long_requests_refused"})
-}
-
-// isAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
-func (c *Conn) isAhead(seen zxid.Zxid) bool {
-	applied := c.s.state.Applied()
-	if seen <= applied {
-		return false
-	}
-	c.s.Counters.Ahead.Add(1)
-	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
-		"see 'zabkeeper backup restore --help'", seen, applied)
-	c.s.refused("a client was refused, because it has seen a later zxid than this server",
-		refusal{client: c.remote, cause: cause, metric: "clients_ahead_refused"})
-	return true
 }
 
 // errNoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their

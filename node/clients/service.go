@@ -158,9 +158,10 @@ type Service struct {
 	told    int               // how many clients got that event
 	batch   *sharedBatch      // the latest batch of events
 
-	logLock sync.Mutex
-	toLog   []func()
-	said    map[string]time.Duration // when each kind of refusal was last logged
+	logLock   sync.Mutex
+	toLog     []func()
+	said      map[string]time.Duration // when each kind of refusal was last logged
+	shortfall shortfall                // the oldest one that this server has not made up
 }
 
 // New returns a service without connections.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
@@ -65,8 +66,9 @@ func (e *Engine) heal() {
 	e.health.damaged.Store(now-h.since >= mendTime)
 	if text := damage.Err.Error(); text != h.logged {
 		h.logged = text
-		e.opt.Log.Error().Err(damage.Err).Msg("stored data is damaged; this server replaces it from memory and must keep running " +
-			"until it has; check its disk")
+		e.opt.Log.Error().EmbedObject(diagnosis.DataDamaged).Err(damage.Err).
+			Msg("stored data is damaged; this server replaces it from memory and must keep running " +
+				"until it has; check its disk")
 	}
 	if damage.Trim && now >= h.trim.at {
 		h.trim.failed(now, time.Second, time.Minute) // until the damage is gone

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -48,7 +49,8 @@ func (e *Engine) noteTable() {
 	}
 	remind := e.members.tableReminder.due(text != "", e.lastTick)
 	if remind {
-		e.opt.Log.Warn().Str("why", text).Msg("the members of the cluster differ from this server's node table")
+		e.opt.Log.Warn().EmbedObject(diagnosis.MembersDiffer).Str("why", text).
+			Msg("the members of the cluster differ from this server's node table")
 	}
 	e.noteVoteless()
 }

@@ -1,5 +1,6 @@
 # Alerts for Prometheus. The job in the scrape configuration must be called zabkeeper, and that of
 # 'backup create --metrics' zabkeeper-backup. If there are several clusters, the label cluster must tell them apart.
+# Each alert's code and description are those that 'zabkeeper status', the web page and the log show for the same trouble.
 groups:
   - name: zabkeeper
     rules:
@@ -8,8 +9,9 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is down"
-          description: "Restart it. The cluster works as long as a majority of the servers is up."
+          summary: "{{ $labels.instance }} does not answer"
+          code: no_answer
+          description: "Check that its machine and its process run, and that the network reaches it. Then read its log."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-is-down
       - alert: ZabkeeperNoLeader
         # Servers that are down have no is_leader.
@@ -18,7 +20,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No leader: writes are impossible"
-          description: "A majority of the voters must be up and reach each other. 'zabkeeper status' shows why each server waits."
+          code: no_leader
+          description: "Start the servers that are stopped, and check that they reach each other. Never wipe a data directory now."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#there-is-no-leader
       - alert: ZabkeeperNotServing
         expr: is_serving{job="zabkeeper"} == 0
@@ -26,7 +29,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not serve clients"
-          description: "It has no leader or is still catching up. See its log."
+          code: not_serving
+          description: "Repair what it waits for. If it is catching up, let it: a restart only delays that."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-does-not-serve-clients
       - alert: ZabkeeperNoSpareServer
         # A leader before 0.4.0 does not report spare_voters, so its followers are counted.
@@ -37,7 +41,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "One more failure can stop all writes"
-          description: "'zabkeeper status' shows which servers must keep running, and why others do not count. Repair those."
+          code: no_spare
+          description: "Keep the remaining servers running, and repair the others. 'zabkeeper status' shows why they do not count."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#one-more-failure-would-stop-writes
       - alert: ZabkeeperMembersDiffer
         expr: members_differ{job="zabkeeper"} == 1
@@ -45,22 +50,34 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The members differ from the list of servers with which {{ $labels.instance }} was started"
-          description: "Servers in the list may have no vote. 'zabkeeper status' shows what is missing."
+          code: members_differ
+          description: "Start or restart the servers that it waits for, with the same table. 'zabkeeper status' names them."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-members-differ-from-the-list
       - alert: ZabkeeperDiskStuck
-        expr: disk_stuck_seconds{job="zabkeeper"} > 5
+        # A full disk completes no write either.
+        expr: disk_stuck_seconds{job="zabkeeper"} > 5 unless on (cluster, instance) trouble{job="zabkeeper", code="disk_full"}
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}'s disk has completed no write for {{ $value | humanizeDuration }}"
-          description: "The server does not count toward the majority. Check its disk, and stop no other server until it works."
+          code: disk_stuck
+          description: "Look for I/O errors in dmesg, and for a frozen or detached volume. Stop no other server until the disk works."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-stuck
+      - alert: ZabkeeperDiskFull
+        expr: max by (cluster, instance) (trouble{job="zabkeeper", code="disk_full"})
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}'s disk is full"
+          code: disk_full
+          description: "Enlarge the disk, or remove other programs' files from it. Delete nothing in the data directory."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full
       - alert: ZabkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(fsync_duration_seconds_bucket{job="zabkeeper"}[5m])) > 0.25
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A sync of {{ $labels.instance }}'s disk takes {{ $value | humanizeDuration }}"
-          description: "Every write waits for the disks of a majority. Put the log on a separate disk."
+          code: slow_disk
+          description: "Give the transaction log a disk that nothing else uses. Every write waits for the disks of a majority."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperSlowWrites
         expr: histogram_quantile(0.99, rate(write_duration_seconds_bucket{job="zabkeeper"}[5m])) > 1
@@ -68,7 +85,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          description: "Check the disks, the network between the servers, and the number of requests."
+          code: slow_requests
+          description: "Run 'zabkeeper top' to find a client that floods the cluster. Then check the disks and the network."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperRequestsPileUp
         expr: outstanding_requests{job="zabkeeper"} > 1000
@@ -76,21 +94,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} requests are waiting on {{ $labels.instance }}"
-          description: "The clients send more than the cluster can handle, or the cluster has lost its majority."
+          code: slow_requests
+          description: "Run 'zabkeeper top' to find a client that floods the cluster. Then check the disks and the network."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#requests-are-slow
       - alert: ZabkeeperManyElections
-        expr: increase(looking_count{job="zabkeeper"}[15m]) > 3
+        expr: round(increase(looking_count{job="zabkeeper"}[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} lost its leader {{ $value | humanize }} times in 15 minutes"
-          description: "Check the network between the servers, and the alert ZabkeeperPauses."
+          code: leader_changes
+          description: "Run 'zabkeeper status --watch', or read the log, to see the reason for each change."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-leader-keeps-changing
       - alert: ZabkeeperPauses
-        expr: increase(jvm_pause_time_ms_count{job="zabkeeper"}[15m]) > 3
+        expr: round(increase(jvm_pause_time_ms_count{job="zabkeeper"}[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} froze {{ $value | humanize }} times in 15 minutes"
-          description: "The machine is overloaded or swapping, or the virtual machine was paused. In the meantime, other servers assume that the server is dead."
+          code: pauses
+          description: "Check its machine for swapping, a CPU limit, other busy programs, and pauses of the virtual machine."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-server-freezes
       - alert: ZabkeeperFilesRunOut
         expr: open_file_descriptor_count{job="zabkeeper"} / max_file_descriptor_count{job="zabkeeper"} > 0.85
@@ -98,15 +119,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
-          description: "Every client needs one. Raise LimitNOFILE, or find out which clients open so many connections."
+          code: files_low
+          description: "Find the clients with the most connections with 'zabkeeper top --sort sessions', or raise LimitNOFILE."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#file-descriptors-run-out
       - alert: ZabkeeperCertificateExpires
         # The server knows how long its certificate is valid in all, and when it is time.
         expr: certificate_not_after_seconds{job="zabkeeper"} - time() and on (instance, file) certificate_renewal_due{job="zabkeeper"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Renew {{ $labels.file }}, for example with 'zabkeeper cert'. The server uses the new file without a restart."
+          summary: "The certificate {{ $labels.file }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          code: certificate_expires
+          description: "Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-certificate-expires
       - alert: ZabkeeperBackupsAreOld
         # Two backups in a row are missing, or the command that makes them does not answer.
@@ -117,26 +140,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} makes no backups"
-          description: "Read the messages of 'zabkeeper backup create' there, and start it if it has ended."
+          code: backups_old
+          description: "Read the messages of 'zabkeeper backup create', and start it if it has exited."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#backups-are-old
       - alert: ZabkeeperStateNearLimit
-        # The client is left out of the labels, because its port changes when it reconnects, and the alert would begin again.
+        # The subtree is left out of the labels, because the alert would begin again when it changes.
         expr: max by (cluster, instance, key) (state_near_limit{job="zabkeeper"})
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The memory for the {{ $labels.key }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: >-
-            {{ with printf "state_near_limit{instance=%q,key=%q}" $labels.instance $labels.key | query }}{{ with first . -}}
-            {{ with .Labels.subtree }}The largest subtree is {{ . }}. {{ end }}{{ with .Labels.client }}The largest client is {{ . }}. {{ end }}
-            {{- end }}{{ end }}Growth is refused at 100%. 'zabkeeper top' shows who uses the memory.
+          summary: >-
+            The memory for the {{ $labels.key }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full
+            {{- with printf "state_near_limit{instance=%q,key=%q}" $labels.instance $labels.key | query }}{{ with first . }}
+            {{- with .Labels.subtree }}; the largest subtree is in {{ . }}{{ end }}{{ end }}{{ end }}
+          code: memory_low
+          description: "Run 'zabkeeper top' to see who uses the memory. Growth is refused at 100%."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
       - alert: ZabkeeperGrowthRefused
         expr: increase(growth_refused_total{job="zabkeeper"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses clients, because the memory for the {{ $labels.key }} is full"
-          description: "Find the cause with 'zabkeeper top', or raise {{ $labels.key }}_bytes_max."
+          code: memory_full
+          description: "Run 'zabkeeper top' to see who uses the memory. Free some of it, or raise the limit."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
       - alert: ZabkeeperDiskSpace
         # A tenth of the disk, but at most 5 GiB; or less than two more snapshots and two files of the log.
@@ -147,5 +173,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for its {{ $labels.key }}"
-          description: "Free some space, or enlarge the disk. Writes wait when the disks of most servers are full."
+          code: disk_low
+          description: "Enlarge the disk, or remove other programs' files from it. Writes wait when most servers have a full disk."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full

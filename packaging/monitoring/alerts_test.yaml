@@ -70,7 +70,12 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'disk_stuck_seconds{job="zabkeeper",instance="a"}', values: '0 3 63'}
+      - {series: 'disk_stuck_seconds{job="zabkeeper",instance="b"}', values: '0 3 63'}
+      - {series: 'trouble{job="zabkeeper",instance="b",code="disk_full",severity="critical"}', values: '1x2'}
     promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperDiskFull", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
       - expr: count(ALERTS{alertname="ZabkeeperDiskStuck", alertstate="firing"})
         eval_time: 2m
         exp_samples: [{value: 1}]
@@ -165,18 +170,19 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperCertificateExpires", alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: '{instance="a"}', value: 1}]
-  - interval: 1m # the client has reconnected
+  - interval: 1m # another subtree has become the largest
     input_series:
-      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/app/jobs",client="10.0.0.7:1"}', values: '0.8x4 stale'}
-      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/app/jobs",client="10.0.0.7:2"}', values: '_x5 0.9x5'}
+      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/other"}', values: '0.8x4 stale'}
+      - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/app"}', values: '_x5 0.9x5'}
     alert_rule_test:
       - alertname: ZabkeeperStateNearLimit
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, key: tree}
             exp_annotations:
-              summary: "The memory for the tree of a is 90% full"
-              description: "The largest subtree is /app/jobs. The largest client is 10.0.0.7:2. Growth is refused at 100%. 'zabkeeper top' shows who uses the memory."
+              summary: "The memory for the tree of a is 90% full; the largest subtree is in /app"
+              code: memory_low
+              description: "Run 'zabkeeper top' to see who uses the memory. Growth is refused at 100%."
               runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
   - interval: 1m
     input_series:

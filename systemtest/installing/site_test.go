@@ -34,6 +34,7 @@ mount -t overlay none -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/ro
 cd "$1/root"
 mount -t proc none proc
 mount --rbind /dev dev
+mount --rbind /sys sys
 mkdir -p etc/zabkeeper etc/systemd/system
 for own in etc/zabkeeper etc/systemd/system usr/local/bin root run; do mount -t tmpfs none $own; done
 mount -t tmpfs -o size=200m none var/lib
@@ -50,7 +51,7 @@ if [ "$1" != start ] && kill "$(cat /run/$2.pid)"; then
 fi
 if [ "$1" != stop ]; then
 	files=$(sed -n 's/^LimitNOFILE=//p' $unit)
-	ulimit -n "$files" 2>/dev/null # unless it is above this machine's limit
+	ulimit -n "${files:-1024}" 2>/dev/null # unless it is above this machine's limit
 	$(sed -n 's|^ExecStart=.*/bin/||p' $unit) >>/run/$2.log 2>&1 </dev/null &
 	echo $! >/run/$2.pid
 fi
@@ -112,7 +113,7 @@ func (h *host) run(command string) string {
 // background starts a command that runs until the end of the test, and returns its process ID on the host.
 func (h *host) background(command string) string {
 	h.t.Helper()
-	return h.run(command + " >>/run/background.log 2>&1 & echo $!")
+	return h.run("(" + command + ") </dev/null >>/run/background.log 2>&1 & echo $!")
 }
 
 func (h *host) read(file string) string {

@@ -199,7 +199,7 @@ func slowRequests(e *entry) {
 }
 
 func expiredSession(e *entry) {
-	holder := e.desk.background("zabkeeper lock --session-timeout 4s /locks/job -- sleep 600")
+	holder := e.desk.background("exec zabkeeper lock --session-timeout 4s /locks/job -- sleep 600")
 	session, _ := sessionOf(e, "/locks/job")
 	e.desk.run("kill -KILL " + holder)
 	e.diagnosed(e.servers[1], cause{diagnosis.SessionsExpired, 0})

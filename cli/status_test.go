@@ -97,3 +97,16 @@ func TestServersAreFoundWithoutAnAddress(t *testing.T) {
 		t.Errorf("got %d, %s%s", status, stdout, stderr)
 	}
 }
+
+// TestServersTextsStayText in status and word, which print what a server has got from its clients.
+func TestServersTextsStayText(t *testing.T) {
+	const escape = "\x1b[2J"
+	s, address := newServer(t)
+	s.Word("srvr", "Zookeeper version: 3"+escape+"\nWarning: "+escape+"\nMode: leader\n")
+	s.Word("wchp", "/a"+escape+"\n")
+	for _, args := range [][]string{{"status", address}, {"status", "-o", "json", address}, {"word", "wchp", address}, {"status", "--nodes", escape}} {
+		if _, stdout, stderr := run("", args...); strings.Contains(stdout+stderr, "\x1b") || !strings.Contains(stdout+stderr, "[2J") {
+			t.Errorf("%q: got %q", args, stdout+stderr)
+		}
+	}
+}

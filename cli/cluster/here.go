@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"net"
 	"net/netip"
 	"slices"
@@ -43,7 +42,7 @@ func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 		}
 		return localhost
 	}
-	if isInstalled {
+	if isInstalled && installed.address != localhost.address { // the package's defaults are also on machines that only run commands
 		return installed
 	}
 	if len(listening) == 1 {
@@ -76,9 +75,9 @@ func readOwnServer(settings string) (ownServer, bool) {
 		return ownServer{}, false
 	}
 	if address == "127.0.0.1:"+client.DefaultPort {
-		address = ""
+		address = "localhost:" + client.DefaultPort
 	}
-	return ownServer{cmp.Or(address, "localhost:"+client.DefaultPort), tls, plan.Table}, true
+	return ownServer{address, tls, plan.Table}, true
 }
 
 // Table returns the node table from which the cluster was found, or nil.

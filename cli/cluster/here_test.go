@@ -19,6 +19,7 @@ func TestOwnServer(t *testing.T) {
 	}{
 		{"nothing is known", "", "", "localhost:2181", false},
 		{"the package's defaults", "# nothing\n", "", "localhost:2181", false},
+		{"a server beside those", "# nothing\n", "192.0.2.7", "192.0.2.7:2181", false},
 		{"a member that is down", member, "", "192.0.2.2:2181", false},
 		{"a member that runs", member, "192.0.2.2", "192.0.2.2:2181", false},
 		{"another server at localhost", member + required, "127.0.0.1 192.0.2.2", "localhost:2181", false},

@@ -1,0 +1,81 @@
+package operate
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// busyPair returns a leader and its follower, with long numbers.
+func busyPair(host string) []diagnosis.Server {
+	var servers []diagnosis.Server
+	for i, r := range []role.Role{role.Leader, role.Follower} {
+		servers = append(servers, diagnosis.Server{Number: uint32(i + 1), Address: fmt.Sprintf("%s%d:2181", host, i+1), Role: r,
+			Version: "3.9.3-zabkeeper-0.5.0", Zxid: "0x12300045678", Connections: 12345,
+			Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Mode: string(r)}, Figures: &diagnosis.Figures{}}})
+	}
+	servers[0].Self.Followers = []wire.FollowerStatus{{Number: 2, UpToDate: true, RoundTripMs: 12.3, LagMs: 45}}
+	return servers
+}
+
+func TestStatusFitsEightyColumns(t *testing.T) {
+	for _, c := range []struct {
+		host     string
+		terminal bool
+		evidence string
+	}{
+		{"192.168.100.10", false, "short"},
+		{"zabkeeper.prod.example.org-", true, strings.Repeat("long ", 50)},
+	} {
+		servers := busyPair(c.host)
+		for _, e := range diagnosis.Catalogue {
+			servers[1].Self.Observations = append(servers[1].Self.Observations, diagnosis.Observation{Code: e.Code, Evidence: c.evidence})
+		}
+		for _, line := range (statusScreen{width: usualWidth, terminal: c.terminal}).lines(servers, diagnosis.Diagnose(servers)) {
+			if utf8.RuneCountInString(line) > 80 {
+				t.Errorf("too wide: %s", line)
+			}
+		}
+	}
+}
+
+func TestScriptsGetEveryColumnOfStatus(t *testing.T) {
+	servers := busyPair(strings.Repeat("long.", 10))
+	row := statusScreen{width: usualWidth}.lines(servers, diagnosis.Diagnose(servers))[2]
+	if got := strings.Join(strings.Fields(row)[2:], " "); got != "follower 291 0x12300045678 12345 0.5.0 12.3ms 45ms" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
+	var out bytes.Buffer
+	w := &statusWatch{env: &cluster.Environment{Streams: console.Streams{Stdout: &out}}, output: console.JSON, servers: busyPair("n"),
+		places: make([]place, 2), reported: make([][]diagnosis.Code, 2)}
+	for _, observations := range [][]diagnosis.Observation{nil, nil, {{Code: diagnosis.DiskFull, Evidence: "full"}}, nil} {
+		w.servers[1].Self.Observations = observations
+		w.verdict = diagnosis.Diagnose(w.servers)
+		if err := w.show(w.findChanges()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var levels []diagnosis.Severity
+	for line := range strings.Lines(out.String()) {
+		var state struct{ Verdict diagnosis.Verdict }
+		if err := json.Unmarshal([]byte(line), &state); err != nil {
+			t.Fatal(err)
+		}
+		levels = append(levels, state.Verdict.Level)
+	}
+	if fmt.Sprint(levels) != "[ok critical ok]" || !strings.Contains(out.String(), "server 2: healthy again") {
+		t.Errorf("got %s", &out)
+	}
+}

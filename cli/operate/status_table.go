@@ -67,7 +67,7 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 
 // statusCells returns the headings and a row for each server.
 func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]string {
-	rows := [][]string{{"SERVER", "ROLE", "EPOCH", "LAST ZXID", "CLIENTS", "VERSION", "RTT", "LAG"}}
+	rows := [][]string{{"SERVER", "ROLE", "EPOCH", "LAST ZXID", "CONNS", "VERSION", "RTT", "LAG"}}
 	measured := false
 	for i := range servers {
 		s := &servers[i]
@@ -109,7 +109,7 @@ func withoutColumn(rows [][]string, heading string) [][]string {
 
 // fit aligns a table. If it is too wide, the columns move closer together. Then a terminal loses those that matter least.
 func (screen statusScreen) fit(rows [][]string) []string {
-	spare := []string{"EPOCH", "RTT", "VERSION", "CLIENTS"}
+	spare := []string{"EPOCH", "RTT", "VERSION", "CONNS"}
 	for {
 		if lines, width := align(rows, 2); width <= screen.width {
 			return lines

@@ -106,7 +106,7 @@ func (m *Monitor) observeSpace(found *observations) {
 func (m *Monitor) observeFiles(found *observations) {
 	limit := machine.FitClients(0, 1)
 	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {
-		found.add(diagnosis.FilesLow, "%d clients are connected, and the limit of open files allows %d", open, limit)
+		found.add(diagnosis.FilesLow, "%d connections are open, and the limit of open files allows %d", open, limit)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
+// The manual's pictures are made with this flag.
 var pictures = flag.String("pictures", "", "write screenshots to this directory")
 
 func TestMain(m *testing.M) { processes.Main(m) }

@@ -78,11 +78,11 @@ function mayStop(s, leader) {
   return answer.may_stop ? 'yes' : el('b', {}, 'no')
 }
 
-// Records of the same epoch can be counted.
+// Records of the same epoch can be counted. The servers answer one after the other, so only the leader's view compares one moment.
 function behind(s, leader) {
   if (!leader?.zxid || s === leader) return ''
   const ahead = BigInt(leader.zxid)
-  const own = BigInt(s.zxid)
+  const own = BigInt(leader.followers?.find(f => f.number === s.number)?.zxid ?? s.zxid)
   if (ahead >> 32n !== own >> 32n) return 'an epoch or more behind'
   return own >= ahead ? 'in sync' : `${number(Number(ahead - own))} behind`
 }

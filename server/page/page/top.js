@@ -104,7 +104,7 @@ const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(
 
 function cards(report) {
   const card = (title, rows, cells) => el('section', { className: 'card' }, el('h2', {}, title),
-    rows?.length ? table(rows.map(cells), heading) : el('p', { className: 'soft' }, 'None'))
+    rows?.length ? table(rows.map(cells), heading) : el('p', { className: 'soft' }, sortedBy ? `None with ${sortedBy} above 0` : 'None'))
   return [
     ...report.servers.filter(s => s.problem).map(s => el('p', { className: 'card old' },
       `Server ${s.number}: ${s.problem}. The traffic and watches of its clients are missing.`)),

@@ -104,7 +104,7 @@ func (m *model) body(columns, room int) (f frame) {
 		f.lines = append(f.lines, nil, l.heading(t))
 		rows := t.rows(m.report)
 		if len(rows) == 0 {
-			f.lines = append(f.lines, lineOf(faint, "%s", l.firstCell("none")))
+			f.lines = append(f.lines, m.noRows())
 			continue
 		}
 		var part []listed
@@ -129,6 +129,14 @@ func (m *model) body(columns, room int) (f frame) {
 		}
 	}
 	return f
+}
+
+// noRows explains an empty table. A sorted report omits the rows that have 0 in that column.
+func (m *model) noRows() line {
+	if m.answered.Sort == "" {
+		return lineOf(faint, "  none")
+	}
+	return lineOf(faint, "  none with %s above 0", m.answered.Sort)
 }
 
 // leaders returns n rows in their order. It prefers those with the largest share of any column, so that a leak without traffic

@@ -113,3 +113,11 @@ func TestSessionsThatHaveLeftAreMarked(t *testing.T) {
 		t.Errorf("one session has left:\n%s", text)
 	}
 }
+
+func TestASortedTableSaysWhyItIsEmpty(t *testing.T) {
+	m := busy()
+	m.report.Clients = nil
+	if text := m.presses("2ss"); !strings.Contains(text, "none with writes above 0") {
+		t.Errorf("there may be sessions that do not write:\n%s", text)
+	}
+}

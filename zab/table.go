@@ -71,12 +71,15 @@ func (c *Core) tableSituation() nodetable.Situation {
 	cfg := c.members.committed.c
 	s := nodetable.Situation{
 		Self:     c.opt.Self,
-		Table:    nodetable.Table{Rows: c.rowsOf(c.opt.Table), Hash: c.opt.TableHash, Incomplete: c.opt.TableIncomplete},
+		Table:    nodetable.Table{Hash: c.opt.TableHash, Incomplete: c.opt.TableIncomplete},
 		Members:  c.rowsOf(cfg.Members),
 		Follows:  cfg.Table,
 		Founders: c.members.committed.at.Counter() == 0,
 	}
-	if c.opt.TableRewritten {
+	if c.opt.TableHash != 0 && c.opt.TableHash != cfg.Table { // otherwise, as nearly always, the rows ask for nothing
+		s.Table.Rows = c.rowsOf(c.opt.Table)
+	}
+	if c.opt.TableRewritten && c.started != nil {
 		s.Table.WrittenFor = c.rowsOf(c.started)
 	}
 	for i := range cfg.Members {
@@ -87,6 +90,7 @@ func (c *Core) tableSituation() nodetable.Situation {
 	if c.role != Leading {
 		return s
 	}
+	s.Connected = make([]nodetable.Server, 0, 1+len(c.lead.links))
 	s.Connected = append(s.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.bound(cfg), UpToDate: true})
 	for _, l := range c.lead.links {
 		s.Connected = append(s.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.counted(cfg), UpToDate: c.nearlyCurrent(l)})
@@ -95,7 +99,8 @@ func (c *Core) tableSituation() nodetable.Situation {
 }
 
 // rowsOf returns members with their whole addresses.
-func (c *Core) rowsOf(members []Member) (rows []nodetable.Row) {
+func (c *Core) rowsOf(members []Member) []nodetable.Row {
+	rows := make([]nodetable.Row, 0, len(members))
 	for i := range members {
 		m := &members[i]
 		rows = append(rows, nodetable.Row{ID: m.ID, Voter: m.Voter, Vote: m.Vote, Address: c.address(m)})

@@ -53,6 +53,8 @@ type Options struct {
 	// TableDiffers is called with another server's node table if it differs from this one's while the cluster
 	// is being founded. It returns the error with which this server must stop.
 	TableDiffers func(server zxid.ServerID, text string) error
+	// ReadTable reads the node table again, as it is in its file now; see engine.Options.ReadTable. It may be nil.
+	ReadTable func() (members []engine.Member, hash uint64)
 
 	ClientAddress string // host:port; port 0 for any
 	// Opened are ports for clients that are open already, by address. The node closes them.

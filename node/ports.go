@@ -1,6 +1,8 @@
 package node
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -104,13 +106,34 @@ func (n *Node) listenForServers(rec *zab.Recovered) error {
 			return err
 		}
 	}
-	n.self.ServerAddress, n.self.LeaderAddress = anyLoopback, anyLoopback
-	if err := n.openForServers(); err != nil {
+	if err := n.openOnLoopback(); err != nil {
 		return err
 	}
 	own := wire.EnsembleServer{Host: "127.0.0.1", QuorumPort: portOf(n.ports.leader), ElectionPort: portOf(n.ports.server)}
 	n.self.Row = own.String()
 	return nil
+}
+
+// The range from which Linux takes free ports, and in which services therefore have no fixed ones.
+const (
+	firstFreePort = 32768
+	freePorts     = 28000
+)
+
+// openOnLoopback opens the ports of a server without a node table. It prefers two that follow from its data directory, so that
+// servers that have joined find it after a restart, although nothing stores its address yet.
+func (n *Node) openOnLoopback() error {
+	incarnation := n.disk.Identity().Incarnation
+	sum := sha256.Sum256(incarnation[:])
+	port := firstFreePort + binary.BigEndian.Uint32(sum[:])%freePorts
+	n.self.ServerAddress = fmt.Sprintf("127.0.0.1:%d", port)
+	n.self.LeaderAddress = fmt.Sprintf("127.0.0.1:%d", port+1)
+	if err := n.openForServers(); err == nil {
+		return nil
+	}
+	n.self.ServerAddress = anyLoopback
+	n.self.LeaderAddress = anyLoopback
+	return n.openForServers()
 }
 
 func (n *Node) openForServers() (err error) {

@@ -91,7 +91,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 	o := &n.opt
 	random := newRandom()
 	e := engine.Options{Self: n.self, Members: o.Members, Joining: o.Joining.ID != 0, Standalone: o.Standalone || o.tableless(),
-		JoinWithoutToken: o.JoinWithoutToken && !o.tableless(), TableHash: o.TableHash, TableDiffers: o.TableDiffers,
+		JoinWithoutToken: o.JoinWithoutToken && !o.tableless(), TableHash: o.TableHash, TableDiffers: o.TableDiffers, ReadTable: o.ReadTable,
 		Replica: n.replicaOptions(random), SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, Random: random,
 		Log: o.Log, Fail: n.fail, MinSession: time.Duration(o.MinSessionMs) * time.Millisecond}
 	if o.ReadOnly {

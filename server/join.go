@@ -9,13 +9,17 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // joinedTable returns the node table that the server stored when it joined, or nil. Its first row is the server's own.
@@ -23,11 +27,8 @@ func (f Flags) joinedTable(c *config.Config) (*config.Table, error) {
 	if f.Nodes != "" {
 		return nil, errors.New("--join cannot be combined with a node table, because the cluster provides the list of members")
 	}
-	t, err := config.LoadTable(joinedTable.find(c.Data))
-	if c.Data == "" || errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	t, err := f.readJoinedTable(c.Data)
+	if t == nil {
 		return nil, err
 	}
 	for i := range t.Rows {
@@ -41,49 +42,135 @@ func (f Flags) joinedTable(c *config.Config) (*config.Table, error) {
 	return t, nil
 }
 
+func (f Flags) readJoinedTable(data string) (*config.Table, error) {
+	if f.joined != nil {
+		return config.ParseTable("the members of "+f.Join+" and this server", f.joined)
+	}
+	if data == "" {
+		return nil, nil
+	}
+	t, err := config.LoadTable(joinedTable.find(data))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if _, invalid := errors.AsType[config.Problems](err); invalid {
+		return nil, fmt.Errorf("%w\nthis server wrote that file when it joined; to join again, delete %s and %s",
+			err, joinedTable.inside(data), joinedTable.beside(data))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
 // resolveToStart is Resolve for a server that starts now. If it has yet to join, it does so, because the cluster decides its number
 // and ports.
 func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	p, err := Resolve(f)
-	if err == nil && p.Table == nil {
-		if err = f.join(ctx, p.Config); err == nil {
-			f.Data = p.Config.Data
-			p, err = Resolve(f)
-		}
+	if err != nil {
+		return p, err
 	}
-	if err == nil {
-		err = p.refuseZooKeeperData()
+	if err := p.refuseZooKeeperData(); err != nil {
+		return p, err
 	}
-	return p, err
+	switch {
+	case p.Table == nil:
+		return p.join(ctx)
+	case f.Join != "":
+		return p.withPresentMembers(ctx), nil
+	}
+	return p, nil
 }
 
 var errNoAnswer = errors.New("no server answers")
 
-// join asks the cluster for its members, and stores a node table with them and a row for this server in c.Data.
-func (f Flags) join(ctx context.Context, c *config.Config) error {
+// join asks the cluster for its members, and returns the plan of a server with a node table of them and itself. It stores that
+// table only when the plan is valid, because the table decides every later start.
+func (p *Plan) join(ctx context.Context) (*Plan, error) {
+	f := p.Flags
+	at, self, err := f.findCluster(ctx, p.Config)
+	if err != nil {
+		return p, err
+	}
+	own, token, err := f.chooseRow(ctx, at, self, p.Config.Data)
+	if err != nil {
+		return p, err
+	}
+	f.Data = p.Config.Data
+	if f.Data == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return p, fmt.Errorf("--data is required, because there is no home directory: %w", err)
+		}
+		f.Data = filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", own.ID))
+	}
+
+	trial := f
+	trial.joined = tableText(own, self)
+	if _, err := Resolve(trial); err != nil {
+		return p, err
+	}
+	if token != "" {
+		if err := joinedToken.write(f.Data, []byte(token)); err != nil {
+			return p, err
+		}
+	}
+	if err := joinedTable.write(f.Data, trial.joined); err != nil {
+		return p, err
+	}
+	return Resolve(f)
+}
+
+// findCluster returns the cluster that --join names, and the answer of one of its servers.
+func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluster, *remote.Self, error) {
 	at, err := f.Find(f.Join)
 	if err != nil {
-		return err
+		return at, nil, err
 	}
 	self, err := serverOf(ctx, at.Addresses())
 	if err != nil {
 		if remote.Mute(err) {
 			err = fmt.Errorf("%w; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", err)
 		}
-		return fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
+		return at, nil, fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
 	}
-	if err := f.checkClientRules(*c, self); err != nil && !f.helper {
-		return err
+	if f.helper { // it serves no clients
+		return at, self, nil
 	}
-	token, number, err := f.firstToken(ctx, at)
+	return at, self, f.checkClientRules(*c, self)
+}
+
+// askAgainTime limits how long a joined server asks for the present members before it starts without an answer.
+const askAgainTime = time.Second
+
+// withPresentMembers returns the plan of a joined server with the members that its cluster has now, because those of its
+// stored table may have moved or left. It stores nothing. Without a usable answer, it returns p.
+func (p *Plan) withPresentMembers(ctx context.Context) *Plan {
+	if p.Find == nil {
+		return p
+	}
+	at, err := p.Find(p.Join)
 	if err != nil {
-		return err
+		return p
 	}
-	f.ID = cmp.Or(f.ID, number)
-	if err = f.writeTable(ctx, self, c); err == nil && token != "" {
-		err = joinedToken.write(c.Data, []byte(token))
+	ctx, cancel := context.WithTimeout(ctx, askAgainTime)
+	defer cancel()
+	own := *p.own()
+	for _, address := range at.Addresses() {
+		self, err := remote.AskSelf(ctx, address)
+		if err != nil || self.Number == own.ID || len(self.Ensemble()) == 0 {
+			continue
+		}
+		if _, err := ownerOf(p.Config.Data, self); err != nil {
+			continue
+		}
+		f := p.Flags
+		f.joined = tableText(own, self)
+		if present, err := Resolve(f); err == nil {
+			return present
+		}
 	}
-	return err
+	return p
 }
 
 // startingTime is how long a cluster may need to start, if it was started just before the command that joins it.
@@ -127,32 +214,107 @@ func reachable(ctx context.Context, self *remote.Self) error {
 	return conn.Close()
 }
 
-// writeTable writes the node table of a server that joins for the first time.
-func (f Flags) writeTable(ctx context.Context, self *remote.Self, c *config.Config) error {
-	own := config.Row{ID: f.ID, Weight: 1}
+// tableText returns the node table of a joined server: its own row, and those of the other members.
+func tableText(own config.Row, self *remote.Self) []byte {
+	t := config.Table{Rows: []config.Row{own}}
+	for _, s := range self.Ensemble() {
+		if s.Number != own.ID {
+			t.Rows = append(t.Rows, config.RowOf(&s))
+		}
+	}
+	return []byte(t.Text() + "# Written when this server joined its cluster. The first row is its own.\n" +
+		"# Once it is a member, the configuration in the log applies instead.\n")
+}
+
+// chooseRow returns the row of a server that joins for the first time, and its token, which may be "".
+func (f Flags) chooseRow(ctx context.Context, at remote.Cluster, self *remote.Self, data string) (config.Row, string, error) {
+	owner, err := ownerOf(data, self)
+	if err != nil {
+		return config.Row{}, "", err
+	}
+	own := config.Row{ID: cmp.Or(f.ID, owner), Weight: 1}
+	if owner != 0 && owner != own.ID {
+		return own, "", fmt.Errorf("--id %d: %s belongs to server %d; name an empty directory with --data", f.ID, data, owner)
+	}
+	if err := f.chooseAddress(self, &own); err != nil {
+		return own, "", err
+	}
+	if err := checkAddressIsFree(&own, self); err != nil {
+		return own, "", err
+	}
+	for _, member := range self.Ensemble() {
+		if member.Number == own.ID { // it needs no token, because the members look for it at that member's address
+			return own, "", checkIsLost(ctx, &member, self)
+		}
+	}
+	token, reserved, err := f.firstToken(ctx, at)
+	if err != nil {
+		return own, "", err
+	}
+	own.ID = cmp.Or(own.ID, reserved)
 	if own.ID == 0 { // without an invitation, none is reserved
 		own.ID = freeNumber(ctx, self)
 	}
-	var others []config.Row
+	return own, token, nil
+}
+
+// ownerOf returns the number of the server that has used a data directory; 0 for none. It returns an error if the directory
+// has the data of another cluster than self's.
+func ownerOf(data string, self *remote.Self) (uint32, error) {
+	if data == "" || !datadir.IsUsed(vfs.OS{}, data) {
+		return 0, nil
+	}
+	dir, err := datadir.Inspect(vfs.OS{}, data)
+	if err != nil {
+		return 0, err
+	}
+	identity := dir.Identity()
+	bothFounded := identity.ClusterID != [16]byte{} && self.Cluster != ""
+	if bothFounded && fmt.Sprintf("%x", identity.ClusterID) != self.Cluster {
+		return 0, fmt.Errorf("%s has the data of another cluster than that of %s; name an empty directory with --data",
+			data, self.Address)
+	}
+	return uint32(identity.Server), nil
+}
+
+// checkAddressIsFree returns an error if a member with another number has the new server's address.
+func checkAddressIsFree(own *config.Row, self *remote.Self) error {
+	for _, member := range self.Ensemble() {
+		if member.Number == own.ID {
+			continue
+		}
+		if member.ElectionAddress() == own.ServerAddress() || member.QuorumAddress() == own.LeaderAddress() {
+			return fmt.Errorf("server %[1]d is a member with this server's address, %[2]s. If it is lost, take its place with "+
+				"--id %[1]d, or run 'zabkeeper node remove %[1]d' first. Otherwise choose other --ports", member.Number, member.String())
+		}
+	}
+	return nil
+}
+
+// checkIsLost returns an error if the member whose place a server wants to take still runs.
+func checkIsLost(ctx context.Context, member *wire.EnsembleServer, self *remote.Self) error {
+	leader := leaderOf(ctx, self)
+	follows := slices.ContainsFunc(leader.Followers, func(f wire.FollowerStatus) bool {
+		return f.Number == member.Number && f.UpToDate
+	})
+	if follows || member.Number == self.Number || member.Number == self.Leader {
+		return fmt.Errorf("--id %d: this number belongs to server %s, which is running; omit --id to get a free one",
+			member.Number, member.String())
+	}
+	return nil
+}
+
+// leaderOf returns the answer of a server's leader, or else that of the server itself.
+func leaderOf(ctx context.Context, self *remote.Self) *remote.Self {
 	for _, s := range self.Ensemble() {
-		if s.Number == own.ID {
-			return fmt.Errorf("--id %d: this number belongs to server %s; omit --id to get a free one", own.ID, s.String())
+		if s.Number != self.Leader || s.Number == self.Number {
+			continue
 		}
-		others = append(others, config.RowOf(&s))
-	}
-	if err := f.chooseAddress(self, &own); err != nil {
-		return err
-	}
-	if c.Data == "" {
-		home, err := os.UserHomeDir()
-		if err != nil {
-			return fmt.Errorf("--data is required, because there is no home directory: %w", err)
+		if leader, err := remote.AskSelf(ctx, s.ClientAddress()); err == nil {
+			return leader
 		}
-		c.Data = filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", own.ID))
 	}
-	t := config.Table{Rows: append([]config.Row{own}, others...)}
-	return joinedTable.write(c.Data, []byte(t.Text()+"# Written when this server joined its cluster. The first row is its own.\n"+
-		"# Once it is a member, the configuration in the log applies instead.\n"))
+	return self
 }
 
 // freeNumber returns a number above those of all members and joined servers.
@@ -160,13 +322,8 @@ func freeNumber(ctx context.Context, self *remote.Self) uint32 {
 	highest := self.Number
 	for _, s := range self.Ensemble() {
 		highest = max(highest, s.Number)
-		if s.Number == self.Leader && self.Leader != self.Number {
-			if leader, err := remote.AskSelf(ctx, s.ClientAddress()); err == nil {
-				self = leader
-			}
-		}
 	}
-	for _, f := range self.Followers {
+	for _, f := range leaderOf(ctx, self).Followers {
 		if f.Number < replica.HelperNumbers {
 			highest = max(highest, f.Number)
 		}

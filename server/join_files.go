@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -38,13 +39,27 @@ func (j joinedFile) write(data string, text []byte) error {
 	}
 	err := os.MkdirAll(data, 0o700)
 	if err == nil {
-		err = os.WriteFile(j.inside(data), text, j.mode)
+		err = j.replace(j.inside(data), text)
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	_ = os.WriteFile(j.beside(data), text, j.mode) // the parent of a volume need not be writable
+	_ = j.replace(j.beside(data), text) // the parent of a volume need not be writable
 	return nil
+}
+
+// replace writes a file whole or not at all, because a part of it would keep the server from starting.
+func (j joinedFile) replace(name string, text []byte) error {
+	temporary := name + ".new"
+	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, j.mode)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, os.Remove(temporary))
+	}
+	return os.Rename(temporary, name)
 }
 
 // copyInside adds the copy that a server of an earlier version, or with an emptied directory, lacks.
@@ -53,6 +68,6 @@ func (j joinedFile) copyInside(data string) {
 		return
 	}
 	if text, err := textfile.ReadBytes(j.beside(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
-		_ = os.WriteFile(j.inside(data), text, j.mode) // the server reports a directory that it cannot use
+		_ = j.replace(j.inside(data), text) // the server reports a directory that it cannot use
 	}
 }

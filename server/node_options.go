@@ -95,6 +95,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		o.TableHash, o.TableText = t.Hash(), t.Text()
 		o.TableRewritten = c.DynamicFile != ""
 		o.TableDiffers = p.tableDiffers(false)
+		o.ReadTable = p.Flags.readTable
 	}
 	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
 	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod
@@ -103,10 +104,21 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 	return o
 }
 
+// readTable returns the node table that a restart would find.
+func (f Flags) readTable() (members []engine.Member, hash uint64) {
+	p, err := Resolve(f)
+	if err != nil || p.Table == nil {
+		return nil, 0
+	}
+	o := p.nodeOptions(zerolog.Nop())
+	return o.Members, o.TableHash
+}
+
 // leaveTable removes this server from the members: it follows the cluster, but
 // has no vote until it is added.
 func leaveTable(o *node.Options) {
 	o.TableHash, o.TableText, o.TableDiffers, o.Joining = 0, "", nil, o.Own()
+	o.ReadTable = nil
 	o.Members = slices.DeleteFunc(o.Members, func(m engine.Member) bool { return m.ID == o.ID })
 }
 

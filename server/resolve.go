@@ -27,13 +27,15 @@ type Flags struct {
 	Ports            []int
 	Priority         int
 	Token, TokenFile string
-	// Find returns the cluster at the addresses in Join. Only a server's first start calls it.
+	// Find returns the cluster at the addresses in Join. A server's first start needs it. Later ones ask for the present
+	// members, unless it is nil.
 	Find func(addresses string) (remote.Cluster, error)
 
 	Version, Built string // of the program
 
 	ServerTLS *config.ServerTLS // of a Follower; see UseKeysOf
 	helper    bool              // the server is a Follower
+	joined    []byte            // the node table of a joined server, instead of the stored one
 }
 
 // Plan is what a server would do with its files and flags. The paths to which it writes are absolute.

@@ -28,7 +28,7 @@ func DefaultTiming() Timing {
 		SyncLimit: 10_000, InitLimit: 20_000}
 }
 
-// Options do not change while a Core runs.
+// Options do not change while a Core runs, except through SetTable.
 type Options struct {
 	Self        zxid.ServerID
 	Incarnation Incarnation

@@ -59,6 +59,19 @@ func (c *Core) yieldTo(successors []zxid.ServerID) {
 	}
 }
 
+// SetTable replaces Options.Table and Options.TableHash, as a restart would. A follower connects to its leader again, because
+// only its introduction has the hash.
+func (c *Core) SetTable(table []Member, hash uint64) {
+	c.opt.Table = table
+	c.opt.TableHash = hash
+	c.started = nil
+	c.noteStarted()
+	if l := c.follow.link; c.role == Following && l != nil {
+		c.closeLink(l.id)
+		c.LinkDown(l.id)
+	}
+}
+
 // noteStarted remembers the members that a server finds when it first serves, if its own disk could not tell them.
 func (c *Core) noteStarted() {
 	if cfg := c.members.committed.c; c.started == nil && cfg != nil {

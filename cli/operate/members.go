@@ -30,7 +30,7 @@ func newNodeCommand(env *cluster.Environment) *cobra.Command {
 	var f memberFlags
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "Invite, add, remove and list the servers of a running cluster",
+		Short: "Invite, add, replace, remove and list the servers of a running cluster",
 		Long: `Change the members of a cluster while clients write.
 
   on a server's machine  zabkeeper node invite
@@ -67,6 +67,8 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		RunE:    func(cmd *cobra.Command, args []string) error { return f.remove(cmd.Context(), env, args) },
 	}
 	change(remove)
+	replace := f.newReplaceCommand(env)
+	change(replace)
 	list := &cobra.Command{
 		Use:   "list [flags]",
 		Short: "List the members, and joined servers that are not members yet",
@@ -74,7 +76,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		RunE:  func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
 	f.output.AddTo(list)
-	cmd.AddCommand(newInviteCommand(env), add, remove, list)
+	cmd.AddCommand(newInviteCommand(env), add, replace, remove, list)
 	return cmd
 }
 

@@ -76,6 +76,9 @@ type Options struct {
 	// TableDiffers is called with another server's node table if it differs from this one's while the cluster
 	// is being founded. It returns the error with which this server must stop.
 	TableDiffers func(server zxid.ServerID, text string) error
+	// ReadTable returns the node table as it is in its file now; a hash of 0 if that cannot be read. It is called, outside
+	// the event loop, when an empty server seems to replace a lost voter. It may be nil.
+	ReadTable func() (members []Member, hash uint64)
 
 	Replica replica.Options
 	// ReadOnlyAfter is how long this server looks for a leader before it serves read-only clients; 0 for

@@ -36,6 +36,9 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	if verdict.Moved {
 		e.Post(func() { e.noteRow(hello.Server, hello.Row) })
 	}
+	if verdict.MayReplaceLost {
+		e.checkTable(hello.Server, hello.TableHash)
+	}
 	return verdict.Replace, err
 }
 

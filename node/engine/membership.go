@@ -22,8 +22,9 @@ type membership struct {
 	removed    bool          // it was a member before
 	servesTill time.Duration // a removed server serves its clients until then
 
-	progress zxid.Zxid   // see Engine.Progress
-	stopped  atomic.Bool // by stopIfCopy
+	tableReadAt atomic.Int64 // when checkTable last read the file; 0 for never
+	progress    zxid.Zxid    // see Engine.Progress
+	stopped     atomic.Bool  // by stopIfCopy
 
 	tableReminder reminder // of what the node table waits for
 	voteReminder  reminder // of the voters whose new data directories get no vote
@@ -72,20 +73,23 @@ func (m *membership) init(e *Engine) {
 
 // roster returns the options of the roster.
 func (o *Options) roster() roster.Options {
-	var contacts []roster.Contact
-	for _, m := range o.Members {
-		at := roster.Place{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}
-		contacts = append(contacts, roster.Contact{ID: m.ID, Places: []roster.Place{at}})
-	}
 	return roster.Options{
 		Self:         o.Self.ID,
 		Table:        o.Replica.Zab.Table,
-		Contacts:     contacts,
+		Contacts:     contactsOf(o.Members),
 		TableHash:    o.TableHash,
 		TableDiffers: o.TableDiffers,
 		Joins:        o.Joining,
 		Open:         o.JoinWithoutToken,
 	}
+}
+
+func contactsOf(table []Member) (contacts []roster.Contact) {
+	for _, m := range table {
+		at := roster.Place{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}
+		contacts = append(contacts, roster.Contact{ID: m.ID, Places: []roster.Place{at}})
+	}
+	return contacts
 }
 
 // atAddress implements zab.Options.AtAddress.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -64,7 +65,7 @@ func (e *Engine) noteVoteless() {
 	}
 	for _, voter := range voteless {
 		e.opt.Log.Warn().Uint32("server", uint32(voter.ID)).Str("member", voter.Line()).Msg("a server with a new data directory has no " +
-			"vote, because it does not answer at the member's address; if it has moved, restart the other servers with its new row")
+			"vote, because it does not answer at the member's address; if it has moved, run 'zabkeeper node replace'")
 	}
 }
 
@@ -86,6 +87,42 @@ func (e *Engine) voteless() (voters []*zab.Member) {
 		}
 	}
 	return voters
+}
+
+// tableReadEvery limits how often hellos make this server read its node table.
+const tableReadEvery = time.Second
+
+// checkTable looks whether this server's file now has the node table with which the replacement of a lost voter was started.
+// Any goroutine but the event loop may call it.
+func (e *Engine) checkTable(lost zxid.ServerID, theirs uint64) {
+	now := e.host.Now()
+	last := time.Duration(e.members.tableReadAt.Load())
+	if e.opt.ReadTable == nil || (last != 0 && now-last < tableReadEvery) {
+		return
+	}
+	e.members.tableReadAt.Store(int64(now))
+	members, hash := e.opt.ReadTable()
+	if hash == theirs {
+		e.Post(func() { e.adoptTable(lost, members, hash) })
+	}
+}
+
+// adoptTable continues with an edited node table as if this server had been restarted with it, if the table only gives a lost
+// voter a new address (rule lost-row-needs-no-restart).
+func (e *Engine) adoptTable(lost zxid.ServerID, members []Member, hash uint64) {
+	var table []zab.Member
+	for i := range members {
+		table = append(table, members[i].Recorded())
+	}
+	var adopted bool
+	e.members.roster.change(func(r *roster.Roster) { adopted = r.AdoptTable(lost, table, contactsOf(members), hash) })
+	if !adopted {
+		return
+	}
+	e.opt.Log.Info().Uint32("server", uint32(lost)).
+		Msg("the node table was edited, and a new server with it replaces a lost one; using the edited table without a restart")
+	e.replica.Core().SetTable(table, hash)
+	e.refreshPeers()
 }
 
 // TableWaits returns what this server's node table asks for and what is missing for it; "" for nothing. Any goroutine may

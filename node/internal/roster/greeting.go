@@ -44,6 +44,8 @@ type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is a new guest
 	Moved    bool // dial the address in its row, even if it is refused for now
+	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptTable.
+	MayReplaceLost bool
 }
 
 // Greet decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
@@ -56,6 +58,7 @@ func (r *Roster) Greet(h *Hello) (v Verdict, err error) {
 		return v, err
 	}
 	claimed := parse(h.Row)
+	v.MayReplaceLost = r.mayReplaceLost(h, &claimed)
 	v.Moved, err = r.checkAddress(h, &claimed)
 	if err != nil {
 		return v, err
@@ -161,7 +164,7 @@ func (r *Roster) wrongAddress(h *Hello, claimed *line) error {
 		where = " at " + claimed.at.ElectionAddress()
 	}
 	return fmt.Errorf("a server%s has the number %d, but it is not the one that answers at %s, where this cluster has server %d: "+
-		"if it belongs to another cluster, correct its node table; if server %d has moved, restart the other servers with its new row; "+
+		"if it belongs to another cluster, correct its node table; if server %d has moved, run 'zabkeeper node replace'; "+
 		"otherwise check that they can connect to that address", where, h.Server, r.find(h.Server).expected()[0], h.Server, h.Server)
 }
 

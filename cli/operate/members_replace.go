@@ -1,0 +1,162 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func (f *memberFlags) newReplaceCommand(env *cluster.Environment) *cobra.Command {
+	return &cobra.Command{
+		Use:   "replace [flags] HOST:PORT",
+		Short: "Give the place of a lost member to a new server",
+		Long: `Start the new server with the number of the lost one and an empty data directory. Then
+name its client address here, and a running server with --server. The command gives the
+member its new address, and waits until the new server has all data and votes. No other
+server restarts, and the member keeps its role, weight and group.`,
+		Example: "  zabkeeper node replace --server 10.0.0.1:2181 10.0.0.4:2181",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+			defer cancel()
+			running, err := anyServer(ctx, env)
+			if err != nil {
+				return err
+			}
+			if err := f.replace(ctx, env, running, args[0]); err != nil {
+				return console.Exit(console.StatusFailed, err)
+			}
+			return nil
+		},
+	}
+}
+
+// replace gives the server at address the place of the member with its number. It changes nothing if that has happened already.
+func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, running *cluster.ServerSelf, address string) error {
+	members := running.Ensemble()
+	if len(members) == 0 {
+		return fmt.Errorf("%s does not know the members; name a running member with --server", running.Address)
+	}
+	// The leader is asked first. If it counts the member's vote, a server that is still empty afterwards is another one.
+	leader := askLeader(ctx, running)
+	successor, err := cluster.AskSelf(ctx, address)
+	if err != nil {
+		return fmt.Errorf("the new server does not answer; start it first: %w", err)
+	}
+	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == successor.Number })
+	if i < 0 {
+		return fmt.Errorf("the server at %s has the number %d, which no member has; start it with the number of the lost member, "+
+			"or add it with 'zabkeeper node add'", address, successor.Number)
+	}
+	member := &members[i]
+	if successor.Cluster != "" && successor.Cluster != running.Cluster {
+		return fmt.Errorf("the server at %s belongs to another cluster; start it with an empty data directory", address)
+	}
+	if successor.Cluster == "" && inService(leader, member) {
+		return stillRuns(member)
+	}
+	at, err := lineOf(successor)
+	if err != nil {
+		return fmt.Errorf("%s: %w", address, err)
+	}
+	at.Observer = member.Observer
+	if !isAt(ctx, member, &at, successor) {
+		if runsElsewhere(ctx, member, successor) {
+			return stillRuns(member)
+		}
+		change := client.Reconfig{Joining: []string{at.Line()}, IfConfig: client.AnyConfig}
+		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
+		_, err := f.reconfigure(ctx, env, others, change, func(now []wire.EnsembleServer) bool {
+			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == at.Line() })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := f.awaitService(ctx, env, address, member); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(env.Stdout, "server %d at %s has all data, and has taken its place in the cluster\n", member.Number, address)
+	return err
+}
+
+func stillRuns(member *wire.EnsembleServer) error {
+	return fmt.Errorf("server %d still runs at %s; stop it first", member.Number, member.Host)
+}
+
+// runsElsewhere reports whether a member answers at its own address, and is another server than its successor.
+func runsElsewhere(ctx context.Context, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+	there, err := cluster.AskSelf(ctx, member.ClientAddress())
+	return err == nil && there.Number == member.Number && there.Row != successor.Row
+}
+
+// isAt reports whether a member's address already leads to its successor, whose own line is at. The two may name one host in
+// different ways.
+func isAt(ctx context.Context, member, at *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+	if member.ElectionPort != at.ElectionPort || member.QuorumPort != at.QuorumPort || member.ClientPort != at.ClientPort {
+		return false
+	}
+	if member.Host == at.Host {
+		return true
+	}
+	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort}
+	there, err := cluster.AskSelf(ctx, byMemberHost.ClientAddress())
+	return err == nil && there.Row == successor.Row && there.Cluster == successor.Cluster
+}
+
+// awaitService waits until the server at address is up to date, and the leader counts on it.
+func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment, address string, member *wire.EnsembleServer) error {
+	for {
+		self, err := f.awaitUpToDate(ctx, env, address)
+		if err != nil {
+			return err
+		}
+		if inService(askLeader(ctx, self), member) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("server %d at %s has the data, but the leader does not count on it yet; see 'zabkeeper status'",
+				member.Number, address)
+		case <-time.After(pollEvery):
+		}
+	}
+}
+
+// askLeader returns the answer of a server's leader; nil if there is none.
+func askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSelf {
+	if self.Leader == self.Number {
+		return self
+	}
+	for _, s := range self.Ensemble() {
+		if s.Number != self.Leader {
+			continue
+		}
+		if leader, err := cluster.AskSelf(ctx, s.ClientAddress()); err == nil && leader.Number == self.Leader {
+			return leader
+		}
+	}
+	return nil
+}
+
+// inService reports whether a leader, which may be nil, is the member, or has it in sync and counts its vote if it has one.
+func inService(leader *cluster.ServerSelf, member *wire.EnsembleServer) bool {
+	if leader == nil {
+		return false
+	}
+	if leader.Number == member.Number {
+		return true
+	}
+	if verdict := leader.Margin.Of(member.Number); verdict != nil && verdict.Doubt != "" {
+		return false
+	}
+	return slices.ContainsFunc(leader.Followers, func(f wire.FollowerStatus) bool { return f.Number == member.Number && f.UpToDate })
+}

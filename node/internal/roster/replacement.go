@@ -1,0 +1,56 @@
+package roster
+
+import (
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// An edited node table counts from a server's next start. But if one of three voters is lost, neither of the others may
+// restart until its replacement votes, and that needs their tables. So in this one case, a server adopts its edited table
+// while it runs (rule lost-row-needs-no-restart). The table still needs a quorum, like any other.
+
+// mayReplaceLost reports whether an empty server with another node table has the number of a voter that is not connected,
+// and another address than that voter.
+func (r *Roster) mayReplaceLost(h *Hello, claimed *line) bool {
+	if r.opt.TableHash == 0 || h.TableHash == 0 || h.TableHash == r.opt.TableHash {
+		return false
+	}
+	voter := r.voter(h.Server)
+	if voter == nil || !h.empty() {
+		return false
+	}
+	if h.Present != (zab.Incarnation{}) && h.Present != h.Incarnation {
+		return false // the voter runs
+	}
+	return claimed.dialable != r.find(h.Server).lineOf(voter).dialable
+}
+
+// AdoptTable replaces the node table, if the new one differs from the members only in the address of one lost voter. It
+// reports whether it did. Any other change waits for a restart, as operators expect.
+func (r *Roster) AdoptTable(lost zxid.ServerID, table []zab.Member, contacts []Contact, hash uint64) bool {
+	if hash == r.opt.TableHash || len(r.inForce) != 1 {
+		return false
+	}
+	cfg := r.inForce[0]
+	if len(table) != len(cfg.Members) {
+		return false
+	}
+	view := r.View()
+	for i := range table {
+		listed := &table[i]
+		member := cfg.Member(listed.ID)
+		if member == nil || member.Voter != listed.Voter || !member.Vote.Equal(listed.Vote) {
+			return false
+		}
+		moves := view.Complete(listed, cfg) != view.Complete(member, cfg)
+		if moves != (listed.ID == lost) {
+			return false
+		}
+	}
+	o := r.opt
+	o.Table = table
+	o.Contacts = contacts
+	o.TableHash = hash
+	r.SetOptions(o)
+	return true
+}

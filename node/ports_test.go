@@ -1,0 +1,28 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/node/engine"
+)
+
+// Servers that have joined one without a node table know only the ports that it had then.
+func TestServerWithoutATableKeepsItsPorts(t *testing.T) {
+	ownRow := func(dir string) string {
+		n, err := Open(Options{ID: 1, Standalone: true, Members: []engine.Member{{ID: 1, Voter: true}}, DataDir: dir,
+			ClientAddress: "127.0.0.1:0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		return n.self.ServerAddress + " " + n.self.LeaderAddress
+	}
+	for range 5 { // another program may use a directory's ports
+		dir := t.TempDir()
+		first := ownRow(dir)
+		if first != anyLoopback+" "+anyLoopback && ownRow(dir) == first {
+			return
+		}
+	}
+	t.Error("the server takes other ports at each start")
+}

@@ -1,0 +1,221 @@
+package members
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// host is a machine of a test's cluster.
+type host struct {
+	*processes.Server
+	t       *testing.T
+	cluster *processes.Cluster
+}
+
+// newHosts returns machines with the addresses 127.0.0.1, 127.0.0.2 and so on.
+func newHosts(t *testing.T, n int) (hosts []*host) {
+	cluster := processes.Empty(t)
+	for i, spec := range processes.Loopback(t, n) {
+		spec.Host = fmt.Sprint("127.0.0.", i+1)
+		s := cluster.Add(i+1, spec)
+		s.Data = filepath.Join(s.Dir, "disk", "data")
+		hosts = append(hosts, &host{s, t, cluster})
+	}
+	return hosts
+}
+
+func (h *host) serve(flags ...string) {
+	h.t.Helper()
+	h.Args = append([]string{processes.Binary, "serve", "--data", h.Data}, flags...)
+	h.cluster.Start(h.Server)
+}
+
+func (h *host) awaitServing() {
+	h.t.Helper()
+	h.cluster.AwaitServing(h.Server)
+}
+
+// list writes the node table of these hosts, and returns the flag that names it.
+func (h *host) list(all ...*host) string {
+	h.t.Helper()
+	text := ""
+	for i, o := range all {
+		text += fmt.Sprintf("%d %s %d %d %d\n", i+1, o.Host, o.Ports[0], o.Ports[1], o.Ports[2])
+	}
+	file := filepath.Join(h.Dir, "nodes.txt")
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		h.t.Fatal(err)
+	}
+	return "--nodes=" + file
+}
+
+func (h *host) joinFlags(member *host, more ...string) []string {
+	ports := fmt.Sprintf("--ports=%d,%d,%d", h.Ports[0], h.Ports[1], h.Ports[2])
+	return append([]string{"--join", member.Client, "--host", h.Host, ports}, more...)
+}
+
+func (h *host) lose() {
+	h.t.Helper()
+	h.Kill()
+	if err := os.RemoveAll(filepath.Dir(h.Data)); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// awaitAnswer waits until the server runs, whether or not it serves clients.
+func (h *host) awaitAnswer() {
+	h.t.Helper()
+	processes.Eventually(h.t, h.Client+" answers", func() bool { return h.Word("srvr") != "" })
+}
+
+// refusesToJoin checks that a server does not start with these flags, says why, and stores nothing.
+func (h *host) refusesToJoin(flags []string, why string) {
+	h.t.Helper()
+	_, err := processes.Run(append([]string{"serve", "--data", h.Data}, flags...)...)
+	if err == nil || !strings.Contains(err.Error(), why) {
+		h.t.Errorf("serve %v: got %v, want %q", flags, err, why)
+	}
+	if stored, _ := os.ReadDir(filepath.Dir(h.Data)); len(stored) > 0 {
+		h.t.Errorf("serve %v has stored %v", flags, stored)
+	}
+}
+
+// trio is a cluster of three voters, of which the third is lost.
+type trio struct {
+	one, two, three *host
+	// spare is the machine that replaces the third.
+	spare *host
+}
+
+func newTrio(t *testing.T) *trio {
+	hosts := newHosts(t, 4)
+	return &trio{hosts[0], hosts[1], hosts[2], hosts[3]}
+}
+
+func (c *trio) foundWithLists() {
+	for i, h := range []*host{c.one, c.two, c.three} {
+		h.serve(fmt.Sprint("--id=", i+1), h.list(c.one, c.two, c.three))
+	}
+	c.one.cluster.AwaitServing(c.one.Server, c.two.Server, c.three.Server)
+}
+
+func (c *trio) foundByCommands() {
+	t := c.one.t
+	c.one.serve("--client-address", c.one.Client)
+	c.one.awaitServing()
+	for _, h := range []*host{c.two, c.three} {
+		h.serve(h.joinFlags(c.one)...)
+		h.awaitServing()
+	}
+	run(t, "node", "add", "--server", c.one.Client, c.two.Client, c.three.Client)
+}
+
+func (c *trio) replace() {
+	c.spare.awaitAnswer()
+	run(c.one.t, "node", "replace", "--timeout=1m", "--server", c.one.Client, c.spare.Client)
+}
+
+// TestLostMachineIsReplaced: one of three voters is lost, and no other server restarts. Its replacement gets the data and the vote.
+func TestLostMachineIsReplaced(t *testing.T) {
+	for name, way := range map[string]struct {
+		found, replace func(*trio)
+	}{
+		"from a list": {(*trio).foundWithLists, func(c *trio) {
+			c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+			c.replace()
+		}},
+		"all lists are edited": {(*trio).foundWithLists, func(c *trio) {
+			c.one.list(c.one, c.two, c.spare)
+			c.two.list(c.one, c.two, c.spare)
+			c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+			processes.Eventually(c.one.t, "server 1 may stop", func() bool {
+				_, err := processes.Run("status", "--may-stop=1", "--server", c.one.Client)
+				return err == nil
+			})
+			c.replace() // finds nothing to do
+		}},
+		"joined": {(*trio).foundByCommands, func(c *trio) {
+			c.spare.refusesToJoin(c.spare.joinFlags(c.one, "--id=1"), "which is running")
+			c.spare.serve(c.spare.joinFlags(c.one, "--id=3")...)
+			c.replace()
+		}},
+		"joined, with a new disk": {(*trio).foundByCommands, func(c *trio) {
+			c.spare = c.three
+			c.spare.refusesToJoin(c.spare.joinFlags(c.one), "take its place with --id 3")
+			c.spare.serve(c.spare.joinFlags(c.one, "--id=3")...)
+			c.replace()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTrio(t)
+			way.found(c)
+			k := processes.Connect(t, client.Options{Servers: []string{c.one.Client}, SessionTimeout: 40 * time.Second})
+			create := func(path string) {
+				processes.Eventually(t, path+" is written", func() bool {
+					_, _ = k.Create(t.Context(), path, nil, client.CreateOptions{}) // its answer may be lost with a leader
+					_, exists, _ := k.Exists(t.Context(), path)
+					return exists
+				})
+			}
+			create("/before")
+			c.three.lose()
+			create("/without-the-third")
+
+			way.replace(c)
+
+			c.two.Kill()
+			create("/with-the-new-vote")
+			if listed := run(t, "ls", "--server", c.spare.Client, "/"); !strings.Contains(listed, "before") {
+				t.Errorf("the new server has:\n%s", listed)
+			}
+			if members, _, err := k.GetConfig(t.Context()); err != nil || !strings.Contains(string(members), "server.3="+c.spare.Host) {
+				t.Errorf("the members are:\n%s%v", members, err)
+			}
+		})
+	}
+}
+
+// TestReplaceLeavesARunningMember: a wrong number must not cost a healthy server its vote.
+func TestReplaceLeavesARunningMember(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	c.foundWithLists()
+	c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+	c.spare.awaitAnswer()
+	_, err := processes.Run("node", "replace", "--timeout=1m", "--server", c.one.Client, c.spare.Client)
+	if err == nil || !strings.Contains(err.Error(), "server 3 still runs") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// TestJoinedServerFindsItsClusterAgain: the first server has no node table, so nothing stores its ports for other servers.
+func TestJoinedServerFindsItsClusterAgain(t *testing.T) {
+	t.Parallel()
+	hosts := newHosts(t, 2)
+	first, guest := hosts[0], hosts[1]
+	first.serve("--client-address", first.Client)
+	first.awaitServing()
+	guest.serve(guest.joinFlags(first)...)
+	guest.awaitServing()
+	guest.End(time.Minute)
+	first.End(time.Minute)
+
+	// An earlier release took other ports at each start.
+	stale := fmt.Sprintf("2 127.0.0.2 %d %d %d\n1 127.0.0.1 1 2 3\n", guest.Ports[0], guest.Ports[1], guest.Ports[2])
+	if err := os.WriteFile(guest.Data+".nodes", []byte(stale), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	first.serve("--client-address", first.Client)
+	first.awaitServing()
+	guest.serve(guest.joinFlags(first)...)
+	guest.awaitServing()
+	run(t, "node", "add", "--timeout=1m", "--server", first.Client, guest.Client)
+}

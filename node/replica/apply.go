@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
@@ -46,24 +44,15 @@ const applyCostMax = 25_000
 // Apply applies committed records up to applyCostMax and reports whether more are left. The caller holds the
 // tree's lock.
 func (r *Replica) Apply(sink Sink) (more bool) {
-	done, costMax := 0, cmp.Or(r.opt.ApplyCostMax, applyCostMax)
-	for cost := 0; done < len(r.backlog.records) && cost < costMax; done++ {
-		i, rec := done, r.backlog.records[done]
-		if i%tree.PrefetchMax == 0 {
-			r.state.Prefetch(r.backlog.records[i:])
+	costMax := cmp.Or(r.opt.ApplyCostMax, applyCostMax)
+	cost := 0
+	done := 0
+	for done < len(r.backlog.records) && cost < costMax {
+		if done%tree.PrefetchMax == 0 {
+			r.state.Prefetch(r.backlog.records[done:])
 		}
-		txn, res := r.state.Apply(rec, sink)
-		if txn == nil {
-			cost++
-			continue
-		}
-		// Reply first, because the end of the session may close the client's connection.
-		if txn.Origin == r.opt.Zab.Self {
-			r.applied(txn)
-			sink.Reply(txn.Request, rec.Zxid, txn, res)
-		}
-		r.updateSessions(txn, res, sink)
-		cost += res.Cost + r.state.Tree.Repacked() + sink.Spent()
+		cost += r.applyRecord(&r.backlog.records[done], sink)
+		done++
 	}
 	r.backlog.drop(done)
 	r.reportBacklog()
@@ -71,49 +60,17 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 	return len(r.backlog.records) > 0
 }
 
-// considerExpiry lets a leader begin to expire sessions when it has applied its epoch record, however many later records wait. A
-// copy of another cluster expires sessions only from the moment it takes over.
-func (r *Replica) considerExpiry() {
-	_, epoch := r.core.Leader()
-	leads := r.core.Role() == zab.Leading && r.core.Serving()
-	copied := !r.state.Tree.Mirror().InCharge()
-	tookOver := r.copied && !copied
-	r.copied = copied
-	switch {
-	case !leads:
-	case r.expiry == nil && r.state.Zxid.Epoch() != epoch: // the table of sessions is not complete yet
-	case r.expiry == nil, tookOver:
-		r.startExpiry()
+// applyRecord applies one record, tells the sink about the result, and returns the cost of both.
+func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
+	txn, res := r.state.Apply(*rec, sink)
+	if txn == nil {
+		return 1
 	}
-}
-
-// updateSessions keeps deadlines and connections up to date with the session table.
-func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink Sink) {
-	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
-		r.heardFrom(txn.Session)
-		r.expiry.attaching(txn.Session, -1)
+	// Reply first, because the end of the session may close the client's connection.
+	if txn.Origin == r.opt.Zab.Self {
+		r.applied(txn)
+		sink.Reply(txn.Request, rec.Zxid, txn, res)
 	}
-	if res.Failed() {
-		return
-	}
-	switch txn.Op {
-	case tree.OpCreateSession, tree.OpAttachSession:
-		if r.expiry != nil {
-			r.expiry.add(res.Session.ID, clock.Millis(res.Session.TimeoutMs), r.now)
-		}
-		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
-	case tree.OpCloseSession:
-		r.noteExpiry(txn, res)
-		if r.expiry != nil {
-			r.expiry.remove(res.Session.ID)
-		}
-		sink.SessionClosed(res)
-	default:
-		if txn.Origin == r.opt.Zab.Self {
-			for _, s := range res.Outdated { // ordinary transactions, which servers of every version apply alike (decision 21)
-				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
-			}
-		}
-		sink.Written(txn, res)
-	}
+	r.updateSessions(txn, res, sink)
+	return res.Cost + r.state.Tree.Repacked() + sink.Spent()
 }

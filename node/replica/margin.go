@@ -40,10 +40,12 @@ func (r *Replica) Margin(z zxid.Zxid) (m *wire.Margin, awaited bool) {
 		s := wire.StopVerdict{Number: uint32(id), Doubt: t.doubts[id]}
 		s.MayStop, s.Why = t.verdict(id)
 		if s.MayStop && id == r.opt.Zab.Self && !t.canElect(id, r.election.Hears) {
-			s.MayStop, s.Why = false, "the other voters do not reach each other, so they could not elect a successor"
+			s.MayStop = false
+			s.Why = "the other voters do not reach each other, so they could not elect a successor"
 		}
 		if !s.MayStop {
-			m.Spare, needed = 0, append(needed, fmt.Sprint(id))
+			m.Spare = 0
+			needed = append(needed, fmt.Sprint(id))
 		}
 		m.Servers = append(m.Servers, s)
 	}
@@ -129,9 +131,16 @@ func (t *tally) verdict(id zxid.ServerID) (mayStop bool, why string) {
 // canElect reports whether a voter other than the leader has working links to a quorum without the leader.
 func (t *tally) canElect(leader zxid.ServerID, hears func(id, whom zxid.ServerID) bool) bool {
 	for candidate, doubt := range t.doubts {
-		if candidate != leader && doubt == "" && t.spare(func(id zxid.ServerID) bool {
-			return id == candidate || id != leader && hears(id, candidate) && hears(candidate, id)
-		}) >= 0 {
+		if candidate == leader || doubt != "" {
+			continue
+		}
+		supports := func(id zxid.ServerID) bool {
+			if id == candidate {
+				return true
+			}
+			return id != leader && hears(id, candidate) && hears(candidate, id)
+		}
+		if t.spare(supports) >= 0 {
 			return true
 		}
 	}

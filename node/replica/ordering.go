@@ -29,7 +29,8 @@ func (o *ordering) tick(c *zab.Core) {
 	if o.inFlight <= c.Durable() {
 		o.inFlight = 0
 	}
-	o.far, o.lastTick = o.lastTick > c.Committed(), o.newest
+	o.far = o.lastTick > c.Committed()
+	o.lastTick = o.newest
 }
 
 // loneInFlight is the number of transactions in flight that do not make others wait. Without it, two clients
@@ -38,9 +39,16 @@ const loneInFlight = 1
 
 // mayOrder reports whether new transactions may be ordered now. They must never overtake waiting ones.
 func (o *ordering) mayOrder(c *zab.Core) bool {
-	done := o.inFlight <= c.Committed() || o.far && o.inFlight <= c.Durable()
-	return c.CanPropose() && !c.Congested() &&
-		(done || c.Last()-c.Committed() <= loneInFlight || len(o.waiting) >= waitingBytesMax)
+	if !c.CanPropose() || c.Congested() {
+		return false
+	}
+	if o.inFlight <= c.Committed() {
+		return true // the last batch is done
+	}
+	if o.far && o.inFlight <= c.Durable() {
+		return true // it is on this server's disk, and the followers are far away
+	}
+	return c.Last()-c.Committed() <= loneInFlight || len(o.waiting) >= waitingBytesMax
 }
 
 // propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
@@ -53,16 +61,25 @@ func (r *Replica) propose(txn []byte) {
 		return
 	}
 	if tree.TransactionOp(txn) == tree.OpAttachSession {
-		r.attaches(txn)
+		r.noteAttach(txn)
 	}
 	o := &r.order
-	switch {
-	case len(o.waiting) == 0 && o.mayOrder(r.core) && r.proposeNow(txn):
-	case r.core.CanPropose() || r.core.Serving():
-		o.waiting = tree.Frame(o.waiting, txn)
-	default:
-		// The server is no longer leader, and has closed every link. A leader that only renews its epoch still serves.
+	if len(o.waiting) == 0 && o.mayOrder(r.core) {
+		done := r.proposeNow(txn)
+		if done {
+			return
+		}
 	}
+	// A leader that renews its epoch cannot propose, but still serves. Any other server has closed every link.
+	if r.core.CanPropose() || r.core.Serving() {
+		o.waiting = tree.Frame(o.waiting, txn)
+	}
+}
+
+// asSuperUser returns a transaction of the leader itself, to which no ACL applies.
+func asSuperUser(op tree.Op, body []byte) []byte {
+	super := tree.NewIdentities([]tree.Identity{tree.Super})
+	return tree.AppendTransaction(nil, &tree.Transaction{Op: op, Identities: super, Body: body})
 }
 
 // proposeNow proposes a transaction, or returns false if it must wait.
@@ -99,7 +116,8 @@ func (r *Replica) orderWaiting() {
 	rest := o.waiting
 	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() { // the epoch's counter may run out
 		txn, later, _ := tree.CutFramed(rest)
-		if !r.proposeNow(txn) {
+		done := r.proposeNow(txn)
+		if !done {
 			break
 		}
 		rest = later
@@ -112,7 +130,9 @@ func (r *Replica) orderWaiting() {
 
 // noteBatch treats everything ordered since the last call as one batch.
 func (r *Replica) noteBatch() {
-	if o, last := &r.order, r.core.Last(); r.core.Role() == zab.Leading && last > o.newest {
-		o.newest, o.inFlight = last, last
+	last := r.core.Last()
+	if r.core.IsLeader() && last > r.order.newest {
+		r.order.newest = last
+		r.order.inFlight = last
 	}
 }

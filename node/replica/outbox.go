@@ -12,23 +12,31 @@ import "github.com/zabkeeper/zabkeeper/tree"
 //   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
 //   - An earlier leader that learns of a later one drops its queue (rule renewal-adopts-nothing).
 type outbox struct {
-	framed []byte // in order of arrival
-	head   int    // the bytes before it are applied
-	sent   int    // the bytes before it were given to a leader
-	// tickets[next:] describe framed[head:sent], which has left the processor's caches by the time it is applied.
+	// framed has the transactions in order of arrival, in three parts: framed[:head] are applied, framed[head:sent] were
+	// given to a leader, and the rest waits for the end of a break.
+	framed []byte
+	head   int
+	sent   int
+	// tickets[next:] describe framed[head:sent]. They let applied find a transaction without reading framed, which has
+	// left the processor's caches by then.
 	tickets []ticket
 	next    int
 
-	broken  bool   // nothing is sent until the fate of framed[head:sent] is known
-	barrier uint64 // the request number of the barrier that was sent since the last break; 0 for none
-	// fenced is set if their leader obeys the last rule above. Releases up to 0.3.0 do not.
+	// broken is set from the start of a break until the fate of framed[head:sent] is known. Nothing is sent in that time.
+	broken bool
+	// barrier is the request number of the barrier that was sent since the last break; 0 for none.
+	barrier uint64
+	// fenced is set if the leader that got framed[head:sent] obeys the last rule above, so that the barrier proves their
+	// fate. Releases up to 0.3.0 do not.
 	fenced bool
-	// sifting is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not be sent.
-	sifting bool
+	// lostOne is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not
+	// be sent, so the next arrivals are checked.
+	lostOne bool
 	// paused is set after a pause of this server, in which a client may have taken its session elsewhere.
 	paused bool
 }
 
+// ticket identifies a transaction that was sent.
 type ticket struct {
 	request uint64
 	bytes   int
@@ -59,9 +67,9 @@ func (r *Replica) SubmitAwaited(framed []byte) {
 		o.paused = false
 		framed = r.dropAbandonedAttaches(framed)
 	}
-	if o.sifting {
-		o.sifting = false
-		framed = r.sift(framed)
+	if o.lostOne {
+		o.lostOne = false
+		framed = r.keepAwaited(framed)
 	}
 	o.add(framed)
 	if !o.broken {
@@ -74,11 +82,14 @@ func (o *outbox) add(framed []byte) {
 	if len(o.framed)+len(framed) > cap(o.framed) && o.head > len(o.framed)/2 {
 		o.framed = o.framed[:copy(o.framed, o.framed[o.head:])]
 		o.tickets = o.tickets[:copy(o.tickets, o.tickets[o.next:])]
-		o.head, o.sent, o.next = 0, o.sent-o.head, 0
+		o.sent -= o.head
+		o.head = 0
+		o.next = 0
 	}
 	o.framed = append(o.framed, framed...)
 }
 
+// sendRest sends the transactions that no leader has got yet.
 func (r *Replica) sendRest() {
 	o := &r.outbox
 	tree.EachFramed(o.framed[o.sent:], func(txn []byte) {
@@ -88,15 +99,15 @@ func (r *Replica) sendRest() {
 	o.sent = len(o.framed)
 }
 
-// sift removes in place the transactions that no client awaits.
-func (r *Replica) sift(framed []byte) []byte {
+// keepAwaited removes in place the transactions that no client awaits.
+func (r *Replica) keepAwaited(framed []byte) []byte {
 	kept := framed[:0]
 	var txn tree.Transaction
 	tree.EachFramed(framed, func(encoded []byte) {
 		if tree.DecodeTransaction(encoded, &txn) == nil && r.waiters.Awaited(&txn) {
 			kept = tree.Frame(kept, encoded)
 		} else {
-			r.outbox.sifting = true
+			r.outbox.lostOne = true
 		}
 	})
 	return kept
@@ -119,18 +130,24 @@ func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
 // noteBreak stops sending while this server does not serve. A barrier that is under way may be lost.
 func (r *Replica) noteBreak() {
 	if !r.core.Serving() {
-		r.outbox.broken, r.outbox.barrier = true, 0
+		r.outbox.broken = true
+		r.outbox.barrier = 0
 	}
 }
 
 // resume takes the next step after a break: it sends the barrier, or the transactions that have waited for it.
 func (r *Replica) resume() {
 	o := &r.outbox
+	if !o.broken || !r.core.Serving() {
+		return
+	}
 	switch {
-	case !o.broken || !r.core.Serving():
 	case o.head == o.sent:
-		o.framed = o.framed[:o.sent+len(r.sift(o.framed[o.sent:]))]
-		o.broken, o.barrier, o.fenced = false, 0, r.core.LeaderAdoptsNothing()
+		awaited := r.keepAwaited(o.framed[o.sent:])
+		o.framed = o.framed[:o.sent+len(awaited)]
+		o.broken = false
+		o.barrier = 0
+		o.fenced = r.core.LeaderAdoptsNothing()
 		tree.EachFramed(o.framed[o.sent:], func([]byte) { r.out.Resent++ })
 		r.sendRest()
 	case o.barrier == 0:
@@ -150,21 +167,32 @@ func (r *Replica) applied(txn *tree.Transaction) {
 		return
 	}
 	// It is the first one, unless a snapshot contained that, or a leader of an earlier release lost it.
-	for i, start := o.next, o.head; i < len(o.tickets); i++ {
+	start := o.head
+	for i := o.next; i < len(o.tickets); i++ {
 		t := o.tickets[i]
 		if t.request == txn.Request {
 			r.abandon(start)
-			o.head, o.next = start+t.bytes, i+1
+			o.head = start + t.bytes
+			o.next = i + 1
 			break
 		}
 		start += t.bytes
 	}
 	if o.head == len(o.framed) {
-		o.framed, o.head, o.sent = o.framed[:0], 0, 0
-		o.tickets, o.next = o.tickets[:0], 0
-		if cap(o.framed) > outboxKeep {
-			o.framed, o.tickets = nil, nil
-		}
+		o.reset()
+	}
+}
+
+// reset empties the outbox when everything in it is applied.
+func (o *outbox) reset() {
+	o.framed = o.framed[:0]
+	o.head = 0
+	o.sent = 0
+	o.tickets = o.tickets[:0]
+	o.next = 0
+	if cap(o.framed) > outboxKeep {
+		o.framed = nil
+		o.tickets = nil
 	}
 }
 
@@ -174,7 +202,10 @@ func (r *Replica) passBarrier() {
 	if !o.fenced {
 		r.abandon(o.sent)
 	}
-	o.sent, o.tickets, o.next = o.head, o.tickets[:0], 0
+	// What is left counts as never sent.
+	o.sent = o.head
+	o.tickets = o.tickets[:0]
+	o.next = 0
 }
 
 // abandon gives up the transactions before end.
@@ -189,5 +220,6 @@ func (r *Replica) abandon(end int) {
 			r.waiters.Abandon(&txn)
 		}
 	})
-	o.head, o.sifting = end, true
+	o.head = end
+	o.lostOne = true
 }

@@ -41,32 +41,48 @@ func (p *reapPace) due(now clock.Millis, perMinute int) bool {
 // reap proposes the removal of idle nodes. The tree checks each one again when it applies the removal, so a
 // node that has got a child by then stays.
 func (r *Replica) reap() {
-	o, s := &r.opt.Reaping, &r.reaper
-	if o.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
-		s.scan, s.idle, s.missed = tree.ReapScan{}, nil, nil
+	s := &r.reaper
+	if r.opt.Reaping.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
+		s.scan = tree.ReapScan{}
+		s.idle = nil
+		s.missed = nil
 		return
 	}
-	switch {
-	case len(s.idle) > 0:
-	case s.scan.Running():
-		if s.pace.due(r.now, o.PerMinute) {
-			s.idle, s.pace = s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs), reapPace{from: r.now}
-		}
-	case r.now >= s.next:
-		s.next, s.pace = r.now+o.Interval, reapPace{from: r.now}
-		s.idle = append(s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs), r.leftGuests()...)
+	if len(s.idle) == 0 {
+		r.findIdle()
 	}
-	for len(s.idle) > 0 && s.pace.due(r.now, o.PerMinute) && r.core.CanPropose() {
+	for len(s.idle) > 0 && s.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
 		r.propose(removal(s.idle[0]))
 		s.idle = s.idle[1:]
 		s.pace.done++
 	}
 }
 
+// findIdle takes the next step of the scan, or begins a new scan, when that is due.
+func (r *Replica) findIdle() {
+	o := &r.opt.Reaping
+	s := &r.reaper
+	begins := !s.scan.Running()
+	if begins && r.now < s.next {
+		return
+	}
+	if !begins && !s.pace.due(r.now, o.PerMinute) {
+		return
+	}
+	s.pace = reapPace{from: r.now}
+	s.idle = s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs)
+	if begins {
+		s.next = r.now + o.Interval
+		s.idle = append(s.idle, r.leftGuests()...)
+	}
+}
+
+// removal returns the transaction that removes an idle znode.
 func removal(path string) []byte {
 	if strings.HasPrefix(path, roster.GuestPrefix) { // a persistent node, because earlier versions made it so
-		body := (&wire.PathVersionRequest{Path: []byte(path), Version: -1}).Append(nil)
-		return tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpDelete, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body})
+		request := wire.PathVersionRequest{Path: []byte(path), Version: -1}
+		return asSuperUser(tree.OpDelete, request.Append(nil))
 	}
-	return tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReap, Body: (&wire.PathRequest{Path: []byte(path)}).Append(nil)})
+	request := wire.PathRequest{Path: []byte(path)}
+	return tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReap, Body: request.Append(nil)})
 }

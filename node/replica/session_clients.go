@@ -25,20 +25,32 @@ func (c *sessionClients) note(t *tree.Tree, txn *tree.Transaction, res *tree.Res
 		delete(c.byID, id)
 	case tree.OpMirror: // it can remove sessions
 		if len(c.byID) > t.SessionCount() {
-			maps.DeleteFunc(c.byID, func(id uint64, _ tree.Identities) bool { _, live := t.Session(id); return !live })
+			maps.DeleteFunc(c.byID, func(id uint64, _ tree.Identities) bool {
+				_, live := t.Session(id)
+				return !live
+			})
 		}
 	case tree.OpCreateSession, tree.OpAttachSession:
 		c.remember(id, txn.Identities)
 	case tree.OpSetData, tree.OpSetACL: // also on another session's znodes
 	default:
-		owns := id != 0 && uint64(res.Stat.EphemeralOwner) == id
-		for i := 0; !owns && i < len(res.Multi); i++ {
-			owns = id != 0 && uint64(res.Multi[i].Stat.EphemeralOwner) == id
-		}
-		if owns {
+		if id != 0 && createsEphemeral(res, id) {
 			c.remember(id, txn.Identities)
 		}
 	}
+}
+
+// createsEphemeral reports whether a result, or one of its parts, describes an ephemeral znode of a session.
+func createsEphemeral(res *tree.Result, session uint64) bool {
+	if uint64(res.Stat.EphemeralOwner) == session {
+		return true
+	}
+	for i := range res.Multi {
+		if uint64(res.Multi[i].Stat.EphemeralOwner) == session {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *sessionClients) remember(id uint64, ids tree.Identities) {
@@ -61,9 +73,12 @@ const expiryExamples = 5
 // noteExpiry follows the end of a session. The leader reports every expiry. If it did not know the client, because it has
 // restarted or is an earlier release, the client's server reports it too.
 func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
+	if txn.Ending() != tree.Expired {
+		return
+	}
 	client := r.state.clients.closed
-	adds := res.Session.Owner == r.opt.Zab.Self && txn.Identities.Empty() && !client.Empty()
-	if txn.Ending() != tree.Expired || !r.core.IsLeader() && !adds {
+	knowsMore := res.Session.Owner == r.opt.Zab.Self && txn.Identities.Empty() && !client.Empty()
+	if !r.core.IsLeader() && !knowsMore {
 		return
 	}
 	x := tree.Expiry{Session: res.Session, Client: client.Client(), Ephemerals: len(res.Ephemerals),

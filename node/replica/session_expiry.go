@@ -11,15 +11,21 @@ import (
 // A new leader restarts the timeout of every session. There may be a million, so each tick handles a part of
 // the table. A session cannot expire before the leader has reached it.
 type expiry struct {
-	granule  clock.Millis
-	start    clock.Millis // when this leader began to serve
-	asleep   clock.Millis // total time for which this server was paused; it extends every deadline
+	granule clock.Millis
+	start   clock.Millis // when this leader began to serve
+	asleep  clock.Millis // total time for which this server was paused; it extends every deadline
+
 	sessions map[uint64]*deadline
-	silences map[uint64]clock.Millis // of the sessions whose end was proposed
-	buckets  map[int64][]uint64      // by granule: sessions whose deadline is or was in it
-	next     int64                   // all granules before it are done
-	seen     uint64                  // the last session that scan has reached
-	scanned  bool
+	// buckets lists the sessions by the granule of their deadline. A touch adds a session to a later bucket and leaves it
+	// in the earlier one, so an entry counts only if deadline.bucket agrees. All granules before next are done.
+	buckets map[int64][]uint64
+	next    int64
+	// silences says how long the clients were silent whose sessions this leader has proposed to close, for the log.
+	silences map[uint64]clock.Millis
+
+	// seen is the last session that scan has reached, and scanned is set when it has reached all.
+	seen    uint64
+	scanned bool
 }
 
 type deadline struct {
@@ -64,7 +70,9 @@ func (e *expiry) touch(session uint64, now clock.Millis) bool {
 		return false
 	}
 	d.heard = max(d.heard, now)
-	if bucket := max(int64((now-e.asleep+d.timeout)/e.granule)+1, e.next); bucket > d.bucket {
+	ends := now - e.asleep + d.timeout
+	bucket := max(int64(ends/e.granule)+1, e.next)
+	if bucket > d.bucket {
 		d.bucket = bucket
 		e.buckets[bucket] = append(e.buckets[bucket], session)
 	}
@@ -81,7 +89,8 @@ func (e *expiry) scan(t *tree.Tree) {
 	}
 	n := 0
 	for s := range t.SessionsAfter(e.seen) {
-		if n++; n > scanMax {
+		n++
+		if n > scanMax {
 			return
 		}
 		e.seen = s.ID

@@ -99,9 +99,9 @@ func TestHandOverIsTakenBack(t *testing.T) {
 			t.Errorf("after %d ms: in charge: %v, with %d sessions; want %v with %d", at, now, n, inCharge, sessions)
 		}
 	}
-	check(absenceMax-100, false, 1)
-	check(absenceMax+timeout-100, true, 1)
-	check(absenceMax+2*timeout, true, 0)
+	check(takebackAfter-100, false, 1)
+	check(takebackAfter+timeout-100, true, 1)
+	check(takebackAfter+2*timeout, true, 0)
 }
 
 // TestCopyIsTakenBack: a command that is interrupted before it replaces anything must not end the service. Once it has
@@ -120,8 +120,8 @@ func TestCopyIsTakenBack(t *testing.T) {
 		if cleared {
 			apply(tree.OpMirror, (&wire.MirrorRequest{Step: wire.MirrorClear, Copy: int64(s.State().Zxid)}).Append(nil))
 		}
-		for began := s.now; s.now < began+absenceMax+1000; {
-			if s.now < began+absenceMax-100 && s.State().Tree.Mirror().InCharge() {
+		for began := s.now; s.now < began+takebackAfter+1000; {
+			if s.now < began+takebackAfter-100 && s.State().Tree.Mirror().InCharge() {
 				t.Fatal("the command has no time to continue")
 			}
 			s.tick()

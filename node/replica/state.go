@@ -55,7 +55,8 @@ func (s *State) apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 		// Checked here first, so that the hot path does not allocate the arguments.
 		invariant.Hold(false, "record %s applied after %s", r.Zxid, s.Zxid)
 	}
-	s.Zxid, s.Chain = r.Zxid, r.Chain
+	s.Zxid = r.Zxid
+	s.Chain = r.Chain
 	s.Spans = record.ExtendSpans(s.Spans, r.Zxid)
 	switch r.Kind {
 	case record.Transaction:
@@ -93,7 +94,8 @@ func (s *State) Prefetch(next []record.Record) {
 // applyConfig makes the configuration in r visible to clients. It returns a result only if a client asked for
 // the configuration.
 func (s *State) applyConfig(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
-	s.Config, s.ConfigZxid = append([]byte(nil), formats.Configuration(r.Body())...), r.Zxid
+	s.Config = slices.Clone(formats.Configuration(r.Body()))
+	s.ConfigZxid = r.Zxid
 	cfg, err := zab.DecodeConfiguration(s.Config)
 	invariant.Hold(err == nil, "configuration at %s: %v", s.ConfigZxid, err)
 	s.txn = tree.Transaction{Op: tree.OpSetConfig, Origin: cfg.Origin, Request: cfg.Request, Body: configText(cfg, r.Zxid)}
@@ -122,14 +124,15 @@ func configText(cfg *zab.Configuration, at zxid.Zxid) []byte {
 func appendVotes(b []byte, voters []quorum.Voter) []byte {
 	slices.SortStableFunc(voters, func(a, b quorum.Voter) int { return int(a.Group) - int(b.Group) })
 	for i, v := range voters {
-		switch {
-		case v.Group == 0:
-		case i == 0 || voters[i-1].Group != v.Group:
+		if v.Group == 0 {
+			continue
+		}
+		if first := i == 0 || voters[i-1].Group != v.Group; first {
 			b = fmt.Appendf(b, "group.%d=%d", v.Group, v.ID)
-		default:
+		} else {
 			b = fmt.Appendf(b, ":%d", v.ID)
 		}
-		if v.Group != 0 && (i == len(voters)-1 || voters[i+1].Group != v.Group) {
+		if last := i == len(voters)-1 || voters[i+1].Group != v.Group; last {
 			b = append(b, '\n')
 		}
 	}

@@ -10,15 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// stepAside gives up leadership if this server's disk holds the cluster up, and the others are a quorum without it
-// (rule stuck-leader-steps-aside).
-func (r *Replica) stepAside() {
-	const why = "this server's disk does not answer"
-	if r.core.HeldUpByDisk() && r.election.RoomElsewhere() && !r.core.HandOver(0, why) {
-		r.core.Leave(why)
-	}
-}
-
 // preferred is what this server knows about one with a higher priority.
 type preferred struct {
 	priority  uint8
@@ -27,6 +18,9 @@ type preferred struct {
 	offers    int          // how often any leader has handed over to it lately
 	offeredAt clock.Millis
 }
+
+// isFit reports whether the server's recent heartbeats say that it could take over.
+func (p *preferred) isFit(now clock.Millis) bool { return p.fitAt != 0 && now-p.fitAt <= fitGapMax }
 
 // doublingsMax is how often fitFor doubles at most.
 const doublingsMax = 6
@@ -56,10 +50,11 @@ func (r *Replica) prefer(m *election.Message) {
 		p.fitAt = 0
 		return
 	}
-	if p.fitAt == 0 || r.now-p.fitAt > fitGapMax {
+	if !p.isFit(r.now) {
 		p.fitSince = r.now
 	}
-	p.priority, p.fitAt = m.Priority, r.now
+	p.priority = m.Priority
+	p.fitAt = r.now
 	if r.now-p.offeredAt > offersCount {
 		p.offers = 0
 	}
@@ -67,7 +62,7 @@ func (r *Replica) prefer(m *election.Message) {
 		return
 	}
 	for _, other := range r.preferred {
-		if other.priority > p.priority && other.fitAt != 0 && r.now-other.fitAt <= fitGapMax {
+		if other.priority > p.priority && other.isFit(r.now) {
 			return
 		}
 	}
@@ -82,6 +77,7 @@ func (r *Replica) forgetPreferred() {
 // offeredTo notes that a leader has handed over to id.
 func (r *Replica) offeredTo(id zxid.ServerID) {
 	if p := r.preferred[id]; p != nil {
-		p.offers, p.offeredAt = p.offers+1, r.now
+		p.offers++
+		p.offeredAt = r.now
 	}
 }

@@ -1,0 +1,42 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// ElectionMessage handles a message from server_port.
+func (r *Replica) ElectionMessage(m *election.Message) {
+	r.election.Step(m)
+	if m.Kind != election.Heartbeat {
+		return
+	}
+	if leader, _ := r.core.Leader(); m.Leader != leader {
+		r.core.Disagrees(m.From)
+	} else if slices.Contains(m.Heard, r.opt.Zab.Self) {
+		r.core.Alive(m.From)
+	}
+	if r.followsLostLeader(m) {
+		r.core.Leave("its leader is silent, and another one works")
+	}
+	r.prefer(m)
+}
+
+// followsLostLeader reports whether a heartbeat shows that this server waits for a leader that is gone. After it has
+// given that leader up, it may have returned on the word of a server that had not missed it yet. It would then wait
+// for a second timeout while the others serve.
+func (r *Replica) followsLostLeader(m *election.Message) bool {
+	leader, epoch := r.core.Leader()
+	if r.core.Role() != zab.Following || epoch != 0 {
+		return false // it does not wait for an offer of an epoch
+	}
+	if m.From == leader || m.Role != election.Leading || !m.Established {
+		return false // the sender is no other working leader
+	}
+	if accepted, _ := r.core.Accepted(); m.LeaderEpoch <= accepted {
+		return false // the sender's epoch is not newer
+	}
+	return !r.election.Hears(leader, r.opt.Zab.Self) && !slices.Contains(m.Heard, leader)
+}

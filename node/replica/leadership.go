@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file has the reasons to change the leader other than its failure and priorities.
+
+const (
+	electionReason = "an election was called"
+	handOverReason = "an operator chose another leader"
+)
+
+// CallElection starts an election. A server without a leader stands; otherwise the leader steps down. No
+// acknowledged write is lost. It returns false if this server cannot reach its leader.
+func (r *Replica) CallElection() bool {
+	switch r.core.Role() {
+	case zab.Looking:
+		r.election.CallElection()
+	case zab.Leading:
+		r.core.Leave(electionReason)
+	case zab.Following:
+		if !r.core.Linked() {
+			return false
+		}
+		r.core.SendToLeader(zab.Message{Kind: ElectionCall})
+	}
+	return true
+}
+
+// HandOver asks the leader to give its leadership to a server, or to the most up-to-date follower if
+// to is 0. It returns false if this server leads and that follower cannot take over, or if it has no leader.
+func (r *Replica) HandOver(to zxid.ServerID) bool {
+	if r.core.Linked() {
+		r.core.SendToLeader(zab.Message{Kind: HandOverCall, Seq: uint64(to)})
+		return true
+	}
+	return r.core.HandOver(to, handOverReason)
+}
+
+// takeOver accepts the successor that a leader has named, without an election. Discovery still decides
+// whether it can lead.
+func (r *Replica) takeOver(successor zxid.ServerID) {
+	r.tookOver = true
+	if successor != r.opt.Zab.Self {
+		r.core.FollowSuccessor(successor)
+		return
+	}
+	if r.noRoom && r.election.RoomElsewhere() {
+		return
+	}
+	if r.core.Eligible() {
+		r.core.Lead()
+	}
+}
+
+// SetRoom reports whether the disk has room for another log segment. Without room the server gives up
+// leadership and does not stand for election, unless too few others have room
+// (rules foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. Call
+// SetRoom(false) again from time to time, because others may get room.
+func (r *Replica) SetRoom(room bool) {
+	r.noRoom = !room
+	if r.noRoom && r.core.IsLeader() && r.election.RoomElsewhere() {
+		r.stepDown("no room for the log")
+	}
+}
+
+// stepAside gives up leadership if this server's disk holds the cluster up, and the others are a quorum without it
+// (rule stuck-leader-steps-aside).
+func (r *Replica) stepAside() {
+	if r.core.HeldUpByDisk() && r.election.RoomElsewhere() {
+		r.stepDown("this server's disk does not answer")
+	}
+}
+
+// stepDown hands the leadership over. If no follower can take it, the servers elect a leader.
+func (r *Replica) stepDown(reason string) {
+	handedOver := r.core.HandOver(0, reason)
+	if !handedOver {
+		r.core.Leave(reason)
+	}
+}
+
+// Retire leaves leadership to other servers, as long as they are a quorum without this one
+// (rule drain-leaves-no-doubt). A leader hands over to the follower with the most records among those that are not
+// stopping too. That is not always possible, and others may hand over to this server later, so the caller repeats the
+// call.
+func (r *Replica) Retire() {
+	r.election.Retire()
+	if !r.core.IsLeader() || !r.election.RoomElsewhere() {
+		return
+	}
+	followers := r.core.Followers()
+	slices.SortStableFunc(followers, func(a, b zab.FollowerStatus) int { return cmp.Compare(b.Matched, a.Matched) })
+	for _, f := range followers {
+		if !r.election.Fit(f.Server) {
+			continue
+		}
+		handedOver := r.core.HandOver(f.Server, "this server is stopping")
+		if handedOver {
+			return
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package replica
+
+import (
+	"math"
+
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Kinds of messages that a follower's replica sends to its leader's over the broadcast's links.
+const (
+	// TransactionRequest carries clients' framed transactions.
+	TransactionRequest zab.Kind = leaderport.TransactionRequest
+	// SessionTouch carries the sessions whose clients were active recently, as u64 each.
+	SessionTouch zab.Kind = leaderport.SessionTouch
+	// ElectionCall asks the leader to step down, so that a new election starts.
+	ElectionCall zab.Kind = leaderport.ElectionCall
+	// HandOverCall asks the leader to give its leadership to the server in Seq.
+	HandOverCall zab.Kind = leaderport.HandOverCall
+)
+
+// KindName returns the name of any message on leader_port in logs and documentation.
+func KindName(k zab.Kind) string {
+	if name := leaderport.Name(uint8(k)); name != "" {
+		return name
+	}
+	return k.String()
+}
+
+// Message handles a message from leader_port.
+func (r *Replica) Message(id zab.LinkID, m *zab.Message) {
+	switch m.Kind {
+	case TransactionRequest, SessionTouch, ElectionCall, HandOverCall:
+		if r.core.IsFollower(id) {
+			r.fromFollower(m)
+		}
+	default:
+		r.core.Step(id, m)
+	}
+}
+
+// fromFollower handles a message that a follower's replica has sent to this leader's.
+func (r *Replica) fromFollower(m *zab.Message) {
+	switch m.Kind {
+	case TransactionRequest:
+		tree.EachFramed(m.Payload, r.propose)
+	case SessionTouch:
+		r.touch(m.Payload)
+	case ElectionCall:
+		r.core.Leave(electionReason)
+	case HandOverCall:
+		if m.Seq <= math.MaxUint32 {
+			r.core.HandOver(zxid.ServerID(m.Seq), handOverReason)
+		}
+	default: // the broadcast's own
+	}
+}
+
+// Submit orders a transaction or forwards it to the leader. It may be lost with the leader, or with the link to it.
+func (r *Replica) Submit(txn []byte) {
+	if r.core.Role() == zab.Leading {
+		r.propose(txn)
+		return
+	}
+	if len(r.forward)+len(txn) > forwardBytesMax {
+		r.sendForward()
+	}
+	r.forward = tree.Frame(r.forward, txn)
+}
+
+// forwardBytesMax limits a message of forwarded transactions; a single larger transaction is still sent.
+const forwardBytesMax = 1 << 20
+
+// sendForward sends the transactions that wait for the leader.
+func (r *Replica) sendForward() {
+	if len(r.forward) == 0 {
+		return
+	}
+	r.core.SendToLeader(zab.Message{Kind: TransactionRequest, Payload: r.forward})
+	// The message owns the buffer now, and the next one will probably need as much.
+	r.forward = make([]byte, 0, min(len(r.forward)+len(r.forward)/4, forwardBytesMax))
+}

@@ -1,0 +1,171 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Ready returns the outputs since the last call.
+func (r *Replica) Ready() Ready {
+	r.resume()
+	r.sendForward()
+	r.orderWaiting()
+	r.exchange()
+	r.noteBreak()
+	r.noteBatch()
+	out := r.out
+	r.out = Ready{}
+	out.ReadIndex = r.readsReached()
+	out.Apply = len(r.backlog.records) > 0
+	return out
+}
+
+// exchange passes news between broadcast and election until neither has any.
+func (r *Replica) exchange() {
+	for {
+		fromBroadcast := r.core.Ready()
+		r.merge(fromBroadcast)
+		r.handleEvents(fromBroadcast.Events)
+		r.refreshLocal()
+		r.election.SetLocal(r.local)
+
+		fromElection := r.election.Ready()
+		r.out.Election = append(r.out.Election, fromElection.Send...)
+		switch {
+		case fromElection.Suggestion != nil:
+			r.takeAdvice(fromElection.Suggestion)
+		case r.far(fromElection.Expected):
+			r.core.Expect(fromElection.Expected)
+		case r.tookOver:
+			r.tookOver = false
+		default:
+			return
+		}
+	}
+}
+
+// takeAdvice makes the broadcast lead or follow, as the election suggests.
+func (r *Replica) takeAdvice(s *election.Suggestion) {
+	r.out.Advice = append(r.out.Advice, *s)
+	if s.Lead {
+		r.core.Lead()
+		return
+	}
+	r.core.Leave(s.Reason) // in case this server is trying to lead
+	r.core.Follow(s.Follow)
+}
+
+// merge adds the broadcast's outputs to the replica's.
+func (r *Replica) merge(z zab.Ready) {
+	o := &r.out.Ready
+	o.Persist = append(o.Persist, z.Persist...)
+	o.Send = append(o.Send, z.Send...)
+	o.Close = append(o.Close, z.Close...)
+	o.ReadLog = append(o.ReadLog, z.ReadLog...)
+	o.SendSnapshot = append(o.SendSnapshot, z.SendSnapshot...)
+	o.Events = append(o.Events, z.Events...)
+	if z.Dial != 0 {
+		o.Dial = z.Dial
+	}
+	if len(z.Deliver) > 0 {
+		r.backlog.add(z.Deliver)
+		r.reportBacklog()
+	}
+	for _, g := range z.Grants {
+		r.noteGrant(g)
+	}
+}
+
+// handleEvents tells the election and session expiry about the broadcast's events.
+func (r *Replica) handleEvents(events []zab.Event) {
+	for _, e := range events {
+		switch e.Kind {
+		case zab.LeaderFailed:
+			r.election.LeaderFailed()
+		case zab.Established:
+			r.election.LeaderEstablished()
+			r.serversChanged = true
+		case zab.FollowFailed:
+			r.election.FollowFailed(e.Server)
+		case zab.BecameLooking:
+			r.expiry = nil
+			r.forward = nil
+			r.grants = nil
+			r.order = ordering{}
+			r.serversChanged = true
+		case zab.SyncStarted, zab.BecameFollowing, zab.BecameLeading, zab.EpochChosen, zab.HistoryAdopted,
+			zab.LinkRefused, zab.RenewalStarted, zab.TableDiffers, zab.TableFollowed:
+		case zab.MembersProposed, zab.MembersChanged:
+			r.serversChanged = true
+		case zab.LeadershipOffered:
+			r.election.LeaderLeft(e.Epoch)
+			r.offeredTo(e.Server)
+			r.takeOver(e.Server)
+		case zab.ServingStarted:
+			if e.Server != 0 {
+				r.election.Followed(e.Server)
+			}
+		}
+	}
+}
+
+// refreshLocal updates what the election must know about this server.
+func (r *Replica) refreshLocal() {
+	l := &r.local
+	l.Role = electionRole(r.core)
+	l.Last = r.core.Durable()
+	l.Leader, l.LeaderEpoch = r.core.Leader()
+	l.Established = r.core.Established()
+	l.Live = r.core.Role() != zab.Looking
+	l.Blank = r.core.Blank()
+	l.Eligible = r.core.Eligible()
+	l.Full = r.noRoom || r.core.Stuck()
+	if r.serversChanged {
+		r.serversChanged = false
+		l.Electorates = r.core.Electorates()
+		l.Peers = r.peers()
+		r.forgetPreferred()
+	}
+}
+
+func electionRole(c *zab.Core) election.Role {
+	switch c.Role() {
+	case zab.Looking:
+		return election.Looking
+	case zab.Leading:
+		return election.Leading
+	case zab.Following:
+		if !c.Voter() {
+			return election.Observing
+		}
+		return election.Following
+	}
+	return election.Looking
+}
+
+// SetGuests names the servers that get this one's heartbeats although they are no members, so that they can find and
+// follow the leader without a vote. The roster knows them, and limits them.
+func (r *Replica) SetGuests(guests []zxid.ServerID) {
+	r.guests = guests
+	r.serversChanged = true
+}
+
+// peers returns the servers that get this one's heartbeats: guests and the members of every configuration in
+// force, or those of the node table if there is no configuration yet.
+func (r *Replica) peers() []zxid.ServerID {
+	ids := slices.Clone(r.guests)
+	inForce := r.core.InForce()
+	if len(inForce) == 0 {
+		inForce = append(inForce, &zab.Configuration{Members: r.opt.Zab.Table})
+	}
+	for _, cfg := range inForce {
+		for i := range cfg.Members {
+			ids = append(ids, cfg.Members[i].ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id zxid.ServerID) bool { return id == r.opt.Zab.Self })
+}

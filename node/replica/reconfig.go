@@ -1,0 +1,195 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Reconfig says which changes of the membership clients may make.
+type Reconfig struct {
+	Enabled bool
+	// Address is that of a server without a node table; empty for others. The log has it only if there are other members.
+	Address string
+	// VotersMin is the number of voters that must remain, at least 1.
+	VotersMin int
+}
+
+// reconfigure carries out a client's reconfig. If the reconfig is refused, it returns a transaction that
+// reports the error to the client; otherwise nil.
+func (r *Replica) reconfigure(encoded []byte) []byte {
+	var txn tree.Transaction
+	if tree.DecodeTransaction(encoded, &txn) != nil {
+		return nil
+	}
+	code := r.tryReconfigure(&txn)
+	if code == wire.OK {
+		return nil
+	}
+	txn.Body = wire.AppendInt(nil, int32(code))
+	return tree.AppendTransaction(nil, &txn)
+}
+
+// tryReconfigure makes the same checks as ZooKeeper, in the same order.
+func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
+	var req wire.ReconfigRequest
+	body := wire.NewReader(txn.Body)
+	req.Decode(&body)
+	now := r.core.Configuration().Members
+	// A server without a node table has no address in the log until it gets other members.
+	alone := len(now) == 1 && now[0].Address == "" && r.opt.Reconfig.Address != ""
+	byOperator := txn.Settings&tree.SettingOperator != 0 // the origin has checked that
+	switch {
+	case !body.OK():
+		return wire.ErrMarshalling
+	case !r.opt.Reconfig.Enabled && !byOperator:
+		return wire.ErrReconfigDisabled
+	case alone && (len(req.Joining) == 0 || !byOperator): // only 'node add' works
+		return wire.ErrUnimplemented
+	case len(r.core.InForce()) > 1:
+		return wire.ErrReconfigInProgress
+	case req.ConfigID != -1 && zxid.Zxid(req.ConfigID) != r.state.ConfigZxid:
+		return wire.ErrBadVersion
+	}
+	if alone {
+		now = slices.Clone(now)
+		now[0].Address = r.opt.Reconfig.Address
+	}
+	members, ok := nextMembers(now, &req)
+	if !ok {
+		return wire.ErrBadArguments
+	}
+	if voters := (&zab.Configuration{Members: members}).Voters(); len(voters) < max(1, r.opt.Reconfig.VotersMin) {
+		return wire.ErrBadArguments
+	}
+	if err := r.core.CheckReconfigure(members); err != nil {
+		return reconfigCode(err)
+	}
+	if code := r.state.Tree.CheckReconfig(txn, r.opt.Settings); code != wire.OK {
+		return code
+	}
+	return reconfigCode(r.core.Reconfigure(members, txn.Origin, txn.Request))
+}
+
+func reconfigCode(err error) wire.ErrorCode {
+	switch {
+	case err == nil:
+		return wire.OK
+	case errors.Is(err, zab.ErrReconfigPending):
+		return wire.ErrReconfigInProgress
+	case errors.Is(err, zab.ErrReconfigMembers):
+		return wire.ErrBadArguments
+	}
+	return wire.ErrNewConfigNoQuorum
+}
+
+// nextMembers returns the members that a reconfig asks for: either a complete list, or the current one
+// without the leaving servers and with the joining ones. A joining server replaces a member with the same
+// number. Servers keep their weights and groups.
+func nextMembers(now []zab.Member, req *wire.ReconfigRequest) ([]zab.Member, bool) {
+	complete := len(req.NewMembers) > 0
+	if complete && len(req.Joining)+len(req.Leaving) > 0 {
+		return nil, false
+	}
+	leaving, ok := parseNumbers(string(req.Leaving))
+	if !ok {
+		return nil, false
+	}
+	joining, ok := parseMembers(string(req.Joining) + string(req.NewMembers)) // one of them is empty
+	if !ok {
+		return nil, false
+	}
+	grouped := slices.ContainsFunc(now, func(m zab.Member) bool { return m.Voter && m.Vote.Group != 0 })
+	for i := range joining {
+		m := &joining[i]
+		if present := memberIn(now, m.ID); present != nil {
+			m.Vote = present.Vote
+		} else if grouped && m.Voter {
+			return nil, false // its group is unknown
+		}
+	}
+	var staying []zab.Member
+	for _, m := range now {
+		if !complete && !slices.Contains(leaving, m.ID) && memberIn(joining, m.ID) == nil {
+			staying = append(staying, m)
+		}
+	}
+	next := slices.Concat(staying, joining)
+	slices.SortFunc(next, func(a, b zab.Member) int { return cmp.Compare(a.ID, b.ID) })
+	return next, distinctAddresses(staying, joining, complete)
+}
+
+func memberIn(members []zab.Member, id zxid.ServerID) *zab.Member {
+	return (&zab.Configuration{Members: members}).Member(id)
+}
+
+// membersMax limits the servers that a reconfig may name. A node table cannot have more rows either.
+const membersMax = 1000
+
+// parseNumbers reads a list of server numbers.
+func parseNumbers(text string) (ids []zxid.ServerID, ok bool) {
+	numbers := strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' })
+	if len(numbers) > membersMax {
+		return nil, false
+	}
+	for _, number := range numbers {
+		id, err := strconv.ParseUint(number, 10, 31)
+		if err != nil {
+			return nil, false
+		}
+		ids = append(ids, zxid.ServerID(id))
+	}
+	return ids, true
+}
+
+// parseMembers reads a list of lines as /zookeeper/config has them.
+func parseMembers(text string) (members []zab.Member, ok bool) {
+	for _, line := range strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == '\n' || c == '\r' }) {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "version=") {
+			continue
+		}
+		s, err := wire.ParseEnsembleServer(line)
+		if err != nil {
+			return nil, false
+		}
+		if s.Number == 0 || len(s.Others) > 0 || s.SecurePort != 0 {
+			return nil, false // only ZooKeeper's servers can have these
+		}
+		id := zxid.ServerID(s.Number)
+		if len(members) == membersMax || memberIn(members, id) != nil {
+			return nil, false
+		}
+		members = append(members, zab.Member{ID: id, Voter: !s.Observer, Address: s.String()})
+	}
+	return members, true
+}
+
+// distinctAddresses returns false if a joining server shares an address and port with another one. Like ZooKeeper, it accepts a
+// shared address for clients in a complete list.
+func distinctAddresses(present, joining []zab.Member, complete bool) bool {
+	used := map[string]bool{}
+	for i, m := range slices.Concat(present, joining) {
+		s, err := wire.ParseEnsembleServer(m.Line())
+		if err != nil {
+			continue // from a node table without addresses
+		}
+		if complete {
+			s.ClientPort = 0
+		}
+		for _, a := range []string{s.QuorumAddress(), s.ElectionAddress(), s.ClientAddress()} {
+			if a != "" && used[a] && i >= len(present) {
+				return false
+			}
+			used[a] = true
+		}
+	}
+	return true
+}

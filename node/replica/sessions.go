@@ -1,0 +1,141 @@
+package replica
+
+import (
+	"encoding/binary"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// Touch reports the local sessions whose clients were active since the last call.
+func (r *Replica) Touch(sessions []uint64) {
+	if r.expiry != nil {
+		for _, s := range sessions {
+			r.heardFrom(s)
+		}
+		return
+	}
+	var payload []byte
+	for _, s := range sessions {
+		payload = binary.LittleEndian.AppendUint64(payload, s)
+	}
+	r.core.SendToLeader(zab.Message{Kind: SessionTouch, Payload: payload})
+}
+
+// touch is Touch for the payload of a follower's message.
+func (r *Replica) touch(b []byte) {
+	if r.expiry == nil {
+		return
+	}
+	for ; len(b) >= 8; b = b[8:] {
+		r.heardFrom(binary.LittleEndian.Uint64(b))
+	}
+}
+
+// heardFrom restarts a session's timeout, even if a new leader has not reached that session in its table yet.
+func (r *Replica) heardFrom(session uint64) {
+	known := r.expiry.touch(session, r.now)
+	if known {
+		return
+	}
+	if s, ok := r.state.Tree.Session(session); ok {
+		r.expiry.add(session, clock.Millis(s.TimeoutMs), r.now)
+	}
+}
+
+// noteAttach keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent,
+// but waits for the answer.
+func (r *Replica) noteAttach(encoded []byte) {
+	if r.expiry == nil {
+		return
+	}
+	var txn tree.Transaction
+	if err := tree.DecodeTransaction(encoded, &txn); err != nil {
+		return
+	}
+	if r.state.Tree.MayAttach(&txn) {
+		r.heardFrom(txn.Session)
+		r.expiry.attaching(txn.Session, 1)
+	}
+}
+
+// expireMax limits the sessions that one tick expires. The next ticks expire the rest.
+const expireMax = 1000
+
+// expire proposes to close the sessions whose clients have been silent for too long.
+func (r *Replica) expire() {
+	if !r.core.CanPropose() {
+		return
+	}
+	if _, handedOver, _ := r.state.Tree.Mirror().Successor(); handedOver {
+		return // the other cluster decides
+	}
+	for _, due := range r.expiry.due(r.now, expireMax) {
+		s := due.session
+		if _, known := r.state.Tree.Session(s); !known || r.state.Tree.FromOriginal(s) {
+			continue // a copy lost it, or the original ends it, unless this cluster takes over
+		}
+		r.expiry.silences[s] = due.silence
+		closing := tree.Transaction{Op: tree.OpCloseSession, Session: s, Identities: r.state.IdentitiesOf(s)}
+		r.propose(tree.AppendTransaction(nil, &closing))
+	}
+}
+
+// considerExpiry lets a leader begin to expire sessions when it has applied its epoch record, however many later
+// records wait. A copy of another cluster gives all sessions their full timeout again when it takes charge.
+func (r *Replica) considerExpiry() {
+	wasCopy := r.copied
+	r.copied = !r.state.Tree.Mirror().InCharge()
+	if r.core.Role() != zab.Leading || !r.core.Serving() {
+		return
+	}
+	if r.expiry != nil {
+		if wasCopy && !r.copied {
+			r.startExpiry()
+		}
+		return
+	}
+	if _, epoch := r.core.Leader(); r.state.Zxid.Epoch() == epoch { // the table of sessions is complete
+		r.startExpiry()
+	}
+}
+
+// startExpiry restarts the timeout of every session. It runs once the epoch record is applied, when the
+// session table is complete.
+func (r *Replica) startExpiry() {
+	r.expiry = newExpiry(r.opt.ExpiryGranule, r.now)
+	r.reaper = reaper{next: r.now + r.opt.Reaping.Interval} // give clients of the old leader time to reconnect
+}
+
+// updateSessions keeps deadlines and connections up to date with the session table.
+func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink Sink) {
+	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
+		r.heardFrom(txn.Session)
+		r.expiry.attaching(txn.Session, -1)
+	}
+	if res.Failed() {
+		return
+	}
+	switch txn.Op {
+	case tree.OpCreateSession, tree.OpAttachSession:
+		if r.expiry != nil {
+			r.expiry.add(res.Session.ID, clock.Millis(res.Session.TimeoutMs), r.now)
+		}
+		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
+	case tree.OpCloseSession:
+		r.noteExpiry(txn, res)
+		if r.expiry != nil {
+			r.expiry.remove(res.Session.ID)
+		}
+		sink.SessionClosed(res)
+	default:
+		if txn.Origin == r.opt.Zab.Self {
+			// These are ordinary transactions, which servers of every version apply alike (decision 21).
+			for _, s := range res.Outdated {
+				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
+			}
+		}
+		sink.Written(txn, res)
+	}
+}

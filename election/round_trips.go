@@ -11,8 +11,8 @@ import (
 // Knows reports whether id is a server whose messages count.
 func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
 
-// forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is missing
-// there for a moment before it returns as a guest, and its link must stay up.
+// forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is
+// missing there for a moment before it returns as a guest, and its link must stay up.
 func (c *Core) forgetFormerPeers() {
 	if len(c.peers) <= len(c.local.Peers) {
 		return
@@ -49,8 +49,8 @@ func (c *Core) farthest() (longest clock.Millis) {
 	return longest
 }
 
-// roundLength returns how long a candidate waits for a quorum of answers. Round trips are not known for servers of earlier
-// releases, so it also doubles after each failure (rule retries-wait-longer).
+// roundLength returns how long a candidate waits for a quorum of answers. Round trips are not known for servers of
+// earlier releases, so it also doubles after each failure (rule retries-wait-longer).
 func (c *Core) roundLength() clock.Millis {
 	t := &c.opt.Timing
 	first := 2*t.Settle + t.Heartbeat + 2*c.farthest()

@@ -16,7 +16,7 @@ func TestNewDirectoryVotesOnlyAtTheVotersAddress(t *testing.T) {
 	s.acks(s.Committed(), link)
 	for _, there = range []bool{false, true} {
 		s.review()
-		if got := s.members.newest().binds(2, emptied); got != there {
+		if got := s.members.newest().countsVote(2, emptied); got != there {
 			t.Errorf("it is at the address: %v; it gets the vote: %v", there, got)
 		}
 	}

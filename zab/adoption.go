@@ -22,7 +22,7 @@ type pull struct {
 // meantime, because it promised this epoch.
 func (c *Core) pullFrom(l *link) {
 	c.enter(Pull)
-	c.meet(deviation.Pull)
+	c.noteDeviation(deviation.Pull)
 	c.lead.pull = pull{donor: l.id, donorLast: l.answer.Zxid}
 	c.event(Event{Kind: HistoryAdopted, Server: l.peer, Zxid: l.answer.Zxid})
 	c.send(l.id, Message{Kind: HistoryPull, Epoch: c.epoch, Zxid: c.last, Spans: slices.Clone(c.spans), Base: c.base})
@@ -46,8 +46,8 @@ func (c *Core) onDonorTruncate(l *link, m *Message) {
 	if !c.isDonor(l.id) {
 		return
 	}
-	c.progress()
-	c.meet(deviation.PullTruncation)
+	c.extendDeadline()
+	c.noteDeviation(deviation.PullTruncation)
 	if !c.canTruncateTo(m.Zxid) {
 		c.refuse(l, lacksCommitted(m.Zxid))
 		return
@@ -60,7 +60,7 @@ func (c *Core) onDonorProposal(l *link, m *Message) {
 	if !c.isDonor(l.id) {
 		return
 	}
-	c.progress()
+	c.extendDeadline()
 	ok := c.appendProposal(m, c.lead.donorLast)
 	if !ok {
 		c.refuse(l, fmt.Sprintf("its history does not continue this log after %s", m.Prev))

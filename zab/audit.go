@@ -33,10 +33,11 @@ func Audit(cores []*Core) error {
 
 // Deviations returns the situations that this server has met since it began to lead; none if it does not lead.
 // It is for tests that measure their reach.
-func (c *Core) Deviations() deviation.Set { return c.lead.met }
+func (c *Core) Deviations() deviation.Set { return c.lead.deviations }
 
-// meet notes that this leader is in a situation that the Zab paper does not have. The protocol never reads the notes.
-func (c *Core) meet(s deviation.Set) { c.lead.met |= s }
+// noteDeviation notes that this leader is in a situation that the Zab paper does not have. The protocol never reads
+// the notes.
+func (c *Core) noteDeviation(s deviation.Set) { c.lead.deviations |= s }
 
 // has reports whether this server's history includes z, in the log or in a snapshot. Every history includes 0.
 func (c *Core) has(z zxid.Zxid) bool {
@@ -152,7 +153,8 @@ func (c *Core) auditAgainst(other *Core) error {
 		return nil
 	}
 	if c.committed <= other.committed && !other.has(c.committed) {
-		return fmt.Errorf("it has committed %s, but the other has committed %s without that record", c.committed, other.committed)
+		return fmt.Errorf("it has committed %s, but the other has committed %s without that record",
+			c.committed, other.committed)
 	}
 	if l := c.lead.peer(other.opt.Self); l != nil && l.incarnation == other.opt.Incarnation {
 		return c.auditFollower(l, other)

@@ -2,7 +2,6 @@ package zab
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
@@ -119,7 +118,7 @@ func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	l.matched = max(l.matched, z)
 	l.freeWindow(z)
 	if c.phase == Synchronization {
-		c.progress()
+		c.extendDeadline()
 	}
 	c.advanceCommit()
 	c.maybeUpToDate(l)
@@ -142,7 +141,7 @@ func (c *Core) advanceCommit() {
 	}
 	c.setCommitted(z)
 	if z > c.durable {
-		c.meet(deviation.AheadOfDisk)
+		c.noteDeviation(deviation.AheadOfDisk)
 	}
 	if c.phase == Synchronization {
 		// The epoch record is committed, and with it the history that this leader took over.
@@ -202,27 +201,6 @@ func (c *Core) learnCommit(l *link, z zxid.Zxid) {
 	}
 	c.setCommitted(z)
 	c.deliver()
-}
-
-// rebind lets a voter that returned with a new data directory vote again. The voter has caught up;
-// the configuration that names its new directory commits without its vote
-// (rule votes-belong-to-directories). It must run at the voter's address (rule a-number-is-no-identity).
-func (c *Core) rebind(l *link) {
-	cfg := c.members.newest()
-	m := cfg.Member(l.peer)
-	if m == nil || !m.Voter || m.Incarnation == l.incarnation {
-		return
-	}
-	if c.members.pending() || !c.CanPropose() {
-		return // the next review tries again
-	}
-	if c.opt.AtAddress != nil && !c.opt.AtAddress(m, l.incarnation) {
-		return
-	}
-	next := Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: cfg.Table}
-	next.Member(l.peer).Incarnation = l.incarnation
-	c.meet(deviation.NewDirectory)
-	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, &next) })
 }
 
 // leaderMayServe reports whether this server leads, and has delivered its epoch record.

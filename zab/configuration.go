@@ -175,8 +175,8 @@ func (c *Configuration) weighted() bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.Voter && !m.Vote.Equal(quorum.Vote{}) })
 }
 
-// binds reports whether c counts the votes of server id with data directory inc.
-func (c *Configuration) binds(id zxid.ServerID, inc Incarnation) bool {
+// countsVote reports whether c counts the votes of server id with data directory inc.
+func (c *Configuration) countsVote(id zxid.ServerID, inc Incarnation) bool {
 	m := c.Member(id)
 	return m != nil && m.Voter && m.Incarnation == inc
 }

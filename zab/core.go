@@ -108,16 +108,24 @@ type Core struct {
 	spare    []record.Record // empty; the next value of appended
 	decoded  []record.Record // the records of the proposal that is being appended
 
-	lead      leadership
-	follow    followership
+	// The state of the current role. The other one is zero, and both are while the server is Looking.
+	lead   leadership
+	follow followership
+
+	// The remaining fields outlast the role.
+
+	roundTrips map[zxid.ServerID]clock.Millis // as the caller has measured them; timeouts grow with them
+	disk       diskWatch
+	firstTick  clock.Millis  // when this server started, for Options.FoundAlone
+	expected   zxid.ServerID // the server that was dialled before it was elected; see Expect
+
+	// timeouts counts the attempts to lead that found a quorum and then ran out of time, since the last one that
+	// succeeded. Each of them doubles the time that the next attempt gets.
+	timeouts int
+
+	// For following the node table (table.go).
 	yieldNext clock.Millis // earliest time of the next yield to another node table
 	started   []Member     // the members when this server was started; nil while it does not know them
-
-	firstTick  clock.Millis
-	roundTrips map[zxid.ServerID]clock.Millis
-	disk       diskWatch
-	timeouts   int           // attempts to lead that ran out of time after some progress, since the last that succeeded
-	expected   zxid.ServerID // the server that was dialled before it was elected
 }
 
 // New returns the Core of a server that has recovered rec from its disk.
@@ -162,7 +170,7 @@ func New(o Options, rec Recovered) *Core {
 // Tick advances the clock and does what is due.
 func (c *Core) Tick(now clock.Millis) {
 	if gap := now - c.now; gap > clock.PauseMax {
-		c.slept(gap)
+		c.discountPause(gap)
 	}
 	c.now = now
 	if c.firstTick == 0 {
@@ -184,11 +192,11 @@ func (c *Core) Step(id LinkID, m *Message) {
 		return
 	}
 	if c.role == Leading {
-		c.hearFollower(l, m)
+		c.noteFollowerActivity(l, m)
 		c.stepLeader(l, m)
 		return
 	}
-	c.hearLeader(l, m)
+	c.noteLeaderActivity(l, m)
 	c.stepFollower(l, m)
 }
 

@@ -11,7 +11,7 @@ import (
 
 // cursor is the position of one transfer of records, from a leader to a follower or from a donor to its
 // leader. The same cursor sends old records and new ones, so there is no switch from catching up to live
-// traffic at which a record could be lost (rule one-cursor). It is zero before stage copying.
+// traffic at which a record could be lost (rule one-cursor). It is zero before stage sendingSnapshot.
 type cursor struct {
 	// sent is where the other log ends once everything in flight has arrived. The next proposal continues there.
 	sent zxid.Zxid
@@ -82,18 +82,18 @@ func (cur *cursor) auditWindow() error {
 // proposalBytesMax bounds the records of one message.
 const proposalBytesMax = 1 << 20
 
-// pumpAll sends what a leader has collected since the last Ready: the ping for new reads, and for each follower
+// sendToFollowers sends what a leader has collected since the last Ready: the ping for new reads, and for each follower
 // the records and the commit point that it lacks.
-func (c *Core) pumpAll() {
+func (c *Core) sendToFollowers() {
 	if len(c.lead.reads) > 0 {
-		c.meet(deviation.ReadIndex)
+		c.noteDeviation(deviation.ReadIndex)
 	}
 	c.sendReads()
 	for _, l := range c.lead.links {
 		if !l.hasCursor() {
 			continue
 		}
-		c.pump(l)
+		c.sendProposals(l)
 		c.acknowledgeTo(l)
 		c.maybeSendCommit(l)
 	}
@@ -123,10 +123,10 @@ func (c *Core) cursorEnd(l *link) zxid.Zxid {
 	return c.committed
 }
 
-// pump sends as many records as the window allows. It reads older records from the log on disk, so
+// sendProposals sends as many records as the window allows. It reads older records from the log on disk, so
 // that a slow follower costs no memory (rule bounded-window).
-func (c *Core) pump(l *link) {
-	if l.stage == copying {
+func (c *Core) sendProposals(l *link) {
+	if l.stage == sendingSnapshot {
 		return // SnapshotSent will say where the records begin
 	}
 	if l.reading {

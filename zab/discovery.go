@@ -61,7 +61,7 @@ func (c *Core) maybeChooseEpoch() {
 	c.accepted = c.epoch
 	c.promisedTo = c.opt.Self
 	c.addPersist(PersistOp{Kind: PersistPromise, Epoch: c.epoch, To: c.opt.Self})
-	c.progress()
+	c.extendDeadline()
 	c.event(Event{Kind: EpochChosen, Epoch: c.epoch})
 }
 
@@ -88,7 +88,7 @@ const (
 // credible reports whether l's server may really have accepted e.
 func (c *Core) credible(l *link, e zxid.Epoch) bool {
 	most := (zxid.EpochMax-c.accepted)/voterAheadShare + 1
-	if !c.countedSomewhere(l) {
+	if !c.peerHasVote(l) {
 		most = min(most, learnerAheadMax)
 	}
 	return e <= c.accepted || e-c.accepted <= most
@@ -101,7 +101,7 @@ func (c *Core) onOwnPromise() {
 		return
 	}
 	c.lead.promised = true
-	c.progress()
+	c.extendDeadline()
 	for _, l := range c.lead.links {
 		if l.introduced() {
 			c.offerEpoch(l)
@@ -173,12 +173,12 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	l.stage = promised
 	l.answer = *m
 	if !m.Vote {
-		c.meet(deviation.NoVote)
+		c.noteDeviation(deviation.NoVote)
 	}
 	// Only a server's first answer is progress, or one that keeps reconnecting would extend the deadline for ever.
 	if c.phase != Broadcast && !slices.Contains(c.lead.answered, l.peer) {
 		c.lead.answered = append(c.lead.answered, l.peer)
-		c.progress()
+		c.extendDeadline()
 	}
 	if c.phase >= Synchronization {
 		c.startSync(l) // the leader was established without this follower
@@ -258,7 +258,7 @@ func (c *Core) mostRecentLog() *link {
 	for _, l := range c.lead.links {
 		// A voter that the newest configuration removes counts while the previous configuration is
 		// in force: it may have records that were committed since.
-		if !l.voted() || !c.countedSomewhere(l) {
+		if !l.voted() || !c.peerHasVote(l) {
 			continue
 		}
 		if l.answer.Zxid <= c.last {
@@ -273,7 +273,7 @@ func (c *Core) mostRecentLog() *link {
 
 // restartDiscovery chooses a higher epoch, and asks all followers again.
 func (c *Core) restartDiscovery() {
-	c.meet(deviation.Restart)
+	c.noteDeviation(deviation.Restart)
 	c.abandonEpoch(introduced)
 	c.maybeChooseEpoch()
 }

@@ -47,7 +47,7 @@
 //     not its own, it copies it in the extra phase Pull (adoption.go), and counts the promises again.
 //  5. The leader is now established, and appends the epoch record (e,0) to its log (establish). It finds the
 //     last record that it shares with each follower, has the follower drop what comes after that, and sends
-//     the rest of its log (openCursor, pump).
+//     the rest of its log (openCursor, sendProposals).
 //  6. When a quorum has the epoch record on disk, that record is committed, and so is the whole history before
 //     it (advanceCommit). The leader enters Broadcast. It sends UpToDate to each follower that has caught
 //     up (maybeUpToDate), which then serves clients.
@@ -56,7 +56,7 @@
 //
 //  1. Propose gives the transaction the next zxid, and appends it to the log in memory.
 //  2. The next Ready asks the caller to append it on disk (flushAppends), and at the same time to send it to
-//     the followers in a Proposal (pump). Everything proposed between two calls of Ready is one batch.
+//     the followers in a Proposal (sendProposals). Everything proposed between two calls of Ready is one batch.
 //  3. A follower appends the record if it continues its log (onProposal). When its caller reports Persisted, it
 //     sends Acknowledge (acknowledge).
 //  4. The leader commits the record when a quorum has it on disk (advanceCommit), which need not include the leader.
@@ -67,12 +67,12 @@
 //
 // A follower leaves a leader that is silent (checkLeader) or refuses connections (DialFailed). A leader steps
 // down when no quorum answers its pings (tickLeader). Both are Looking again, and a new leader goes through
-// the steps above. It has every committed record: a quorum stored that record, a quorum has promised the new
-// epoch, and the two share a server, whose log the leader has considered in step 4.
+// the six steps of "A new leader". It has every committed record: a quorum stored that record, a quorum has
+// promised the new epoch, and the two share a server, whose log the leader has considered in step 4.
 //
 // A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
 // applied; the rest of the log waits for a leader. If an established leader exists, the server goes through
-// steps 1, 3, 5 and 6 on its own, while the others keep writing. There it drops the records that were never
+// those steps on its own, while the others keep writing. There it drops the records that were never
 // committed (onTruncate), or gets a snapshot if the leader's log does not reach back far enough (snapshot.go).
 //
 // # Deviations from the published protocol

@@ -15,7 +15,7 @@ func (c *Core) Doubt(id zxid.ServerID, z zxid.Zxid) string {
 	switch {
 	case l == nil:
 		return "is not connected"
-	case !c.answers(l):
+	case !c.responsive(l):
 		return "does not answer"
 	case !l.caughtUp():
 		return "is catching up"
@@ -27,7 +27,7 @@ func (c *Core) Doubt(id zxid.ServerID, z zxid.Zxid) string {
 
 // doubtAboutDirectory is the part of Doubt that is the same for the leader and its followers.
 func (c *Core) doubtAboutDirectory(id zxid.ServerID, incarnation Incarnation, z zxid.Zxid) string {
-	if c.members.any(func(cfg *Configuration) bool { return cfg.voter(id) && !cfg.binds(id, incarnation) }) {
+	if c.members.any(func(cfg *Configuration) bool { return cfg.voter(id) && !cfg.countsVote(id, incarnation) }) {
 		return "has a new data directory, which cannot vote yet"
 	}
 	if c.Acknowledged(id) < z {

@@ -14,9 +14,9 @@ import (
 type followership struct {
 	attachment
 
-	// The leader counts as lost when both lastContact and alive are older than patience. That timeout has a random
+	// The leader counts as lost when both lastContact and alive are older than timeout. That has a random
 	// part, so that the followers do not all begin an election at once.
-	patience    clock.Millis
+	timeout     clock.Millis
 	lastContact clock.Millis // when the leader's last message arrived, on any link
 	alive       clock.Millis // when its last heartbeat of the election arrived that counted; see Alive
 

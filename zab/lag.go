@@ -19,8 +19,8 @@ type diskWatch struct {
 	usual clock.Millis
 }
 
-// diskMoved notes that the disk has completed an operation.
-func (c *Core) diskMoved() {
+// noteDiskProgress notes that the disk has completed an operation.
+func (c *Core) noteDiskProgress() {
 	d := &c.disk
 	if wait := c.now - d.since; wait > 0 {
 		d.usual = max(min(wait, c.opt.Timing.SyncLimit), d.usual-d.usual/8)
@@ -38,7 +38,7 @@ func (c *Core) DiskWait() clock.Millis {
 
 // diskTimeout returns how long the disk may complete nothing before it counts as stuck.
 func (c *Core) diskTimeout() clock.Millis {
-	return grown(c.opt.Timing.Disk, 2*c.disk.usual, c.opt.Timing.SyncLimit)
+	return extended(c.opt.Timing.Disk, 2*c.disk.usual, c.opt.Timing.SyncLimit)
 }
 
 // Stuck reports whether this server's disk has made no progress for much longer than it usually needs.
@@ -104,7 +104,7 @@ func (c *Core) timeFollowers() {
 // synced reports whether l's server is up to date, answers, and gets new records on its disk in time
 // (rule synced-means-durable).
 func (c *Core) synced(l *link) bool {
-	return l.caughtUp() && c.answers(l) && l.lag.at(c.now) <= c.patience(2*c.opt.Timing.Disk, l.peer)
+	return l.caughtUp() && c.responsive(l) && l.lag.at(c.now) <= c.timeoutFor(2*c.opt.Timing.Disk, l.peer)
 }
 
 // checkLag stops serving clients while this follower is far behind its leader (rule laggards-send-clients-away). It
@@ -118,7 +118,7 @@ func (c *Core) checkLag() {
 	}
 	f.lag.note(c.now, c.applied(), f.leaderCommit)
 	behind := f.lag.at(c.now)
-	small := c.patience(c.opt.Timing.Peer, c.leader)
+	small := c.timeoutFor(c.opt.Timing.Peer, c.leader)
 	limit := max(small, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit)
 	if c.Stuck() {
 		limit = small // it will not catch up, so there is no point in waiting
@@ -156,7 +156,7 @@ func (c *Core) Prompt(id zxid.ServerID) bool {
 	if !c.Synced(id) {
 		return false
 	}
-	limit := c.patience(c.opt.Timing.Peer, id) + 2*c.disk.usual
+	limit := c.timeoutFor(c.opt.Timing.Peer, id) + 2*c.disk.usual
 	return c.lead.peer(id).lag.at(c.now) <= limit
 }
 

@@ -48,7 +48,7 @@ type leadership struct {
 
 	commitLag lag // how long the oldest uncommitted record has waited
 
-	met deviation.Set // for tests that measure their reach
+	deviations deviation.Set // for tests that measure their reach
 }
 
 // attempt is a leader's state in one epoch. While Core.epoch is 0, only foundation may be set. The leader is
@@ -110,7 +110,7 @@ func (c *Core) duplicatesVoter(l, old *link) bool {
 		return false
 	}
 	cfg := c.members.newest()
-	return cfg != nil && old.counted(cfg)
+	return cfg != nil && old.hasVoteIn(cfg)
 }
 
 // dropLink forgets a follower's link. If it was the donor's, the leader keeps the records received
@@ -120,7 +120,7 @@ func (c *Core) dropLink(id LinkID) {
 	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
 	if c.isDonor(id) {
 		c.lead.pull = pull{donorLast: c.last}
-		c.meet(deviation.DonorLost)
+		c.noteDeviation(deviation.DonorLost)
 	}
 }
 
@@ -190,7 +190,7 @@ func (c *Core) tickLeader() {
 	if c.phase == Broadcast {
 		c.timeouts = 0
 	}
-	c.hangUp()
+	c.closeSilentLinks()
 	c.timeFollowers()
 	if c.phase == Pull {
 		c.maybeFinishPull()
@@ -206,7 +206,7 @@ func (c *Core) tickLeader() {
 // stepDownWithoutQuorum implements rule step-down-without-quorum. It counts as a failure to lead, so that the others
 // try first in the next election: this server's leader_port may be the problem (rule failed-leader-waits).
 func (c *Core) stepDownWithoutQuorum() {
-	waited := grown(c.opt.Timing.Quorum, roundTripsExtra*c.farthest(), c.opt.Timing.SyncLimit)
+	waited := extended(c.opt.Timing.Quorum, roundTripsExtra*c.farthest(), c.opt.Timing.SyncLimit)
 	reason := fmt.Sprintf("no quorum answered for %d ms", waited)
 	c.event(Event{Kind: LeaderFailed, Epoch: c.epoch, Detail: reason})
 	c.becomeLooking(reason)
@@ -277,7 +277,7 @@ func (c *Core) heardLately(m *Member) bool {
 		return true
 	}
 	at, ok := c.lead.heard[m.Incarnation]
-	return ok && c.now-at <= c.patience(c.opt.Timing.Quorum, m.ID)
+	return ok && c.now-at <= c.timeoutFor(c.opt.Timing.Quorum, m.ID)
 }
 
 // ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in

@@ -45,32 +45,32 @@ type exchange struct {
 
 // stage is how far a leader has synchronized a follower. These functions change it, and no others:
 //
-//	onFollowerInfo  any stage    -> introduced  the follower says who it is, and what it has accepted
-//	offerEpoch      introduced   -> asked       this leader's own promise is durable
-//	onAckEpoch      asked        -> promised    the follower answers this offer, not an earlier one
-//	openCursor      promised     -> streaming   the leader is established
-//	                             -> copying     the same, but the log does not reach back far enough
-//	SnapshotSent    copying      -> streaming
-//	maybeUpToDate   streaming    -> upToDate    the follower has nearly everything that is committed
-//	abandonEpoch    later stages -> introduced  another epoch is needed
-//	                any stage    -> connected   the same, in a renewal: the follower introduces itself again
+//	onFollowerInfo  any stage       -> introduced       the follower says who it is, and what it has accepted
+//	offerEpoch      introduced      -> asked            this leader's own promise is durable
+//	onAckEpoch      asked           -> promised         the follower answers this offer, not an earlier one
+//	openCursor      promised        -> streaming        the leader is established
+//	                                -> sendingSnapshot  the same, but the log does not reach back far enough
+//	SnapshotSent    sendingSnapshot -> streaming
+//	maybeUpToDate   streaming       -> upToDate         the follower has nearly everything that is committed
+//	abandonEpoch    later stages    -> introduced       another epoch is needed
+//	                any stage       -> connected        the same, in a renewal: the follower introduces itself again
 //
 // Before promised, the leader sends no records, so the answer describes the follower's log as it is. A
 // follower's own link has a stage only while the follower sends its history to the leader (onHistoryPull).
 type stage uint8
 
 const (
-	connected  stage = iota // waiting for follower_info
-	introduced              // follower_info received
-	asked                   // new_epoch sent, waiting for ack_epoch
-	promised                // ack_epoch received
-	copying                 // sending a snapshot
-	streaming               // sending records
-	upToDate                // sending records, and the follower may serve clients
+	connected       stage = iota // waiting for follower_info
+	introduced                   // follower_info received
+	asked                        // new_epoch sent, waiting for ack_epoch
+	promised                     // ack_epoch received
+	sendingSnapshot              // waiting for the caller to send a snapshot
+	streaming                    // sending records
+	upToDate                     // sending records, and the follower may serve clients
 )
 
-// counted reports whether cfg counts the vote of l's server.
-func (l *link) counted(cfg *Configuration) bool { return cfg.binds(l.peer, l.incarnation) }
+// hasVoteIn reports whether cfg counts the vote of l's server.
+func (l *link) hasVoteIn(cfg *Configuration) bool { return cfg.countsVote(l.peer, l.incarnation) }
 
 // introduced reports whether l's server has sent the follower_info that the leader needs to choose an epoch.
 func (l *link) introduced() bool { return l.stage >= introduced }
@@ -79,7 +79,7 @@ func (l *link) introduced() bool { return l.stage >= introduced }
 func (l *link) voted() bool { return l.stage >= promised && l.answer.Vote }
 
 // hasCursor reports whether synchronization has begun on l, so that the fields of its cursor have a meaning.
-func (l *link) hasCursor() bool { return l.stage >= copying }
+func (l *link) hasCursor() bool { return l.stage >= sendingSnapshot }
 
 // caughtUp reports whether l's server has acknowledged everything that was committed when it was called up to date.
 // On a slow link, that can be long after the up_to_date message was sent.

@@ -82,7 +82,7 @@ type Recovered struct {
 	Applied    zxid.Zxid     // the last record in the state machine; it is committed
 	// AppliedChain is the chain at Applied.
 	AppliedChain uint64
-	Tail         []record.Record
+	Tail         []record.Record // the records after Applied
 	// Committed is the newest configuration known to be committed, and CommittedAt the record that
 	// carried it; nil in a directory that was never used.
 	Committed   *Configuration

@@ -32,7 +32,7 @@ func (c *Core) acknowledgeTo(l *link) {
 	}
 	l.leaderHas = c.durable
 	c.lead.acknowledged = c.durable
-	c.meet(deviation.Pair)
+	c.noteDeviation(deviation.Pair)
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 

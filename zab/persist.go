@@ -94,7 +94,7 @@ func (c *Core) flushAppends() {
 func (c *Core) Persisted(seq uint64) {
 	for c.persist.has(seq) {
 		op := c.persist.pop()
-		c.diskMoved()
+		c.noteDiskProgress()
 		c.onPersisted(op)
 	}
 	c.afterDurable()

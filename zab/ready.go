@@ -130,9 +130,9 @@ func (r *Ready) emptied() Ready {
 func (c *Core) Ready() Ready {
 	c.flushAppends()
 	if c.role == Leading {
-		c.pumpAll()
+		c.sendToFollowers()
 	} else if l := c.follow.link; l != nil && l.hasCursor() {
-		c.pump(l) // this follower is a donor
+		c.sendProposals(l) // this follower is a donor
 	}
 	r := c.ready
 	c.ready = c.previous.emptied()

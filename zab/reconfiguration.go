@@ -30,25 +30,25 @@ func (c *Core) Reconfigure(members []Member, origin zxid.ServerID, request uint6
 	}
 	next.Origin = origin
 	next.Request = request
-	c.orderMembers(next)
+	c.proposeMembers(next)
 	return nil
 }
 
-// orderMembers proposes a configuration.
-func (c *Core) orderMembers(next *Configuration) {
+// proposeMembers proposes a configuration.
+func (c *Core) proposeMembers(next *Configuration) {
 	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, next) })
-	c.meet(deviation.Change)
-	c.leadMembers()
+	c.noteDeviation(deviation.Change)
+	c.noteNewestMembers()
 }
 
-// leadMembers notes what the newest configuration means for this established leader.
-func (c *Core) leadMembers() {
+// noteNewestMembers notes what the newest configuration means for this established leader.
+func (c *Core) noteNewestMembers() {
 	c.lead.leaving = c.leaving()
 	if c.lead.leaving {
-		c.meet(deviation.LeaderRemoved)
+		c.noteDeviation(deviation.LeaderRemoved)
 	}
 	if c.members.any((*Configuration).weighted) {
-		c.meet(deviation.Weights)
+		c.noteDeviation(deviation.Weights)
 	}
 }
 
@@ -83,9 +83,9 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	return next, nil
 }
 
-// directoryOf returns the data directory that m gets in the configuration after cfg (rule votes-belong-to-directories). A
-// member keeps its own. A server that joins or becomes a voter gets the one with which it is up to date now; otherwise it
-// gets none, and rebind names it later.
+// directoryOf returns the data directory that m gets in the configuration after cfg
+// (rule votes-belong-to-directories). A member keeps its own. A server that joins or becomes a voter gets the one
+// with which it is up to date now; otherwise it gets none, and rebind names it later.
 func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
 	if old := cfg.Member(m.ID); old != nil {
 		promoted := m.Voter && !old.Voter
@@ -103,10 +103,10 @@ func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
 // connected and nearly up to date.
 func (c *Core) withinReach(next *Configuration, m *Member) bool {
 	if m.ID == c.opt.Self {
-		return c.bound(next)
+		return c.hasVoteIn(next)
 	}
 	l := c.lead.peer(m.ID)
-	return l != nil && l.counted(next) && c.nearlyCurrent(l)
+	return l != nil && l.hasVoteIn(next) && c.nearlyCurrent(l)
 }
 
 // nearlyCurrent reports whether a follower keeps up, and has nearly all committed records.
@@ -118,14 +118,7 @@ func (c *Core) nearlyCurrent(l *link) bool {
 // stops proposing (rule removed-leader-hands-over).
 func (c *Core) leaving() bool {
 	cfg := c.members.newest()
-	return cfg != nil && !c.bound(cfg)
-}
-
-// boundSomewhere reports whether a configuration in force counts this server's vote. A server that
-// a pending configuration removes may still have to lead, because it can be the only one that has
-// that record.
-func (c *Core) boundSomewhere() bool {
-	return c.members.any(c.bound)
+	return cfg != nil && !c.hasVoteIn(cfg)
 }
 
 // HandOver gives leadership to follower to, or to the one with the most records if to is 0. It returns
@@ -141,8 +134,8 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	offered := Event{Kind: LeadershipOffered, Server: successor.peer, Epoch: c.epoch}
 	for _, l := range c.lead.links {
 		// The successor should have everything that was proposed so far.
-		if l.stage >= copying {
-			c.pump(l)
+		if l.hasCursor() {
+			c.sendProposals(l)
 		}
 		c.send(l.id, Message{Kind: HandOver, Epoch: c.epoch, Seq: uint64(successor.peer)})
 	}
@@ -151,14 +144,14 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	return true
 }
 
-// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, no other
-// server will do.
+// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, no
+// other server will do.
 func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 	for _, l := range c.lead.links {
 		if wanted != 0 && l.peer != wanted {
 			continue
 		}
-		if !c.synced(l) || !l.counted(c.members.committed.c) {
+		if !c.synced(l) || !l.hasVoteIn(c.members.committed.c) {
 			continue
 		}
 		if best == nil || l.matched > best.matched {
@@ -171,10 +164,31 @@ func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 // onHandOver stops following: the leader has named its successor. That is only a hint about whom to
 // follow; discovery decides.
 func (c *Core) onHandOver(m *Message) {
-	if m.Epoch != c.epoch || c.epoch == 0 || m.Seq == 0 {
+	if !c.inEpoch(m) || m.Seq == 0 {
 		return
 	}
 	from := c.leader
 	c.becomeLooking(fmt.Sprintf("server %d hands over its leadership", from))
 	c.event(Event{Kind: LeadershipOffered, Server: zxid.ServerID(m.Seq), Epoch: m.Epoch})
+}
+
+// rebind lets a voter that returned with a new data directory vote again. The voter has caught up;
+// the configuration that names its new directory commits without its vote
+// (rule votes-belong-to-directories). It must run at the voter's address (rule a-number-is-no-identity).
+func (c *Core) rebind(l *link) {
+	cfg := c.members.newest()
+	m := cfg.Member(l.peer)
+	if m == nil || !m.Voter || m.Incarnation == l.incarnation {
+		return
+	}
+	if c.members.pending() || !c.CanPropose() {
+		return // the next review tries again
+	}
+	if c.opt.AtAddress != nil && !c.opt.AtAddress(m, l.incarnation) {
+		return
+	}
+	next := Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: cfg.Table}
+	next.Member(l.peer).Incarnation = l.incarnation
+	c.noteDeviation(deviation.NewDirectory)
+	c.propose(c.last+1, record.Config, func(dst []byte) []byte { return AppendConfiguration(dst, &next) })
 }

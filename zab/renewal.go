@@ -17,9 +17,9 @@ func (c *Core) canRenew() bool {
 // caller asks for it. canRenew must hold.
 func (c *Core) renew() {
 	c.lead.renewing = true
-	c.meet(deviation.Renewal)
+	c.noteDeviation(deviation.Renewal)
 	c.abandonEpoch(connected)
-	c.progress()
+	c.extendDeadline()
 	for _, l := range c.lead.links {
 		c.send(l.id, Message{Kind: AskInfo})
 	}
@@ -63,7 +63,7 @@ func (c *Core) onStuckFollower(l *link) {
 		c.lead.nextStuckRenewal = c.now + c.opt.Timing.Progress
 	case Discovery:
 		// Only a voter is worth starting over for: the quorum may need it.
-		if c.epoch != 0 && c.countedSomewhere(l) {
+		if c.epoch != 0 && c.peerHasVote(l) {
 			c.restartDiscovery()
 		}
 	case NoPhase, Pull, Synchronization:

@@ -19,11 +19,11 @@ type Snapshot struct {
 	ConfigZxid zxid.Zxid
 }
 
-// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller asks right before it
-// sends one: any other snapshot would replace records that the receiver may have acknowledged.
+// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller asks right
+// before it sends one: any other snapshot would replace records that the receiver may have acknowledged.
 func (c *Core) AwaitsSnapshot(id LinkID) bool {
 	l := c.link(id)
-	return l != nil && l.stage == copying
+	return l != nil && l.stage == sendingSnapshot
 }
 
 // SnapshotSent reports that the snapshot as of z was sent on link id. The records after z follow it.
@@ -53,7 +53,7 @@ func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
 		c.follow.upToDate = false
 		c.follow.serving = false
 	} else {
-		c.meet(deviation.PullSnapshot)
+		c.noteDeviation(deviation.PullSnapshot)
 	}
 	c.installing++
 	c.addPersist(PersistOp{Kind: PersistInstall, Zxid: s.Zxid, Link: id})

@@ -65,7 +65,7 @@ func (c *Core) Eligible() bool {
 		alone := len((&Configuration{Members: c.opt.Table}).Voters()) == 1
 		return c.Voter() && (!alone || c.now-c.firstTick >= c.opt.FoundAlone)
 	}
-	return c.boundSomewhere()
+	return c.hasVote()
 }
 
 // Electorates returns the sets of voters of which a quorum each is needed.
@@ -110,7 +110,7 @@ func (c *Core) LostVotes() string {
 	}
 	var lost []string
 	for _, l := range c.lead.links {
-		if c.isVoter(l.peer) && !c.countedSomewhere(l) {
+		if c.isVoter(l.peer) && !c.peerHasVote(l) {
 			lost = append(lost, fmt.Sprintf("server %d", l.peer))
 		}
 	}

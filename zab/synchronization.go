@@ -14,17 +14,17 @@ import (
 
 // establish appends the epoch record and starts to synchronize the followers that have answered.
 func (c *Core) establish() {
-	if c.lead.foundation == nil && !c.boundSomewhere() {
+	if c.lead.foundation == nil && !c.hasVote() {
 		c.becomeLooking("the adopted history removes this server from the voters")
 		return
 	}
 	var body []byte // empty, except in the first epoch record of a cluster
 	if c.lead.foundation != nil {
 		body = AppendConfiguration(nil, c.lead.foundation)
-		c.meet(deviation.Founding)
+		c.noteDeviation(deviation.Founding)
 	}
 	if c.members.pending() {
-		c.meet(deviation.InheritedChange)
+		c.noteDeviation(deviation.InheritedChange)
 	}
 	c.enter(Synchronization)
 	c.lead.foundation = nil
@@ -37,9 +37,9 @@ func (c *Core) establish() {
 	}
 
 	c.propose(zxid.New(c.epoch, 0), record.Epoch, func(dst []byte) []byte { return append(dst, body...) })
-	c.meet(deviation.EpochRecord)
-	c.leadMembers()
-	c.progress()
+	c.noteDeviation(deviation.EpochRecord)
+	c.noteNewestMembers()
+	c.extendDeadline()
 
 	servers := 1 // the leader
 	for _, l := range c.lead.links {
@@ -70,24 +70,24 @@ func (c *Core) startSync(l *link) {
 	mode := c.openCursor(l, l.answer.Spans, l.answer.Zxid, l.answer.Base)
 	switch mode {
 	case syncSnapshot:
-		c.meet(deviation.Snapshot)
+		c.noteDeviation(deviation.Snapshot)
 	case syncTruncate:
-		c.meet(deviation.Truncation)
+		c.noteDeviation(deviation.Truncation)
 	case syncDiff:
 	}
 	if !c.members.votes(l.peer) {
-		c.meet(deviation.Observer)
+		c.noteDeviation(deviation.Observer)
 	}
 	c.event(Event{Kind: SyncStarted, Server: l.peer, Zxid: l.sent, Detail: mode.String(), Snapshot: mode == syncSnapshot})
 }
 
 // openCursor places l's cursor after the last record that this log shares with the other one, which has the epoch
-// vector spans and the records after base up to last. From there, pump sends the records.
+// vector spans and the records after base up to last. From there, sendProposals sends the records.
 func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) syncMode {
 	l.cursor = cursor{}
 	common, ok := c.resumePoint(spans, base)
 	if !ok {
-		l.stage = copying
+		l.stage = sendingSnapshot
 		c.ready.SendSnapshot = append(c.ready.SendSnapshot, l.id)
 		return syncSnapshot
 	}

@@ -32,14 +32,14 @@ func (c *Core) followTable() {
 		if situation.Request() != nil {
 			c.event(Event{Kind: TableFollowed, Count: len(next.Members)})
 		}
-		c.orderMembers(next)
+		c.proposeMembers(next)
 	case nodetable.Readdress:
 		cfg := c.members.newest()
 		next := &Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: cfg.Table}
 		for _, row := range step.Rows {
 			next.Member(row.ID).Address = row.Address
 		}
-		c.orderMembers(next)
+		c.proposeMembers(next)
 	case nodetable.Yield:
 		c.yieldTo(step.Successors)
 	}
@@ -104,9 +104,9 @@ func (c *Core) tableSituation() nodetable.Situation {
 		return s
 	}
 	s.Connected = make([]nodetable.Server, 0, 1+len(c.lead.links))
-	s.Connected = append(s.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.bound(cfg), UpToDate: true})
+	s.Connected = append(s.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.hasVoteIn(cfg), UpToDate: true})
 	for _, l := range c.lead.links {
-		s.Connected = append(s.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.counted(cfg), UpToDate: c.nearlyCurrent(l)})
+		s.Connected = append(s.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.hasVoteIn(cfg), UpToDate: c.nearlyCurrent(l)})
 	}
 	return s
 }

@@ -12,7 +12,7 @@ func (c *Core) Lead() {
 	}
 	c.become(Leading, Discovery, c.opt.Self)
 	c.lead = leadership{
-		deadline: c.now + c.establishPatience(),
+		deadline: c.now + c.establishTimeout(),
 		nextPing: c.now,
 		heard:    make(map[Incarnation]clock.Millis),
 	}
@@ -30,7 +30,7 @@ func (c *Core) Follow(id zxid.ServerID) {
 	}
 	c.become(Following, Discovery, id)
 	jitter := clock.Millis(c.opt.Random.Int64N(followJitter))
-	c.follow = followership{lastContact: c.now, patience: c.opt.Timing.Follow + jitter}
+	c.follow = followership{lastContact: c.now, timeout: c.opt.Timing.Follow + jitter}
 	c.event(Event{Kind: BecameFollowing, Server: id, Zxid: c.last})
 	c.ready.Dial = id
 	if id == c.expected { // that dial may have come too early
@@ -44,7 +44,7 @@ func (c *Core) Follow(id zxid.ServerID) {
 func (c *Core) FollowSuccessor(id zxid.ServerID) {
 	c.Follow(id)
 	if c.role == Following {
-		c.follow.askAgain = c.now + c.patience(c.opt.Timing.Quorum, id)
+		c.follow.askAgain = c.now + c.timeoutFor(c.opt.Timing.Quorum, id)
 	}
 }
 

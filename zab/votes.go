@@ -14,15 +14,24 @@ func (c *Core) isVoter(id zxid.ServerID) bool {
 	return cfg.voter(id)
 }
 
-// bound reports whether cfg counts this server's own vote.
-func (c *Core) bound(cfg *Configuration) bool { return cfg.binds(c.opt.Self, c.opt.Incarnation) }
+// hasVoteIn reports whether cfg counts this server's own vote.
+func (c *Core) hasVoteIn(cfg *Configuration) bool {
+	return cfg.countsVote(c.opt.Self, c.opt.Incarnation)
+}
 
-// countedSomewhere reports whether a configuration in force counts l's vote. While a cluster is
+// hasVote reports whether a configuration in force counts this server's vote. A server that
+// a pending configuration removes may still have to lead, because it can be the only one that has
+// that record.
+func (c *Core) hasVote() bool {
+	return c.members.any(c.hasVoteIn)
+}
+
+// peerHasVote reports whether a configuration in force counts l's vote. While a cluster is
 // being founded there is none, and every server counts.
-func (c *Core) countedSomewhere(l *link) bool {
+func (c *Core) peerHasVote(l *link) bool {
 	force := c.members.inForce()
 	for _, p := range force {
-		if l.counted(p.c) {
+		if l.hasVoteIn(p.c) {
 			return true
 		}
 	}
@@ -41,10 +50,10 @@ func (c *Core) quorumOfLinks(has func(*link) bool) bool {
 	for _, p := range force {
 		agrees := func(m *Member) bool {
 			if m.ID == c.opt.Self {
-				return c.bound(p.c)
+				return c.hasVoteIn(p.c)
 			}
 			l := c.lead.peer(m.ID)
-			return l != nil && l.counted(p.c) && has(l)
+			return l != nil && l.hasVoteIn(p.c) && has(l)
 		}
 		if !p.c.Quorum(agrees) {
 			return false

@@ -547,7 +547,7 @@ func (w *walk) mayWipe(victim *walkServer) bool {
 				if v := m.Member(o.id); v == nil || !v.Voter || o == victim {
 					continue
 				}
-				if !m.binds(o.id, o.inc) {
+				if !m.countsVote(o.id, o.inc) {
 					return false
 				}
 				others++

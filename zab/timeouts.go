@@ -1,0 +1,219 @@
+package zab
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file tells a slow server from a dead one (rule slow-is-not-dead, decision 17).
+
+const (
+	// roundTripsExtra is how many round trips a timeout grows by: enough to connect with TLS, or to repeat a lost packet.
+	roundTripsExtra = 3
+	// stallsMax is how many timeouts a link may be silent while the other server's heartbeats arrive. TCP needs that long
+	// if it loses a packet three times.
+	stallsMax = 3
+)
+
+// extended returns a timeout with an allowance added. The allowance does not take it beyond limit.
+func extended(timeout, allowance, limit clock.Millis) clock.Millis {
+	return max(timeout, min(timeout+allowance, limit))
+}
+
+// SetRoundTrip reports the measured round trip to a server. The caller reports 0 for a server that has left.
+func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
+	if took == 0 {
+		delete(c.roundTrips, id)
+		return
+	}
+	if c.roundTrips == nil {
+		c.roundTrips = make(map[zxid.ServerID]clock.Millis)
+	}
+	c.roundTrips[id] = took
+}
+
+// timeoutFor extends a timeout by the distance to id (rule timeouts-follow-round-trips).
+func (c *Core) timeoutFor(timeout clock.Millis, id zxid.ServerID) clock.Millis {
+	return extended(timeout, roundTripsExtra*c.roundTrips[id], c.opt.Timing.SyncLimit)
+}
+
+// Alive reports a heartbeat of the election which says that id hears this server and has the same leader. For a
+// limited time, such heartbeats count in place of messages on a stalled link (rule heartbeats-bridge-a-stall).
+func (c *Core) Alive(id zxid.ServerID) {
+	if l := c.lead.peer(id); l != nil && c.mayBridge(c.opt.Timing.Quorum, id, l.heard) {
+		c.lead.heard[l.incarnation] = c.now
+	}
+	if c.role != Following || id != c.leader {
+		return
+	}
+	f := &c.follow
+	if c.mayBridge(f.timeout, id, f.lastContact) {
+		f.alive = c.now
+	}
+}
+
+// mayBridge reports whether a heartbeat may stand in for a link that has been silent since heard. The heartbeat buys
+// one more timeout, and all of them together must stay within stallsMax timeouts.
+func (c *Core) mayBridge(timeout clock.Millis, id zxid.ServerID, heard clock.Millis) bool {
+	one := c.timeoutFor(timeout, id)
+	all := extended(one, (stallsMax-1)*one, c.opt.Timing.SyncLimit)
+	return c.now-heard+one <= all
+}
+
+// Disagrees reports a heartbeat which says that id has another leader, or none. If this server follows id and has not
+// been offered an epoch yet, it chose id because of an outdated heartbeat, and leaves it. Otherwise the two might
+// follow each other (rule heartbeats-may-be-late).
+func (c *Core) Disagrees(id zxid.ServerID) {
+	if c.role != Following || id != c.leader {
+		return
+	}
+	c.follow.alive = 0
+	if c.epoch == 0 && c.now >= c.follow.askAgain {
+		c.becomeLooking(fmt.Sprintf("server %d does not lead", id))
+	}
+}
+
+// discountPause keeps a pause of this server from counting as silence of its leader or its disk
+// (rule sleep-is-not-silence).
+func (c *Core) discountPause(gap clock.Millis) {
+	c.disk.since += gap
+	if c.role == Following && gap <= c.opt.Timing.SyncLimit {
+		c.follow.lastContact += gap
+		c.follow.progressAt += gap
+	}
+}
+
+// noteFollowerActivity notes a message on l. Even a late one shows that the follower is running, and a transfer that
+// advances is progress for a new leader (rule bytes-are-life).
+func (c *Core) noteFollowerActivity(l *link, m *Message) {
+	if m.Kind == Ping {
+		return // from another leader
+	}
+	l.heard = c.now
+	c.lead.heard[l.incarnation] = c.now
+	if c.phase == Broadcast || !reportsTransfer(m) {
+		return
+	}
+	if l.hasCursor() || l.id == c.lead.donor {
+		c.extendDeadline()
+	}
+}
+
+// reportsTransfer reports whether a message shows that a long one is on its way: to this server, or to the other
+// one, which then sends pongs that answer no ping.
+func reportsTransfer(m *Message) bool {
+	if m.Kind == Pong {
+		return m.Time == 0
+	}
+	return m.Kind == Arriving
+}
+
+// noteLeaderActivity notes a message on l. Pings may be queued after a long message, so the follower sends a pong
+// whenever parts of such a message arrive (rule bytes-are-life).
+func (c *Core) noteLeaderActivity(l *link, m *Message) {
+	c.follow.lastContact = c.now
+	if m.Kind != Ping {
+		c.follow.progressAt = c.now
+	}
+	if m.Kind == Arriving {
+		c.send(l.id, Message{Kind: Pong, Zxid: c.durable})
+	}
+}
+
+// responsive reports whether this leader has heard from l's server lately.
+func (c *Core) responsive(l *link) bool {
+	return c.now-max(l.heard, c.lead.heard[l.incarnation]) <= c.timeoutFor(c.opt.Timing.Peer, l.peer)
+}
+
+// closeSilentLinks closes the links that have been silent for too long (rule hang-up-on-the-silent). A donor gets
+// little time, because the leader waits for it. The others get more: they may only have paused, and would lose their
+// clients with the link.
+func (c *Core) closeSilentLinks() {
+	for _, l := range slices.Clone(c.lead.links) {
+		silent := c.now-l.heard > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit)
+		donorLost := c.isDonor(l.id) && !c.responsive(l)
+		if silent || donorLost {
+			c.disconnect(l)
+		}
+	}
+}
+
+// forgetSilent forgets the data directories whose last answer is too old for any timeout. Guests come and go.
+func (c *Core) forgetSilent() {
+	t := &c.opt.Timing
+	oldest := c.now - max(t.Quorum, t.Peer, t.SyncLimit)
+	maps.DeleteFunc(c.lead.heard, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
+}
+
+// farthest returns the longest round trip to a voter.
+func (c *Core) farthest() (longest clock.Millis) {
+	for id, took := range c.roundTrips {
+		if c.isVoter(id) {
+			longest = max(longest, took)
+		}
+	}
+	return longest
+}
+
+// establishTimeout returns how long a new leader waits for its first followers. They must hear of it, connect, and
+// introduce themselves.
+func (c *Core) establishTimeout() clock.Millis {
+	return extended(c.opt.Timing.Establish, 2*roundTripsExtra*c.farthest(), c.opt.Timing.InitLimit)
+}
+
+// JoinTime returns how long this server may need to serve under a leader that others already have. It must notice
+// that it has none, connect, and put a promise and the missing records on its disk.
+func (c *Core) JoinTime() clock.Millis {
+	return extended(c.opt.Timing.Follow, 2*roundTripsExtra*c.farthest()+4*c.disk.usual, c.opt.Timing.InitLimit)
+}
+
+// SyncLimit returns Timing.SyncLimit.
+func (c *Core) SyncLimit() clock.Millis { return c.opt.Timing.SyncLimit }
+
+// extendDeadline gives a leader that is not in phase Broadcast more time, because it has made progress
+// (rule progress-buys-time). The extension doubles with each attempt that ran out of time (rule retries-wait-longer).
+func (c *Core) extendDeadline() {
+	t := &c.opt.Timing
+	wait := (t.Progress + roundTripsExtra*c.farthest()) << min(c.timeouts, 10)
+	c.lead.deadline = max(c.lead.deadline, c.now+extended(t.Progress, wait-t.Progress, t.InitLimit))
+}
+
+// checkLeader leaves a leader that is silent (rule leader-lives-by-its-word). If the leader only pings, and
+// synchronization does not advance, it starts over on a new link (rule every-phase-ends).
+func (c *Core) checkLeader() {
+	f := &c.follow
+	silence := c.now - max(f.lastContact, f.alive)
+	if silence > c.timeoutFor(f.timeout, c.leader) {
+		c.becomeLooking(fmt.Sprintf("leader %d is silent", c.leader))
+		return
+	}
+	// In these cases the follower is not waiting for its leader to synchronize it.
+	if f.link == nil || f.upToDate || c.DiskWait() > 0 {
+		f.progressAt = c.now
+	}
+	if c.now-f.progressAt > max(c.opt.Timing.InitLimit, c.opt.Timing.Progress) {
+		c.closeLink(f.link.id)
+		c.LinkDown(f.link.id)
+	}
+}
+
+// Expect connects to a server that will probably win the election, so that the link is ready when it has
+// (rule dial-ahead).
+func (c *Core) Expect(id zxid.ServerID) {
+	if c.role == Looking && id != c.opt.Self {
+		c.expected = id
+		c.ready.Dial = id
+	}
+}
+
+// Redials returns the leader whose link has ended and is not replaced yet, or 0.
+func (c *Core) Redials() zxid.ServerID {
+	if c.role == Following && c.follow.connected && c.follow.link == nil {
+		return c.leader
+	}
+	return 0
+}

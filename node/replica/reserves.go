@@ -10,15 +10,16 @@ import (
 // A full tree may still grow by what keeps applications alive: ephemeral znodes, and small znodes such as their parents. It may also
 // grow by what an operator needs against a leak: quotas and ACLs (decision 32).
 
-// The reserves end one after the other, so that a leak of one kind leaves room for the next. A unit is a 32nd of the limit.
+// The reserves end one after the other, so that a leak of one kind leaves room for the next. A unit is a 64th of the limit.
 const (
-	unitsForAnyEphemerals = 1 // without regard to a session's share, so that a large session can return after its expiry
-	unitsForSmall         = 2
-	unitsForEphemerals    = 3
-	unitsForAccess        = 4
+	unitsForAnyEphemerals = 2 // without regard to a session's share, so that a large session can return after its expiry
+	unitsForSmall         = 4
+	unitsForContainers    = 5
+	unitsForEphemerals    = 6
+	unitsForAccess        = 8
 
-	unitsInLimit = 32
-	unitBytesMin = 2 * shareBytes
+	unitsInLimit = 64
+	unitBytesMin = shareBytes
 )
 
 const (
@@ -27,10 +28,10 @@ const (
 	shareBytes = 16 << 10
 	// sharesInUnit makes the share of small znodes grow with the limit. A client that locks ever new paths needs that, because
 	// servers delete its containers only once a minute.
-	sharesInUnit = 4
+	sharesInUnit = 2
 	// recordBytes is what the record of a share or of one path takes, without the path.
 	recordBytes = 128
-	// recordedBytesMin is the least memory that all records may take. Large trees allow them a unit.
+	// recordedBytesMin is the least memory that all records may take. Large trees allow them two units.
 	recordedBytesMin = 1 << 20
 
 	// A share with more than reviewAtOnce paths is compared with the tree at most once in reviewEvery.
@@ -47,8 +48,15 @@ type reserves struct {
 	// ceiling is where all reserves end, however far start is beyond the limit. Otherwise each new leader would add its own.
 	ceiling int64
 
-	shares   map[uint64]*share // by session
-	recorded int64             // the memory of shares
+	shares   map[shareholder]*share
+	recorded int64 // the memory of shares
+}
+
+// shareholder names a share. A session has a second one for containers, so that a program that has filled the tree with small
+// znodes can still start Curator's recipes. Some of those do not recover from an error for their parents, even after a reconnect.
+type shareholder struct {
+	session    uint64
+	containers bool
 }
 
 // share is what one session has of the reserves. The tree itself counts the session's ephemeral znodes.
@@ -81,14 +89,18 @@ func (r *Replica) useReserves(txn *tree.Transaction, g tree.Growth, bytes int64)
 		return admit
 	}
 
-	own := rs.shareOf(txn.Session, t)
-	if v := r.checkShare(txn, own, g); v != admit {
+	holder := shareholder{session: txn.Session, containers: g.Ephemeral == 0 && createsContainer(txn)}
+	own := rs.shareOf(holder, t)
+	if v := r.checkShare(holder, own, g); v != admit {
 		return v
 	}
-	if g.Small > 0 && bytes > rs.end(unitsForSmall) {
-		return refuseReserve
+	end := rs.end(unitsForEphemerals)
+	if holder.containers {
+		end = rs.end(unitsForContainers)
+	} else if g.Small > 0 {
+		end = rs.end(unitsForSmall)
 	}
-	if bytes > rs.end(unitsForEphemerals) {
+	if bytes > end {
 		return refuseReserve
 	}
 	own.after = r.core.Last()
@@ -99,12 +111,12 @@ func (r *Replica) useReserves(txn *tree.Transaction, g tree.Growth, bytes int64)
 }
 
 // checkShare decides whether a session's share has room for this growth.
-func (r *Replica) checkShare(txn *tree.Transaction, own *share, g tree.Growth) verdict {
+func (r *Replica) checkShare(holder shareholder, own *share, g tree.Growth) verdict {
 	t := r.state.Tree
 	rs := &r.order.screening.reserves
 	treeShowsShare := r.appliedBeyond(own.after)
 	if g.Ephemeral > 0 {
-		if t.EphemeralBytesOf(txn.Session)+g.Ephemeral > shareBytes {
+		if t.EphemeralBytesOf(holder.session)+g.Ephemeral > shareBytes {
 			return refuseShare
 		}
 		if !treeShowsShare {
@@ -125,7 +137,7 @@ func (r *Replica) checkShare(txn *tree.Transaction, own *share, g tree.Growth) v
 	if own.smallBytes+g.Small <= room {
 		return admit
 	}
-	if g.Ephemeral > 0 || createsContainer(txn) {
+	if g.Ephemeral > 0 || holder.containers {
 		return refuseShare
 	}
 	return refuseGrowth
@@ -158,22 +170,22 @@ func (rs *reserves) measure(bytes, limit int64) {
 func (rs *reserves) end(units int64) int64 { return min(rs.start+units*rs.unit, rs.ceiling) }
 
 // shareOf returns a session's share, which may be new.
-func (rs *reserves) shareOf(session uint64, t *tree.Tree) *share {
-	if most := max(rs.unit, recordedBytesMin); rs.recorded > most {
+func (rs *reserves) shareOf(holder shareholder, t *tree.Tree) *share {
+	if most := max(2*rs.unit, recordedBytesMin); rs.recorded > most {
 		rs.forgetEnded(t)
 		if rs.recorded > most/2 { // this renews all shares, but the reserves themselves still end
 			rs.shares = nil
 			rs.recorded = 0
 		}
 	}
-	if own := rs.shares[session]; own != nil {
+	if own := rs.shares[holder]; own != nil {
 		return own
 	}
 	if rs.shares == nil {
-		rs.shares = map[uint64]*share{}
+		rs.shares = map[shareholder]*share{}
 	}
 	own := &share{small: map[string]int64{}}
-	rs.shares[session] = own
+	rs.shares[holder] = own
 	rs.recorded += recordBytes
 	return own
 }
@@ -202,11 +214,11 @@ func (rs *reserves) forgetDeleted(own *share, t *tree.Tree) {
 
 // forgetEnded drops the shares of sessions that the tree does not have.
 func (rs *reserves) forgetEnded(t *tree.Tree) {
-	for session, own := range rs.shares {
-		if _, exists := t.Session(session); exists {
+	for holder, own := range rs.shares {
+		if _, exists := t.Session(holder.session); exists {
 			continue
 		}
-		delete(rs.shares, session)
+		delete(rs.shares, holder)
 		rs.recorded -= recordBytes
 		for path := range own.small {
 			rs.recorded -= recordBytes + int64(len(path))

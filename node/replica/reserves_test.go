@@ -82,6 +82,9 @@ func TestALeakOfOneSessionLeavesTheReservesToOthers(t *testing.T) {
 		if !slices.Contains(outcomes, refusal) || slices.Contains(outcomes, "no reserve") {
 			t.Errorf("flags %d: the leak got %q", flags, slices.Compact(outcomes))
 		}
+		if flags == wire.FlagPersistent {
+			s.lock(t, "/its-own-lock")
+		}
 		s.newSession()
 		s.lock(t, "/lock")
 	}
@@ -112,8 +115,11 @@ func TestReservesEnd(t *testing.T) {
 	}
 	leak(wire.FlagPersistent)
 	s.newSession()
+	s.lock(t, "/after-a-leak-of-small-znodes")
+	leak(wire.FlagContainer)
+	s.newSession()
 	s.create("/0/lock", 0, wire.FlagEphemeral)
-	s.expect(t, "a lock whose parent exists, after a leak of small znodes", "ok")
+	s.expect(t, "a lock whose parent exists, after a leak of containers", "ok")
 	for range 10 {
 		leak(wire.FlagPersistent)
 		leak(wire.FlagEphemeral)

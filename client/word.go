@@ -67,7 +67,7 @@ func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, err
 	}
 	defer nc.Close()                                                           //nolint:errcheck // nothing to flush
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // ends the read
-	if strings.HasPrefix(text, "oper") || text == "roll" { // the server treats operators differently
+	if strings.HasPrefix(text, "oper") || text == "roll" {                     // the server treats operators differently
 		defer vouch.For(nc)()
 	}
 	if _, err = io.WriteString(nc, text); err != nil {

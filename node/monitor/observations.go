@@ -15,9 +15,9 @@ import (
 const (
 	// filesLowPercent is the share of its file descriptors from which a server runs out of them.
 	filesLowPercent = 85
-	// A disk is nearly full with less than a tenth of its size, unless that much is left:
+	// A disk is nearly full when less than a tenth of it is free, unless diskEnoughBytes are left.
 	diskEnoughBytes = 5 << 30
-	// It also is without room for two more snapshots and for this:
+	// A disk is also nearly full when it has no room for two more snapshots and diskLogBytes of log.
 	diskLogBytes = 128 << 20
 )
 
@@ -131,6 +131,6 @@ func (m *Monitor) selfFigures() *diagnosis.Figures {
 	s := m.state.Current()
 	f.Sessions = int64(s.Tree.SessionCount())
 	f.Watches = int64(s.Watches.Count())
-	f.DataBytes = int64(s.Tree.DataBytes())
+	f.DataBytes = s.Tree.DataBytes()
 	return f
 }

@@ -129,7 +129,7 @@ func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	}
 	var ops client.Ops
 	for _, one := range slices.Backward(d.all) {
-		version := int32(client.AnyVersion)
+		version := client.AnyVersion
 		if one.stat != nil {
 			version = one.stat.Version
 		}

@@ -26,7 +26,7 @@ const pageReading = `
 ## How values are read
 
 ZooKeeper does not always read a value as you would expect. zabkeeper mostly reads it in the same way, and warns you. For example,
- ` + "`skipACL=true`" + `
+` + "`skipACL=true`" + `
 does not turn ACLs off, because only ` + "`yes`" + ` does. The column "Value" below says which rule a key has:
 
 | Value | Rule |

@@ -1,0 +1,51 @@
+package layout
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// readersPages returns the pages for users and operators. The pages on internals have other needs.
+func readersPages(t *testing.T) []string {
+	t.Helper()
+	return findPages(t, root, "README.md", "docs/*.md", "docs/migrate/*.md", "docs/operate/*.md", "docs/develop/*.md",
+		"docs/reference/*.md")
+}
+
+// TestTablesHoldFacts keeps explanations out of tables, where they are hard to read.
+func TestTablesHoldFacts(t *testing.T) {
+	const wordsMax = 30
+	for _, page := range readersPages(t) {
+		text, _ := readPage(t, page)
+		for line := range strings.Lines(text) {
+			if !strings.HasPrefix(line, "|") {
+				continue
+			}
+			for cell := range strings.SplitSeq(line, "|") {
+				if len(strings.Fields(cell)) > wordsMax {
+					t.Errorf("%s: a cell has more than %d words; move the explanation into a paragraph: %s", page, wordsMax, cell)
+				}
+			}
+		}
+	}
+}
+
+// ownVersion matches a version of zabkeeper, but no address such as 10.0.1.0.
+var ownVersion = regexp.MustCompile(`\s0\.[1-9]\d*\.\d+\b`)
+
+// TestPagesDescribeTheCurrentVersion keeps notes on other versions in the places where readers look for them.
+func TestPagesDescribeTheCurrentVersion(t *testing.T) {
+	historical := []string{"upgrading.md", "format.md", "extension-records.md", "benchmarks.md"}
+	for _, page := range readersPages(t) {
+		if slices.Contains(historical, path.Base(page)) {
+			continue
+		}
+		text, _ := readPage(t, page)
+		for _, version := range ownVersion.FindAllString(text, -1) {
+			t.Errorf("%s names the version %s; move that to docs/operate/upgrading.md", page, strings.TrimSpace(version))
+		}
+	}
+}

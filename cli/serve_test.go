@@ -71,7 +71,7 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 		{"ZooKeeper still runs, or another program uses the port", []string{"serve", "--zoocfg", cfg("whole", "", ""), "--client-address", taken}},
 		{filepath.Dir(snapshot) + " contains " + advice, []string{"serve", "--data", filepath.Join(dir, "old"), nowhere}},
 		{damaged, []string{"serve", "--zoocfg", cfg("old", "", three), "--client-address", "127.0.0.1:0"}},
-		{"an access list with the scheme ip", []string{"config", "check", "--zoocfg", cfg("whole", "", three)}},
+		{"an ACL with the scheme ip", []string{"config", "check", "--zoocfg", cfg("whole", "", three)}},
 		{"OK: 3 servers\nThis server can take the place of ZooKeeper",
 			[]string{"config", "check", "--zoocfg", cfg("whole", "", three), "--clients-know-all-servers"}},
 		{"OK: 1 server\nThis server can take the place of ZooKeeper, with 1 session, and all transactions up to 0x4f",

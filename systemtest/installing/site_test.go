@@ -173,9 +173,6 @@ func newSite(t *testing.T, changes siteChanges) *site {
 		files[b.file] += strings.Join(b.lines, "\n") + "\n"
 	}
 	files["cluster.toml"] = "data = \"/var/lib/zabkeeper\"\n" + siteSettings + changes.settings + "\n" + files["cluster.toml"]
-	if !strings.Contains(files["cluster.toml"], "[admin]") {
-		files["cluster.toml"] += "[admin]\naddress = \"localhost:8080\"\n"
-	}
 	if changes.replace != nil {
 		for name, text := range files {
 			files[name] = changes.replace.Replace(text)

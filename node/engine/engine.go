@@ -183,7 +183,8 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second)),
 	}
 	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
-	o.Replica.Zab.Complete, o.Replica.Zab.TableIncomplete = e.complete, own.Addresses()[0].Anywhere()
+	o.Replica.Zab.TableIncomplete = own.Addresses()[0].Anywhere()
+	o.Replica.Zab.Complete = e.complete
 	o.Replica.Zab.AtAddress = e.atAddress
 	e.replica = replica.New(o.Replica, rec, shared.Current())
 	e.sending.awaits = e.replica.Core().AwaitsSnapshot

@@ -114,10 +114,11 @@ func (n *Node) listenForServers(rec *zab.Recovered) error {
 	return nil
 }
 
-// The range from which Linux takes free ports, and in which services therefore have no fixed ones.
+// No service has a fixed port in this range, and it is above the one from which Linux takes the ports of outgoing
+// connections. In that one, a busy machine has many ports in use at any time.
 const (
-	firstFreePort = 32768
-	freePorts     = 28000
+	firstQuietPort = 61000
+	quietPorts     = 4500
 )
 
 // openOnLoopback opens the ports of a server without a node table. It prefers two that follow from its data directory, so that
@@ -125,7 +126,7 @@ const (
 func (n *Node) openOnLoopback() error {
 	incarnation := n.disk.Identity().Incarnation
 	sum := sha256.Sum256(incarnation[:])
-	port := firstFreePort + binary.BigEndian.Uint32(sum[:])%freePorts
+	port := firstQuietPort + binary.BigEndian.Uint32(sum[:])%quietPorts
 	n.self.ServerAddress = fmt.Sprintf("127.0.0.1:%d", port)
 	n.self.LeaderAddress = fmt.Sprintf("127.0.0.1:%d", port+1)
 	if err := n.openForServers(); err == nil {

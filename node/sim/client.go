@@ -51,6 +51,7 @@ type call struct {
 	xid    int32
 	kind   string
 	value  int
+	write  bool
 	at     int64
 	newest zxid.Zxid // the newest write that any client had an answer to when this was sent
 	answer func(*call, wire.ReplyHeader, *wire.Reader)
@@ -244,6 +245,7 @@ func (c *client) send(q *call, op wire.OpCode, body []byte) {
 		q.xid = c.xid
 	}
 	q.at, q.newest, c.lastCall = c.w.sched.now, c.w.check.newestWrite, c.w.sched.now
+	q.write = op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
 	c.calls = append(c.calls, *q)
 	b := wire.RequestHeader{Xid: q.xid, Op: op}.Append(wire.BeginFrame(nil))
 	c.conn.write(wire.EndFrame(append(b, body...), 0))

@@ -130,12 +130,13 @@ func (w *World) changeUnnoticed(r *rand.Rand) {
 	}
 }
 
-// waitsForBrokenOldLeader reports whether the client has a request that may have gone to the previous leader, and that leader is
-// both broken and of an old release. Its server cannot send such a request again, and must close the connection
+// waitsForBrokenOldLeader reports whether the client has a write that may have gone to the previous leader, and that leader is
+// both broken and of an old release. Its server cannot send such a write again, and must close the connection
 // (rule renewal-adopts-nothing).
 func (c *client) waitsForBrokenOldLeader() bool {
 	k := c.w.check
-	if len(k.deposed) == 0 || len(c.calls) == 0 || c.calls[0].at > k.deposedAt {
+	inDoubt := func(q call) bool { return q.write && q.at <= k.deposedAt }
+	if len(k.deposed) == 0 || !slices.ContainsFunc(c.calls, inDoubt) {
 		return false
 	}
 	previous := c.w.servers[k.deposed[len(k.deposed)-1]-1]

@@ -214,7 +214,8 @@ func (c *Core) higherCandidate() zxid.ServerID {
 	return 0
 }
 
-// stepElection answers a candidate.
+// stepElection answers a candidate. Unlike in the plain bully algorithm, a veto does not begin a round of its own: this
+// server stands when advance allows it.
 func (c *Core) stepElection(m *Message) {
 	if c.hasLiveLeader() {
 		// The candidate's rank does not matter (rule leader-stays).

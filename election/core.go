@@ -20,7 +20,7 @@ type Options struct {
 
 // Timing holds the waits of the election, in milliseconds. They grow with the distance between the servers.
 type Timing struct {
-	Heartbeat   clock.Millis // between heartbeats to every other voter
+	Heartbeat   clock.Millis // between heartbeats to every other server
 	LinkTimeout clock.Millis // a link is down after this long without a heartbeat
 	Settle      clock.Millis // how long a candidate with a quorum waits for the other answers
 	Standby     clock.Millis // a server that vetoed must win within this time, or the veto counts as unused

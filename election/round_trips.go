@@ -12,7 +12,7 @@ import (
 func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
 
 // forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is
-// missing there for a moment before it returns as a guest, and its link must stay up.
+// missing there for a moment, until the caller lists it again as a server without a vote, and its link must stay up.
 func (c *Core) forgetFormerPeers() {
 	if len(c.peers) <= len(c.local.Peers) {
 		return

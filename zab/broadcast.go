@@ -110,7 +110,8 @@ func (c *Core) acknowledge() {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// onAcknowledge notes that a follower has the leader's log up to z on its disk.
+// onAcknowledge notes that a follower has the leader's log up to z on its disk. It need not compare epochs: a link keeps
+// the order of messages, and has no cursor between the offer of an epoch and the answer.
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	if !l.hasCursor() || z > l.sent {
 		return // for an older cursor, or invalid

@@ -69,6 +69,8 @@
 // down when no quorum answers its pings (tickLeader). Both are Looking again, and a new leader goes through
 // the six steps of "A new leader". It has every committed record: a quorum stored that record, a quorum has
 // promised the new epoch, and the two share a server, whose log the leader has considered in step 4.
+// If the leader chose a more recent log, that has the record too. Either it is longer in the same epoch, or it
+// begins with the history of a later leader, to which the same argument applies.
 //
 // A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
 // applied; the rest of the log waits for a leader. If an established leader exists, the server goes through

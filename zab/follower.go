@@ -164,7 +164,7 @@ func (c *Core) stepFollower(l *link, m *Message) {
 func (c *Core) onPing(l *link, m *Message) {
 	c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
 	c.follow.leaderCommit = m.Commit
-	// A ping may overtake the offer of its epoch. Its commit point is then in a log that this server does not know.
+	// A leader also pings before it offers its epoch. The commit point is then in a log that this server does not know.
 	if m.Epoch == c.epoch {
 		c.learnCommit(l, m.Commit)
 	}

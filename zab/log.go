@@ -99,7 +99,8 @@ func (c *Core) canTruncateTo(z zxid.Zxid) bool {
 	return held && z > c.delivered
 }
 
-// truncateTo drops every record after z. canTruncateTo must hold.
+// truncateTo drops every record after z. canTruncateTo must hold. No correct server asks for a z below the commit point,
+// but canTruncateTo protects only what was delivered, so the commit point is kept within the log here.
 func (c *Core) truncateTo(z zxid.Zxid) {
 	chain := c.deliveredChain
 	if z != c.delivered {

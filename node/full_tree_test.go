@@ -70,6 +70,9 @@ func TestOnlyATreeFromWithoutALimitRaisesTheDefault(t *testing.T) {
 		{"full, with all reserves used", 432, memory, 0},
 		{"larger", 440, memory, 660},
 		{"near the memory", 700, memory, 768},
+		{"full on a small server", 72, 256 << 20, 0},
+		{"from 0.4.0 on a small server", 80, 256 << 20, 96},
+		{"filled under 0.4.0 on a small server", 108, 256 << 20, 96},
 		{"unknown memory", 700, 0, 0},
 	} {
 		limit, raised := limitForLargeTree(c.treeMB<<20, c.memory)

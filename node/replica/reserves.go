@@ -105,7 +105,10 @@ func (r *Replica) useReserves(txn *tree.Transaction, g tree.Growth, bytes int64)
 	}
 	own.after = r.core.Last()
 	if g.Small > 0 {
-		rs.record(own, outermostPersistent(txn), g.Small)
+		paths := smallPaths(txn, t)
+		for _, path := range paths {
+			rs.record(own, path, g.Small/int64(len(paths)))
+		}
 	}
 	return admit
 }
@@ -226,16 +229,27 @@ func (rs *reserves) forgetEnded(t *tree.Tree) {
 	}
 }
 
-// outermostPersistent returns the path under which a share records a transaction's small znodes: the first that it creates or sets.
-// Parents come before their children, and are deleted after them.
-func outermostPersistent(txn *tree.Transaction) string {
+// smallPaths returns the paths under which a share records a transaction's small znodes: all that it creates, or else the first
+// that it sets. There is at least one.
+func smallPaths(txn *tree.Transaction, t *tree.Tree) []string {
+	var created []string
+	firstSet := ""
 	for s := range txn.Steps {
+		path := string(s.Path)
 		if s.Op == wire.OpCreateParents && s.Flags.Ephemeral() {
-			return wire.Parent(string(s.Path))
+			path = wire.Parent(path)
+		} else if !s.Grows() || s.Flags.Ephemeral() {
+			continue
 		}
-		if s.Grows() && !s.Flags.Ephemeral() {
-			return string(s.Path)
+		_, exists := t.EphemeralOwner(path)
+		if !exists && s.Op != wire.OpSetData {
+			created = append(created, path)
+		} else if firstSet == "" {
+			firstSet = path
 		}
 	}
-	return ""
+	if len(created) == 0 {
+		return []string{firstSet}
+	}
+	return created
 }

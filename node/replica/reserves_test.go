@@ -90,6 +90,26 @@ func TestALeakOfOneSessionLeavesTheReservesToOthers(t *testing.T) {
 	}
 }
 
+func TestAShareCountsEveryZnodeOfAMulti(t *testing.T) {
+	guard := append(wire.AppendMultiOp(nil, wire.OpSetData), setting("/0", 10_000, -1)...)
+	for name, steps := range map[string]func(item []byte) [][]byte{
+		"after a write that guards it": func(item []byte) [][]byte { return [][]byte{guard, item} },
+		"after a marker":               func(item []byte) [][]byte { return [][]byte{creating("/marker", 0, 0), item, deleting("/marker")} },
+	} {
+		s := newFull(t)
+		for i := range 1000 {
+			s.multi(steps(creating(fmt.Sprint("/item", i), 0, 0))...)
+		}
+		outcomes := s.finish()
+		if !slices.Contains(outcomes, "full") || slices.Contains(outcomes, "no reserve") {
+			t.Errorf("%s: the leak got %q", name, slices.Compact(outcomes))
+		}
+		s.newSession()
+		s.create("/kazoo", 0, 0)
+		s.expect(t, name+": the parent of another session's lock", "ok")
+	}
+}
+
 func TestDeletedParentsReturnToTheShare(t *testing.T) {
 	s := newFull(t)
 	for i := range 500 {

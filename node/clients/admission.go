@@ -6,7 +6,7 @@ import (
 )
 
 // admission limits the writes in flight of all clients of this server. At the limit, connections that already
-// have writes in flight are not read from, and long writes wait. No request is refused.
+// have writes in flight are not read from. At the limit for bytes, long writes wait too. No request is refused.
 type admission struct {
 	writesMax int
 	bytesMax  int
@@ -38,11 +38,12 @@ func (a *admission) leave(writes, bytes int) {
 	a.mu.Lock()
 	a.writes -= writes
 	a.bytes -= bytes
-	if a.bytes <= a.bytesMax && a.scarce.Load() {
+	relieved := a.bytes <= a.bytesMax && a.scarce.Load()
+	if relieved {
 		a.scarce.Store(false)
 	}
 	var waiting []*Conn
-	if len(a.waiting) > 0 && !a.full() {
+	if len(a.waiting) > 0 && (relieved || !a.full()) {
 		waiting = a.waiting
 		a.waiting = nil
 	}
@@ -60,15 +61,16 @@ func (a *admission) full() bool {
 func (a *admission) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
 // admits reports whether a connection may send more requests. If not, the connection is woken when it should
-// ask again. heavy is set if it has writes in flight, or begins with a long one.
-func (a *admission) admits(c *Conn, heavy bool) (ok, throttled bool) {
-	if !heavy && a.throttle == 0 {
+// ask again. writing is set if it has writes in flight, and long if it begins with a long one.
+func (a *admission) admits(c *Conn, writing, long bool) (ok, throttled bool) {
+	if !writing && !long && a.throttle == 0 {
 		return true, false
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	throttled = a.throttled()
-	if !throttled && (!heavy || !a.full()) {
+	lacksRoom := (writing && a.full()) || (long && a.bytes > a.bytesMax)
+	if !throttled && !lacksRoom {
 		return true, false
 	}
 	a.waiting = append(a.waiting, c)

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
@@ -26,12 +27,16 @@ type intake struct {
 	waiting []*claim
 }
 
+// strangersBytesMax is the room for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
+const strangersBytesMax = 256 << 10
+
 // claim is a connection's demand for room for one frame.
 type claim struct {
 	conn        *Conn
+	intake      *intake
 	bytes       int
 	granted     atomic.Bool
-	silentSince atomic.Int64 // since when the server has waited for more of the frame; 0 while it does not wait
+	silentSince atomic.Int64 // since when the frame has waited for its client to send or to read; 0 while it does not
 }
 
 // stalledAfter is how long a client may pause in the middle of a frame while others wait for its room.
@@ -97,7 +102,7 @@ func (in *intake) stalled(now time.Duration) (list []*claim) {
 
 // closeStalled closes the connections that keep others from sending long requests. Their sessions continue.
 func (s *Service) closeStalled(now time.Duration) {
-	for _, cl := range s.intake.stalled(now) {
+	for _, cl := range slices.Concat(s.intake.stalled(now), s.strangers.stalled(now)) {
 		cl.silentSince.Store(0)
 		s.Counters.SlowClosed.Add(1)
 		s.refused("a client was disconnected, because it paused in the middle of a long request while others waited for memory",
@@ -121,15 +126,34 @@ func (c *Conn) moreOfLongFrame() worker.State {
 			c.waitsForServer.Store(true)
 			return c.wait()
 		}
-		c.claim = &claim{conn: c, bytes: c.in.need}
-		c.s.intake.add(c.claim)
+		slowed := c.longFrameMustWait()
+		if slowed {
+			return c.wait()
+		}
+		c.claim = &claim{conn: c, intake: c.ownIntake(), bytes: c.in.need}
+		c.claim.intake.add(c.claim)
 	}
 	if !c.claim.granted.Load() {
 		c.waitsForServer.Store(true)
 		return c.wait()
 	}
-	c.claim.silentSince.Store(int64(max(c.s.host.Now(), 1)))
+	c.claim.awaitClient()
 	return worker.Input
+}
+
+// awaitClient notes that the frame keeps its room until the client does something.
+func (cl *claim) awaitClient() { cl.silentSince.Store(int64(max(cl.conn.s.host.Now(), 1))) }
+
+// ownIntake returns where the connection claims room. A claim costs a client only four bytes, so those without a session or a
+// required login must not compete with the others. mu is held.
+func (c *Conn) ownIntake() *intake {
+	if !c.connected {
+		return &c.s.strangers
+	}
+	if !c.admitted && !c.may(auth.UseTree) {
+		return &c.s.strangers
+	}
+	return &c.s.intake
 }
 
 // endClaim gives back the room and the buffer of a long frame, once that is handled or dropped.
@@ -138,7 +162,7 @@ func (c *Conn) endClaim() {
 		return
 	}
 	c.in.free()
-	c.s.intake.remove(c.claim)
+	c.claim.intake.remove(c.claim)
 	c.claim = nil
 }
 

@@ -2,8 +2,12 @@ package clients
 
 import (
 	"crypto/tls"
+	"slices"
 	"testing"
+	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -32,9 +36,13 @@ func (v *server) held() int {
 
 func (v *server) wantNothingCounted() {
 	v.t.Helper()
-	in := &v.s.intake
-	if in.bytes != 0 || len(in.granted)+len(in.waiting) > 0 || v.s.queued.Load() != 0 {
-		v.t.Errorf("the intake counts %d bytes, %d claims wait, and queues count %d bytes", in.bytes, len(in.waiting), v.s.queued.Load())
+	for _, in := range []*intake{&v.s.intake, &v.s.strangers} {
+		if in.bytes != 0 || len(in.granted)+len(in.waiting) > 0 {
+			v.t.Errorf("an intake counts %d bytes, and %d claims wait", in.bytes, len(in.waiting))
+		}
+	}
+	if queued := v.s.queued.Load(); queued != 0 {
+		v.t.Errorf("queues count %d bytes", queued)
 	}
 }
 
@@ -91,7 +99,7 @@ func TestManyWritersWait(t *testing.T) {
 }
 
 func TestStalledFrameGivesWay(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.WriteBytesMax = 64 << 10 })
+	v := newServer(t, oneLongFrame)
 	stalled, leaver, next := v.connected(), v.connected(), v.connected()
 	stalled.write(1, wire.OpSetData, setTo(200_000))
 	stalled.in = stalled.in[:100_000]
@@ -115,6 +123,112 @@ func TestStalledFrameGivesWay(t *testing.T) {
 		t.Error("the client that has stalled is still connected")
 	}
 	v.wantNothingCounted()
+}
+
+// oneLongFrame leaves room for one frame of 200,000 bytes.
+func oneLongFrame(o *Options) { o.WriteBytesMax = 64 << 10 }
+
+func TestStrangersTakeNoRoomFromClients(t *testing.T) {
+	v := newServer(t, oneLongFrame, func(o *Options) {
+		providers, err := auth.New(auth.Options{Enforce: []string{"digest"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Auth = providers
+	})
+	client := v.connected()
+	client.write(0, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("app:secret")}).Append(nil))
+	v.settle()
+	client.replies()
+	withoutLogin := v.connected()
+	withoutSession := v.dial()
+	for _, p := range []*peer{withoutLogin, withoutSession} {
+		p.write(1, wire.OpSetData, setTo(200_000))
+		p.in = p.in[:wire.FrameHeaderBytes]
+	}
+	v.settle()
+	client.write(1, wire.OpSetData, setTo(200_000))
+	v.settle()
+	expect(t, client, "1:0")
+
+	v.now += stalledAfter
+	v.s.Sweep(stalledAfter)
+	v.settle()
+	if !withoutLogin.closed {
+		t.Error("a stranger that has stalled keeps the room of the next one")
+	}
+	withoutSession.left = true
+	v.settle()
+	v.wantNothingCounted()
+}
+
+func TestSlowedClientsTakeNoRoomWhileTheyWait(t *testing.T) {
+	v := newServer(t, oneLongFrame)
+	slowed := v.connected()
+	other := v.connected()
+	slowed.call(wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("batch:secret")}).Append(nil))
+	slowAll(t, v, 1, func(c tree.Client) bool { return slices.Contains(c.Identities, "digest:batch") })
+	for xid := range int32(3) {
+		slowed.write(xid, wire.OpSetData, setTo(200_000))
+	}
+	v.settle()
+	expect(t, slowed, "0:0")
+	other.write(1, wire.OpSetData, setTo(200_000))
+	v.settle()
+	expect(t, other, "1:0")
+	v.pass(1500 * time.Millisecond)
+	expect(t, slowed, "1:0")
+	v.pass(time.Second)
+	expect(t, slowed, "2:0")
+	v.wantNothingCounted()
+}
+
+func TestFrameBehindUnreadRepliesGivesWay(t *testing.T) {
+	v := newServer(t, oneLongFrame)
+	frozen := v.connected()
+	next := v.connected()
+	frozen.call(wire.OpCreate, create("/large", 500_000))
+	frozen.room = 0
+	frozen.write(1, wire.OpSetData, set("/"))
+	frozen.write(2, wire.OpGetData, get("/large"))
+	frozen.write(3, wire.OpSetData, setTo(200_000))
+	for frozen.c.claim == nil {
+		frozen.step()
+	}
+	v.apply(-1)
+	next.write(1, wire.OpSetData, setTo(200_000))
+	v.settle()
+	v.now += stalledAfter
+	v.s.Sweep(stalledAfter)
+	v.settle()
+	expect(t, next, "1:0")
+	v.wantNothingCounted()
+}
+
+// TestLongWriteWaitsOnlyForBytes: clients with one short write each can keep the number of writes above its limit for ever.
+func TestLongWriteWaitsOnlyForBytes(t *testing.T) {
+	v := newServer(t, oneLongFrame, func(o *Options) { o.OutstandingMax = 2 })
+	for range 6 {
+		v.connected()
+	}
+	first := v.clients[0]
+	long := v.clients[1]
+	first.write(1, wire.OpSetData, setTo(100_000))
+	first.stepAll()
+	for _, p := range v.clients[2:] {
+		p.write(1, wire.OpSetData, set("/"))
+		p.stepAll()
+	}
+	long.write(1, wire.OpSetData, setTo(5000))
+	long.stepAll()
+	if long.c.queue.writes != 0 {
+		t.Error("it has passed the limit for bytes")
+	}
+	v.apply(1)
+	long.stepAll()
+	if long.c.queue.writes != 1 {
+		t.Error("it waits for the short writes of others")
+	}
 }
 
 func TestTLSBuffersAreCountedAndGivenBack(t *testing.T) {

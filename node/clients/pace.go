@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"encoding/binary"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -48,17 +47,34 @@ const timerSlack = 20 * time.Millisecond
 
 // mustWait reports whether a request, which has at least a header, waits until c.pace.alarm. mu is held.
 func (c *Conn) mustWait(request []byte) bool {
-	p := &c.pace
-	op := wire.OpCode(int32(binary.BigEndian.Uint32(request[4:])))
+	op := opOf(request)
 	confirms := isConfirmation(op, request[wire.RequestHeaderBytes:])
 	if confirms {
-		p.confirmedAt = c.s.host.Now()
+		c.pace.confirmedAt = c.s.host.Now()
 	}
+	if c.claim != nil { // it has had its turn in longFrameMustWait
+		return false
+	}
+	return c.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms)
+}
+
+// longFrameMustWait is mustWait for a request that has yet to claim its room. It waits now, because later it would keep that room
+// from clients that are not slowed. mu is held.
+func (c *Conn) longFrameMustWait() bool {
+	if c.phase != inSession {
+		return false
+	}
+	return c.waitsForTurn(false, false)
+}
+
+// waitsForTurn applies the slowdown to a request. free is set if no slowdown holds it back, and confirms if it confirms a lease.
+func (c *Conn) waitsForTurn(free, confirms bool) bool {
+	p := &c.pace
 	if p.restoring > 0 {
 		p.restoring--
 		return false
 	}
-	if c.slowdown() == nil || op == wire.OpPing || op == wire.OpCloseSession {
+	if c.slowdown() == nil || free {
 		return false
 	}
 

@@ -96,7 +96,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 		return false, false
 	}
 	isLongWrite := len(payload) > shortInputBytes && !readsState(payload)
-	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0 || isLongWrite)
+	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0, isLongWrite)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -142,6 +142,9 @@ func (c *Conn) requests() worker.State {
 			return c.end()
 		}
 		if c.full() {
+			if c.claim != nil && c.outputFull() {
+				c.claim.awaitClient()
+			}
 			c.forRoom = true
 			return c.waitForServer()
 		}

@@ -113,6 +113,7 @@ type Service struct {
 	packets   packets
 	admission admission
 	intake    intake
+	strangers intake       // for connections without a session or a required login
 	queued    atomic.Int64 // size of long queues; see Conn.countQueue
 	tlsBytes  atomic.Int64 // what encryption adds to the memory of connections
 	bucket    tokenBucket
@@ -183,6 +184,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
 	}
 	s.intake.bytesMax = 4 * s.admission.bytesMax
+	s.strangers.bytesMax = strangersBytesMax
 	s.directory.init(host, s.serving)
 	s.activity.roll(host.Now())
 	s.locals.init(o.IDs, s.serving)

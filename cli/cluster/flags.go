@@ -178,7 +178,9 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		own := findOwnServer()
 		given = own.address
 		c.table = own.table
-		defaultTLS = cmp.Or(defaultTLS, own.tls)
+		if !f.tls && !p.TLS { // those ask for the system's CAs, and for no login by certificate
+			defaultTLS = cmp.Or(defaultTLS, own.tls)
+		}
 	}
 	var err error
 	if c.Servers, c.Chroot, err = parse(given + below); err != nil {

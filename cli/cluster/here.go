@@ -1,14 +1,17 @@
 package cluster
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
@@ -18,6 +21,12 @@ const installedSettings = "/etc/zabkeeper/server.toml"
 // defaultPort is client.DefaultPort as a number.
 const defaultPort = 2181
 
+// defaultAddress is where a server without settings listens.
+const defaultAddress = "localhost:" + client.DefaultPort
+
+// knockEvery is the time between two attempts to connect to a server that may be starting.
+const knockEvery = 50 * time.Millisecond
+
 // ownServer is the server that a command uses if the user names none.
 type ownServer struct {
 	address string
@@ -26,7 +35,39 @@ type ownServer struct {
 }
 
 func findOwnServer() ownServer {
-	return chooseOwnServer(installedSettings, socket.Listening(defaultPort))
+	listening := func() []netip.Addr { return socket.Listening(defaultPort) }
+	return awaitOwnServer(installedSettings, listening, func() bool { return acceptsSoon(defaultAddress) })
+}
+
+// awaitOwnServer is chooseOwnServer, but it tries localhost before it turns to another address. A script may have started a server
+// there a moment ago, and its writes must not go to the machine's real cluster. Also, the kernel's list lacks ports that a firewall
+// rule forwards, and only Linux has that list.
+func awaitOwnServer(settings string, listening func() []netip.Addr, localhostAccepts func() bool) ownServer {
+	now := listening()
+	own := chooseOwnServer(settings, now)
+	if own.address == defaultAddress || slices.ContainsFunc(now, servesLocalhost) {
+		return own
+	}
+	if !localhostAccepts() {
+		return own
+	}
+	return chooseOwnServer(settings, append(listening(), netip.IPv6Loopback()))
+}
+
+// acceptsSoon reports whether a program accepts a connection within refusalTime. It sends nothing.
+func acceptsSoon(address string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), refusalTime)
+	defer cancel()
+	for {
+		nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		if err == nil {
+			_ = nc.Close() // nothing was written
+			return true
+		}
+		if !wait.For(knockEvery, ctx.Done()) {
+			return false
+		}
+	}
 }
 
 // chooseOwnServer returns this machine's server. listening has the addresses at which programs listen on the default port.
@@ -34,7 +75,7 @@ func findOwnServer() ownServer {
 // A server at localhost comes first, because scripts rely on that default. The settings come next, because they also name a server
 // that is down. Users who may not read them still find a server that runs.
 func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
-	localhost := ownServer{address: "localhost:" + client.DefaultPort}
+	localhost := ownServer{address: defaultAddress}
 	installed, isInstalled := readOwnServer(settings)
 	if slices.ContainsFunc(listening, servesLocalhost) {
 		if isInstalled && installed.mayListenAtLocalhost(listening) {
@@ -75,7 +116,7 @@ func readOwnServer(settings string) (ownServer, bool) {
 		return ownServer{}, false
 	}
 	if address == "127.0.0.1:"+client.DefaultPort {
-		address = "localhost:" + client.DefaultPort
+		address = defaultAddress
 	}
 	return ownServer{address, tls, plan.Table}, true
 }

@@ -50,3 +50,14 @@ func TestOwnServer(t *testing.T) {
 		}
 	}
 }
+
+// A script that starts a server and writes to it at once must not reach the machine's other server.
+func TestStartingServerAtLocalhostComesFirst(t *testing.T) {
+	settings := filepath.Join(t.TempDir(), "missing.toml")
+	listening := func() []netip.Addr { return []netip.Addr{netip.MustParseAddr("192.0.2.7")} }
+	for accepts, want := range map[bool]string{true: "localhost:2181", false: "192.0.2.7:2181"} {
+		if got := awaitOwnServer(settings, listening, func() bool { return accepts }); got.address != want {
+			t.Errorf("localhost accepts: %v; got %s, want %s", accepts, got.address, want)
+		}
+	}
+}

@@ -17,6 +17,7 @@ const (
 	WritesWait         Code = "writes_wait"
 	MemoryFull         Code = "memory_full"
 	DataDamaged        Code = "data_damaged"
+	TwoClusters        Code = "two_clusters"
 	ServerDown         Code = "server_down"
 	NoAnswer           Code = "no_answer"
 	TLSFailed          Code = "tls_failed"
@@ -73,6 +74,8 @@ var Catalogue = []Entry{
 		"Run 'zabkeeper top' to see who uses the memory. Free some of it, or raise the limit."},
 	{DataDamaged, Critical, "a-server-does-not-serve-clients", "Stored data is damaged.",
 		"Read the server's log. Do not restart it, because it repairs the data from its memory."},
+	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
+		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
 
 	{ServerDown, Warning, "a-server-is-down", "A server is not running.",
 		"Read the end of its log with 'journalctl -u zabkeeper', and start it again. If it runs, check its address."},

@@ -47,6 +47,7 @@ type Verdict struct {
 func Diagnose(servers []Server) Verdict {
 	leader := Leader(servers)
 	findings := append([]Finding{}, ofCluster(servers, leader)...)
+	findings = append(findings, ofSeveralClusters(servers)...)
 	for i := range servers {
 		s := &servers[i]
 		for _, f := range ofServer(s, leader) {
@@ -60,11 +61,14 @@ func Diagnose(servers []Server) Verdict {
 	if !slices.ContainsFunc(servers, func(s Server) bool { return s.Answered() }) {
 		return Verdict{Critical, "No server answers.", findings}
 	}
-	if !slices.ContainsFunc(findings, needsAction) {
-		return Verdict{OK, "The cluster is healthy.", findings}
+	if slices.ContainsFunc(findings, needsAction) {
+		worst := findings[0].Code.Entry()
+		return Verdict{worst.Severity, worst.Summary, findings}
 	}
-	worst := findings[0].Code.Entry()
-	return Verdict{worst.Severity, worst.Summary, findings}
+	if leader == nil { // only the leader knows about the servers that were not asked
+		return Verdict{OK, "No trouble shows from here, but the leader was not asked.", findings}
+	}
+	return Verdict{OK, "The cluster is healthy.", findings}
 }
 
 func needsAction(f Finding) bool { return f.Severity != Notice }
@@ -88,6 +92,28 @@ func ofCluster(servers []Server, leader *Server) []Finding {
 		return nil
 	}
 	return []Finding{Find(NoSpare, margin.Summary)}
+}
+
+// ofSeveralClusters names the cluster of each server if not all serve the same one. Each of them may be healthy by itself, such as a
+// member that was started without its node table.
+func ofSeveralClusters(servers []Server) (findings []Finding) {
+	clusters := map[string]bool{}
+	for i := range servers {
+		s := &servers[i]
+		hasLeader := s.Role.Leads() || s.Role.Follows()
+		if !hasLeader || s.Self == nil || s.Self.Cluster == "" {
+			continue
+		}
+		clusters[s.Self.Cluster] = true
+		f := Find(TwoClusters, "it serves the cluster "+s.Self.Cluster)
+		f.Server = s.Number
+		f.Address = s.Address
+		findings = append(findings, f)
+	}
+	if len(clusters) < 2 {
+		return nil
+	}
+	return findings
 }
 
 // withoutLeader handles a cluster whose leader has not answered. That does not show that there is none.

@@ -53,6 +53,11 @@ func TestDiagnose(t *testing.T) {
 			s[2].Role = NotServing
 			observe(&s[2], NoService)
 		}, "critical: no_leader@0 no_answer@1 no_answer@2 not_serving@3"},
+		{"a member that was started alone", func(s []Server) {
+			s[0].Self.Cluster = "a"
+			s[2].Self.Cluster = "b"
+			s[2].Role = role.Standalone
+		}, "critical: two_clusters@1 two_clusters@3"},
 		{"nothing answers", func(s []Server) { silence(&s[0]); silence(&s[1]); silence(&s[2]) }, "critical: no_answer@1 no_answer@2 no_answer@3"},
 		{"an earlier release's text", func(s []Server) { s[1].Self.Figures = nil; s[1].Problem = "text" }, "warning: reported@2"},
 		{"a later release's code", func(s []Server) { observe(&s[1], "new"); observe(&s[0], Pauses) }, "warning: new@2 pauses@1"},
@@ -70,6 +75,12 @@ func TestDiagnose(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestFollowerAloneShowsNoHealth(t *testing.T) {
+	if v := Diagnose(healthy()[1:2]); strings.Contains(v.Summary, "healthy") {
+		t.Errorf("without the leader's answer: %s", v.Summary)
 	}
 }
 

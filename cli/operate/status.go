@@ -155,6 +155,9 @@ func checkLocal(ctx context.Context, env *cluster.Environment, address string, t
 		return err
 	}
 	self, err := cluster.AskSelfWithin(ctx, address, timeout)
+	if remote.Mute(err) { // unlike srvr, this word needs the event loop
+		return console.Exit(console.StatusFailed, fmt.Errorf("the server has not handled a request within %v", timeout))
+	}
 	if err != nil {
 		return nil //nolint:nilerr // ZooKeeper does not know this word
 	}
@@ -230,7 +233,8 @@ func serversOf(table *config.Table) (servers []diagnosis.Server) {
 func withOthers(ctx context.Context, asker remote.Asker, servers []diagnosis.Server, table *config.Table) []diagnosis.Server {
 	own := &servers[0]
 	knowsMembers := own.Self != nil && len(own.Self.Members) > 0
-	if table != nil && len(table.Rows) > 1 && !knowsMembers {
+	hasLeader := own.Role.Leads() || own.Role.Follows() // without members, it then is another server than the table's
+	if table != nil && len(table.Rows) > 1 && !knowsMembers && !hasLeader {
 		var others []diagnosis.Server
 		for _, row := range serversOf(table) {
 			if row.Number == own.Number || remote.SameAddress(ctx, row.Address, own.Address) {

@@ -1,13 +1,20 @@
 package operate
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -37,5 +44,54 @@ func TestClientPortsOnLoopback(t *testing.T) {
 	}
 	if got := leaderOutOfReach(servers); got != 2 {
 		t.Errorf("server %d leads", got)
+	}
+}
+
+// A standalone server may listen where the machine's settings expect a member.
+func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "nodes.txt")
+	if err := os.WriteFile(file, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.1 7102 7202 2182\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	table, err := config.LoadTable(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	asker := remote.Asker{Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }}
+	own := diagnosis.Server{Number: 1, Address: "localhost:2181", Role: role.Standalone, Self: &diagnosis.Self{}}
+	if servers := withOthers(t.Context(), asker, []diagnosis.Server{own}, table); len(servers) != 1 {
+		t.Errorf("it has asked %+v", servers)
+	}
+}
+
+// A server whose event loop stands still answers srvr, and not self.
+func TestLocalFailsForStalledServer(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		first := true
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			word := make([]byte, 4)
+			io.ReadFull(c, word)
+			switch {
+			case string(word) == "srvr":
+				io.WriteString(c, "Mode: follower\n")
+			case first: // so that the test does not wait for the probe's own limit
+				first = false
+			default:
+				defer c.Close()
+				continue
+			}
+			c.Close()
+		}
+	}()
+	env := &cluster.Environment{}
+	env.Stdout = io.Discard
+	err = checkLocal(t.Context(), env, l.Addr().String(), time.Second)
+	if err == nil || !strings.Contains(err.Error(), "has not handled a request") {
+		t.Errorf("got %v", err)
 	}
 }

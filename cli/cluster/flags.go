@@ -22,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 )
 
 // Help returns the text of 'zabkeeper help clusters', which explains how to name a cluster.
@@ -100,6 +101,7 @@ type Flags struct {
 	tls                bool
 	ca, cert, key      string
 	encrypted          bool
+	plain              bool // see DropInheritedTLS
 }
 
 // Defaults are a login and encryption from ZooKeeper's settings. They apply unless flags, clusters.toml or variables name others.
@@ -190,6 +192,9 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
+	if f.plain {
+		return c, nil
+	}
 	auth := cmp.Or(f.auth, p.Auth, variable("ZABKEEPER_AUTH"), f.Defaults.Auth)
 	if auth == "" && f.Defaults.NoLogin != nil {
 		return nil, f.Defaults.NoLogin
@@ -217,6 +222,19 @@ func (f *Flags) FindTable(file string) (*Cluster, error) {
 	c = c.At(servers)
 	c.table = table
 	return c, nil
+}
+
+// DropInheritedTLS ends encryption if only the environment has asked for it, and reports whether it did. The variables may be
+// meant for other ports than those of a node table. Find then returns no login either, so that no password is sent in clear text.
+func (f *Flags) DropInheritedTLS() bool {
+	asked := f.tls || f.ca != "" || f.cert != "" || f.name != ""
+	if !f.encrypted || asked {
+		return false
+	}
+	client.DefaultDialer = names.Dial
+	f.encrypted = false
+	f.plain = true
+	return true
 }
 
 // parse reads a connect string, and explains common mistakes in it.

@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 type balanceFlags struct {
@@ -40,8 +41,8 @@ sessions.
 
 The servers come from the node table. Without one, the address of any server is enough:
 balance learns the others from it, and follows changes of the membership. It accepts
-clients once the expected number of servers is up. If the servers require TLS, give it
---ca and --cert for its health checks.
+clients once the expected number of servers is up. It relays only clients without TLS,
+so the servers must accept those; --ca and --cert encrypt only its health checks.
 
 With --status, an HTTP server shows who leads and how many clients each server has. It
 also has metrics for Prometheus, and drains servers:
@@ -143,6 +144,9 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		return o, err
 	}
 	table := c.Table()
+	if env.Cluster.Encrypted() && allDown(remote.Asker{Timeout: remote.AskTime}.Servers(ctx, serversOf(table))) {
+		env.Cluster.DropInheritedTLS()
+	}
 	for i := range table.Rows {
 		r := &table.Rows[i]
 		if r.ClientPort == 0 {

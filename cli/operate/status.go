@@ -71,6 +71,10 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			servers := asker.Servers(ctx, named)
 			if nodes == "" {
 				servers = withOthers(ctx, asker, servers, table)
+			} else if allDown(servers) {
+				if dropped := env.Cluster.DropInheritedTLS(); dropped {
+					servers = asker.Servers(ctx, named)
+				}
 			}
 			switch {
 			case watch:
@@ -93,6 +97,11 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 	cmd.MarkFlagsMutuallyExclusive("local", "may-stop")
 	cmd.MarkFlagsMutuallyExclusive("watch", "may-stop")
 	return cmd
+}
+
+// allDown reports whether no server has answered, not even with a refusal of TLS.
+func allDown(servers []diagnosis.Server) bool {
+	return !slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Role != diagnosis.Down })
 }
 
 func showStatus(env *cluster.Environment, servers []diagnosis.Server, output console.Format) (err error) {

@@ -96,6 +96,8 @@ func checkDeletePath(path []byte) wire.ErrorCode {
 
 // MultiShape is what a server must know of a multi to refuse it with a result for each step.
 type MultiShape struct {
+	// WellFormed tells a multi without steps from a request that is no proper multi.
+	WellFormed bool
 	Steps int32
 	// FirstGrowing is the index of the first step that can enlarge the tree; 0 if none can.
 	FirstGrowing int32
@@ -108,7 +110,7 @@ func CheckMulti(body []byte) (MultiShape, wire.ErrorCode) { return checkMulti(bo
 // else is checked when the operation's turn comes, because it depends on the operations before it. A logged transaction is not
 // fresh: it must stay as it is.
 func checkMulti(body []byte, fresh bool) (MultiShape, wire.ErrorCode) {
-	var shape MultiShape
+	shape := MultiShape{WellFormed: true}
 	var s Step
 	grows := false
 	m := wire.NewMultiReader(body)

@@ -18,7 +18,7 @@ func (c *Conn) refuseRequest(r *request, body []byte) {
 
 // completeRefusedMulti completes the reply that began at start with this error, if the request is a well-formed multi. mu is held.
 func (c *Conn) completeRefusedMulti(r *request, start int, code wire.ErrorCode) {
-	if r.multi.Steps == 0 {
+	if !r.multi.WellFormed {
 		return
 	}
 	failed := int32(0)

@@ -69,6 +69,21 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 	}
 }
 
+// TestARefusedEmptyMultiHasAnEnd, because the C client reads results until it finds the end.
+func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
+	p := newServer(t).connected()
+	p.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
+	p.c.readOnly = true
+	p.v.settle()
+
+	r := wire.NewReader(p.out[wire.FrameHeaderBytes:])
+	var header wire.ReplyHeader
+	header.Decode(&r)
+	if header.Err != wire.ErrNotReadOnly || !slices.Equal(r.Rest(), wire.AppendMultiEnd(nil)) {
+		t.Errorf("the header has %d, and is followed by %x", header.Err, r.Rest())
+	}
+}
+
 // TestALockWithoutReserveGetsNoError: recipes give up at an error, but start again after a reconnect.
 func TestALockWithoutReserveGetsNoError(t *testing.T) {
 	v := newServer(t)

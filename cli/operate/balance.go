@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -19,7 +20,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -81,6 +84,10 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
+	if env.Cluster.Encrypted() && requireTLS(ctx, o.Servers) {
+		return console.Exit(console.StatusUsage, errors.New("the servers require TLS, and balance relays only clients without it; "+
+			"give clients the servers' own addresses, or use a load balancer that passes TCP connections on"))
+	}
 	out := serve.NewLogQueue(env.Stdout)
 	defer out.Close() //nolint:errcheck // there is nowhere to report it
 	log, err := serve.NewLogger(&config.Log{Level: f.level, Format: "auto"}, env.Stdout, out)
@@ -126,6 +133,23 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	case err := <-failed:
 		return console.Exit(console.StatusFailed, fmt.Errorf("the balancer failed: %w", err))
 	}
+}
+
+// requireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
+// client can be relayed.
+func requireTLS(ctx context.Context, backends []balancer.Server) bool {
+	var servers []diagnosis.Server
+	for _, b := range backends {
+		servers = append(servers, diagnosis.Server{Number: b.ID, Address: b.Address})
+	}
+	answers := func(s diagnosis.Server) bool { return s.Answered() }
+
+	encrypted := remote.Asker{Timeout: remote.AskTime}
+	if !slices.ContainsFunc(encrypted.Servers(ctx, servers), answers) {
+		return false
+	}
+	plain := remote.Asker{Dial: names.Dial, Timeout: remote.AskTime}
+	return !slices.ContainsFunc(plain.Servers(ctx, servers), answers)
 }
 
 func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFlags) (balancer.Options, error) {

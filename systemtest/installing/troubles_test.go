@@ -298,8 +298,7 @@ func expiringCertificate(e *entry) {
 // requiredTLS has begun with a healthy verdict, so the page and the commands on a server's machine have found their own way to use TLS.
 func requiredTLS(e *entry) {
 	e.servers[1].run("zabkeeper top --once; zabkeeper word srvr; zabkeeper status --local; zabkeeper status --may-stop 2; zabkeeper ls /")
-	e.desk.background("zabkeeper balance --nodes nodes.txt --listen 10.0.0.7:2181 --status localhost:8181")
-	e.find(e.desk, "curl -sS localhost:8181", "(Servers: 3 up)")
+	e.find(e.desk, "timeout 20 zabkeeper balance --nodes nodes.txt --listen 10.0.0.7:2181", "(the servers require TLS)")
 	e.desk.env = nil
 	e.follow(e.desk)
 	e.follow(e.desk)

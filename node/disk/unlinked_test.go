@@ -49,6 +49,7 @@ func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
 		"the log is replaced":        func(dir string) error { return replaceByCopy(dir + "/log/log.*") },
 		"the spare is replaced":      func(dir string) error { return replaceByCopy(dir + "/log/spare.*") },
 		"the folder log is deleted":  func(dir string) error { return os.RemoveAll(dir + "/log") },
+		"the folder log is moved":    func(dir string) error { return os.Rename(dir+"/log", dir+"/moved") },
 		"the folder log is replaced": func(dir string) error { return replaceByCopy(dir + "/log") },
 		"meta is deleted":            func(dir string) error { return os.Remove(dir + "/meta") },
 		"meta is replaced":           func(dir string) error { return replaceByCopy(dir + "/meta") },

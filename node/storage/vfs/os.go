@@ -17,7 +17,10 @@ var _ FS = OS{}
 
 // osFile writes with Go's normal system calls, because a write can wait, even if it only copies to the page cache
 // (decision 8).
-type osFile struct{ *os.File }
+type osFile struct {
+	*os.File
+	names *nameCheck
+}
 
 func (f osFile) Sync() error {
 	if err := datasync(f.File); err != nil {
@@ -49,7 +52,7 @@ func wrap(f *os.File, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return osFile{File: f, names: new(nameCheck)}, nil
 }
 
 // Create implements FS.

@@ -1,11 +1,14 @@
 package vfs
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"path"
+	"sync"
+	"time"
 )
 
 // Unlinked reports whether a name no longer leads to an open file or lock, because that was deleted, moved or replaced. Writes to such
@@ -13,7 +16,7 @@ import (
 func Unlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {
 	case osFile:
-		return Unlinked(f.File, name)
+		return f.names.unlinked(f.File, name)
 	case *faultyFile:
 		return Unlinked(f.File, name)
 	case *memFile:
@@ -28,5 +31,41 @@ func Unlinked(open io.Closer, name string) bool {
 		own, err := f.Stat()
 		return err == nil && !os.SameFile(own, named)
 	}
+	return false
+}
+
+// nameCheck remembers that an open file had its name, so that the log can ask before every write. Looking the name up may wait for
+// the disk, so Go's scheduler must be told, and that would add a tenth to the cost of a write (decision 8).
+type nameCheck struct {
+	mu sync.Mutex
+	// name led to the file at the time checkedAt, when the kernel's own path for the file was kernelPath.
+	name       string
+	checkedAt  time.Time
+	kernelPath []byte
+
+	link openPath
+}
+
+// nameCheckLife is how long an unchanged kernel path stands in for a lookup. That path follows every move and deletion on this
+// machine, but not a changed symbolic link, a mount over the directory, or another client of a network file system.
+const nameCheckLife = time.Second
+
+func (c *nameCheck) unlinked(f *os.File, name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	// It is read before the lookup, so that the next call notices a move between the two.
+	current := c.link.read(f)
+	unchanged := current != nil && name == c.name && bytes.Equal(current, c.kernelPath)
+	if unchanged && time.Since(c.checkedAt) < nameCheckLife {
+		return false
+	}
+	if Unlinked(f, name) {
+		c.name = ""
+		return true
+	}
+	c.name = name
+	c.checkedAt = time.Now()
+	c.kernelPath = append(c.kernelPath[:0], current...)
 	return false
 }

@@ -1,0 +1,35 @@
+package vfs
+
+import (
+	"errors"
+	"os"
+	"testing"
+)
+
+// The kernel's path for the open file stays the same here, so only the next lookup can notice.
+func TestUnlinkedNoticesAChangedSymbolicLink(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(dir+"/a", 0o700), os.Mkdir(dir+"/b", 0o700), os.Symlink("a", dir+"/data")); err != nil {
+		t.Fatal(err)
+	}
+	name := dir + "/data/log"
+	plain, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plain.Close()
+	f := osFile{File: plain, names: new(nameCheck)}
+	if Unlinked(f, name) {
+		t.Fatal("a new file counts as unlinked")
+	}
+
+	if err := errors.Join(os.Remove(dir+"/data"), os.Symlink("b", dir+"/data")); err != nil {
+		t.Fatal(err)
+	}
+	f.names.checkedAt = f.names.checkedAt.Add(-nameCheckLife)
+	for i := range 2 {
+		if !Unlinked(f, name) {
+			t.Errorf("check %d has missed that the name leads elsewhere", i+1)
+		}
+	}
+}

@@ -98,6 +98,7 @@ func checkDeletePath(path []byte) wire.ErrorCode {
 type MultiShape struct {
 	// WellFormed tells a multi without steps from a request that is no proper multi.
 	WellFormed bool
+
 	Steps int32
 	// FirstGrowing is the index of the first step that can enlarge the tree; 0 if none can.
 	FirstGrowing int32

@@ -201,6 +201,10 @@ func (c *Core) maybeEstablish() {
 		c.restartDiscovery()
 		return
 	}
+	if c.epochIsTaken() {
+		c.restartDiscovery()
+		return
+	}
 	if !c.quorumOfLinks((*link).voted) {
 		return
 	}
@@ -215,6 +219,18 @@ func (c *Core) maybeEstablish() {
 		return
 	}
 	c.establish()
+}
+
+// epochIsTaken reports whether all connected voters have answered and are a quorum, but too many of them have promised this epoch to
+// another server. The leader would then wait for its deadline in vain (rule restart-discovery).
+func (c *Core) epochIsTaken() bool {
+	for _, l := range c.lead.links {
+		if l.stage == asked && c.peerHasVote(l) {
+			return false
+		}
+	}
+	answered := func(l *link) bool { return l.stage >= promised }
+	return c.quorumOfLinks(answered) && !c.quorumOfLinks((*link).voted)
 }
 
 // learnFromAnswers takes over what the answers say about later members and epochs. It returns true if the leader

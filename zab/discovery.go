@@ -201,10 +201,6 @@ func (c *Core) maybeEstablish() {
 		c.restartDiscovery()
 		return
 	}
-	if c.epochIsTaken() {
-		c.restartDiscovery()
-		return
-	}
 	if !c.quorumOfLinks((*link).voted) {
 		return
 	}

@@ -192,6 +192,9 @@ func (c *Core) tickLeader() {
 	}
 	c.closeSilentLinks()
 	c.timeFollowers()
+	if c.phase == Discovery && c.epochIsTaken() {
+		c.restartDiscovery()
+	}
 	if c.phase == Pull {
 		c.maybeFinishPull()
 	}

@@ -359,6 +359,31 @@ func TestDiscoveryRestarts(t *testing.T) {
 	}
 }
 
+// Rule restart-discovery: the leader waits for a vote that can still come, but not for one that was given to another server.
+func TestTakenEpochIsGivenUp(t *testing.T) {
+	c := newTestCore(1)
+	c.members.learn(configAt{1, bound()})
+	c.Lead()
+	c.LinkUp(2, 2, Incarnation{2})
+	c.LinkUp(3, 3, Incarnation{3})
+	c.Step(2, &Message{Kind: FollowerInfo})
+	c.Step(3, &Message{Kind: FollowerInfo})
+	persisted(c, c.Ready())
+	first := c.epoch
+
+	c.Step(2, &Message{Kind: AckEpoch, Epoch: first, Seq: c.lead.link(2).offer, Vote: false})
+	c.Tick(1010)
+	if c.epoch != first {
+		t.Fatalf("the leader chose epoch %d after %d, although server 3 can still vote", c.epoch, first)
+	}
+
+	c.LinkDown(3)
+	c.Tick(1020)
+	if c.Phase() != Discovery || c.epoch <= first {
+		t.Errorf("phase %v, epoch %d after %d; want the leader to choose a higher epoch", c.Phase(), c.epoch, first)
+	}
+}
+
 // A server that was removed while it stood for election has accepted an epoch above the cluster's. It can
 // follow again after the leader renews its epoch. A server that claims an absurd epoch causes no renewal.
 func TestStuckGuestIsFreed(t *testing.T) {

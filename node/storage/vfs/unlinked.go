@@ -24,14 +24,26 @@ func Unlinked(open io.Closer, name string) bool {
 		defer f.m.mu.Unlock()
 		return f.m.names[path.Clean(name)] != f.n
 	case *os.File:
-		named, err := os.Stat(name)
-		if err != nil {
-			return errors.Is(err, fs.ErrNotExist)
-		}
-		own, err := f.Stat()
-		return err == nil && !os.SameFile(own, named)
+		same, err := leadsTo(name, f)
+		return err == nil && !same
 	}
 	return false
+}
+
+// leadsTo looks a name up, and reports whether it leads to f.
+func leadsTo(name string, f *os.File) (bool, error) {
+	named, err := os.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	own, err := f.Stat()
+	if err != nil {
+		return false, err
+	}
+	return os.SameFile(own, named), nil
 }
 
 // nameCheck remembers that an open file had its name, so that the log can ask before every write. Looking the name up may wait for
@@ -60,8 +72,12 @@ func (c *nameCheck) unlinked(f *os.File, name string) bool {
 	if unchanged && time.Since(c.checkedAt) < nameCheckLife {
 		return false
 	}
-	if Unlinked(f, name) {
-		c.name = ""
+	c.name = ""
+	same, err := leadsTo(name, f)
+	if err != nil {
+		return false
+	}
+	if !same {
 		return true
 	}
 	c.name = name

@@ -40,7 +40,9 @@ step "the README's lines in zsh"
 
 step "real processes and other clients"
 # 'make test' has run all of members and released, and recipes but for kazoo. Servers mostly wait, so three packages run at a time.
-go test -vet=off -count=1 -timeout 25m -p 3 $(go list ./systemtest/... ./tools/... | grep -vE 'systemtest/(faults|members|recipes|released)$')
+# migration takes longest, so it starts first. Otherwise it would run alone at the end.
+others=$(go list ./systemtest/... ./tools/... | grep -vE 'systemtest/(faults|members|migration|recipes|released)$')
+go test -vet=off -count=1 -timeout 25m -p 3 ./systemtest/migration $others
 go test -vet=off -count=1 -run Kazoo ./systemtest/recipes
 
 step "some of the own tests of ZooKeeper's client and of go-zookeeper"

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -51,5 +52,43 @@ func TestGreeterStillWorks(t *testing.T) {
 	voter.Run = RunNumber(2, 0)
 	if _, err := g.Greet(voter); !errors.As(err, new(*OlderCopyError)) {
 		t.Errorf("an older copy: %v", err)
+	}
+}
+
+// production returns server 1 of a cluster with the voters 1 and 2 and the observer 3, on hosts a1 to a3. Its node table has server 2
+// on host b2, and a server 4.
+func production() (*Greeter, *zab.Configuration) {
+	cfg := &zab.Configuration{Cluster: [16]byte{7}}
+	g := &Greeter{Self: 1}
+	for i, host := range []string{"a1", "b2", "a3", "a4"} {
+		id := zxid.ServerID(i + 1)
+		g.Table = append(g.Table, zab.Member{ID: id, Voter: id != 3, Address: host + ":1:2"})
+		if id < 4 {
+			cfg.Members = append(cfg.Members, zab.Member{ID: id, Voter: id != 3, Address: fmt.Sprintf("a%d:1:2", id), Incarnation: zab.Incarnation{byte(id)}})
+		}
+	}
+	g.Know(cfg, []*zab.Configuration{cfg})
+	return g, cfg
+}
+
+func TestGreeterStillChecksAddresses(t *testing.T) {
+	empty, stranger := zab.Incarnation{8}, zab.Incarnation{9}
+	for id, address := range map[zxid.ServerID]string{2: "a2:2", 3: "a3:2", 4: "a4:2"} {
+		g, _ := production()
+		follows := func(inc zab.Incarnation) error { // both claim the right address
+			_, err := g.Greet(&Introduction{Server: id, Incarnation: inc, Follows: true, Row: fmt.Sprintf("server.%d=a%d:1:2", id, id)})
+			return err
+		}
+		g.Answered(id, stranger, "elsewhere:2")
+		if err := follows(empty); err == nil {
+			t.Errorf("server %d follows before it has answered", id)
+		}
+		g.Answered(id, empty, address)
+		if err := follows(empty); err != nil {
+			t.Errorf("server %d has answered: %v", id, err)
+		}
+		if err := follows(stranger); err == nil || !strings.Contains(err.Error(), "not the one that answers at "+address) {
+			t.Errorf("a stranger with the number %d: %v", id, err)
+		}
 	}
 }

@@ -26,6 +26,9 @@ type host struct {
 	env  []string
 }
 
+// home is the directory in which commands run on every host. It starts empty.
+const home = "/home"
+
 // hostScript becomes a host's first process. Its arguments are an empty directory and the program.
 const hostScript = `set -e
 mount -t tmpfs none "$1"
@@ -36,7 +39,7 @@ mount -t proc none proc
 mount --rbind /dev dev
 mount --rbind /sys sys
 mkdir -p etc/zabkeeper etc/systemd/system
-for own in etc/zabkeeper etc/systemd/system usr/local/bin root run; do mount -t tmpfs none $own; done
+for own in etc/zabkeeper etc/systemd/system usr/local/bin home root run; do mount -t tmpfs none $own; done
 mount -t tmpfs -o size=200m none var/lib
 touch usr/local/bin/zabkeeper
 mount --bind "$2" usr/local/bin/zabkeeper
@@ -93,11 +96,11 @@ func childrenOf(pid string) []string {
 	return strings.Fields(string(children))
 }
 
-// try runs a command in root's home directory.
+// try runs a command in the host's home directory.
 func (h *host) try(command string) (string, error) {
 	return processes.Command("", slices.Concat(
 		[]string{"nsenter", "--net", "--mount", "--pid", "--root", "--wd", "--target", h.init},
-		[]string{"env", "-i", "HOME=/root", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, h.env,
+		[]string{"env", "-i", "HOME=" + home, "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, h.env,
 		[]string{"bash", "-o", "pipefail", "-ec", "cd; " + command})...)
 }
 
@@ -181,7 +184,7 @@ func newSite(t *testing.T, changes siteChanges) *site {
 
 	cables := network.Apart(t, "10.0.0.7/24", "10.0.0.1/24", "10.0.0.2/24", "10.0.0.3/24")
 	s := &site{desk: newHost(t, "the reader's machine", cables[0]), servers: map[int]*host{}}
-	s.desk.write("/root/nodes.txt", files["nodes.txt"])
+	s.desk.write(home+"/nodes.txt", files["nodes.txt"])
 	s.desk.run("zabkeeper cert --nodes nodes.txt --dir tls")
 	for _, line := range exports.FindAllStringSubmatch(page, -1) {
 		s.desk.env = append(s.desk.env, strings.Fields(line[1])...)
@@ -190,8 +193,8 @@ func newSite(t *testing.T, changes siteChanges) *site {
 		h := newHost(t, fmt.Sprintf("server %d", n), cables[n])
 		h.write("/etc/zabkeeper/server.toml", files["cluster.toml"])
 		h.write("/etc/zabkeeper/nodes.txt", files["nodes.txt"])
-		h.write("/etc/zabkeeper/ca.pem", s.desk.read("/root/tls/ca.pem"))
-		h.write("/etc/zabkeeper/server.pem", s.desk.read(fmt.Sprintf("/root/tls/server-%d.pem", n)))
+		h.write("/etc/zabkeeper/ca.pem", s.desk.read(home+"/tls/ca.pem"))
+		h.write("/etc/zabkeeper/server.pem", s.desk.read(fmt.Sprintf("%s/tls/server-%d.pem", home, n)))
 		for _, unit := range []string{"zabkeeper.service", "zabkeeper-backup.service"} {
 			h.write("/etc/systemd/system/"+unit, files[unit])
 		}

@@ -111,7 +111,7 @@ const firewall = `table inet firewall { chain input { type filter hook input pri
 `
 
 func cutOff(e *entry) {
-	e.servers[2].write("/root/firewall", firewall)
+	e.servers[2].write(home+"/firewall", firewall)
 	e.servers[2].run("nft -f firewall")
 	e.follow(e.servers[1])
 	e.diagnosed(e.servers[2], cause{diagnosis.NoService, 2}, diagnosis.NoSpare)
@@ -282,9 +282,9 @@ func oldBackups(e *entry) {
 }
 
 func expiringCertificate(e *entry) {
-	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.desk.read("/root/tls/server-2.pem")) }
+	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.desk.read(home+"/tls/server-2.pem")) }
 	request := certificates.Request{File: "server-2.pem", Name: "server-2", Hosts: []string{"10.0.0.2"}}
-	if err := certificates.Make(e.desk.root+"/root/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
+	if err := certificates.Make(e.desk.root+home+"/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
 		e.Fatal(err)
 	}
 	renew()

@@ -44,6 +44,7 @@ func (t *Transport) SetPeers(peers []Peer) {
 	old := t.roster.Load()
 	next := &roster{peers: map[zxid.ServerID]Peer{}, senders: map[zxid.ServerID]*electionSender{}}
 	leaving := maps.Clone(old.senders)
+	var arriving []*electionSender
 	for _, p := range peers {
 		if p.ID == t.opt.Self {
 			continue
@@ -56,9 +57,7 @@ func (t *Transport) SetPeers(peers []Peer) {
 		}
 		s := newElectionSender(t, p)
 		next.senders[p.ID] = s
-		if !t.closed {
-			t.wg.Go(s.run)
-		}
+		arriving = append(arriving, s)
 	}
 	for _, s := range leaving {
 		s.cancel()
@@ -66,4 +65,11 @@ func (t *Transport) SetPeers(peers []Peer) {
 	t.roster.Store(next)
 	t.dialTimes.Keep(next.has)
 	t.helloTimes.Keep(next.has)
+	if t.closed {
+		return
+	}
+	// A sender looks its peer up as soon as that answers, so it starts only after the roster is stored.
+	for _, s := range arriving {
+		t.wg.Go(s.run)
+	}
 }

@@ -54,6 +54,27 @@ func TestFormerPeersAreForgotten(t *testing.T) {
 	}
 }
 
+// TestPeersAreKnownBeforeTheyAreDialled: a peer that answers at once would otherwise be refused as a stranger.
+func TestPeersAreKnownBeforeTheyAreDialled(t *testing.T) {
+	s := cluster(t, 1)[0]
+	known := make(chan bool, 1)
+	s.opt.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		offer(known, s.roster.Load().has(2))
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	s.start(t)
+	// With so many peers, the first sender has time to run before SetPeers returns.
+	var peers []Peer
+	for id := zxid.ServerID(2); id < 1000; id++ {
+		peers = append(peers, Peer{ID: id, Places: s.opt.Peers[0].Places})
+	}
+	s.SetPeers(peers)
+	if !<-known {
+		t.Error("a peer was dialled before the transport knew it")
+	}
+}
+
 // TestStrangerIsRefused: without Greet, unknown servers are refused and told the reason.
 func TestStrangerIsRefused(t *testing.T) {
 	s := cluster(t, 2)

@@ -30,11 +30,11 @@ type peer struct {
 
 	// Until suspendedUntil, this server ignores the peer's vetoes and its claims to lead, so that a lower rank
 	// can win (rule unused-veto-lapses). Unused vetoes cause a suspension, and so does a failure to follow the
-	// peer. Each kind of suspension doubles with its counter, until this server follows the peer successfully.
+	// peer. Each kind of suspension doubles with its counter.
 	suspendedUntil clock.Millis
 	unusedVetoes   int // since the last suspension
-	suspensions    int // for unused vetoes
-	followFailures int
+	suspensions    int // for unused vetoes, since this server last followed the peer successfully
+	followFailures int // since this server last had a working leader
 }
 
 // up reports whether the link works in both directions (rule link-works-both-ways).

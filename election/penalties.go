@@ -38,6 +38,7 @@ func (c *Core) LeaderEstablished() {
 	c.penalties = 0
 	c.penaltyUntil = 0
 	c.failures = 0
+	c.forgetFollowFailures()
 }
 
 // maybeExtendPenalty makes this server's penalty outlast another server's attempt to lead, and the election after
@@ -91,9 +92,17 @@ func (c *Core) FollowFailed(id zxid.ServerID) {
 // (rule failed-leader-waits).
 func (c *Core) Followed(id zxid.ServerID) {
 	c.penaltyUntil = min(c.penaltyUntil, c.now+c.opt.Timing.PenaltyMin)
+	c.forgetFollowFailures()
 	if p := c.peers[id]; p != nil {
-		p.followFailures = 0
 		p.suspensions = 0
 		p.unusedVetoes = 0
+	}
+}
+
+// forgetFollowFailures is for the end of an election. The next one may be days later, and one mishap in it must
+// not keep this server from the winner for as long as a series of them would.
+func (c *Core) forgetFollowFailures() {
+	for _, p := range c.peers {
+		p.followFailures = 0
 	}
 }

@@ -139,6 +139,25 @@ func TestUnreachableLeaderIsNotSuggested(t *testing.T) {
 	}
 }
 
+// Whoever wins an election, the failures to follow another server in it do not count in the next one.
+func TestFollowFailuresEndWithTheElection(t *testing.T) {
+	for name, end := range map[string]func(*Core){
+		"another server leads": func(c *Core) { c.Followed(2) },
+		"this server leads":    (*Core).LeaderEstablished,
+	} {
+		v := newVoter(3)
+		for range 6 {
+			v.FollowFailed(3)
+		}
+		end(v.Core)
+		v.now += v.opt.Timing.PenaltyMax
+		v.FollowFailed(3)
+		if wait := v.peers[3].suspendedUntil - v.now; wait > 2*v.opt.Timing.Heartbeat {
+			t.Errorf("%s: server 3 is suspended for %d ms after one failure to follow it", name, wait)
+		}
+	}
+}
+
 // Failures before a success do not count: a leader that fails again is suspended as briefly as the first time.
 func TestSuccessEndsPenalties(t *testing.T) {
 	v := newVoter(3)

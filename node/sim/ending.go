@@ -38,6 +38,7 @@ func (w *World) finish() {
 	}
 	if w.par.edits && w.mode != Liveness {
 		w.settleTables(w.split(12))
+		w.replaceMachine(w.split(54))
 	}
 	if w.mode == Lasting {
 		w.run(3_000_000) // let slow operations finish

@@ -41,7 +41,8 @@ type server struct {
 	incarnation byte
 	table       table // its node table
 	earlier     table // the one before
-	rewritten   table // the one that the next start reads, if the server has updated the file
+	rewritten   table // the one that the next start reads, if the file has changed since this one
+	reread      table // the one that it has read while it ran
 	joins       bool  // started with --join
 	token       replica.Token
 	damaged     bool // the content of its disk is damaged
@@ -84,7 +85,7 @@ type server struct {
 func (s *server) options() engine.Options {
 	random := s.w.split(uint64(s.id)<<16 | s.run)
 	o := engine.Options{Self: s.w.place(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
-		Joining: s.joins, TableHash: s.tableHash(), Random: random,
+		Joining: s.joins, TableHash: s.tableHash(), ReadTable: s.readTable, Random: random,
 		Log:        zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.warns)),
 		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.par.snapshotEvery, SnapshotBytes: 1 << 30,
 		ScrubPause: 2 * time.Second, Fail: s.fails, Observer: s,

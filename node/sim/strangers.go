@@ -63,7 +63,7 @@ func (s *server) machineAt(id zxid.ServerID, address string) *server {
 			return o
 		}
 	}
-	if strings.HasPrefix(address, strangerHost) {
+	if strings.HasPrefix(address, strangerHost) || address == s.w.lostAddress {
 		return nil
 	}
 	return s.w.servers[id-1]

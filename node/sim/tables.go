@@ -217,7 +217,8 @@ func (k *checker) changesMembers(s *server, r record.Record) {
 	case next.Table != prev.Table:
 		if !isQuorum(prev, func(m *zab.Member) bool {
 			o := k.w.servers[m.ID-1]
-			return !o.joins && (o.table.hash() == next.Table || o.earlier.hash() == next.Table)
+			read := []uint64{o.table.hash(), o.earlier.hash(), o.reread.hash()}
+			return !o.joins && slices.Contains(read, next.Table)
 		}) {
 			k.w.fail("leader %d follows a table with which no quorum was started (quorum-of-tables)", s.id)
 		}

@@ -40,7 +40,8 @@ type World struct {
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	net, disks, proc, cli, steps *rand.Rand
 
-	reconfiguresUntil int64 // a request for other members may be on its way to the logs until then
+	reconfiguresUntil int64  // a request for other members may be on its way to the logs until then
+	lostAddress       string // the server_port of a machine that was replaced, where nothing answers any more
 
 	faulty    bool  // faults may happen now
 	calm      bool  // everything has healed, so no request may fail any more

@@ -93,7 +93,8 @@
 //     (rule adopt-longer-history).
 //   - A follower that is a quorum with its leader commits what both have on disk (rule a-pair-commits). So it may be
 //     ahead of its leader.
-//   - A quorum confirms each sync (ReadIndex).
+//   - A quorum confirms each sync (ReadIndex). If a follower is a quorum with its leader, its request is enough for
+//     that (rule a-request-confirms).
 //   - A leader can begin a new epoch without an election, and keep its links and clients (renewal.go).
 //
 // # Invariants

@@ -117,7 +117,7 @@ func (c *Core) duplicatesVoter(l, old *link) bool {
 // so far, and the next tick looks for the longest history again: the donor may have reconnected.
 func (c *Core) dropLink(id LinkID) {
 	c.lead.links = slices.DeleteFunc(c.lead.links, func(l *link) bool { return l.id == id })
-	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
+	c.dropReads(id)
 	if c.isDonor(id) {
 		c.lead.pull = pull{donorLast: c.last}
 		c.noteDeviation(deviation.DonorLost)
@@ -163,7 +163,7 @@ func (c *Core) stepLeader(l *link, m *Message) {
 	case Pong:
 		c.onPong(l, m)
 	case ReadRequest:
-		c.addRead(l.id, m.Seq)
+		c.onReadRequest(l, m.Seq)
 	case Goodbye:
 		c.disconnect(l)
 	case AskInfo, NewEpoch, HistoryPull, Commit, UpToDate, Ping, ReadGrant, HandOver, Arriving, PassThrough:

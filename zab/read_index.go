@@ -3,6 +3,7 @@ package zab
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -33,6 +34,42 @@ func (c *Core) ReadIndex(round uint64) {
 	}
 }
 
+// onReadRequest grants a follower's round at once if the request itself confirms it, and otherwise queues it.
+func (c *Core) onReadRequest(l *link, round uint64) {
+	if !c.knowsReadIndex() || !c.confirmsOwnReads(l) {
+		c.addRead(l.id, round)
+		return
+	}
+	c.noteDeviation(deviation.ReadInPair)
+	c.dropReads(l.id) // this grant covers them, and a follower expects its grants in order
+	c.send(l.id, Message{Kind: ReadGrant, Epoch: c.epoch, Seq: round, Zxid: c.readIndex()})
+}
+
+// confirmsOwnReads reports whether l's server is a quorum with this leader, and has accepted its epoch. Its request then
+// shows what a pong would: it had promised no later epoch when its reads began (rule a-request-confirms). That says
+// nothing about the reads of any other server, which may have begun after the request was sent.
+func (c *Core) confirmsOwnReads(l *link) bool {
+	return c.quorumOfLinks(func(other *link) bool { return other == l && l.stage >= promised })
+}
+
+// knowsReadIndex reports whether this leader's commit point covers all that earlier leaders have committed.
+func (c *Core) knowsReadIndex() bool {
+	if c.lead.renewing {
+		return false // another leader may have committed in the meantime (rule confirm-before-reading)
+	}
+	return c.lead.serving
+}
+
+// readIndex returns the last record that any server may have committed, unless there is a later leader.
+func (c *Core) readIndex() zxid.Zxid {
+	return max(c.committed, c.lead.acknowledged)
+}
+
+// dropReads forgets the waiting rounds of a link.
+func (c *Core) dropReads(id LinkID) {
+	c.lead.reads = slices.DeleteFunc(c.lead.reads, func(r pendingRead) bool { return r.link == id })
+}
+
 // addRead queues a round. The next Ready sends one ping for all new rounds, because only pongs to a
 // ping that was sent after the request confirm it.
 func (c *Core) addRead(from LinkID, round uint64) {
@@ -58,11 +95,8 @@ func (c *Core) addRead(from LinkID, round uint64) {
 
 // sendReads sends the ping that new rounds wait for, and gives them their index.
 func (c *Core) sendReads() {
-	if !c.lead.serving {
+	if !c.knowsReadIndex() {
 		return
-	}
-	if c.lead.renewing {
-		return // another leader may have committed in the meantime (rule confirm-before-reading)
 	}
 	// The new rounds are at the end.
 	reads := c.lead.reads
@@ -76,7 +110,7 @@ func (c *Core) sendReads() {
 	c.ping()
 	for i := first; i < len(reads); i++ {
 		reads[i].seq = c.lead.pingSeq
-		reads[i].at = max(c.committed, c.lead.acknowledged)
+		reads[i].at = c.readIndex()
 	}
 	c.answerReads() // the leader may be a quorum by itself
 }

@@ -39,13 +39,19 @@ type cluster struct {
 
 	ledger   ledger
 	known    zxid.Zxid   // the highest commit point that any server has had
-	reads    []zxid.Zxid // by round: known, when the round was asked for
+	reads    []askedRead // by round
 	wiped    bool        // a data directory was lost; that happens at most once
 	lostDisk disk        // as it was then
 
 	audits bool                             // whether Audit runs after each step
 	trace  func(format string, args ...any) // nil for none
 	err    error                            // the first broken promise
+}
+
+// askedRead is what had happened when a round of reads was asked for.
+type askedRead struct {
+	known       zxid.Zxid  // the highest commit point that any server had had
+	established zxid.Epoch // the highest epoch in which a leader had been established
 }
 
 // node is one server. A crash restarts it at once: to the others, a server that is down is one that does nothing.

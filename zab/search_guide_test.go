@@ -15,6 +15,7 @@ const (
 	ofLink       view = iota // a leader, and one of its followers in detail
 	ofFollowers              // a leader, and how far all its followers are
 	ofLogs                   // what all servers have, compared with what is committed
+	ofReads                  // how outdated a leader is, and what could confirm a read there
 	ofDeviations             // two deviations that one leadership has met
 	views
 )
@@ -59,6 +60,24 @@ func (w *cluster) describeLeader(n *node, report func(view, feature)) {
 		report(ofLink, w.withDetails(leader.with(uint64(follower)), n, l))
 	}
 	report(ofFollowers, leader.withAll(followers))
+	w.describeReads(n, report)
+}
+
+// describeReads reports what a leader has not heard of, and which requests are on their way to it.
+func (w *cluster) describeReads(n *node, report func(view, feature)) {
+	c := n.core
+	leader := feature(c.phase).withFlags(c.lead.serving, len(c.lead.reads) > 0, w.known > c.committed,
+		w.ledger.highestEpoch() > c.last.Epoch())
+	isRequest := func(p packet) bool { return p.kind == carriesMessage && p.message.Kind == ReadRequest }
+	for _, l := range c.lead.links {
+		k := w.connection(l.id)
+		if k == nil {
+			continue
+		}
+		own, _ := k.sides(n.id)
+		report(ofReads, leader.withFlags(l.stage >= promised, c.members.votes(l.peer), own.closed, own.flow == flowing,
+			slices.ContainsFunc(own.inbox, isRequest)))
+	}
 }
 
 // leaderFeature says what a leader is doing, and how far others have overtaken it.

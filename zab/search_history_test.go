@@ -141,6 +141,14 @@ func (l *ledger) epoch(e zxid.Epoch) *ledgerEpoch {
 	return nil
 }
 
+// highestEpoch returns the highest epoch that was established; 0 for none.
+func (l *ledger) highestEpoch() (highest zxid.Epoch) {
+	for i := range l.epochs {
+		highest = max(highest, l.epochs[i].log.Zxid.Epoch())
+	}
+	return highest
+}
+
 // log notes a record that a server has added to its log. The first to do so is the leader of its epoch.
 func (l *ledger) log(e *entry) error {
 	epoch := l.epoch(e.Zxid.Epoch())

@@ -53,9 +53,9 @@ var moveKinds = []*moveKind{
 	{name: "join", weight: 20, operands: someOthers, possible: leadsOthers, do: (*cluster).join},
 	// leave N: a timeout ends N's role.
 	{name: "leave", weight: 4, possible: hasRole, do: (*cluster).leave},
-	// write N, read N: a client of N writes, or asks for a read index.
+	// write N: a client of N writes. read N S: clients of N and of S ask for a read index.
 	{name: "write", weight: 12, possible: canPropose, do: (*cluster).propose},
-	{name: "read", weight: 8, optional: true, possible: hasRole, do: (*cluster).read},
+	{name: "read", weight: 8, optional: true, operands: someOthers, possible: hasRole, do: (*cluster).read},
 	// renew N: leader N begins a new epoch.
 	{name: "renew", weight: 6, optional: true, possible: canPropose, do: (*cluster).renew},
 	// members N S: leader N is asked to make S the voters. With reweigh, the first of them gets three votes.
@@ -210,8 +210,17 @@ func (w *cluster) propose(n *node, _ serverSet) {
 	w.carryOut(n)
 }
 
-func (w *cluster) read(n *node, _ serverSet) {
-	w.reads = append(w.reads, w.known)
+func (w *cluster) read(n *node, others serverSet) {
+	w.askForReadIndex(n)
+	for i := range w.servers {
+		if other := &w.servers[i]; others.has(other.id) {
+			w.askForReadIndex(other)
+		}
+	}
+}
+
+func (w *cluster) askForReadIndex(n *node) {
+	w.reads = append(w.reads, askedRead{known: w.known, established: w.ledger.highestEpoch()})
 	n.core.ReadIndex(uint64(len(w.reads)))
 	w.carryOut(n)
 }

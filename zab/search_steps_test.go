@@ -170,6 +170,9 @@ func (w *cluster) carryOut(n *node) {
 	for _, o := range rd.Send {
 		message := o.M
 		w.check(n, n.checkMessage(&message))
+		if message.Kind == ReadGrant { // it must be right even if it never arrives
+			w.check(n, w.checkGrant(Grant{Round: message.Seq, Zxid: message.Zxid}))
+		}
 		w.send(n, o.Link, packet{kind: carriesMessage, message: &message})
 	}
 	for _, id := range rd.Close {
@@ -268,10 +271,16 @@ func (w *cluster) apply(n *node, r record.Record) error {
 	return nil
 }
 
+// checkGrant checks what reads conclude from a grant, and what leases do: any later leader begins after the request.
 func (w *cluster) checkGrant(g Grant) error {
-	if need := w.reads[g.Round-1]; g.Zxid < need {
-		return fmt.Errorf("it gets the read index %s, but a server had committed %s before it asked (rule confirm-before-reading)",
-			short(g.Zxid), short(need))
+	asked := w.reads[g.Round-1]
+	if g.Zxid < asked.known {
+		return fmt.Errorf("it has the read index %s, but a server had committed %s before the request (rule confirm-before-reading)",
+			short(g.Zxid), short(asked.known))
+	}
+	if g.Zxid.Epoch() < asked.established {
+		return fmt.Errorf("it has the read index %s, but epoch %d was established before the request (rule leave-before-expiry)",
+			short(g.Zxid), asked.established)
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ const (
 	Renewal                         // the leader begins a new epoch without stepping down
 	Pair                            // it lets a follower commit what both have
 	AheadOfDisk                     // it commits what its own disk does not have yet
-	ReadIndex                       // it is asked to confirm a read
+	ReadIndex                       // a read waits for its confirmation
+	ReadInPair                      // it takes a follower's request as the confirmation of that follower's reads
 	Weights                         // its voters have weights or groups
 	Observer                        // it synchronizes a server without a vote
 	Change                          // it orders a change of the members
@@ -39,8 +40,8 @@ const (
 )
 
 var names = [...]string{"epoch record", "founding", "truncation", "snapshot", "pull", "pull with truncation",
-	"pull of a snapshot", "donor lost", "restart", "no vote", "renewal", "pair", "ahead of disk", "read index", "weights",
-	"observer", "change", "inherited change", "leader removed", "new directory"}
+	"pull of a snapshot", "donor lost", "restart", "no vote", "renewal", "pair", "ahead of disk", "read index", "read in a pair",
+	"weights", "observer", "change", "inherited change", "leader removed", "new directory"}
 
 // count is the number of situations.
 const count = len(names)

@@ -114,6 +114,7 @@ public class CuratorWitness extends Thread implements LeaderLatchListener {
     public static void main(String[] args) throws Exception {
         Map<String, CuratorWitness> witnesses = new HashMap<>();
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
+        System.out.println("ready");
         for (String line; (line = in.readLine()) != null;) {
             String[] command = line.trim().split(" ");
             if (command[0].equals("start")) {

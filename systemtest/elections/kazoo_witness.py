@@ -49,6 +49,7 @@ def witness(stop, name, address, tls=None):
 
 
 stops = {}
+print("ready", flush=True)
 for line in sys.stdin:
     verb, name, *where = line.split()
     if verb == "start":

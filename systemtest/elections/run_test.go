@@ -80,6 +80,7 @@ func start(t *testing.T, ws *witnesses, l layout, program string) *run {
 		}
 		r.stopWitnesses(r.all)
 	})
+	t.Cleanup(r.logWitnesses)
 	r.replaceWitnesses()
 	return r
 }
@@ -258,6 +259,18 @@ func (r *run) checkWrites() {
 		writes, noticed = writes+w.created+w.counted, noticed+min(len(w.noticed), 1)
 	}
 	r.Logf("%d witnesses got answers to %d writes; %d noticed a fault when they were allowed to", len(r.all), writes, noticed)
+}
+
+// logWitnesses shows after a failure which witness has not made progress.
+func (r *run) logWitnesses() {
+	if !r.Failed() {
+		return
+	}
+	r.ws.mu.Lock()
+	defer r.ws.mu.Unlock()
+	for _, w := range r.active {
+		r.Logf("%s on server %d has worked %d rounds; excused: %t, ended: %t", w.name, w.server.ID, w.counted, w.excused, w.ended)
+	}
 }
 
 func (r *run) keepLogs() {

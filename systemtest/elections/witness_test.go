@@ -38,8 +38,9 @@ type witness struct {
 	ended            bool
 }
 
-// witnesses runs witnesses of all libraries. Those of kazoo and Curator live in one process each, which reads the lines
-// "start NAME ADDRESS [TLS]" and "stop NAME", and prints "NAME created ROUND", "NAME counted VERSION", "NAME problem TEXT" and "NAME ended".
+// witnesses runs witnesses of all libraries. Those of kazoo and Curator live in one process each, which first prints "ready".
+// It reads the lines "start NAME ADDRESS [TLS]" and "stop NAME", and prints "NAME created ROUND", "NAME counted VERSION",
+// "NAME problem TEXT" and "NAME ended".
 type witnesses struct {
 	programs map[string]io.Writer // by library
 
@@ -59,6 +60,8 @@ func startLibraries(t *testing.T) *witnesses {
 	return ws
 }
 
+// run starts a library's process, and waits until it is ready. That has no time limit, because Java first compiles its source,
+// which can take more than a minute on a busy machine.
 func (ws *witnesses) run(t *testing.T, library, program string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, args...)
@@ -66,10 +69,15 @@ func (ws *witnesses) run(t *testing.T, library, program string, args ...string) 
 	process.EndWithParent(cmd)
 	in, out := processes.Pipes(t, cmd)
 	ws.programs[library] = in
+	lines := bufio.NewScanner(out)
+	lines.Scan()
+	if lines.Text() != "ready" {
+		t.Fatalf("the witnesses of %s do not start; their first line is %q", library, lines.Text())
+	}
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)
 	reading.Go(func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
+		for lines.Scan() {
 			name, text, _ := strings.Cut(lines.Text(), " ")
 			ws.hear(name, text)
 		}

@@ -18,19 +18,27 @@ step "exported Go names of the last release"
 make --no-print-directory exports
 
 step "unit tests with the race detector"
-# The simulator runs each seed in one goroutine, and the layout test only reads.
-CGO_ENABLED=1 go test -vet=off -race -p 3 -timeout 15m $(unit_packages | grep -vE '/(sim|layout)$')
+# The detector makes code ten times slower, and finds nothing in a single goroutine. The simulator runs each seed in one, and the
+# layout test only reads. The other packages that are left out come back as soon as they or their tests start a goroutine.
+sequential='node/sim|internal/layout'
+for package in election node/clients node/engine node/replica; do
+  grep -qE '^\s*go |\.Go\(|AfterFunc' $package/*.go || sequential+="|$package"
+done
+# These tests of tree are long and sequential. They only get the check of unsafe pointers that comes with the detector.
+long='^Test(DeadTextIsGivenBack|NoTransactionExceedsItsBudget|BytesFollowTheHeap|MemoryOfWatches|ReadsAreBounded|PathIndexClosesGaps)$'
+CGO_ENABLED=1 go test -vet=off -race -p 3 -timeout 15m -skip "$long" $(unit_packages | grep -vE "/zabkeeper/($sequential)$")
+go test -vet=off -gcflags=-d=checkptr -run "$long" ./tree
 
 step "more simulator seeds, and a few mutants that must be caught"
 bin/zabkeeper simulate --from 11 --seeds 40 # in each mode; 'simulate --minutes 5' tries new ones
-go test -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
+go test -vet=off -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 
 step "other systems"
 GOOS=darwin GOARCH=arm64 go vet ./node/...
 for system in windows freebsd; do GOOS=$system go build . ./embedded ./client/... ./examples/...; done
 
 step "the load generator for etcd, and the Kubernetes manifests (separate modules)"
-for module in tools/etcdload tools/manifests; do (cd $module && go vet ./... && go test -count=1 ./...); done
+for module in tools/etcdload tools/manifests; do (cd $module && go vet ./... && go test -vet=off -count=1 ./...); done
 
 step "the documentation's website, and its links"
 make --no-print-directory site
@@ -50,9 +58,9 @@ make --no-print-directory upstream ONLY=zookeeper,go-zookeeper \
   GROUP='\.(WatcherFunc|PersistentWatcher|MultiAsyncTransaction|Stat)Test|Integration_(Create|Multi|GetSetACL|Auth|ChildWatch|Lock)'
 
 step "two applications: Dubbo and tooz"
-go test -count=1 -short -v -run Applications ./systemtest/applications -applications Dubbo,tooz
+go test -vet=off -count=1 -short -v -run Applications ./systemtest/applications -applications Dubbo,tooz
 
 step "faults on real processes"
-go test -count=1 -timeout 10m -v ./systemtest/faults | grep --line-buffered -vE '^=== (RUN|PAUSE|CONT)'
+go test -vet=off -count=1 -timeout 10m -v ./systemtest/faults | grep --line-buffered -vE '^=== (RUN|PAUSE|CONT)'
 
 step "passed"

@@ -22,9 +22,9 @@ type membership struct {
 	removed    bool          // it was a member before
 	servesTill time.Duration // a removed server serves its clients until then
 
-	tableReadAt atomic.Int64 // when checkTable last read the file; 0 for never
-	progress    zxid.Zxid    // see Engine.Progress
-	stopped     atomic.Bool  // by stopIfCopy
+	tableFile atomic.Pointer[tableFile] // nil until checkTable has read it
+	progress  zxid.Zxid                 // see Engine.Progress
+	stopped   atomic.Bool               // by stopIfCopy
 
 	tableReminder reminder // of what the node table waits for
 	voteReminder  reminder // of the voters whose new data directories get no vote

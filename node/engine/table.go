@@ -92,18 +92,29 @@ func (e *Engine) voteless() (voters []*zab.Member) {
 // tableReadEvery limits how often hellos make this server read its node table.
 const tableReadEvery = time.Second
 
+// tableFile is the node table as it was in its file at some time.
+type tableFile struct {
+	readAt  time.Duration
+	members []Member
+	hash    uint64
+}
+
 // checkTable looks whether this server's file now has the node table with which the replacement of a lost voter was started.
 // Any goroutine but the event loop may call it.
 func (e *Engine) checkTable(lost zxid.ServerID, theirs uint64) {
-	now := e.host.Now()
-	last := time.Duration(e.members.tableReadAt.Load())
-	if e.opt.ReadTable == nil || (last != 0 && now-last < tableReadEvery) {
+	if e.opt.ReadTable == nil {
 		return
 	}
-	e.members.tableReadAt.Store(int64(now))
-	members, hash := e.opt.ReadTable()
-	if hash == theirs {
-		e.Post(func() { e.adoptTable(lost, members, hash) })
+	now := e.host.Now()
+	file := e.members.tableFile.Load()
+	if file == nil || now-file.readAt >= tableReadEvery {
+		file = &tableFile{readAt: now}
+		file.members, file.hash = e.opt.ReadTable()
+		e.members.tableFile.Store(file)
+	}
+	// Every hello is compared, since this may be the only one of the replacement among many of a stranger.
+	if file.hash == theirs {
+		e.Post(func() { e.adoptTable(lost, file.members, file.hash) })
 	}
 }
 

@@ -29,11 +29,12 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	w.trace("the machine of server %d is replaced by %s", lost.id, row.Host)
 	lost.stop()
 	w.network.crashed(lost)
-	w.run(r.Int64N(2_000_000))
-	w.replaceDirectory(lost)
 	for _, m := range members {
 		w.servers[m.ID-1].rewritten = edited
 	}
+	w.run(1_100_000 + r.Int64N(1_000_000)) // a server relies on what it has read in its file for a second
+	w.replaceDirectory(lost)
+	lost.rewritten = edited
 	lost.joins = false
 	lost.start()
 	for range recoverySecondsMax {

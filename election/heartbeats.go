@@ -52,10 +52,15 @@ func (p *peer) triesToLead() bool {
 	return p.heartbeat.Role == Leading && !p.heartbeat.Established
 }
 
-// expire takes the link down if the peer has been silent for too long. It allows two more round trips, because a
+// expiresAt returns when the peer will have been silent for too long. It allows two more round trips, because a
 // lost packet holds up the later ones until it is sent again.
+func (p *peer) expiresAt(timeout clock.Millis) clock.Millis {
+	return p.lastHeard + timeout + 2*p.roundTrip + 1
+}
+
+// expire takes the link down if the peer has been silent for too long.
 func (p *peer) expire(now, timeout clock.Millis) {
-	if p.inbound && now-p.lastHeard > timeout+2*p.roundTrip {
+	if p.inbound && now >= p.expiresAt(timeout) {
 		p.down()
 	}
 }
@@ -100,7 +105,7 @@ func (c *Core) Refused(id zxid.ServerID) {
 // sendHeartbeats sends a heartbeat to every peer. A leader that is not established yet also repeats its
 // announcement (rule quorum-of-supporters).
 func (c *Core) sendHeartbeats() {
-	c.nextHeartbeat = c.now + c.opt.Timing.Heartbeat
+	c.nextHeartbeat = clock.NextBeat(c.now, c.opt.Timing.Heartbeat)
 	var heard []zxid.ServerID
 	for _, id := range c.local.Peers {
 		if c.peers[id].inbound {

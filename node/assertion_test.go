@@ -32,7 +32,7 @@ func TestBrokenInvariantEndsProcess(t *testing.T) {
 		},
 		"event loop, on the goroutine of a link": func(n *Node) {
 			n.loop.mu.Lock() // the usual loop waits
-			l := loop{engine: n.engine, signal: make(chan struct{}, 1), open: true}
+			l := loop{engine: n.engine, host: n.host, signal: make(chan struct{}, 1), open: true}
 			defer func() { // a link delivers what it has received when it ends
 				n.engine.Post(func() { n.state.Lock() })
 				l.wake(true)

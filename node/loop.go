@@ -9,23 +9,29 @@ import (
 )
 
 // loop runs the event loop, one step at a time. Normally the loop's own goroutine steps the engine, when
-// it is woken and at every tick. But a goroutine that has new input takes the step itself if mu is
+// it is woken and when a tick is due. But a goroutine that has new input takes the step itself if mu is
 // free and the load is low (decision 6). Only the loop's goroutine waits for the lock, and no goroutine holds it for
 // longer than one step, which never waits.
 type loop struct {
 	engine *engine.Engine
+	host   worker.Host
 	signal chan struct{}
 
 	mu       sync.Mutex
 	open     bool // the loop is running
 	stepping bool // the engine is in a step, or a panic ended its last one
+
+	// alarm wakes the loop's goroutine at alarmAt, in the host's time.
+	alarm   *time.Timer
+	alarmAt time.Duration
 }
 
 // run is the loop's goroutine.
 func (l *loop) run(stop <-chan struct{}) {
-	ticker := time.NewTicker(engine.TickEvery)
-	defer ticker.Stop()
+	alarm := time.NewTimer(engine.TickEvery)
+	defer alarm.Stop()
 	l.mu.Lock()
+	l.alarm = alarm
 	l.open = true
 	l.mu.Unlock()
 	for running := true; running; {
@@ -34,7 +40,7 @@ func (l *loop) run(stop <-chan struct{}) {
 		}
 		select {
 		case <-l.signal:
-		case <-ticker.C:
+		case <-alarm.C:
 		case <-stop:
 			running = false
 		}
@@ -60,9 +66,24 @@ func (l *loop) advance() (again bool) {
 		return false
 	}
 	l.stepping = true
-	again = l.engine.Step().State == worker.Again
+	next := l.engine.Step()
 	l.stepping = false
-	return again
+	if next.State == worker.Again {
+		return true
+	}
+	l.wakeBy(next.At)
+	return false
+}
+
+// wakeBy makes sure that the loop's goroutine steps at the given time or before it. An alarm that is set for an earlier
+// time stays, so that a busy server does not set it at every step. mu is held.
+func (l *loop) wakeBy(at time.Duration) {
+	now := l.host.Now()
+	if now < l.alarmAt && l.alarmAt <= at {
+		return
+	}
+	l.alarmAt = at
+	l.alarm.Reset(at - now)
 }
 
 // wake makes the engine step again. If now is set, the lock is free and the load is low, this goroutine makes

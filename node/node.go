@@ -129,7 +129,7 @@ func (n *Node) connect(providers *auth.Providers) {
 	}, n.engine, n.state, n.host)
 	n.monitor.Watch(n.clients)
 	n.top = n.newTop()
-	n.loop = loop{engine: n.engine, signal: make(chan struct{}, 1)}
+	n.loop = loop{engine: n.engine, host: n.host, signal: make(chan struct{}, 1)}
 	n.engine.Start(n.clients, n.loop.wake)
 }
 

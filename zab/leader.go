@@ -20,7 +20,7 @@ type leadership struct {
 	heard    map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
 	deadline clock.Millis                 // outside phase Broadcast, the leader gives up at this time
 
-	nextPing   clock.Millis // a ping for reads postpones it
+	nextPing   clock.Millis // when the next periodic ping is due
 	nextReview clock.Millis // when to look for changes that this leader should begin
 
 	// Answers repeat these numbers. They are never reset, not even with the epoch, so that a late answer cannot be
@@ -248,7 +248,7 @@ func (c *Core) stepDownAtDeadline() {
 // review begins the changes of members or of the epoch that are due. An earlier try may have failed because another
 // change was pending.
 func (c *Core) review() {
-	c.lead.nextReview = c.now + c.opt.Timing.Ping
+	c.lead.nextReview = clock.NextBeat(c.now, c.opt.Timing.Ping)
 	c.forgetSilent()
 	for _, l := range c.lead.links {
 		if l.stage == upToDate {
@@ -286,7 +286,7 @@ func (c *Core) heardLately(m *Member) bool {
 // ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in
 // which their ping was sent (rule confirm-before-reading).
 func (c *Core) ping() {
-	c.lead.nextPing = c.now + c.opt.Timing.Ping
+	c.lead.nextPing = clock.NextBeat(c.now, c.opt.Timing.Ping)
 	c.lead.pingSeq++
 	for _, l := range c.lead.links {
 		c.pingLink(l)

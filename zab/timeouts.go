@@ -186,8 +186,7 @@ func (c *Core) extendDeadline() {
 // synchronization does not advance, it starts over on a new link (rule every-phase-ends).
 func (c *Core) checkLeader() {
 	f := &c.follow
-	silence := c.now - max(f.lastContact, f.alive)
-	if silence > c.timeoutFor(f.timeout, c.leader) {
+	if c.now >= c.leaderLostAt() {
 		c.becomeLooking(fmt.Sprintf("leader %d is silent", c.leader))
 		return
 	}
@@ -199,6 +198,12 @@ func (c *Core) checkLeader() {
 		c.closeLink(f.link.id)
 		c.LinkDown(f.link.id)
 	}
+}
+
+// leaderLostAt returns when this follower gives up its leader, unless it hears from it before.
+func (c *Core) leaderLostAt() clock.Millis {
+	f := &c.follow
+	return max(f.lastContact, f.alive) + c.timeoutFor(f.timeout, c.leader) + 1
 }
 
 // Expect connects to a server that will probably win the election, so that the link is ready when it has

@@ -14,7 +14,7 @@ type voucher struct {
 	// until is when the voucher expires. It is 0 before the first call of EndLeases, and then never expires: a loop
 	// that ends no leases issues no voucher, and its connections need none.
 	until atomic.Int64
-	// period is the time between two calls of EndLeases.
+	// period is the longest time between two calls of EndLeases.
 	period atomic.Int64
 }
 

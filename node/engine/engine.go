@@ -131,8 +131,9 @@ type Engine struct {
 	// Only the event loop uses the rest.
 
 	lastTick   time.Duration
-	lastLeases time.Duration // when leases were last checked
-	lastSweep  time.Duration // when active sessions were last reported
+	tickDue    time.Duration // as of the end of the last step; see nextTick
+	nextLeases time.Duration // when to check the leases
+	nextSweep  time.Duration // when to report the active sessions
 
 	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
 	// session, so that the lease of such a session has time left for the leader's answer.
@@ -182,6 +183,8 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 		linked:     make(map[zab.LinkID]zxid.ServerID),
 		sweepEvery: max(TickEvery, min(o.MinSession/8, time.Second)),
 	}
+	e.nextLeases = e.leasesEvery()
+	e.nextSweep = e.sweepEvery
 	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
 	o.Replica.Zab.TableIncomplete = own.Addresses()[0].Anywhere()
 	o.Replica.Zab.Complete = e.complete

@@ -58,13 +58,14 @@ func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 func (e *Engine) ElectionMessage(m *election.Message) {
 	e.witness(m.From, zab.Incarnation{}, m.Last)
 	arrived := e.host.Now()
-	e.Post(func() {
+	e.inbox.add(event{do: func() {
 		if e.tracing() {
 			e.traceElection(m.From, e.opt.Self.ID, m)
 		}
 		e.timeHeartbeat(m, arrived)
 		e.replica.ElectionMessage(m)
-	})
+	}})
+	e.wake(true)
 }
 
 // Refused implements peer.Handler.

@@ -8,12 +8,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// TickEvery is the resolution of all protocol timeouts.
+// TickEvery is the resolution of all protocol timeouts. An idle server leaves out the ticks at which nothing is due.
 const TickEvery = 10 * time.Millisecond
 
 // Step implements worker.Worker. It is one round of the event loop: time, then input, then the results.
 func (e *Engine) Step() worker.Next {
-	if e.host.Now()-e.lastTick >= TickEvery/2 {
+	if now := e.host.Now(); now-e.lastTick >= TickEvery/2 || now >= e.tickDue {
 		e.tick()
 	}
 	e.inbox.take(&e.round)
@@ -32,10 +32,11 @@ func (e *Engine) Step() worker.Next {
 	if o := e.opt.Observer; o != nil {
 		o.RoundEnded()
 	}
+	e.tickDue = e.nextTick()
 	if more {
 		return worker.Next{State: worker.Again}
 	}
-	return worker.Next{State: worker.Parked, At: e.lastTick + TickEvery}
+	return worker.Next{State: worker.Parked, At: e.tickDue}
 }
 
 // tick advances the replica's clock, and does the periodic work that is due.
@@ -55,18 +56,18 @@ func (e *Engine) tick() {
 		e.clients.Expired(&x)
 	}
 	e.sweepRoster()
-	if e.lastTick-e.lastLeases >= e.sweepEvery/4 {
-		e.lastLeases = e.lastTick
-		e.clients.EndLeases(e.sweepEvery / 4)
+	if e.lastTick >= e.nextLeases {
+		e.nextLeases = e.dueWithin(e.leasesEvery())
+		e.clients.EndLeases(e.leasesEvery())
 		if e.holding() {
 			e.limitHold()
 		}
 	}
-	if e.lastTick-e.lastSweep >= e.sweepEvery {
-		e.lastSweep = e.lastTick
+	if e.lastTick >= e.nextSweep {
+		e.nextSweep = e.dueWithin(e.sweepEvery)
 		if gap >= e.sweepEvery {
 			// The pings that arrived during this pause are still unread, so report again after two ticks.
-			e.lastSweep -= max(0, e.sweepEvery-2*TickEvery)
+			e.nextSweep = e.lastTick + min(e.sweepEvery, 2*TickEvery)
 		}
 		e.sweep()
 		e.noteMissing()

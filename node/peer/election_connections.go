@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
 // electionSender owns the connection to one peer's server_port. The peer sends on its own connection, so a
@@ -25,6 +26,10 @@ type electionSender struct {
 
 	mu    sync.Mutex
 	queue []election.Message
+	// direct is the connection while the sender's goroutine has nothing to write to it, and nil otherwise.
+	direct *socket.Sender
+	// rest is the part of a heartbeat that direct has not accepted. It comes before the queue, on the same connection.
+	rest []byte
 }
 
 func newElectionSender(t *Transport, p Peer) *electionSender {
@@ -32,6 +37,48 @@ func newElectionSender(t *Transport, p Peer) *electionSender {
 		again: make(chan struct{}, 1), letters: make(chan []byte, lettersMax)}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	return s
+}
+
+// send sends m after all earlier messages, and does not wait.
+func (s *electionSender) send(m *election.Message) {
+	if m.Kind == election.Heartbeat && s.sendDirectly(m) {
+		return
+	}
+	s.push(m)
+}
+
+// sendDirectly writes m on the caller's goroutine, which saves waking another thread. It returns false if m must be queued.
+func (s *electionSender) sendDirectly(m *election.Message) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.direct == nil || len(s.queue) > 0 {
+		return false
+	}
+	frame := appendFrame(nil, appendElection(nil, m))
+	n, _ := s.direct.Try(frame) // after an error, the goroutine fails to write the rest, and reconnects
+	if n < len(frame) {
+		s.rest = frame[n:]
+		s.direct = nil
+		signal(s.wake)
+	}
+	return true
+}
+
+// allowDirect lets other goroutines write to the connection until forbidDirect.
+func (s *electionSender) allowDirect(c *socket.Sender) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.direct = c
+}
+
+// forbidDirect reserves the connection for the sender's goroutine, and returns what that must write first.
+func (s *electionSender) forbidDirect() (rest []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rest = s.rest
+	s.rest = nil
+	s.direct = nil
+	return rest
 }
 
 // push queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it.
@@ -113,7 +160,10 @@ func (s *electionSender) serve(c *connection) {
 	defer func() { _ = c.Close() }()
 	var batch []election.Message
 	var payload, frame []byte
+	out := socket.NewSender(c.Conn)
+	defer s.forbidDirect()
 	for {
+		s.allowDirect(out)
 		var letter []byte
 		select {
 		case <-s.wake:
@@ -123,7 +173,8 @@ func (s *electionSender) serve(c *connection) {
 		case <-s.again:
 			return
 		}
-		batch, frame, payload = s.take(batch), frame[:0], payload[:0]
+		frame = append(frame[:0], s.forbidDirect()...)
+		batch = s.take(batch)
 		for i := range batch {
 			payload = appendElection(payload, &batch[i])
 			if i == len(batch)-1 || len(payload) > ElectionFrameBytesMax/2 {
@@ -131,10 +182,7 @@ func (s *electionSender) serve(c *connection) {
 			}
 		}
 		frame = append(frame, letter...)
-		if c.SetWriteDeadline(time.Now().Add(patience)) != nil {
-			return
-		}
-		if _, err := c.Write(frame); err != nil {
+		if err := out.Wait(frame, patience); err != nil {
 			return
 		}
 	}

@@ -229,7 +229,7 @@ func listen(given net.Listener, address, port string) (net.Listener, error) {
 // SendElection queues m for server to. It never blocks. If the server is unreachable, the message is dropped.
 func (t *Transport) SendElection(to zxid.ServerID, m *election.Message) {
 	if s := t.roster.Load().senders[to]; s != nil {
-		s.push(m)
+		s.send(m)
 	}
 }
 

@@ -27,6 +27,9 @@ type reaper struct {
 	missed map[string]int
 }
 
+// working reports whether a scan or its removals are in progress.
+func (s *reaper) working() bool { return s.scan.Running() || len(s.idle) > 0 }
+
 // reapPace spaces the removals after a scan.
 type reapPace struct {
 	from clock.Millis

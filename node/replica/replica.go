@@ -75,6 +75,9 @@ type Replica struct {
 	now  clock.Millis // monotonic
 	wall int64        // the timestamp of the next transaction, in milliseconds since the Unix epoch
 
+	// appliedAtTick is the last record that was applied before the last Tick.
+	appliedAtTick zxid.Zxid
+
 	// out collects the outputs until the caller takes them with Ready.
 	out Ready
 	// backlog holds what is committed, but not applied yet.
@@ -158,6 +161,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 		r.outbox.paused = true
 	}
 	r.now = now
+	r.appliedAtTick = r.state.Zxid
 	r.wall = stamped(r.wall, wallMs)
 	// The broadcast comes first: a leader that was paused for too long must step down before it expires a
 	// session.

@@ -104,6 +104,9 @@ func (e *expiry) scan(t *tree.Tree) {
 // sleep excludes a pause of this server from all timeouts, because it could not hear its clients.
 func (e *expiry) sleep(gap clock.Millis) { e.asleep += gap + e.granule }
 
+// nextDue returns the earliest time at which due can find a session.
+func (e *expiry) nextDue() clock.Millis { return clock.Millis(e.next)*e.granule + e.asleep }
+
 // overdue is a session whose client has been silent for too long.
 type overdue struct {
 	session uint64

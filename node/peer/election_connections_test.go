@@ -1,0 +1,85 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"sync"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
+)
+
+// socketPair returns the two ends of a connection on loopback.
+func socketPair(t *testing.T) (near, far net.Conn) {
+	t.Helper()
+	listener := listenLoopback(t)
+	near, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { near.Close() })
+	far, err = listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { far.Close() })
+	return near, far
+}
+
+// expectRounds reads election messages, which must have the rounds from 1 to last.
+func expectRounds(t *testing.T, c net.Conn, last uint64) {
+	t.Helper()
+	frames := newFrameReader(c, ElectionFrameBytesMax)
+	for want := uint64(1); want <= last; {
+		p, err := frames.next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = decodeElection(p, func(m *election.Message) error {
+			if m.Round != want {
+				t.Fatalf("got round %d, want %d", m.Round, want)
+			}
+			want++
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestHeartbeatWakesNoSender(t *testing.T) {
+	near, far := socketPair(t)
+	s := newElectionSender(&Transport{ctx: context.Background()}, Peer{ID: 2})
+	s.allowDirect(socket.NewSender(near))
+	s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: 1})
+	if len(s.wake) > 0 {
+		t.Fatal("the sender's goroutine was woken")
+	}
+	expectRounds(t, far, 1)
+
+	s.send(&election.Message{Kind: election.Election, From: 1, Round: 2})
+	s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: 3})
+	if queued := s.take(nil); len(queued) != 2 {
+		t.Errorf("%d messages are queued, want 2: a heartbeat must not overtake", len(queued))
+	}
+}
+
+func TestHeartbeatsKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
+	near, far := socketPair(t)
+	s := newElectionSender(&Transport{ctx: t.Context()}, Peer{ID: 2})
+	near.(*net.TCPConn).SetWriteBuffer(4096)
+	s.allowDirect(socket.NewSender(near))
+	var round uint64
+	for len(s.queue) == 0 {
+		round++
+		s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: round})
+	}
+
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer s.cancel()
+	wg.Go(func() { s.serve(&connection{Conn: near}) })
+	expectRounds(t, far, round)
+}

@@ -1,0 +1,25 @@
+package replica
+
+import "github.com/zabkeeper/zabkeeper/internal/clock"
+
+// RestsUntil returns until when this server needs no Tick, unless it gets other input. While anything is in progress,
+// that is not later than the last Tick (rule rest-until-due). Call it after Ready.
+func (r *Replica) RestsUntil() clock.Millis {
+	if r.state.Zxid != r.appliedAtTick {
+		return r.now // a tick acts on what was applied, and more writes are likely to follow
+	}
+	if len(r.order.waiting) > 0 {
+		return r.now
+	}
+	until := min(r.core.RestsUntil(), r.election.RestsUntil())
+	if r.expiry == nil {
+		return until
+	}
+	if !r.expiry.scanned || r.reaper.working() {
+		return r.now
+	}
+	if len(r.expiry.buckets) > 0 {
+		until = min(until, r.expiry.nextDue())
+	}
+	return until
+}

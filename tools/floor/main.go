@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -87,13 +88,16 @@ func (m *member) accept(address string) error {
 		var nc net.Conn
 		if nc, err = l.Accept(); err == nil {
 			go func() {
-				_ = m.serve(&client{Conn: frames.New(nc, 64<<10)}) // until the client hangs up
+				_ = m.serve(&client{Conn: framed(nc)}) // until the client hangs up
 				_ = nc.Close()
 			}()
 		}
 	}
 	return err
 }
+
+// framed reads and writes with zabkeeper's system calls, which are cheaper than those of package net.
+func framed(nc net.Conn) *frames.Conn { return frames.New(socket.NewConn(nc), 64<<10) }
 
 // take waits for records, and returns them as a frame. It reuses free.
 func (m *member) take(free []byte) []byte {
@@ -119,7 +123,7 @@ func (m *member) lead(address string) error {
 		if peers[i], err = l.Accept(); err != nil {
 			return err
 		}
-		go m.hear(i, frames.New(peers[i], 64<<10))
+		go m.hear(i, framed(peers[i]))
 	}
 	send := func(frame []byte) {
 		for _, p := range peers {
@@ -178,7 +182,7 @@ func (m *member) follow(address string) error {
 			}
 		}
 	}()
-	leader := frames.New(nc, 64<<10)
+	leader := framed(nc)
 	var last []byte
 	for {
 		b, err := leader.Next()

@@ -106,13 +106,17 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 	if err := l.putAll(ctx, o.InFlight); err != nil {
 		return err
 	}
-	from := now() + int64(o.Warmup)
-	measured, rec := window{from: from, to: from + int64(o.Duration)}, newRecorder()
+	// The senders wait for each other. Otherwise thousands of them would keep this goroutine from starting the rest, and
+	// from reading the servers' usage when the measured time begins.
+	start := make(chan struct{})
+	var measured window
+	rec := newRecorder()
 	var all sync.WaitGroup
 	senders := len(l.list) * o.InFlight
 	for i := range senders {
 		all.Go(func() {
 			s, rng, own := l.list[i%len(l.list)], rand.New(rand.NewPCG(uint64(i), 7)), i
+			<-start
 			for begin := now(); begin < measured.to && ctx.Err() == nil; begin = now() {
 				var err error
 				read := o.Workload == Get || o.Workload == Mixed && rng.Float64() < o.Reads
@@ -132,6 +136,9 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 			}
 		})
 	}
+	measured.from = now() + int64(o.Warmup)
+	measured.to = measured.from + int64(o.Duration)
+	close(start)
 	used := o.observe(ctx, rec, measured)
 	all.Wait()
 	rec.into(res)

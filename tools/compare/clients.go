@@ -68,17 +68,29 @@ func (c *clients) writes(ctx context.Context, v values, kind string, ms int, d t
 		if err != nil {
 			return err
 		}
-		var took []float64
-		for end := time.Now().Add(d / 2); time.Now().Before(end); {
-			begin := time.Now()
-			if _, err := c.all[s.ID-1].Set(ctx, ownNode, newValue(), -1); err != nil {
-				return err
-			}
-			took = append(took, millis(time.Since(begin)))
+		took, err := medianTime(d/2, func() error {
+			_, err := c.all[s.ID-1].Set(ctx, ownNode, newValue(), -1)
+			return err
+		})
+		if err != nil {
+			return err
 		}
-		v[rowOf(kind+"-"+role, ms)] = median(took)
+		v[rowOf(kind+"-"+role, ms)] = took
 	}
 	return nil
+}
+
+// medianTime repeats a request for d, at least once, and returns its median time in milliseconds.
+func medianTime(d time.Duration, request func() error) (float64, error) {
+	var took []float64
+	for end := time.Now().Add(d); len(took) == 0 || time.Now().Before(end); {
+		begin := time.Now()
+		if err := request(); err != nil {
+			return 0, err
+		}
+		took = append(took, millis(time.Since(begin)))
+	}
+	return median(took), nil
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }

@@ -25,11 +25,13 @@ func compare(ctx context.Context, p plan, say io.Writer, save func(report) error
 	if result.Machine, err = describe(ctx, &p, l.dir); err != nil {
 		return err
 	}
-	if err := l.takeTogether(ctx, list, result, save); err != nil {
-		return err
+	for _, s := range setups {
+		if err := l.takeTogether(ctx, s, list, result, save); err != nil {
+			return err
+		}
 	}
 	for _, m := range list {
-		if !m.alone {
+		if m.setup != nil {
 			continue
 		}
 		l.takeAll(ctx, &m, result)
@@ -40,24 +42,21 @@ func compare(ctx context.Context, p plan, say io.Writer, save func(report) error
 	return context.Cause(ctx)
 }
 
-// takeTogether takes the measures that run on ensembles that stay up. Within each measure of each
-// round the peers take turns.
-func (l *lab) takeTogether(ctx context.Context, list []measure, result *report, save func(report) error) error {
-	list = slices.DeleteFunc(slices.Clone(list), func(m measure) bool { return m.alone })
-	if len(list) == 0 {
+// takeTogether takes the measures of the list whose setup is s. Within each measure of each round the peers take turns.
+// The others keep running: servers that were frozen would begin their turn with an election.
+func (l *lab) takeTogether(ctx context.Context, s *setup, list []measure, result *report, save func(report) error) error {
+	list = slices.DeleteFunc(slices.Clone(list), func(m measure) bool { return m.setup != s })
+	peers := slices.DeleteFunc(slices.Clone(l.plan.peers), func(peer string) bool {
+		return !slices.ContainsFunc(list, func(m measure) bool { return m.on(peer) })
+	})
+	if len(peers) == 0 {
 		return nil
 	}
-	broken := l.startLoaded(ctx)
 	defer l.endLoaded()
-	for _, peer := range l.plan.peers {
-		if broken[peer] == nil {
-			l.logf("%s: warming up\n", peer)
-			broken[peer] = l.warm(ctx, l.loaded[peer])
-		}
-	}
+	broken := l.prepare(ctx, s, peers)
 	for round := range l.plan.rounds {
 		for _, m := range list {
-			for _, peer := range l.plan.peers {
+			for _, peer := range peers {
 				if m.on(peer) {
 					l.takeOne(ctx, &m, peer, round+1, broken[peer], result)
 				}
@@ -71,20 +70,6 @@ func (l *lab) takeTogether(ctx context.Context, list []measure, result *report, 
 		}
 	}
 	return nil
-}
-
-// startLoaded starts an ensemble of every peer and returns the errors by peer.
-func (l *lab) startLoaded(ctx context.Context) map[string]error {
-	broken := map[string]error{}
-	for _, peer := range l.plan.peers {
-		e, err := l.ensemble(peer, options{})
-		if err == nil {
-			l.loaded[peer] = e
-			err = e.start(ctx)
-		}
-		broken[peer] = err
-	}
-	return broken
 }
 
 func (l *lab) endLoaded() {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -21,8 +25,8 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	defer cancel()
 	out, data := t.TempDir(), t.TempDir()
 	var said strings.Builder
-	err := runMain(ctx, []string{"--rounds", "1", "--seconds", "1", "--warm", "200ms", "--only", "set,get", "--peers",
-		zabkeeper + "," + floor, "--out", out, "--data", data}, &said)
+	err := runMain(ctx, []string{"--rounds", "1", "--seconds", "1", "--warm", "200ms", "--only", "set,get,idle,set-tls",
+		"--peers", zabkeeper + "," + floor, "--out", out, "--data", data}, &said)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, said.String())
 	}
@@ -31,11 +35,16 @@ func TestOneRoundWithRealServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var p report
-	if err := json.Unmarshal(b, &p); err != nil || len(p.Runs) != 4 {
+	if err := json.Unmarshal(b, &p); err != nil || len(p.Runs) != 6 {
 		t.Fatalf("%v: %s", err, b)
 	}
 	for _, id := range []string{"set", "set-p99", "cpu-write", "disk-write", "get", "cpu-read"} {
 		if s, there := p.row(id); !there || s.Medians[zabkeeper] <= 0 || s.Medians[floor] <= 0 && id != "disk-write" {
+			t.Errorf("%s: there %v, %+v", id, there, s)
+		}
+	}
+	for _, id := range []string{"idle", "set-tls"} {
+		if s, there := p.row(id); !there || s.Medians[zabkeeper] <= 0 {
 			t.Errorf("%s: there %v, %+v", id, there, s)
 		}
 	}
@@ -45,6 +54,51 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	}
 	if left, err := os.ReadDir(data); err != nil || len(left) > 0 {
 		t.Errorf("%v: the servers left %v behind", err, left)
+	}
+}
+
+// sleepers returns a kind whose servers only sleep, and seem to serve.
+func sleepers(name string) *kind {
+	return &kind{name: name, role: func(*processes.Server) string { return "leader" },
+		probe:   func(*processes.Server) error { return nil },
+		command: func(*ensemble, *processes.Server) ([]string, error) { return []string{"sleep", "600"}, nil }}
+}
+
+// TestPeersTakeTurnsOnEnsemblesOfTheirSetup also checks that a peer without a measure is not started.
+func TestPeersTakeTurnsOnEnsemblesOfTheirSetup(t *testing.T) {
+	l := &lab{plan: plan{peers: []string{"a", "b", "unused"}, rounds: 2}, dir: t.TempDir(), say: &strings.Builder{},
+		loaded: map[string]*ensemble{}, known: map[string]*kind{"a": sleepers("a"), "b": sleepers("b"), "unused": sleepers("unused")}}
+	var turns []string
+	take := func(_ context.Context, l *lab, peer string, _ func(values)) error {
+		e := l.loaded[peer]
+		turns = append(turns, fmt.Sprintf("%s %v", filepath.Base(e.dir), e.options.tls))
+		return nil
+	}
+	both := []string{"a", "b"}
+	list := []measure{{setup: encrypted, peers: both, take: take}, {setup: plain, peers: both, take: take}}
+	for _, s := range setups {
+		if err := l.takeTogether(t.Context(), s, list, &report{}, func(report) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := []string{"a-1 false", "b-2 false", "a-1 false", "b-2 false", "a-3 true", "b-4 true", "a-3 true", "b-4 true"}
+	if !slices.Equal(turns, want) || len(l.loaded) > 0 {
+		t.Errorf("got the turns %q, want %q; %d ensembles still run", turns, want, len(l.loaded))
+	}
+}
+
+// TestTheClockOfAProcess compares it with this process's own clock.
+func TestTheClockOfAProcess(t *testing.T) {
+	var read []int64
+	for _, clock := range []int32{unix.CLOCK_PROCESS_CPUTIME_ID, cpuClock(os.Getpid()), unix.CLOCK_PROCESS_CPUTIME_ID} {
+		var used unix.Timespec
+		if err := unix.ClockGettime(clock, &used); err != nil {
+			t.Fatal(err)
+		}
+		read = append(read, used.Nano())
+	}
+	if !slices.IsSorted(read) {
+		t.Errorf("the second reading is not between the others: %v", read)
 	}
 }
 

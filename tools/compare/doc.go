@@ -5,11 +5,14 @@
 //	benchmarks/*.svg         the medians as bar charts
 //	benchmarks.md            the table, between two markers; the rest of the page is kept
 //
-// A measure is an experiment that produces values for one or more rows of the table. Measures
-// under load run in rounds on ensembles that stay up. The peers take turns, so that disturbances
-// affect all of them. Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the
-// failure is recorded and the comparison continues. Measures that do not run again keep their
+// A measure is an experiment that produces values for one or more rows of the table. A measure with a setup runs in
+// rounds on ensembles that stay up: plain, idle, distant, with large values or with TLS. The peers take turns, so that
+// disturbances affect all of them. Other measures start their own ensembles, for one peer after the other. If a measure
+// fails on a peer, the failure is recorded and the comparison continues. Measures that do not run again keep their
 // results from latest.json, with their commit, if the machine is the same.
+//
+// zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
+// ZooKeeper's warm-up is ten times as long as that of the others. It uses TLS or large values if the measures do.
 //
 // The load generator for etcd, tools/etcdload, is a module of its own, so that zabkeeper does not depend on etcd.
 // Distance and slow disks come from the packages below systemtest/faults; distance needs root.

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,11 +14,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 const (
 	ensembleSize = 3
+	loopback     = "127.0.0.1"
 	// serveTimeout is how long servers may take to start. A JVM with a million nodes needs long.
 	serveTimeout = 3 * time.Minute
 	// endTimeout is how long a server has to end after it was asked to.
@@ -30,14 +34,19 @@ type options struct {
 	disk  *disks.Slow // nil for no delay
 	// machines are the servers' places in a network; nil for loopback.
 	machines []processes.Spec
+	// roundTrip, unless it is 0, gives the ensemble a network of its own, in which prepare moves the servers that far apart.
+	roundTrip time.Duration
+	tls       bool // for the load generator and between servers
 }
 
 // ensemble is a cluster of one peer's servers.
 type ensemble struct {
-	kind    *kind
-	dir     string
-	options options
-	servers []*processes.Server
+	kind        *kind
+	dir         string
+	options     options
+	servers     []*processes.Server
+	links       *network.Namespaces // nil without options.roundTrip
+	securePorts []int               // in the order of the servers; only open with options.tls
 }
 
 // newEnsemble creates an ensemble but does not start it.
@@ -45,13 +54,24 @@ func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
 	if o.size == 0 {
 		o.size = ensembleSize
 	}
-	ports, err := process.FreeHighPorts(3 * o.size)
+	ports, err := process.FreeHighPorts(4 * o.size)
 	if err != nil {
 		return nil, err
 	}
-	e := &ensemble{kind: k, dir: dir, options: o}
+	e := &ensemble{kind: k, dir: dir, options: o, securePorts: ports[3*o.size:]}
+	if o.tls {
+		if err := e.makeCertificates(); err != nil {
+			return nil, err
+		}
+	}
+	if o.roundTrip > 0 {
+		if e.links, err = network.Open(o.size); err != nil {
+			return nil, err
+		}
+		o.machines = e.links.Specs()
+	}
 	for i := range o.size {
-		spec := processes.Spec{Host: "127.0.0.1"}
+		spec := processes.Spec{Host: loopback}
 		if o.machines != nil {
 			spec = processes.Spec{Host: o.machines[i].Host, Command: o.machines[i].Command}
 		}
@@ -60,7 +80,7 @@ func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
 		s.WorkDir = s.Dir
 		s.OwnGroup = true // Ctrl-C is for this program, which then ends its servers in order
 		if err := os.MkdirAll(s.Data, 0o755); err != nil {
-			return nil, err
+			return nil, errors.Join(err, e.remove())
 		}
 		e.servers = append(e.servers, s)
 	}
@@ -127,9 +147,12 @@ func (e *ensemble) end() {
 	}
 }
 
-// remove stops the servers and removes their data.
+// remove stops the servers and removes their data and their network.
 func (e *ensemble) remove() error {
 	e.end()
+	if e.links != nil {
+		e.links.Close()
+	}
 	return os.RemoveAll(e.dir)
 }
 
@@ -147,11 +170,15 @@ func (e *ensemble) with(role string) (*processes.Server, error) {
 	return nil, fmt.Errorf("no server is the %s", role)
 }
 
-// addresses returns the client addresses of the running servers, separated by commas.
+// addresses returns the addresses of the running servers for the load generator, separated by commas.
 func (e *ensemble) addresses() string {
 	var list []string
 	for _, s := range e.running() {
-		list = append(list, s.Client)
+		address := s.Client
+		if e.options.tls {
+			address = net.JoinHostPort(s.Host, strconv.Itoa(e.securePorts[s.ID-1]))
+		}
+		list = append(list, address)
 	}
 	return strings.Join(list, ",")
 }

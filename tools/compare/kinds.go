@@ -63,6 +63,9 @@ func writeZooCfg(e *ensemble, s *processes.Server) error {
 		"maxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*\nautopurge.snapRetainCount=3\n"+
 		"autopurge.purgeInterval=1\n", s.Data, s.Ports[2], s.Host)
 	text += processes.ServerLines(e.servers...) + e.options.lines
+	if e.options.tls {
+		text += e.tlsLines(e.securePorts[s.ID-1])
+	}
 	return errors.Join(s.WriteZooCfg(text), s.WriteMyID())
 }
 

@@ -46,7 +46,11 @@ func openLab(ctx context.Context, p plan, say io.Writer) (*lab, error) {
 	l := &lab{plan: p, dir: dir, zabkeeper: filepath.Join(dir, "zabkeeper"), etcdLoad: filepath.Join(dir, "etcdload"),
 		floor: filepath.Join(dir, "floor"), loaded: map[string]*ensemble{}, say: say}
 	l.known = l.kinds()
-	err = build(ctx, p.root, l.zabkeeper)
+	if p.program != "" {
+		l.zabkeeper = p.program
+	} else {
+		err = build(ctx, p.root, l.zabkeeper)
+	}
 	if err == nil && slices.Contains(p.peers, etcd) {
 		err = build(ctx, filepath.Join(p.root, "tools", "etcdload"), l.etcdLoad)
 	}
@@ -70,9 +74,7 @@ func build(ctx context.Context, module, out string) error {
 
 // close stops all ensembles and removes the directory.
 func (l *lab) close() error {
-	for _, e := range l.loaded {
-		e.end()
-	}
+	l.endLoaded()
 	return os.RemoveAll(l.dir)
 }
 
@@ -111,7 +113,11 @@ func (l *lab) program(e *ensemble) []string {
 	if e.kind.name == etcd {
 		return []string{l.etcdLoad}
 	}
-	return []string{l.zabkeeper, "bench", "--output=json"}
+	words := []string{l.zabkeeper, "bench", "--output=json"}
+	if e.options.tls {
+		words = append(words, e.tlsFlags()...)
+	}
+	return words
 }
 
 // cleanupTimeout is how long a load generator may take to clean up when it is canceled.

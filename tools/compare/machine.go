@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"os/exec"
@@ -49,9 +50,10 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err == nil {
 		m.Files = limit.Max
 	}
-	m.Commit = firstLine(ctx, p.root, "git", "describe", "--always", "--tags")
-	if firstLine(ctx, p.root, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs") != "" { // an earlier run changes docs
-		m.Commit += "-dirty"
+	if p.program == "" {
+		m.Commit = commitOfSource(ctx, p.root)
+	} else {
+		m.Commit, m.Versions["go"] = originOf(p.program)
 	}
 	m.Versions[zabkeeper] = m.Commit
 	for _, peer := range p.peers {
@@ -66,6 +68,35 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 	var err error
 	m.SyncMs, err = syncTime(data)
 	return m, err
+}
+
+func commitOfSource(ctx context.Context, root string) string {
+	commit := firstLine(ctx, root, "git", "describe", "--always", "--tags")
+	if firstLine(ctx, root, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs") != "" { // an earlier run changes docs
+		commit += "-dirty"
+	}
+	return commit
+}
+
+// originOf returns the commit of a program, and the version of Go that built it. If Go has recorded no commit, the name
+// of the file stands for it.
+func originOf(program string) (commit, goVersion string) {
+	commit = filepath.Base(program)
+	info, err := buildinfo.ReadFile(program)
+	if err != nil {
+		return commit, "an unknown compiler"
+	}
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	if revision := settings["vcs.revision"]; revision != "" {
+		commit = fmt.Sprintf("%.8s", revision)
+	}
+	if settings["vcs.modified"] == "true" {
+		commit += "-dirty"
+	}
+	return commit, info.GoVersion
 }
 
 func fileText(path string) string {

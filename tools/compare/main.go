@@ -21,6 +21,7 @@ import (
 // plan has the values of the command line.
 type plan struct {
 	root     string // of the repository
+	program  string // the zabkeeper to measure; empty to build the repository's
 	only     []string
 	peers    []string
 	rounds   int
@@ -81,6 +82,7 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 	f.IntVar(&p.rounds, "rounds", 5, "number of rounds")
 	f.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
 	f.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
+	f.StringVar(&p.program, "program", "", "the zabkeeper to measure (default: build the repository's)")
 	f.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
 	f.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
 	f.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
@@ -101,6 +103,13 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 		return p, errors.New("at least one peer, one round and half a second of load are required; the warm-up must " +
 			"not be negative, and only flags are allowed")
 	}
+	if p.program != "" {
+		program, err := findProgram(p.program)
+		if err != nil {
+			return p, fmt.Errorf("--program: %w", err)
+		}
+		p.program = program
+	}
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/zabkeeper/zabkeeper").
 		Output()
 	if err != nil {
@@ -111,6 +120,15 @@ func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
 		p.out = filepath.Join(p.root, "docs", "reference")
 	}
 	return p, nil
+}
+
+// findProgram returns the absolute path of a program, because servers run in their own directories.
+func findProgram(name string) (string, error) {
+	path, err := exec.LookPath(name)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Abs(path)
 }
 
 func words(list string) (out []string) {

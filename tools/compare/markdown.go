@@ -135,7 +135,7 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 			continue
 		}
 		day, seconds = max(day, u.At), max(seconds, u.Seconds)
-		if m, _ := measureOf(u.Measure); !m.alone { // other measures kill servers, whose CPU time is then unknown
+		if m, _ := measureOf(u.Measure); m.setup != nil { // other measures kill servers, whose CPU time is then unknown
 			others = max(others, u.Others)
 		}
 	}

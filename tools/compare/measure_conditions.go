@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 )
@@ -38,6 +41,36 @@ func takeDistance(ctx context.Context, l *lab, peer string, add func(values)) er
 			return v, nil
 		})
 	})
+}
+
+// takeDistantSync measures the request sync, one at a time, with a client that is next to its server.
+func takeDistantSync(ctx context.Context, l *lab, peer string, add func(values)) error {
+	v := values{}
+	for _, role := range roles {
+		s, err := l.loaded[peer].with(role)
+		if err != nil {
+			return err
+		}
+		ms, err := timeSyncs(ctx, s.Client, l.plan.duration/2)
+		if err != nil {
+			return fmt.Errorf("sync at the %s: %w", role, err)
+		}
+		v["distant-sync-"+role] = ms
+	}
+	add(v)
+	return nil
+}
+
+// timeSyncs returns the median time of the request sync at a server, in milliseconds.
+func timeSyncs(ctx context.Context, address string, d time.Duration) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
+	defer cancel()
+	c, err := client.Dial(ctx, client.Options{Servers: []string{address}, SessionTimeout: clientsTimeout})
+	if err != nil {
+		return 0, err
+	}
+	ms, err := medianTime(d, func() error { return c.Sync(ctx, "/") })
+	return ms, errors.Join(err, c.Close(ctx))
 }
 
 // takeSlowSyncs measures writes on one ensemble, whose syncs have each delay in turn.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
@@ -12,9 +13,9 @@ import (
 // warmup is how long the load runs before every measurement.
 const warmup = "500ms"
 
-// jvmWarmup is how much load a JVM needs before its figures are meaningful. The other peers get a
-// tenth of it.
-const jvmWarmup = 20 * time.Second
+// jvmWarmup is how much load three JVMs on two cores need before their figures are meaningful. After half of it,
+// ZooKeeper still gains a quarter. The other peers get a tenth of it.
+const jvmWarmup = 40 * time.Second
 
 // underLoad is for measures that put load on the ensemble that stays up. pick selects the values.
 func underLoad(pick func(r *load.Result) values, workload string, args ...string) func(context.Context, *lab, string,
@@ -58,8 +59,11 @@ func latencyValues(r *load.Result) values {
 // watchValues returns the median time from a change until the last watcher has its event.
 func watchValues(r *load.Result) values { return values{"watch": r.Latency.P50 / 1e3} }
 
-// warm warms up an ensemble.
-func (l *lab) warm(ctx context.Context, e *ensemble) error {
+// warm warms up an ensemble for small writes and reads.
+func (l *lab) warm(ctx context.Context, e *ensemble) error { return l.warmWith(ctx, e, mixedLoad) }
+
+// warmWith warms up an ensemble with small writes, and then with the load that the arguments describe.
+func (l *lab) warmWith(ctx context.Context, e *ensemble, args []string) error {
 	if e.kind.name == floor || l.plan.warm == 0 {
 		return nil
 	}
@@ -67,8 +71,9 @@ func (l *lab) warm(ctx context.Context, e *ensemble) error {
 	if e.kind.name != zooKeeper {
 		half /= 10
 	}
-	for _, workload := range []string{"set", "mixed"} {
-		if _, err := l.load(ctx, e, "--warmup", "0", "--workload", workload, "--duration", half.String()); err != nil {
+	length := []string{"--warmup", "0", "--duration", half.String()}
+	for _, workload := range [][]string{{"--workload", "set"}, args} {
+		if _, err := l.load(ctx, e, slices.Concat(length, workload)...); err != nil {
 			return fmt.Errorf("warm up: %w", err)
 		}
 	}

@@ -14,7 +14,8 @@ type values map[string]float64
 type measure struct {
 	id    string
 	title string
-	alone bool     // it starts its own ensembles and runs all rounds; otherwise it runs one round on those that stay up
+	// setup describes the ensembles on which take runs one round. If it is nil, take starts its own and runs all rounds.
+	setup *setup
 	peers []string // the peers that it can measure; nil for all except floor
 	take  func(ctx context.Context, l *lab, peer string, add func(values)) error
 }
@@ -49,32 +50,52 @@ var withFloor = peerNames
 // ours is for measures that only compare zabkeeper with itself.
 var ours = []string{zabkeeper}
 
+// Arguments of the load generator.
+var (
+	// oneRequestEach is how most applications use a server: many clients, each of which waits for its answer.
+	oneRequestEach = []string{"--connections", "200", "--in-flight", "1"}
+	// largeValues gives each of four clients one znode.
+	largeValues = []string{"--connections", "4", "--in-flight", "1", "--nodes", "4", "--value", "200000"}
+)
+
 var measures = []measure{
-	{id: "set", title: "set, 50 connections x 10 in flight", peers: withFloor, take: underLoad(writeValues, "set")},
-	{id: "set-deep", title: "set, 50 x 100", peers: withFloor,
+	{id: "set", title: "set, 50 connections x 10 in flight", setup: plain, peers: withFloor, take: underLoad(writeValues, "set")},
+	{id: "set-deep", title: "set, 50 x 100", setup: plain, peers: withFloor,
 		take: underLoad(costing("set-deep", "cpu-write-deep"), "set", "--in-flight", "100")},
-	{id: "set-1k", title: "set of 1 KiB, 50 x 10", peers: withFloor, take: underLoad(perSecond("set-1k"), "set", "--value", "1024")},
-	{id: "create", title: "create, 200 x 10", peers: zooKeepers, take: underLoad(perSecond("create"), "create")},
-	{id: "get", title: "get, 50 x 10", peers: withFloor, take: underLoad(readValues, "get")},
-	{id: "get-wide", title: "get, 200 x 100", peers: withFloor,
+	{id: "set-1k", title: "set of 1 KiB, 50 x 10", setup: plain, peers: withFloor,
+		take: underLoad(perSecond("set-1k"), "set", "--value", "1024")},
+	{id: "create", title: "create, 200 x 10", setup: plain, peers: zooKeepers, take: underLoad(perSecond("create"), "create")},
+	{id: "get", title: "get, 50 x 10", setup: plain, peers: withFloor, take: underLoad(readValues, "get")},
+	{id: "get-wide", title: "get, 200 x 100", setup: plain, peers: withFloor,
 		take: underLoad(costing("get-wide", "cpu-read-wide"), "get", "--connections", "200", "--in-flight", "100")},
-	{id: "list", title: "list of 100 children, 50 x 10", peers: zooKeepers, take: underLoad(perSecond("list"), "list")},
-	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", take: underLoad(perSecond("mixed"), "mixed")},
-	{id: "mixed-wide", title: "90 % get, 10 % set, 200 x 10", take: underLoad(perSecond("mixed-wide"), "mixed", "--connections", "200")},
-	{id: "latency", title: "set, one at a time", peers: withFloor, take: underLoad(latencyValues, "latency")},
-	{id: "watch", title: "1,000 watchers of one znode", peers: zooKeepers, take: underLoad(watchValues, "watch")},
-	{id: "loaded", title: "resident memory after the load", take: takeLoaded},
-	{id: "distance", title: "writes and a lock at a distance", alone: true, peers: zooKeepers, take: takeDistance},
-	{id: "slow-sync", title: "writes with slow syncs", alone: true, peers: zooKeepers, take: takeSlowSyncs},
-	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", alone: true, peers: zooKeepers, take: takeSnapshot},
-	{id: "fresh", title: "resident memory of servers that have done nothing", alone: true, take: onFresh(takeFresh)},
-	{id: "start", title: "cold start of empty servers", alone: true, take: takeStart},
-	{id: "gap", title: "kill -9 of the leader", alone: true, take: onOwn(takeGap)},
-	{id: "idle-sessions", title: "memory of idle sessions", alone: true, peers: zooKeepers, take: onFresh(takeIdleSessions)},
-	{id: "sessions", title: "many open sessions", alone: true, peers: zooKeepers, take: onOwn(takeSessions)},
-	{id: "growth", title: "more and more znodes", alone: true, peers: zooKeepers, take: onOwn(takeGrowth)},
-	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", alone: true, peers: ours, take: onFresh(takeCatchUp)},
-	{id: "five", title: "five servers against three", alone: true, peers: ours, take: onOwn(takeFive)},
+	{id: "list", title: "list of 100 children, 50 x 10", setup: plain, peers: zooKeepers, take: underLoad(perSecond("list"), "list")},
+	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", setup: plain, take: underLoad(perSecond("mixed"), "mixed")},
+	{id: "mixed-wide", title: "90 % get, 10 % set, 200 x 10", setup: plain,
+		take: underLoad(perSecond("mixed-wide"), "mixed", "--connections", "200")},
+	{id: "set-single", title: "set, 200 x 1", setup: plain, peers: zooKeepers,
+		take: underLoad(perSecond("set-single"), "set", oneRequestEach...)},
+	{id: "get-single", title: "get, 200 x 1", setup: plain, peers: zooKeepers,
+		take: underLoad(perSecond("get-single"), "get", oneRequestEach...)},
+	{id: "latency", title: "set, one at a time", setup: plain, peers: withFloor, take: underLoad(latencyValues, "latency")},
+	{id: "watch", title: "1,000 watchers of one znode", setup: plain, peers: zooKeepers, take: underLoad(watchValues, "watch")},
+	{id: "loaded", title: "resident memory after the load", setup: plain, take: takeLoaded},
+	{id: "idle", title: "CPU of idle servers", setup: resting, take: takeIdle},
+	{id: "distant-sync", title: "the request sync at a distance", setup: distant, peers: zooKeepers, take: takeDistantSync},
+	{id: "set-large", title: "set of 200 KB, 4 x 1", setup: bulky, peers: zooKeepers,
+		take: underLoad(costing("set-large", "cpu-write-large"), "set", largeValues...)},
+	{id: "set-tls", title: "set with TLS, 50 x 10", setup: encrypted, peers: zooKeepers, take: underLoad(perSecond("set-tls"), "set")},
+	{id: "get-tls", title: "get with TLS, 50 x 10", setup: encrypted, peers: zooKeepers, take: underLoad(perSecond("get-tls"), "get")},
+	{id: "distance", title: "writes and a lock at a distance", peers: zooKeepers, take: takeDistance},
+	{id: "slow-sync", title: "writes with slow syncs", peers: zooKeepers, take: takeSlowSyncs},
+	{id: "snapshot", title: "writes during a snapshot of 1,000,000 znodes", peers: zooKeepers, take: takeSnapshot},
+	{id: "fresh", title: "resident memory of servers that have done nothing", take: onFresh(takeFresh)},
+	{id: "start", title: "cold start of empty servers", take: takeStart},
+	{id: "gap", title: "kill -9 of the leader", take: onOwn(takeGap)},
+	{id: "idle-sessions", title: "memory of idle sessions", peers: zooKeepers, take: onFresh(takeIdleSessions)},
+	{id: "sessions", title: "many open sessions", peers: zooKeepers, take: onOwn(takeSessions)},
+	{id: "growth", title: "more and more znodes", peers: zooKeepers, take: onOwn(takeGrowth)},
+	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", peers: ours, take: onFresh(takeCatchUp)},
+	{id: "five", title: "five servers against three", peers: ours, take: onOwn(takeFive)},
 }
 
 // on reports whether the measure can be taken on a peer.

@@ -174,6 +174,11 @@ func TestTheTableIsWhole(t *testing.T) {
 		}
 		seen[r.id] = true
 	}
+	for _, m := range measures {
+		if m.setup != nil && !slices.Contains(setups, m.setup) {
+			t.Errorf("measure %q would never run, because its setup is not listed", m.id)
+		}
+	}
 	for _, id := range measureIDs() {
 		if !slices.ContainsFunc(rows(), func(r tableRow) bool { return r.measure == id }) {
 			t.Errorf("measure %q has no row", id)
@@ -185,7 +190,7 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 	for _, c := range []struct{ args, says string }{
 		{"--only sett", `unknown measure or row "sett"`}, {"--peers redis", `unknown peer "redis"`},
 		{"--rounds 0", "at least one"},
-		{"--seconds 0.1", "at least one"}, {"x", "only flags"},
+		{"--seconds 0.1", "at least one"}, {"x", "only flags"}, {"--program ./missing", "--program: "},
 	} {
 		var said strings.Builder
 		if _, err := parse(t.Context(), strings.Fields(c.args), &said); err == nil ||

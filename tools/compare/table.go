@@ -33,9 +33,14 @@ var sections = []section{
 		{id: "set", measure: "set", title: "set 50x10", unit: perSecondUnit},
 		{id: "set-deep", measure: "set-deep", title: "set 50x100", unit: perSecondUnit},
 		{id: "set-1k", measure: "set-1k", title: "set 50x10, 1 KiB", unit: perSecondUnit},
+		{id: "set-large", measure: "set-large", title: "set 4x1, 200 KB", unit: perSecondUnit},
+		{id: "set-single", measure: "set-single", title: "set 200x1", unit: perSecondUnit},
+		{id: "set-tls", measure: "set-tls", title: "set 50x10, TLS", unit: perSecondUnit},
 		{id: "create", measure: "create", title: "create 200x10", unit: perSecondUnit},
 		{id: "get", measure: "get", title: "get 50x10", unit: perSecondUnit},
 		{id: "get-wide", measure: "get-wide", title: "get 200x100", unit: perSecondUnit},
+		{id: "get-single", measure: "get-single", title: "get 200x1", unit: perSecondUnit},
+		{id: "get-tls", measure: "get-tls", title: "get 50x10, TLS", unit: perSecondUnit},
 		{id: "list", measure: "list", title: "list of 100 children 50x10", unit: perSecondUnit},
 		{id: "mixed", measure: "mixed", title: "90 % get, 10 % set 50x10", unit: perSecondUnit},
 		{id: "mixed-wide", measure: "mixed-wide", title: "90 % get, 10 % set 200x10", unit: perSecondUnit},
@@ -47,6 +52,7 @@ var sections = []section{
 		{id: "watch", measure: "watch", title: "1,000 watchers, change to last event", unit: "ms", digits: 2, less: true},
 	}},
 	{"One write at a time, at a distance and with slow disks", "distance", slowRows()},
+	{"The request sync at a distance", "sync", distantSyncRows()},
 	{"Hand-overs of a lock that six clients want", "lock", lockRows()},
 	{"2,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
 		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, less: true},
@@ -56,9 +62,11 @@ var sections = []section{
 	{"What an operation costs, all servers together", "cost", []tableRow{
 		{id: "cpu-write", measure: "set", title: "CPU of a write, set 50x10", unit: "µs", digits: 2, less: true},
 		{id: "cpu-write-deep", measure: "set-deep", title: "CPU of a write, set 50x100", unit: "µs", digits: 2, less: true},
+		{id: "cpu-write-large", measure: "set-large", title: "CPU of a write, set 4x1, 200 KB", unit: "µs", less: true},
 		{id: "cpu-read", measure: "get", title: "CPU of a read, get 50x10", unit: "µs", digits: 2, less: true},
 		{id: "cpu-read-wide", measure: "get-wide", title: "CPU of a read, get 200x100", unit: "µs", digits: 2, less: true},
 		{id: "disk-write", measure: "set", title: "disk bytes of a 100-byte write", unit: "B", less: true},
+		{id: "idle", measure: "idle", title: "no operations: share of one core", unit: "%", digits: 2, less: true},
 	}},
 	{"Resident memory of a server", "memory", []tableRow{
 		{id: "memory-fresh", measure: "fresh", title: "fresh", unit: "MB", digits: 1, less: true},
@@ -103,6 +111,14 @@ func slowRows() (list []tableRow) {
 	}
 	for _, ms := range syncDelays {
 		add("slow-sync", "sync", "syncs of %d ms", ms)
+	}
+	return list
+}
+
+func distantSyncRows() (list []tableRow) {
+	for _, role := range roles {
+		list = append(list, tableRow{id: "distant-sync-" + role, measure: "distant-sync", unit: "ms", digits: 1, less: true,
+			title: fmt.Sprintf("sync, %d ms apart, at the %s", syncRoundTrip, role), scale: "distant-sync"})
 	}
 	return list
 }

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+)
+
+// setup describes ensembles that stay up while the peers take turns. Measures with the same setup share them. Only
+// the ensembles of one setup run at a time.
+type setup struct {
+	options options
+	// warmWith has the arguments of the second half of the warm-up, so that the JVM compiles the code that is measured.
+	warmWith []string
+	// rests is set if the servers idle after the warm-up, for half of its length. They then have finished compiling,
+	// collecting garbage and measuring their distance.
+	rests bool
+}
+
+// mixedLoad warms up both reads and writes.
+var mixedLoad = []string{"--workload", "mixed"}
+
+// syncRoundTrip is the distance between the servers of the setup distant, in milliseconds.
+const syncRoundTrip = 60
+
+var (
+	plain     = &setup{warmWith: mixedLoad}
+	resting   = &setup{warmWith: mixedLoad, rests: true}
+	distant   = &setup{warmWith: mixedLoad, rests: true, options: options{roundTrip: syncRoundTrip * time.Millisecond}}
+	encrypted = &setup{warmWith: mixedLoad, options: options{tls: true}}
+	// bulky keeps large values away from the ensembles whose memory is measured.
+	bulky = &setup{warmWith: append([]string{"--workload", "set"}, largeValues...)}
+)
+
+// setups lists all setups in the order in which they run.
+var setups = []*setup{plain, resting, distant, bulky, encrypted}
+
+// prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.
+func (l *lab) prepare(ctx context.Context, s *setup, peers []string) map[string]error {
+	broken := map[string]error{}
+	for _, peer := range peers {
+		broken[peer] = l.prepareOne(ctx, s, peer)
+	}
+	if s.rests {
+		_ = pause(ctx, l.plan.warm/2) // the caller notices a cancellation
+	}
+	return broken
+}
+
+func (l *lab) prepareOne(ctx context.Context, s *setup, peer string) error {
+	e, err := l.ensemble(peer, s.options)
+	if err != nil {
+		return err
+	}
+	l.loaded[peer] = e
+	if err := e.start(ctx); err != nil {
+		return err
+	}
+	l.logf("%s: warming up\n", peer)
+	if err := l.warmWith(ctx, e, s.warmWith); err != nil {
+		return err
+	}
+	if e.links != nil { // only now, because distant servers would get too few requests to warm up
+		e.links.Shape(network.Everywhere(network.Link{Delay: s.options.roundTrip / 2}))
+	}
+	return nil
+}
+
+// ownCertificate is the file with the certificate and the key that the servers and the load generator share.
+const ownCertificate = "own.pem"
+
+// makeCertificates creates an authority and ownCertificate in the ensemble's directory.
+func (e *ensemble) makeCertificates() error {
+	request := certificates.Request{File: ownCertificate, Name: "compare", Hosts: []string{loopback}}
+	return certificates.Make(e.dir, 24*time.Hour, []certificates.Request{request})
+}
+
+// tlsLines returns the lines of a zoo.cfg that encrypt a port for clients, and all connections between servers. They
+// name the version and the cipher, because the peers have different defaults. The plain port stays open for probes.
+func (e *ensemble) tlsLines(port int) string {
+	text := fmt.Sprintf("secureClientPort=%d\nsecureClientPortAddress=%s\nsslQuorum=true\n", port, loopback)
+	text += "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n" // ZooKeeper's default has no TLS
+	for _, prefix := range []string{"ssl.", "ssl.quorum."} {
+		text += prefix + "keyStore.location=" + filepath.Join(e.dir, ownCertificate) + "\n"
+		text += prefix + "trustStore.location=" + filepath.Join(e.dir, certificates.AuthorityFile) + "\n"
+		text += prefix + "protocol=TLSv1.3\n"
+		text += prefix + "ciphersuites=TLS_AES_128_GCM_SHA256\n"
+	}
+	return text
+}
+
+// tlsFlags returns the flags with which the load generator connects to an encrypted ensemble.
+func (e *ensemble) tlsFlags() []string {
+	return []string{"--ca", filepath.Join(e.dir, certificates.AuthorityFile), "--cert", filepath.Join(e.dir, ownCertificate)}
+}

@@ -83,7 +83,7 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 	case OpCloseSession:
 		return t.closeSession(c, res)
 	}
-	if code := t.checkOwner(c); code != wire.OK {
+	if code := checkOwner(c, t.recentSession(c.session)); code != wire.OK {
 		return code
 	}
 	switch txn.Op {

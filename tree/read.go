@@ -325,7 +325,7 @@ func (t *Tree) appendOneRead(op wire.OpCode, r *wire.Reader, q *query, dst []byt
 // its server, and it must be an operator or have WRITE on /zookeeper/config.
 func (t *Tree) CheckReconfig(txn *Transaction, settings Settings) wire.ErrorCode {
 	c := change{session: txn.Session, origin: txn.Origin, request: txn.Request, settings: txn.Settings}
-	if code := t.checkOwner(&c); code != wire.OK {
+	if code := checkOwner(&c, t.sessions[c.session]); code != wire.OK {
 		return code
 	}
 	if txn.Settings&SettingOperator != 0 {

@@ -156,14 +156,22 @@ func (t *Tree) Ephemerals(id uint64) []string {
 	return paths
 }
 
+// recentSession returns a session or nil, and remembers it, because the writes of a client often follow each other. Only Apply may
+// call it.
+func (t *Tree) recentSession(id uint64) *session {
+	if t.recent == nil || t.recent.ID != id {
+		t.recent = t.sessions[id]
+	}
+	return t.recent
+}
+
 // checkOwner refuses a client's write if the session has ended or is attached to another
 // connection. So none of a client's earlier writes can be applied after it has reconnected, and it
 // can trust what it reads.
-func (t *Tree) checkOwner(c *change) wire.ErrorCode {
+func checkOwner(c *change, s *session) wire.ErrorCode {
 	if c.session == 0 {
 		return wire.OK
 	}
-	s := t.sessions[c.session]
 	switch {
 	case c.settings&SettingLocalSession != 0:
 		return checkLocalOwner(c.session, s)
@@ -251,6 +259,7 @@ func (t *Tree) endSession(c *change, s *session) []string {
 	t.imageSession(s)
 	t.digest -= s.term()
 	delete(t.sessions, s.ID)
+	t.recent = nil
 	t.order.remove(s)
 	return paths
 }

@@ -49,6 +49,8 @@ type Tree struct {
 	hashed   *znode // the node of lastHash
 	lastHash pathHash
 
+	recent *session // see recentSession
+
 	prefetched uint64 // keeps the compiler from removing Prefetch's reads
 
 	// Scratch space of Apply.

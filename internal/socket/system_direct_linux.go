@@ -8,19 +8,22 @@ import (
 	"net/netip"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // The calls below never wait, because the descriptor is non-blocking. So they bypass Go's
-// scheduler, which would prepare for a blocking call (decision 8).
+// scheduler, which would prepare for a blocking call (decision 8). They are the calls for sockets, because read(2) and
+// writev(2) first pass through the kernel's checks for files.
 
-// ReadNow calls read(2) on a non-blocking descriptor, and repeats it if a signal interrupts it. It
+// ReadNow calls recv(2) on a non-blocking socket, and repeats it if a signal interrupts it. It
 // returns 0 and no error at the end of the stream, and EAGAIN if there is nothing to read yet.
 func ReadNow(fd uintptr, b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
 	for {
-		n, _, e := syscall.RawSyscall(syscall.SYS_READ, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
+		n, _, e := syscall.RawSyscall6(unix.SYS_RECVFROM, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), 0, 0, 0)
 		if e != syscall.EINTR {
 			return outcome(n, e)
 		}
@@ -31,26 +34,41 @@ func ReadNow(fd uintptr, b []byte) (int, error) {
 const piecesMax = 1024
 
 // gather holds memory for reuse.
-type gather struct{ vectors []syscall.Iovec }
+type gather struct{ vectors []unix.Iovec }
 
-// writeNow calls writev(2) with the first pieces, and repeats it if a signal interrupts it. The
+// writeNow calls sendmsg(2) with the first pieces, and repeats it if a signal interrupts it. The
 // first piece must not be empty.
 func (g *gather) writeNow(fd uintptr, pieces net.Buffers) (int, error) {
+	if len(pieces) == 1 {
+		return sendNow(fd, pieces[0])
+	}
 	g.vectors = g.vectors[:0]
 	for _, p := range pieces {
 		if len(g.vectors) == piecesMax {
 			break
 		}
 		if len(p) > 0 {
-			v := syscall.Iovec{Base: &p[0]}
+			v := unix.Iovec{Base: &p[0]}
 			v.SetLen(len(p))
 			g.vectors = append(g.vectors, v)
 		}
 	}
 	defer clear(g.vectors) // let the garbage collector free what was sent
+	message := unix.Msghdr{Iov: &g.vectors[0]}
+	message.SetIovlen(len(g.vectors))
 	for {
-		n, _, e := syscall.RawSyscall(syscall.SYS_WRITEV, fd, uintptr(unsafe.Pointer(&g.vectors[0])),
-			uintptr(len(g.vectors)))
+		n, _, e := syscall.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&message)), syscall.MSG_NOSIGNAL)
+		if e != syscall.EINTR {
+			return outcome(n, e)
+		}
+	}
+}
+
+// sendNow is writeNow for one piece, for which the kernel need not copy a header and a list.
+func sendNow(fd uintptr, b []byte) (int, error) {
+	for {
+		n, _, e := syscall.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)),
+			syscall.MSG_NOSIGNAL, 0, 0)
 		if e != syscall.EINTR {
 			return outcome(n, e)
 		}

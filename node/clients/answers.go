@@ -45,7 +45,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.completeRefusedMulti(&r, start, code)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
-	took := c.answered(&r, z, len(c.out.buf)-start)
+	took := c.answered(&r, z, len(c.out.buf)-start, c.s.batchTime())
 	c.s.writes.Add(took)
 	if r.op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
@@ -135,7 +135,7 @@ func (c *Conn) execute(r *request) {
 
 	// The guess for the next reply is a maximum that slowly decays.
 	c.queue.answerBytes = max(size, c.queue.answerBytes-c.queue.answerBytes/64)
-	took := c.answered(r, z, size)
+	took := c.answered(r, z, size, c.s.host.Now())
 	c.answers.Add(took)
 	switch {
 	case finalAnswer(r.code) || unknownOp:
@@ -162,7 +162,7 @@ func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
 		c.out.buf = append(c.out.buf, body...)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
-	c.answered(r, zxid.Zxid(header.Zxid), len(c.out.buf)-start)
+	c.answered(r, zxid.Zxid(header.Zxid), len(c.out.buf)-start, c.s.host.Now())
 	c.checkOutput()
 }
 
@@ -189,8 +189,8 @@ func (c *Conn) event(ev *tree.Event) {
 }
 
 // answered counts a reply of this many bytes and returns how long it took.
-func (c *Conn) answered(r *request, z zxid.Zxid, bytes int) time.Duration {
-	now := int64(c.s.host.Now())
+func (c *Conn) answered(r *request, z zxid.Zxid, bytes int, at time.Duration) time.Duration {
+	now := int64(at)
 	took := time.Duration(now - r.at)
 	c.stats.traffic.answered(bytes, now)
 	drawn := c.drawn(bytes)

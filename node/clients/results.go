@@ -1,6 +1,8 @@
 package clients
 
 import (
+	"time"
+
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -135,6 +137,15 @@ func (s *Service) closeOnFlush(c *Conn) {
 	s.markDirty(c)
 }
 
+// batchTime returns when the first write since the last Flush was answered. The replies of a batch leave together, so one reading
+// of the clock serves for all.
+func (s *Service) batchTime() time.Duration {
+	if s.batchAt == 0 {
+		s.batchAt = s.host.Now()
+	}
+	return s.batchAt
+}
+
 // markDirty adds c to the connections that the next Flush sends to. c.mu is held.
 func (s *Service) markDirty(c *Conn) {
 	if !c.out.scheduled {
@@ -156,6 +167,7 @@ func (s *Service) Flush(busy bool) {
 	s.countEvent()
 	s.written.flush()
 	s.batch = nil
+	s.batchAt = 0
 	switch {
 	case len(s.dirty) == 0:
 		return

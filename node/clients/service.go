@@ -151,6 +151,8 @@ type Service struct {
 	// replica adds it to the cost of applying, to decide when a step has taken long enough.
 	spent int
 
+	batchAt time.Duration // see batchTime; 0 until the batch has a reply
+
 	// The event loop collects these while it applies a batch of records, so that it takes their locks only once, in Flush:
 	dirty   []*Conn           // connections with new output
 	writes  latency.Histogram // how long the answered writes took

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/leaderport"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -67,8 +68,15 @@ func (r *Replica) Submit(txn []byte) {
 	if len(r.forward)+len(txn) > forwardBytesMax {
 		r.sendForward()
 	}
+	if need := len(r.forward) + tree.FramedBytes(txn); need > cap(r.forward) {
+		chunk := make([]byte, 0, max(need, 2*len(r.forward), forwardChunkBytes))
+		r.forward = append(chunk, r.forward...)
+	}
 	r.forward = tree.Frame(r.forward, txn)
 }
+
+// forwardChunkBytes is the size of the buffers from which short messages of forwarded transactions are cut, one after the other.
+const forwardChunkBytes = 64 << 10
 
 // forwardBytesMax limits a message of forwarded transactions; a single larger transaction is still sent.
 const forwardBytesMax = 1 << 20
@@ -78,7 +86,6 @@ func (r *Replica) sendForward() {
 	if len(r.forward) == 0 {
 		return
 	}
-	r.core.SendToLeader(zab.Message{Kind: TransactionRequest, Payload: r.forward})
-	// The message owns the buffer now, and the next one will probably need as much.
-	r.forward = make([]byte, 0, min(len(r.forward)+len(r.forward)/4, forwardBytesMax))
+	r.core.SendToLeader(zab.Message{Kind: TransactionRequest, Payload: slices.Clip(r.forward)})
+	r.forward = r.forward[len(r.forward):] // the message owns these bytes now
 }

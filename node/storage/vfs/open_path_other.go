@@ -8,3 +8,5 @@ import "os"
 type openPath struct{}
 
 func (*openPath) read(*os.File) []byte { return nil }
+
+func (*openPath) close() {}

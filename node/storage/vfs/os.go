@@ -22,6 +22,12 @@ type osFile struct {
 	names *nameCheck
 }
 
+func (f osFile) Close() error {
+	err := f.File.Close()
+	f.names.close()
+	return err
+}
+
 func (f osFile) Sync() error {
 	if err := datasync(f.File); err != nil {
 		return &fs.PathError{Op: opSync, Path: f.Name(), Err: err}

@@ -85,3 +85,9 @@ func (c *nameCheck) unlinked(f *os.File, name string) bool {
 	c.kernelPath = append(c.kernelPath[:0], current...)
 	return false
 }
+
+func (c *nameCheck) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.link.close()
+}

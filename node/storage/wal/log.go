@@ -63,6 +63,8 @@ type Log struct {
 	spares     []string // further files for segments
 	spareCount int      // number for the next spare's name
 	anonymous  bool     // the file system does not tell whether a name leads to an open file
+	// checked saves Unlinked from joining the path of the active segment before every write.
+	checked struct{ name, path string }
 
 	// mu guards the fields below, which only the writer changes. A server's event loop takes it, so it is never held during a
 	// file operation (rule no-disk-under-a-lock).

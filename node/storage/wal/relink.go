@@ -9,7 +9,15 @@ import (
 // Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost with the process.
 // Call it before every change that will be acknowledged, and then Relink (rule write-only-to-named-files).
 func (l *Log) Unlinked() bool {
-	return l.failed == nil && l.isUnlinked(l.active().f, l.active().name)
+	if l.failed != nil || l.anonymous {
+		return false
+	}
+	active := l.active()
+	if active.name != l.checked.name {
+		l.checked.name = active.name
+		l.checked.path = l.path(active.name)
+	}
+	return vfs.Unlinked(active.f, l.checked.path)
 }
 
 func (l *Log) isUnlinked(f vfs.File, name string) bool {

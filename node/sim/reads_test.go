@@ -1,10 +1,21 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
+
+// clientOf adds a client that connects only to s.
+func (w *World) clientOf(s *server) *client {
+	c := w.connects(len(w.clients)+len(w.others), clientAddress)
+	c.home = s
+	c.timeoutMs = 18_000
+	w.others = append(w.others, c)
+	return c
+}
 
 // timedSyncer is a user who asks for one sync after the other, and notes how many microseconds each takes.
 type timedSyncer struct {
@@ -32,11 +43,9 @@ func TestSyncTakesOneRoundTrip(t *testing.T) {
 	w.resting = true // a sync would also wait for the writes of others
 	w.run(1_000_000)
 	for _, s := range w.servers {
-		c := w.connects(len(w.clients)+len(w.others), clientAddress)
+		c := w.clientOf(s)
 		user := &timedSyncer{c: c}
 		c.user = user
-		c.home = s
-		w.others = append(w.others, c)
 		w.await(t, "ten syncs are answered", func() bool { return len(user.took) >= 10 })
 		for _, took := range user.took {
 			if roundTrips := float64(took) / roundTripUs; roundTrips < 1 || roundTrips > 1.2 {
@@ -44,4 +53,75 @@ func TestSyncTakesOneRoundTrip(t *testing.T) {
 			}
 		}
 	}
+}
+
+// currentReader is a user who reads after a sync, again and again. Each read must see every write that was answered before.
+type currentReader struct{ c *client }
+
+func (currentReader) begin() {}
+
+func (r currentReader) next() {
+	if len(r.c.calls) == 0 {
+		r.c.syncAndRead()
+	}
+}
+
+// startReaderAndWriter adds a currentReader and a probe at these servers, and lets all other clients rest.
+func (w *World) startReaderAndWriter(t *testing.T, readsAt, writesAt *server) (reader *client, writer *probe) {
+	t.Helper()
+	w.resting = true
+	reader = w.clientOf(readsAt)
+	reader.user = currentReader{reader}
+	writer = w.startProbe([]*server{writesAt})
+	w.awaitAnswers(t, []*client{reader, writer.c})
+	return reader, writer
+}
+
+// followers returns all servers but the leader.
+func (w *World) followers() []*server {
+	leader := w.leader()
+	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s == leader })
+}
+
+// A distant follower answers writes that the leader has not committed yet. A near one with a slow disk asks for read
+// indexes before the leader hears of that.
+func TestSyncSeesWhatAnotherPairHasCommitted(t *testing.T) {
+	w := busy(t, 1, 3, 18_000)
+	leader := w.leader()
+	far := w.followers()[0]
+	near := w.followers()[1]
+	w.conditions.oneWayUs = map[direction]int64{{leader.id, far.id}: 100_000, {far.id, leader.id}: 100_000}
+	w.conditions.syncUs = make([]int64, len(w.servers))
+	w.conditions.syncUs[near.id-1] = 600_000
+	reader, _ := w.startReaderAndWriter(t, near, far)
+	w.awaitAnswers(t, []*client{reader})
+}
+
+// Two of five servers are cut off, and the others have a new leader before any timeout tells the old one.
+func TestSyncWaitsInAMinority(t *testing.T) {
+	w := busy(t, 1, 5, 18_000)
+	old := w.leader()
+	left := w.followers()[0]
+	majority := w.followers()[1:]
+	next := majority[0]
+	w.network.dead[electionPort] = true // or heartbeats would send the majority back to the old leader
+	reader, writer := w.startReaderAndWriter(t, left, next)
+	for _, s := range majority {
+		for _, lost := range []*server{old, left} {
+			w.network.cut[leaderPort][direction{s.id, lost.id}] = true
+			w.network.cut[leaderPort][direction{lost.id, s.id}] = true
+		}
+		s.operate(func(r *replica.Replica) { r.Core().Leave("the test says so") })
+		s.advised(s == next, next.id)
+	}
+	w.await(t, "a new leader", next.core().CanPropose)
+	before := writer.writes
+	w.await(t, "it answers a write", func() bool { return writer.writes > before })
+	if !old.core().CanPropose() || !left.serving() {
+		t.Fatal("the minority has already noticed")
+	}
+	w.await(t, "the old leader steps down", func() bool { return !old.core().IsLeader() })
+	w.network.dead[electionPort] = false
+	w.heal()
+	w.awaitAnswers(t, []*client{reader})
 }

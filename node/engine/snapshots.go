@@ -23,6 +23,10 @@ type snapshots struct {
 	nodes int64
 	data  int64
 
+	// countedAt is when useLull last counted the log's records, and counted is how many there were.
+	countedAt time.Duration
+	counted   int64
+
 	// retryAt is when the next periodic snapshot may begin after one has failed. A snapshot for a follower, or in place
 	// of damaged files, cannot wait that long, and has its own back-off in needed.
 	retryAt time.Duration
@@ -71,6 +75,36 @@ func (e *Engine) considerSnapshot() {
 	recordsMin := max(int64(e.opt.SnapshotRecords/2+s.jitter), min(2*s.nodes, replayRecordsMax))
 	bytesMin := max(e.opt.SnapshotBytes, min(s.data/2+s.nodes*nodeCostBytes, replayBytesMax))
 	if logged.Records-s.covered.Records >= recordsMin || logged.Bytes-s.covered.Bytes >= bytesMin {
+		e.startSnapshot()
+	}
+}
+
+// A lull is a second in which the server logs fewer than lullRecords. Writes are then hardly batched, so each costs far more
+// than its share of a snapshot.
+const (
+	lullLength  = time.Second
+	lullRecords = 5000
+)
+
+// useLull starts the snapshot of a large tree early if the server has time to spare. Replaying a record takes about twice as
+// long as restoring a node, so a restart then spends no more time on the log than on the snapshot (decision 47).
+func (e *Engine) useLull() {
+	s := &e.snapshots
+	elapsed := e.lastTick - s.countedAt
+	if elapsed < lullLength {
+		return
+	}
+	logged := e.disk.Logged().Records
+	perSecond := float64(logged-s.counted) / elapsed.Seconds()
+	s.countedAt = e.lastTick
+	s.counted = logged
+	if perSecond >= lullRecords || !e.replica.Core().Serving() {
+		return
+	}
+	if s.writer != nil || s.needed.failures > 0 {
+		return // after a failure, only a snapshot that is due is worth another attempt
+	}
+	if e.Uncovered() >= int64(e.opt.SnapshotRecords/2+s.jitter)+s.nodes/4 {
 		e.startSnapshot()
 	}
 }

@@ -77,6 +77,36 @@ func TestSnapshotsFollowTheSize(t *testing.T) {
 	}
 }
 
+// TestLullBringsSnapshotForward: a busy server puts off the snapshot of a large tree, but one with time to spare keeps its
+// replay short.
+func TestLullBringsSnapshotForward(t *testing.T) {
+	const nodes = 20_000
+	snapshots := 0
+	m := boot(t, countingSnapshots(&snapshots, nil), nil, Member{ID: 1, Voter: true})
+	m.run(time.Second)
+	m.create(nodes)
+	m.run(TickEvery)
+	m.e.Post(m.e.needSnapshot)
+	m.run(3 * lullLength)
+
+	snapshots = 0
+	m.set(nodes/8, 0)
+	m.run(3 * lullLength)
+	if snapshots != 0 {
+		t.Fatalf("%d snapshots in a lull with a short replay, want none", snapshots)
+	}
+	for end := m.now + 2*lullLength; m.now < end; {
+		m.set(lullRecords/25, 0) // twice the limit
+	}
+	if snapshots != 0 {
+		t.Fatalf("%d snapshots under load, want none", snapshots)
+	}
+	m.run(3 * lullLength)
+	if snapshots != 1 || m.e.Uncovered() != 0 {
+		t.Errorf("%d snapshots in a lull with a long replay, and %d records to replay; want 1 and 0", snapshots, m.e.Uncovered())
+	}
+}
+
 // TestRestartsDoNotDelaySnapshots: what a server replayed counts, so that the log of one that often restarts does not grow.
 func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 	fsys := vfs.NewMemory()

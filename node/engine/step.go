@@ -74,6 +74,7 @@ func (e *Engine) tick() {
 		e.noteTable()
 		e.heal()
 	}
+	e.useLull()
 	if e.drain != nil {
 		e.continueDrain()
 	}

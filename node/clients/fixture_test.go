@@ -147,6 +147,8 @@ type peer struct {
 	closed bool
 	ended  bool // the server has closed its sending side
 
+	recalled bool // the server has taken the client back from another cluster
+
 	hungUp      bool // the client has disconnected, but the server has not read up to there
 	undelivered int  // bytes that the socket has accepted, and the client's machine has not got
 }
@@ -203,9 +205,9 @@ func (p *peer) Wake()             { p.awake = true }
 func (p *peer) HungUp() bool     { return p.hungUp || p.left }
 func (p *peer) Undelivered() int { return p.undelivered }
 
-// No test here needs another cluster.
+// The other cluster never answers.
 func (p *peer) Forward([]byte, []string) {}
-func (p *peer) Recall()                  {}
+func (p *peer) Recall()                  { p.recalled = true }
 
 // makeRoom lets the client read this many bytes.
 func (p *peer) makeRoom(n int) {

@@ -406,6 +406,35 @@ func TestAnswersWaitForTheDisk(t *testing.T) {
 	}
 }
 
+// leases notes how far the read indexes are granted, and how far they are applied.
+type leases struct {
+	clientService
+	confirmed, reached uint64
+}
+
+func (l *leases) ReadIndexConfirmed(round uint64) { l.confirmed = round }
+func (l *leases) ReadIndexReached(round uint64)   { l.reached = round }
+
+// A busy server would otherwise disconnect its clients, although the leader knows that they are alive.
+func TestLeasesDoNotWaitForTheBacklog(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Replica.ApplyCostMax = 1 }, Member{ID: 1, Voter: true})
+	m.run(time.Second)
+	got := &leases{clientService: m.e.clients}
+	m.e.clients = got
+	m.create(50)
+	m.settle() // the records are durable, but the event loop has not applied them
+
+	round := m.e.ReadIndex()
+	m.e.Step()
+	if got.confirmed != round || got.reached == round {
+		t.Fatalf("round %d is confirmed and round %d reached; want round %d confirmed, but not reached", got.confirmed, got.reached, round)
+	}
+	m.settle()
+	if got.reached != round {
+		t.Errorf("round %d is reached, want %d", got.reached, round)
+	}
+}
+
 // TestNoDescriptors: a server that has no file descriptor for the next log segment makes clients leave room, and then
 // completes every write.
 func TestNoDescriptors(t *testing.T) {

@@ -26,6 +26,27 @@ func TestServerWithFullDiskRefusesLeadership(t *testing.T) {
 	}
 }
 
+// A leader without room for its log hands over, unless the others have none either.
+func TestLeaderWithFullDiskStepsDown(t *testing.T) {
+	for _, roomElsewhere := range []bool{true, false} {
+		r := newTrio(t)
+		leader := r.replicas[r.server(zab.Leading)]
+		for _, s := range r.replicas {
+			s.SetRoom(s == leader || roomElsewhere)
+		}
+		for range 10 { // until the leader has heard of it
+			r.tick()
+		}
+		leader.SetRoom(false)
+		for range 100 {
+			r.tick()
+		}
+		if !r.serving() || leader.Core().IsLeader() == roomElsewhere {
+			t.Errorf("others have room: %v; all serve: %v; it still leads: %v", roomElsewhere, r.serving(), leader.Core().IsLeader())
+		}
+	}
+}
+
 // Reads are answered once this server has applied the records that they must see. The server ignores grants
 // for which it has not asked.
 func TestReadsWaitForTheirIndex(t *testing.T) {

@@ -2,44 +2,106 @@ package engine
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rs/zerolog"
-
+	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A stranger that dials all the time neither makes the server read its file more often, nor hides the replacement.
-func TestReplacementIsNoticedAmongStrangers(t *testing.T) {
-	const editedHash, strangersHash = 6, 7
-	moved := row(1)
-	moved.Row = strings.Replace(moved.Row, "h:", "new:", 1)
-	var log bytes.Buffer
-	reads := 0
-	m := boot(t, vfs.NewMemory(), func(o *Options) {
-		o.Log = zerolog.New(&log)
-		o.ReadTable = func() ([]Member, uint64) {
-			reads++
-			return []Member{moved}, editedHash
+func TestTableRequestsAreDescribed(t *testing.T) {
+	for _, c := range []struct {
+		r     zab.TableRequest
+		leads bool
+		want  string
+	}{
+		{zab.TableRequest{Adds: []zxid.ServerID{4, 5}}, false,
+			"this server's node table also has servers 4, 5; the members follow the table that most voters have"},
+		{zab.TableRequest{Removes: []zxid.ServerID{3}, Elsewhere: []zxid.ServerID{2}, Awaits: []zxid.ServerID{4}}, true,
+			"this server's node table lacks server 3; the members follow it when most voters have it: restart server 2 with it"},
+		{zab.TableRequest{Adds: []zxid.ServerID{4}, Changes: []zxid.ServerID{2}, Awaits: []zxid.ServerID{4}}, true,
+			"this server's node table also has server 4, has another row for server 2; waiting for server 4 to run with the same table and catch up"},
+		{zab.TableRequest{Removes: []zxid.ServerID{2, 3}, Elsewhere: []zxid.ServerID{2, 3}, TooFew: true}, true,
+			"this server's node table lacks servers 2, 3; a table cannot remove most voters: use 'zabkeeper node remove', or restore a backup if they are lost"},
+	} {
+		if got := describeTable(&c.r, c.leads); got != c.want {
+			t.Errorf("%+v: %s", c.r, got)
 		}
-	}, row(1))
-	m.e.SetTransport(&peers{})
-	m.run(time.Second)
-	adopted := func() bool { return strings.Contains(log.String(), "using the edited table") }
+	}
+}
 
-	m.e.checkTable(1, strangersHash)
-	m.settle()
-	if adopted() {
-		t.Fatal("a stranger made the server adopt its edited table")
+// A server that moves has its client port on the new host, even if only its earlier row has that port.
+func TestMovedServerHasNewClientAddress(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true, ServerAddress: "a:1", LeaderAddress: "a:2", Row: "a:2:1:participant;a:2181"})
+	if got := m.e.complete(&zab.Member{ID: 1, Address: "b:2:1:participant"}); got != "b:2:1:participant;b:2181" {
+		t.Error(got)
 	}
-	m.e.checkTable(1, editedHash)
-	m.settle()
-	if !adopted() {
-		t.Error("the server has not adopted the table of the replacement")
+}
+
+// A server with a new number has the address of a member that no longer exists, and so connects to itself.
+func TestServerThatMeetsItselfIsNoProblem(t *testing.T) {
+	var log bytes.Buffer
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, row(1))
+	for _, who := range []zab.Incarnation{{1}, {2}} {
+		log.Reset()
+		for range refusalsQuiet + 1 {
+			m.e.PeerHello(peer.Hello{Server: 1, Incarnation: who, Refused: peer.ErrHello})
+			m.settle()
+		}
+		if got := strings.Contains(log.String(), "problem with another server"); got != (who != zab.Incarnation{1}) {
+			t.Errorf("%x: %s", who, &log)
+		}
 	}
-	if reads != 1 {
-		t.Errorf("the file was read %d times at one moment, want once", reads)
+}
+
+// A new cluster waits for ever for a server without an address, or for others that refuse this one. Those that this server
+// has refused itself are no reason.
+func TestWaitingServerSaysWhatIsBroken(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), nil, row(1), row(2))
+	m.run(5 * time.Second)
+	const waits = "waiting for server 2"
+	for _, c := range []struct {
+		dialled bool
+		refused error
+		want    string
+	}{
+		{false, fmt.Errorf("%w: it is a stranger", peer.ErrHello), waits},
+		{true, &peer.UnknownHostError{Err: errors.New("lookup b: no such host")}, waits + "; lookup b: no such host"},
+		{true, fmt.Errorf("%w by server 2: stop one of them", peer.ErrHello), waits + "; hello refused by server 2: stop one of them"},
+		{true, nil, waits},
+	} {
+		for range refusalsQuiet + 1 {
+			m.e.PeerHello(peer.Hello{Server: 2, Dialled: c.dialled, Refused: c.refused})
+		}
+		m.settle()
+		if why := m.e.Role().Why; !strings.HasSuffix(why, c.want) {
+			t.Errorf("after %v: %s", c.refused, why)
+		}
+	}
+}
+
+// A leader that refuses the link says nothing on it, which must not look like a fault of the network.
+func TestRefusalIsLoggedWithTheLostLeader(t *testing.T) {
+	var log bytes.Buffer
+	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2), row(3))
+	m.e.Post(func() { m.e.replica.Core().Follow(3) })
+	for range refusalsQuiet + 1 {
+		for _, id := range []zxid.ServerID{2, 3} {
+			m.e.PeerHello(peer.Hello{Server: id, Dialled: true, Refused: fmt.Errorf("%w by server %d: no token", peer.ErrHello, id)})
+		}
+	}
+	m.settle()
+	if why := m.e.Role().Why; !strings.Contains(why, "by server 3") {
+		t.Errorf("it does not name its leader's refusal: %s", why)
+	}
+	m.run(5 * time.Second)
+	if want := `"why":"leader 3 is silent","connection":"hello refused by server 3: no token"`; !strings.Contains(log.String(), want) {
+		t.Errorf("the log lacks %s:\n%s", want, &log)
 	}
 }

@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// A stranger that dials all the time neither makes the server read its file more often, nor hides the replacement.
+func TestReplacementIsNoticedAmongStrangers(t *testing.T) {
+	const editedHash, strangersHash = 6, 7
+	moved := row(1)
+	moved.Row = strings.Replace(moved.Row, "h:", "new:", 1)
+	var log bytes.Buffer
+	reads := 0
+	m := boot(t, vfs.NewMemory(), func(o *Options) {
+		o.Log = zerolog.New(&log)
+		o.ReadTable = func() ([]Member, uint64) {
+			reads++
+			return []Member{moved}, editedHash
+		}
+	}, row(1))
+	m.e.SetTransport(&peers{})
+	m.run(time.Second)
+	adopted := func() bool { return strings.Contains(log.String(), "using the edited table") }
+
+	m.e.checkTable(1, strangersHash)
+	m.settle()
+	if adopted() {
+		t.Fatal("a stranger made the server adopt its edited table")
+	}
+	m.e.checkTable(1, editedHash)
+	m.settle()
+	if !adopted() {
+		t.Error("the server has not adopted the table of the replacement")
+	}
+	if reads != 1 {
+		t.Errorf("the file was read %d times at one moment, want once", reads)
+	}
+}

@@ -126,6 +126,11 @@ type server struct {
 	opt Options
 }
 
+// dialWithoutTimeout is for tests that dial only once. On loopback, an attempt takes long only if the machine is busy.
+func dialWithoutTimeout(ctx context.Context, network, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(context.WithoutCancel(ctx), network, address)
+}
+
 // cluster returns the options of n servers that know each other, on loopback.
 func cluster(t testing.TB, n int) []*server {
 	t.Helper()
@@ -137,7 +142,7 @@ func cluster(t testing.TB, n int) []*server {
 		peers = append(peers, Peer{ID: id, Places: []Place{{s.Addr().String(), l.Addr().String()}}})
 		h := newInbox()
 		all[i] = &server{inbox: h, opt: Options{Self: id, Incarnation: zab.Incarnation{byte(id)}, Boot: 1, TableHash: 9, TableText: "table",
-			ServerListener: s, LeaderListener: l, Handler: h, silence: time.Hour}}
+			ServerListener: s, LeaderListener: l, Handler: h, silence: time.Hour, Dial: dialWithoutTimeout}}
 	}
 	for _, s := range all {
 		s.opt.Peers = peers

@@ -126,7 +126,7 @@ func (l *link) drain(why error) {
 		return
 	}
 	l.draining = why
-	l.patience = time.AfterFunc(closeTimeout+l.t.dialTimes.Allowance(l.peer), func() { l.fail(why) })
+	l.patience = time.AfterFunc(l.t.opt.closing+l.t.dialTimes.Allowance(l.peer), func() { l.fail(why) })
 	l.signal()
 }
 

@@ -109,6 +109,8 @@ type Options struct {
 	// silence is the time without data after which an election connection is closed; 0 for silenceMax. Tests
 	// shorten it.
 	silence time.Duration
+	// closing is how long a link that is closed may go on sending; 0 for closeTimeout. Tests lengthen it.
+	closing time.Duration
 }
 
 // Handler handles messages and events from other servers. Goroutines of the transport call it and read
@@ -189,6 +191,7 @@ func Start(o Options) (*Transport, error) {
 		o.Lack = func(error) bool { return false }
 	}
 	o.silence = cmp.Or(o.silence, silenceMax)
+	o.closing = cmp.Or(o.closing, closeTimeout)
 	t := &Transport{opt: o,
 		server: o.ServerListener, leader: o.LeaderListener,
 		links: map[zab.LinkID]*link{}, accepted: map[zxid.ServerID]*link{}, hearing: map[zxid.ServerID]*connection{},

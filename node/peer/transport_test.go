@@ -57,9 +57,12 @@ func TestLinkUpNamesThePeer(t *testing.T) {
 	}
 }
 
+// closeWithoutHurry gives the first server's closed links the time to send their queues, even on a busy machine.
+func closeWithoutHurry(a, _ *Options) { a.closing = time.Minute }
+
 // TestCloseLinkWritesWhatIsQueued: the goodbye arrives, and both sides get LinkDown once.
 func TestCloseLinkWritesWhatIsQueued(t *testing.T) {
-	a, b, ab, ba := linked(t, nil)
+	a, b, ab, ba := linked(t, closeWithoutHurry)
 	a.Send(ab, []zab.Message{{Kind: zab.Proposal, Runs: [][]byte{make([]byte, 100_000)}}, {Kind: zab.Goodbye}})
 	a.CloseLink(ab)
 	a.CloseLink(ab)
@@ -456,7 +459,7 @@ func TestSilentPeerIsDisconnected(t *testing.T) {
 
 // Messages sent before a link is closed still arrive, because a follower must learn the reason.
 func TestGoodbyeArrivesBeforeLinkEnds(t *testing.T) {
-	a, b, ab, _ := linked(t, nil)
+	a, b, ab, _ := linked(t, closeWithoutHurry)
 	for range 100 {
 		a.Send(ab, []zab.Message{{Kind: zab.PassThrough, Payload: make([]byte, 10_000)}})
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -18,6 +19,7 @@ func TestDeletion(t *testing.T) {
 	address := embedded.Start(t)
 	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Write: true})
 	t.Cleanup(p.Close)
+	p.actionTime = time.Minute // for thousands of znodes, with the race detector, on a busy machine
 	c := processes.Connect(t, client.Options{Servers: []string{address}})
 	must := func(_ any, err error) {
 		t.Helper()

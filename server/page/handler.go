@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
@@ -43,11 +44,13 @@ type Page struct {
 	opt     Options
 	mux     *http.ServeMux
 	clients clients
+	// actionTime is how long an action may take. Tests lengthen it.
+	actionTime time.Duration
 }
 
 // New returns a page.
 func New(o Options) *Page {
-	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}}
+	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}, actionTime: requestTime}
 	static, err := fs.Sub(files, "page")
 	if err != nil { // cannot happen: the directory is embedded
 		static = files
@@ -93,7 +96,7 @@ type action func(ctx context.Context, c *client.Client, r *http.Request) (any, e
 // as runs an action as the user who logged in.
 func (p *Page) as(do action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), requestTime)
+		ctx, cancel := context.WithTimeout(r.Context(), p.actionTime)
 		defer cancel()
 		var c *client.Client
 		var result any

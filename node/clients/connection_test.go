@@ -179,6 +179,21 @@ func TestWriteWaitsForEarlierSync(t *testing.T) {
 	expect(t, p, "2:0")
 }
 
+// A sync that did not wake the event loop would wait for the next tick.
+func TestSyncWakesTheLoop(t *testing.T) {
+	v := newServer(t)
+	p := v.connected()
+	for xid := int32(1); xid <= 2; xid++ {
+		v.wakes = 0
+		p.write(xid, wire.OpSync, syncOf("/"))
+		for p.step() {
+		}
+		if v.wakes != 1 {
+			t.Errorf("sync %d woke the event loop %d times, want once", xid, v.wakes)
+		}
+	}
+}
+
 // TestSyncWaitsForLaterRound: when a write completes, the sync after it must still wait for its own read
 // index.
 func TestSyncWaitsForLaterRound(t *testing.T) {

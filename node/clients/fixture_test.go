@@ -26,6 +26,7 @@ type server struct {
 	submits []byte // not applied yet
 	round   uint64 // of read indexes
 	asked   bool   // a read index was requested
+	wakes   int    // calls of Wake
 	zxid    zxid.Zxid
 	res     tree.Result
 	clients []*peer
@@ -62,7 +63,7 @@ func (v *server) Start(_ string, w worker.Worker) (wake func()) {
 
 // Submit, ReadIndex and Wake implement Loop.
 func (v *server) Submit(framed []byte) { v.submits = append(v.submits, framed...) }
-func (v *server) Wake(bool)            {}
+func (v *server) Wake(bool)            { v.wakes++ }
 
 func (v *server) ReadIndex() uint64 {
 	v.asked = true

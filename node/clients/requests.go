@@ -40,7 +40,9 @@ func (c *Conn) serve() worker.State {
 	c.mu.Lock()
 	c.stateLocked = reads
 	c.cost = 0
+	syncsBefore := c.queue.indexes
 	next := c.requests()
+	asksForIndex := c.queue.indexes > syncsBefore
 	c.stateLocked = false
 	submitted := c.submit()
 	c.countQueue()
@@ -56,6 +58,8 @@ func (c *Conn) serve() worker.State {
 	}
 	if submitted {
 		c.s.loop.Wake(true)
+	} else if asksForIndex {
+		c.s.loop.Wake(false) // the syncs that arrive until the loop runs share a round
 	}
 	if next == worker.Input {
 		return c.receive()

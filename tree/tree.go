@@ -51,6 +51,8 @@ type Tree struct {
 
 	recent *session // see recentSession
 
+	longTerms map[*znode]uint64 // see addDataTerm
+
 	prefetched uint64 // keeps the compiler from removing Prefetch's reads
 
 	// Scratch space of Apply.
@@ -67,7 +69,8 @@ func newTree() *Tree {
 		acls:     aclTable{byRaw: make(map[string]*acl)},
 		sessions: make(map[uint64]*session),
 
-		quotas: make(map[string]*quota),
+		quotas:    make(map[string]*quota),
+		longTerms: make(map[*znode]uint64),
 	}
 }
 
@@ -126,7 +129,8 @@ func (t *Tree) attach(n *znode) {
 	t.footprint.note(n, false)
 	t.nodes.insert(n)
 	invariant.Hold(t.link(n), "a node is added twice")
-	t.digest += t.statTerm(n) + t.dataTerm(n)
+	t.digest += t.statTerm(n)
+	t.addDataTerm(n)
 	t.quotaAttached(n)
 }
 
@@ -169,7 +173,8 @@ func (t *Tree) detach(n *znode) {
 		t.reapable--
 	default: // persistent nodes are in no list
 	}
-	t.digest -= t.statTerm(n) + t.dataTerm(n)
+	t.digest -= t.statTerm(n)
+	t.removeDataTerm(n)
 	t.dataBytes -= int64(n.pathLen() + n.dataBytes())
 	t.nodes.remove(n)
 	n.siblings().remove(n)
@@ -197,7 +202,7 @@ func (t *Tree) resize(n *znode, count int32, bytes, memory int64) {
 // take their place.
 func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	t.imageTouch(n)
-	t.digest -= t.dataTerm(n)
+	t.removeDataTerm(n)
 	old := n.dataBytes()
 	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText // a long one would keep all its memory
 	if overwrite && len(data) > 0 && (len(data) == old || shorter) {
@@ -208,7 +213,7 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	} else {
 		setText(n, n.revision(), n.name(), data)
 	}
-	t.digest += t.dataTerm(n)
+	t.addDataTerm(n)
 	if delta := int64(len(data) - old); delta != 0 {
 		t.dataBytes += delta
 		memory := textMemory(int(n.nameLen)+len(data)) - textMemory(int(n.nameLen)+old)

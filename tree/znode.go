@@ -217,6 +217,31 @@ func (t *Tree) statTermAt(n *znode, path *pathHash) uint64 {
 
 func (t *Tree) dataTerm(n *znode) uint64 { return dataTermAt(n, t.pathHash(n)) }
 
+// longDataBytes is the length from which the tree remembers the term of a node's data. That adds about a thousandth to its memory.
+const longDataBytes = 32 << 10
+
+// addDataTerm adds n's data to the digest. It remembers the term of long data, because by the time that it is replaced, it has left
+// the processor's caches, and hashing it again would take longer than storing the new data.
+func (t *Tree) addDataTerm(n *znode) {
+	term := t.dataTerm(n)
+	t.digest += term
+	if n.dataLen >= longDataBytes {
+		t.longTerms[n] = term
+	}
+}
+
+// removeDataTerm is the inverse of addDataTerm. It also works for restored nodes, whose terms are not remembered.
+func (t *Tree) removeDataTerm(n *znode) {
+	if n.dataLen >= longDataBytes {
+		if term, known := t.longTerms[n]; known {
+			t.digest -= term
+			delete(t.longTerms, n)
+			return
+		}
+	}
+	t.digest -= t.dataTerm(n)
+}
+
 func dataTermAt(n *znode, path *pathHash) uint64 {
 	h := hashBytes(path.data, n.data())
 	if n.dataLen < 0 {

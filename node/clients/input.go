@@ -15,6 +15,10 @@ const inputBytes = 32 << 10
 // wait keeps what it has read.
 const shortInputBytes = 4 << 10
 
+// inputGrowth is by how much a full buffer grows at most. Each step copies what has arrived, so there should be few. The intake has
+// counted the whole frame by then.
+const inputGrowth = 8
+
 var inputBuffers = sync.Pool{New: func() any { b := make([]byte, inputBytes); return &b }}
 
 // input is a connection's receive buffer. Only the goroutine that steps the connection uses it.
@@ -56,7 +60,7 @@ func (in *input) room(short bool) []byte {
 		// Grow with the bytes received, not with the length that a frame announces, and only when the buffer
 		// is full, because a long frame arrives in many pieces.
 		old := in.b
-		in.b = make([]byte, min(max(in.need, in.end+1), max(2*in.end, inputBytes)))
+		in.b = make([]byte, min(max(in.need, in.end+1), max(inputGrowth*in.end, inputBytes)))
 		copy(in.b, old)
 		release(old)
 	}

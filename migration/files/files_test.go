@@ -3,6 +3,7 @@ package files
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -154,10 +154,12 @@ func TestSamples(t *testing.T) {
 	}
 }
 
+var damageSeed = flag.Uint64("seed", 1, "chooses the bytes that TestDamage changes")
+
 // TestDamage changes one random byte of a file at a time. Either the result is the same, or the error names the file
 // and the position, and says what to do.
 func TestDamage(t *testing.T) {
-	r := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))
+	r := rand.New(rand.NewPCG(*damageSeed, 0))
 	for _, file := range []string{"3.9.6/snapshot.3b", "3.9.6/log.1f", "3.9.6/log.3d", "3.9.6-gz/snapshot.3e.gz",
 		"3.9.6-snappy/snapshot.43.snappy"} {
 		sample, name := filepath.Split(file)

@@ -63,7 +63,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{opt: o, log: o.Log, host: &host{started: time.Now()}, stop: make(chan struct{})}
+	n := &Node{opt: o, log: o.Log, host: newHost(time.Now()), stop: make(chan struct{})}
 	n.forwardTimes.First = forwardDialTime
 	defaultTreeLimit := o.TreeBytesMax == 0
 	n.limit()

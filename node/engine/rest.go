@@ -2,7 +2,7 @@ package engine
 
 import "time"
 
-// This file lets an idle server sleep between its heartbeats (rule rest-until-due).
+// This file lets an idle server sleep between its heartbeats (rule rest-until-due, decision 46).
 
 // restMax is the longest time between two ticks. It is far below the gap that counts as a pause. By default, heartbeats
 // and pings are due at its multiples.

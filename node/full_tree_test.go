@@ -60,24 +60,23 @@ func TestRecipesWorkInAFullTree(t *testing.T) {
 	must("put after the take", queue.Put(ctx, make([]byte, 5000), recipes.DefaultPriority))
 }
 
-func TestOnlyATreeFromWithoutALimitRaisesTheDefault(t *testing.T) {
-	const memory = 1024 << 20
+func TestOnlyATreeFromAnEarlierVersionRaisesTheDefault(t *testing.T) {
 	for _, c := range []struct {
-		name                    string
-		treeMB, memory, limitMB int64
+		name                                 string
+		treeMB, memoryMB, defaultMB, limitMB int64
 	}{
-		{"small", 1, memory, 0},
-		{"full, with all reserves used", 432, memory, 0},
-		{"larger", 440, memory, 660},
-		{"near the memory", 700, memory, 768},
-		{"full on a small server", 72, 256 << 20, 0},
-		{"from 0.4.0 on a small server", 80, 256 << 20, 96},
-		{"filled under 0.4.0 on a small server", 108, 256 << 20, 96},
-		{"unknown memory", 700, 0, 0},
+		{"small", 1, 1024, 384, 384},
+		{"full, with all reserves used", 432, 1024, 384, 384},
+		{"larger", 440, 1024, 384, 660},
+		{"near the memory", 700, 1024, 384, 768},
+		{"within the default of a small server", 80, 256, 80, 80},
+		{"from 0.4.0 on a small server", 81, 256, 80, 96},
+		{"filled under 0.4.0 on a small server", 108, 256, 80, 96},
+		{"unknown memory", 700, 0, 0, 0},
 	} {
-		limit, raised := limitForLargeTree(c.treeMB<<20, c.memory)
-		if limit != c.limitMB<<20 || raised != (c.limitMB > 0) {
-			t.Errorf("%s: the limit is %d MiB, want %d; raised: %t", c.name, limit>>20, c.limitMB, raised)
+		limit := limitForLargeTree(c.treeMB<<20, c.defaultMB<<20, c.memoryMB<<20)
+		if limit != c.limitMB<<20 {
+			t.Errorf("%s: the limit is %d MiB, want %d", c.name, limit>>20, c.limitMB)
 		}
 	}
 }

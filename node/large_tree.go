@@ -1,17 +1,14 @@
 package node
 
-import (
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/node/clients"
-)
+import "github.com/zabkeeper/zabkeeper/internal/machine"
 
-// makeRoomForLargeTree raises the default limit of the tree if this server has opened one that the limit would never have allowed.
+// makeRoomForLargeTree raises the default limit of the tree if this server has opened one that an earlier version may have allowed.
 // Versions up to 0.3.0 had no limit, and 0.4.0 had a higher one for small servers. An upgrade must not stop the writes of a cluster
-// that works (decision 32).
+// that works (decisions 32 and 44).
 func (n *Node) makeRoomForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
-	limit, raised := limitForLargeTree(bytes, machine.Memory().Bytes)
-	if !raised {
+	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(machine.Memory()))
+	if limit <= n.opt.TreeBytesMax {
 		return
 	}
 	n.opt.TreeBytesMax = limit
@@ -20,20 +17,15 @@ func (n *Node) makeRoomForLargeTree() {
 			"above all when it needs a snapshot from the leader: add memory, or delete znodes")
 }
 
-// limitForLargeTree returns the limit for a tree that was not made under the default limit for this much memory. A tree that has
-// only filled that limit and its reserves gets no more room, or each restart would feed a leak.
-func limitForLargeTree(bytes, memory int64) (limit int64, raised bool) {
-	var defaults clients.Limits
-	shareOut(&defaults, memory)
-	if memory == 0 || bytes <= withReserves(defaults.TreeBytesMax) {
-		return 0, false
+// limitForLargeTree returns the limit for a server that has opened a tree of this size. One that has only filled the tree's share of
+// the memory and its reserves gets no more than that share, or each restart would feed a leak.
+func limitForLargeTree(bytes, defaultLimit, memory int64) int64 {
+	if bytes <= defaultLimit {
+		return defaultLimit
 	}
-	earlierDefault := memory / 8 * 3 // of 0.4.0
-	if bytes <= withReserves(earlierDefault) {
-		return earlierDefault, true
+	share := treeShare(memory)
+	if bytes <= share+share/8 {
+		return share
 	}
-	return min(bytes+bytes/2, memory/4*3), true
+	return min(bytes+bytes/2, memory/4*3)
 }
-
-// withReserves returns the most that a tree can take under a limit.
-func withReserves(limit int64) int64 { return limit + limit/8 }

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// marginBytes is the least that a server keeps beside two full trees, whatever its size: for the program, the buffers of log,
-	// snapshots and links, and the garbage collector.
-	marginBytes = 128 << 20
+	// marginBytes is the least that a server keeps beside its state, unless it is very small: for the program, requests in flight, the
+	// buffers of log, snapshots and links, and the garbage collector.
+	marginBytes = 96 << 20
 	// unreadLeast must suffice for the longest reply.
 	unreadLeast = 32 << 20
 )
@@ -35,21 +35,41 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 			"if it has less, " + advice)
 	}
 	o := &n.opt.Limits
-	shareOut(o, memory.Bytes)
+	alone := len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0
+	shareOut(o, memory, alone)
 	n.log.Info().Int64("memory_mb", memory.Bytes>>20).Str("source", memory.Source).
 		Int64("tree_mb", o.TreeBytesMax>>20).Int64("watches_mb", o.WatchesBytesMax>>20).
 		Int64("sessions_mb", o.SessionsBytesMax>>20).Int64("unread_mb", o.UnreadBytesMax>>20).
 		Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
 }
 
-// shareOut sets the limits that the operator has not set. A follower holds two trees while it installs a snapshot, but then has no
-// clients. The margin is a quarter of the memory, or marginBytes if that is more, but never more than half.
-func shareOut(o *clients.Limits, memory int64) {
-	margin := min(max(memory/4, marginBytes), memory/2)
-	tree := (memory - margin) / 2
-	setDefault(&o.TreeBytesMax, tree)
-	setDefault(&o.WatchesBytesMax, tree/3)
-	setDefault(&o.SessionsBytesMax, tree/3)
-	setDefault(&o.UnreadBytesMax, max(tree/3, unreadLeast))
-	setDefault(&o.WriteBytesMax, tree/24)
+// shareOut sets the limits that the operator has not set (decision 44). A follower holds two trees while it installs a snapshot,
+// but then has no clients. A server that is alone installs none.
+func shareOut(o *clients.Limits, memory machine.MemoryLimit, alone bool) {
+	shared := sharedMemory(memory)
+	if alone {
+		setDefault(&o.TreeBytesMax, treeShare(shared))
+	} else {
+		setDefault(&o.TreeBytesMax, withoutMargin(shared)/2)
+	}
+	setDefault(&o.WatchesBytesMax, shared/8)
+	setDefault(&o.SessionsBytesMax, shared/8)
+	setDefault(&o.UnreadBytesMax, max(shared/8, unreadLeast))
+	setDefault(&o.WriteBytesMax, memory.Bytes/64)
+	setDefault(&o.RoomBytes, withoutMargin(memory.Bytes))
+}
+
+// treeShare returns the default limit of the tree, unless two such trees would leave too small a margin.
+func treeShare(memory int64) int64 { return memory / 8 * 3 }
+
+// withoutMargin returns how much memory the state may take. The margin is marginBytes, but between 1/4 and 3/8 of the memory.
+func withoutMargin(memory int64) int64 {
+	margin := min(max(memory/4, marginBytes), memory/8*3)
+	return memory - margin
+}
+
+// sharedMemory returns the memory of which the default limits are shares. A soft limit ends no process, so it need not hold two
+// trees, or all parts at their limits: it is enough that a leak of one part stops below it.
+func sharedMemory(memory machine.MemoryLimit) int64 {
+	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

@@ -16,12 +16,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func TestMarginHasAFixedPart(t *testing.T) {
-	for memoryMB, treeMB := range map[int64]int64{128: 32, 256: 64, 384: 128, 512: 192, 2048: 768} {
-		var limits clients.Limits
-		shareOut(&limits, memoryMB<<20)
-		if got := limits.TreeBytesMax >> 20; got != treeMB {
-			t.Errorf("with %d MiB, the tree may have %d, want %d", memoryMB, got, treeMB)
+// TestDefaultLimits: they are those of 0.4.0, except for the tree of small servers that may have to hold two.
+func TestDefaultLimits(t *testing.T) {
+	for _, c := range []struct{ memoryMB, toleratedMB, treeMB, aloneMB, othersMB int64 }{
+		{128, 0, 40, 48, 16},
+		{256, 0, 80, 96, 32},
+		{384, 0, 144, 144, 48},
+		{2048, 0, 768, 768, 256},
+		{512, 128, 240, 240, 80},     // MemoryHigh=512M and MemoryMax=640M
+		{512, 10_000, 384, 384, 128}, // only MemoryHigh=512M
+	} {
+		memory := machine.MemoryLimit{Bytes: c.memoryMB << 20, Tolerated: c.toleratedMB << 20}
+		for alone, treeMB := range map[bool]int64{false: c.treeMB, true: c.aloneMB} {
+			var l clients.Limits
+			shareOut(&l, memory, alone)
+			if l.TreeBytesMax != treeMB<<20 || l.WatchesBytesMax != c.othersMB<<20 || l.SessionsBytesMax != c.othersMB<<20 {
+				t.Errorf("%+v, alone %t: got %+v", c, alone, l)
+			}
 		}
 	}
 }
@@ -57,6 +68,7 @@ func TestTLSSessionsTakeWhatIsCounted(t *testing.T) {
 	c := newCluster(t, 1, func(o *Options) {
 		o.TLS = TLS{Config: k.Server(), Address: "127.0.0.1:0"}
 		o.ClientsPerHost = 3 * sessions
+		o.RoomBytes = 1 // so that all buffers count
 		o.Log = zerolog.Nop()
 	})
 	c.awaitServing()

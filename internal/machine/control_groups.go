@@ -7,6 +7,8 @@ import (
 	"strings"
 )
 
+const softLimitFile = "memory.high"
+
 // mount is a place where a hierarchy of control groups, or a part of it, is visible.
 type mount struct {
 	dir   string
@@ -29,6 +31,9 @@ func groupLimits(root fs.FS, found func(bytes int64, file string)) (readable boo
 		return true
 	}
 	for _, m := range h.mounts {
+		if m.dir != h.usual && !m.shows(group) {
+			continue // it shows the group of another program
+		}
 		for _, dir := range m.dirsOf(group) {
 			for _, name := range h.limits {
 				file := path.Join(dir, name)
@@ -46,7 +51,7 @@ func groupLimits(root fs.FS, found func(bytes int64, file string)) (readable boo
 // hierarchies returns both versions, with the mounts that the kernel lists and the usual ones.
 func hierarchies(root fs.FS) (first, second *hierarchy) {
 	first = &hierarchy{usual: "/sys/fs/cgroup/memory", limits: []string{"memory.limit_in_bytes"}}
-	second = &hierarchy{usual: "/sys/fs/cgroup", limits: []string{"memory.max", "memory.high"}}
+	second = &hierarchy{usual: "/sys/fs/cgroup", limits: []string{"memory.max", softLimitFile}}
 	for line := range strings.Lines(read(root, "/proc/self/mountinfo")) {
 		before, after, _ := strings.Cut(line, " - ")
 		place := strings.Fields(before) // id, parent, device, root, mount point, options
@@ -92,6 +97,11 @@ func ownGroup(root fs.FS, first, second *hierarchy) (h *hierarchy, group string)
 		}
 	}
 	return h, group
+}
+
+// shows reports whether a group is at or below the mount.
+func (m mount) shows(group string) bool {
+	return strings.HasPrefix(group+"/", strings.TrimSuffix(m.group, "/")+"/")
 }
 
 // dirsOf returns the directories of a group and of the groups around it, as far as the mount shows them. In a container, the

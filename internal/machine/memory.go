@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -14,6 +15,9 @@ import (
 type MemoryLimit struct {
 	Bytes  int64  // 0 if no limit can be read
 	Source string // the file or setting that has the limit
+	// Tolerated is how much more the process can take before it is ended. It is 0 unless Bytes is a soft limit (memory.high),
+	// beyond which the kernel only slows the process down.
+	Tolerated int64
 	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
 	// cannot read.
 	GroupHidden bool
@@ -33,9 +37,13 @@ const noLimitFrom = math.MaxInt64 / 2
 
 // memory is Memory with the root of the file system and the limit of Go's runtime.
 func memory(root fs.FS, runtimeLimit int64) (least MemoryLimit) {
+	hard := int64(noLimitFrom)
 	found := func(bytes int64, source string) {
 		if bytes <= 0 || bytes >= noLimitFrom {
 			return
+		}
+		if path.Base(source) != softLimitFile {
+			hard = min(hard, bytes)
 		}
 		if least.Bytes == 0 || bytes < least.Bytes {
 			least = MemoryLimit{Bytes: bytes, Source: source}
@@ -47,6 +55,9 @@ func memory(root fs.FS, runtimeLimit int64) (least MemoryLimit) {
 	found(runtimeLimit, "GOMEMLIMIT")
 	readable := groupLimits(root, found)
 	least.GroupHidden = !readable && least.Source == meminfo
+	if least.Bytes > 0 {
+		least.Tolerated = hard - least.Bytes
+	}
 	return least
 }
 

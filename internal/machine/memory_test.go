@@ -44,6 +44,10 @@ func TestMemory(t *testing.T) {
 			"proc/self/mountinfo":                "30 20 0:9 /docker/b /sys/fs/cgroup rw - cgroup2 cgroup2 rw",
 			"sys/fs/cgroup/z.service/memory.max": "530000000\n"},
 			math.MaxInt64, 530_000_000},
+		{"a mount of another program's group", files{"proc/meminfo": meminfo, "proc/self/cgroup": "0::/z.service\n",
+			"proc/self/mountinfo":  "30 20 0:9 /z /mnt/other rw - cgroup2 cgroup2 rw",
+			"mnt/other/memory.max": "100000000\n"},
+			math.MaxInt64, 8_000_000 << 10},
 	} {
 		root := fstest.MapFS{}
 		for name, text := range c.files {
@@ -52,6 +56,20 @@ func TestMemory(t *testing.T) {
 		if got := memory(root, c.goMax).Bytes; got != c.want {
 			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
 		}
+	}
+}
+
+func TestOnlyASoftLimitToleratesMore(t *testing.T) {
+	root := fstest.MapFS{
+		"proc/self/cgroup":         {Data: []byte("0::/\n")},
+		"sys/fs/cgroup/memory.max": {Data: []byte("900\n")},
+	}
+	if got := memory(root, math.MaxInt64); got.Tolerated != 0 {
+		t.Errorf("with a hard limit: %+v", got)
+	}
+	root["sys/fs/cgroup/memory.high"] = &fstest.MapFile{Data: []byte("800\n")}
+	if got := memory(root, math.MaxInt64); got.Tolerated != 100 {
+		t.Errorf("with a soft limit below it: %+v", got)
 	}
 }
 

@@ -231,22 +231,47 @@ func TestLongWriteWaitsOnlyForBytes(t *testing.T) {
 	}
 }
 
+// TestTLSBuffersUseFreeMemoryFirst: a limit that an operator wrote for 0.4.0 must admit as many sessions as it did then.
+func TestTLSBuffersUseFreeMemoryFirst(t *testing.T) {
+	const count = 10
+	v := newServer(t, func(o *Options) {
+		o.SessionsBytesMax = (count + 1) * ConnectionBytes
+		o.RoomBytes = 1 << 20
+	})
+	for range count {
+		p := v.connected()
+		p.c.Secure(&tls.ConnectionState{})
+		p.call(wire.OpSetData, setTo(20_000))
+	}
+	v.s.Sweep(stalledAfter)
+	if u := v.s.Memory()[PartSessions]; u.Bytes > u.Max || slices.ContainsFunc(v.clients, func(p *peer) bool { return p.ended }) {
+		t.Errorf("memory is free, but the sessions count as %d of %d bytes, or one was disconnected", u.Bytes, u.Max)
+	}
+	v.clients[0].call(wire.OpCreate, create("/large", 600_000))
+	if u := v.s.Memory()[PartSessions]; u.Bytes <= u.Max {
+		t.Errorf("the tree has taken that memory, but the sessions count as %d of %d bytes", u.Bytes, u.Max)
+	}
+}
+
 func TestTLSBuffersAreCountedAndGivenBack(t *testing.T) {
 	const count = 10
-	limit := int64(count * (ConnectionBytes + tlsIdleBytes + 1000))
-	v := newServer(t, func(o *Options) { o.SessionsBytesMax = limit })
+	limit := int64(count * (ConnectionBytes + tlsIdleBytes + tlsRecordBytes/2))
+	v := newServer(t, func(o *Options) {
+		o.SessionsBytesMax = limit
+		o.RoomBytes = 1
+	})
 	for range count {
 		v.connected().c.Secure(&tls.ConnectionState{})
 	}
 	used := func() int64 { return v.s.Memory()[PartSessions].Bytes }
-	if used() < limit*9/10 {
+	if used() < count*(ConnectionBytes+tlsIdleBytes) {
 		t.Errorf("%d sessions with TLS count as %d bytes", count, used())
 	}
 	for _, p := range v.clients {
 		p.write(1, wire.OpSetData, setTo(20_000))
 	}
 	v.settle()
-	if used() <= 2*limit {
+	if used() <= limit {
 		t.Errorf("after long records, they count as %d bytes", used())
 	}
 	v.s.Sweep(stalledAfter)
@@ -258,7 +283,7 @@ func TestTLSBuffersAreCountedAndGivenBack(t *testing.T) {
 		}
 	}
 	v.settle()
-	if left == count || used() > 2*limit {
+	if left == count || used() > limit {
 		t.Errorf("%d clients were disconnected, and the rest counts as %d bytes", left, used())
 	}
 }

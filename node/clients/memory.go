@@ -43,8 +43,13 @@ const ConnectionBytes = 10 << 10
 
 // Memory returns the usage of each part. The caller holds no lock.
 func (s *Service) Memory() [parts]Usage {
-	sessions := int64(s.directory.count())*ConnectionBytes + s.tlsBytes.Load()
-	sessions += int64(s.locals.count()) * tree.SessionBytes
+	usage := s.memoryWithoutTLS()
+	usage[PartSessions].Bytes += s.tlsBeyondRoom(usage)
+	return usage
+}
+
+func (s *Service) memoryWithoutTLS() [parts]Usage {
+	sessions := int64(s.directory.count())*ConnectionBytes + int64(s.locals.count())*tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()

@@ -44,6 +44,9 @@ type Limits struct {
 	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
 	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
 	WriteBytesMax                                   int64 // of all writes in flight, if that is less than writeBytesMax
+	// RoomBytes is the memory that the three parts share with the buffers of TLS; 0 for no limit. Only the buffers that do not fit
+	// into it count toward SessionsBytesMax.
+	RoomBytes int64
 
 	Throttle           Throttle
 	ConnectionThrottle ConnectionThrottle

@@ -18,14 +18,29 @@ func (c *Conn) countTLS(bytes int64) {
 // Bytes estimates the memory of the connection while it is idle.
 func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tlsBytes.Load() }
 
-// shedTLSBuffers closes idle connections whose buffers for records have grown, while the sessions take twice their
-// limit. Nothing else frees such a buffer. The clients reconnect, and their sessions continue.
+// tlsBeyondRoom returns how much of the buffers of TLS does not fit into the memory that the parts leave free. Only that counts
+// toward the sessions, so a limit admits as many sessions with TLS as without, unless the server runs short (decision 44).
+func (s *Service) tlsBeyondRoom(withoutTLS [parts]Usage) int64 {
+	if s.opt.RoomBytes == 0 {
+		return 0
+	}
+	free := s.opt.RoomBytes
+	for _, u := range withoutTLS {
+		free -= u.Bytes
+	}
+	return max(s.tlsBytes.Load()-max(free, 0), 0)
+}
+
+// shedTLSBuffers closes idle connections whose buffers for records have grown, while these keep new sessions out. Nothing else
+// frees such a buffer. The clients reconnect, and their sessions continue.
 func (s *Service) shedTLSBuffers() {
 	limit := s.opt.SessionsBytesMax
 	if limit == 0 || s.tlsBytes.Load() == 0 {
 		return
 	}
-	excess := s.Memory()[PartSessions].Bytes - 2*limit
+	usage := s.memoryWithoutTLS()
+	counted := s.tlsBeyondRoom(usage)
+	excess := min(counted, usage[PartSessions].Bytes+counted-limit)
 	if excess <= 0 {
 		return
 	}
@@ -54,7 +69,7 @@ func (c *Conn) closeIfIdle() (ending bool) {
 		return false
 	}
 	c.s.Counters.GrowthRefused[PartSessions].Add(1)
-	c.s.refused("a client was disconnected to free its TLS buffers, because the sessions are far beyond their memory limit",
+	c.s.refused("a client was disconnected to free its TLS buffers, because the sessions have reached their memory limit",
 		refusal{client: c.remote, limit: c.s.opt.SessionsBytesMax, setting: PartSessions.setting(), metric: "growth_refused"})
 	c.closeWhenSent()
 	return true

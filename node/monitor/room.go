@@ -48,8 +48,8 @@ func (m *Monitor) warning() string {
 var (
 	nearLimit = prometheus.NewDesc("state_near_limit",
 		"The share of its memory limit that a part of the state uses, and the top-level znode above the largest subtree. "+
-			"Absent below three quarters.",
-		[]string{"key", "subtree"}, nil)
+			"The largest client is hidden. Absent below three quarters.",
+		[]string{"key", "subtree", "client"}, nil)
 	observed = prometheus.NewDesc("trouble", "1 for each trouble that this server reports to 'zabkeeper status' and the web page.",
 		[]string{"code", "severity"}, nil)
 	diskFree = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
@@ -63,8 +63,9 @@ func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
 	}
 	for _, u := range m.clients.Memory() {
 		if u.NearLimit() {
+			subtree, client := publicLabels(m.clients.Largest(u))
 			out <- prometheus.MustNewConstMetric(nearLimit, prometheus.GaugeValue, float64(u.Bytes)/float64(u.Max),
-				u.Part.String(), m.largestNamespace(u))
+				u.Part.String(), subtree, client)
 		}
 	}
 	for _, d := range m.space.measure(m.disk.Dirs()) {
@@ -75,14 +76,17 @@ func (m *Monitor) collectRoom(out chan<- prometheus.Metric) {
 	}
 }
 
-// largestNamespace returns the top-level znode above the largest subtree. Metrics have no access control, so they name no deeper
-// path and no client.
-func (m *Monitor) largestNamespace(u clients.Usage) string {
-	if u.Part != clients.PartTree {
-		return ""
+// publicLabels returns the top-level znode above the largest subtree, and "hidden" if a client stands out. Metrics have no access
+// control, so they name no deeper path and no client.
+func publicLabels(h clients.Holders) (subtree, client string) {
+	if h.Subtree != "" {
+		name, _, _ := strings.Cut(strings.TrimPrefix(h.Subtree, "/"), "/")
+		subtree = "/" + name
 	}
-	name, _, _ := strings.Cut(strings.TrimPrefix(m.clients.Largest(u).Subtree, "/"), "/")
-	return "/" + name
+	if h.Client != "" {
+		client = "hidden"
+	}
+	return subtree, client
 }
 
 // collectTroubles adds the codes of the server's observations.

@@ -152,7 +152,7 @@ func findCauses(t *testing.T, server string) (subtree, watcher, opener string) {
 
 var ended = regexp.MustCompile(`Ended [1-9]`)
 
-var nearLimit = regexp.MustCompile(`state_near_limit\{key="tree",subtree="/app"\}`)
+var nearLimit = regexp.MustCompile(`state_near_limit\{client="(hidden)?",key="tree",subtree="/app"\}`)
 
 func scrape(port int) string {
 	resp, err := (&http.Client{Timeout: time.Minute}).Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", port)) //nolint:noctx // it has a timeout

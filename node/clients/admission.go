@@ -26,11 +26,16 @@ const writeBytesMax = 64 << 20
 func (a *admission) enter(writes, bytes int) {
 	a.mu.Lock()
 	a.writes += writes
+	a.addBytes(bytes)
+	a.mu.Unlock()
+}
+
+// addBytes counts bytes as in flight. mu is held.
+func (a *admission) addBytes(bytes int) {
 	a.bytes += bytes
 	if a.bytes > a.bytesMax {
 		a.scarce.Store(true)
 	}
-	a.mu.Unlock()
 }
 
 // leave releases the room of writes that were answered or whose connection ended.
@@ -61,8 +66,10 @@ func (a *admission) full() bool {
 func (a *admission) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
 // admits reports whether a connection may send more requests. If not, the connection is woken when it should
-// ask again. writing is set if it has writes in flight, and long if it begins with a long one.
-func (a *admission) admits(c *Conn, writing, long bool) (ok, throttled bool) {
+// ask again. writing is set if it has writes in flight. If it begins with a long write, longBytes is the size of that. These bytes
+// count from now on, or all connections that are woken together could pass before the first of them has submitted its write.
+func (a *admission) admits(c *Conn, writing bool, longBytes int) (ok, throttled bool) {
+	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {
 		return true, false
 	}
@@ -71,6 +78,7 @@ func (a *admission) admits(c *Conn, writing, long bool) (ok, throttled bool) {
 	throttled = a.throttled()
 	lacksRoom := (writing && a.full()) || (long && a.bytes > a.bytesMax)
 	if !throttled && !lacksRoom {
+		a.addBytes(longBytes)
 		return true, false
 	}
 	a.waiting = append(a.waiting, c)

@@ -98,6 +98,22 @@ func TestManyWritersWait(t *testing.T) {
 	}
 }
 
+// TestLongWriteCountsOnceItIsAdmitted: under load, the collector stops many connections between their admission and their write.
+func TestLongWriteCountsOnceItIsAdmitted(t *testing.T) {
+	v := newServer(t, oneLongFrame)
+	first := v.connected()
+	second := v.connected()
+	write := append(wire.AppendInt(wire.AppendInt(nil, 1), int32(wire.OpSetData)), setTo(100_000)...)
+	if admitted, _ := first.c.prepare(write); !admitted {
+		t.Fatal("the first write must wait")
+	}
+	if admitted, _ := second.c.prepare(write); admitted {
+		t.Error("the second write has passed the limit")
+	}
+	first.c.submit() // nothing, as after an invalid request
+	v.wantNothingCounted()
+}
+
 func TestStalledFrameGivesWay(t *testing.T) {
 	v := newServer(t, oneLongFrame)
 	stalled, leaver, next := v.connected(), v.connected(), v.connected()

@@ -99,8 +99,11 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 		c.waitForServer()
 		return false, false
 	}
-	isLongWrite := len(payload) > shortInputBytes && !readsState(payload)
-	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0, isLongWrite)
+	longBytes := 0
+	if len(payload) > shortInputBytes && !readsState(payload) {
+		longBytes = len(payload)
+	}
+	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0, longBytes)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -108,6 +111,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 		c.waitForServer()
 		return false, false
 	}
+	c.pending.counted += longBytes
 	return true, c.queue.len() == 0 && readsState(payload)
 }
 
@@ -140,7 +144,6 @@ func (c *Conn) requests() worker.State {
 	if c.reader.Keeper {
 		c.frameBytesMax = max(c.frameBytesMax, keeperFrameBytesMax)
 	}
-	scarce := c.s.admission.scarce.Load()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		if c.stage >= draining {
 			return c.end()
@@ -156,7 +159,7 @@ func (c *Conn) requests() worker.State {
 		if ok && p == nil {
 			return worker.Input
 		}
-		if scarce && n > 0 && !readsState(p) {
+		if n > 0 && c.s.admission.scarce.Load() && !readsState(p) {
 			return worker.Again // prepare decides about each write
 		}
 		if !ok || !c.mayBeLong(p) {

@@ -95,6 +95,7 @@ type submission struct {
 	framed   []byte // transactions
 	writes   int
 	bytes    int
+	counted  int    // bytes that the admission has counted in advance
 	upgraded uint64 // a session that becomes global with them
 }
 
@@ -110,9 +111,13 @@ func (s *submission) add(txn *tree.Transaction) {
 func (c *Conn) submit() bool {
 	p := &c.pending
 	if p.writes == 0 {
+		if p.counted > 0 {
+			c.s.admission.leave(0, p.counted)
+			p.counted = 0
+		}
 		return false
 	}
-	c.s.admission.enter(p.writes, p.bytes)
+	c.s.admission.enter(p.writes, p.bytes-p.counted)
 	c.s.loop.Submit(p.framed)
 	if p.upgraded != 0 {
 		c.s.locals.remove(p.upgraded) // later requests for the session are ordered after its upgrade

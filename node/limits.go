@@ -11,6 +11,7 @@ const (
 	marginBytes = 96 << 20
 	// unreadLeast must suffice for the longest reply.
 	unreadLeast = 32 << 20
+	writesLeast = 1 << 20
 )
 
 // limit applies the limits of this machine to o.
@@ -55,7 +56,8 @@ func shareOut(o *clients.Limits, memory machine.MemoryLimit, alone bool) {
 	setDefault(&o.WatchesBytesMax, shared/8)
 	setDefault(&o.SessionsBytesMax, shared/8)
 	setDefault(&o.UnreadBytesMax, max(shared/8, unreadLeast))
-	setDefault(&o.WriteBytesMax, memory.Bytes/64)
+	// A write in flight has up to five copies, and a small server has no room for many. A low limit only makes clients wait.
+	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*marginBytes)/64, writesLeast))
 	setDefault(&o.RoomBytes, withoutMargin(memory.Bytes))
 }
 

@@ -77,7 +77,7 @@ func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) erro
 }
 
 // expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. For that zabkeeper must
-// restart: with such a tree, it waits for two million writes before any snapshot but the first.
+// restart: with such a tree, it waits for more than 250,000 writes before any snapshot but the first.
 func expectSnapshot(ctx context.Context, e *ensemble) error {
 	if e.kind.name == zabkeeper {
 		e.end()

@@ -9,6 +9,8 @@ const (
 	// marginBytes is the least that a server keeps beside its state, unless it is very small: for the program, requests in flight, the
 	// buffers of log, snapshots and links, and the garbage collector.
 	marginBytes = 96 << 20
+	// marginWithGaps takes its place beside two trees, if the gaps in the heap count too. It is at most half of the memory.
+	marginWithGaps = 128 << 20
 	// unreadLeast must suffice for the longest reply.
 	unreadLeast = 32 << 20
 	writesLeast = 1 << 20
@@ -48,9 +50,12 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 // but then has no clients. A server that is alone installs none.
 func shareOut(o *clients.Limits, memory machine.MemoryLimit, alone bool) {
 	shared := sharedMemory(memory)
-	if alone {
+	switch {
+	case alone:
 		setDefault(&o.TreeBytesMax, treeShare(shared))
-	} else {
+	case memory.CountsGaps():
+		setDefault(&o.TreeBytesMax, min(treeShare(shared), max(shared-marginWithGaps, shared/2)/2))
+	default:
 		setDefault(&o.TreeBytesMax, withoutMargin(shared)/2)
 	}
 	setDefault(&o.WatchesBytesMax, shared/8)

@@ -37,6 +37,16 @@ func TestDefaultLimits(t *testing.T) {
 	}
 }
 
+func TestTreeLeavesRoomForGapsUnderUlimit(t *testing.T) {
+	for memoryMB, treeMB := range map[int64]int64{128: 32, 256: 64, 512: 192, 2048: 768} {
+		var l clients.Limits
+		shareOut(&l, machine.MemoryLimit{Bytes: memoryMB << 20, Source: "ulimit -d"}, false)
+		if got := l.TreeBytesMax >> 20; got != treeMB {
+			t.Errorf("with %d MiB, the tree may have %d, want %d", memoryMB, got, treeMB)
+		}
+	}
+}
+
 func TestUnknownMemoryIsLogged(t *testing.T) {
 	for want, memory := range map[string]machine.MemoryLimit{
 		"have no default limits":       {},

@@ -23,6 +23,11 @@ type MemoryLimit struct {
 	GroupHidden bool
 }
 
+const dataLimit = "ulimit -d"
+
+// CountsGaps reports whether the limit also counts the gaps in the heap, which the process has given back to the system.
+func (m MemoryLimit) CountsGaps() bool { return m.Source == dataLimit }
+
 // Memory returns the least of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
 // and GOMEMLIMIT. It keeps its first answer, from which a server derives the collector's limit.
 func Memory() MemoryLimit { return firstMemory() }
@@ -51,7 +56,7 @@ func memory(root fs.FS, runtimeLimit int64) (least MemoryLimit) {
 	}
 	const meminfo = "/proc/meminfo"
 	found(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
-	found(number(field(read(root, "/proc/self/limits"), "Max data size"))-untouchedBytes, "ulimit -d")
+	found(number(field(read(root, "/proc/self/limits"), "Max data size"))-untouchedBytes, dataLimit)
 	found(runtimeLimit, "GOMEMLIMIT")
 	readable := groupLimits(root, found)
 	least.GroupHidden = !readable && least.Source == meminfo

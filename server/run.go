@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -92,8 +91,6 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		if err := servePprof(ctx, f.Pprof, log); err != nil {
 			return err
 		}
-	} else {
-		runtime.MemProfileRate = 0 // it would record a stack for every other large write
 	}
 	for {
 		err := start(ctx, p, log)

@@ -45,6 +45,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	s.serving.Become(serving.Closed)
 	s.locals.removeAll()
 	for _, c := range s.directory.all() {
+		c.lease.clearReports() // they may be lost with the link, and a later grant must not confirm them
 		c.mu.Lock()
 		if c.connected && c.stage < draining {
 			sessions++

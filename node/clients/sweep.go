@@ -31,6 +31,7 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 	expectsLeader := s.expectsLeader()
 	holding := s.holding()
+	open := s.serving.State().Open()
 	anyLease := false
 	for _, c := range s.directory.all() {
 		if !expectsLeader {
@@ -61,7 +62,9 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 			continue
 		}
 		heard = append(heard, id)
-		c.lease.reported(now)
+		if open { // otherwise the report may reach no leader, and this connection only waits for its last answers to leave
+			c.lease.reported(now)
+		}
 	}
 	if anyLease && !holding {
 		s.reports.add(s.loop.ReadIndex(), now)

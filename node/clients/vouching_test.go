@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -81,6 +82,30 @@ func TestGrantRenewsTheLease(t *testing.T) {
 	}
 	if p.closed {
 		t.Error("the client was disconnected, although the leader has confirmed every report")
+	}
+}
+
+// A removed server holds no client, but a connection stays until its last answers have left. Reports from around the loss of
+// the leader may be lost, so the grants of the next one must not renew its lease.
+func TestClosedServerRenewsNoLease(t *testing.T) {
+	for _, reportsWhileClosed := range []bool{false, true} {
+		v := newServer(t)
+		p := v.connected()
+		began := p.c.LeaseStart()
+		p.room = 0
+		v.now += time.Second
+		p.write(wire.XidPing, wire.OpPing, nil)
+		p.step()
+		if !reportsWhileClosed {
+			v.sweep()
+		}
+		v.s.SetMode(state.Closed, true)
+		v.sweep()
+		v.grant()
+		v.sweep()
+		if got := p.c.LeaseStart(); got != began {
+			t.Errorf("reported while closed: %v; the lease begins at %v, want %v", reportsWhileClosed, got, began)
+		}
 	}
 }
 

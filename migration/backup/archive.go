@@ -100,11 +100,19 @@ func (a *Archive) check() error {
 		return a.sender.failure()
 	}
 	_, err := os.Stat(filepath.Join(a.folder.dir, a.name, snapshots, snapshot.Name(a.Zxid)))
-	logIsGone := a.log != nil && a.log.Unlinked()
-	if logIsGone || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || a.lostLogFile() {
 		return fmt.Errorf("%s: %w", a.Address, ErrDeleted)
 	}
 	return err
+}
+
+// lostLogFile reports whether any file of the log is gone. No transaction after such a gap can be restored.
+func (a *Archive) lostLogFile() bool {
+	if a.log == nil {
+		return false
+	}
+	a.log.NoteDeleted()
+	return a.log.Unlinked() || errors.Is(a.log.Damage().Err, fs.ErrNotExist)
 }
 
 // Follow archives what has been committed since the last call. After an error other than ErrDeleted and ErrRefused it

@@ -187,6 +187,34 @@ func TestArchiveNoticesThatItsLogIsGone(t *testing.T) {
 	}
 }
 
+// A script that deletes logs by their age leaves the file that is being written.
+func TestArchiveNoticesThatAnOlderLogFileIsGone(t *testing.T) {
+	for _, deleted := range []int{0, 1} {
+		f, err := Open(t.TempDir(), logTo(t))
+		must(t, err)
+		h := tenWrites(time.Now())
+		a, err := f.Begin(t.Context(), h.state(2))
+		must(t, err)
+		h.data = make([]byte, segmentBytes/5)
+		h.random = true
+		var files []string
+		for len(files) < 3 {
+			h.create()
+			h.applied = len(h.records)
+			must(t, a.Follow(h, 1<<30))
+			files, err = filepath.Glob(filepath.Join(a.Address, logs, "log.0*"))
+			must(t, err)
+		}
+		must(t, os.Remove(files[deleted]))
+		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
+			t.Errorf("without file %d: got %v, want %v", deleted, err, ErrDeleted)
+		}
+		if err := a.Close(t.Context()); !errors.Is(err, ErrDeleted) {
+			t.Errorf("without file %d: at the end got %v, want %v", deleted, err, ErrDeleted)
+		}
+	}
+}
+
 func TestLastingRefusalEndsAnArchive(t *testing.T) {
 	s := storetest.Start(t)
 	p := impatient

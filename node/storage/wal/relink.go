@@ -26,7 +26,12 @@ func (l *Log) NoteDeleted() {
 	l.mu.Lock()
 	older := slices.Clone(l.segs[:len(l.segs)-1])
 	l.mu.Unlock()
+	// An archive asks every second, and may have thousands of files on a network. If the listing fails, each one is looked up.
+	listed, _ := l.fs.List(l.o.Dir)
 	for _, s := range older {
+		if _, found := slices.BinarySearch(listed, s.name); found {
+			continue
+		}
 		_, err := l.fs.Stat(l.path(s.name))
 		l.noteDamage(s, err)
 	}

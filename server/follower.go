@@ -74,7 +74,8 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, 
 		p.Config.ServerTLS = *f.ServerTLS
 	}
 	p.own().ClientPort = 0 // the others must not send clients here
-	o, err := p.options(zerolog.New(zerolog.ConsoleWriter{Out: stderr, NoColor: true}).Level(zerolog.ErrorLevel))
+	console := zerolog.ConsoleWriter{Out: stderr, NoColor: true, TimeFormat: time.TimeOnly}
+	o, err := p.options(zerolog.New(console).Level(zerolog.ErrorLevel).With().Timestamp().Logger())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -57,7 +57,11 @@ func (r *restorer) part(ctx context.Context, state backup.Loaded) error {
 	_, _ = fmt.Fprintf(out, summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
 		count[subtree.Deleted], count[subtree.Kept])
 	if err != nil && !r.dry {
-		err = fmt.Errorf("%s is not fully restored: %w; run this again to do the rest", r.path, err)
+		advice := "run this again to do the rest"
+		if errors.Is(err, client.ErrQuotaExceeded) {
+			advice = "delete znodes, or raise the quota or tree_bytes_max, and " + advice
+		}
+		err = fmt.Errorf("%s is not fully restored: %w; %s", r.path, err, advice)
 	}
 	return errors.Join(err, out.Flush())
 }

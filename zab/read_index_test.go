@@ -127,6 +127,7 @@ func TestRequestConfirmsInPairsOnly(t *testing.T) {
 		"a pair in the new only": {func(s *script) { s.weigh(1, 1, 3); s.reconfigure(1, 2, 3) }, false},
 		"the leader is leaving":  {func(s *script) { s.reconfigure(2, 3) }, false},
 		"a new link":             {func(s *script) { s.reconnect(Incarnation{2}) }, false},
+		"a new link, offered":    {func(s *script) { s.reconnect(Incarnation{2}); s.Step(2, &Message{Kind: FollowerInfo}) }, false},
 		"a new link, answered":   {func(s *script) { s.reconnect(Incarnation{2}); s.answerOffer() }, true},
 		"a new directory":        {func(s *script) { s.reconnect(Incarnation{9}); s.answerOffer() }, false},
 		"a renewal":              {func(s *script) { s.renew(); s.answerOffer() }, false},

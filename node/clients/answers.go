@@ -89,6 +89,9 @@ func (c *Conn) advance() {
 			c.leftToSender = true
 			break
 		}
+		if c.outputFull() {
+			c.stalled.piled = true
+		}
 		c.execute(r)
 		c.releaseLarge(&r.large)
 		if c.stage == closed {

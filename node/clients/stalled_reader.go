@@ -13,6 +13,7 @@ const readerPatience = 100 * time.Millisecond
 type stalledReader struct {
 	until  time.Duration // when the patience ends; 0 if no request has waited for the present output
 	queues bool          // the patience has ended
+	piled  bool          // a reply was added to the full output, because a write was under way behind its request
 }
 
 // awaitsReader reports whether the next request must stay unread because of the output. It may set the alarm. mu is held.
@@ -43,6 +44,14 @@ func (c *Conn) leavesRoomToOthers() bool {
 	}
 	c.pace.alarm = c.s.host.Now() + readerPatience
 	return true
+}
+
+// owesReplies reports whether requests or replies wait behind other output. Their client counts as active, because ZooKeeper's C client
+// sends no ping while it waits for a reply. If a client has stopped reading, its socket times out.
+func (c *Conn) owesReplies() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stage < draining && (c.stalled.queues || c.stalled.piled || c.leftToSender)
 }
 
 // endStall lets the sender continue with the queued requests, because all output is sent. mu is held.

@@ -116,3 +116,34 @@ func TestStalledReaderIsReadOnceThereIsRoom(t *testing.T) {
 		t.Errorf("the client cannot send the last %d bytes", len(stalled.in))
 	}
 }
+
+// ZooKeeper's C client sends no ping while it waits for a reply.
+func TestSlowReaderCountsAsActive(t *testing.T) {
+	for _, ops := range []string{"gggggg", "gsggggg", "sgsgsgsgsgs"} {
+		v := newServer(t)
+		p := v.connected()
+		p.call(wire.OpCreate, create("/large", 300_000))
+		p.room = 0
+		for i, op := range ops {
+			if op == 'g' {
+				p.write(int32(i), wire.OpGetData, get("/large"))
+			} else {
+				p.write(int32(i), wire.OpSetData, set("/"))
+			}
+		}
+		v.pass(2 * readerPatience)
+		v.sweep()
+		for read := range 3 {
+			if heard := v.sweep(); len(heard) != 1 {
+				t.Errorf("%s: after %d long replies, %d sessions count as active", ops, read, len(heard))
+			}
+			p.makeRoom(310_000)
+			v.settle()
+		}
+		p.makeRoom(10 << 20)
+		v.settle()
+		if heard := v.sweep(); len(heard) != 0 {
+			t.Errorf("%s: a silent client that has all its replies counts as active", ops)
+		}
+	}
+}

@@ -49,7 +49,7 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 		if c.lease.exists() {
 			anyLease = true
 		}
-		active := c.takeActivity()
+		active := c.takeActivity() || c.owesReplies()
 		if !active || id == 0 {
 			continue
 		}

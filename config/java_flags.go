@@ -78,13 +78,7 @@ type ignoredOption struct {
 func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) {
 	all, skipped, doubt := e.evaluateServer()
 	if doubt != nil {
-		fix := `write lines like SERVER_JVMFLAGS="-Dzookeeper.KEY=VALUE" instead`
-		if strings.HasPrefix(doubt.File, "$") {
-			fix = "correct the variable"
-		} else if doubt.Line == 0 {
-			fix = "make it readable for the server's user"
-		}
-		return nil, nil, Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
+		return nil, nil, explainDoubt(doubt)
 	}
 	warnings = e.notes
 	if skipped != nil {
@@ -110,6 +104,17 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 	return all, warnings, mistakes
 }
 
+// explainDoubt says why a server's options cannot be evaluated, and what to do.
+func explainDoubt(doubt *shellscript.Error) Problems {
+	fix := `write lines like SERVER_JVMFLAGS="-Dzookeeper.KEY=VALUE" instead`
+	if strings.HasPrefix(doubt.File, "$") {
+		fix = "correct the variable"
+	} else if doubt.Line == 0 {
+		fix = "make it readable for the server's user"
+	}
+	return Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
+}
+
 // asksForProtection reports whether an option makes logins mandatory.
 func asksForProtection(p property) bool {
 	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
@@ -127,10 +132,11 @@ func (e *javaEnvironment) isWritten(option property) (same bool) {
 }
 
 // JavaSettings returns the options on Java's command line that have an effect on the server of a zoo.cfg, which need not exist.
+// It leaves mistakes that depend on the content of that file to LoadZooCfg, so the values for Java's trust store may be incomplete.
 func JavaSettings(zoocfg string) (map[string]string, error) {
-	all, _, mistakes := (&javaEnvironment{zoocfg: zoocfg, read: readFile, lookUp: os.LookupEnv}).flags()
-	if mistakes != nil {
-		return nil, mistakes
+	all, _, doubt := (&javaEnvironment{zoocfg: zoocfg, read: readFile, lookUp: os.LookupEnv, withoutStores: true}).evaluateServer()
+	if doubt != nil {
+		return nil, explainDoubt(doubt)
 	}
 	return settingsOf(all), nil
 }

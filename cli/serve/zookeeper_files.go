@@ -148,8 +148,11 @@ func useScriptsBesideLink(zoocfg string) error {
 	if maps.Equal(theirs, without) {
 		return nil
 	}
-	ours, _ := config.JavaSettings(zoocfg) // if it cannot be read, no earlier version has started with it
-	if ours != nil && !maps.Equal(ours, without) && !maps.Equal(ours, theirs) {
+	ours, err := config.JavaSettings(zoocfg)
+	if err != nil { // the file may ask for a login
+		return err
+	}
+	if !maps.Equal(ours, without) && !maps.Equal(ours, theirs) {
 		return fmt.Errorf("java.env or zookeeper-env.sh has settings both in %s and in %s; name the directory with --config", beside, filepath.Dir(zoocfg))
 	}
 	return os.Setenv("ZOOCFGDIR", beside)

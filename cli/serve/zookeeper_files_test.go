@@ -1,0 +1,46 @@
+//go:build unix
+
+package serve
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestScriptsForANamedFile: with a path on its command line, the link drops no login, and refuses no option that does no harm.
+func TestScriptsForANamedFile(t *testing.T) {
+	const (
+		login    = "-Dzookeeper.sessionRequireClientSASLAuth=true"
+		password = "-Djavax.net.ssl.trustStorePassword=$(cat password)"
+		other    = "JVMFLAGS=-Djute.maxbuffer=4000000"
+	)
+	defer func(program string) { os.Args[0] = program }(os.Args[0])
+	for _, test := range []struct{ besideLink, besideFile, refusal string }{
+		{besideLink: "JVMFLAGS=" + password},
+		{besideLink: other + "\nKAFKA_OPTS=" + login},
+		{other, "JVMFLAGS=" + login + "\nSERVER_JVMFLAGS=" + password, "has settings both in"},
+		{other, "JVMFLAGS=" + login + "\nexport JAVA_TOOL_OPTIONS=$(agent)", "cannot evaluate"},
+	} {
+		dir := t.TempDir()
+		for name, text := range map[string]string{"bin/zkServer.sh": "", "conf/java.env": test.besideLink, "own/java.env": test.besideFile} {
+			file := filepath.Join(dir, name)
+			if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(file, []byte(text), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		os.Args[0] = filepath.Join(dir, "bin/zkServer.sh")
+		t.Setenv("ZOOCFGDIR", "")
+		err := useScriptsBesideLink(filepath.Join(dir, "own/zoo.cfg"))
+		if (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
+			t.Errorf("%+v: got %v", test, err)
+		}
+		if got := os.Getenv("ZOOCFGDIR"); err == nil && !sameFile(got, filepath.Join(dir, "conf")) {
+			t.Errorf("%+v: the server reads the files in %q", test, got)
+		}
+	}
+}

@@ -99,7 +99,7 @@ func (ch *containerChoice) checkVolumes(l *layout) error {
 		return fmt.Errorf("the data is in %s, which may be an anonymous volume, and not in the new volume for %s; "+
 			"remove the new volume, and keep the data in named volumes at %[1]s and /datalog", l.data, l.image.data)
 	}
-	if l.log == l.place.log && ch.lacksLogVolume(l.place) {
+	if ch.lacksLogVolume(l) {
 		l.Warnings.add("", 0, l.log, "the log is in no volume, so the data is lost when the container is replaced", "mount a volume there")
 	}
 	return nil
@@ -122,17 +122,19 @@ func (ch *containerChoice) hasVolume(i *image) bool {
 	return slices.ContainsFunc(i.volumes, ch.files.Mounted)
 }
 
-// lacksLogVolume reports whether the data directory of an image outlives the container, but the directory of its log does not.
-func (ch *containerChoice) lacksLogVolume(i *image) bool {
-	if i.log == "" || !ch.files.Mounted(i.data) {
-		return false
-	}
-	for dir := i.log; dir != "/"; dir = path.Dir(dir) {
+// lacksLogVolume reports whether the data directory of a layout outlives the container, but the directory of its log does not.
+func (ch *containerChoice) lacksLogVolume(l *layout) bool {
+	return l.log != "" && ch.inVolume(l.data) && !ch.inVolume(l.log)
+}
+
+// inVolume reports whether a directory is a volume or lies in one.
+func (ch *containerChoice) inVolume(dir string) bool {
+	for ; dir != path.Dir(dir); dir = path.Dir(dir) {
 		if ch.files.Mounted(dir) {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // holds reports whether a directory has data. checkOtherPlaces reports one that cannot be read.
@@ -150,13 +152,23 @@ func (ch *containerChoice) holdsLog(dir string) bool {
 	return err == nil || ch.holds(dir)
 }
 
-// layout translates the variables of an image, for the directories of place.
+// layout translates the variables of an image, for the directories of place. A new log stays with the data if only that is in a volume.
 func (ch *containerChoice) layout(i, place *image) *layout {
+	l := ch.layoutWithLog(i, place, place.log)
+	if l.hasFile || l.log != place.log || !ch.lacksLogVolume(l) {
+		return l
+	}
+	if _, zooKeepers, _ := ch.files.Holds(l.data); zooKeepers || ch.holdsLog(l.log) {
+		return l
+	}
+	return ch.layoutWithLog(i, place, "")
+}
+
+// layoutWithLog is layout with a default for the directory of the log, which is "" to keep the log with the data.
+func (ch *containerChoice) layoutWithLog(i, place *image, log string) *layout {
 	e := &containerEnvironment{values: ch.values, known: maps.Clone(ch.read)}
 	e.setPlace(place)
-	if _, zooKeepers, _ := ch.files.Holds(e.data); !zooKeepers && ch.lacksLogVolume(place) && !ch.holdsLog(place.log) {
-		e.log = ""
-	}
+	e.log = log
 	e.obeys = func(named, usual string) bool {
 		return ch.holds(named) || !ch.holds(usual) && !ch.hasVolume(place)
 	}

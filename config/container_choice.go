@@ -207,13 +207,18 @@ func (ch *containerChoice) layoutIn(place, named *image) *layout {
 	wanted := ch.imageWithoutData(named)
 	for _, i := range append([]*image{wanted}, images...) { // a variable that was added since may suggest another image
 		moved := ch.layout(i, place)
-		written, _ := ch.files.Read(path.Join(moved.Data, moved.File)) // without it, the data is not from these variables
 		inUse := i == wanted || slices.ContainsFunc(ch.ignoredBy(l), func(name string) bool { return moved.used[name] })
-		if inUse && strings.Contains(string(written), imageNote(i)) {
+		if inUse && ch.hasRun(moved) {
 			return moved
 		}
 	}
 	return l
+}
+
+// hasRun reports whether the written settings say that this server has run with the variables of a layout.
+func (ch *containerChoice) hasRun(l *layout) bool {
+	written, _ := ch.files.Read(path.Join(l.Data, l.File)) // without it, the data is not from these variables
+	return strings.Contains(string(written), imageNote(l.image))
 }
 
 // withData returns the layout that has data, or nil if there is none.
@@ -234,7 +239,7 @@ func (ch *containerChoice) withData(named *image) (*layout, error) {
 		same := slices.IndexFunc(found, func(f *layout) bool { return f.data == l.data })
 		if same < 0 {
 			found = append(found, l)
-		} else if l.hasFile && !found[same].hasFile {
+		} else if !found[same].hasFile && (l.hasFile || ch.hasRun(l) && !ch.hasRun(found[same])) {
 			found[same] = l
 		}
 	}

@@ -349,3 +349,18 @@ func TestFileOutlastsARestart(t *testing.T) {
 		}
 	}
 }
+
+// TestLeftoverThatNamesTheData: the second start obeys the same variables as the first, although another image would find the data, too.
+func TestLeftoverThatNamesTheData(t *testing.T) {
+	for _, own := range []string{"ZOO_PORT_NUMBER=2182", "ALLOW_ANONYMOUS_LOGIN=yes ZOO_CFG_EXTRA=clientPort=2182"} {
+		variables := strings.Fields(own + " ZOOKEEPER_DATA_DIR=/data")
+		first, err := ChooseContainer(variables, volumes("/data", "/datalog"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		second, err := ChooseContainer(variables, afterStart(first, "/data", "/datalog"))
+		if err != nil || !strings.Contains(second.Text, "\nclientPort=2182\n") {
+			t.Errorf("%s: got %+v, %v", own, second, err)
+		}
+	}
+}

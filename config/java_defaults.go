@@ -53,15 +53,9 @@ func (e *javaEnvironment) ignoreDefaults(doubt *shellscript.Error) {
 	const fix = "write it as a shell script that the server's user can read, or let the service pass its variables to the server"
 	e.notes.add(doubt.File, doubt.Line, shownCommand(doubt.Text), "the server ignores "+debianDefaults+": "+doubt.Why, fix)
 	text, _ := e.script(debianDefaults) // the note says if it cannot be read
-	for i, line := range strings.Split(string(text), "\n") {
-		line, _, _ = strings.Cut(line, "#")
-		for _, word := range strings.Fields(line) {
-			_, option, _ := strings.Cut(word, "-D")
-			p := property{file: debianDefaults, line: i + 1}
-			p.key, p.value, _ = strings.Cut("-D"+strings.TrimRight(option, `"'\`), "=")
-			if asksForProtection(p) {
-				e.ignored = append(e.ignored, ignoredOption{p, "the server cannot evaluate this file", fix})
-			}
+	for _, p := range apparentOptions(debianDefaults, text) {
+		if asksForProtection(p) {
+			e.ignored = append(e.ignored, ignoredOption{p, "the server cannot evaluate this file", fix})
 		}
 	}
 }

@@ -85,6 +85,7 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
 			"if the server needs their effect, run them before it starts")
 	}
+	e.ignoreZkEnv()
 	inForce := settingsOf(all)
 	for _, o := range e.ignored {
 		if value, set := inForce[o.key]; set && value == o.value {

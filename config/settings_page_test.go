@@ -61,8 +61,9 @@ refuses if it cannot read a file.
 Options for Java itself, such as ` + "`-Xmx$(heap)`" + `, do no harm. It warns if a setting depends on a variable that is not set.
 Unusual expansions, such as ` + "`${A/#a/b}`" + `, count as commands.
 
-The server does not read ZooKeeper's own scripts. If you have added options to ` + "`zkEnv.sh` or `zkServer.sh`" + `, such as a mandatory login, move them
-to ` + "`java.env`" + ` first. Otherwise they have no effect, and there is no warning.
+The server does not run ZooKeeper's own scripts. If you have added options to ` + "`zkEnv.sh` or `zkServer.sh`" + `, such as a mandatory login, move them
+to ` + "`java.env`" + ` first. It warns of settings in a ` + "`zkEnv.sh`" + ` beside the link or in ` + "`../bin`" + `, and does not start if only that file
+requires a login.
 
 ## Java's command line
 

@@ -1,9 +1,12 @@
 package recipes_test
 
 import (
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 
@@ -125,4 +128,47 @@ func TestLockDoesNotPauseWithoutItsGroup(t *testing.T) {
 	if !runs(lock) || state(lock) == "T" {
 		t.Error("the lock has ended, or has paused alone")
 	}
+}
+
+// TestCtrlZPausesProgramsThatIgnoreIt: otherwise they would work beside the next holder.
+func TestCtrlZPausesProgramsThatIgnoreIt(t *testing.T) {
+	dir, user := startOnTerminal(t, `exec 2>&1 # bash controls the terminal of its error output
+		set -m
+		$WRAP sh -c 'trap "" TSTP; echo $PPID >lock; echo $$ >child; exec sleep 600'
+		read -r _ </dev/tty
+		fg`)
+	lock := awaitProgram(t, dir, "lock")
+	child := awaitProgram(t, dir, "child")
+	awaitGuard(t, lock)
+	press(t, user, "\x1a")
+	processes.Eventually(t, "the lock and the program pause", func() bool { return state(lock) == "T" && state(child) == "T" })
+	press(t, user, "\n")
+	processes.Eventually(t, "the program continues", func() bool { return state(child) == "S" })
+}
+
+// TestLockDoesNotPauseWithoutATerminal: its job has another process group there, which the signal does not reach.
+func TestLockDoesNotPauseWithoutATerminal(t *testing.T) {
+	c := processes.New(t, 1)
+	cmd := exec.Command("bash", "-c", `set -m; "$@" & exec sleep 600`, "bash",
+		processes.Binary, "lock", "--server", c.Addresses()[0], "/l", "sh", "-c", `echo $PPID >lock; until [ -e end ]; do sleep 0.05; done`)
+	cmd.Dir = t.TempDir()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	lock := awaitProgram(t, cmd.Dir, "lock")
+	catches := regexp.MustCompile(`SigCgt:\s*\w+[89a-f]\w{4}\n`) // the bit of signal 20
+	processes.Eventually(t, "the lock catches TSTP", func() bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", lock))
+		return catches.Match(status)
+	})
+	if err := syscall.Kill(lock, syscall.SIGTSTP); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(cmd.Dir, "end"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	processes.Eventually(t, "the lock ends with its command", func() bool { return !runs(lock) })
 }

@@ -42,8 +42,8 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	}
 	j.first, j.known = cmd.Process, map[int]uint64{}
 	j.watchdog.tell(j.first.Pid)
+	j.catchSuspension()
 	if o.OnTerminal {
-		j.catchSuspension()
 		j.witness = startWitness()
 	}
 	return j, nil

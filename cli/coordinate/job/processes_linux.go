@@ -11,10 +11,10 @@ import (
 
 // Handle does what one of the Events requires.
 func (j *Job) Handle(s os.Signal) {
-	if s == syscall.SIGTSTP {
-		j.suspend()
-	} else {
+	if s == syscall.SIGCHLD {
 		j.reapOrphans()
+	} else if j.o.OnTerminal { // otherwise TSTP has missed the job, which still needs its lock
+		j.suspend()
 	}
 }
 

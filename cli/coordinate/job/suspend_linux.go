@@ -14,6 +14,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const (
+	// pauseTime is how long a program may take to stop by itself after Ctrl-Z. An editor restores the terminal first.
+	pauseTime = time.Second
+	// pausePoll is how often such a program is checked.
+	pausePoll = 10 * time.Millisecond
+)
+
 // catchSuspension makes Ctrl-Z one of the Events, unless it would not have stopped this process.
 func (j *Job) catchSuspension() {
 	session, _ := unix.Getsid(0) // it cannot fail for this process
@@ -36,8 +43,8 @@ func heeds(s syscall.Signal) bool {
 	return err == nil && ignored&(1<<(s-1)) == 0
 }
 
-// suspend stops this process until it is continued. It also stops the programs that Ctrl-Z has missed because they have left the
-// group, or they would still work when the lock has expired.
+// suspend stops this process until it is continued. It also stops the programs that have left the group or do not obey Ctrl-Z,
+// or they would still work when the lock has expired.
 func (j *Job) suspend() {
 	var stopped []int
 	pids, _ := j.processes()
@@ -48,12 +55,47 @@ func (j *Job) suspend() {
 			stopped = append(stopped, group)
 		}
 	}
+	forced := j.stopRest()
 	if !j.groupRuns() { // at the last moment, because nobody would continue this process after its group
 		stopSelf()
 	}
 	for _, group := range stopped {
 		_ = syscall.Kill(-group, syscall.SIGCONT)
 	}
+	if forced { // the group may have been continued before they were stopped
+		j.Signal(syscall.SIGCONT)
+	}
+}
+
+// stopRest sends STOP to the job if a part of it still works after pauseTime, and reports whether it did. It gives up after the same
+// time again, because a program may belong to another user.
+func (j *Job) stopRest() (forced bool) {
+	for began := time.Now(); !j.groupRuns() && !j.isStopped(); time.Sleep(pausePoll) {
+		waited := time.Since(began)
+		if waited >= pauseTime {
+			j.Signal(syscall.SIGSTOP)
+			forced = true
+		}
+		if waited >= 2*pauseTime {
+			break
+		}
+	}
+	return forced
+}
+
+// isStopped reports whether all processes of the job are stopped.
+func (j *Job) isStopped() bool {
+	pids, _ := j.processes()
+	for _, pid := range pids {
+		p, err := procfs.NewProc(pid)
+		if err != nil {
+			return false // it may have started another one before it ended
+		}
+		if stat, _ := p.Stat(); stat.State != "T" && stat.State != "t" {
+			return false
+		}
+	}
+	return true
 }
 
 // groupRuns reports whether the witness shows that the group of this process is not stopped. The kernel drops a TSTP when the group is

@@ -172,3 +172,15 @@ func TestLockDoesNotPauseWithoutATerminal(t *testing.T) {
 	}
 	processes.Eventually(t, "the lock ends with its command", func() bool { return !runs(lock) })
 }
+
+// TestStoppedJobSeesTheEndOfItsDaemon: a script that cleans up would otherwise wait for a zombie until it is killed.
+func TestStoppedJobSeesTheEndOfItsDaemon(t *testing.T) {
+	dir, _ := startOnTerminal(t, `echo '(setsid sleep 600 & echo $! >daemon)
+			read -r daemon <daemon
+			trap "kill $daemon; while kill -0 $daemon; do sleep 0.05; done; echo 1 >cleaned; exit" TERM
+			kill -KILL $PPID
+			while :; do sleep 0.05; done' >program
+		$WRAP sh -c 'sh program; exit'`)
+	awaitProgram(t, dir, "daemon")
+	awaitNumber(t, filepath.Join(dir, "cleaned"))
+}

@@ -73,6 +73,7 @@ func (j *Job) Running() bool {
 		return false
 	}
 	if pids, listed := j.processes(); listed { // without zombies, which stay for ever in a container without an init
+		j.reapOrphans() // a caller that waits for the job's end handles no Events
 		return len(pids) > 0
 	}
 	return !j.o.OnTerminal || j.first.Signal(syscall.Signal(0)) == nil

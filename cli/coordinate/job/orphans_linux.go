@@ -25,6 +25,7 @@ func (j *Job) adoptOrphans() {
 		j.earlier[child.PID] = child.Starttime
 	}
 	signal.Notify(j.events, syscall.SIGCHLD)
+	j.reapOrphans() // those of an earlier job
 }
 
 func (j *Job) stopAdopting() {
@@ -45,11 +46,14 @@ func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
 
 // hasStarted reports whether a process is one for which an exec.Cmd waits.
 func (j *Job) hasStarted(pid int) bool {
-	return pid == j.first.Pid || j.watchdog.is(pid) || j.witness.is(pid)
+	return j.first != nil && pid == j.first.Pid || j.watchdog.is(pid) || j.witness.is(pid)
 }
 
 // reapOrphans does what init would do. Otherwise a script that waits for a daemon's end would find its process for ever.
 func (j *Job) reapOrphans() {
+	if !j.adopts {
+		return
+	}
 	all, _ := children()
 	for _, child := range all {
 		if hasEnded(&child) && !j.hasStarted(child.PID) {

@@ -8,6 +8,8 @@ func (j *Job) processes() (pids []int, listed bool) { return nil, false }
 
 func (j *Job) adoptOrphans() {}
 
+func (j *Job) reapOrphans() {}
+
 func (j *Job) stopAdopting() {}
 
 func (j *Job) catchSuspension() {}

@@ -43,6 +43,7 @@ type server struct {
 	earlier     table // the one before
 	rewritten   table // the one that the next start reads, if the file has changed since this one
 	reread      table // the one that it has read while it ran
+	beforeJoin  table // the one that it ran with before it had to join
 	joins       bool  // started with --join
 	token       replica.Token
 	damaged     bool // the content of its disk is damaged
@@ -122,6 +123,9 @@ func (s *server) tableHash() uint64 {
 // join does what an operator does with a server that is new to the cluster: start it with --join, so
 // that it asks the cluster for its members.
 func (s *server) join() {
+	if !s.joins {
+		s.beforeJoin = s.table
+	}
 	s.joins = true
 	s.table = s.w.tableOf(s.w.servers[:s.w.par.servers])
 	if cfg := s.w.newestMembers(); cfg != nil {

@@ -217,8 +217,11 @@ func (k *checker) changesMembers(s *server, r record.Record) {
 	case next.Table != prev.Table:
 		if !isQuorum(prev, func(m *zab.Member) bool {
 			o := k.w.servers[m.ID-1]
+			if o.joins { // the leader may still have the link of its earlier process
+				return o.beforeJoin.hash() == next.Table
+			}
 			read := []uint64{o.table.hash(), o.earlier.hash(), o.reread.hash()}
-			return !o.joins && slices.Contains(read, next.Table)
+			return slices.Contains(read, next.Table)
 		}) {
 			k.w.fail("leader %d follows a table with which no quorum was started (quorum-of-tables)", s.id)
 		}

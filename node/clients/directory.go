@@ -21,7 +21,13 @@ type directory struct {
 	// order has the connections in order of creation, because a walk over a map would make the simulator's runs differ.
 	// A connection that ends leaves nil at its Conn.place, until more than half of the entries are nil.
 	order []*Conn
+
+	// departed are the sessions whose connections have ended with activity that no sweep has seen.
+	departed []uint64
 }
+
+// departedMax bounds directory.departed. The timeout of a further session counts from the report before.
+const departedMax = 100_000
 
 // init chooses a random first connection number out of 2^47. So a logged reply of an earlier run of this
 // server does not find a new connection.
@@ -67,13 +73,26 @@ func (d *directory) remove(c *Conn) {
 			o.place = i
 		}
 	}
-	if s := c.session.Load(); d.bySession[s] == c {
-		delete(d.bySession, s)
+	session := c.session.Load()
+	if d.bySession[session] == c {
+		delete(d.bySession, session)
+	}
+	if session != 0 && c.heard.Load() && len(d.departed) < departedMax {
+		d.departed = append(d.departed, session)
 	}
 	d.byHost[c.from.Address]--
 	if d.byHost[c.from.Address] <= 0 {
 		delete(d.byHost, c.from.Address)
 	}
+}
+
+// takeDeparted returns the departed sessions, and forgets them.
+func (d *directory) takeDeparted() []uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	sessions := d.departed
+	d.departed = nil
+	return sessions
 }
 
 func (d *directory) find(id uint64) *Conn {

@@ -11,6 +11,7 @@ import (
 func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	now := s.host.Now()
 	heard = s.sweepConnections(now)
+	heard = append(heard, s.sweepDeparted(now)...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
 	for _, l := range s.locals.expire(now, pauseMax) {
@@ -68,6 +69,20 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 	}
 	if anyLease && !holding {
 		s.reports.add(s.loop.ReadIndex(), now)
+	}
+	return heard
+}
+
+// sweepDeparted returns the global sessions that were active on connections that have ended since. Their timeouts, too, must count
+// from the last request. During a hold, they wait for the first report after it.
+func (s *Service) sweepDeparted(now time.Duration) (heard []uint64) {
+	if s.holding() {
+		return nil
+	}
+	for _, id := range s.directory.takeDeparted() {
+		if local := s.locals.touch(id, now); !local {
+			heard = append(heard, id)
+		}
 	}
 	return heard
 }

@@ -79,6 +79,7 @@ type server struct {
 	sockets     []*socket
 	inForce     []*zab.Configuration // as of the last commit check
 	touchedAt   map[uint64]int64     // when each session was last reported as alive
+	answered    []activity           // since the last report while it served
 	requests    uint64               // number of operators' requests
 }
 
@@ -158,6 +159,7 @@ func (s *server) start() {
 	}
 	s.up, s.disk = true, d
 	s.stopped, s.waiting, s.sockets, s.inForce, s.touchedAt = nil, nil, nil, nil, make(map[uint64]int64)
+	s.answered = nil
 	s.stalls, s.farewell, s.leadsSince = stalls{}, nil, s.w.sched.now
 	s.met = 0
 	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)

@@ -50,6 +50,26 @@ func (k *checker) leases(s *server) {
 	}
 }
 
+// activity is an answered request of a global session.
+type activity struct {
+	session uint64
+	sent    int64
+}
+
+// reportsAll checks that a server has reported the sessions of all requests that it has answered, even if their connections have ended.
+func (k *checker) reportsAll(s *server) {
+	if !s.serving() {
+		return
+	}
+	for _, a := range s.answered {
+		if s.touchedAt[a.session] < a.sent {
+			k.w.fail("server %d has not reported the request that session %x sent at %.6f s (report-every-request)",
+				s.id, a.session, float64(a.sent)/1e6)
+		}
+	}
+	s.answered = s.answered[:0]
+}
+
 // exchange is a request that was answered: when it was sent, and when the answer came.
 type exchange struct{ sent, answered int64 }
 
@@ -63,6 +83,9 @@ func (c *client) noteExchange(q *call) {
 	if at, expired := k.expiredAt[uint64(c.session)]; expired && q.at > at+quarter && !c.conn.wasStalled {
 		c.w.fail("server %d answers a %s that client %d sent %.3f s after its session had expired (answer-only-while-vouched-for)",
 			c.conn.s.id, q.kind, c.n, float64(q.at-at)/1e6)
+	}
+	if s := c.conn.s; c.conn.task.alive() && !tree.IsLocalSession(uint64(c.session)) {
+		s.answered = append(s.answered, activity{uint64(c.session), q.at})
 	}
 	for len(c.exchanges) > 1 && c.exchanges[1].answered <= q.at-quarter {
 		c.exchanges = c.exchanges[1:]

@@ -42,8 +42,7 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 			if c.session.Load() == 0 {
 				s.Counters.Silent.Add(1)
 			}
-			c.abort()
-			continue
+			c.abort() // its last requests are still reported
 		}
 		id := c.session.Load()
 		s.renewLease(c)

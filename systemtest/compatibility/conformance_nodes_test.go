@@ -480,8 +480,8 @@ var sequenceRows = []row{
 		v.mustCreate(path, "", wire.FlagEphemeral)
 	}},
 	{"E05", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := home(t, u)
+		path := home(t, connect(t, s))
+		v := connect(t, s)
 		const n = 10_000
 		go func() {
 			var b []byte
@@ -496,6 +496,7 @@ var sequenceRows = []row{
 				t.Fatal(r.Err)
 			}
 		}
+		u := connect(t, s) // only now, because it sends no pings, and a busy ZooKeeper can take longer than its timeout
 		equal(t, "before", u.stat(path).NumChildren, n)
 		v.xid = n
 		v.do(wire.OpCloseSession, nil)

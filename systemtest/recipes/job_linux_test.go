@@ -130,7 +130,8 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 			t.Run(wrapper+" "+how, func(t *testing.T) {
 				path := "/" + strings.Fields(wrapper)[0] + "-" + how
 				args := append([]string{"lock", "--server", c.Addresses()[0], "--grace", "100ms", path}, strings.Fields(wrapper)...)
-				cmd := exec.Command(processes.Binary, append(args, "sh", "-c", `sh -c 'echo $$ >child; exec sleep 600'; exit`)...)
+				const script = `(sleep 600 & echo $! >orphan); sh -c 'echo $$ >child; exec sleep 600'; exit`
+				cmd := exec.Command(processes.Binary, append(args, "sh", "-c", script)...)
 				user, program := terminalEnds(t)
 				cmd.Dir = t.TempDir()
 				cmd.Stdout = program
@@ -146,6 +147,7 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 						_ = syscall.Kill(child, syscall.SIGKILL)
 					}
 				}()
+				awaitGuard(t, awaitProgram(t, cmd.Dir, "orphan"))
 
 				var err error
 				switch how {
@@ -154,7 +156,6 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 				case "term":
 					err = cmd.Process.Signal(syscall.SIGTERM)
 				case "kill":
-					awaitGuard(t, cmd.Process.Pid)
 					err = cmd.Process.Kill()
 				case "ctrl-c":
 					_, err = io.WriteString(user, "\x03")
@@ -168,18 +169,13 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 	}
 }
 
-// awaitGuard waits until a lock on a terminal guards its command. It starts its witness, which is cat, after that.
-func awaitGuard(t *testing.T, lock int) {
+// awaitGuard waits until a lock on a terminal has told its watchdog about the command. Only after that does it reap an orphan.
+func awaitGuard(t *testing.T, orphan int) {
 	t.Helper()
-	processes.Eventually(t, "the lock has started its watchdog, its command and its witness", func() bool {
-		all, _ := procfs.AllProcs()
-		for _, p := range all {
-			if stat, err := p.Stat(); err == nil && stat.PPID == lock && stat.Comm == "cat" {
-				return true
-			}
-		}
-		return false
-	})
+	if err := syscall.Kill(orphan, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	processes.Eventually(t, "the lock has reaped the orphan", func() bool { return state(orphan) == "" })
 }
 
 // TestKillComesBeforeTheNextHolder: a command that ignores TERM is gone when the next one starts, whatever --grace says.

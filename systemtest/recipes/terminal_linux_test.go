@@ -87,7 +87,6 @@ func TestCtrlCEndsTheJobOfAScriptThatExitsAtOnce(t *testing.T) {
 		while :; do sleep 0.05; done'`)
 	lock := awaitProgram(t, dir, "lock")
 	child := awaitProgram(t, dir, "child")
-	awaitGuard(t, lock)
 	press(t, user, "\x03")
 	processes.Eventually(t, "the lock ends", func() bool { return !runs(lock) })
 	if runs(child) {
@@ -104,11 +103,57 @@ func TestCtrlZPausesProgramsInOtherGroups(t *testing.T) {
 		fg`)
 	lock := awaitProgram(t, dir, "lock")
 	child := awaitProgram(t, dir, "child")
-	awaitGuard(t, lock)
 	press(t, user, "\x1a")
 	processes.Eventually(t, "the lock and the program pause", func() bool { return state(lock) == "T" && state(child) == "T" })
 	press(t, user, "\n")
 	processes.Eventually(t, "the program continues", func() bool { return state(child) == "S" })
+}
+
+// TestBackgroundJobPausesAsAWhole: the terminal stops only the group that uses it, which includes the lock.
+func TestBackgroundJobPausesAsAWhole(t *testing.T) {
+	for name, use := range map[string]string{"reading": "read -r line", "changing modes": "stty -echo"} {
+		t.Run(name, func(t *testing.T) {
+			dir, user := startOnTerminal(t, `exec 2>&1 # bash controls the terminal of its error output
+				set -m
+				$WRAP sh -c 'echo $PPID >lock
+					timeout 600 sh -c "echo \$\$ >child; exec sleep 600" &
+					until [ -s child ]; do sleep 0.05; done
+					`+use+` </dev/tty && echo 1 >used
+					wait' &
+				wait $! # until it stops
+				read -r _ </dev/tty
+				fg`)
+			lock := awaitProgram(t, dir, "lock")
+			child := awaitProgram(t, dir, "child")
+			processes.Eventually(t, "the lock and the program pause", func() bool { return state(lock) == "T" && state(child) == "T" })
+			press(t, user, "\n\n")
+			awaitNumber(t, filepath.Join(dir, "used"))
+			processes.Eventually(t, "the program continues", func() bool { return state(child) == "S" })
+		})
+	}
+}
+
+// TestForbiddenMessageDoesNotDelayKill: a terminal with tostop stops a lock that writes from the background, but its job must end first.
+func TestForbiddenMessageDoesNotDelayKill(t *testing.T) {
+	dir, user := startOnTerminal(t, `exec 2>&1 # bash controls the terminal of its error output
+		set -m
+		stty tostop </dev/tty
+		echo 'trap "" TERM; echo $$ >child; exec sleep 600' >program
+		${WRAP% /l --} --grace 200ms /l sh -c 'echo $PPID >lock; timeout 600 sh program; exit' &
+		wait $! # until it stops
+		read -r _ </dev/tty
+		fg`)
+	lock := awaitProgram(t, dir, "lock")
+	child := awaitProgram(t, dir, "child")
+	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	processes.Eventually(t, "the lock pauses", func() bool { return state(lock) == "T" })
+	if runs(child) {
+		t.Error("the program runs while the lock is paused")
+	}
+	press(t, user, "\n")
+	processes.Eventually(t, "the lock ends", func() bool { return !runs(lock) })
 }
 
 // TestLockDoesNotPauseWithoutItsGroup: it may see a TSTP only after fg. If it paused then, its command would work on without the lock.
@@ -120,7 +165,6 @@ func TestLockDoesNotPauseWithoutItsGroup(t *testing.T) {
 		read -r _ </dev/tty # exec or exit would continue the job`)
 	lock := awaitProgram(t, dir, "lock")
 	awaitProgram(t, dir, "child")
-	awaitGuard(t, lock)
 	if err := syscall.Kill(lock, syscall.SIGTSTP); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +183,6 @@ func TestCtrlZPausesProgramsThatIgnoreIt(t *testing.T) {
 		fg`)
 	lock := awaitProgram(t, dir, "lock")
 	child := awaitProgram(t, dir, "child")
-	awaitGuard(t, lock)
 	press(t, user, "\x1a")
 	processes.Eventually(t, "the lock and the program pause", func() bool { return state(lock) == "T" && state(child) == "T" })
 	press(t, user, "\n")

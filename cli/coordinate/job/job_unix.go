@@ -19,9 +19,10 @@ type Job struct {
 	watchdog *shell
 	witness  *shell // only on a terminal
 
-	events  chan os.Signal // see Events
-	adopts  bool           // whether the job's orphans become children of this process
-	earlier map[int]uint64 // the children that this process had before the command, and when they have started
+	events  chan os.Signal   // see Events
+	caught  []syscall.Signal // those Events that would otherwise stop this process
+	adopts  bool             // whether the job's orphans become children of this process
+	earlier map[int]uint64   // the children that this process had before the command, and when they have started
 }
 
 // Start starts cmd. The caller waits for it, and closes the Job.
@@ -35,17 +36,15 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	j.watchdog = startWatchdog(o)
 	if o.OnTerminal {
 		j.adoptOrphans()
+		j.witness = startWitness()
 	}
+	j.catchSuspension() // before the command starts, because it may use the terminal at once
 	if err := cmd.Start(); err != nil {
 		j.Close()
 		return nil, err
 	}
 	j.first, j.known = cmd.Process, map[int]uint64{}
 	j.watchdog.tell(j.first.Pid)
-	j.catchSuspension()
-	if o.OnTerminal {
-		j.witness = startWitness()
-	}
 	return j, nil
 }
 
@@ -82,6 +81,7 @@ func (j *Job) Running() bool {
 // Close stops guarding the job. What is left of it keeps running.
 func (j *Job) Close() {
 	signal.Stop(j.events)
+	j.releaseSuspension()
 	j.stopAdopting()
 	j.watchdog.dismiss()
 	j.witness.dismiss()

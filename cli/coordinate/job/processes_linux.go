@@ -13,7 +13,7 @@ import (
 func (j *Job) Handle(s os.Signal) {
 	if s == syscall.SIGCHLD {
 		j.reapOrphans()
-	} else if j.o.OnTerminal { // otherwise TSTP has missed the job, which still needs its lock
+	} else if j.o.OnTerminal { // otherwise the signal has missed the job, which still needs its lock
 		j.suspend()
 	}
 }

@@ -14,5 +14,7 @@ func (j *Job) stopAdopting() {}
 
 func (j *Job) catchSuspension() {}
 
+func (j *Job) releaseSuspension() {}
+
 // Handle does what one of the Events requires. Only Linux has any.
 func (j *Job) Handle(os.Signal) {}

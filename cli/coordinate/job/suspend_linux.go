@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
@@ -21,18 +22,35 @@ const (
 	pausePoll = 10 * time.Millisecond
 )
 
-// catchSuspension makes Ctrl-Z one of the Events, unless it would not have stopped this process.
+// stopSignals are how a terminal stops a process group: for Ctrl-Z, and for using the terminal from the background.
+var stopSignals = []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
+
+// catchSuspension makes Events of the stopSignals, except those that would not have stopped this process.
 func (j *Job) catchSuspension() {
 	session, _ := unix.Getsid(0) // it cannot fail for this process
 	if session == syscall.Getpgrp() {
 		return // no shell controls this group, so none would continue it
 	}
-	if heeds(syscall.SIGTSTP) {
-		signal.Notify(j.events, syscall.SIGTSTP)
+	for _, s := range stopSignals {
+		if heeds(s) {
+			signal.Notify(j.events, s)
+			j.caught = append(j.caught, s)
+		}
 	}
 }
 
-// heeds reports whether /proc says that this process does not ignore a signal. Package signal does not know that for TSTP.
+// releaseSuspension lets the stopSignals stop this process again. Package signal would leave its handler in place, which drops them.
+// A write from the background would then be retried without end, if the terminal forbids it.
+func (j *Job) releaseSuspension() {
+	const signalSetBytes = 8
+	var defaultAction [4]uint64 // a struct sigaction of zeros
+	for _, s := range j.caught {
+		signal.Ignore(s) // so that the next Notify installs the handler again
+		_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(s), uintptr(unsafe.Pointer(&defaultAction)), 0, signalSetBytes, 0, 0)
+	}
+}
+
+// heeds reports whether /proc says that this process does not ignore a signal. Package signal does not know that for the stopSignals.
 func heeds(s syscall.Signal) bool {
 	status, _ := os.ReadFile("/proc/self/status") // empty if it cannot be read
 	found := regexp.MustCompile(`SigIgn:\s*(\w+)`).FindSubmatch(status)
@@ -122,7 +140,7 @@ func (j *Job) groupRuns() bool {
 }
 
 // stopSelf returns when this process is continued. A signal to the whole process could arrive after that return. It cannot be TSTP,
-// because Go never removes a handler.
+// which this process catches.
 func stopSelf() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -239,7 +239,7 @@ func (ch *containerChoice) withData(named *image) (*layout, error) {
 		same := slices.IndexFunc(found, func(f *layout) bool { return f.data == l.data })
 		if same < 0 {
 			found = append(found, l)
-		} else if !found[same].hasFile && (l.hasFile || ch.hasRun(l) && !ch.hasRun(found[same])) {
+		} else if ch.explainsBetter(l, found[same]) {
 			found[same] = l
 		}
 	}
@@ -253,6 +253,17 @@ func (ch *containerChoice) withData(named *image) (*layout, error) {
 	}
 	return nil, fmt.Errorf("both %s and %s hold data, and the variables (%s) do not tell which is meant; remove one of the volumes",
 		found[0].data, found[1].data, strings.Join(ch.imageVariables(), ", "))
+}
+
+// explainsBetter reports whether l has more evidence than another layout with the same data: a zoo.cfg, or else an earlier run.
+func (ch *containerChoice) explainsBetter(l, other *layout) bool {
+	if other.hasFile {
+		return false
+	}
+	if l.hasFile {
+		return true
+	}
+	return ch.hasRun(l) && !ch.hasRun(other)
 }
 
 // preferFile returns the layout of another image if its zoo.cfg has put the data where l has found it. A server that had run with

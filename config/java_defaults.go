@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/shellscript"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 )
 
 // debianDirectory has the settings of Debian's package, whose service also reads debianDefaults. Other packages and systemd units
@@ -54,7 +55,7 @@ func (e *javaEnvironment) ignoreDefaults(doubt *shellscript.Error) {
 	e.notes.add(doubt.File, doubt.Line, shownCommand(doubt.Text), "the server ignores "+debianDefaults+": "+doubt.Why, fix)
 	text, _ := e.script(debianDefaults) // the note says if it cannot be read
 	for _, p := range apparentOptions(debianDefaults, text) {
-		if asksForProtection(p) {
+		if zkscripts.RequiresLogin(p.key, p.value) {
 			e.ignored = append(e.ignored, ignoredOption{p, "the server cannot evaluate this file", fix})
 		}
 	}
@@ -69,7 +70,7 @@ func (e *javaEnvironment) removedByDefaults(plain, all []property) (removed []pr
 			continue
 		}
 		value, kept := after[p.key]
-		turnedOff := asksForProtection(p) && !strings.EqualFold(value, "true")
+		turnedOff := zkscripts.RequiresLogin(p.key, p.value) && !strings.EqualFold(value, "true")
 		if kept && !turnedOff {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/shellscript"
+	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 )
 
 // shellFiles are the files beside a zoo.cfg in which ZooKeeper's start script finds Java's command line;
@@ -64,7 +65,7 @@ type javaEnvironment struct {
 	files, texts []string // that were read
 	// ignored are settings in variables that do not reach this ZooKeeper, and why.
 	ignored []ignoredOption
-	notes   Problems // warnings about debianDefaults
+	notes   Problems // warnings about debianDefaults and zkEnv.sh
 }
 
 type ignoredOption struct {
@@ -80,19 +81,19 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 	if doubt != nil {
 		return nil, nil, explainDoubt(doubt)
 	}
+	e.ignoreZkEnv()
 	warnings = e.notes
 	if skipped != nil {
 		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
 			"if the server needs their effect, run them before it starts")
 	}
-	e.ignoreZkEnv()
 	inForce := settingsOf(all)
 	for _, o := range e.ignored {
 		if value, set := inForce[o.key]; set && value == o.value {
 			continue
 		}
 		report := &warnings
-		if asksForProtection(o.property) && !e.isWritten(o.property) {
+		if zkscripts.RequiresLogin(o.key, o.value) && !e.isWritten(o.property) {
 			report = &mistakes
 		}
 		report.add(o.file, o.line, o.shown(), o.why, o.fix)
@@ -114,12 +115,6 @@ func explainDoubt(doubt *shellscript.Error) Problems {
 		fix = "make it readable for the server's user"
 	}
 	return Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
-}
-
-// asksForProtection reports whether an option makes logins mandatory.
-func asksForProtection(p property) bool {
-	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
-	return (name == "sessionRequireClientSASLAuth" || name == "enforce.auth.enabled") && strings.EqualFold(p.value, "true")
 }
 
 // isWritten reports whether the zoo.cfg gives an option's setting the same value.

@@ -2,6 +2,8 @@ package config
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"path/filepath"
 	"strings"
 )
@@ -11,7 +13,10 @@ import (
 func (e *javaEnvironment) ignoreZkEnv() {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := filepath.Join(cmp.Or(bin, filepath.Join(e.directory(), "..", "bin")), "zkEnv.sh")
-	text, _ := e.read(file) // most servers have no such file
+	text, err := e.read(file)
+	if errors.Is(err, fs.ErrPermission) { // most servers have no such file
+		e.notes.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
+	}
 	for _, p := range apparentOptions(file, text) {
 		if isSetting(p.key) {
 			e.ignored = append(e.ignored, ignoredOption{p, "this server does not run zkEnv.sh", "move the option to SERVER_JVMFLAGS in java.env"})

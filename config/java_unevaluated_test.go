@@ -1,6 +1,7 @@
 package config
 
 import (
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -34,5 +35,20 @@ func TestSettingsInZkEnvAreNamed(t *testing.T) {
 				t.Errorf("the password is in %v", warnings)
 			}
 		}
+	}
+}
+
+func TestUnreadableZkEnvIsNamed(t *testing.T) {
+	e := &javaEnvironment{zoocfg: filepath.Join(t.TempDir(), "zoo.cfg")}
+	e.lookUp = func(string) (string, bool) { return "", false }
+	e.read = func(file string) ([]byte, error) {
+		if filepath.Base(file) == "zkEnv.sh" {
+			return nil, fs.ErrPermission
+		}
+		return nil, fs.ErrNotExist
+	}
+	_, warnings, mistakes := e.flags()
+	if !strings.Contains(warnings.Error(), "zkEnv.sh") || len(mistakes) > 0 {
+		t.Errorf("got the warnings %v and the mistakes %v, want a warning about zkEnv.sh", warnings, mistakes)
 	}
 }

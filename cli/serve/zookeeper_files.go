@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -24,7 +25,7 @@ func findZooCfg(dir, file string, env *cluster.Environment) (zoocfg string, err 
 	}
 	if file != "" && filepath.Base(file) != file {
 		if env != nil && dir == "" {
-			err = useScriptsBesideLink(file)
+			err = useScriptsBesideLink(file, env.Stderr)
 		}
 		return file, err
 	}
@@ -134,8 +135,8 @@ func leavesDataBehind(named, usual string) bool {
 }
 
 // useScriptsBesideLink makes the server read the java.env of the link's installation, as ZooKeeper does for a zoo.cfg in another
-// directory. Earlier versions read the one beside that zoo.cfg, so that one still counts if it alone has settings.
-func useScriptsBesideLink(zoocfg string) error {
+// directory. Earlier versions read the one beside that zoo.cfg, so that one still counts if it has settings.
+func useScriptsBesideLink(zoocfg string, stderr io.Writer) error {
 	beside := zkscripts.BesideLink()
 	if beside == "" {
 		return nil
@@ -152,10 +153,17 @@ func useScriptsBesideLink(zoocfg string) error {
 	if err != nil { // the file may ask for a login
 		return err
 	}
-	if !maps.Equal(ours, without) && !maps.Equal(ours, theirs) {
-		return fmt.Errorf("java.env or zookeeper-env.sh has settings both in %s and in %s; name the directory with --config", beside, filepath.Dir(zoocfg))
+	if maps.Equal(ours, without) || maps.Equal(ours, theirs) {
+		return os.Setenv("ZOOCFGDIR", beside)
 	}
-	return os.Setenv("ZOOCFGDIR", beside)
+	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", beside, filepath.Dir(zoocfg))
+	for key, value := range theirs {
+		if zkscripts.RequiresLogin(key, value) && !zkscripts.RequiresLogin(key, ours[key]) {
+			return fmt.Errorf("%s, and only the first has %s=%s; name the directory with --config", conflict, key, value)
+		}
+	}
+	_, _ = fmt.Fprintf(stderr, "warning: %s; using the second, unlike ZooKeeper; name the directory with --config\n", conflict)
+	return nil
 }
 
 func sameFile(a, b string) bool {

@@ -17,11 +17,16 @@ func TestScriptsForANamedFile(t *testing.T) {
 		other    = "JVMFLAGS=-Djute.maxbuffer=4000000"
 	)
 	defer func(program string) { os.Args[0] = program }(os.Args[0])
-	for _, test := range []struct{ besideLink, besideFile, refusal string }{
+	for _, test := range []struct {
+		besideLink, besideFile, refusal string
+		usesOwn                         bool // the file beside the zoo.cfg, as 0.4.0 does
+	}{
 		{besideLink: "JVMFLAGS=" + password},
 		{besideLink: other + "\nKAFKA_OPTS=" + login},
-		{other, "JVMFLAGS=" + login + "\nSERVER_JVMFLAGS=" + password, "has settings both in"},
-		{other, "JVMFLAGS=" + login + "\nexport JAVA_TOOL_OPTIONS=$(agent)", "cannot evaluate"},
+		{besideLink: other, besideFile: "JVMFLAGS=" + login + "\nSERVER_JVMFLAGS=" + password, usesOwn: true},
+		{besideLink: "JVMFLAGS=" + login, besideFile: other + "\nSERVER_JVMFLAGS=" + login, usesOwn: true},
+		{besideLink: "JVMFLAGS=" + login, besideFile: other, refusal: "only the first has " + login},
+		{besideLink: other, besideFile: "JVMFLAGS=" + login + "\nexport JAVA_TOOL_OPTIONS=$(agent)", refusal: "cannot evaluate"},
 	} {
 		dir := t.TempDir()
 		for name, text := range map[string]string{"bin/zkServer.sh": "", "conf/java.env": test.besideLink, "own/java.env": test.besideFile} {
@@ -35,11 +40,16 @@ func TestScriptsForANamedFile(t *testing.T) {
 		}
 		os.Args[0] = filepath.Join(dir, "bin/zkServer.sh")
 		t.Setenv("ZOOCFGDIR", "")
-		err := useScriptsBesideLink(filepath.Join(dir, "own/zoo.cfg"))
+		var warning strings.Builder
+		err := useScriptsBesideLink(filepath.Join(dir, "own/zoo.cfg"), &warning)
 		if (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
 			t.Errorf("%+v: got %v", test, err)
 		}
-		if got := os.Getenv("ZOOCFGDIR"); err == nil && !sameFile(got, filepath.Join(dir, "conf")) {
+		if strings.Contains(warning.String(), "using the second") != test.usesOwn {
+			t.Errorf("%+v: got the warning %q", test, warning.String())
+		}
+		got := os.Getenv("ZOOCFGDIR")
+		if usesOwn := !sameFile(got, filepath.Join(dir, "conf")); err == nil && usesOwn != test.usesOwn {
 			t.Errorf("%+v: the server reads the files in %q", test, got)
 		}
 	}

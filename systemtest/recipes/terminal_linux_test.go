@@ -148,7 +148,8 @@ func TestForbiddenMessageDoesNotDelayKill(t *testing.T) {
 	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	processes.Eventually(t, "the lock pauses", func() bool { return state(lock) == "T" })
+	// The message may slip through while the lock changes its signal handlers.
+	processes.Eventually(t, "the lock pauses or ends", func() bool { return state(lock) == "T" || !runs(lock) })
 	if runs(child) {
 		t.Error("the program runs while the lock is paused")
 	}

@@ -168,7 +168,7 @@ func (m *mutant) notice(t *testing.T) string {
 		t.Fatal(err)
 	}
 	tested := func(name string, args ...string) string {
-		out, err := run(t, "go", append([]string{"test", "-overlay", dir + "/overlay.json", "-count=1", "-vet=off", "-timeout=5m"}, args...)...)
+		out, err := run(t, "go", append([]string{"test", "-overlay", dir + "/overlay.json", "-count=1", "-vet=off", "-failfast", "-timeout=5m"}, args...)...)
 		if err == nil {
 			return ""
 		}
@@ -180,35 +180,55 @@ func (m *mutant) notice(t *testing.T) string {
 	if regexp.MustCompile(`^\./(client|config|cli|migration)\b`).MatchString(touched[0]) { // the simulator does not run this code
 		return tested("a test", touched...)
 	}
-	if !*simulatorFirst {
-		if noticed := tested("a test", append(touched, "-failfast", "-skip=RandomWalk")...); noticed != "" {
-			return noticed
-		}
-		if noticed := tested("a scenario", "./node/sim", "-failfast", "-skip=Seeds|Mutants|Determinism"); noticed != "" {
+	if *simulatorFirst {
+		if noticed := simulateMutant(t, dir); noticed != "" {
 			return noticed
 		}
 	}
+	for _, stage := range stages(touched) {
+		if noticed := tested(stage[0], stage[1:]...); noticed != "" {
+			return noticed
+		}
+	}
+	if *simulatorFirst {
+		return ""
+	}
+	return simulateMutant(t, dir)
+}
+
+// stages returns the tests for a mutant of some packages, with the quick and likely ones first. Each is a name, followed by
+// arguments for go test.
+func stages(touched []string) [][]string {
+	all := [][]string{append([]string{"a test", "-skip=RandomWalk"}, touched...)}
+	inNode := strings.HasPrefix(touched[0], "./node/")
+	if inNode {
+		all = append(all, []string{"a test of the engine", "./node/engine", "./node/replica"})
+	} else {
+		all = append(all, []string{"the random walk", "./zab", "-run=RandomWalk"})
+	}
+	all = append(all, []string{"a scenario", "./node/sim", "-skip=Seeds|Mutants"})
+	if inNode {
+		return append(all,
+			[]string{"a test of storage or links", "./node/storage/...", "./node/disk", "./node/peer"},
+			[]string{"a test of servers", "./node", "./migration"})
+	}
+	return append(all,
+		[]string{"a test of a rule", "./zab", "./election", "./node/replica", "./node/disk", "-skip=RandomWalk"},
+		[]string{"a longer random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},
+		[]string{"the search", "./zab", "-run=TestSearch$", "-search-rounds=40"})
+}
+
+// simulateMutant returns why the simulator fails with the overlay in a directory, or "" if it passes. It runs a few seeds at a time,
+// so that a slow machine stays within the limit of run.
+func simulateMutant(t *testing.T, dir string) string {
+	const seedsAtOnce = 20
 	if out, err := run(t, "go", "build", "-overlay", dir+"/overlay.json", "-o", dir+"/zabkeeper", "."); err != nil {
 		t.Fatalf("the mutant does not build: %s", out)
 	}
-	seeds := strconv.Itoa(*mutantSeeds)
-	if out, err := run(t, dir+"/zabkeeper", "simulate", "--from", "1", "--seeds", seeds); err != nil {
-		return "the simulator: " + reason(out)
-	}
-	if strings.HasPrefix(touched[0], "./node/") {
-		touched = append(touched, "./node", "./node/engine", "./migration")
-	}
-	for _, stage := range [][]string{
-		{"the random walk", "./zab", "-run=RandomWalk", "-walks=" + strconv.Itoa(40**mutantSeeds)},
-		{"the search", "./zab", "-run=TestSearch$", "-search-rounds=40"},
-		{"a test of a rule", "./zab", "./election", "./node/replica", "./node/peer", "-skip=RandomWalk"},
-		{"a simulated change of leader", "./node/sim", "-run=Unnoticed|Hold|Beside"},
-		{"two runs of a seed", "./node/sim", "-run=Determinism"},
-		{"a test of storage", "./node/storage/...", "./node/disk"},
-		append([]string{"a test"}, touched...),
-	} {
-		if noticed := tested(stage[0], stage[1:]...); noticed != "" {
-			return noticed
+	for done := 0; done < *mutantSeeds; done += seedsAtOnce {
+		seeds := min(seedsAtOnce, *mutantSeeds-done)
+		if out, err := run(t, dir+"/zabkeeper", "simulate", "--from", strconv.Itoa(done+1), "--seeds", strconv.Itoa(seeds)); err != nil {
+			return "the simulator: " + reason(out)
 		}
 	}
 	return ""

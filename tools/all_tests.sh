@@ -5,6 +5,14 @@ cd "$(dirname "$0")/.."
 . tools/steps.sh
 export ZABKEEPER_TESTS=all # a test fails if something is missing
 
+simulate_and_cross_compile() {
+  bin/zabkeeper simulate --from 11 --seeds 40 # in each mode; 'simulate --minutes 5' tries new ones
+  local unoptimized='-gcflags=all=-N -l -dwarf=false' # nothing runs this code
+  GOOS=darwin GOARCH=arm64 go vet "$unoptimized" ./node/...
+  for system in windows freebsd; do GOOS=$system go build "$unoptimized" . ./embedded ./client/... ./examples/...; done
+}
+start_in_idle_time simulate_and_cross_compile
+
 step "install Debian's packages"
 ./systemtest/install.sh
 
@@ -29,13 +37,8 @@ long='^Test(DeadTextIsGivenBack|NoTransactionExceedsItsBudget|BytesFollowTheHeap
 CGO_ENABLED=1 go test -vet=off -race -p 3 -timeout 15m -skip "$long" $(unit_packages | grep -vE "/zabkeeper/($sequential)$")
 go test -vet=off -gcflags=-d=checkptr -run "$long" ./tree
 
-step "more simulator seeds, and a few mutants that must be caught"
-bin/zabkeeper simulate --from 11 --seeds 40 # in each mode; 'simulate --minutes 5' tries new ones
+step "a few mutants that the simulator must catch"
 go test -vet=off -count=1 -v -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
-
-step "other systems"
-GOOS=darwin GOARCH=arm64 go vet ./node/...
-for system in windows freebsd; do GOOS=$system go build . ./embedded ./client/... ./examples/...; done
 
 step "the load generator for etcd, and the Kubernetes manifests (separate modules)"
 for module in tools/etcdload tools/manifests; do (cd $module && go vet ./... && go test -vet=off -count=1 ./...); done
@@ -62,5 +65,8 @@ go test -vet=off -count=1 -short -v -run Applications ./systemtest/applications 
 
 step "faults on real processes"
 go test -vet=off -count=1 -timeout 10m -v ./systemtest/faults | grep --line-buffered -vE '^=== (RUN|PAUSE|CONT)'
+
+step "more simulator seeds, and other systems"
+await_idle_time
 
 step "passed"

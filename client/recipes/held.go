@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -33,6 +34,7 @@ type Held struct {
 	path    string // of the znode
 	token   int64
 	release func() *cleanup // starts the cleanup once
+	guarded atomic.Bool     // until the release
 	lost    chan struct{}
 
 	mu       sync.Mutex
@@ -54,7 +56,9 @@ func hold(ctx context.Context, c *client.Client, path string, leave func(context
 		return nil, err // the deletion of the znode ends the watch
 	}
 	guarding, stop := context.WithCancel(context.WithoutCancel(ctx))
+	h.guarded.Store(true)
 	h.release = sync.OnceValue(func() *cleanup {
+		h.guarded.Store(false)
 		stop()
 		return cleanUp(ctx, c, leave)
 	})
@@ -125,8 +129,11 @@ func (h *Held) Deadline() time.Time {
 	return h.deadline
 }
 
-// Err returns why the lock was lost, or nil if it was not.
+// Err returns why the lock was lost, or nil if it was not. It consults the clock, so it is right even just after this process has stalled.
 func (h *Held) Err() error {
+	if h.guarded.Load() && time.Now().After(h.warning()) {
+		h.lose(ErrSilence)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.why
@@ -186,7 +193,9 @@ func (h *Held) guard(ctx context.Context, changed watch) error {
 
 func (h *Held) lose(why error) {
 	h.mu.Lock()
-	h.why = why
-	h.mu.Unlock()
-	close(h.lost)
+	defer h.mu.Unlock()
+	if h.why == nil {
+		h.why = why
+		close(h.lost)
+	}
 }

@@ -327,3 +327,30 @@ func TestElection(t *testing.T) {
 		w.close(a, b)
 	})
 }
+
+// TestStalledHolderKnowsAtOnce: a holder that asks before it begins its work must not depend on which goroutine wakes first.
+func TestStalledHolderKnowsAtOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		c := w.dial()
+		defer w.close(c)
+		lock := recipes.NewLock(c, "/lock", recipes.LockOptions{})
+		released, err := lock.Acquire(w.Context())
+		w.must(err)
+		w.must(released.Release(w.Context()))
+		released.Stall()
+		w.must(released.Err())
+
+		held, err := lock.Acquire(w.Context())
+		w.must(err)
+		held.Stall()
+		if err := held.Err(); !errors.Is(err, recipes.ErrSilence) {
+			w.Errorf("got %v, want ErrSilence", err)
+		}
+		select {
+		case <-held.Lost():
+		default:
+			w.Error("Lost is still open")
+		}
+		w.must(held.Release(w.Context()))
+	})
+}

@@ -62,8 +62,6 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	if err != nil {
 		return startStatus(err), false, err
 	}
-	say, awaitMessages := l.notifyInBackground()
-	defer awaitMessages() // after Close, from when the terminal can stop this process for writing to it
 	defer j.Close()
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
@@ -74,7 +72,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
 			terminated := signaled || l.stopSignal != nil || endedBySignal(err) || j.WasInterrupted()
 			if terminated && j.Running() {
-				l.end(j, held, timeout, say, "the command has left programs running; stopping them before "+l.path+" is released")
+				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
 			}
 			status, err := commandStatus(cmd, err)
 			return status, false, err
@@ -87,7 +85,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		case s := <-j.Events():
 			j.Handle(s)
 		case <-held.Lost():
-			if l.end(j, held, timeout, say, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
+			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
 				<-done // the exit status of a command that was stopped does not matter
 			}
 			return statusLost, true, nil
@@ -114,9 +112,12 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 
 // end sends TERM to all processes of the job, and KILL after --grace or shortly before another holder can start, whichever comes
 // first. It reports whether they have ended.
-func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, say func(string), why string) (ended bool) {
+func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, why string) (ended bool) {
 	j.Signal(syscall.SIGTERM)
-	say(why)
+	j.AllowOutput()
+	var said sync.WaitGroup
+	defer said.Wait()
+	said.Go(func() { l.notify("%s", why) }) // a full pipe must not delay KILL
 	termed := time.Now()
 	for ; j.Running(); time.Sleep(pollInterval) {
 		if time.Since(termed) >= l.flags.grace || time.Until(held.Deadline()) <= timeout/killPart {
@@ -125,28 +126,12 @@ func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duratio
 	}
 	for killed := time.Now(); j.Running(); time.Sleep(pollInterval) {
 		if j.Signal(syscall.SIGKILL); time.Since(killed) > timeout {
-			say(fmt.Sprintf("KILL has not ended all of the command within %v; a part may belong to another user, or wait for a device", timeout))
+			said.Wait()
+			l.notify("KILL has not ended all of the command within %v; a part may belong to another user, or wait for a device", timeout)
 			return false
 		}
 	}
 	return true
-}
-
-// notifyInBackground returns a function that queues a message, and one that waits until all are printed. A full pipe must not delay KILL.
-func (l *lockedCommand) notifyInBackground() (say func(string), await func()) {
-	messages := make(chan string, 2) // as many as end has
-	var printing sync.WaitGroup
-	printing.Go(func() {
-		for message := range messages {
-			l.notify("%s", message)
-		}
-	})
-	say = func(message string) { messages <- message }
-	await = func() {
-		close(messages)
-		printing.Wait()
-	}
-	return say, await
 }
 
 func startStatus(err error) int {

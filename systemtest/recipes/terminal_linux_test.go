@@ -1,12 +1,15 @@
 package recipes_test
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -133,28 +136,40 @@ func TestBackgroundJobPausesAsAWhole(t *testing.T) {
 	}
 }
 
-// TestForbiddenMessageDoesNotDelayKill: a terminal with tostop stops a lock that writes from the background, but its job must end first.
-func TestForbiddenMessageDoesNotDelayKill(t *testing.T) {
+// TestMessageDoesNotPauseAJobThatMustEnd: a terminal with tostop stops a whole group if one of its programs writes from the background.
+func TestMessageDoesNotPauseAJobThatMustEnd(t *testing.T) {
 	dir, user := startOnTerminal(t, `exec 2>&1 # bash controls the terminal of its error output
 		set -m
 		stty tostop </dev/tty
-		echo 'trap "" TERM; echo $$ >child; exec sleep 600' >program
-		${WRAP% /l --} --grace 200ms /l sh -c 'echo $PPID >lock; timeout 600 sh program; exit' &
-		wait $! # until it stops
-		read -r _ </dev/tty
-		fg`)
+		echo 'trap "" TERM; echo $$ >child; until [ -e end ]; do sleep 0.05; done; echo 1 >cleaned' >program
+		${WRAP% /l --} --session-timeout 40s --grace 8s /l sh -c 'echo $PPID >lock; sh program; exit' &
+		read -r _ </dev/tty`)
 	lock := awaitProgram(t, dir, "lock")
-	child := awaitProgram(t, dir, "child")
+	awaitProgram(t, dir, "child")
 	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	// The message may slip through while the lock changes its signal handlers.
-	processes.Eventually(t, "the lock pauses or ends", func() bool { return state(lock) == "T" || !runs(lock) })
-	if runs(child) {
-		t.Error("the program runs while the lock is paused")
+	var printed atomic.Bool
+	go func() {
+		line, _ := bufio.NewReader(user).ReadString('\n')
+		printed.Store(strings.Contains(line, "has left programs running"))
+	}()
+	processes.Eventually(t, "the lock prints its message", printed.Load)
+	if err := os.WriteFile(filepath.Join(dir, "end"), nil, 0o600); err != nil {
+		t.Fatal(err)
 	}
-	press(t, user, "\n")
-	processes.Eventually(t, "the lock ends", func() bool { return !runs(lock) })
+	awaitNumber(t, filepath.Join(dir, "cleaned"))
+}
+
+// TestLockObeysTheTerminalAfterItsJob: a handler that stayed would drop Ctrl-Z, and make a forbidden write spin.
+func TestLockObeysTheTerminalAfterItsJob(t *testing.T) {
+	dir, _ := startOnTerminal(t, `exec 2>&1 # bash controls the terminal of its error output
+		set -m
+		stty tostop </dev/tty
+		$WRAP ./missing & echo $! >lock
+		read -r _ </dev/tty`)
+	lock := awaitProgram(t, dir, "lock")
+	processes.Eventually(t, "the lock pauses for its error message", func() bool { return state(lock) == "T" })
 }
 
 // TestLockDoesNotPauseWithoutItsGroup: it may see a TSTP only after fg. If it paused then, its command would work on without the lock.

@@ -18,3 +18,6 @@ func (j *Job) releaseSuspension() {}
 
 // Handle does what one of the Events requires. Only Linux has any.
 func (j *Job) Handle(os.Signal) {}
+
+// AllowOutput has an effect only on Linux.
+func (j *Job) AllowOutput() {}

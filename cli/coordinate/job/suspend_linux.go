@@ -39,6 +39,14 @@ func (j *Job) catchSuspension() {
 	}
 }
 
+// AllowOutput lets this process write to its terminal from the background until Close. A terminal that forbids this would stop the
+// job instead. Call it when the job must end, and Events are no longer handled.
+func (j *Job) AllowOutput() {
+	if slices.Contains(j.caught, syscall.SIGTTOU) {
+		signal.Ignore(syscall.SIGTTOU)
+	}
+}
+
 // releaseSuspension lets the stopSignals stop this process again. Package signal would leave its handler in place, which drops them.
 // A write from the background would then be retried without end, if the terminal forbids it.
 func (j *Job) releaseSuspension() {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/shellscript"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 )
 
 // debianDirectory has the settings of Debian's package, whose service also reads debianDefaults. Other packages and systemd units
@@ -55,7 +54,7 @@ func (e *javaEnvironment) ignoreDefaults(doubt *shellscript.Error) {
 	e.notes.add(doubt.File, doubt.Line, shownCommand(doubt.Text), "the server ignores "+debianDefaults+": "+doubt.Why, fix)
 	text, _ := e.script(debianDefaults) // the note says if it cannot be read
 	for _, p := range apparentOptions(debianDefaults, text) {
-		if zkscripts.RequiresLogin(p.key, p.value) {
+		if asksForProtection(p) {
 			e.ignored = append(e.ignored, ignoredOption{p, "the server cannot evaluate this file", fix})
 		}
 	}
@@ -70,7 +69,7 @@ func (e *javaEnvironment) removedByDefaults(plain, all []property) (removed []pr
 			continue
 		}
 		value, kept := after[p.key]
-		turnedOff := zkscripts.RequiresLogin(p.key, p.value) && !strings.EqualFold(value, "true")
+		turnedOff := asksForProtection(p) && !strings.EqualFold(value, "true")
 		if kept && !turnedOff {
 			continue
 		}

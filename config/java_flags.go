@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/shellscript"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 )
 
 // shellFiles are the files beside a zoo.cfg in which ZooKeeper's start script finds Java's command line;
@@ -93,7 +92,7 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 			continue
 		}
 		report := &warnings
-		if zkscripts.RequiresLogin(o.key, o.value) && !e.isWritten(o.property) {
+		if asksForProtection(o.property) && !e.isWritten(o.property) {
 			report = &mistakes
 		}
 		report.add(o.file, o.line, o.shown(), o.why, o.fix)
@@ -115,6 +114,12 @@ func explainDoubt(doubt *shellscript.Error) Problems {
 		fix = "make it readable for the server's user"
 	}
 	return Problems{{doubt.File, doubt.Line, shownCommand(doubt.Text), doubt.Why, fix}}
+}
+
+// asksForProtection reports whether an option makes logins mandatory.
+func asksForProtection(p property) bool {
+	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
+	return (name == "sessionRequireClientSASLAuth" || name == "enforce.auth.enabled") && strings.EqualFold(p.value, "true")
 }
 
 // isWritten reports whether the zoo.cfg gives an option's setting the same value.

@@ -3,8 +3,6 @@ package serve
 import (
 	"cmp"
 	"fmt"
-	"io"
-	"maps"
 	"os"
 	"path/filepath"
 
@@ -132,38 +130,6 @@ func leavesDataBehind(named, usual string) bool {
 	}
 	own, _, _ := server.HoldsData(p.Config.Data)
 	return !own
-}
-
-// useScriptsBesideLink makes the server read the java.env of the link's installation, as ZooKeeper does for a zoo.cfg in another
-// directory. Earlier versions read the one beside that zoo.cfg, so that one still counts if it has settings.
-func useScriptsBesideLink(zoocfg string, stderr io.Writer) error {
-	beside := zkscripts.BesideLink()
-	if beside == "" {
-		return nil
-	}
-	theirs, err := config.JavaSettings(filepath.Join(beside, filepath.Base(zoocfg)))
-	if err != nil {
-		return err
-	}
-	without, _ := config.JavaSettings(filepath.Join(beside, "no such directory", filepath.Base(zoocfg))) // the environment alone
-	if maps.Equal(theirs, without) {
-		return nil
-	}
-	ours, err := config.JavaSettings(zoocfg)
-	if err != nil { // the file may ask for a login
-		return err
-	}
-	if maps.Equal(ours, without) || maps.Equal(ours, theirs) {
-		return os.Setenv("ZOOCFGDIR", beside)
-	}
-	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", beside, filepath.Dir(zoocfg))
-	for key, value := range theirs {
-		if zkscripts.RequiresLogin(key, value) && !zkscripts.RequiresLogin(key, ours[key]) {
-			return fmt.Errorf("%s, and only the first has %s=%s; name the directory with --config", conflict, key, value)
-		}
-	}
-	_, _ = fmt.Fprintf(stderr, "warning: %s; using the second, unlike ZooKeeper; name the directory with --config\n", conflict)
-	return nil
 }
 
 func sameFile(a, b string) bool {

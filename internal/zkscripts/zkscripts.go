@@ -1,6 +1,5 @@
 // Package zkscripts finds the directories in which ZooKeeper's scripts look for settings, for the links zkServer.sh and zkCli.sh.
 // They depend on where the link is, or on the container image, and never on the working directory.
-// It also knows which Java options in these settings must never be ignored.
 package zkscripts
 
 import (

@@ -13,25 +13,34 @@ import (
 func TestScriptsForANamedFile(t *testing.T) {
 	const (
 		login    = "-Dzookeeper.sessionRequireClientSASLAuth=true"
+		enforce  = "JVMFLAGS='-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes='"
 		password = "-Djavax.net.ssl.trustStorePassword=$(cat password)"
 		other    = "JVMFLAGS=-Djute.maxbuffer=4000000"
 	)
 	defer func(program string) { os.Args[0] = program }(os.Args[0])
 	for _, test := range []struct {
-		besideLink, besideFile, refusal string
-		usesOwn                         bool // the file beside the zoo.cfg, as 0.4.0 does
+		besideLink, besideFile, zoocfg, refusal string
+		usesOwn                                 bool // the file beside the zoo.cfg, as 0.4.0 does
 	}{
 		{besideLink: "JVMFLAGS=" + password},
 		{besideLink: other + "\nKAFKA_OPTS=" + login},
 		{besideLink: other, besideFile: "JVMFLAGS=" + login + "\nSERVER_JVMFLAGS=" + password, usesOwn: true},
-		{besideLink: "JVMFLAGS=" + login, besideFile: other + "\nSERVER_JVMFLAGS=" + login, usesOwn: true},
-		{besideLink: "JVMFLAGS=" + login, besideFile: other, refusal: "only the first has " + login},
+		{besideLink: enforce + "digest,ip", besideFile: enforce + "digest", usesOwn: true},
+		{besideLink: enforce + "digest", besideFile: other, zoocfg: "enforce.auth.enabled=true\nenforce.auth.schemes=digest", usesOwn: true},
+		{besideLink: enforce + "digest", besideFile: other, refusal: "requires a login with digest"},
+		{besideLink: enforce + "digest", besideFile: enforce + "ip", refusal: "requires a login with digest"},
+		{besideLink: "JVMFLAGS=" + login, besideFile: other, refusal: "SASL is required"},
 		{besideLink: other, besideFile: "JVMFLAGS=" + login + "\nexport JAVA_TOOL_OPTIONS=$(agent)", refusal: "cannot evaluate"},
 	} {
 		dir := t.TempDir()
-		for name, text := range map[string]string{"bin/zkServer.sh": "", "conf/java.env": test.besideLink, "own/java.env": test.besideFile} {
+		for name, text := range map[string]string{
+			"bin/zkServer.sh": "",
+			"conf/java.env":   test.besideLink,
+			"own/java.env":    test.besideFile,
+			"own/zoo.cfg":     "clientPort=2181\ndataDir=" + dir + "\n" + test.zoocfg,
+		} {
 			file := filepath.Join(dir, name)
-			if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil {
+			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 				t.Fatal(err)
 			}
 			if err := os.WriteFile(file, []byte(text), 0o700); err != nil {

@@ -37,6 +37,9 @@ func useScriptsBesideLink(zoocfg string, stderr io.Writer) error {
 		return os.Setenv("ZOOCFGDIR", beside)
 	}
 	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", beside, filepath.Dir(zoocfg))
+	if waivesCertificates(ours, theirs) {
+		return fmt.Errorf("%s, so name the directory with --config: only %s requires a certificate", conflict, beside)
+	}
 	if mentionsLogins(theirs) {
 		if err := checkLoginsKept(zoocfg, beside); err != nil {
 			return fmt.Errorf("%s, so name the directory with --config: %w", conflict, err)
@@ -44,6 +47,16 @@ func useScriptsBesideLink(zoocfg string, stderr io.Writer) error {
 	}
 	_, _ = fmt.Fprintf(stderr, "warning: %s; using the second, unlike ZooKeeper; name the directory with --config\n", conflict)
 	return nil
+}
+
+// waivesCertificates reports whether only theirs require a certificate of clients or of other servers. Without an option, it is required.
+func waivesCertificates(ours, theirs map[string]string) bool {
+	for _, key := range []string{"-Dzookeeper.ssl.clientAuth", "-Dzookeeper.ssl.quorum.clientAuth"} {
+		if strings.EqualFold(theirs[key], "need") && ours[key] != "" && !strings.EqualFold(ours[key], "need") {
+			return true
+		}
+	}
+	return false
 }
 
 // mentionsLogins reports whether Java's options have a say in which logins are mandatory.

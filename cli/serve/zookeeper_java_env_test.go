@@ -12,10 +12,11 @@ import (
 // TestScriptsForANamedFile: with a path on its command line, the link drops no login, and refuses no option that does no harm.
 func TestScriptsForANamedFile(t *testing.T) {
 	const (
-		login    = "-Dzookeeper.sessionRequireClientSASLAuth=true"
-		enforce  = "JVMFLAGS='-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes='"
-		password = "-Djavax.net.ssl.trustStorePassword=$(cat password)"
-		other    = "JVMFLAGS=-Djute.maxbuffer=4000000"
+		login      = "-Dzookeeper.sessionRequireClientSASLAuth=true"
+		enforce    = "JVMFLAGS='-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes='"
+		clientAuth = "JVMFLAGS=-Dzookeeper.ssl.clientAuth="
+		password   = "-Djavax.net.ssl.trustStorePassword=$(cat password)"
+		other      = "JVMFLAGS=-Djute.maxbuffer=4000000"
 	)
 	defer func(program string) { os.Args[0] = program }(os.Args[0])
 	for _, test := range []struct {
@@ -25,6 +26,8 @@ func TestScriptsForANamedFile(t *testing.T) {
 		{besideLink: "JVMFLAGS=" + password},
 		{besideLink: other + "\nKAFKA_OPTS=" + login},
 		{besideLink: other, besideFile: "JVMFLAGS=" + login + "\nSERVER_JVMFLAGS=" + password, usesOwn: true},
+		{besideLink: clientAuth + "need", besideFile: other, usesOwn: true},
+		{besideLink: clientAuth + "need", besideFile: clientAuth + "none", refusal: "requires a certificate"},
 		{besideLink: enforce + "digest,ip", besideFile: enforce + "digest", usesOwn: true},
 		{besideLink: enforce + "digest", besideFile: other, zoocfg: "enforce.auth.enabled=true\nenforce.auth.schemes=digest", usesOwn: true},
 		{besideLink: enforce + "digest", besideFile: other, refusal: "requires a login with digest"},

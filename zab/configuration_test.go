@@ -3,6 +3,7 @@ package zab
 import (
 	"bytes"
 	"errors"
+	"math/bits"
 	"reflect"
 	"slices"
 	"strings"
@@ -71,5 +72,28 @@ func TestMembersThatDoNotEncodeAreRefused(t *testing.T) {
 	members = append(members, Member{ID: 4, Address: strings.Repeat("a", 70_000)})
 	if err := c.Reconfigure(members, 0, 0); !errors.Is(err, ErrReconfigMembers) {
 		t.Errorf("an address of 70,000 bytes: %v", err)
+	}
+}
+
+// TestObserversHaveNoPartInAQuorum tries every subset of three voters and two observers, which together have another majority.
+func TestObserversHaveNoPartInAQuorum(t *testing.T) {
+	c := &Configuration{Members: []Member{{ID: 1, Voter: true}, {ID: 2}, {ID: 3, Voter: true}, {ID: 4}, {ID: 5, Voter: true}}}
+	const voters = 0b10101
+	record := zxid.New(1, 1)
+	for subset := range uint(1) << len(c.Members) {
+		has := func(m *Member) bool { return subset&(1<<(m.ID-1)) != 0 }
+		want := bits.OnesCount(subset&voters) >= 2
+		if got := c.Quorum(has); got != want {
+			t.Errorf("members %05b are a quorum: got %v, want %v", subset, got, want)
+		}
+		reached := c.reached(func(m *Member) zxid.Zxid {
+			if has(m) {
+				return record
+			}
+			return 0
+		})
+		if got := reached == record; got != want {
+			t.Errorf("members %05b commit a record: got %v, want %v", subset, got, want)
+		}
 	}
 }

@@ -189,6 +189,11 @@ func TestGuestsAndObserversDoNotCount(t *testing.T) {
 	s.Step(4, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
 	s.Step(5, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
 	s.committedIs(before, "an observer and a guest have the write")
+
+	s.Propose(write)
+	s.run()
+	s.acks(s.Last(), 2)
+	s.committedIs(s.Last(), "two of three voters have the write, without the observer")
 }
 
 // Rule removed-leader-hands-over: a leader that is not in the new configuration proposes nothing

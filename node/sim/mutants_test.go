@@ -199,12 +199,12 @@ func (m *mutant) notice(t *testing.T) string {
 // stages returns the tests for a mutant of some packages, with the quick and likely ones first. Each is a name, followed by
 // arguments for go test.
 func stages(touched []string) [][]string {
-	all := [][]string{append([]string{"a test", "-skip=RandomWalk"}, touched...)}
+	all := [][]string{append([]string{"a test", "-skip=RandomWalk|TestSearch$"}, touched...)}
 	inNode := strings.HasPrefix(touched[0], "./node/")
 	if inNode {
 		all = append(all, []string{"a test of the engine", "./node/engine", "./node/replica"})
 	} else {
-		all = append(all, []string{"the random walk", "./zab", "-run=RandomWalk"})
+		all = append(all, []string{"a short walk or search", "./zab", "-run=RandomWalk|TestSearch$"})
 	}
 	all = append(all, []string{"a scenario", "./node/sim", "-skip=Seeds|Mutants"})
 	if inNode {

@@ -68,11 +68,12 @@ func TestClientsWaitForTheTakeOver(t *testing.T) {
 			err = fmt.Errorf("session %x continues as %x", id, got)
 		}
 		session <- err
+		_ = ended.Close() // ends Accept, if the client was sent away
 	}()
 	for i := range 4 {
 		conn, err := ended.Accept()
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%v; the client got: %v", err, <-session)
 		}
 		_, _ = conn.Read(make([]byte, 100))
 		if i < 3 { // a ZooKeeper server without a leader closes most connections, but does not answer others

@@ -133,3 +133,30 @@ func TestCopyIsTakenBack(t *testing.T) {
 		}
 	}
 }
+
+// TestCopyLeavesSessionsToTheOriginal: their clients are not heard here. The tree refuses to close such a session, but not if the
+// take-over is ordered first.
+func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
+	const id, timeout = 1<<56 | 5, 4000
+	s := newSolo(t, zab.DefaultCounterLimit)
+	apply := func(req *wire.MirrorRequest) {
+		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpMirror, Origin: 1,
+			Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: req.Append(nil)}))
+		for s.ready(); len(s.disk) > 0; s.ready() {
+			s.write(len(s.disk))
+		}
+	}
+	apply(&wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true})
+	session := wire.MirrorSession{ID: id, TimeoutMs: timeout}
+	apply(&wire.MirrorRequest{Step: wire.MirrorSessions, Copy: int64(s.State().Zxid), Entries: session.Append(nil)})
+	if !s.State().Tree.FromOriginal(id) {
+		t.Fatal("the session was not copied")
+	}
+
+	s.startExpiry() // as if this server had just become leader
+	for began := s.now; s.now < began+2*timeout; {
+		if s.tick(); len(s.disk) > 0 {
+			t.Fatalf("the copy proposes a record after %d ms", s.now-began)
+		}
+	}
+}

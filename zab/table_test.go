@@ -221,3 +221,12 @@ func TestAddressesAreCompletedLater(t *testing.T) {
 		t.Error("the members change again")
 	}
 }
+
+// Only a follower's introduction has the hash of its table.
+func TestFollowerWithANewTableConnectsAgain(t *testing.T) {
+	s := servingFollower(t)
+	s.SetTable(s.opt.Table, s.opt.TableHash+1)
+	if s.Linked() {
+		t.Error("the follower keeps the link on which it has named its old table")
+	}
+}

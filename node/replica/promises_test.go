@@ -98,3 +98,18 @@ func TestRefusedReconfigurations(t *testing.T) {
 		}
 	}
 }
+
+// Origins send their writes again after a change of leader. If a later term proposed the old queue too, they would be carried out twice.
+func TestQueueEndsWithTheTerm(t *testing.T) {
+	s := newSolo(t, zab.DefaultCounterLimit)
+	for _, path := range []string{"/a", "/b", "/c", "/d"} {
+		s.submit(path)
+	}
+	if len(s.order.waiting) == 0 {
+		t.Fatal("no write waits for the batch in flight")
+	}
+	s.handleEvents([]zab.Event{{Kind: zab.BecameLooking}})
+	if len(s.order.waiting) > 0 {
+		t.Error("writes still wait after the end of the term")
+	}
+}

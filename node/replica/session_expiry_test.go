@@ -160,3 +160,30 @@ func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
 		}
 	}
 }
+
+// TestSessionWaitsForItsAttach: a client can send nothing until it has its answer. From then on, its timeout runs again.
+func TestSessionWaitsForItsAttach(t *testing.T) {
+	const timeout = 200
+	s := newSolo(t, zab.DefaultCounterLimit)
+	body := tree.AppendSessionBody(nil, timeout, [wire.PasswordBytes]byte{1}, 1)
+	sessionsAfter := func(wait clock.Millis) int { // the disk completes nothing meanwhile
+		for began := s.now; s.now < began+wait; {
+			s.tick()
+		}
+		for s.ready(); len(s.disk) > 0; s.ready() {
+			s.write(len(s.disk))
+		}
+		return s.State().Tree.SessionCount()
+	}
+	s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1, Body: body}))
+	sessionsAfter(0)
+	for session := range s.State().Tree.SessionsAfter(0) {
+		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Session: session.ID, Body: body}))
+	}
+	if sessionsAfter(2*timeout) != 1 {
+		t.Fatal("the session has expired while its attach was in flight")
+	}
+	if sessionsAfter(2*timeout) != 0 {
+		t.Error("the session does not expire after its attach")
+	}
+}

@@ -209,3 +209,25 @@ func TestCapacity(t *testing.T) {
 		t.Errorf("write within the capacity: %v", err)
 	}
 }
+
+func TestWriteFileIsDurable(t *testing.T) {
+	seen := outcomes(t, func(m *Memory) {
+		must(t, WriteFile(m, "/d/a", []byte("old")))
+		must(t, WriteFile(m, "/d/a", []byte("new")))
+	})
+	if len(seen) != 1 || !seen["new"] {
+		t.Errorf("after a power cut: got %v, want only the new content", seen)
+	}
+}
+
+func TestFailedWriteFileKeepsTheOldContent(t *testing.T) {
+	m := NewMemory()
+	m.SetCapacity(1000)
+	must(t, WriteFile(m, "/a", []byte("old")))
+	if err := WriteFile(m, "/a", make([]byte, 2000)); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v, want ENOSPC", err)
+	}
+	if got, err := ReadFile(m, "/a", 2000); string(got) != "old" {
+		t.Errorf("got %q, %v; want the old content", got, err)
+	}
+}

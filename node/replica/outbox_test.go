@@ -178,6 +178,11 @@ func TestNothingIsResentAfterAnOldLeader(t *testing.T) {
 	o.reconnect(false)
 	o.commit(o.expect(aBarrier)...)
 	o.expect(12)
+	o.reconnect(true) // now an old leader has had that write, too
+	o.commit(o.expect(aBarrier)...)
+	if o.expect(); !slices.Equal(o.abandoned, []uint64{21, 12}) {
+		t.Errorf("requests %v are abandoned, want 21 and 12", o.abandoned)
+	}
 }
 
 // An old leader may lose a write and order the next. The client of the first must not wait for ever.

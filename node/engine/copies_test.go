@@ -1,0 +1,35 @@
+package engine
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Rule copies-do-not-vote: a leader acknowledges nothing, so only its heartbeats tell the others what its disk has.
+func TestHeartbeatsExposeAnOlderCopy(t *testing.T) {
+	m := boot(t, vfs.NewMemory(), nil, row(1), row(2))
+	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{
+		{ID: 1, Voter: true, Address: row(1).Row, Incarnation: zab.Incarnation{1}},
+		{ID: 2, Voter: true, Address: row(2).Row, Incarnation: zab.Incarnation{2}},
+	}}
+	m.e.members.roster.change(func(r *roster.Roster) {
+		r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return false })
+	})
+	hello := peer.Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Boot: roster.RunNumber(1, 0), Progress: zxid.New(3, 5)}
+	if _, err := m.e.Greet(&hello); err != nil {
+		t.Fatal(err)
+	}
+	m.e.ElectionMessage(&election.Message{Kind: election.Heartbeat, From: 2, Last: zxid.New(3, 10)})
+
+	hello.Boot = roster.RunNumber(2, 0)
+	if _, err := m.e.Greet(&hello); !errors.As(err, new(*roster.OlderCopyError)) {
+		t.Errorf("a new run without the last five records: got %v, want it refused as an older copy", err)
+	}
+}

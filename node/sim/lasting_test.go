@@ -157,7 +157,12 @@ func TestDrainOfASlowLeader(t *testing.T) {
 			t.Errorf("complete %v, still leads %v", complete, leader.core().IsLeader())
 		}
 	})
-	w.await(t, "the client has left", func() bool { return !leader.hasClients() })
+	w.await(t, "the client has left", func() bool {
+		if leader.hasClients() && !leader.core().CanPropose() {
+			t.Fatal("the leader hands over before its client has left")
+		}
+		return !leader.hasClients()
+	})
 	if _, epoch := leader.core().Leader(); epoch != leader.core().Last().Epoch() || len(w.check.deposed) > 0 {
 		t.Errorf("the client has waited for a change of leader: epoch %d, deposed %v", epoch, w.check.deposed)
 	}

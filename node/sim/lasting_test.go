@@ -84,6 +84,14 @@ func TestPriority(t *testing.T) {
 	}
 }
 
+// Rule stuck-leader-steps-aside: the others are a quorum without it.
+func TestLeaderWithAHangingDiskIsReplaced(t *testing.T) {
+	w := apart(t, 4, 2_000)
+	old := w.leader()
+	old.frozen = true
+	w.await(t, "another server leads", func() bool { return w.check.leading != old.id })
+}
+
 // While all disks hang, no other server could lead better. A session that is being attached waits for them, and does not expire.
 func TestAllDisksHang(t *testing.T) {
 	w := apart(t, 4, 2_000)

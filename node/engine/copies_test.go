@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Rule copies-do-not-vote: a leader acknowledges nothing, so only its heartbeats tell the others what its disk has.
+// Rule copies-do-not-vote: a server's heartbeats tell the others what its disk has, even if it acknowledges nothing to them.
 func TestHeartbeatsExposeAnOlderCopy(t *testing.T) {
 	m := boot(t, vfs.NewMemory(), nil, row(1), row(2))
 	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{

@@ -180,7 +180,8 @@ func TestNothingIsResentAfterAnOldLeader(t *testing.T) {
 	o.expect(12)
 	o.reconnect(true) // now an old leader has had that write, too
 	o.commit(o.expect(aBarrier)...)
-	if o.expect(); !slices.Equal(o.abandoned, []uint64{21, 12}) {
+	o.expect()
+	if !slices.Equal(o.abandoned, []uint64{21, 12}) {
 		t.Errorf("requests %v are abandoned, want 21 and 12", o.abandoned)
 	}
 }

@@ -155,7 +155,8 @@ func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
 
 	s.startExpiry() // as if this server had just become leader
 	for began := s.now; s.now < began+2*timeout; {
-		if s.tick(); len(s.disk) > 0 {
+		s.tick()
+		if len(s.disk) > 0 {
 			t.Fatalf("the copy proposes a record after %d ms", s.now-began)
 		}
 	}

@@ -12,8 +12,9 @@ const (
 
 	// Servers up to 0.4.0 do not know the following, and answer with a marshalling error.
 
-	RefusedReserve // the session may use the reserve of a full tree, but other sessions have used it up
-	RefusedShare   // it would create an ephemeral znode or a container, but the session has used up its share of the reserve
+	RefusedReserve   // the session may use the reserve of a full tree, but other sessions have used it up
+	RefusedShare     // it would create an ephemeral znode or a container, but the session has used up its share of the reserve
+	RefusedOvertaken // it would attach a session, but its origin did not know the latest attach of that session
 )
 
 // Refuse returns a transaction that fails in the place of an encoded one; nil if that is malformed.

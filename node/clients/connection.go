@@ -130,6 +130,9 @@ type Conn struct {
 	// index.
 	waitsForIndex bool
 
+	// attachAgain is set from when the leader's refusal of an attach is applied until the connection's next step.
+	attachAgain bool
+
 	// leftToSender is set if the first request in the queue could be answered, but the current step had no state lock,
 	// no budget or no room in the output for it. The sender answers it once the output is sent.
 	leftToSender bool

@@ -161,6 +161,10 @@ func (c *Conn) attach() worker.State {
 	switch {
 	case c.stage >= draining:
 		return c.end()
+	case c.attachAgain:
+		c.attachAgain = false
+		c.hello.submitted = false
+		return worker.Again
 	case !c.connected:
 		return c.wait()
 	}
@@ -193,6 +197,17 @@ func (c *Conn) submitSession(h *hello) {
 	c.s.loop.Submit(tree.AppendFramed(nil, &txn))
 	c.mu.Unlock()
 	c.s.loop.Wake(false) // many clients may connect at once; let the loop order them together
+}
+
+// attachOvertaken handles an attach that the leader has refused, because another one came first. Only the client knows which of the
+// two it wants, so this one is repeated only while the client is sure to wait for it. mu is held.
+func (c *Conn) attachOvertaken() {
+	if c.givenUp(c.s.host.Now()) {
+		c.closeWhenSent()
+		return
+	}
+	c.attachAgain = true
+	c.resume()
 }
 
 // established handles the result of submitSession or of an upgrade. The state is locked, and mu is held.

@@ -161,6 +161,7 @@ func (c *Conn) refusedByLeader(why tree.Refusal, res *tree.Result) {
 			"delete the znode and create it again", refusal{client: c.remote})
 	case tree.RefusedTooLong:
 		c.s.refused("a write was refused, because it is too long for the log", refusal{client: c.remote})
+	case tree.RefusedOvertaken: // never a write
 	}
 }
 

@@ -23,8 +23,12 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 	case tree.OpCreateSession:
 		c.established(res)
 	case tree.OpAttachSession:
-		s.Counters.Renewed.Add(1)
-		c.established(res)
+		if why, refused := txn.Refused(); refused && why == tree.RefusedOvertaken {
+			c.attachOvertaken()
+		} else {
+			s.Counters.Renewed.Add(1)
+			c.established(res)
+		}
 	default:
 		if s.opt.Audit != nil {
 			c.audit(txn, res)

@@ -12,7 +12,7 @@ import (
 
 // Kinds of messages that a follower's replica sends to its leader's over the broadcast's links.
 const (
-	// TransactionRequest carries clients' framed transactions.
+	// TransactionRequest carries clients' framed transactions. Seq is the last record that the sender has applied.
 	TransactionRequest zab.Kind = leaderport.TransactionRequest
 	// SessionTouch carries the sessions whose clients were active recently, as u64 each.
 	SessionTouch zab.Kind = leaderport.SessionTouch
@@ -46,7 +46,9 @@ func (r *Replica) Message(id zab.LinkID, m *zab.Message) {
 func (r *Replica) fromFollower(m *zab.Message) {
 	switch m.Kind {
 	case TransactionRequest:
-		tree.EachFramed(m.Payload, r.propose)
+		tree.EachFramed(m.Payload, func(txn []byte) {
+			r.propose(r.refuseOvertaken(txn, zxid.Zxid(m.Seq)))
+		})
 	case SessionTouch:
 		r.touch(m.Payload)
 	case ElectionCall:
@@ -86,6 +88,6 @@ func (r *Replica) sendForward() {
 	if len(r.forward) == 0 {
 		return
 	}
-	r.core.SendToLeader(zab.Message{Kind: TransactionRequest, Payload: slices.Clip(r.forward)})
+	r.core.SendToLeader(zab.Message{Kind: TransactionRequest, Seq: uint64(r.state.Zxid), Payload: slices.Clip(r.forward)})
 	r.forward = r.forward[len(r.forward):] // the message owns these bytes now
 }

@@ -60,9 +60,7 @@ func (r *Replica) propose(txn []byte) {
 	if len(txn) < tree.TransactionBytesMin {
 		return
 	}
-	if tree.TransactionOp(txn) == tree.OpAttachSession {
-		r.noteAttach(txn)
-	}
+	r.noteAttach(txn)
 	o := &r.order
 	if len(o.waiting) == 0 && o.mayOrder(r.core) {
 		done := r.proposeNow(txn)

@@ -3,6 +3,7 @@ package replica
 import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a
@@ -29,10 +30,11 @@ type expiry struct {
 }
 
 type deadline struct {
-	timeout  clock.Millis
-	heard    clock.Millis
-	bucket   int64
-	attaches int // ordered, but not applied
+	timeout    clock.Millis
+	heard      clock.Millis
+	bucket     int64
+	attaches   int       // ordered, but not applied
+	lastAttach zxid.Zxid // the last one that this leader has applied; 0 for none
 }
 
 func newExpiry(granule, now clock.Millis) *expiry {
@@ -61,6 +63,19 @@ func (e *expiry) attaching(session uint64, more int) {
 	if d := e.sessions[session]; d != nil {
 		d.attaches = max(0, d.attaches+more)
 	}
+}
+
+// attached notes that record z has attached a session.
+func (e *expiry) attached(session uint64, z zxid.Zxid) {
+	if d := e.sessions[session]; d != nil {
+		d.lastAttach = z
+	}
+}
+
+// attachedAfter reports whether a record after z has attached a session, or is about to.
+func (e *expiry) attachedAfter(session uint64, z zxid.Zxid) bool {
+	d := e.sessions[session]
+	return d != nil && (d.attaches > 0 || d.lastAttach > z)
 }
 
 // touch restarts a session's timeout. It returns false if the session has no deadline.

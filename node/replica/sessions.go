@@ -44,22 +44,6 @@ func (r *Replica) heardFrom(session uint64) {
 	}
 }
 
-// noteAttach keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent,
-// but waits for the answer.
-func (r *Replica) noteAttach(encoded []byte) {
-	if r.expiry == nil {
-		return
-	}
-	var txn tree.Transaction
-	if err := tree.DecodeTransaction(encoded, &txn); err != nil {
-		return
-	}
-	if r.state.Tree.MayAttach(&txn) {
-		r.heardFrom(txn.Session)
-		r.expiry.attaching(txn.Session, 1)
-	}
-}
-
 // expireMax limits the sessions that one tick expires. The next ticks expire the rest.
 const expireMax = 1000
 
@@ -113,6 +97,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
 		r.heardFrom(txn.Session)
 		r.expiry.attaching(txn.Session, -1)
+		r.expiry.attached(txn.Session, r.state.Zxid)
 	}
 	if res.Failed() {
 		return

@@ -44,7 +44,6 @@ func (w *World) finish() {
 		w.run(3_000_000) // let slow operations finish
 		w.demandProgress(healthy)
 	} else {
-		w.awaitHeldUpMessages()
 		probe := w.startProbe(healthy)
 		w.demandAnswers(healthy, probe)
 		w.demandDrain(w.split(42))
@@ -59,19 +58,10 @@ func (w *World) finish() {
 	}
 }
 
-// settleUs is how long slow operations may take to finish before demandAnswers counts the cluster as undisturbed.
-const settleUs = 3_000_000
-
-// awaitHeldUpMessages makes sure that what a fault has held up arrives at least a second before the cluster counts as undisturbed.
-// It may be a request to continue a session, which still ends that session's newer connection.
-func (w *World) awaitHeldUpMessages() {
-	w.run(max(0, w.healedAt+1_000_000-settleUs-w.sched.now))
-}
-
 // demandAnswers runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
 func (w *World) demandAnswers(healthy []*server, probe *probe) {
 	clear(w.slowness)
-	w.run(settleUs)
+	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
 	w.calm, w.calmSince = true, w.sched.now
 	w.changeUnnoticed(w.split(15))

@@ -1,0 +1,58 @@
+package clients
+
+import (
+	"testing"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// A client must never get the leader's refusal as an answer, because it would conclude that its session has expired.
+func TestOvertakenAttachIsRepeatedWhileAwaited(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		waited   time.Duration
+		hungUp   bool
+		repeated bool
+	}{
+		{name: "the client waits", repeated: true},
+		{name: "it has hung up", hungUp: true},
+		{name: "it may have given up", waited: 2 * leaderSoon},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			v := newServer(t)
+			first, second := v.dial(), v.dial()
+			session := first.hello(wire.ConnectResponse{})
+			req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:]}
+			second.in = wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
+			for second.step() {
+			}
+			attach, _, ok := tree.CutFramed(v.submits)
+			if !ok {
+				t.Fatal("no attach was submitted")
+			}
+
+			v.submits = tree.Frame(nil, tree.Refuse(attach, tree.RefusedOvertaken))
+			v.now += c.waited
+			second.hungUp = c.hungUp
+			v.settle()
+
+			if first.ended != c.repeated {
+				t.Errorf("the session's other connection has ended: %t, want %t", first.ended, c.repeated)
+			}
+			if !c.repeated {
+				if ended := second.ended || second.closed; !ended || len(second.out) > 0 {
+					t.Errorf("the connection has ended: %t, after %d bytes; want its end without an answer", ended, len(second.out))
+				}
+				return
+			}
+			if got := second.welcome().SessionID; got != session.SessionID {
+				t.Errorf("the client got session %x, want %x", got, session.SessionID)
+			}
+			if got := second.call(wire.OpCreate, create("/a", 1)); got != "0" {
+				t.Errorf("its first write fails with error %s", got)
+			}
+		})
+	}
+}

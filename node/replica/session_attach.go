@@ -1,0 +1,47 @@
+package replica
+
+import (
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// refuseOvertaken returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
+// itself. seen is the last record that the follower had applied by then.
+//
+// While a link holds up an attach, its client may give up and continue the session elsewhere. So the leader refuses an attach if
+// the follower did not know the session's latest one (rule no-attach-for-a-client-that-left). The follower asks again if its client
+// still waits. For followers up to 0.4.0, seen is 0. They get no refusal, because they would tell the client that its session has
+// expired.
+func (r *Replica) refuseOvertaken(encoded []byte, seen zxid.Zxid) []byte {
+	if seen == 0 {
+		return encoded
+	}
+	session, ok := r.attachedBy(encoded)
+	if !ok || !r.expiry.attachedAfter(session, seen) {
+		return encoded
+	}
+	r.heardFrom(session)
+	return tree.Refuse(encoded, tree.RefusedOvertaken)
+}
+
+// noteAttach keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent,
+// but waits for the answer.
+func (r *Replica) noteAttach(encoded []byte) {
+	if session, ok := r.attachedBy(encoded); ok {
+		r.heardFrom(session)
+		r.expiry.attaching(session, 1)
+	}
+}
+
+// attachedBy returns the session that a transaction will attach. ok is false for any other transaction, and while this server does
+// not keep the deadlines of sessions.
+func (r *Replica) attachedBy(encoded []byte) (session uint64, ok bool) {
+	if r.expiry == nil || len(encoded) < tree.TransactionBytesMin || tree.TransactionOp(encoded) != tree.OpAttachSession {
+		return 0, false
+	}
+	var txn tree.Transaction
+	if err := tree.DecodeTransaction(encoded, &txn); err != nil {
+		return 0, false
+	}
+	return txn.Session, r.state.Tree.MayAttach(&txn)
+}

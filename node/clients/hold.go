@@ -88,7 +88,7 @@ func (s *Service) Awaited(txn *tree.Transaction) bool {
 func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if txn.Op == tree.OpAttachSession && c.givenUp(c.s.host.Now()) {
+	if txn.Op == tree.OpAttachSession && (c.givenUp(c.s.host.Now()) || c.hungUp()) {
 		c.cut() // it would take the session away from the client's new connection
 	}
 	return c.stage < draining

@@ -96,17 +96,25 @@ func TestReportIsRepeatedAfterABreak(t *testing.T) {
 	}
 }
 
-// A client that has waited long may be on another server by now. A late attach would take its session away from there.
+// A client that has hung up, or waited long, may be on another server by now. A late attach would take its session from there.
 func TestAbandonedAttachIsNotResent(t *testing.T) {
-	for waited, want := range map[time.Duration]bool{900 * time.Millisecond: true, 1100 * time.Millisecond: false} {
+	for _, c := range []struct {
+		waited          time.Duration
+		hungUp, awaited bool
+	}{
+		{waited: 900 * time.Millisecond, awaited: true},
+		{waited: 1100 * time.Millisecond},
+		{hungUp: true},
+	} {
 		v := newServer(t)
 		session := v.dial().hello(wire.ConnectResponse{})
 		p := v.dial()
 		p.ask(session)
 		attach := v.lose()
-		v.now += waited
-		if got := v.s.Awaited(attach); got != want || p.closed == want {
-			t.Errorf("after %v: awaited is %t, closed is %t", waited, got, p.closed)
+		v.now += c.waited
+		p.hungUp = c.hungUp
+		if got := v.s.Awaited(attach); got != c.awaited || p.closed == c.awaited {
+			t.Errorf("%+v: awaited is %t, closed is %t", c, got, p.closed)
 		}
 	}
 }

@@ -24,10 +24,7 @@ func TestOvertakenAttachIsRepeatedWhileAwaited(t *testing.T) {
 			v := newServer(t)
 			first, second := v.dial(), v.dial()
 			session := first.hello(wire.ConnectResponse{})
-			req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:]}
-			second.in = wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
-			for second.step() {
-			}
+			second.ask(session)
 			attach, _, ok := tree.CutFramed(v.submits)
 			if !ok {
 				t.Fatal("no attach was submitted")

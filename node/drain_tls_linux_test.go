@@ -107,9 +107,10 @@ func (c *tlsClient) becomeUnreachable() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	dropAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
+	// The server sends with a lower time to live. A packet filter would need root on some kernels.
+	const highestTTL = 255
 	raw.Control(func(fd uintptr) {
-		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &dropAll})
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, highestTTL)
 	})
 	if err != nil {
 		c.t.Fatal(err)

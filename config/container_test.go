@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -361,6 +362,30 @@ func TestLeftoverThatNamesTheData(t *testing.T) {
 		second, err := ChooseContainer(variables, afterStart(first, "/data", "/datalog"))
 		if err != nil || !strings.Contains(second.Text, "\nclientPort=2182\n") {
 			t.Errorf("%s: got %+v, %v", own, second, err)
+		}
+	}
+}
+
+// A volume that cannot be read may hold the data. A directory of the machine's own ZooKeeper must not keep a server from starting.
+func TestUnreadableDirectoryOfAnotherImage(t *testing.T) {
+	const closed = "/var/lib/zookeeper"
+	for _, volume := range []string{"", "/var", closed, closed + "/data", closed + "/log"} {
+		box, err := ChooseContainer([]string{"ZOO_DATA_DIR=/srv/data", "ZOO_DATA_LOG_DIR=/srv/log"}, ContainerFiles{
+			Read:    files(nil),
+			Mounted: func(dir string) bool { return dir == volume },
+			Holds: func(dir string) (own, zooKeepers bool, err error) {
+				if strings.HasPrefix(dir, closed) {
+					err = fs.ErrPermission
+				}
+				return false, false, err
+			},
+		})
+		if strings.HasPrefix(volume, closed) {
+			if !errors.Is(err, fs.ErrPermission) {
+				t.Errorf("with a volume at %s: got %v, want a refusal", volume, err)
+			}
+		} else if err != nil || len(box.Warnings) == 0 {
+			t.Errorf("with a volume at %q: got %+v, %v; want a start with a warning", volume, box, err)
 		}
 	}
 }

@@ -41,6 +41,9 @@ check: its exit status is 0 while the server serves clients.`,
 
 // runContainer runs a command of ZooKeeper's images.
 func runContainer(c *cobra.Command, command string, env *cluster.Environment) error {
+	if command == "-h" || command == "--help" {
+		return c.Help()
+	}
 	asked, err := chooseContainer()
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
@@ -50,8 +53,6 @@ func runContainer(c *cobra.Command, command string, env *cluster.Environment) er
 		return serveContainer(c.Context(), asked, env)
 	case "status", "zkServer.sh status":
 		return probeConfigured(c.Context(), containerConfig(asked), env)
-	case "-h", "--help":
-		return c.Help()
 	default:
 		return fmt.Errorf("%q is not a command of this image; for others, set the entry point to zabkeeper", command)
 	}

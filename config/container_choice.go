@@ -430,9 +430,9 @@ func (ch *containerChoice) checkOtherPlaces(l *layout) error {
 		}
 		own, zooKeepers, err := ch.files.Holds(dir)
 		switch {
-		case err != nil && !l.any && ch.isUnmountedDefault(dir):
+		case err != nil && !l.any && ch.isUnrelated(dir, l):
 			l.Warnings.add("", 0, dir, "this directory cannot be read, and the server starts without data in "+l.data,
-				"if it holds this server's data, stop the server, empty "+l.data+" and correct the permissions")
+				"if it holds this server's data, stop the server, move "+l.data+" away and correct the permissions")
 		case err != nil && !l.any:
 			return fmt.Errorf("%s has no data, and it is unknown whether %s has some: %w", l.data, dir, err)
 		case !own && !zooKeepers:
@@ -447,9 +447,12 @@ func (ch *containerChoice) checkOtherPlaces(l *layout) error {
 	return nil
 }
 
-// isUnmountedDefault reports whether dir is a default directory of an image that has no volume here. It may then belong to another
-// program: Debian's ZooKeeper has the same path as Confluent's image, and closes it to other users.
-func (ch *containerChoice) isUnmountedDefault(dir string) bool {
+// isUnrelated reports whether nothing suggests that dir has the data of a layout: the operator has named another directory, and dir is
+// only the default of an image without a volume. For example, Debian's ZooKeeper has the same path as Confluent's image.
+func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
+	if l.image != officialImage || l.data == l.place.data { // for the other images, data in their default wins over a variable
+		return false
+	}
 	for _, i := range images {
 		if dir == i.data || dir == i.log {
 			return !ch.hasVolume(i) && !ch.files.Mounted(dir)

@@ -369,10 +369,22 @@ func TestLeftoverThatNamesTheData(t *testing.T) {
 // A volume that cannot be read may hold the data. A directory of the machine's own ZooKeeper must not keep a server from starting.
 func TestUnreadableDirectoryOfAnotherImage(t *testing.T) {
 	const closed = "/var/lib/zookeeper"
-	for _, volume := range []string{"", "/var", closed, closed + "/data", closed + "/log"} {
-		box, err := ChooseContainer([]string{"ZOO_DATA_DIR=/srv/data", "ZOO_DATA_LOG_DIR=/srv/log"}, ContainerFiles{
+	const named = "ZOO_DATA_DIR=/srv/data"
+	for _, c := range []struct {
+		variables, volume string
+		starts            bool
+	}{
+		{variables: named, starts: true},
+		{variables: named, volume: "/var", starts: true},
+		{variables: named, volume: closed},
+		{variables: named, volume: closed + "/log"},
+		{variables: "ZOO_MY_ID=1", volume: "/data"},
+		{variables: "ZOOKEEPER_CLIENT_PORT=2181", volume: "/data"},
+		{variables: "ZOOKEEPER_CLIENT_PORT=2181 ZOOKEEPER_DATA_DIR=/srv/data"},
+	} {
+		box, err := ChooseContainer(strings.Fields(c.variables), ContainerFiles{
 			Read:    files(nil),
-			Mounted: func(dir string) bool { return dir == volume },
+			Mounted: func(dir string) bool { return dir == c.volume },
 			Holds: func(dir string) (own, zooKeepers bool, err error) {
 				if strings.HasPrefix(dir, closed) {
 					err = fs.ErrPermission
@@ -380,12 +392,12 @@ func TestUnreadableDirectoryOfAnotherImage(t *testing.T) {
 				return false, false, err
 			},
 		})
-		if strings.HasPrefix(volume, closed) {
+		if !c.starts {
 			if !errors.Is(err, fs.ErrPermission) {
-				t.Errorf("with a volume at %s: got %v, want a refusal", volume, err)
+				t.Errorf("%+v: got %v, want a refusal", c, err)
 			}
 		} else if err != nil || len(box.Warnings) == 0 {
-			t.Errorf("with a volume at %q: got %+v, %v; want a start with a warning", volume, box, err)
+			t.Errorf("%+v: got %+v, %v; want a start with a warning", c, box, err)
 		}
 	}
 }

@@ -230,14 +230,19 @@ func exportAndImport(v *visit, c *client.Client) {
 
 	v.open("#/tree/production")
 	v.sees("1 child")
-	choose := fmt.Sprintf(`(() => {
+	script := fmt.Sprintf(`(() => {
 		const chosen = new DataTransfer()
 		chosen.items.add(new File([%q], 'staging.json'))
 		const input = document.querySelector('input[type=file]')
+		if (!input) return false
 		input.files = chosen.files
 		input.dispatchEvent(new Event('change'))
+		return true
 	})()`, strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1))
-	v.run(choose)
+	choose := func() {
+		processes.Eventually(v, "the page accepts a file", func() bool { return v.run(script) == true })
+	}
+	choose()
 	v.sees("+ image: billing:4.3")
 	v.sees("− image: billing:4.2")
 	v.sees("+ image: search:1.0")
@@ -254,7 +259,7 @@ func exportAndImport(v *visit, c *client.Client) {
 	v.sees("the tree has changed since you read the differences")
 	v.click("Cancel")
 	v.sees("1 child")
-	v.run(choose)
+	choose()
 	v.sees("− theirs")
 	v.click("Apply 2 changes")
 	v.sees("2 children")

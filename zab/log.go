@@ -48,7 +48,7 @@ func (c *Core) appendProposal(m *Message, limit zxid.Zxid) bool {
 	}
 	for _, run := range m.Runs {
 		var err error
-		c.decoded, err = record.DecodeAll(run, reuse.Emptied(c.decoded))
+		c.decoded, err = record.DecodeAll(run, reuse.EmptiedBatch(c.decoded))
 		if err != nil {
 			return false
 		}

@@ -82,7 +82,7 @@ func (c *Core) flushAppends() {
 		return
 	}
 	if cap(c.spare) == 0 { // the next batch will probably be as long
-		c.spare = make([]record.Record, 0, min(len(records), reuse.CapacityMax))
+		c.spare = make([]record.Record, 0, min(len(records), reuse.BatchCapacityMax))
 	}
 	c.appended = c.spare
 	c.spare = nil
@@ -108,7 +108,7 @@ func (c *Core) onPersisted(op PersistOp) {
 		for i := range op.Records {
 			c.unsynced -= len(op.Records[i].Raw)
 		}
-		c.spare = reuse.Emptied(op.Records)
+		c.spare = reuse.EmptiedBatch(op.Records)
 	case PersistTruncate:
 		c.durable = op.Zxid
 	case PersistInstall:

@@ -119,7 +119,7 @@ func (r *Ready) emptied() Ready {
 		Close:        reuse.Emptied(r.Close),
 		ReadLog:      reuse.Emptied(r.ReadLog),
 		SendSnapshot: reuse.Emptied(r.SendSnapshot),
-		Deliver:      reuse.Emptied(r.Deliver),
+		Deliver:      reuse.EmptiedBatch(r.Deliver),
 		Grants:       reuse.Emptied(r.Grants),
 		Events:       reuse.Emptied(r.Events),
 	}

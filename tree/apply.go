@@ -253,19 +253,21 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 	}
 	c.cost += (len(req.Data) + n.dataBytes()) >> 10
 	c.note(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
-	t.changeData(c, n, req.Data, r.version+1)
+	t.changeData(c, n, req.Path, req.Data, r.version+1)
 	res.Stat = n.stat()
 	return wire.OK
 }
 
-// changeData replaces n's data and sets everything else that changes with it.
-func (t *Tree) changeData(c *change, n *znode, data []byte, version int32) {
+// changeData replaces n's data and sets everything else that changes with it. path is n's; the callers have it at hand, whereas the
+// tree would have to put it together.
+func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32) {
+	t.rememberPathHash(n, path)
 	t.open(n)
 	n.revise(revision{c.zxid, c.timeMs, version})
 	t.noteVersion(version)
 	t.seal(n)
 	t.replaceData(n, data, !c.undoable)
-	t.addEvents(c, wire.EventNodeDataChanged, n)
+	t.addDataEvent(c, n, path)
 }
 
 // findWritable finds a node by path, and checks the path and the client's permission.
@@ -375,7 +377,7 @@ func (t *Tree) setConfig(c *change, text []byte, res *Result) wire.ErrorCode {
 		return wire.OK
 	}
 	res.Config = text
-	t.changeData(c, n, append([]byte{}, text...), -1)
+	t.changeData(c, n, []byte(pathConfig), append([]byte{}, text...), -1)
 	res.Stat = n.stat()
 	return wire.OK
 }

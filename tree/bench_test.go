@@ -11,6 +11,7 @@ import (
 func benchTree(b *testing.B, nodes int) (*Tree, *Result) {
 	b.Helper()
 	t, res := New(), &Result{}
+	t.KeepEvents(8 << 20) // as a server does by default
 	txn := Transaction{Op: OpCreate, TimeMs: 1}
 	for i := range nodes {
 		txn.Body = createBody(fmt.Sprintf("/n%07d", i), strings.Repeat("x", 100), 0, openACL)

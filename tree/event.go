@@ -62,24 +62,29 @@ type pendingEvent struct {
 	parentACL *acl
 }
 
-// addEvents notes a change to n. For a delete, call it before the change.
+// addEvents notes that n was created, or is about to be deleted.
 func (t *Tree) addEvents(c *change, kind wire.EventType, n *znode) {
 	own := t.acls.byID[n.acl]
-	var parent *acl
-	if kind != wire.EventNodeDataChanged {
-		parent = t.acls.byID[n.parent().acl]
-	}
+	parent := t.acls.byID[n.parent().acl]
 	if c.recorded {
-		t.history.add(c, kind, n, own, parent)
+		var buffer [pathStackBytes]byte
+		t.history.add(c, kind, n.appendPath(buffer[:0]), own, parent)
 	}
-	if !c.watched {
-		return
+	if c.watched {
+		path := n.path()
+		t.events = append(t.events, pendingEvent{kind: kind, path: path, acl: own, parent: wire.Parent(path), parentACL: parent})
 	}
-	e := pendingEvent{kind: kind, path: n.path(), acl: own, parentACL: parent}
-	if parent != nil {
-		e.parent = wire.Parent(e.path)
+}
+
+// addDataEvent notes that the data of n, which has this path, has changed.
+func (t *Tree) addDataEvent(c *change, n *znode, path []byte) {
+	own := t.acls.byID[n.acl]
+	if c.recorded {
+		t.history.add(c, wire.EventNodeDataChanged, path, own, nil)
 	}
-	t.events = append(t.events, e)
+	if c.watched {
+		t.events = append(t.events, pendingEvent{kind: wire.EventNodeDataChanged, path: string(path), acl: own})
+	}
 }
 
 // fire notifies watchers of a transaction's steps in order. For each step it fires the data watches,

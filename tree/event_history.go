@@ -45,6 +45,12 @@ func (k *eventChunk) usedBytes() int64 {
 	return int64(len(k.events)*pastEventBytes+len(k.paths)) + k.aclBytes
 }
 
+// allocateLike gives an empty chunk a little more capacity than its predecessor has used, so that it seldom has to grow.
+func (k *eventChunk) allocateLike(previous *eventChunk) {
+	k.events = make([]pastEvent, 0, len(previous.events)*17/16)
+	k.paths = make([]byte, 0, len(previous.paths)*17/16)
+}
+
 func (k *eventChunk) pathStart(i int) uint32 {
 	if i == 0 {
 		return 0
@@ -134,14 +140,22 @@ func (h *eventHistory) openNext() {
 }
 
 // add notes a step of the current transaction. parent is nil for a change of data.
-func (h *eventHistory) add(c *change, kind wire.EventType, n *znode, own, parent *acl) {
+func (h *eventHistory) add(c *change, kind wire.EventType, path []byte, own, parent *acl) {
 	k := &h.open
-	k.paths = n.appendPath(k.paths)
-	e := pastEvent{zxid: c.zxid, clock: h.clock.now, acl: k.slotOf(own), pathEnd: uint32(len(k.paths)), kind: uint8(kind), settings: c.settings}
+	k.paths = append(k.paths, path...)
+
+	// The event is filled in place, because copying a struct right after writing its small fields stalls the processor.
+	k.events = append(k.events, pastEvent{})
+	e := k.last()
+	e.zxid = c.zxid
+	e.clock = h.clock.now
+	e.pathEnd = uint32(len(k.paths))
+	e.kind = uint8(kind)
+	e.settings = c.settings
+	e.acl = k.slotOf(own)
 	if parent != nil {
 		e.parentACL = k.slotOf(parent)
 	}
-	k.events = append(k.events, e)
 }
 
 // undo drops the events of the current transaction.
@@ -187,6 +201,9 @@ func (h *eventHistory) closeChunk() {
 			h.open.events = oldest.events[:0]
 			h.open.paths = oldest.paths[:0]
 		}
+	}
+	if h.open.events == nil && !h.oversized(&closed) {
+		h.open.allocateLike(&closed)
 	}
 }
 

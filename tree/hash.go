@@ -22,6 +22,7 @@ func mix(a, b uint64) uint64 {
 // hashBytes is a simple 64-bit hash. It gives the same result on every machine and in every
 // release, because servers compare digests. It does not resist attackers.
 func hashBytes[T ~string | ~[]byte](seed uint64, s T) uint64 {
+	whole := s
 	h := mix(seed, uint64(len(s)))
 	if len(s) >= 32 {
 		// Four independent chains, because each product must wait for the previous one in its chain.
@@ -38,13 +39,21 @@ func hashBytes[T ~string | ~[]byte](seed uint64, s T) uint64 {
 		s = s[8:]
 	}
 	if len(s) > 0 {
-		tail := uint64(0)
-		for i := len(s) - 1; i >= 0; i-- {
-			tail = tail<<8 | uint64(s[i])
-		}
-		h = mix(h, tail)
+		h = mix(h, lastBytes(whole, len(s)))
 	}
 	return h
+}
+
+// lastBytes returns the last n bytes of s, fewer than eight, as a little-endian number.
+func lastBytes[T ~string | ~[]byte](s T, n int) uint64 {
+	if len(s) >= 8 {
+		return word(s[len(s)-8:]) >> (64 - 8*n)
+	}
+	number := uint64(0)
+	for i := n - 1; i >= 0; i-- {
+		number = number<<8 | uint64(s[i])
+	}
+	return number
 }
 
 func word[T ~string | ~[]byte](s T) uint64 {

@@ -66,7 +66,7 @@ func (t *Tree) replayChange(c *change, step *zookeeper.Change) {
 	}
 	switch step.Op {
 	case wire.OpSetData:
-		t.changeData(c, n, step.Data, step.Version)
+		t.changeData(c, n, step.Path, step.Data, step.Version)
 	case wire.OpSetACL:
 		t.replaceACL(n, storedACL(step.ACL), step.Version)
 	}

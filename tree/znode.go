@@ -174,15 +174,15 @@ func (n *znode) subtree() (count, bytes int64) {
 
 func (n *znode) stat() wire.Stat {
 	r := n.revision()
-	s := wire.Stat{
+	var owner int64
+	if n.kind == kindEphemeral {
+		owner = int64(n.owner())
+	}
+	return wire.Stat{
 		Czxid: int64(n.czxid), Mzxid: int64(r.mzxid), Ctime: n.ctime, Mtime: r.mtime,
 		Version: r.version, Cversion: int32(2*n.created() - int64(n.childCount())), Aversion: n.aversion(),
-		DataLength: int32(n.dataBytes()), NumChildren: int32(n.childCount()), Pzxid: int64(n.pzxid()),
+		DataLength: int32(n.dataBytes()), NumChildren: int32(n.childCount()), Pzxid: int64(n.pzxid()), EphemeralOwner: owner,
 	}
-	if n.kind == kindEphemeral {
-		s.EphemeralOwner = int64(n.owner())
-	}
-	return s
 }
 
 // pathHash is what a path contributes to the terms of its node.
@@ -196,9 +196,14 @@ func hashPath(path []byte) pathHash {
 func (t *Tree) pathHash(n *znode) *pathHash {
 	if t.hashed != n {
 		var room [pathStackBytes]byte
-		t.hashed, t.lastHash = n, hashPath(n.appendPath(room[:0]))
+		t.rememberPathHash(n, n.appendPath(room[:0]))
 	}
 	return &t.lastHash
+}
+
+func (t *Tree) rememberPathHash(n *znode, path []byte) {
+	t.hashed = n
+	t.lastHash = hashPath(path)
 }
 
 // statTerm is a node's contribution to the digest without its data, so that a new child does not

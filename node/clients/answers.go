@@ -34,7 +34,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		return
 	}
 	c.delivery.noteAnswer(time.Duration(r.at))
-	c.out.grow()
+	c.out.growForWrites(1 + c.queue.writes)
 	start := len(c.out.buf)
 	c.out.buf = wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: code}.Append(wire.BeginFrame(c.out.buf))
 	if code == wire.OK {

@@ -128,8 +128,9 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flow.Reason {
 
 // backlogBlocks returns why the connection must get rid of earlier requests or replies first. mu is held.
 func (c *Conn) backlogBlocks() flow.Reason {
-	if c.queue.len() == 0 && !c.outputFull() {
-		return flow.None // as for most reads, of which collecting a Backlog would take 2 %
+	queueHasSpace := c.queued == 0 && c.queue.len() < c.s.opt.RequestsPerClient && c.queue.bytes < queueBytesMax
+	if queueHasSpace && !c.outputFull() {
+		return flow.None // the usual case, in which collecting a Backlog would take up to 2 % of a request's time
 	}
 	return c.flow.Blocks(c.observeBacklog())
 }

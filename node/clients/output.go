@@ -79,6 +79,18 @@ func (o *output) grow() {
 	}
 }
 
+// writeReplyBytes is the length of the reply to a setData, and about that of most other writes.
+const writeReplyBytes = 88
+
+// growForWrites is grow for a connection with this many writes in flight. It doubles a full buffer if their replies can fill it,
+// because append would enlarge it by only a quarter at a time.
+func (o *output) growForWrites(writes int) {
+	o.grow()
+	if cap(o.buf)-len(o.buf) < writeReplyBytes {
+		o.buf = slices.Grow(o.buf, min(len(o.buf), writes*writeReplyBytes))
+	}
+}
+
 // event adds an event. It starts a new buffer rather than enlarge a long one. Many clients can get the same events, and
 // the event loop would have to copy all their buffers at once.
 func (o *output) event(frame []byte) {

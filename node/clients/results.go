@@ -13,7 +13,7 @@ import (
 // Reply implements replica.Sink.
 func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	s.locals.finished(txn)
-	c := s.directory.find(tree.RequestConnection(req))
+	c := s.findForReply(tree.RequestConnection(req))
 	if c == nil {
 		return
 	}
@@ -90,6 +90,15 @@ func (s *Service) SessionClosed(res *tree.Result) {
 	if c != nil {
 		s.closeOnFlush(c)
 	}
+}
+
+// findForReply returns the connection with this id, or nil. A batch usually has several writes of a connection in a row, and only the
+// first needs the directory's lock. As with the directory, the connection may have been closed by the time that the caller locks it.
+func (s *Service) findForReply(id uint64) *Conn {
+	if n := len(s.dirty); n > 0 && s.dirty[n-1].id == id {
+		return s.dirty[n-1]
+	}
+	return s.directory.find(id)
 }
 
 // Spent implements replica.Sink.

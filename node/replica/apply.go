@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
@@ -13,9 +14,6 @@ type backlog struct {
 	records []record.Record
 	bytes   int // their encoded size
 }
-
-// backlogKeptCapacityMax is the largest number of records for which an empty backlog keeps capacity.
-const backlogKeptCapacityMax = 1 << 15
 
 func (b *backlog) add(records []record.Record) {
 	b.records = append(b.records, records...)
@@ -30,8 +28,8 @@ func (b *backlog) drop(n int) {
 		b.bytes -= len(b.records[i].Raw)
 	}
 	b.records = slices.Delete(b.records, 0, n)
-	if len(b.records) == 0 && cap(b.records) > backlogKeptCapacityMax {
-		b.records = nil
+	if len(b.records) == 0 {
+		b.records = reuse.EmptiedBatch(b.records)
 	}
 }
 
@@ -62,7 +60,7 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 
 // applyRecord applies one record, tells the sink about the result, and returns the cost of both.
 func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
-	txn, res := r.state.Apply(*rec, sink)
+	txn, res := r.state.applyAndExport(rec, sink)
 	if txn == nil {
 		return 1
 	}

@@ -43,6 +43,11 @@ func NewState() *State { return &State{Tree: tree.New()} }
 // Apply applies one committed record. It returns nil for records that are not transactions. The results are
 // valid until the next call.
 func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
+	return s.applyAndExport(&r, sink)
+}
+
+// applyAndExport is Apply without copying the record. It also passes the changes to ZooKeeper, if that is set.
+func (s *State) applyAndExport(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	if s.ZooKeeper == nil {
 		return s.apply(r, sink)
 	}
@@ -52,7 +57,7 @@ func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 	return txn, res
 }
 
-func (s *State) apply(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
+func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	if !r.Zxid.Follows(s.Zxid) {
 		// Checked here first, so that the hot path does not allocate the arguments.
 		invariant.Hold(false, "record %s applied after %s", r.Zxid, s.Zxid)
@@ -76,7 +81,7 @@ func (s *State) apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 			s.Tree.SetLastApplied(r.Zxid)
 			return nil, nil
 		}
-		return s.applyConfig(r, sink)
+		return s.applyConfig(*r, sink)
 	}
 	return nil, nil
 }
@@ -92,8 +97,8 @@ func (s *State) TakeMultiSteps() int64 {
 func (s *State) Prefetch(next []record.Record) {
 	var bodies [tree.PrefetchMax][]byte
 	n := 0
-	for _, r := range next[:min(len(next), len(bodies))] {
-		if r.Kind == record.Transaction {
+	for i := range min(len(next), len(bodies)) {
+		if r := &next[i]; r.Kind == record.Transaction {
 			bodies[n] = r.Body()
 			n++
 		}

@@ -1,7 +1,7 @@
 // Command zabkeeper is a coordination service that speaks ZooKeeper's
 // protocol: servers, clients and tools in one binary.
 //
-// Older authorities have negative serial numbers, which Java accepts. go.mod has the same setting for the tests, but
+// Older certificate authorities have negative serial numbers, which Java accepts. go.mod has the same setting for the tests, but
 // 'go install MODULE@VERSION' ignores it there.
 //
 //go:debug x509negativeserial=1

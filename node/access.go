@@ -19,7 +19,7 @@ func (n *Node) Commands(path string, trees monitor.Trees) http.Handler {
 	return n.monitor.CommandsFrom(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
 }
 
-// Handler serves metrics and health checks, for a caller that has the port for them.
+// Handler returns the handler for metrics and health checks, for a caller that serves them on a port of its own.
 func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
 
 // Applied returns the last transaction that this server's clients can see.
@@ -57,10 +57,10 @@ func (n *Node) DialInternal(context.Context, string, string) (net.Conn, error) {
 // HTTPAddr returns the address for metrics and health checks; nil for none.
 func (n *Node) HTTPAddr() net.Addr { return n.http }
 
-// ClientAddr returns the address for clients. A helper has none.
+// ClientAddr returns the address for clients. A server started with Options.Helper has none.
 func (n *Node) ClientAddr() net.Addr { return n.ports.clients.Addr() }
 
-// SecureAddr returns the address only for clients with TLS; nil for none.
+// SecureAddr returns the address that accepts only TLS clients; nil if there is none.
 func (n *Node) SecureAddr() net.Addr {
 	if n.ports.secured == nil {
 		return nil
@@ -68,7 +68,7 @@ func (n *Node) SecureAddr() net.Addr {
 	return n.ports.secured.Addr()
 }
 
-// Locked calls f with the state, while no record is applied.
+// Locked calls f with the state locked, so that no record is applied in the meantime.
 func (n *Node) Locked(f func(*replica.State)) {
 	n.state.Lock()
 	defer n.state.Unlock()
@@ -81,19 +81,20 @@ func (n *Node) Serving() bool { return n.state.Mode() == state.ReadWrite }
 // Members returns the members of the committed configuration as server lines; empty if there is none yet.
 func (n *Node) Members() string { return n.monitor.Members() }
 
-// TableWaits returns what this server's node table asks for and what is missing for it; "" for nothing.
+// TableWaits describes a membership change that this server's node table asks for, and what that change is waiting for. It
+// returns "" if no change is pending.
 func (n *Node) TableWaits() string { return n.engine.TableWaits() }
 
 // Alive reports whether the event loop responds.
 func (n *Node) Alive() bool { return n.monitor.Alive() == "" }
 
-// Admitted reports whether this server leads, or a leader has accepted it and sends it the cluster's data.
+// Admitted reports whether this server is the leader, or a leader has accepted it and is sending it the cluster's data.
 func (n *Node) Admitted() bool {
 	phase := n.engine.Role().Phase
 	return phase == zab.Synchronization.String() || phase == zab.Broadcast.String()
 }
 
-// Role returns this server's role in words.
+// Role describes this server's role, such as "leader of epoch 3".
 func (n *Node) Role() string { return n.monitor.Role() }
 
 // Monitor returns the options of a monitor for this server, as far as they are known before it opens.

@@ -23,25 +23,25 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// sendTimeout is how long a client may take to read enough for more output.
+// sendTimeout is how long a send may wait for the client to make space in the socket by reading.
 const sendTimeout = 30 * time.Second
 
 // connection is a client's socket and the goroutine that serves it.
 type connection struct {
-	nc     net.Conn
-	raw    syscall.RawConn // nil if nc is not a plain socket
-	sender *socket.Sender  // used by the goroutine that sends for conn
-	secure atomic.Pointer[socket.Framed]
-	conn   *clients.Conn
-	host   *host
-	woken  chan struct{}
-	first  [1]byte // see readBlocking
+	nc        net.Conn
+	raw       syscall.RawConn               // nil if nc is not a plain socket
+	sender    *socket.Sender                // used by the goroutine that sends for conn
+	tlsConn   atomic.Pointer[socket.Framed] // nil unless a TLS handshake has succeeded
+	conn      *clients.Conn
+	host      *host
+	woken     chan struct{}
+	firstByte [1]byte // see readBlocking
 
-	forwardTimes *socket.Timeouts[string] // of the node
-	try          func(uintptr) bool
+	forwardTimeouts *socket.Timeouts[string] // the node's dial timeouts, by server address
+	tryRead         func(uintptr) bool       // readOnce, bound once so that a read does not allocate
 
 	forwardClient func()                             // forwards the client instead of reading from it; usually nil
-	recall        atomic.Pointer[context.CancelFunc] // ends forwardClient
+	cancelForward atomic.Pointer[context.CancelFunc] // cancels forwardClient
 }
 
 // encryption says which connections a listener accepts.
@@ -55,7 +55,7 @@ const (
 
 // serveProxy serves a connection from a proxy's address. It belongs to a client if it begins with a PROXY
 // header, and otherwise to the proxy itself.
-func (n *Node) serveProxy(nc net.Conn, how encryption, from auth.Connection) {
+func (n *Node) serveProxy(nc net.Conn, mode encryption, from auth.Connection) {
 	_ = nc.SetReadDeadline(time.Now().Add(n.opt.HandshakeTimeout)) // a closed connection fails below
 	remote := nc.RemoteAddr().String()
 	first, err := socket.Peek(nc)
@@ -70,55 +70,55 @@ func (n *Node) serveProxy(nc net.Conn, how encryption, from auth.Connection) {
 		return
 	}
 	_ = nc.SetReadDeadline(time.Time{})
-	n.serveClient(nc, how, from, remote)
+	n.serveClient(nc, mode, from, remote)
 }
 
 // serveClient serves a connection, or closes it if a limit is reached.
-func (n *Node) serveClient(nc net.Conn, how encryption, from auth.Connection, remote string) {
-	k := &connection{host: n.host, forwardTimes: &n.forwardTimes, nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
-	k.try = k.readOnce
-	k.conn = n.clients.Open(k, from, remote)
-	if k.conn == nil {
+func (n *Node) serveClient(nc net.Conn, mode encryption, from auth.Connection, remote string) {
+	c := &connection{host: n.host, forwardTimeouts: &n.forwardTimeouts, nc: nc, raw: socket.Raw(nc), sender: socket.NewSender(nc), woken: make(chan struct{}, 1)}
+	c.tryRead = c.readOnce
+	c.conn = n.clients.Open(c, from, remote)
+	if c.conn == nil {
 		_ = nc.Close()
 		return
 	}
 	n.host.wg.Go(func() {
-		if how != plain && !n.maybeHandshake(k, how) || from.TLS != nil && !k.conn.Secure(from.TLS) { // the latter over HTTPS
-			k.conn.Received(0, io.EOF)
+		if mode != plain && !n.maybeHandshake(c, mode) || from.TLS != nil && !c.conn.Secure(from.TLS) { // from.TLS is set for HTTPS
+			c.conn.Received(0, io.EOF)
 		}
-		k.run()
+		c.run()
 	})
 }
 
 // maybeHandshake makes the TLS handshake if the client starts one. It returns false if the connection cannot be used.
-func (n *Node) maybeHandshake(k *connection, how encryption) bool {
-	if how == either {
-		first, err := socket.Peek(k.nc)
+func (n *Node) maybeHandshake(c *connection, mode encryption) bool {
+	if mode == either {
+		first, err := socket.Peek(c.nc)
 		if err != nil || !certificates.IsTLS(first) {
 			return err == nil
 		}
 	}
-	t := socket.ServeTLS(k.nc, n.opt.TLS.Config, n.longWrites)
+	secured := socket.ServeTLS(c.nc, n.opt.TLS.Config, n.longWrites)
 	ctx, cancel := context.WithTimeout(context.Background(), n.opt.HandshakeTimeout)
 	defer cancel()
 	n.clients.Counters.Handshaking.Add(1)
-	err := t.HandshakeWithin(ctx, n.handshakes)
+	err := secured.HandshakeWithin(ctx, n.handshakes)
 	n.clients.Counters.Handshaking.Add(-1)
 	if hungUp(err) {
-		n.log.Debug().Stringer("client", k.nc.RemoteAddr()).Msg("a client hung up during its TLS handshake")
+		n.log.Debug().Stringer("client", c.nc.RemoteAddr()).Msg("a client hung up during its TLS handshake")
 		return false
 	}
 	if err != nil {
-		n.clients.HandshakeFailed(k.nc.RemoteAddr().String(), err)
+		n.clients.HandshakeFailed(c.nc.RemoteAddr().String(), err)
 		return false
 	}
-	k.secure.Store(t)
-	state := t.ConnectionState()
-	return k.conn.Secure(&state)
+	c.tlsConn.Store(secured)
+	state := secured.ConnectionState()
+	return c.conn.Secure(&state)
 }
 
-// hungUp reports whether a handshake ended because the client left, as health checks do, and commands that another server has
-// answered first. A client that objects to a certificate sends an alert instead.
+// hungUp reports whether a handshake ended because the client closed the connection. Health checks do that, and so do
+// commands that got their answer from another server first. A client that rejects a certificate sends an alert instead.
 func hungUp(err error) bool {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return true
@@ -126,148 +126,148 @@ func hungUp(err error) bool {
 	return errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE)
 }
 
-func (k *connection) run() {
+func (c *connection) run() {
 	for {
-		switch next := k.conn.Step(); next.State {
+		switch next := c.conn.Step(); next.State {
 		case worker.Again:
 		case worker.Input:
-			k.read()
+			c.read()
 		case worker.Parked:
-			k.park(next.At)
+			c.park(next.At)
 		case worker.Done:
 			return
 		}
 	}
 }
 
-// park waits for Wake, or until a time of the host unless that is 0.
-func (k *connection) park(until time.Duration) {
+// park waits for Wake, or until the host's clock reaches until. If until is 0, there is no deadline.
+func (c *connection) park(until time.Duration) {
 	if until > 0 {
-		defer time.AfterFunc(until-k.host.Now(), k.Wake).Stop()
+		defer time.AfterFunc(until-c.host.Now(), c.Wake).Stop()
 	}
-	<-k.woken
+	<-c.woken
 }
 
 // read waits for bytes from the client.
-func (k *connection) read() {
-	if forward := k.forwardClient; forward != nil {
-		k.forwardClient = nil
+func (c *connection) read() {
+	if forward := c.forwardClient; forward != nil {
+		c.forwardClient = nil
 		forward()
-	} else if t := k.secure.Load(); t != nil {
-		k.readBlocking(t)
-	} else if k.raw == nil {
-		k.readBlocking(k.nc)
-	} else if err := k.raw.Read(k.try); err != nil {
-		k.conn.Received(0, err)
+	} else if t := c.tlsConn.Load(); t != nil {
+		c.readBlocking(t)
+	} else if c.raw == nil {
+		c.readBlocking(c.nc)
+	} else if err := c.raw.Read(c.tryRead); err != nil {
+		c.conn.Received(0, err)
 	}
 }
 
 // readBlocking reads from a connection that cannot be polled. An idle client must not hold a buffer, so it waits for one byte
 // first. More always follows, because no request is that short.
-func (k *connection) readBlocking(r io.Reader) {
+func (c *connection) readBlocking(r io.Reader) {
 	first := 0
-	if k.conn.ReleaseBuffer() {
+	if c.conn.ReleaseBuffer() {
 		var err error
-		first, err = r.Read(k.first[:])
+		first, err = r.Read(c.firstByte[:])
 		if first == 0 {
-			k.conn.Received(0, err)
+			c.conn.Received(0, err)
 			return
 		}
 	}
-	b := k.conn.Buffer()
-	copy(b, k.first[:first])
+	b := c.conn.Buffer()
+	copy(b, c.firstByte[:first])
 	n, err := r.Read(b[first:])
-	k.conn.Received(first+n, err)
+	c.conn.Received(first+n, err)
 }
 
 // readOnce reads from the socket without waiting. If there is no input, it returns false to be called again
 // later; until then the connection holds no buffer.
-func (k *connection) readOnce(fd uintptr) bool {
-	n, err := socket.ReadNow(fd, k.conn.Buffer())
+func (c *connection) readOnce(fd uintptr) bool {
+	n, err := socket.ReadNow(fd, c.conn.Buffer())
 	switch {
 	case errors.Is(err, syscall.EAGAIN):
-		k.conn.Received(0, nil)
+		c.conn.Received(0, nil)
 		return false
 	case n == 0 && err == nil:
 		err = io.EOF
 	}
-	k.conn.Received(max(n, 0), err)
+	c.conn.Received(max(n, 0), err)
 	return true
 }
 
-func (k *connection) Send(b []byte) (int, error) {
-	if k.secure.Load() != nil {
+func (c *connection) Send(b []byte) (int, error) {
+	if c.tlsConn.Load() != nil {
 		return 0, nil // with TLS, SendRest sends everything, because it may wait
 	}
-	return k.sender.Try(b)
+	return c.sender.Try(b)
 }
 
-func (k *connection) SendRest(b []byte) {
-	sender := k.sender
-	if t := k.secure.Load(); t != nil {
+func (c *connection) SendRest(b []byte) {
+	sender := c.sender
+	if t := c.tlsConn.Load(); t != nil {
 		sender = socket.NewSender(t)
 	}
-	go func() { k.conn.Sent(sender.Wait(b, sendTimeout)) }()
+	go func() { c.conn.Sent(sender.Wait(b, sendTimeout)) }()
 }
 
-func (k *connection) CloseWrite() {
-	if t := k.secure.Load(); t != nil {
+func (c *connection) CloseWrite() {
+	if t := c.tlsConn.Load(); t != nil {
 		go func() { _ = t.CloseWrite() }() // it may wait for a full socket
-	} else if c, ok := k.nc.(interface{ CloseWrite() error }); ok {
-		_ = c.CloseWrite()
+	} else if halfCloser, ok := c.nc.(interface{ CloseWrite() error }); ok {
+		_ = halfCloser.CloseWrite()
 	} else {
-		k.Close()
+		c.Close()
 	}
 }
 
-func (k *connection) HungUp() bool { return socket.HungUp(k.nc) }
+func (c *connection) HungUp() bool { return socket.HungUp(c.nc) }
 
-func (k *connection) Undelivered() int { return socket.Undelivered(k.nc) }
+func (c *connection) Undelivered() int { return socket.Undelivered(c.nc) }
 
-func (k *connection) Close() {
-	_ = k.nc.Close()
-	k.Recall()
+func (c *connection) Close() {
+	_ = c.nc.Close()
+	c.Recall()
 }
 
 const (
-	// forwardDialTime is how long a server may take to accept a forwarded client, at first.
+	// forwardDialTime is the initial timeout for dialling a server to which a client is forwarded.
 	forwardDialTime = time.Second
 	// forwardPause is the time between attempts to find a server for a client.
 	forwardPause = 20 * time.Millisecond
 )
 
-func (k *connection) Forward(received []byte, servers []string) {
-	ctx, recall := context.WithCancel(context.Background())
-	k.recall.Store(&recall)
-	k.forwardClient = func() {
-		defer recall()
-		client := k.nc
-		if t := k.secure.Load(); t != nil {
+func (c *connection) Forward(received []byte, servers []string) {
+	ctx, cancelForward := context.WithCancel(context.Background())
+	c.cancelForward.Store(&cancelForward)
+	c.forwardClient = func() {
+		defer cancelForward()
+		client := c.nc
+		if t := c.tlsConn.Load(); t != nil {
 			client = t.Conn
 		}
 		for _, i := range mathrand.Perm(len(servers)) {
-			if k.forwardTo(ctx, servers[i], client, received) {
-				k.conn.Received(0, io.EOF)
+			if c.forwardTo(ctx, servers[i], client, received) {
+				c.conn.Received(0, io.EOF)
 				return
 			}
 		}
 		// Wait, but notice if the client gives up.
 		_ = client.SetReadDeadline(time.Now().Add(forwardPause))
-		n, err := client.Read(k.conn.Buffer())
+		n, err := client.Read(c.conn.Buffer())
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = client.SetReadDeadline(time.Time{})
 		}
-		k.conn.Received(n, err)
-		k.conn.Forwarded(false)
+		c.conn.Received(n, err)
+		c.conn.Forwarded(false)
 	}
 }
 
 // forwardTo lets a server of another cluster serve the client. It returns false if the server does not answer the bytes
 // that the client has sent.
-func (k *connection) forwardTo(ctx context.Context, address string, client net.Conn, received []byte) bool {
+func (c *connection) forwardTo(ctx context.Context, address string, client net.Conn, received []byte) bool {
 	began := time.Now()
-	server, err := names.DialWithin(ctx, k.forwardTimes.Next(address), address)
-	k.forwardTimes.Note(address, time.Since(began), err)
+	server, err := names.DialWithin(ctx, c.forwardTimeouts.Next(address), address)
+	c.forwardTimeouts.Note(address, time.Since(began), err)
 	if err != nil {
 		return false
 	}
@@ -281,23 +281,23 @@ func (k *connection) forwardTo(ctx context.Context, address string, client net.C
 	if err != nil {
 		return false
 	}
-	k.conn.Forwarded(true)
+	c.conn.Forwarded(true)
 	if _, err = client.Write(answer[:n]); err == nil {
 		socket.Relay(client, server, func() {})
 	}
-	k.Close()
+	c.Close()
 	return true
 }
 
-func (k *connection) Recall() {
-	if recall := k.recall.Load(); recall != nil {
-		(*recall)()
+func (c *connection) Recall() {
+	if cancelForward := c.cancelForward.Load(); cancelForward != nil {
+		(*cancelForward)()
 	}
 }
 
-func (k *connection) Wake() {
+func (c *connection) Wake() {
 	select {
-	case k.woken <- struct{}{}:
+	case c.woken <- struct{}{}:
 	default:
 	}
 }
@@ -314,7 +314,8 @@ func hostOf(a net.Addr) string {
 	return a.String()
 }
 
-// directConnection describes a client that has connected without a proxy. ends is only called if the client wants to manage the cluster.
+// directConnection describes a client that has connected without a proxy. ends returns both addresses of the connection; it
+// is only called if the client wants to manage the cluster.
 func (n *Node) directConnection(address string, ends func() (theirs, ours netip.AddrPort)) auth.Connection {
 	program := sync.OnceValue(func() socket.Program { return socket.LocalProgram(ends()) })
 	return auth.Connection{Address: address,
@@ -327,16 +328,16 @@ func (n *Node) directConnection(address string, ends func() (theirs, ours netip.
 }
 
 // accept accepts connections until the listener closes.
-func (n *Node) accept(l *socket.Listener, how encryption) {
+func (n *Node) accept(l *socket.Listener, mode encryption) {
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
 			from := n.directConnection(hostOf(nc.RemoteAddr()), func() (theirs, ours netip.AddrPort) { return socket.Ends(nc) })
 			if len(n.opt.Proxies) > 0 && n.isProxy(from.Address) {
-				n.host.wg.Go(func() { n.serveProxy(nc, how, from) })
+				n.host.wg.Go(func() { n.serveProxy(nc, mode, from) })
 			} else {
-				n.serveClient(nc, how, from, nc.RemoteAddr().String())
+				n.serveClient(nc, mode, from, nc.RemoteAddr().String())
 			}
 			continue
 		case errors.Is(err, net.ErrClosed):

@@ -12,5 +12,5 @@ func (n *Node) Expire(session uint64) {
 	n.engine.Do(func(r *replica.Replica) { r.Submit(txn) })
 }
 
-// Leads reports whether this server is the leader, or alone.
+// Leads reports whether this server is the leader or a standalone server.
 func (n *Node) Leads() bool { return role.Role(n.engine.Role().Mode).Leads() }

@@ -48,11 +48,11 @@ func ListenHTTP(plain string, s HTTPS) (listeners []net.Listener, err error) {
 // connectionKey is the key of a request's connection in its context.
 type connectionKey struct{}
 
-// httpConnectionsMax limits the connections of an HTTP port, which use descriptors that the server keeps for itself.
-// Above half of it, connections end after each answer, so that idle browsers do not block others.
+// httpConnectionsMax limits the connections of an HTTP port, because they use file descriptors that the server reserves for
+// itself. Above half of the limit, keep-alive is turned off, so that idle browsers do not block other clients.
 const httpConnectionsMax = 30
 
-// ServeHTTP serves clients of l until ended is closed. Slow clients have limits.
+// ServeHTTP serves clients of l until ended is closed. Timeouts disconnect slow clients.
 func ServeHTTP(l net.Listener, h http.Handler, log zerolog.Logger, ended <-chan struct{}) {
 	withTLS := func(w http.ResponseWriter, r *http.Request) {
 		// net/http does not recognize TLS on a port that also accepts plain connections.

@@ -17,8 +17,9 @@ func (n *Node) raiseLimitForLargeTree() {
 			"above all when it needs a snapshot from the leader: add memory, or delete znodes")
 }
 
-// limitForLargeTree returns the limit for a server that has opened a tree of this size. One that has only filled the tree's share of
-// the memory and its reserves gets no more than that share, or each restart would feed a leak.
+// limitForLargeTree returns the limit for a server that has opened a tree of this size. A tree that exceeds its share of the
+// memory by no more than an eighth gets just that share. Otherwise each restart would raise the limit for a client that
+// leaks znodes.
 func limitForLargeTree(bytes, defaultLimit, memory int64) int64 {
 	if bytes <= defaultLimit {
 		return defaultLimit

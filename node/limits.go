@@ -6,24 +6,26 @@ import (
 )
 
 const (
-	// marginBytes is the least that a server keeps beside its state, unless it is very small: for the program, requests in flight, the
-	// buffers of log, snapshots and links, and the garbage collector.
+	// marginBytes is the least memory that a server reserves in addition to its state, unless the server is very small. It
+	// is for the program, requests in flight, the buffers of log, snapshots and links, and the garbage collector.
 	marginBytes = 96 << 20
-	// marginWithGaps takes its place beside two trees, if the gaps in the heap count too. It is at most half of the memory.
+	// marginWithGaps replaces marginBytes when the memory must hold two trees and unused gaps in the heap count against the
+	// limit. At most half of the memory is reserved this way.
 	marginWithGaps = 128 << 20
-	// unreadLeast must suffice for the longest reply.
-	unreadLeast = 32 << 20
-	writesLeast = 1 << 20
-	// historyShare is the part of the memory that the history of watch events may take. It comes out of the margin.
+	// unreadBytesMin is the lowest default of UnreadBytesMax. It must be enough for the longest reply.
+	unreadBytesMin = 32 << 20
+	// writeBytesMin is the lowest default of WriteBytesMax.
+	writeBytesMin = 1 << 20
+	// The history of watch events may take 1/historyShare of the memory. It comes out of the margin.
 	historyShare = 16
 )
 
-// limit applies the limits of this machine to o.
-func (n *Node) limit() {
+// applyMachineLimits adapts the options to this machine's memory and its limit of open files.
+func (n *Node) applyMachineLimits() {
 	n.limitMemory(machine.Memory())
-	if most := machine.FitClients(n.opt.ClientsMax, 1); most != n.opt.ClientsMax {
-		n.opt.ClientsMax = most
-		n.log.Info().Int("clients", most).Int("descriptors", machine.Descriptors()).
+	if limit := machine.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
+		n.opt.ClientsMax = limit
+		n.log.Info().Int("clients", limit).Int("descriptors", machine.Descriptors()).
 			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
 	}
 }
@@ -40,10 +42,10 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 			"if it has less, " + advice)
 	}
 	o := &n.opt.Limits
-	if most := memory.Bytes / historyShare; o.HistoryBytes > most {
-		n.log.Info().Int64("bytes", most).Int64("watch_history_bytes", o.HistoryBytes).
+	if limit := memory.Bytes / historyShare; o.HistoryBytes > limit {
+		n.log.Info().Int64("bytes", limit).Int64("watch_history_bytes", o.HistoryBytes).
 			Msg("the history of watch events is smaller than its setting, because it may take only a sixteenth of the memory")
-		o.HistoryBytes = most
+		o.HistoryBytes = limit
 	}
 	alone := len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0
 	setDefaultLimits(o, memory, alone)
@@ -67,9 +69,9 @@ func setDefaultLimits(o *clients.Limits, memory machine.MemoryLimit, alone bool)
 	}
 	setDefault(&o.WatchesBytesMax, shared/8)
 	setDefault(&o.SessionsBytesMax, shared/8)
-	setDefault(&o.UnreadBytesMax, max(shared/8, unreadLeast))
+	setDefault(&o.UnreadBytesMax, max(shared/8, unreadBytesMin))
 	// A write in flight has up to five copies, and a small server has no memory for many. A low limit only makes clients wait.
-	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*marginBytes)/64, writesLeast))
+	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*marginBytes)/64, writeBytesMin))
 	// A request that is being received has only one copy, but a slow client holds that memory for long.
 	setDefault(&o.IntakeBytesMax, memory.Bytes/16)
 	setDefault(&o.RoomBytes, withoutMargin(memory.Bytes))
@@ -84,8 +86,9 @@ func withoutMargin(memory int64) int64 {
 	return memory - margin
 }
 
-// sharedMemory returns the memory of which the default limits are shares. A soft limit ends no process, so it need not hold two
-// trees, or all parts at their limits: it is enough that a leak of one part stops below it.
+// sharedMemory returns the amount of memory from which the default limits are computed. It includes what a soft limit
+// tolerates. Exceeding a soft limit kills no process, so the soft limit need not cover two trees, or all parts of the state
+// at their limits. It is enough that a leak in one part is stopped below it.
 func sharedMemory(memory machine.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

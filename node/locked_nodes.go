@@ -6,23 +6,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// A line of the log names this many locked znodes, and this many lines are written.
-const lockedInLine, lockedLinesMax = 100, 100
+// A log line names at most lockedPerLine znodes, and at most lockedLinesMax lines are written.
+const lockedPerLine, lockedLinesMax = 100, 100
 
-// nameLockedNodes logs the znodes that have lost their ACL. Up to 0.3.0, that happened to some that were created while ZooKeeper
+// logLockedNodes logs the znodes that have lost their ACL. Up to 0.3.0, that happened to some that were created while ZooKeeper
 // wrote its last snapshot.
-func nameLockedNodes(t *tree.Tree, log zerolog.Logger) {
-	var named []string
+func logLockedNodes(t *tree.Tree, log zerolog.Logger) {
+	var paths []string
 	count := 0
 	for path := range t.LockedNodes {
-		if count++; count <= lockedInLine*lockedLinesMax {
-			named = append(named, path)
+		if count++; count <= lockedPerLine*lockedLinesMax {
+			paths = append(paths, path)
 		}
 	}
-	for len(named) > 0 {
-		n := min(len(named), lockedInLine)
-		log.Warn().Strs("znodes", named[:n]).Int("total", count).Msg("these znodes have an ACL that allows nothing. If they " +
+	for len(paths) > 0 {
+		n := min(len(paths), lockedPerLine)
+		log.Warn().Strs("znodes", paths[:n]).Int("total", count).Msg("these znodes have an ACL that allows nothing. If they " +
 			"came from ZooKeeper, it may have been lost: log in as the super user, and set it again with setAcl")
-		named = named[n:]
+		paths = paths[n:]
 	}
 }

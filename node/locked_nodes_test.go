@@ -21,7 +21,7 @@ func TestLockedNodesAreNamed(t *testing.T) {
 		}
 	}
 	var log bytes.Buffer
-	if nameLockedNodes(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {
+	if logLockedNodes(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {
 		t.Errorf("got %s", &log)
 	}
 }

@@ -41,12 +41,12 @@ type Node struct {
 	self      engine.Member    // this server's row, with the ports that it has opened
 	ports     ports
 	transport *peer.Transport
-	http      net.Addr
+	http      net.Addr // the address for metrics and health checks; nil for none
 	recovery  monitor.Recovery
 
-	forwardTimes socket.Timeouts[string] // for dialling the servers of another cluster
-	handshakes   *socket.Handshakes
-	longWrites   *socket.LongWrites
+	forwardTimeouts socket.Timeouts[string] // for dialling the servers of another cluster
+	handshakes      *socket.Handshakes
+	longWrites      *socket.LongWrites
 
 	drainOnce  sync.Once
 	drainBegan time.Time
@@ -67,29 +67,29 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{opt: o, log: o.Log, host: newHost(time.Now()), stop: make(chan struct{})}
-	n.forwardTimes.First = forwardDialTime
+	n.forwardTimeouts.First = forwardDialTime
 	defaultTreeLimit := o.TreeBytesMax == 0
-	n.limit()
-	rec, err := n.recover()
+	n.applyMachineLimits()
+	recovered, err := n.recover()
 	if err != nil {
 		return nil, err
 	}
 	if defaultTreeLimit {
 		n.raiseLimitForLargeTree()
 	}
-	nameLockedNodes(n.state.Current().Tree, n.log)
-	if err := n.listen(&rec); err != nil {
+	logLockedNodes(n.state.Current().Tree, n.log)
+	if err := n.listen(&recovered); err != nil {
 		n.closeFiles()
 		return nil, err
 	}
-	n.createEngine(rec)
-	how := plain
+	n.createEngine(recovered)
+	clientEncryption := plain
 	if t := &o.TLS; t.Config != nil && t.Required {
-		how = encrypted
+		clientEncryption = encrypted
 	} else if t.Config != nil && t.Unified {
-		how = either
+		clientEncryption = either
 	}
-	n.connect(providers)
+	n.connectParts(providers)
 	n.wg.Go(func() { n.loop.run(n.stop) })
 	err = n.startTransport()
 	if err == nil && !o.Helper {
@@ -97,14 +97,14 @@ func Open(o Options) (*Node, error) {
 	}
 	if err != nil {
 		n.fail(err)
-		_ = n.wait() // err says it already
+		_ = n.wait() // it returns err again
 		return nil, err
 	}
 	if !o.Helper {
 		n.wg.Go(func() { n.untilStopped(n.top.Adopt) })
 	}
 	if n.ports.clients != nil {
-		n.wg.Go(func() { n.accept(n.ports.clients, how) })
+		n.wg.Go(func() { n.accept(n.ports.clients, clientEncryption) })
 	}
 	if n.ports.secured != nil {
 		n.wg.Go(func() { n.accept(n.ports.secured, encrypted) })
@@ -112,8 +112,8 @@ func Open(o Options) (*Node, error) {
 	return n, nil
 }
 
-// connect connects the event loop, the clients' connections and the monitor.
-func (n *Node) connect(providers *auth.Providers) {
+// connectParts connects the event loop, the clients' connections and the monitor.
+func (n *Node) connectParts(providers *auth.Providers) {
 	o := &n.opt
 	if o.Faults != nil {
 		n.injector = faults.New(*o.Faults, n.engine)
@@ -123,7 +123,7 @@ func (n *Node) connect(providers *auth.Providers) {
 	m.Self, m.Recovery = n.self, n.recovery
 	n.monitor = monitor.New(m, monitor.Server{Engine: n.engine, State: n.state, Disk: n.disk,
 		Faults: n.injector, Ended: n.stop})
-	// Costly work for clients leaves a part of the processors to the event loop and the links.
+	// Expensive work for clients is limited, so that some processors remain for the event loop and the links.
 	processors := runtime.GOMAXPROCS(0)
 	n.handshakes = socket.NewHandshakes(max(processors/2, 1))
 	n.longWrites = socket.NewLongWrites(max(processors/2, 1))
@@ -140,8 +140,7 @@ func (n *Node) connect(providers *auth.Providers) {
 	n.engine.Start(n.clients, n.loop.wake)
 }
 
-// fail stops the server because of err, such as a disk that cannot be trusted. Nothing that is lost with it
-// was acknowledged.
+// fail stops the server because of err, such as a disk that cannot be trusted. No acknowledged write is lost by that.
 func (n *Node) fail(err error) {
 	if rival, ok := errors.AsType[*replica.RivalError](err); ok {
 		n.state.RLock()

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// newTop returns what answers operators about clients. It may be used once the transport has started.
+// newTop returns the server behind 'zabkeeper top', which reports on clients to operators. It may be used once the transport
+// has started.
 func (n *Node) newTop() *top.Server {
 	ask := func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error) {
 		return n.transport.Ask(ctx, to, question)
@@ -31,11 +32,12 @@ func (n *Node) untilStopped(f func(context.Context)) {
 	f(ctx)
 }
 
-// answerWord is clients.Options.Word. The monitor answers all but a complete request to top, which may contain a login.
+// answerWord answers a four-letter word; see clients.Options.Word. A complete "oper" request for top, which may contain a
+// login, goes to n.top. The monitor answers everything else.
 func (n *Node) answerWord(c *clients.Conn, word string, rest []byte) (answer string, more int) {
 	request, isTop := bytes.CutPrefix(rest, []byte(" "+top.Command+" "))
-	request, _, whole := bytes.Cut(request, []byte("\n"))
-	if word != "oper" || !isTop || !whole {
+	request, _, complete := bytes.Cut(request, []byte("\n"))
+	if word != "oper" || !isTop || !complete {
 		return n.monitor.Word(c, word, rest)
 	}
 	n.untilStopped(func(ctx context.Context) { answer = n.top.Operate(ctx, c, string(request)) })

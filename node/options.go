@@ -41,16 +41,17 @@ type Options struct {
 	Joining engine.Member
 	// NoBootstrap keeps a server without data from starting a new cluster, because it has belonged to one.
 	NoBootstrap bool
-	// Helper makes a joining server a part of a command, such as a backup. It does not have the cluster's rules for clients, so it
-	// serves only ConnectInternal, and it never leads. It listens only on server_port, where the members tell it who leads.
+	// Helper marks a joining server that runs inside a command, such as a backup. It does not have the cluster's rules for
+	// clients, so it serves only ConnectInternal, and it never leads. It listens only on server_port, where the members tell
+	// it who the leader is.
 	Helper bool
 	// Token is this server's permission to join; nil for none. JoinWithoutToken allows other servers to join
 	// without one.
 	Token            *replica.Token
 	JoinWithoutToken bool
 
-	TableHash uint64
-	TableText string
+	TableHash uint64 // of the node table; servers compare it while they found a cluster
+	TableText string // the node table, which is sent to other servers in the hello
 	// TableRewritten is set if the file with the node table is updated when the members change.
 	TableRewritten bool
 	// TableDiffers is called with another server's node table if it differs from this one's while the cluster
@@ -68,7 +69,7 @@ type Options struct {
 	// DialPeer and PeerListener encrypt the connections between servers; nil for plain ones.
 	DialPeer     func(ctx context.Context, network, address string) (net.Conn, error)
 	PeerListener func(net.Listener) net.Listener
-	// Certificates returns until when the certificates are valid; nil for none.
+	// Certificates returns when the certificates expire; nil if there are none.
 	Certificates func() []certificates.Expiry
 
 	Settings tree.Settings
@@ -85,13 +86,14 @@ type Options struct {
 	SnapshotBytes   int64
 	SnapshotsKept   int
 	SegmentBytes    int64
-	// lastSnapshot is the number of records from which a server that stops writes a last snapshot. A start replays fewer in a
-	// tenth of a second.
-	lastSnapshot int64
+	// finalSnapshotRecords is how many records must have been logged since the last snapshot for a stopping server to write
+	// a final one. A start replays fewer than that in a tenth of a second.
+	finalSnapshotRecords int64
 
 	FourLetterWords []string // "*" for all
 	Operators       auth.Operators
-	// NoOperatorProof makes every program of root and of the server's user an operator, even a forwarder.
+	// NoOperatorProof treats every local program of root or of the server's user as an operator, even one that may forward
+	// connections from elsewhere, such as an SSH tunnel.
 	NoOperatorProof bool
 	// Proxies are the addresses of proxies that use the PROXY protocol to pass on their clients' addresses.
 	Proxies []netip.Prefix
@@ -108,20 +110,21 @@ type Options struct {
 
 	Timing         zab.Timing
 	ElectionTiming election.Timing
-	// Priority makes a leader with a lower one hand over to this server.
-	Priority     uint8
+	// Priority is this server's preference for leadership: a leader with a lower priority hands over to it.
+	Priority uint8
+	// CounterLimit is the zxid counter at which a leader starts a new epoch.
 	CounterLimit uint32
 
 	// Standalone makes the server call itself standalone while it is the only member, as one without a node table does.
 	Standalone bool
 	// ClientRules are what the server tells servers that join about its ports and Auth.
 	ClientRules wire.ClientRules
-	// Caveat is a lasting warning about the server's settings, for status; "" for none.
+	// Caveat is a permanent warning about the server's settings, which 'zabkeeper status' shows; "" for none.
 	Caveat string
 	// Conf is the answer to the four-letter word conf.
 	Conf    []string
 	Version string
-	Program string // the version of this program, which the data directory notes
+	Program string // the version of this program, which is recorded in the data directory
 	Log     zerolog.Logger
 }
 
@@ -150,7 +153,7 @@ func (o Options) WithDefaults() Options {
 	setDefault(&o.SnapshotBytes, 64<<20)
 	setDefault(&o.SnapshotsKept, 3)
 	setDefault(&o.SegmentBytes, 64<<20)
-	setDefault(&o.lastSnapshot, 100_000)
+	setDefault(&o.finalSnapshotRecords, 100_000)
 	setDefault(&o.Timing, zab.DefaultTiming())
 	setDefault(&o.ElectionTiming, election.DefaultTiming())
 	setDefault(&o.CounterLimit, zab.DefaultCounterLimit)

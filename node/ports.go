@@ -52,13 +52,13 @@ func (n *Node) listen(rec *zab.Recovered) error {
 	if err != nil {
 		return errors.Join(err, n.ports.close())
 	}
-	at, err := wire.ParseEnsembleServer(n.self.Line())
-	if err != nil || at.ClientPort != 0 { // a zoo.cfg may give the port for clients only in clientPort
+	row, err := wire.ParseEnsembleServer(n.self.Line())
+	if err != nil || row.ClientPort != 0 { // a zoo.cfg may give the port for clients only in clientPort
 		return nil //nolint:nilerr // tests have rows without addresses
 	}
-	at.ClientHost, _, _ = net.SplitHostPort(n.opt.ClientAddress)
-	at.ClientPort = portOf(n.ports.clients)
-	n.self.Row = at.String()
+	row.ClientHost, _, _ = net.SplitHostPort(n.opt.ClientAddress)
+	row.ClientPort = portOf(n.ports.clients)
+	n.self.Row = row.String()
 	return nil
 }
 
@@ -97,11 +97,11 @@ func (n *Node) listenForServers(rec *zab.Recovered) error {
 	cfg, _ := disk.Newest(rec)
 	if cfg != nil && cfg.Member(n.opt.ID) != nil && cfg.Member(n.opt.ID).Address != "" {
 		m := cfg.Member(n.opt.ID)
-		at, err := wire.ParseEnsembleServer(m.Line())
+		row, err := wire.ParseEnsembleServer(m.Line())
 		if err != nil {
 			return err
 		}
-		n.self.ServerAddress, n.self.LeaderAddress, n.self.Row = at.ElectionAddress(), at.QuorumAddress(), m.Address
+		n.self.ServerAddress, n.self.LeaderAddress, n.self.Row = row.ElectionAddress(), row.QuorumAddress(), m.Address
 		if err = n.openForServers(); err == nil || len(cfg.Members) > 1 {
 			return err
 		}
@@ -114,19 +114,20 @@ func (n *Node) listenForServers(rec *zab.Recovered) error {
 	return nil
 }
 
-// No service has a fixed port in this range, and it is above the one from which Linux takes the ports of outgoing
-// connections. In that one, a busy machine has many ports in use at any time.
+// The ports from which a server without a node table chooses. No well-known service uses this range. It also lies above
+// Linux's range for outgoing connections, in which a busy machine has many ports in use at any time.
 const (
-	firstQuietPort = 61000
-	quietPorts     = 4500
+	firstDerivedPort = 61000
+	derivedPorts     = 4500
 )
 
-// openOnLoopback opens the ports of a server without a node table. It prefers two that follow from its data directory, so that
-// servers that have joined find it after a restart, although nothing stores its address yet.
+// openOnLoopback opens the ports of a server without a node table. It prefers two ports that are derived from the identity
+// of its data directory. That way, servers that have joined find it after a restart, although nothing stores its address
+// yet.
 func (n *Node) openOnLoopback() error {
 	incarnation := n.disk.Identity().Incarnation
 	sum := sha256.Sum256(incarnation[:])
-	port := firstQuietPort + binary.BigEndian.Uint32(sum[:])%quietPorts
+	port := firstDerivedPort + binary.BigEndian.Uint32(sum[:])%derivedPorts
 	n.self.ServerAddress = fmt.Sprintf("127.0.0.1:%d", port)
 	n.self.LeaderAddress = fmt.Sprintf("127.0.0.1:%d", port+1)
 	if err := n.openForServers(); err == nil {

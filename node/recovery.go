@@ -15,9 +15,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// foundAlone is how long, in ms, a server with an empty directory waits before it founds a cluster alone.
-// Servers of an existing cluster dial at least twice a second, so they can claim it in time.
-const foundAlone = 1000
+// foundAloneDelayMs is how long a server with an empty directory waits before it founds a cluster alone. Servers of an
+// existing cluster dial at least twice a second, so they reach it before that.
+const foundAloneDelayMs = 1000
 
 // recover opens the data directory.
 func (n *Node) recover() (zab.Recovered, error) {
@@ -26,7 +26,7 @@ func (n *Node) recover() (zab.Recovered, error) {
 	o.Incarnation, o.Others, o.Together, o.State = newIncarnation(), n.opt.hasOtherVoters(), runConcurrently, n.opt.State
 	o.HistoryBytes = n.opt.HistoryBytes
 	d, recovered, rec, found, err := disk.Open(o)
-	n.opt.State = nil // a later copy of the leader's replaces it
+	n.opt.State = nil // do not keep the tree alive after a snapshot from the leader replaces it
 	if err != nil {
 		return rec, err
 	}
@@ -78,16 +78,16 @@ func (n *Node) saveState() {
 		n.log.Warn().Err(n.disk.Damage().Err).Msg("stored data is damaged, so the next start may need a last snapshot; writing it")
 	}
 	records := n.engine.Uncovered()
-	if records < n.opt.lastSnapshot && !damaged {
+	if records < n.opt.finalSnapshotRecords && !damaged {
 		return
 	}
 	began := time.Now()
 	n.drainOnce.Do(func() { n.drainBegan = began })
-	whole, err := n.disk.Save(n.state.Current(), func() bool { return time.Since(n.drainBegan) > saveTimeout })
+	complete, err := n.disk.Save(n.state.Current(), func() bool { return time.Since(n.drainBegan) > saveTimeout })
 	switch took := time.Since(began); {
 	case err != nil:
 		n.log.Warn().Err(err).Int64("transactions", records).Msg("could not write a last snapshot: the next start replays the log")
-	case !whole:
+	case !complete:
 		n.log.Warn().Dur("ms", took).Int64("transactions", records).Msg("stopped writing a last snapshot, because it took too long: the next start replays the log")
 	default:
 		n.log.Info().Dur("ms", took).Msg("last snapshot written")
@@ -119,7 +119,7 @@ func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
 	if n.opt.hasNoTable() {
 		o.Reconfig.Address = n.self.Row
 	} else { // another server may know this one
-		o.Zab.FoundAlone = foundAlone
+		o.Zab.FoundAlone = foundAloneDelayMs
 	}
 	for _, m := range n.opt.Members {
 		o.Zab.Table = append(o.Zab.Table, m.Recorded())

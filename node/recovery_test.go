@@ -19,7 +19,7 @@ import (
 // TestStoppedServerLeavesNothingToReplay: the log of its last run is in a last snapshot.
 func TestStoppedServerLeavesNothingToReplay(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(o *Options) { o.FS, o.DataDir, o.lastSnapshot = vfs.NewMemory(), "/data", 1000 })
+	c := newCluster(t, 1, func(o *Options) { o.FS, o.DataDir, o.finalSnapshotRecords = vfs.NewMemory(), "/data", 1000 })
 	c.awaitServing()
 	body := (&wire.SetDataRequest{Path: []byte("/"), Version: -1}).Append(nil)
 	sets := bytes.Repeat(tree.AppendFramed(nil, &tree.Transaction{Op: tree.OpSetData, Body: body}), 100)
@@ -44,7 +44,7 @@ func TestStoppingServerReplacesDeletedFiles(t *testing.T) {
 		t.Run(fmt.Sprint(deleted), func(t *testing.T) {
 			c := newCluster(t, 1, func(o *Options) {
 				o.SegmentBytes = 4096
-				o.lastSnapshot = 1
+				o.finalSnapshotRecords = 1
 			})
 			const znodes = 6
 			createRandom(t, c, "/in-the-snapshot", znodes)
@@ -55,7 +55,7 @@ func TestStoppingServerReplacesDeletedFiles(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			c.opts[0].lastSnapshot = 1 << 30
+			c.opts[0].finalSnapshotRecords = 1 << 30
 			c.start(0)
 			createRandom(t, c, "/in-the-log", znodes)
 			for _, name := range deleted {

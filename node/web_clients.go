@@ -17,7 +17,8 @@ type WebClient struct {
 }
 
 // AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs and
-// returns an auth.RefusalError. A confined request counts only at the addresses of client ports and on loopback.
+// returns an auth.RefusalError. If confined is set, the request is admitted only if it arrived on loopback or at an address
+// on which a client port listens.
 func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
 	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
 	w.from.Program = nil // its session is shared by all requests from an address
@@ -48,12 +49,12 @@ func (w *WebClient) Connect() (net.Conn, error) {
 // overHTTP describes the sender of a request.
 func (n *Node) overHTTP(r *http.Request, confined bool) auth.Connection {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	theirs, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is no operator's
+	theirs, _ := netip.ParseAddrPort(r.RemoteAddr) // after an error, the zero address matches no operator
 	theirs, ours := unmapped(theirs), addressOf(local)
 	from := n.directConnection(theirs.Addr().String(), func() (netip.AddrPort, netip.AddrPort) { return theirs, ours })
 	from.HTTP, from.TLS = true, certificates.AsSeenBy(n.opt.TLS.Config, r.TLS)
 
-	// The client ports at the same address decide, because one on loopback may demand less.
+	// The request must meet the demands of the client ports at the same address, because a port on loopback may demand less.
 	var all []auth.Port
 	add := func(at net.Addr, onlyTLS bool) {
 		p := auth.Port{TLS: onlyTLS, Certificate: onlyTLS && certificates.NeedsCertificate(n.opt.TLS.Config)}

@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
-// waitingMax is the number of entries that may wait for the disk.
-const waitingMax = 100_000
+// queuedMax is the number of entries that may wait for the disk.
+const queuedMax = 100_000
 
 // Log is an open audit log. Any goroutine may call Add.
 type Log struct {
@@ -23,7 +23,7 @@ type Log struct {
 	report func(error)
 
 	mu      sync.Mutex
-	waiting []clients.Audited
+	queued  []clients.Audited
 	dropped int
 	closed  bool
 	wake    chan struct{}
@@ -46,12 +46,12 @@ func Open(path string, json bool, report func(error)) (*Log, error) {
 // Add queues an entry and returns at once.
 func (l *Log) Add(e *clients.Audited) {
 	l.mu.Lock()
-	if len(l.waiting) == waitingMax {
+	if len(l.queued) == queuedMax {
 		l.dropped++
 	} else {
-		l.waiting = append(l.waiting, *e)
+		l.queued = append(l.queued, *e)
 	}
-	first := len(l.waiting) == 1
+	first := len(l.queued) == 1
 	l.mu.Unlock()
 	if first {
 		l.notify()
@@ -80,14 +80,14 @@ func (l *Log) run() {
 	var spare []clients.Audited
 	for range l.wake {
 		l.mu.Lock()
-		batch, dropped, closed := l.waiting, l.dropped, l.closed
-		l.waiting, l.dropped = spare[:0], 0
+		batch, dropped, closed := l.queued, l.dropped, l.closed
+		l.queued, l.dropped = spare[:0], 0
 		l.mu.Unlock()
 		if err := l.write(batch, dropped); err != nil {
 			l.report(fmt.Errorf("lost %d entries of the audit log: %w", len(batch), err))
 		}
 		clear(batch)
-		if spare = batch; cap(spare) > waitingMax/10 {
+		if spare = batch; cap(spare) > queuedMax/10 {
 			spare = nil
 		}
 		if closed {

@@ -3,7 +3,7 @@
 // do not depend on any server's authentication settings.
 //
 //	scheme    how                                    identity
-//	world     implicit                               anyone, which ACLs know by themselves
+//	world     implicit                               anyone; ACLs match it without a login
 //	ip        implicit                               the client's address
 //	digest    auth request, user:password            user:hash, never refused
 //	sasl      sasl requests                          the user's name

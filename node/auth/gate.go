@@ -16,17 +16,18 @@ type Gate struct {
 // Need is what a client wants to do.
 type Need uint8
 
-// The needs. Each includes the first.
+// The values of Need. UseTree and Manage include Connect.
 const (
 	Connect Need = iota // reach the point where it can log in
 	UseTree             // read or change znodes, or see their names
 	Manage              // what only operators may do
 )
 
-// RefusalError says why a client is not admitted. There are only the following ones, so that each can be logged.
+// RefusalError says why a client is not admitted. The variables below are its only values, so that each cause can be logged
+// separately.
 type RefusalError struct {
 	Cause   string
-	Setting string // that decides it
+	Setting string // the setting that causes the refusal
 }
 
 func (r *RefusalError) Error() string { return r.Cause }
@@ -57,7 +58,7 @@ func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError
 	if c.Internal {
 		return nil
 	}
-	if refusal := c.meetsPorts(); refusal != nil {
+	if refusal := c.checkPortDemands(); refusal != nil {
 		return refusal
 	}
 	switch {
@@ -69,8 +70,8 @@ func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError
 	return nil
 }
 
-// meetsPorts checks that a client port would have accepted a connection to an HTTP port.
-func (c *Connection) meetsPorts() *RefusalError {
+// checkPortDemands checks that a client port would have accepted a connection that came to an HTTP port.
+func (c *Connection) checkPortDemands() *RefusalError {
 	if !c.HTTP {
 		return nil // the port has checked it
 	}

@@ -9,11 +9,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// byRequests registers sasl as a scheme. Its identities come from sasl requests, never from auth requests.
-type byRequests struct{}
+// saslScheme registers sasl as a scheme. Its identities come from sasl requests, never from auth requests.
+type saslScheme struct{}
 
 // Identify always returns an error.
-func (byRequests) Identify([]byte, *Connection) ([]tree.Identity, error) {
+func (saslScheme) Identify([]byte, *Connection) ([]tree.Identity, error) {
 	return nil, fmt.Errorf("%w: sasl cannot be used in an auth request", ErrRefused)
 }
 
@@ -21,7 +21,7 @@ func (byRequests) Identify([]byte, *Connection) ([]tree.Identity, error) {
 type Login struct {
 	conversation sasl.Conversation
 	failed       bool
-	known        bool // the identities were returned
+	identified   bool // RespondFrom has returned the identities
 }
 
 // Conversation returns the mechanism's side of the login; nil before the first token.
@@ -53,7 +53,7 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 			return nil, nil, fmt.Errorf("%w: sasl: the token does not belong to a supported mechanism", ErrRefused)
 		}
 		l.conversation = mechanisms[i].Begin()
-		if checker, is := l.conversation.(sasl.AddressChecker); is {
+		if checker, ok := l.conversation.(sasl.AddressChecker); ok {
 			address, _ := netip.ParseAddr(from.Address) // the zero value stands for an unknown one
 			checker.SetAddress(address)
 		}
@@ -67,10 +67,10 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 		return nil, nil, fmt.Errorf("%w: sasl: %w", ErrRefused, err)
 	}
 	name, complete := l.conversation.Name()
-	if !complete || l.known {
+	if !complete || l.identified {
 		return answer, nil, nil
 	}
-	l.known = true
+	l.identified = true
 	ids := []tree.Identity{{Scheme: "sasl", ID: name}}
 	if slices.Contains(p.Policy().SASLSuperUsers, name) {
 		ids = append(ids, tree.Super)

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Operators are the addresses of clients that may manage the cluster without a login. Loopback addresses stand for this
-// machine. Its clients must also run as root or as the server's user, and vouch for their connection.
+// Operators are the addresses of clients that may manage the cluster without a login. A loopback address stands for this
+// machine. Clients on this machine must also run as root or as the server's user, and vouch for their connection, which
+// proves that they are not forwarding it for someone else.
 type Operators []netip.Prefix
 
 // Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.
@@ -25,13 +26,13 @@ func (o Operators) Refuse(c *Connection) string {
 }
 
 func (o Operators) refuse(c *Connection) *RefusalError {
-	a, err := netip.ParseAddr(c.Address)
+	address, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
 		return ErrRouted
 	}
-	a = a.Unmap().WithZone("")
-	here := a.IsLoopback() || c.SameAddress != nil && c.SameAddress()
-	if !slices.ContainsFunc(o, func(p netip.Prefix) bool { return p.Contains(a) || here && p.Addr().IsLoopback() }) {
+	address = address.Unmap().WithZone("")
+	local := address.IsLoopback() || c.SameAddress != nil && c.SameAddress()
+	if !slices.ContainsFunc(o, func(p netip.Prefix) bool { return p.Contains(address) || local && p.Addr().IsLoopback() }) {
 		return ErrAddress
 	}
 	found, trusted := false, false
@@ -39,7 +40,7 @@ func (o Operators) refuse(c *Connection) *RefusalError {
 		found, trusted = c.Program() // a local client can use any address of the machine
 	}
 	switch {
-	case !here && !found:
+	case !local && !found:
 		return nil
 	case !trusted:
 		return ErrOtherUser

@@ -105,7 +105,7 @@ func New(o Options) (*Providers, error) {
 		delete(p.byScheme, "digest")
 	}
 	if o.SASL {
-		p.byScheme["sasl"] = byRequests{}
+		p.byScheme["sasl"] = saslScheme{}
 	}
 	if o.X509 {
 		p.byScheme["x509"] = certificate{policy: o.Policy}

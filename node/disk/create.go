@@ -14,7 +14,7 @@ import (
 // Beginning is the state with which a new data directory begins if its server continues with the data of another program.
 type Beginning struct {
 	State    *replica.State // its last record carries the configuration
-	Accepted zxid.Epoch     // promised while the other program ran
+	Accepted zxid.Epoch     // the epoch that was promised while the other program ran
 	// Ready is called when the state is on disk. The directory exists only if it succeeds.
 	Ready func() error
 }

@@ -18,7 +18,7 @@ import (
 // A running server has the right state in memory, so it needs no other server to replace damaged files: it writes a fresh snapshot,
 // and then removes them (rule replace-what-is-damaged).
 
-// Damage is what reads have found in the directory, and what is needed to replace it.
+// Damage describes the damage that reads have found in the directory, and what is needed to repair it.
 type Damage struct {
 	Err error // nil for none
 	// SnapshotFrom asks for a fresh snapshot as of this record or a later one; 0 for none.
@@ -54,7 +54,7 @@ func (d *Disk) usableSnapshot() zxid.Zxid {
 	return d.newest
 }
 
-// noteDamage notes that reading a snapshot has failed, unless that says nothing about the file.
+// noteDamage records that reading a snapshot has failed, unless the error does not mean that the file is damaged.
 func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -87,8 +87,9 @@ func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
 	return nil
 }
 
-// keepLog gives the log a file again if its active one was deleted, replaced or cut short (rule write-only-to-named-files).
-func (d *Disk) keepLog() error {
+// ensureLogFile gives the log a new file if its active one was deleted, replaced or truncated
+// (rule write-only-to-named-files).
+func (d *Disk) ensureLogFile() error {
 	unlinked := d.log.Unlinked()
 	if !unlinked && !d.log.NoteCutShort() {
 		return nil
@@ -102,8 +103,8 @@ func (d *Disk) keepLog() error {
 	return d.log.LeaveDamage()
 }
 
-// lookForMoreDamage comes before every step that can end a repair. One mishap often damages several files, and the server must not report
-// that it is whole while it has found only the first.
+// lookForMoreDamage is called before every step that can complete a repair. One accident often damages several files, and
+// the server must not report that the directory is intact when it has found only the first.
 func (d *Disk) lookForMoreDamage() {
 	if d.Damage().Err != nil {
 		d.checkDir()
@@ -111,7 +112,7 @@ func (d *Disk) lookForMoreDamage() {
 	}
 }
 
-// checkDir notes damage of the identity, the promises, the lock and the folders.
+// checkDir records damage to the identity file, the promised epoch, the lock file and the subdirectories.
 func (d *Disk) checkDir() {
 	if err := d.dir.Check(); err != nil {
 		d.mu.Lock()
@@ -128,7 +129,7 @@ func (d *Disk) checkEnds() {
 	}
 }
 
-// noteMissingFolder lets repairFiles create the folder of the snapshots, if an error says that it is missing.
+// noteMissingFolder makes repairFiles create the snapshot directory again, if err says that it is missing.
 func (d *Disk) noteMissingFolder(err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		d.mu.Lock()
@@ -137,7 +138,7 @@ func (d *Disk) noteMissingFolder(err error) {
 	}
 }
 
-// repairFiles is the writer's part of replacing damage.
+// repairFiles does the part of a repair that must run on the log writer's goroutine.
 func (d *Disk) repairFiles() error {
 	d.mu.Lock()
 	damaged, covered := d.dirDamage != nil, d.usableSnapshot()
@@ -150,7 +151,7 @@ func (d *Disk) repairFiles() error {
 		d.dirDamage = nil
 		d.mu.Unlock()
 	}
-	if err := d.keepLog(); err != nil {
+	if err := d.ensureLogFile(); err != nil {
 		return err
 	}
 	if err := d.log.LeaveDamage(); err != nil {
@@ -162,8 +163,9 @@ func (d *Disk) repairFiles() error {
 	return nil
 }
 
-// PrepareStop looks for deleted and emptied files at once, because a scrub may come too late for a server that stops. It writes those again
-// that need no snapshot, and reports whether the directory needs one. The writer must have ended.
+// PrepareStop checks for deleted and emptied files now, because a server that is stopping cannot wait for the next scrub. It
+// rewrites the files that can be restored without a snapshot, and reports whether a snapshot is needed. The writer must have
+// ended.
 func (d *Disk) PrepareStop() (needsSnapshot bool, err error) {
 	err = d.dir.Reclaim()
 	if errors.Is(err, datadir.ErrEmptied) {
@@ -178,7 +180,7 @@ func (d *Disk) PrepareStop() (needsSnapshot bool, err error) {
 		}
 	}
 	d.checkEnds()
-	if err := d.keepLog(); err != nil {
+	if err := d.ensureLogFile(); err != nil {
 		return true, err // the log's own volume may be gone, and then only a snapshot can save its records
 	}
 	if err := d.log.LeaveDamage(); err != nil {
@@ -189,20 +191,20 @@ func (d *Disk) PrepareStop() (needsSnapshot bool, err error) {
 
 // Scrub reads stored files piece by piece, so that damage is found before they are needed. Disk.Damage reports it.
 type Scrub struct {
-	d         *Disk
-	whole     bool // all files, and from the disk instead of the system's cache
-	began     bool
-	snapshots []zxid.Zxid // that are left; the first one may be open
-	open      *snapshot.Reader
-	log       wal.Place
+	d           *Disk
+	full        bool // read all files, and bypass the page cache
+	started     bool
+	snapshots   []zxid.Zxid // those still to be read; the first one may be open
+	open        *snapshot.Reader
+	logPosition wal.Place // how far the log has been read
 }
 
 // ScrubAll begins to read all files.
-func (d *Disk) ScrubAll() *Scrub { return &Scrub{d: d, whole: true} }
+func (d *Disk) ScrubAll() *Scrub { return &Scrub{d: d, full: true} }
 
 // ScrubSnapshot begins to read one snapshot, as it would be sent.
 func (d *Disk) ScrubSnapshot(z zxid.Zxid) *Scrub {
-	return &Scrub{d: d, began: true, snapshots: []zxid.Zxid{z}}
+	return &Scrub{d: d, started: true, snapshots: []zxid.Zxid{z}}
 }
 
 // scrubBytes is about how much a step reads.
@@ -211,12 +213,12 @@ const scrubBytes = 256 << 10
 // Step reads the next piece, and returns its size.
 func (s *Scrub) Step() (read int64, done bool) {
 	switch {
-	case !s.began:
+	case !s.started:
 		s.begin()
 	case len(s.snapshots) > 0:
 		read = s.stepSnapshot()
-	case s.whole:
-		s.log, read = s.d.log.Check(s.log, scrubBytes)
+	case s.full:
+		s.logPosition, read = s.d.log.Check(s.logPosition, scrubBytes)
 		done = read == 0
 	default:
 		done = true
@@ -226,7 +228,7 @@ func (s *Scrub) Step() (read int64, done bool) {
 
 func (s *Scrub) begin() {
 	d := s.d
-	s.began = true
+	s.started = true
 	d.checkDir()
 	newest := d.NewestSnapshot()
 	if newest != 0 {
@@ -244,7 +246,7 @@ func (s *Scrub) stepSnapshot() (read int64) {
 	z := s.snapshots[0]
 	var err error
 	if s.open == nil {
-		if s.open, err = snapshot.Open(s.d.opt.FS, s.d.dir.SnapDir(), snapshot.Name(z)); err == nil && s.whole {
+		if s.open, err = snapshot.Open(s.d.opt.FS, s.d.dir.SnapDir(), snapshot.Name(z)); err == nil && s.full {
 			s.open.Evict()
 		}
 	}

@@ -2,7 +2,7 @@
 // carries out persist operations in order. It uses no goroutines and no clock, so the simulator can run it on
 // a simulated disk.
 //
-// Read and Salvage give commands the view that a start has of a directory.
+// Read and Salvage let commands read a directory the way a starting server does.
 //
 // One goroutine, the writer, calls Execute, Idle and TrimIfAsked. Another one writes snapshots. Any goroutine
 // may call Offer, Arrived, Take, AskTrim and Damage, and scrub.

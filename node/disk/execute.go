@@ -15,20 +15,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// shared holds the fields that other goroutines than the writer use, too.
+// shared holds the fields that both the writer and other goroutines use.
 type shared struct {
 	records atomic.Int64 // the fields of Logged
 	bytes   atomic.Int64
 	synced  atomic.Uint64 // the last durable record of the log
 
-	mu       sync.Mutex
-	arrived  map[zab.LinkID]*replica.State // verified snapshots from other servers that wait for their PersistInstall
-	newest   zxid.Zxid                     // the newest snapshot on disk
-	verified map[string]bool               // snapshots that this process has written or read completely
-	trims    bool
+	mu            sync.Mutex
+	arrived       map[zab.LinkID]*replica.State // verified snapshots from other servers that wait for their PersistInstall
+	newest        zxid.Zxid                     // the newest snapshot on disk
+	verified      map[string]bool               // snapshots that this process has written or read completely
+	trimRequested bool                          // AskTrim was called since the last TrimIfAsked
 
 	damaged   map[zxid.Zxid]error // snapshots that could not be read
-	dirDamage error               // of the identity, the promises, the lock or the folder of the snapshots
+	dirDamage error               // damage to the identity, the promised epoch, the lock file or a subdirectory
 }
 
 // Execute carries out ops and returns how many are done. Consecutive appends and marks share one sync.
@@ -37,7 +37,7 @@ type shared struct {
 //
 // If Lacks reports true for the error, nothing was lost, and the caller may execute the other operations later.
 func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
-	if err := d.keepLog(); err != nil {
+	if err := d.ensureLogFile(); err != nil {
 		return 0, err
 	}
 	for i := 0; i < len(ops); i++ {
@@ -88,8 +88,8 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 	return done, nil
 }
 
-// Lacks reports whether disk work failed only because the machine has run out of file descriptors, memory or
-// disk space, so that it can be repeated.
+// Lacks reports whether disk work failed only for lack of a resource: file descriptors, memory or disk space. Such work can
+// be retried.
 func Lacks(err error) bool {
 	return vfs.Lacks(err) && !errors.Is(err, wal.ErrFailed) && !errors.Is(err, datadir.ErrFailed)
 }
@@ -100,13 +100,13 @@ const appendBytes = 256 << 10
 // append writes the records of ops[i] and of the appends that follow it with one write. It returns the index
 // of the last one.
 func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
-	d.joined = append(d.joined[:0], ops[i].Records...)
+	d.batch = append(d.batch[:0], ops[i].Records...)
 	bytes := rawBytes(ops[i].Records)
 	for ; i+1 < len(ops) && ops[i+1].Kind == zab.PersistAppend && bytes < appendBytes; i++ {
-		d.joined = append(d.joined, ops[i+1].Records...)
+		d.batch = append(d.batch, ops[i+1].Records...)
 		bytes += rawBytes(ops[i+1].Records)
 	}
-	for _, r := range d.joined {
+	for _, r := range d.batch {
 		if err := CheckFormat(r); err != nil {
 			return i, err
 		}
@@ -116,18 +116,18 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 	if i+1 == len(ops) {
 		write = d.log.AppendLast
 	}
-	err := write(d.joined)
+	err := write(d.batch)
 	if err == nil {
-		d.noteLogged(len(d.joined), bytes)
+		d.noteLogged(len(d.batch), bytes)
 	}
-	clear(d.joined) // the records would keep their buffers alive
+	clear(d.batch) // the records would keep their buffers alive
 	return i, err
 }
 
 // Logged counts records of the log: those that the last start replayed, and those appended since then.
 type Logged struct{ Records, Bytes int64 }
 
-// Logged returns the present counts.
+// Logged returns the current counts.
 func (d *Disk) Logged() Logged { return Logged{d.records.Load(), d.bytes.Load()} }
 
 func (d *Disk) noteLogged(records int, bytes int64) {
@@ -165,21 +165,21 @@ func (d *Disk) bind(id [16]byte) error {
 // install lets the log continue after a received snapshot, which is already on disk under its final name
 // (rule install-all-or-nothing).
 func (d *Disk) install(op *zab.PersistOp) error {
-	a := d.Arrived(op.Link)
-	if a == nil || a.Zxid != op.Zxid {
+	received := d.Arrived(op.Link)
+	if received == nil || received.Zxid != op.Zxid {
 		return fmt.Errorf("snapshot %s cannot be installed, because it was not received", op.Zxid)
 	}
-	cfg, err := zab.DecodeConfiguration(a.Config)
+	cfg, err := zab.DecodeConfiguration(received.Config)
 	if err != nil {
 		return err
 	}
 	if err := d.bind(cfg.Cluster); err != nil {
 		return err
 	}
-	if err := d.dir.MarkConfig(a.ConfigZxid); err != nil {
+	if err := d.dir.MarkConfig(received.ConfigZxid); err != nil {
 		return err
 	}
-	if err := d.log.Rebase(op.Zxid, a.Chain); err != nil {
+	if err := d.log.Rebase(op.Zxid, received.Chain); err != nil {
 		return err
 	}
 	d.noteSnapshot(op.Zxid)
@@ -187,9 +187,9 @@ func (d *Disk) install(op *zab.PersistOp) error {
 }
 
 // Offer stores an accepted snapshot for the PersistInstall that follows, until Take.
-func (d *Disk) Offer(link zab.LinkID, a *replica.State) {
+func (d *Disk) Offer(link zab.LinkID, state *replica.State) {
 	d.mu.Lock()
-	d.arrived[link] = a
+	d.arrived[link] = state
 	d.mu.Unlock()
 }
 
@@ -204,9 +204,9 @@ func (d *Disk) Arrived(link zab.LinkID) *replica.State {
 func (d *Disk) Take(link zab.LinkID) *replica.State {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	a := d.arrived[link]
+	state := d.arrived[link]
 	delete(d.arrived, link)
-	return a
+	return state
 }
 
 // Idle marks all records of the log as durable, and those up to committed as committed. So the next start
@@ -231,7 +231,7 @@ func (d *Disk) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 // AskTrim asks the writer to remove log segments that no kept snapshot needs.
 func (d *Disk) AskTrim() {
 	d.mu.Lock()
-	d.trims = true
+	d.trimRequested = true
 	d.mu.Unlock()
 }
 
@@ -239,10 +239,10 @@ func (d *Disk) AskTrim() {
 // called, and damaged ones that the newest snapshot covers. It returns the zxid after which the log now begins.
 func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	d.mu.Lock()
-	asked := d.trims
-	d.trims = false
+	requested := d.trimRequested
+	d.trimRequested = false
 	d.mu.Unlock()
-	if !asked {
+	if !requested {
 		return 0, false, nil
 	}
 	d.lookForMoreDamage()

@@ -17,13 +17,13 @@ type Content struct {
 	*replica.State
 	// TimeMs is when the state's last transaction was ordered; 0 if the log does not have it.
 	TimeMs int64
-	// Spared is damage to files that the state does not need. A server would start in spite of it.
+	// Spared reports damage to files that were not needed to recover the state. A server would start in spite of it.
 	Spared error
 }
 
-// Read returns what a server would recover from its directory, by the code of its start (rule one-reader). It changes nothing, and the
-// server may run. Unless onlyCommitted is set, it includes the writes that were in flight. If the server would not start because of
-// damage, the error is a *DamageError.
+// Read returns what a server would recover from its directory, using the same code as a server's start (rule one-reader). It
+// changes nothing, so the server may be running. Unless onlyCommitted is set, it includes the writes that were in flight. If
+// the server would not start because of damage, the error is a *DamageError.
 func Read(fsys vfs.FS, dir string, onlyCommitted bool) (Content, error) {
 	c, err := readWithRetry(fsys, dir, onlyCommitted)
 	if isDamage(err) {
@@ -98,7 +98,7 @@ func (d *Disk) advance(c *Content, after, through zxid.Zxid) error {
 	})
 }
 
-// add applies a record that follows the state, and takes the time of one that the state has.
+// add applies a record unless the state already includes it. In both cases it updates TimeMs.
 func (c *Content) add(r record.Record) error {
 	if r.Zxid > c.Zxid {
 		if err := CheckFormat(r); err != nil {

@@ -25,7 +25,7 @@ type Options struct {
 	Dir           string
 	Server        zxid.ServerID
 	Incarnation   [16]byte // random number for a new directory
-	Program       string   // the version of this program, which the directory notes
+	Program       string   // the version of this program, which is recorded in the directory
 	SegmentBytes  int64
 	SnapshotsKept int
 	// Others is set if the node table has other voters. See checkAlone.
@@ -47,27 +47,27 @@ type Found struct {
 	Damaged   error  // damaged snapshots that were skipped
 	Instead   string // the snapshot used instead
 	Dropped   error  // damage in log segments that the snapshot covers, which were removed
-	Replayed  int
-	Undecided int
-	Boot      uint64
-	Fresh     bool
-	// SetAside is what the names of the files begin with that were set aside; see checkAlone.
+	Replayed  int    // the number of records that were applied
+	Undecided int    // the number of records not known to be committed, about which the next leader decides
+	Boot      uint64 // the number of starts, including this one
+	Fresh     bool   // see datadir.Dir.Fresh
+	// SetAside is the common prefix of the names of the files that were set aside; see checkAlone.
 	SetAside string
 }
 
 // Disk is an open data directory. See the package comment for who may call what.
 type Disk struct {
-	opt  Options
-	dir  *datadir.Dir
-	log  *wal.Log
-	boot uint64
-	torn uint32 // see TornRecords
+	opt         Options
+	dir         *datadir.Dir
+	log         *wal.Log
+	boot        uint64
+	tornRecords uint32 // see TornRecords
 	shared
 
 	readOnly bool      // for Read
 	logFrom  zxid.Zxid // with readOnly, the base of the first segment after those that a start would remove
 
-	joined []record.Record // scratch space of append
+	batch []record.Record // scratch space of append
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
@@ -79,9 +79,9 @@ func Open(o Options) (*Disk, *replica.State, zab.Recovered, Found, error) {
 		var setAside string
 		if setAside, err = d.checkAlone(state, &rec); setAside != "" && err == nil {
 			o.Others = false
-			again, state, rec, found, err := Open(o)
+			reopened, state, rec, found, err := Open(o)
 			found.SetAside = setAside
-			return again, state, rec, found, err
+			return reopened, state, rec, found, err
 		}
 	}
 	if err != nil {
@@ -150,7 +150,7 @@ func (d *Disk) removeUnfinishedSnapshots() error {
 	return err
 }
 
-// listSnapshots is snapshot.List, but a folder that is missing has none.
+// listSnapshots is like snapshot.List, but treats a missing directory as empty.
 func listSnapshots(fsys vfs.FS, dir string) ([]snapshot.Info, error) {
 	list, err := snapshot.List(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -190,8 +190,8 @@ func (d *Disk) load(meta datadir.Meta, stoppedAt zxid.Zxid, found *Found) (state
 
 // dropDamaged removes the log up to the damage that err reports, if the state has all that is in that part.
 func (d *Disk) dropDamaged(err error, state *replica.State, found *Found) (dropped bool) {
-	damage, is := errors.AsType[*wal.CorruptError](err)
-	if !is {
+	damage, ok := errors.AsType[*wal.CorruptError](err)
+	if !ok {
 		return false
 	}
 	if d.readOnly {
@@ -289,7 +289,7 @@ func (d *Disk) openLog(meta datadir.Meta, snapshots []snapshot.Info, found *Foun
 	}
 	d.log, found.Torn = l, r.Torn
 	if r.Torn != nil {
-		d.torn = r.Torn.Records
+		d.tornRecords = r.Torn.Records
 	}
 	return nil
 }
@@ -384,10 +384,11 @@ func CheckFormat(r record.Record) error {
 // Identity returns the identity of the data directory.
 func (d *Disk) Identity() datadir.Identity { return d.dir.Identity() }
 
-// TornRecords returns how many records the unfinished write had that this start has removed from the log, as far as that is known.
-func (d *Disk) TornRecords() uint32 { return d.torn }
+// TornRecords returns the number of records in the torn write that this start removed from the log, as far as that is known.
+func (d *Disk) TornRecords() uint32 { return d.tornRecords }
 
-// Refuse makes Open fail from now on, because the cluster has refused this directory. It returns the error for that.
+// Refuse records that the cluster has refused this directory, so that Open fails from now on. It returns the error that
+// describes the refusal.
 func (d *Disk) Refuse(reason string) error { return d.dir.Refuse(reason) }
 
 // Boot returns the number of starts of this server, from 1.
@@ -398,7 +399,7 @@ func (d *Disk) Boot() uint64 { return d.boot }
 func (d *Disk) Close(clean bool) error {
 	var err error
 	if clean {
-		_ = d.keepLog() // if the log stays without a file, the next start says so
+		_ = d.ensureLogFile() // if the log stays without a file, the next start says so
 	}
 	if d.log != nil {
 		err = d.log.Close()

@@ -16,13 +16,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Loss is what damage has cost a directory.
+// Loss describes which transactions a damaged directory has lost.
 type Loss struct {
 	Damage []error
 	// The transactions after Saved are lost, at least those up to Last.
 	Saved, Last zxid.Zxid
 	LastMs      int64 // when Last was ordered; 0 if that is not known
-	// Open is set if there may have been more after Last.
+	// Open is set if the range is open-ended: there may have been more transactions after Last.
 	Open bool
 }
 
@@ -79,11 +79,11 @@ func isDamage(err error) bool {
 	return false
 }
 
-// withLoss adds to damage what it has cost.
+// withLoss wraps the error damage in a DamageError, which also says which transactions are lost.
 func withLoss(fsys vfs.FS, dir string, damage error) error {
 	_, loss, err := salvage(fsys, dir, damage)
 	if err != nil {
-		return damage // it says more than why the loss is not known
+		return damage // more useful than the reason why the loss is unknown
 	}
 	return &DamageError{damage, loss}
 }
@@ -108,7 +108,7 @@ func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 	return c, loss, nil
 }
 
-// salvage reads around damage. cause is why a server does not start, or nil.
+// salvage reads what it can, skipping damaged parts. cause is the reason why a server does not start, or nil.
 func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 	loss := &Loss{}
 	state, err := salvageSnapshot(fsys, path.Join(dir, "snap"), loss)
@@ -134,7 +134,7 @@ func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 	return c, loss, nil
 }
 
-// noteReached notes that the directory has had a record.
+// noteReached records that the directory once contained the record z, which was ordered at the time ms (0 if unknown).
 func (l *Loss) noteReached(z zxid.Zxid, ms int64) {
 	if z > l.Last || z == l.Last && ms != 0 {
 		l.Last = z

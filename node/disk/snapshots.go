@@ -77,7 +77,7 @@ func (s *Snapshot) Write() (done bool, err error) {
 		s.ended = true
 		return false, s.file.Finish()
 	}
-	if whole, err := s.file.Check(); err != nil || !whole {
+	if complete, err := s.file.Check(); err != nil || !complete {
 		return false, err
 	}
 	s.d.lookForMoreDamage()
@@ -92,21 +92,21 @@ func (s *Snapshot) Write() (done bool, err error) {
 	return err == nil, err
 }
 
-// Save writes a snapshot in one go. The state must not change in the meantime. whole is false if it gave up because
-// enough returned true, or because the log lacks records of the state.
-func (d *Disk) Save(state *replica.State, enough func() bool) (whole bool, err error) {
+// Save writes a snapshot in one go. The state must not change in the meantime. complete is false if it gave up because
+// giveUp returned true, or because the log lacks records of the state.
+func (d *Disk) Save(state *replica.State, giveUp func() bool) (complete bool, err error) {
 	s := d.BeginSnapshot(state)
 	defer s.Release()
-	for !whole && err == nil && !enough() && !s.Lags() {
+	for !complete && err == nil && !giveUp() && !s.Lags() {
 		if !s.Taken() {
 			s.Take()
 		}
-		whole, err = s.Write()
+		complete, err = s.Write()
 	}
-	if !whole {
+	if !complete {
 		err = errors.Join(err, s.Abort())
 	}
-	return whole, err
+	return complete, err
 }
 
 // Release frees the image. The tree must not change during the call.
@@ -123,8 +123,8 @@ func (s *Snapshot) Abort() error {
 // Lags reports whether the snapshot must wait for the log.
 func (s *Snapshot) Lags() bool { return s.taken && !s.d.hasSynced(s.header.Zxid) }
 
-// hasSynced reports whether the record z is durable. It asks the log first: once that has z, synced is no longer about records that were
-// truncated to make room for z.
+// hasSynced reports whether the record z is durable. It checks the log first: once the log contains z, d.synced can no
+// longer refer to records that were truncated before z was appended.
 func (d *Disk) hasSynced(z zxid.Zxid) bool {
 	return d.log.Continues(z) && zxid.Zxid(d.synced.Load()) >= z
 }

@@ -16,8 +16,8 @@ import (
 type UsedError struct {
 	Dir    string
 	Znodes int
-	Was    zxid.ServerID
-	Is     zxid.ServerID
+	Was    zxid.ServerID // the number under which the server ran alone
+	Is     zxid.ServerID // its number in the node table
 }
 
 func (e *UsedError) Error() string {
@@ -35,14 +35,14 @@ func (e *UsedError) Error() string {
 // them. Otherwise the server must be the one that the others join.
 func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
 	owner := d.dir.Identity().Server
-	cfg, at := Newest(rec)
+	cfg, configZxid := Newest(rec)
 	alone := cfg != nil && len(cfg.Members) == 1 && cfg.Members[0].ID == owner
 	znodes := 0
 	if alone {
 		znodes = writtenNodes(state, rec)
 	}
 	// The members have never changed if the founding record has them. Other servers may be bound to a cluster that had more.
-	unused := alone && znodes == 0 && at.Counter() == 0 || cfg == nil && owner != d.opt.Server
+	unused := alone && znodes == 0 && configZxid.Counter() == 0 || cfg == nil && owner != d.opt.Server
 	switch {
 	case !unused && owner == d.opt.Server:
 		return "", nil
@@ -97,7 +97,8 @@ func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	return n
 }
 
-// ClientNodes returns how many znodes are neither in a new tree nor invitations of servers.
+// ClientNodes returns how many znodes clients have created. It does not count the znodes of an empty tree, or the
+// invitations for joining servers.
 func ClientNodes(t *tree.Tree) int {
 	system := tree.New().NodeCount()
 	for range t.WithPrefix("/zookeeper/config/") {

@@ -44,14 +44,14 @@ func Parse(s string) (Faults, error) {
 	}
 	for _, part := range strings.FieldsFunc(strings.ReplaceAll(s, "::", ","), func(r rune) bool { return r == ',' }) {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), ":")
-		var place *time.Duration
+		var delay *time.Duration
 		switch name {
 		case "propose", "p":
-			place = &f.Propose
+			delay = &f.Propose
 		case "acknowledge", "a":
-			place = &f.Acknowledge
+			delay = &f.Acknowledge
 		case "commit", "c":
-			place = &f.Commit
+			delay = &f.Commit
 		case "drop", "d":
 			f.Drop = true
 			continue
@@ -65,7 +65,7 @@ func Parse(s string) (Faults, error) {
 		if err != nil || d < 0 {
 			return Faults{}, fmt.Errorf("%w: %q is not a duration; write propose:10s, or p:10 for seconds", ErrFaults, value)
 		}
-		*place = d
+		*delay = d
 	}
 	return f, nil
 }
@@ -90,12 +90,11 @@ func (f Faults) String() string {
 	return strings.Join(parts, ",")
 }
 
-// heldMax is the number of delayed messages above which a link is closed.
-const heldMax = 20_000
+// delayedMax is the number of delayed messages above which a link is closed.
+const delayedMax = 20_000
 
-// held is a delayed message. Later messages of its link in the same direction wait too, except pings and
-// pongs.
-type held struct {
+// delayed is a message that is held back. Later messages of its link in the same direction wait too, except pings and pongs.
+type delayed struct {
 	due time.Time
 	m   zab.Message
 }
@@ -127,13 +126,13 @@ func (f *Faults) delayIn(m *zab.Message) time.Duration {
 // direction holds the delayed messages of one direction.
 type direction struct {
 	mu    sync.Mutex
-	links map[zab.LinkID][]held
+	links map[zab.LinkID][]delayed
 	pass  func(zab.LinkID, []zab.Message)
 }
 
-// overtakes reports whether a message only shows that its sender is alive. Such messages do not wait behind
+// skipsQueue reports whether a message only shows that its sender is alive. Such messages do not wait behind
 // others, because a slow phase is not a lost connection.
-func overtakes(m *zab.Message) bool {
+func skipsQueue(m *zab.Message) bool {
 	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch ||
 		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // they confirm a SessionTouch
 }
@@ -145,16 +144,16 @@ func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay fun
 	now := time.Now()
 	var passed []zab.Message
 	for _, m := range messages {
-		q, wait := d.links[id], delay(&m)
-		if overtakes(&m) || wait == 0 && len(q) == 0 {
+		queue, wait := d.links[id], delay(&m)
+		if skipsQueue(&m) || wait == 0 && len(queue) == 0 {
 			passed = append(passed, m)
 			continue
 		}
 		due := now.Add(wait)
-		if len(q) > 0 && q[len(q)-1].due.After(due) {
-			due = q[len(q)-1].due
+		if len(queue) > 0 && queue[len(queue)-1].due.After(due) {
+			due = queue[len(queue)-1].due
 		}
-		d.links[id] = append(q, held{due, m})
+		d.links[id] = append(queue, delayed{due, m})
 	}
 	if len(passed) > 0 {
 		d.pass(id, passed)
@@ -165,20 +164,20 @@ func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay fun
 func (d *direction) release(now time.Time) (overflowed []zab.LinkID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for id, q := range d.links {
-		var ripe []zab.Message
-		for len(q) > 0 && !q[0].due.After(now) {
-			ripe, q = append(ripe, q[0].m), q[1:]
+	for id, queue := range d.links {
+		var due []zab.Message
+		for len(queue) > 0 && !queue[0].due.After(now) {
+			due, queue = append(due, queue[0].m), queue[1:]
 		}
-		d.links[id] = q
-		if len(q) > heldMax {
+		d.links[id] = queue
+		if len(queue) > delayedMax {
 			overflowed = append(overflowed, id)
 		}
-		if len(q) == 0 || len(q) > heldMax {
+		if len(queue) == 0 || len(queue) > delayedMax {
 			delete(d.links, id)
 		}
-		if len(ripe) > 0 {
-			d.pass(id, ripe)
+		if len(due) > 0 {
+			d.pass(id, due)
 		}
 	}
 	return overflowed
@@ -201,22 +200,22 @@ type Injector struct {
 	loop
 
 	mu      sync.Mutex
-	now     Faults
+	current Faults
 	in, out direction
 	lossy   sync.Map // the links that have lost a message
 }
 
 // New returns an injector in front of an event loop. Join adds the transport.
 func New(f Faults, h peer.Handler) *Injector {
-	i := &Injector{loop: h, now: f}
-	i.in = direction{links: make(map[zab.LinkID][]held), pass: func(id zab.LinkID, m []zab.Message) {
+	i := &Injector{loop: h, current: f}
+	i.in = direction{links: make(map[zab.LinkID][]delayed), pass: func(id zab.LinkID, m []zab.Message) {
 		pointers := make([]*zab.Message, len(m))
 		for k := range m {
 			pointers[k] = &m[k]
 		}
 		h.Messages(id, pointers)
 	}}
-	i.out = direction{links: make(map[zab.LinkID][]held),
+	i.out = direction{links: make(map[zab.LinkID][]delayed),
 		pass: func(id zab.LinkID, m []zab.Message) { i.transport.Send(id, m) }}
 	return i
 }
@@ -228,14 +227,14 @@ func (i *Injector) Join(p engine.Peers) { i.transport = p }
 func (i *Injector) Now() Faults {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.now
+	return i.current
 }
 
 // Set changes the faults.
 func (i *Injector) Set(f Faults) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.now = f
+	i.current = f
 }
 
 // releaseEvery is the resolution of delays.

@@ -41,7 +41,7 @@ func TestParse(t *testing.T) {
 func TestDelayedMessagesKeepOrder(t *testing.T) {
 	f := Faults{Propose: time.Hour, Acknowledge: time.Minute}
 	var passed []zab.Message
-	out := direction{links: make(map[zab.LinkID][]held), pass: func(_ zab.LinkID, m []zab.Message) { passed = append(passed, m...) }}
+	out := direction{links: make(map[zab.LinkID][]delayed), pass: func(_ zab.LinkID, m []zab.Message) { passed = append(passed, m...) }}
 	send := func(id zab.LinkID, m zab.Message) bool {
 		before := len(passed)
 		out.passOrDelay(id, []zab.Message{m}, f.delayOut)
@@ -99,12 +99,12 @@ func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
 	i.Join(p)
 	var out []zab.Message
 	var in []*zab.Message
-	for range heldMax + 1 {
+	for range delayedMax + 1 {
 		out, in = append(out, zab.Message{Kind: zab.Acknowledge}), append(in, &zab.Message{Kind: zab.Commit})
 	}
 	i.Send(1, out)
 	i.Messages(2, in)
-	i.Send(3, out[:heldMax])
+	i.Send(3, out[:delayedMax])
 	if i.release(time.Now()); !slices.Equal(p.closed, []zab.LinkID{1, 2}) {
 		t.Errorf("closed links %v, want 1 and 2", p.closed)
 	}

@@ -64,25 +64,25 @@ func (h *Histogram) Add(d time.Duration) {
 	h.Counts[min(bits.Len64(uint64(max(d-1, 0)/Bound(0))), Buckets-1)]++
 }
 
-// Quantile estimates the duration that a part of all durations, from 0 to 1, does not exceed. It returns 0 if there are
-// none.
-func (h *Histogram) Quantile(part float64) time.Duration {
+// Quantile estimates the duration that the given fraction of all durations, from 0 to 1, does not exceed. It returns 0 if
+// there are none.
+func (h *Histogram) Quantile(fraction float64) time.Duration {
 	total := uint64(0)
 	for _, n := range h.Counts {
 		total += n
 	}
-	rank, least := part*float64(total), time.Duration(0)
+	rank, lower := fraction*float64(total), time.Duration(0)
 	for i, n := range h.Counts {
-		most := h.Max
+		upper := h.Max
 		if i < Buckets-1 {
-			most = min(most, Bound(i))
+			upper = min(upper, Bound(i))
 		}
 		if n > 0 && rank <= float64(n) {
-			least = max(least, h.Min)
-			return least + time.Duration(rank/float64(n)*float64(max(0, most-least)))
+			lower = max(lower, h.Min)
+			return lower + time.Duration(rank/float64(n)*float64(max(0, upper-lower)))
 		}
 		rank -= float64(n)
-		least = most
+		lower = upper
 	}
 	return h.Max
 }

@@ -32,7 +32,8 @@ func (m *Monitor) onlyForOperators(name string) bool {
 	return slices.Contains(ListingZnodes, name) && m.accessRules().Enforced()
 }
 
-// refuseListing returns the answer to a word that the client may not use, or "". Without a connection, this process asks.
+// refuseListing returns the refusal for a four-letter word that the client may not use, or "" if it may. c is nil if this
+// process itself is asking.
 func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 	if c == nil || !m.onlyForOperators(word) {
 		return ""
@@ -48,7 +49,7 @@ func (m *Monitor) guardListings(sender func(*http.Request) auth.Connection, next
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name := r.PathValue("command"); m.onlyForOperators(name) {
 			from := sender(r)
-			if err := m.authorize(&adminCommand{everywhere: wire.PermRead}, &from, r); err != nil {
+			if err := m.authorize(&adminCommand{needsOnAll: wire.PermRead}, &from, r); err != nil {
 				finish(w, name, nil, err)
 				return
 			}

@@ -14,7 +14,7 @@ import (
 // adminCommand is a command for administrators; see clients.Service.Govern.
 type adminCommand struct {
 	name, short, method string
-	everywhere          wire.Perms // what the command does to all znodes
+	needsOnAll          wire.Perms // the permissions that the command needs on all znodes
 	run                 func(*Monitor, http.ResponseWriter, *http.Request) (object, error)
 }
 
@@ -33,7 +33,7 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 		http.Error(w, c.method+" this command", http.StatusMethodNotAllowed)
 		return
 	}
-	var o object
+	var result object
 	var err error = &commandError{http.StatusServiceUnavailable, ErrStandIn.Error()}
 	if !m.isUnavailable(c.name) {
 		err = m.authorize(c, &from, r)
@@ -42,10 +42,10 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 		err = errNotServing
 	}
 	if err == nil {
-		o, err = c.run(m, w, r)
+		result, err = c.run(m, w, r)
 	}
 	if !errors.Is(err, errAnswered) {
-		finish(w, c.name, o, err)
+		finish(w, c.name, result, err)
 	}
 }
 
@@ -53,7 +53,7 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 // the header, because other sites cannot make a browser send it.
 func (m *Monitor) authorize(c *adminCommand, from *auth.Connection, r *http.Request) error {
 	scheme, credentials, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	err := m.clients.Govern(scheme, []byte(credentials), from, r.RemoteAddr, c.everywhere)
+	err := m.clients.Govern(scheme, []byte(credentials), from, r.RemoteAddr, c.needsOnAll)
 	switch {
 	case err == nil:
 		return nil
@@ -67,11 +67,11 @@ func (m *Monitor) authorize(c *adminCommand, from *auth.Connection, r *http.Requ
 
 // commandShed closes some of the connections, so that their clients move to other servers.
 func (m *Monitor) commandShed(_ http.ResponseWriter, r *http.Request) (object, error) {
-	var asked struct{ Percentage *int }
-	err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, 1024)).Decode(&asked)
-	if err != nil || asked.Percentage == nil || *asked.Percentage < 0 || *asked.Percentage > 100 {
+	var body struct{ Percentage *int }
+	err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, 1024)).Decode(&body)
+	if err != nil || body.Percentage == nil || *body.Percentage < 0 || *body.Percentage > 100 {
 		return nil, &commandError{http.StatusBadRequest, `POST {"percentage": N} with N from 0 to 100`}
 	}
-	return object{{"connections_shed", m.clients.Shed(*asked.Percentage)},
-		{"percentage_requested", *asked.Percentage}}, nil
+	return object{{"connections_shed", m.clients.Shed(*body.Percentage)},
+		{"percentage_requested", *body.Percentage}}, nil
 }

@@ -15,21 +15,22 @@ import (
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client. It also
 // adds the history of watch events, and how often that was too short.
-func (m *Monitor) countMemory(f *measurements) {
+func (m *Monitor) countMemory(list *measurements) {
 	if m.standIn != nil {
 		return
 	}
-	for _, u := range m.clients.Memory() {
-		f.add("state_bytes", u.Part.String(), u.Bytes, gauge)
-		f.add("state_bytes_max", u.Part.String(), u.Max, gauge)
-		f.add("growth_refused", u.Part.String(), m.clientCounters().GrowthRefused[u.Part].Load(), counter)
+	for _, usage := range m.clients.Memory() {
+		list.add("state_bytes", usage.Part.String(), usage.Bytes, gauge)
+		list.add("state_bytes_max", usage.Part.String(), usage.Max, gauge)
+		list.add("growth_refused", usage.Part.String(), m.clientCounters().GrowthRefused[usage.Part].Load(), counter)
 	}
-	f.gauge("watch_history_bytes", m.clients.HistoryBytes())
-	f.counter("watch_replays", m.clientCounters().Replays.Load())
-	f.counter("watch_replays_short", m.clientCounters().ReplaysShort.Load())
+	list.gauge("watch_history_bytes", m.clients.HistoryBytes())
+	list.counter("watch_replays", m.clientCounters().Replays.Load())
+	list.counter("watch_replays_short", m.clientCounters().ReplaysShort.Load())
 }
 
-// warning says what needs an operator although the server works; "" for nothing. Anyone may read it, so it names no client.
+// warning describes what needs an operator's attention although the server works; "" for nothing. Anyone may read it, so it
+// names no client.
 func (m *Monitor) warning() string {
 	if m.standIn != nil {
 		return ""
@@ -38,9 +39,9 @@ func (m *Monitor) warning() string {
 		return "the disk is full"
 	}
 	var full []string
-	for _, u := range m.clients.Memory() {
-		if u.NearLimit() {
-			full = append(full, fmt.Sprintf("the %s is %d%% full", u.Part, u.Bytes*100/u.Max))
+	for _, usage := range m.clients.Memory() {
+		if usage.NearLimit() {
+			full = append(full, fmt.Sprintf("the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max))
 		}
 	}
 	if len(full) == 0 {
@@ -50,11 +51,11 @@ func (m *Monitor) warning() string {
 }
 
 var (
-	nearLimit = prometheus.NewDesc("state_near_limit",
+	nearLimitMetric = prometheus.NewDesc("state_near_limit",
 		"The share of its memory limit that a part of the state uses, and the top-level znode above the largest subtree. "+
 			"The largest client is hidden. Absent below three quarters.",
 		[]string{"key", "subtree", "client"}, nil)
-	observed = prometheus.NewDesc("trouble", "1 for each trouble that this server reports to 'zabkeeper status' and the web page.",
+	troubleMetric = prometheus.NewDesc("trouble", "1 for each trouble that this server reports to 'zabkeeper status' and the web page.",
 		[]string{"code", "severity"}, nil)
 	diskFree = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
 	diskSize = prometheus.NewDesc("disk_size_bytes", "Size of the file systems of the log and of the snapshots.", []string{"key"}, nil)
@@ -65,17 +66,17 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	if m.standIn != nil {
 		return
 	}
-	for _, u := range m.clients.Memory() {
-		if u.NearLimit() {
-			subtree, client := publicLabels(m.clients.Largest(u))
-			out <- prometheus.MustNewConstMetric(nearLimit, prometheus.GaugeValue, float64(u.Bytes)/float64(u.Max),
-				u.Part.String(), subtree, client)
+	for _, usage := range m.clients.Memory() {
+		if usage.NearLimit() {
+			subtree, client := publicLabels(m.clients.Largest(usage))
+			out <- prometheus.MustNewConstMetric(nearLimitMetric, prometheus.GaugeValue, float64(usage.Bytes)/float64(usage.Max),
+				usage.Part.String(), subtree, client)
 		}
 	}
 	for _, d := range m.space.measure(m.disk.Dirs()) {
 		if d.size > 0 {
-			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.of)
-			out <- prometheus.MustNewConstMetric(diskSize, prometheus.GaugeValue, float64(d.size), d.of)
+			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.usedFor)
+			out <- prometheus.MustNewConstMetric(diskSize, prometheus.GaugeValue, float64(d.size), d.usedFor)
 		}
 	}
 }
@@ -101,7 +102,7 @@ func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 	seen := map[diagnosis.Code]bool{}
 	for _, o := range m.observe(nil) {
 		if !seen[o.Code] {
-			out <- prometheus.MustNewConstMetric(observed, prometheus.GaugeValue, 1, string(o.Code), string(o.Code.Entry().Severity))
+			out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, 1, string(o.Code), string(o.Code.Entry().Severity))
 		}
 		seen[o.Code] = true
 	}
@@ -110,21 +111,22 @@ func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 // spaceGauge measures free disk space. A disk that hangs must not stop the other metrics, which report just that.
 type spaceGauge struct{ busy sync.Mutex }
 
-type space struct {
-	of         string
+// diskSpace is the free and total bytes of the file system that holds the snapshots or the log.
+type diskSpace struct {
+	usedFor    string // "snapshots" or "log"
 	free, size int64
 }
 
 const diskSpaceTimeout = 200 * time.Millisecond
 
 // measure returns nothing if the disk is slow to answer, or has not answered an earlier call.
-func (g *spaceGauge) measure(snapshots, log string) []space {
+func (g *spaceGauge) measure(snapshots, log string) []diskSpace {
 	if !g.busy.TryLock() {
 		return nil
 	}
-	done := make(chan []space, 1)
+	done := make(chan []diskSpace, 1)
 	go func() {
-		list := []space{{of: "snapshots"}, {of: "log"}}
+		list := []diskSpace{{usedFor: "snapshots"}, {usedFor: "log"}}
 		for i, dir := range []string{snapshots, log} {
 			list[i].free, list[i].size = machine.DiskSpace(dir)
 		}

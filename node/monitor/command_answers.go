@@ -97,13 +97,13 @@ func (m *Monitor) commandLastSnapshot(*http.Request) (object, error) {
 func (m *Monitor) connections(full bool) object {
 	plain, secure := []object{}, []object{}
 	for _, c := range m.conns() {
-		i := c.Info()
-		o := object{{"remote_socket_address", i.Remote}, {"interest_ops", 1}, {"outstanding_requests", i.Queued},
-			{"packets_received", i.Received}, {"packets_sent", i.Sent}}
+		info := c.Info()
+		o := object{{"remote_socket_address", info.Remote}, {"interest_ops", 1}, {"outstanding_requests", info.Queued},
+			{"packets_received", info.Received}, {"packets_sent", info.Sent}}
 		if full {
-			o = append(o, sessionFields(&i)...)
+			o = append(o, sessionFields(&info)...)
 		}
-		if i.WithTLS {
+		if info.WithTLS {
 			secure = append(secure, o)
 		} else {
 			plain = append(plain, o)
@@ -112,48 +112,48 @@ func (m *Monitor) connections(full bool) object {
 	return object{{"connections", plain}, {"secure_connections", secure}}
 }
 
-func sessionFields(i *clients.Info) object {
-	xid, last := int64(i.LastXid), int64(i.LastZxid)
-	op := lastOpName(i.LastOp, i.Received)
+func sessionFields(info *clients.Info) object {
+	xid, last := int64(info.LastXid), int64(info.LastZxid)
+	op := lastOpName(info.LastOp, info.Received)
 	if op == "NA" {
 		xid, last = -1, -1
 	}
-	return object{{"session_id", int64(i.Session)}, {"last_operation", op}, {"established", i.OpenedMs},
-		{"session_timeout", i.TimeoutMs}, {"last_cxid", xid}, {"last_zxid", last},
-		{"last_response_time", i.LastResponse.Milliseconds()}, {"last_latency", i.LastLatency.Milliseconds()},
-		{"min_latency", i.Latency.Min.Milliseconds()}, {"avg_latency", int64(i.Latency.Mean())},
-		{"max_latency", i.Latency.Max.Milliseconds()}}
+	return object{{"session_id", int64(info.Session)}, {"last_operation", op}, {"established", info.OpenedMs},
+		{"session_timeout", info.TimeoutMs}, {"last_cxid", xid}, {"last_zxid", last},
+		{"last_response_time", info.LastResponse.Milliseconds()}, {"last_latency", info.LastLatency.Milliseconds()},
+		{"min_latency", info.Latency.Min.Milliseconds()}, {"avg_latency", int64(info.Latency.Mean())},
+		{"max_latency", info.Latency.Max.Milliseconds()}}
 }
 
 // commandDump lists sessions by the time at which they expire if their clients stay silent.
 func (m *Monitor) commandDump(*http.Request) (object, error) {
 	now := time.Since(m.started).Milliseconds()
-	ends, paths := map[int64][]int64{}, map[string][]string{}
+	byExpiry, paths := map[int64][]int64{}, map[string][]string{}
 	m.state.RLock()
 	defer m.state.RUnlock()
 	t := m.state.Current().Tree
 	for s := range t.SessionsAfter(0) {
-		at := now + int64(s.TimeoutMs)
-		ends[at] = append(ends[at], int64(s.ID))
+		expiry := now + int64(s.TimeoutMs)
+		byExpiry[expiry] = append(byExpiry[expiry], int64(s.ID))
 		if p := t.Ephemerals(s.ID); len(p) > 0 {
 			paths[strconv.FormatInt(int64(s.ID), 10)] = p
 		}
 	}
-	return object{{"expiry_time_to_session_ids", ends}, {"session_id_to_ephemeral_paths", paths}}, nil
+	return object{{"expiry_time_to_session_ids", byExpiry}, {"session_id_to_ephemeral_paths", paths}}, nil
 }
 
 func (m *Monitor) serverStats() object {
 	status := m.status()
 	requests := m.requests()
-	l := requests.latency
-	t := requests.traffic
-	answers := bufferSizes(answerSizes(&t))
+	latencies := requests.latency
+	traffic := requests.traffic
+	answers := bufferSizes(answerSizes(&traffic))
 	snapshots, log := m.dirBytes()
 	local, remote := 0, 0
 	for _, c := range m.conns() {
-		switch i := c.Info(); {
-		case i.Certified:
-		case strings.HasPrefix(i.Remote, "127.") || strings.HasPrefix(i.Remote, "[::1]"):
+		switch info := c.Info(); {
+		case info.Certified:
+		case strings.HasPrefix(info.Remote, "127.") || strings.HasPrefix(info.Remote, "[::1]"):
 			local++
 		default:
 			remote++
@@ -161,14 +161,14 @@ func (m *Monitor) serverStats() object {
 	}
 	nodes := m.znodes()
 	o := object{{"version", m.opt.Version}, {"read_only", status.Mode == state.ReadOnly}, {"server_stats", object{
-		{"packets_sent", t.Sent}, {"packets_received", t.Received},
+		{"packets_sent", traffic.Sent}, {"packets_received", traffic.Received},
 		{"fsync_threshold_exceed_count", m.engineCounters().SlowSyncs.Load()},
 		{"client_response_stats", answers}, {"uptime", time.Since(m.started).Milliseconds()}, {"data_dir_size", snapshots},
 		{"log_dir_size", log},
 		{"provider_null", false}, {"server_state", status.role()}, {"last_processed_zxid", int64(status.Applied)},
 		{"outstanding_requests", requests.outstanding},
-		{"avg_latency", json.Number(decimal(l.Mean()))}, {"max_latency", l.Max.Milliseconds()},
-		{"min_latency", l.Min.Milliseconds()},
+		{"avg_latency", json.Number(decimal(latencies.Mean()))}, {"max_latency", latencies.Max.Milliseconds()},
+		{"min_latency", latencies.Min.Milliseconds()},
 		{"num_alive_client_connections", status.Clients}, {"auth_failed_count", m.clientCounters().AuthFailed.Load()},
 		{"non_mtlsremote_conn_count", remote}, {"non_mtlslocal_conn_count", local}}}, {"client_response", answers}}
 	if status.role() == role.Leader {
@@ -177,15 +177,15 @@ func (m *Monitor) serverStats() object {
 	return append(o, field{"node_count", nodes})
 }
 
-func bufferSizes[N int | int64](last, least, longest N) object {
-	return object{{"last_buffer_size", last}, {"min_buffer_size", least}, {"max_buffer_size", longest}}
+func bufferSizes[N int | int64](last, shortest, longest N) object {
+	return object{{"last_buffer_size", last}, {"min_buffer_size", shortest}, {"max_buffer_size", longest}}
 }
 
 // members returns the members in the configuration.
 func (m *Monitor) members() []wire.EnsembleServer {
 	self := m.status().Self
 	all := self.Ensemble()
-	m.ask(func(r *replica.Replica) {
+	m.runInLoop(func(r *replica.Replica) {
 		if cfg := r.Core().Configuration(); cfg != nil {
 			for _, member := range cfg.Members {
 				if s, err := wire.ParseEnsembleServer(member.Line()); err == nil {
@@ -250,7 +250,7 @@ func (m *Monitor) commandVotingView(*http.Request) (object, error) {
 // here.
 func (m *Monitor) commandObservers(*http.Request) (object, error) {
 	observers := []object{}
-	m.ask(func(r *replica.Replica) {
+	m.runInLoop(func(r *replica.Replica) {
 		if !r.Core().IsLeader() {
 			return
 		}
@@ -299,13 +299,13 @@ func (m *Monitor) commandZabState(*http.Request) (object, error) {
 	if clientAddress == "" && m.opt.MemberList.ZooKeeper != nil {
 		clientAddress = nil
 	}
-	at := status.Applied
+	applied := status.Applied
 	voting := status.Self.Voter
-	m.ask(func(r *replica.Replica) { voting = r.Core().Voter() })
+	m.runInLoop(func(r *replica.Replica) { voting = r.Core().Voter() })
 	return object{{"myid", m.opt.Self.ID}, {"is_leader", status.role() == role.Leader},
 		{"quorum_address", multiAddress(own.Host, own.QuorumPort)}, {"election_address", multiAddress(own.Host, own.ElectionPort)},
-		{"client_address", clientAddress}, {"voting", voting}, {"last_zxid", at.String()}, {"zab_epoch", at.Epoch()},
-		{"zab_counter", at.Counter()}, {"zabstate", zabPhase(status)}}, nil
+		{"client_address", clientAddress}, {"voting", voting}, {"last_zxid", applied.String()}, {"zab_epoch", applied.Epoch()},
+		{"zab_counter", applied.Counter()}, {"zabstate", zabPhase(status)}}, nil
 }
 
 func (m *Monitor) commandWatchSummary(*http.Request) (object, error) {

@@ -94,7 +94,8 @@ var commands = []command{
 	{"zabstate", "", true, (*Monitor).commandZabState},
 }
 
-// ListingZnodes are the names of the commands whose answers have paths of znodes. The caller must admit their clients.
+// ListingZnodes are the names of the commands whose answers contain paths of znodes. The caller must check that the client
+// may use the tree.
 var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
 
 func emptyAnswer(*Monitor, *http.Request) (object, error) { return nil, nil }

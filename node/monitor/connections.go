@@ -9,16 +9,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func (m *Monitor) wordClients(asks *clients.Conn) string {
+func (m *Monitor) wordClients(asker *clients.Conn) string {
 	var b strings.Builder
 	b.WriteString("Clients:\n")
 	for _, c := range m.conns() {
 		ops := 1
-		if c == asks {
+		if c == asker {
 			ops = 0
 		}
-		i := c.Info()
-		fmt.Fprintf(&b, " /%s[%d](queued=%d,recved=%d,sent=%d)\n", i.Remote, ops, i.Queued, i.Received, i.Sent)
+		info := c.Info()
+		fmt.Fprintf(&b, " /%s[%d](queued=%d,recved=%d,sent=%d)\n", info.Remote, ops, info.Queued, info.Received, info.Sent)
 	}
 	b.WriteString("\n")
 	return b.String()
@@ -27,10 +27,10 @@ func (m *Monitor) wordClients(asks *clients.Conn) string {
 func (m *Monitor) wordConnections() string {
 	var b strings.Builder
 	for _, c := range m.conns() {
-		i := c.Info()
-		fmt.Fprintf(&b, " /%s[1](queued=%d,recved=%d,sent=%d", i.Remote, i.Queued, i.Received, i.Sent)
-		if i.Session != 0 {
-			describeSession(&b, &i)
+		info := c.Info()
+		fmt.Fprintf(&b, " /%s[1](queued=%d,recved=%d,sent=%d", info.Remote, info.Queued, info.Received, info.Sent)
+		if info.Session != 0 {
+			describeSession(&b, &info)
 		}
 		b.WriteString(")\n")
 	}
@@ -38,18 +38,18 @@ func (m *Monitor) wordConnections() string {
 	return b.String()
 }
 
-func describeSession(b *strings.Builder, i *clients.Info) {
-	lop, lzxid := lastOpName(i.LastOp, i.Received), i.LastZxid
-	if lop == "NA" {
-		lzxid = ^zxid.Zxid(0)
+func describeSession(b *strings.Builder, info *clients.Info) {
+	lastOp, lastZxid := lastOpName(info.LastOp, info.Received), info.LastZxid
+	if lastOp == "NA" {
+		lastZxid = ^zxid.Zxid(0)
 	}
-	fmt.Fprintf(b, ",sid=0x%x,lop=%s,est=%d,to=%d", i.Session, lop, i.OpenedMs, i.TimeoutMs)
-	if i.LastXid > 0 {
-		fmt.Fprintf(b, ",lcxid=0x%x", i.LastXid)
+	fmt.Fprintf(b, ",sid=0x%x,lop=%s,est=%d,to=%d", info.Session, lastOp, info.OpenedMs, info.TimeoutMs)
+	if info.LastXid > 0 {
+		fmt.Fprintf(b, ",lcxid=0x%x", info.LastXid)
 	}
-	fmt.Fprintf(b, ",lzxid=0x%x,lresp=%d,llat=%d,minlat=%d,avglat=%d,maxlat=%d", uint64(lzxid),
-		i.LastResponse.Milliseconds(), i.LastLatency.Milliseconds(), i.Latency.Min.Milliseconds(), int64(i.Latency.Mean()),
-		i.Latency.Max.Milliseconds())
+	fmt.Fprintf(b, ",lzxid=0x%x,lresp=%d,llat=%d,minlat=%d,avglat=%d,maxlat=%d", uint64(lastZxid),
+		info.LastResponse.Milliseconds(), info.LastLatency.Milliseconds(), info.Latency.Min.Milliseconds(), int64(info.Latency.Mean()),
+		info.Latency.Max.Milliseconds())
 }
 
 // lastOpName returns ZooKeeper's short name of an operation.

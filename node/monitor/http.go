@@ -72,8 +72,8 @@ func answer(w http.ResponseWriter, problem string) {
 	_, _ = fmt.Fprintln(w, "ok")
 }
 
-// aliveTime is how long the event loop may take to respond.
-const aliveTime = 5 * time.Second
+// aliveTimeout is how long the event loop may take to respond.
+const aliveTimeout = 5 * time.Second
 
 // Alive checks that the event loop responds. It returns a description of the problem, or "".
 func (m *Monitor) Alive() (problem string) {
@@ -87,8 +87,8 @@ func (m *Monitor) Alive() (problem string) {
 		return ""
 	case <-m.ended:
 		return "the server is stopping"
-	case <-time.After(aliveTime):
-		return fmt.Sprintf("the event loop has not responded for %v", aliveTime)
+	case <-time.After(aliveTimeout):
+		return fmt.Sprintf("the event loop has not responded for %v", aliveTimeout)
 	}
 }
 
@@ -100,7 +100,7 @@ func (m *Monitor) ready() (problem string) {
 	case state.ReadOnly:
 		return "read-only: there is no quorum"
 	case state.Hidden, state.Mirrored:
-		return m.waits()
+		return m.mirrorWaits()
 	case state.Closed:
 	}
 	return "not serving clients: " + cmp.Or(status.Role.Why, "this server has no leader or is still catching up")

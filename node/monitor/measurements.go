@@ -35,22 +35,22 @@ const (
 // measurements is a list of measured values.
 type measurements []measurement
 
-func (f *measurements) gauge(name string, value any) { f.add(name, "", value, gauge) }
+func (list *measurements) gauge(name string, value any) { list.add(name, "", value, gauge) }
 
 // counter adds a value that never falls while the server runs.
-func (f *measurements) counter(name string, value uint64) { f.add(name, "", value, counter) }
+func (list *measurements) counter(name string, value uint64) { list.add(name, "", value, counter) }
 
-func (f *measurements) add(name, key string, value any, k kind) {
-	*f = append(*f, measurement{name, key, value, k})
+func (list *measurements) add(name, key string, value any, k kind) {
+	*list = append(*list, measurement{name, key, value, k})
 }
 
 // summary summarizes many values: durations in ms, or numbers.
 type summary struct {
-	count       uint64
-	sum, mean   float64
-	least, most int64
-	quantiles   map[float64]float64 // nil if unknown
-	percentiles []percentile        // for mntr; ZooKeeper has them only for some summaries
+	count             uint64
+	sum, mean         float64
+	smallest, largest int64
+	quantiles         map[float64]float64 // nil if unknown
+	percentiles       []percentile        // for mntr; ZooKeeper has them only for some summaries
 }
 
 // percentile is a line of a summary, such as p99.
@@ -60,36 +60,36 @@ type percentile struct {
 }
 
 // addDurations adds a summary of durations.
-func (f *measurements) addDurations(name string, h latency.Histogram) { f.gauge(name, inMs(h)) }
+func (list *measurements) addDurations(name string, h latency.Histogram) { list.gauge(name, inMs(h)) }
 
 // addPercentiles adds a summary of durations, of which mntr also shows percentiles.
-func (f *measurements) addPercentiles(name string, h latency.Histogram) {
-	at := func(part float64) int64 { return h.Quantile(part).Milliseconds() }
+func (list *measurements) addPercentiles(name string, h latency.Histogram) {
+	at := func(fraction float64) int64 { return h.Quantile(fraction).Milliseconds() }
 	s := inMs(h)
 	s.percentiles = []percentile{{"p50", at(0.5)}, {"p95", at(0.95)}, {"p99", at(0.99)}, {"p999", at(0.999)}}
-	f.gauge(name, s)
+	list.gauge(name, s)
 }
 
 func inMs(h latency.Histogram) summary {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	s := summary{h.Count, ms(h.Total), h.Mean(), h.Min.Milliseconds(), h.Max.Milliseconds(), map[float64]float64{}, nil}
-	for _, part := range [...]float64{0.5, 0.9, 0.99} {
-		s.quantiles[part] = math.NaN() // as ZooKeeper before the first value
+	for _, fraction := range [...]float64{0.5, 0.9, 0.99} {
+		s.quantiles[fraction] = math.NaN() // as ZooKeeper before the first value
 		if h.Count > 0 {
-			s.quantiles[part] = ms(h.Quantile(part))
+			s.quantiles[fraction] = ms(h.Quantile(fraction))
 		}
 	}
 	return s
 }
 
 // numbers adds a summary of numbers.
-func (f *measurements) numbers(name string, n latency.NumberSum) { f.gauge(name, ofNumbers(n)) }
+func (list *measurements) numbers(name string, n latency.NumberSum) { list.gauge(name, ofNumbers(n)) }
 
 func ofNumbers(n latency.NumberSum) summary {
 	return summary{uint64(n.Count), float64(n.Total), n.Mean(), int64(n.Least), int64(n.Most), nil, nil}
 }
 
-// eachPart calls put for each line that ZooKeeper makes of a figure; a summary has at least five.
+// eachPart calls put for each line that ZooKeeper makes of a measurement; a summary has at least five.
 func (f *measurement) eachPart(put func(name, value string)) {
 	name := f.name
 	if f.key != "" {
@@ -98,8 +98,8 @@ func (f *measurement) eachPart(put func(name, value string)) {
 	switch v := f.value.(type) {
 	case summary:
 		put("avg_"+name, decimal(v.mean))
-		put("min_"+name, fmt.Sprint(v.least))
-		put("max_"+name, fmt.Sprint(v.most))
+		put("min_"+name, fmt.Sprint(v.smallest))
+		put("max_"+name, fmt.Sprint(v.largest))
 		put("cnt_"+name, fmt.Sprint(v.count))
 		put("sum_"+name, fmt.Sprint(int64(v.sum)))
 		for _, p := range v.percentiles {
@@ -121,36 +121,36 @@ func (m *Monitor) wordMonitor() string {
 }
 
 // measurements returns all measured values. ZooKeeper's internal queues and caches do not exist here.
-func (m *Monitor) measurements() (f measurements) {
+func (m *Monitor) measurements() (list measurements) {
 	status := m.status()
 	requests := m.requests()
-	f.gauge("version", m.opt.Version)
-	f.gauge("server_state", status.role())
-	f.gauge("peer_state", peerState(status))
-	l := requests.latency
-	f.gauge("avg_latency", l.Mean())
-	f.gauge("min_latency", l.Min.Milliseconds())
-	f.gauge("max_latency", l.Max.Milliseconds())
-	f.gauge("num_alive_connections", status.Clients)
-	f.gauge("uptime", time.Since(m.started).Milliseconds())
-	m.countState(&f)
-	m.countMemory(&f)
-	f.gauge("open_file_descriptor_count", openFiles())
-	f.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
-	countTraffic(&f, &requests)
-	m.countClients(&f)
-	f.gauge("connection_drop_probability", requests.deficit.Drop)
-	f.numbers("connection_token_deficit", requests.deficit.Missing)
-	m.countWork(&f)
-	m.countQuorum(&f)
+	list.gauge("version", m.opt.Version)
+	list.gauge("server_state", status.role())
+	list.gauge("peer_state", peerState(status))
+	latencies := requests.latency
+	list.gauge("avg_latency", latencies.Mean())
+	list.gauge("min_latency", latencies.Min.Milliseconds())
+	list.gauge("max_latency", latencies.Max.Milliseconds())
+	list.gauge("num_alive_connections", status.Clients)
+	list.gauge("uptime", time.Since(m.started).Milliseconds())
+	m.countState(&list)
+	m.countMemory(&list)
+	list.gauge("open_file_descriptor_count", openFiles())
+	list.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
+	countTraffic(&list, &requests)
+	m.countClients(&list)
+	list.gauge("connection_drop_probability", requests.deficit.Drop)
+	list.numbers("connection_token_deficit", requests.deficit.Missing)
+	m.countWork(&list)
+	m.countQuorum(&list)
 	if status.role() == role.Observer {
-		f.gauge("observer_master_id", uint32(status.Role.Leader))
+		list.gauge("observer_master_id", uint32(status.Role.Leader))
 	}
-	return f
+	return list
 }
 
-func (m *Monitor) countState(f *measurements) {
-	f.gauge("znode_count", m.znodes())
+func (m *Monitor) countState(list *measurements) {
+	list.gauge("znode_count", m.znodes())
 	if m.standIn != nil {
 		return
 	}
@@ -158,35 +158,35 @@ func (m *Monitor) countState(f *measurements) {
 	defer m.state.RUnlock()
 	s := m.state.Current()
 	m.state.Watches.Lock()
-	f.gauge("watch_count", s.Watches.Count())
+	list.gauge("watch_count", s.Watches.Count())
 	m.state.Watches.Unlock()
-	f.gauge("ephemerals_count", s.Tree.EphemeralCount())
-	f.gauge("approximate_data_size", s.Tree.DataBytes())
-	f.gauge("global_sessions", s.Tree.SessionCount())
-	f.gauge("local_sessions", m.clients.LocalSessionCount())
+	list.gauge("ephemerals_count", s.Tree.EphemeralCount())
+	list.gauge("approximate_data_size", s.Tree.DataBytes())
+	list.gauge("global_sessions", s.Tree.SessionCount())
+	list.gauge("local_sessions", m.clients.LocalSessionCount())
 	for _, q := range s.Tree.Quotas(func() { m.state.RUnlock(); m.state.RLock() }) {
-		f.add("quota_count_limit_per_namespace", q.Namespace, q.CountMax, gauge)
-		f.add("quota_count_usage_per_namespace", q.Namespace, q.Count, gauge)
-		f.add("quota_bytes_limit_per_namespace", q.Namespace, q.BytesMax, gauge)
-		f.add("quota_bytes_usage_per_namespace", q.Namespace, q.Bytes, gauge)
+		list.add("quota_count_limit_per_namespace", q.Namespace, q.CountMax, gauge)
+		list.add("quota_count_usage_per_namespace", q.Namespace, q.Count, gauge)
+		list.add("quota_bytes_limit_per_namespace", q.Namespace, q.BytesMax, gauge)
+		list.add("quota_bytes_usage_per_namespace", q.Namespace, q.Bytes, gauge)
 	}
 }
 
-func countTraffic(f *measurements, requests *requestStatistics) {
-	t := requests.traffic
-	f.add("packets_received", "", t.Received, monotonicGauge)
-	f.add("packets_sent", "", t.Sent, monotonicGauge)
-	f.counter("bytes_received_count", t.BytesReceived)
-	f.counter("response_bytes", t.BytesSent)
-	f.gauge("outstanding_requests", requests.outstanding)
-	last, least, longest := answerSizes(&t)
-	f.gauge("last_client_response_size", last)
-	f.gauge("min_client_response_size", least)
-	f.gauge("max_client_response_size", longest)
+func countTraffic(list *measurements, requests *requestStatistics) {
+	traffic := requests.traffic
+	list.add("packets_received", "", traffic.Received, monotonicGauge)
+	list.add("packets_sent", "", traffic.Sent, monotonicGauge)
+	list.counter("bytes_received_count", traffic.BytesReceived)
+	list.counter("response_bytes", traffic.BytesSent)
+	list.gauge("outstanding_requests", requests.outstanding)
+	last, shortest, longest := answerSizes(&traffic)
+	list.gauge("last_client_response_size", last)
+	list.gauge("min_client_response_size", shortest)
+	list.gauge("max_client_response_size", longest)
 }
 
 // answerSizes returns -1 before the first reply, as ZooKeeper does.
-func answerSizes(t *clients.Traffic) (last, least, longest int) {
+func answerSizes(t *clients.Traffic) (last, shortest, longest int) {
 	if t.LongestAnswer == 0 {
 		return -1, -1, -1
 	}
@@ -194,7 +194,7 @@ func answerSizes(t *clients.Traffic) (last, least, longest int) {
 }
 
 // proposalSizes returns -1 if this server has not proposed anything yet.
-func (m *Monitor) proposalSizes() (last, least, longest int64) {
+func (m *Monitor) proposalSizes() (last, shortest, longest int64) {
 	p := &m.engineCounters().Proposals
 	if p.Longest.Load() == 0 {
 		return -1, -1, -1
@@ -202,109 +202,109 @@ func (m *Monitor) proposalSizes() (last, least, longest int64) {
 	return p.Last.Load(), p.Least.Load(), p.Longest.Load()
 }
 
-func (m *Monitor) countClients(f *measurements) {
+func (m *Monitor) countClients(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
 	}
-	c := m.clientCounters()
-	f.counter("connection_request_count", c.Opened.Load())
-	f.counter("connection_drop_count", c.Ended.Load())
-	f.counter("connection_rejected", c.Rejected.Load()+m.status().Rejected)
-	f.counter("connection_revalidate_count", c.Renewed.Load())
-	f.counter("revalidate_count", c.Renewed.Load())
-	f.counter("sessionless_connections_expired", c.Silent.Load())
-	f.counter("unsuccessful_handshake", c.BadHandshakes.Load())
-	f.gauge("outstanding_tls_handshake", c.Handshaking.Load())
-	f.add("auth_failed_count", "", c.AuthFailed.Load(), monotonicGauge)
-	f.counter("ensemble_auth_success", c.Ensemble.Right.Load())
-	f.counter("ensemble_auth_fail", c.Ensemble.Wrong.Load())
-	f.counter("ensemble_auth_skip", c.Ensemble.Any.Load())
-	f.counter("watch_bytes", c.WatchBytes.Load())
-	f.numbers("node_created_watch_count", c.Watchers[wire.EventNodeCreated].Get())
-	f.numbers("node_deleted_watch_count", c.Watchers[wire.EventNodeDeleted].Get())
-	f.numbers("node_changed_watch_count", c.Watchers[wire.EventNodeDataChanged].Get())
-	f.numbers("node_children_watch_count", c.Watchers[wire.EventNodeChildrenChanged].Get())
-	f.counter("large_replies_refused", c.ReplyRefused.Load())
-	f.counter("slow_connections_closed", c.SlowClosed.Load())
-	f.counter("unconfirmed_sessions_closed", c.Unconfirmed.Load())
-	f.counter("held_connections_closed", c.HoldClosed.Load())
-	f.counter("long_requests_refused", c.TooLong.Load())
-	f.counter("clients_ahead_refused", c.Ahead.Load())
-	f.counter("quota_exceeded", c.QuotaExceeded.Load())
-	f.counter("large_writes_refused", c.TooCostly.Load())
-	f.counter("ephemerals_refused", c.TooManyOwned.Load())
-	f.counter("request_throttle_wait_count", c.ThrottleWaits.Load())
-	f.counter("throttled_ops", c.Throttled.Load())
-	f.counter("large_requests_rejected", c.LargeRejected.Load())
-	f.addPercentiles("readlatency", c.Reads.Get())
-	f.addPercentiles("updatelatency", c.Writes.Get())
-	for _, n := range c.Namespaces.List() {
+	counters := m.clientCounters()
+	list.counter("connection_request_count", counters.Opened.Load())
+	list.counter("connection_drop_count", counters.Ended.Load())
+	list.counter("connection_rejected", counters.Rejected.Load()+m.status().Rejected)
+	list.counter("connection_revalidate_count", counters.Renewed.Load())
+	list.counter("revalidate_count", counters.Renewed.Load())
+	list.counter("sessionless_connections_expired", counters.Silent.Load())
+	list.counter("unsuccessful_handshake", counters.BadHandshakes.Load())
+	list.gauge("outstanding_tls_handshake", counters.Handshaking.Load())
+	list.add("auth_failed_count", "", counters.AuthFailed.Load(), monotonicGauge)
+	list.counter("ensemble_auth_success", counters.Ensemble.Right.Load())
+	list.counter("ensemble_auth_fail", counters.Ensemble.Wrong.Load())
+	list.counter("ensemble_auth_skip", counters.Ensemble.Any.Load())
+	list.counter("watch_bytes", counters.WatchBytes.Load())
+	list.numbers("node_created_watch_count", counters.Watchers[wire.EventNodeCreated].Get())
+	list.numbers("node_deleted_watch_count", counters.Watchers[wire.EventNodeDeleted].Get())
+	list.numbers("node_changed_watch_count", counters.Watchers[wire.EventNodeDataChanged].Get())
+	list.numbers("node_children_watch_count", counters.Watchers[wire.EventNodeChildrenChanged].Get())
+	list.counter("large_replies_refused", counters.ReplyRefused.Load())
+	list.counter("slow_connections_closed", counters.SlowClosed.Load())
+	list.counter("unconfirmed_sessions_closed", counters.Unconfirmed.Load())
+	list.counter("held_connections_closed", counters.HoldClosed.Load())
+	list.counter("long_requests_refused", counters.TooLong.Load())
+	list.counter("clients_ahead_refused", counters.Ahead.Load())
+	list.counter("quota_exceeded", counters.QuotaExceeded.Load())
+	list.counter("large_writes_refused", counters.TooCostly.Load())
+	list.counter("ephemerals_refused", counters.TooManyOwned.Load())
+	list.counter("request_throttle_wait_count", counters.ThrottleWaits.Load())
+	list.counter("throttled_ops", counters.Throttled.Load())
+	list.counter("large_requests_rejected", counters.LargeRejected.Load())
+	list.addPercentiles("readlatency", counters.Reads.Get())
+	list.addPercentiles("updatelatency", counters.Writes.Get())
+	for _, n := range counters.Namespaces.List() {
 		if n.Read.Count > 0 {
-			f.add("read_per_namespace", n.Name, ofNumbers(n.Read), gauge)
+			list.add("read_per_namespace", n.Name, ofNumbers(n.Read), gauge)
 		}
 		if n.Written.Count > 0 {
-			f.add("write_per_namespace", n.Name, ofNumbers(n.Written), gauge)
+			list.add("write_per_namespace", n.Name, ofNumbers(n.Written), gauge)
 		}
 		if n.QuotaExceeded > 0 {
-			f.add("quota_exceeded_error_per_namespace", n.Name, n.QuotaExceeded, counter)
+			list.add("quota_exceeded_error_per_namespace", n.Name, n.QuotaExceeded, counter)
 		}
 	}
 }
 
-func (m *Monitor) countWork(f *measurements) {
-	c := m.engineCounters()
-	f.counter("looking_count", c.Elections.Load())
-	f.counter("diff_count", c.Diffs.Load())
-	f.counter("snap_count", c.Snaps.Load())
-	f.counter("commit_count", c.Applied.Load())
-	f.counter("stale_sessions_expired", c.Expired.Load())
-	f.counter("fsync_threshold_exceed_count", c.SlowSyncs.Load())
-	f.counter("unrecoverable_error_count", 0) // the server ends instead
-	f.addDurations("fsynctime", c.Sync.Get())
-	f.numbers("sync_processor_batch_size", c.Batches.Get())
-	f.addDurations("snapshottime", c.Snapshot.Get())
-	f.addDurations("election_time", c.Looking.Get())
-	f.addDurations("unavailable_time", c.Looking.Get())
-	f.addDurations("leader_unavailable_time", c.LookingToLead.Get())
-	f.addDurations("hold_time", c.Holds.Get())
-	f.counter("resent_writes", c.Resent.Load())
-	f.addDurations("jvm_pause_time_ms", c.Pauses.Get())
-	f.addDurations("pause_time_ms", c.Pauses.Get()) // its name in an earlier version
+func (m *Monitor) countWork(list *measurements) {
+	counters := m.engineCounters()
+	list.counter("looking_count", counters.Elections.Load())
+	list.counter("diff_count", counters.Diffs.Load())
+	list.counter("snap_count", counters.Snaps.Load())
+	list.counter("commit_count", counters.Applied.Load())
+	list.counter("stale_sessions_expired", counters.Expired.Load())
+	list.counter("fsync_threshold_exceed_count", counters.SlowSyncs.Load())
+	list.counter("unrecoverable_error_count", 0) // the server ends instead
+	list.addDurations("fsynctime", counters.Sync.Get())
+	list.numbers("sync_processor_batch_size", counters.Batches.Get())
+	list.addDurations("snapshottime", counters.Snapshot.Get())
+	list.addDurations("election_time", counters.Looking.Get())
+	list.addDurations("unavailable_time", counters.Looking.Get())
+	list.addDurations("leader_unavailable_time", counters.LookingToLead.Get())
+	list.addDurations("hold_time", counters.Holds.Get())
+	list.counter("resent_writes", counters.Resent.Load())
+	list.addDurations("jvm_pause_time_ms", counters.Pauses.Get())
+	list.addDurations("pause_time_ms", counters.Pauses.Get()) // its name in an earlier version
 	start := &m.opt.Recovery
 	var recovery latency.Histogram
 	recovery.Add(start.Took)
-	f.addDurations("dbinittime", recovery)
+	list.addDurations("dbinittime", recovery)
 	replayed := int64(start.Replayed)
-	f.gauge("startup_txns_loaded", summary{1, float64(replayed), float64(replayed), replayed, replayed, nil, nil})
+	list.gauge("startup_txns_loaded", summary{1, float64(replayed), float64(replayed), replayed, replayed, nil, nil})
 }
 
-func (m *Monitor) countQuorum(f *measurements) {
-	m.ask(func(r *replica.Replica) {
+func (m *Monitor) countQuorum(list *measurements) {
+	m.runInLoop(func(r *replica.Replica) {
 		if cfg := r.Core().Configuration(); cfg != nil {
-			f.gauge("quorum_size", len(cfg.Voters()))
+			list.gauge("quorum_size", len(cfg.Voters()))
 		}
-		c := m.engineCounters()
-		f.counter("proposal_count", uint64(c.Proposals.Count.Load()))
-		f.addPercentiles("quorum_ack_latency", c.Proposals.Acked.Get())
-		acks := c.Proposals.Acks()
+		counters := m.engineCounters()
+		list.counter("proposal_count", uint64(counters.Proposals.Count.Load()))
+		list.addPercentiles("quorum_ack_latency", counters.Proposals.Acked.Get())
+		acks := counters.Proposals.Acks()
 		for _, id := range slices.Sorted(maps.Keys(acks)) {
-			f.add("ack_latency", fmt.Sprint(id), inMs(acks[id]), gauge)
+			list.add("ack_latency", fmt.Sprint(id), inMs(acks[id]), gauge)
 		}
-		f.counter("learner_proposal_received_count", c.Received.Load())
-		f.counter("learner_commit_received_count", c.Learned.Load())
-		f.addDurations("follower_sync_time", c.FollowerSync.Get())
-		f.addDurations("observer_sync_time", c.ObserverSync.Get())
+		list.counter("learner_proposal_received_count", counters.Received.Load())
+		list.counter("learner_commit_received_count", counters.Learned.Load())
+		list.addDurations("follower_sync_time", counters.FollowerSync.Get())
+		list.addDurations("observer_sync_time", counters.ObserverSync.Get())
 		if r.Core().IsLeader() {
-			m.countFollowers(f, r)
+			m.countFollowers(list, r)
 		}
 	})
 }
 
-// countFollowers adds a leader's figures. Learners include servers that follow without being members.
+// countFollowers adds a leader's measurements. Learners include servers that follow without being members.
 // zk_followers counts only servers that call themselves follower or observer, because Solr's admin page
 // compares the two.
-func (m *Monitor) countFollowers(f *measurements, r *replica.Replica) {
-	var voters, observers, guests, members int
+func (m *Monitor) countFollowers(list *measurements, r *replica.Replica) {
+	var voters, observers, nonMembers, members int
 	followers := r.Core().Followers()
 	for _, s := range followers {
 		if s.Member {
@@ -317,22 +317,22 @@ func (m *Monitor) countFollowers(f *measurements, r *replica.Replica) {
 		case s.Member:
 			observers++
 		default:
-			guests++
+			nonMembers++
 		}
 	}
-	f.gauge("learners", len(followers))
-	f.gauge("followers", members)
-	f.gauge("synced_followers", voters)
-	f.gauge("synced_observers", observers)
-	f.gauge("synced_non_voting_followers", guests)
-	f.gauge("pending_syncs", len(followers)-voters-observers-guests)
+	list.gauge("learners", len(followers))
+	list.gauge("followers", members)
+	list.gauge("synced_followers", voters)
+	list.gauge("synced_observers", observers)
+	list.gauge("synced_non_voting_followers", nonMembers)
+	list.gauge("pending_syncs", len(followers)-voters-observers-nonMembers)
 	if since := m.engineCounters().LeadsSince.Load(); since > 0 {
-		f.gauge("leader_uptime", (time.Since(m.started) - time.Duration(since)).Milliseconds())
+		list.gauge("leader_uptime", (time.Since(m.started) - time.Duration(since)).Milliseconds())
 	}
-	last, least, longest := m.proposalSizes()
-	f.gauge("last_proposal_size", last)
-	f.gauge("min_proposal_size", least)
-	f.gauge("max_proposal_size", longest)
+	last, shortest, longest := m.proposalSizes()
+	list.gauge("last_proposal_size", last)
+	list.gauge("min_proposal_size", shortest)
+	list.gauge("max_proposal_size", longest)
 }
 
 func peerState(s Status) string {

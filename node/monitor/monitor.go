@@ -37,7 +37,7 @@ type Options struct {
 	ClientRules   wire.ClientRules
 	Version       string
 	Recovery      Recovery
-	Certificates  func() []certificates.Expiry // that this server uses; nil for none
+	Certificates  func() []certificates.Expiry // returns when this server's certificates expire; nil for none
 	Log           zerolog.Logger
 }
 
@@ -55,15 +55,15 @@ type Monitor struct {
 	state   *state.Shared
 	disk    *disk.Disk
 	faults  *faults.Injector // nil if fault injection is off
-	standIn func() Status    // nil for a node
+	standIn func() Status    // returns the status of a stand-in for a ZooKeeper; nil for a node
 	started time.Time
 	ended   <-chan struct{}
 	// traceMask is set by stmk and returned by gtmk, but has no effect.
 	traceMask atomic.Int64
 	trees     Trees
-	treeBusy  sync.Mutex
+	treeBusy  sync.Mutex // held during a snapshot or restore command
 	space     spaceGauge
-	recent    recent
+	recent    history
 }
 
 // Server holds the parts of a server that a Monitor observes. Watch adds the clients.
@@ -83,7 +83,7 @@ func New(o Options, s Server) *Monitor {
 	return m
 }
 
-// certificates returns until when this server's certificates are valid.
+// certificates returns when this server's certificates expire.
 func (m *Monitor) certificates() []certificates.Expiry {
 	if m.opt.Certificates == nil {
 		return nil
@@ -97,8 +97,8 @@ func (m *Monitor) Watch(s *clients.Service) {
 	go m.sample()
 }
 
-// ask runs f in the event loop and waits for it. If the server ends first, or is a stand-in, f does not run.
-func (m *Monitor) ask(f func(r *replica.Replica)) {
+// runInLoop runs f in the event loop and waits for it. If the server ends first, or is a stand-in, f does not run.
+func (m *Monitor) runInLoop(f func(r *replica.Replica)) {
 	if m.standIn != nil {
 		return
 	}
@@ -132,8 +132,8 @@ func (m *Monitor) leftEnsemble() bool {
 	return m.opt.MemberList.ZooKeeper != nil && (m.isStandalone() || mode == state.Closed || mode == state.ReadOnly)
 }
 
-// allowed reports whether a word is answered. Commands of all releases find a cluster's servers with self before they log in, so it
-// cannot be switched off. The words roll and oper check the client themselves.
+// allowed reports whether a four-letter word is enabled. "self" cannot be disabled, because the commands of all releases use
+// it to find a cluster's servers before they log in. "roll" and "oper" do their own permission checks.
 func (m *Monitor) allowed(word string) bool {
 	switch word {
 	case "srvr", "self", "roll", "oper":
@@ -160,8 +160,8 @@ func (m *Monitor) Word(c *clients.Conn, word string, rest []byte) (answer string
 		}
 		return m.setTraceMask(rest), 0
 	case word == "oper":
-		line, _, whole := strings.Cut(string(rest), "\n")
-		if !whole {
+		line, _, complete := strings.Cut(string(rest), "\n")
+		if !complete {
 			if len(rest) >= operatorLineMax {
 				return "refused: the command is too long\n", 0
 			}

@@ -14,7 +14,8 @@ import (
 
 // The limits here and in recent.go are also those of packaging/monitoring/alerts.yaml.
 const (
-	// filesLowPercent is the share of its file descriptors from which a server runs out of them.
+	// filesLowPercent is the percentage of file descriptors in use above which a server reports that it is running out of
+	// them.
 	filesLowPercent = 85
 	// A disk is nearly full when less than a tenth of it is free, unless diskEnoughBytes are left.
 	diskEnoughBytes = 5 << 30
@@ -73,7 +74,7 @@ func (m *Monitor) observeService(found *observations) {
 	case state.ReadOnly:
 		found.add(diagnosis.NoService, "it has no leader, and serves only read-only clients")
 	case state.Hidden, state.Mirrored:
-		found.add(diagnosis.Waiting, "%s", m.waits())
+		found.add(diagnosis.Waiting, "%s", m.mirrorWaits())
 	default:
 		found.add(diagnosis.NoService, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
 	}
@@ -84,14 +85,14 @@ func (m *Monitor) observeService(found *observations) {
 
 func (m *Monitor) observeMemory(found *observations, now counts) {
 	before := m.recent.since(shortWindow)
-	for _, u := range m.clients.Memory() {
-		if !u.NearLimit() {
+	for _, usage := range m.clients.Memory() {
+		if !usage.NearLimit() {
 			continue
 		}
-		evidence := fmt.Sprintf("the memory for the %s is %d%% full", u.Part, u.Bytes*100/u.Max)
-		if refused := now.refused[u.Part] - before.refused[u.Part]; refused > 0 {
+		evidence := fmt.Sprintf("the memory for the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max)
+		if refused := now.refused[usage.Part] - before.refused[usage.Part]; refused > 0 {
 			found.add(diagnosis.MemoryFull, "%s, and %s refused in the last %s", evidence, requestsWere(refused), minutes(shortWindow))
-		} else if u.Bytes >= u.Max {
+		} else if usage.Bytes >= usage.Max {
 			found.add(diagnosis.MemoryFull, "%s", evidence)
 		} else {
 			found.add(diagnosis.MemoryLow, "%s", evidence)
@@ -115,13 +116,13 @@ func (m *Monitor) observeSpace(found *observations) {
 	m.state.RUnlock()
 	for _, d := range m.recent.lastSpace() {
 		if d.size > 0 && d.free < max(needed, min(d.size/10, diskEnoughBytes)) {
-			found.add(diagnosis.DiskLow, "the disk for the %s has %d of %d MiB left", d.of, d.free>>20, d.size>>20)
+			found.add(diagnosis.DiskLow, "the disk for the %s has %d of %d MiB left", d.usedFor, d.free>>20, d.size>>20)
 			return // it is usually the same disk
 		}
 	}
 }
 
-// observeFiles counts connections, because listing all open files takes too long for every question.
+// observeFiles counts connections instead of open files, because listing those for every status request would take too long.
 func (m *Monitor) observeFiles(found *observations) {
 	limit := machine.FitClients(0, 1)
 	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {
@@ -141,8 +142,8 @@ func (m *Monitor) selfFigures() *diagnosis.Figures {
 		ReadMs:   reads.Total.Seconds() * 1000,
 		WriteMs:  writes.Total.Seconds() * 1000,
 	}
-	for _, u := range m.clients.Memory() {
-		f.Memory = append(f.Memory, diagnosis.Memory{Part: u.Part.String(), Bytes: u.Bytes, Max: u.Max})
+	for _, usage := range m.clients.Memory() {
+		f.Memory = append(f.Memory, diagnosis.Memory{Part: usage.Part.String(), Bytes: usage.Bytes, Max: usage.Max})
 	}
 	m.state.RLock()
 	defer m.state.RUnlock()

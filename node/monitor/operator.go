@@ -29,13 +29,13 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 	answer := ""
 	switch command {
 	case "elect":
-		m.ask(func(r *replica.Replica) { answer = m.callElection(r) })
+		m.runInLoop(func(r *replica.Replica) { answer = m.callElection(r) })
 	case "handover":
 		to, err := strconv.ParseUint(argument, 10, 32)
 		if err != nil {
 			return fmt.Sprintf("refused: %.20q is not the number of a server\n", argument)
 		}
-		m.ask(func(r *replica.Replica) { answer = m.handOver(r, zxid.ServerID(to)) })
+		m.runInLoop(func(r *replica.Replica) { answer = m.handOver(r, zxid.ServerID(to)) })
 	case "conf": // also if the word conf is disabled
 		return m.wordConf()
 	case "fault":
@@ -102,7 +102,7 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 		return jsonLine(&diagnosis.Self{ServerStatus: m.status().Self})
 	}
 	var self diagnosis.Self
-	m.ask(func(r *replica.Replica) { self.ServerStatus = m.describeSelf(r) })
+	m.runInLoop(func(r *replica.Replica) { self.ServerStatus = m.describeSelf(r) })
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
 	self.Figures = m.selfFigures()

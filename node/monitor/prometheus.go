@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// metrics exports the figures to Prometheus. Counters have two names: that of ZooKeeper 3.9, and that of
+// metrics exports the measurements to Prometheus. Counters have two names: that of ZooKeeper 3.9, and that of
 // 3.10, which ends with _total. So dashboards for either version work.
 type metrics struct{ m *Monitor }
 
@@ -39,11 +39,11 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 		if err != nil { // text
 			continue
 		}
-		as := prometheus.GaugeValue
+		valueType := prometheus.GaugeValue
 		if f.kind == counter {
-			as = prometheus.CounterValue
+			valueType = prometheus.CounterValue
 		}
-		out <- prometheus.MustNewConstMetric(desc, as, value, keys...)
+		out <- prometheus.MustNewConstMetric(desc, valueType, value, keys...)
 		if f.kind != gauge {
 			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(f.name+"_total", help, names, nil),
 				prometheus.CounterValue, value, keys...)
@@ -84,7 +84,7 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", status.role().Leads())
 	flag("is_serving", "1 while the server serves clients, otherwise 0.", status.Mode == state.ReadWrite)
 	var margin *wire.Margin
-	if c.m.ask(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
+	if c.m.runInLoop(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",
 			nil, nil), prometheus.GaugeValue, float64(margin.Spare))
 	}

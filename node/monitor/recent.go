@@ -71,14 +71,14 @@ func (m *Monitor) counts() counts {
 	return c
 }
 
-// recent keeps the counts of the last longWindow, and the last measurement of the disks.
-type recent struct {
+// history keeps the counts of the last longWindow, and the latest measurement of disk space.
+type history struct {
 	mu      sync.Mutex
 	samples []counts // the oldest first
-	space   []space
+	space   []diskSpace
 }
 
-func (r *recent) add(c counts, measured []space) {
+func (r *history) add(c counts, measured []diskSpace) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.samples = append(r.samples, c)
@@ -91,7 +91,7 @@ func (r *recent) add(c counts, measured []space) {
 }
 
 // since returns the counts at the beginning of a window. They are 0 if the server has started within it.
-func (r *recent) since(window time.Duration) counts {
+func (r *history) since(window time.Duration) counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := len(r.samples) - int(window/sampleEvery)
@@ -101,7 +101,7 @@ func (r *recent) since(window time.Duration) counts {
 	return r.samples[i]
 }
 
-func (r *recent) lastSpace() []space {
+func (r *history) lastSpace() []diskSpace {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.space

@@ -25,7 +25,7 @@ type Status struct {
 	// Only a stand-in sets these. A node's parts are asked when an answer needs them.
 	Self     wire.ServerStatus
 	Znodes   int
-	Rejected uint64 // clients
+	Rejected uint64 // the number of client connections that were rejected
 
 	// Only a node sets these.
 	problem       string        // why the server cannot be relied on, although it may serve clients
@@ -140,8 +140,8 @@ func (m *Monitor) resetStats() {
 	m.clients.ResetTraffic()
 }
 
-// waits says what the cluster waits for if it is not in charge of its tree.
-func (m *Monitor) waits() string {
+// mirrorWaits says what the cluster is waiting for while its tree is only a copy of another cluster's; "" otherwise.
+func (m *Monitor) mirrorWaits() string {
 	if m.standIn != nil {
 		return ""
 	}

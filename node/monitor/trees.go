@@ -23,46 +23,47 @@ type TreeCopy struct {
 	Zxid, Size int64
 }
 
-// treeTime limits how long a client may take to send or receive a tree.
-const treeTime = time.Hour
+// treeTransferTimeout limits how long a client may take to send or receive a tree.
+const treeTransferTimeout = time.Hour
 
-// beginTree allows one such command at a time. The caller calls done at the end.
-func (m *Monitor) beginTree(w http.ResponseWriter, isOn bool, setting string) (done func(), err error) {
-	if !isOn {
+// beginTreeTransfer starts a snapshot or restore command, of which only one may run at a time. The caller calls done at the
+// end.
+func (m *Monitor) beginTreeTransfer(w http.ResponseWriter, enabled bool, setting string) (done func(), err error) {
+	if !enabled {
 		return nil, &commandError{http.StatusServiceUnavailable, "this command is disabled; set " + setting}
 	}
 	if !m.treeBusy.TryLock() {
 		return nil, &commandError{http.StatusTooManyRequests, "another snapshot or restore is in progress"}
 	}
-	end, c := time.Now().Add(treeTime), http.NewResponseController(w)
+	end, c := time.Now().Add(treeTransferTimeout), http.NewResponseController(w)
 	_, _ = c.SetReadDeadline(end), c.SetWriteDeadline(end) // the usual limits are for short answers
 	return m.treeBusy.Unlock, nil
 }
 
 func (m *Monitor) commandSnapshot(w http.ResponseWriter, r *http.Request) (object, error) {
-	done, err := m.beginTree(w, m.trees.Snapshot != nil, "admin.snapshot")
+	done, err := m.beginTreeTransfer(w, m.trees.Snapshot != nil, "admin.snapshot")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	c, err := m.trees.Snapshot(r.Context())
+	treeCopy, err := m.trees.Snapshot(r.Context())
 	if err != nil {
 		return nil, &commandError{http.StatusInternalServerError, err.Error()}
 	}
-	defer c.Close() //nolint:errcheck // it was only read
+	defer treeCopy.Close() //nolint:errcheck // it was only read
 	h := w.Header()
-	h["last_zxid"], h["snapshot_size"] = []string{fmt.Sprintf("0x%x", c.Zxid)}, []string{fmt.Sprint(c.Size)} // as ZooKeeper writes them
+	h["last_zxid"], h["snapshot_size"] = []string{fmt.Sprintf("0x%x", treeCopy.Zxid)}, []string{fmt.Sprint(treeCopy.Size)} // as ZooKeeper writes them
 	if r.URL.Query().Get("streaming") == "false" {
 		return nil, nil
 	}
 	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Length", fmt.Sprint(c.Size))
-	_, _ = io.Copy(w, c) // if this fails, the client notices by the length
+	h.Set("Content-Length", fmt.Sprint(treeCopy.Size))
+	_, _ = io.Copy(w, treeCopy) // if this fails, the client notices by the length
 	return nil, errAnswered
 }
 
 func (m *Monitor) commandRestore(w http.ResponseWriter, r *http.Request) (object, error) {
-	done, err := m.beginTree(w, m.trees.Restore != nil, "admin.restore")
+	done, err := m.beginTreeTransfer(w, m.trees.Restore != nil, "admin.restore")
 	if err != nil {
 		return nil, err
 	}

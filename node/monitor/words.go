@@ -87,10 +87,10 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 // wordHash lists digests by zxid. They cannot be compared with ZooKeeper's.
 func (m *Monitor) wordHash() string {
 	m.state.RLock()
-	noted := m.state.Current().Tree.NotedDigests()
+	digests := m.state.Current().Tree.NotedDigests()
 	m.state.RUnlock()
 	var b strings.Builder
-	for _, d := range noted {
+	for _, d := range digests {
 		fmt.Fprintf(&b, "%x: %d\n", uint64(d.Zxid), int64(d.Digest))
 	}
 	return b.String()
@@ -124,7 +124,7 @@ func (m *Monitor) wordConf() string {
 // memberList returns the current members as the word conf and the admin commands show them.
 func (m *Monitor) memberList() string {
 	lines := slices.Clone(m.status().Self.Members)
-	m.ask(func(r *replica.Replica) {
+	m.runInLoop(func(r *replica.Replica) {
 		if cfg := r.Core().Configuration(); cfg != nil {
 			for _, m := range cfg.Members {
 				lines = append(lines, m.Line())
@@ -158,15 +158,15 @@ func (m *Monitor) wordServer() string {
 	s += fmt.Sprintf("Connections: %d\nOutstanding: %d\n", status.Clients, requests.outstanding)
 	s += fmt.Sprintf("Zxid: %s\nMode: %s\nNode count: %d\n", status.Applied, status.role(), nodes)
 	if status.role() == role.Leader {
-		last, least, longest := m.proposalSizes()
-		s += fmt.Sprintf("Proposal sizes last/min/max: %d/%d/%d\n", last, least, longest)
+		last, shortest, longest := m.proposalSizes()
+		s += fmt.Sprintf("Proposal sizes last/min/max: %d/%d/%d\n", last, shortest, longest)
 	}
 	return s + m.extraLines(&status)
 }
 
 // extraLines returns the lines that ZooKeeper does not have. They come last, because monitoring agents read the others by position.
 func (m *Monitor) extraLines(status *Status) (s string) {
-	if why := cmp.Or(m.waits(), status.Waiting); why != "" {
+	if why := cmp.Or(m.mirrorWaits(), status.Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
 	if why := cmp.Or(status.problem, m.warning()); why != "" {
@@ -250,8 +250,8 @@ func dumpList(b *strings.Builder, kind string, sessions []tree.Session) {
 	}
 }
 
-// dumpSets lists sessions as a server does that ends them. ZooKeeper has a set for each
-// time at which some expire, here it is one for each timeout.
+// dumpSets lists sessions in the format of the server that expires them. ZooKeeper has one set for each expiry time; here
+// there is one for each timeout.
 func dumpSets(b *strings.Builder, sessions []tree.Session) {
 	sets := map[int32][]uint64{}
 	for _, s := range sessions {
@@ -273,8 +273,8 @@ type dataWatch struct {
 	session uint64
 }
 
-// dataWatches lists the data watches in the order of compare. There can be millions, so others get the locks in
-// between.
+// dataWatches lists the data watches in the order of compare. There can be millions, so it releases the locks from time to
+// time.
 func (m *Monitor) dataWatches(compare func(a, b dataWatch) int) []dataWatch {
 	if m.standIn != nil {
 		return nil
@@ -297,8 +297,8 @@ func (m *Monitor) dataWatches(compare func(a, b dataWatch) int) []dataWatch {
 	sessions := map[tree.WatcherID]uint64{}
 	for i := range watches {
 		w := &watches[i]
-		session, known := sessions[w.watcher]
-		if !known {
+		session, cached := sessions[w.watcher]
+		if !cached {
 			session = m.clients.SessionOf(w.watcher)
 			sessions[w.watcher] = session
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// backoff spaces repeated attempts, first by a short time, then by up to backoffMax.
+// backoff computes the waits between retries, which grow from backoffMin to backoffMax.
 type backoff struct{ last time.Duration }
 
 // next returns the next wait. Its random part keeps servers that lost each other at the same time from

@@ -55,7 +55,7 @@ const (
 // layout is the wire format of one kind. New elements may be added at the end if 0 is the right value when
 // they are missing. Any other change needs a new protocol version.
 type layout struct {
-	known  bool
+	known  bool // false for a kind that does not exist
 	second content
 	fields []field
 }
@@ -100,14 +100,14 @@ func layoutOf(k zab.Kind) layout {
 
 // message encodes m, sent by server from. It encodes only the fields that belong to m's kind.
 func (e *encoder) message(from zxid.ServerID, m *zab.Message) {
-	l := layoutOf(m.Kind)
-	invariant.Hold(l.known, "a message of a kind without a layout")
+	format := layoutOf(m.Kind)
+	invariant.Hold(format.known, "a message of a kind without a layout")
 	if m.Kind == zab.Proposal && m.Chain == 0 {
-		l.fields = l.fields[:len(l.fields)-1] // only the first proposal of a synchronization has a chain hash
+		format.fields = format.fields[:len(format.fields)-1] // only the first proposal of a synchronization has a chain hash
 	}
-	e.array(headElements + len(l.fields))
+	e.array(headElements + len(format.fields))
 	e.uint(uint64(m.Kind))
-	switch l.second {
+	switch format.second {
 	case noContent:
 		e.absent()
 	case runs:
@@ -127,7 +127,7 @@ func (e *encoder) message(from zxid.ServerID, m *zab.Message) {
 	e.uint(uint64(at.Counter()))
 	e.uint(uint64(from))
 	e.uint(uint64(m.Epoch))
-	for _, f := range l.fields {
+	for _, f := range format.fields {
 		e.field(f, m)
 	}
 }
@@ -230,16 +230,16 @@ func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elemen
 
 // message decodes the rest of a message with n elements, after its type.
 func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
-	l := layoutOf(m.Kind)
-	for last := len(l.fields) - 1; last >= 0 && l.fields[last] >= fieldAdoptsNothing && n <= headElements+last; last-- {
-		l.fields = l.fields[:last]
+	format := layoutOf(m.Kind)
+	for last := len(format.fields) - 1; last >= 0 && format.fields[last] >= fieldAdoptsNothing && n <= headElements+last; last-- {
+		format.fields = format.fields[:last]
 	}
-	if want := headElements + len(l.fields); d.err == nil && n < want {
+	if want := headElements + len(format.fields); d.err == nil && n < want {
 		d.fail("%v of %d elements, want %d", m.Kind, n, want)
 	}
 	second := d.bin()
 	if len(second) > 0 {
-		switch l.second {
+		switch format.second {
 		case noContent:
 			d.fail("%v with %d bytes, want none", m.Kind, len(second))
 		case runs:
@@ -259,10 +259,10 @@ func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 		d.fail("%v by originator %d, want %d", m.Kind, got, from)
 	}
 	m.Epoch = d.epoch()
-	for _, f := range l.fields {
+	for _, f := range format.fields {
 		d.field(f, m)
 	}
-	d.skip(n - headElements - len(l.fields))
+	d.skip(n - headElements - len(format.fields))
 }
 
 func (d *decoder) field(f field, m *zab.Message) {

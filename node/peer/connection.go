@@ -20,30 +20,30 @@ import (
 type connection struct {
 	net.Conn
 	frames        *frameReader
-	from          zab.Incarnation // of the server at the other end
-	present       zab.Incarnation // Hello.Present
-	replace       bool            // it may replace the connection of present
+	incarnation   zab.Incarnation // the data directory of the server at the other end
+	present       zab.Incarnation // the directory that was connected under the same number; see Hello.Present
+	mayReplace    bool            // Greet has allowed this connection to replace that of present
 	oldHeartbeats atomic.Bool     // its heartbeats are those of a release before 0.4.0
 }
 
-// replaces reports whether c may replace the connection from data directory old. That can be a newer one than
-// the connection that existed when Greet decided.
+// replaces reports whether c may replace the existing connection, whose data directory is old. That connection may be newer
+// than the one that Greet saw when it decided.
 func (c *connection) replaces(old zab.Incarnation) bool {
-	return old == c.from || c.replace && old == c.present
+	return old == c.incarnation || c.mayReplace && old == c.present
 }
 
 func isRefused(err error) bool { return errno.Is(err, syscall.ECONNREFUSED) }
 
 // connect dials a port of server to and exchanges hellos.
 func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connection, Hello, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimes.Next(to))
+	ctx, cancel := context.WithTimeout(t.ctx, t.dialTimeouts.Next(to))
 	defer cancel()
 	started := time.Now()
-	raw, err := t.opt.Dial(ctx, "tcp", t.locate(to, address))
-	t.dialTimes.Note(to, time.Since(started), err)
+	raw, err := t.opt.Dial(ctx, "tcp", t.resolveUnspecified(to, address))
+	t.dialTimeouts.Note(to, time.Since(started), err)
 	if err != nil {
 		t.opt.Lack(err)
-		err = notEncrypted(nil, err)
+		err = asEncryptionError(nil, err)
 		if unknown, is := errors.AsType[*net.DNSError](err); is {
 			err = &UnknownHostError{unknown}
 		}
@@ -54,16 +54,16 @@ func (t *Transport) connect(to zxid.ServerID, address string, p port) (*connecti
 	c := &connection{Conn: raw, frames: newFrameReader(socket.NewReceiver(raw), HelloFrameBytesMax)}
 	started = time.Now()
 	h, err := t.dialHandshake(c, to, address, p)
-	t.helloTimes.Note(to, time.Since(started), err)
+	t.helloTimeouts.Note(to, time.Since(started), err)
 	if err != nil {
 		return nil, h, errors.Join(err, raw.Close())
 	}
 	return c, h, nil
 }
 
-// locate replaces an unspecified host, such as 0.0.0.0, by the one from which the server has connected. A server in a container often
-// has no other address for itself, and dialling that would reach this machine.
-func (t *Transport) locate(id zxid.ServerID, address string) string {
+// resolveUnspecified replaces an unspecified host, such as 0.0.0.0, by the host from which that server has connected. A
+// server in a container often knows no other address for itself, and dialling 0.0.0.0 would reach this machine.
+func (t *Transport) resolveUnspecified(id zxid.ServerID, address string) string {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil || !at.Addr().IsUnspecified() {
 		return address
@@ -86,7 +86,7 @@ func (t *Transport) closeWithTransport(conn net.Conn) (undo func()) {
 }
 
 func (t *Transport) dialHandshake(c *connection, to zxid.ServerID, address string, p port) (Hello, error) {
-	if err := c.SetDeadline(time.Now().Add(t.helloTimes.Next(to))); err != nil {
+	if err := c.SetDeadline(time.Now().Add(t.helloTimeouts.Next(to))); err != nil {
 		return Hello{}, err
 	}
 	if err := c.writeHello(t.hello(p, nil)); err != nil {
@@ -99,7 +99,7 @@ func (t *Transport) dialHandshake(c *connection, to zxid.ServerID, address strin
 		}
 		_, err = t.checkHello(&h, p, to)
 	} else {
-		h.Server, h.Dialled, err = to, true, notEncrypted(c.Conn, err)
+		h.Server, h.Dialled, err = to, true, asEncryptionError(c.Conn, err)
 	}
 	t.report(&h, err)
 	if err != nil {
@@ -111,14 +111,14 @@ func (t *Transport) dialHandshake(c *connection, to zxid.ServerID, address strin
 // acceptHandshake is dialHandshake for the accepting side. It sends its own hello even if it refuses, so that the other
 // side can log the reason. It waits as long as any dialling side does.
 func (t *Transport) acceptHandshake(c *connection, p port) (Hello, error) {
-	if err := c.SetDeadline(time.Now().Add(t.helloTimes.Longest())); err != nil {
+	if err := c.SetDeadline(time.Now().Add(t.helloTimeouts.Longest())); err != nil {
 		return Hello{}, err
 	}
 	h, err := c.readHello()
-	err = notEncrypted(c.Conn, err)
+	err = asEncryptionError(c.Conn, err)
 	if err == nil {
-		c.replace, err = t.checkHello(&h, p, 0)
-		c.from, c.present = h.Incarnation, h.Present
+		c.mayReplace, err = t.checkHello(&h, p, 0)
+		c.incarnation, c.present = h.Incarnation, h.Present
 	}
 	t.report(&h, err)
 	if err != nil && h.Version != protocolVersion {
@@ -147,7 +147,7 @@ func (t *Transport) report(h *Hello, why error) {
 	if why != nil {
 		_, encryption := errors.AsType[*EncryptionError](why)
 		_, unknown := errors.AsType[*UnknownHostError](why)
-		if !errors.Is(why, ErrHello) && !isBad(why) && !encryption && !unknown {
+		if !errors.Is(why, ErrHello) && !isInvalidData(why) && !encryption && !unknown {
 			return
 		}
 		t.Counters.HellosRefused.Add(1)
@@ -174,8 +174,8 @@ func (c *connection) readHello() (Hello, error) {
 	return h, err
 }
 
-// isBad reports whether err means that the other side sent invalid data.
-func isBad(err error) bool {
+// isInvalidData reports whether err means that the other side sent invalid data.
+func isInvalidData(err error) bool {
 	return errors.Is(err, ErrMalformed) || errors.Is(err, ErrChecksum) || errors.Is(err, ErrTooLong) ||
 		errors.Is(err, ErrProtocol)
 }
@@ -194,7 +194,7 @@ func (t *Transport) accept(l net.Listener, p port, serve func(*connection, Hello
 			pause(t.ctx, acceptRetryDelay, nil)
 			continue
 		}
-		t.greeting.begin(raw)
+		t.handshakes.begin(raw)
 		if !t.spawn(func() { t.serve(raw, p, serve) }) {
 			_ = raw.Close()
 		}
@@ -205,7 +205,7 @@ func (t *Transport) serve(raw net.Conn, p port, serve func(*connection, Hello)) 
 	undo := t.closeWithTransport(raw)
 	c := &connection{Conn: raw, frames: newFrameReader(socket.NewReceiver(raw), HelloFrameBytesMax)}
 	h, err := t.acceptHandshake(c, p)
-	t.greeting.end(raw)
+	t.handshakes.end(raw)
 	undo()
 	if err != nil {
 		_ = raw.Close()

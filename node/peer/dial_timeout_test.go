@@ -19,7 +19,7 @@ func TestLongMessagesAreAnnounced(t *testing.T) {
 
 func TestFrameInPieces(t *testing.T) {
 	f, parts := newFrameReader(iotest.OneByteReader(bytes.NewReader(appendFrame(nil, []byte("whole")))), 100), 0
-	f.partial = func() { parts++ }
+	f.onPartial = func() { parts++ }
 	if p, err := f.next(); string(p) != "whole" || err != nil || parts != 4 {
 		t.Errorf("got %q, %v after %d parts", p, err, parts)
 	}

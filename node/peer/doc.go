@@ -20,7 +20,7 @@
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
 //	              votes as of]
-//	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [heard...]]
+//	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
 //	heartbeat    the same, and since 0.4.0: sent, echo, priority
 //	question     [32, number, bytes] on server_port, since 0.4.0; the answer is [33, number, bytes]
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]

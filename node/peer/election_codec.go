@@ -20,7 +20,8 @@ const electionElements = 10
 // heartbeatExtras are [sent, echo, priority]. Heartbeats have them since 0.4.0, and earlier releases skip them.
 const heartbeatExtras = 3
 
-// heardMax limits the servers that one message can name: the members of two configurations, and guests.
+// heardMax limits election.Message.Heard, the servers from which the sender receives heartbeats. It allows for the members
+// of two configurations, and for servers that are not members.
 const heardMax = 4096
 
 // appendElection appends the encoding of m to dst.

@@ -23,16 +23,16 @@ type electionSender struct {
 	peerIsBack chan struct{} // the peer has connected to us: retry at once
 	reconnect  chan struct{} // the peer's hello may be outdated: reconnect
 
-	askFrames chan []byte // frames with a question or an answer
+	askFrames chan []byte // frames with a question or an answer; see Transport.Ask
 
 	mu    sync.Mutex
 	queue []election.Message
-	// reached is the data directory that has answered the last successful dial.
-	reached zab.Incarnation
+	// dialled is the data directory of the server that answered the last successful dial.
+	dialled zab.Incarnation
 	// direct is the connection while the sender's goroutine has nothing to write to it, and nil otherwise.
 	direct *socket.Sender
-	// rest is the part of a heartbeat that direct has not accepted. It comes before the queue, on the same connection.
-	rest []byte
+	// unsent is the part of a heartbeat that direct has not accepted. It is sent before the queue, on the same connection.
+	unsent []byte
 }
 
 func newElectionSender(t *Transport, p Peer) *electionSender {
@@ -60,7 +60,7 @@ func (s *electionSender) sendDirectly(m *election.Message) bool {
 	frame := appendFrame(nil, appendElection(nil, m))
 	n, _ := s.direct.Try(frame) // after an error, the goroutine fails to write the rest, and reconnects
 	if n < len(frame) {
-		s.rest = frame[n:]
+		s.unsent = frame[n:]
 		s.direct = nil
 		signal(s.wake)
 	}
@@ -75,13 +75,13 @@ func (s *electionSender) allowDirect(c *socket.Sender) {
 }
 
 // forbidDirect reserves the connection for the sender's goroutine, and returns what that must write first.
-func (s *electionSender) forbidDirect() (rest []byte) {
+func (s *electionSender) forbidDirect() (unsent []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rest = s.rest
-	s.rest = nil
+	unsent = s.unsent
+	s.unsent = nil
 	s.direct = nil
-	return rest
+	return unsent
 }
 
 // push queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it.
@@ -111,7 +111,7 @@ func (s *electionSender) take(into []election.Message) []election.Message {
 // run maintains the connection until the transport closes or the peer is removed.
 func (s *electionSender) run() {
 	defer s.cancel()
-	var wait backoff
+	var retry backoff
 	for attempt := 0; s.ctx.Err() == nil; attempt++ {
 		select {
 		case <-s.peerIsBack: // outdated by this attempt
@@ -123,12 +123,12 @@ func (s *electionSender) run() {
 		}
 		conn, h, err := s.t.connect(s.peer.ID, s.peer.Places[attempt%len(s.peer.Places)].ServerAddress, portServer)
 		if err == nil {
-			s.noteReached(&h)
+			s.noteDialled(&h)
 			started := time.Now()
 			s.serve(conn)
 			if time.Since(started) > stableAfter {
 				// The peer may have crashed, which the next attempt shows at once.
-				wait.reset()
+				retry.reset()
 				continue
 			}
 		} else if s.ctx.Err() == nil {
@@ -141,28 +141,30 @@ func (s *electionSender) run() {
 				s.t.opt.Handler.Refused(s.peer.ID)
 			}
 		}
-		if pause(s.ctx, wait.next(), s.peerIsBack) { // the peer has returned, and gets messages at once
-			wait.reset()
+		if pause(s.ctx, retry.next(), s.peerIsBack) { // the peer has returned, and gets messages at once
+			retry.reset()
 		}
 	}
 }
 
-// noteReached notes which data directory has answered. Another one may have connected to this server since h was judged.
-func (s *electionSender) noteReached(h *Hello) {
+// noteDialled records which data directory has answered a dial. Another one may have connected to this server since h was
+// checked.
+func (s *electionSender) noteDialled(h *Hello) {
 	s.mu.Lock()
-	s.reached = h.Incarnation
+	s.dialled = h.Incarnation
 	s.mu.Unlock()
 	if present := s.t.connectedIncarnation(s.peer.ID, portServer); present != h.Present && present != (zab.Incarnation{}) {
-		s.noteHeard(present)
+		s.noteIncoming(present)
 	}
 }
 
-// noteHeard dials again if this server hears another data directory than the one to which it sends.
-func (s *electionSender) noteHeard(heard zab.Incarnation) {
+// noteIncoming reconnects if the peer's incoming connection is from another data directory than the one to which this server
+// sends.
+func (s *electionSender) noteIncoming(incoming zab.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.reached != heard && s.reached != (zab.Incarnation{}) {
-		s.reached = zab.Incarnation{}
+	if s.dialled != incoming && s.dialled != (zab.Incarnation{}) {
+		s.dialled = zab.Incarnation{}
 		signal(s.reconnect)
 	}
 }
@@ -171,7 +173,7 @@ func (s *electionSender) noteHeard(heard zab.Incarnation) {
 // only when the connection has ended.
 func (s *electionSender) serve(c *connection) {
 	defer context.AfterFunc(s.ctx, func() { _ = c.Close() })()
-	timeout := electionTimeout + s.t.dialTimes.Allowance(s.peer.ID)
+	timeout := electionTimeout + s.t.dialTimeouts.Allowance(s.peer.ID)
 	limitUnacknowledged(c.Conn, timeout)
 	ended := make(chan struct{})
 	var wg sync.WaitGroup
@@ -220,7 +222,7 @@ func (t *Transport) receiveElection(c *connection, h Hello) {
 		return
 	}
 	err := t.receiveElectionLoop(c, h)
-	if isBad(err) {
+	if isInvalidData(err) {
 		t.Counters.FramesBad.Add(1)
 		t.opt.Log.Warn().Uint32("peer", uint32(h.Server)).Err(err).Msg("election connection closed")
 	}
@@ -235,14 +237,14 @@ func (t *Transport) receiveElection(c *connection, h Hello) {
 func (t *Transport) replaceElectionConn(h Hello, c *connection) bool {
 	t.mu.Lock()
 	old := t.electionConns[h.Server]
-	if old != nil && !c.replaces(old.from) {
+	if old != nil && !c.replaces(old.incarnation) {
 		t.mu.Unlock()
 		return false
 	}
 	t.electionConns[h.Server] = c
 	t.mu.Unlock()
 	if s := t.roster.Load().senders[h.Server]; s != nil {
-		s.noteHeard(h.Incarnation)
+		s.noteIncoming(h.Incarnation)
 		signal(s.peerIsBack)
 	}
 	if old != nil {
@@ -254,7 +256,7 @@ func (t *Transport) replaceElectionConn(h Hello, c *connection) bool {
 func (t *Transport) receiveElectionLoop(c *connection, h Hello) error {
 	c.frames.max = ElectionFrameBytesMax
 	for {
-		if err := c.SetReadDeadline(time.Now().Add(t.opt.silence)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(t.opt.silenceTimeout)); err != nil {
 			return err
 		}
 		p, err := c.frames.next()

@@ -14,8 +14,8 @@ import (
 type encoder struct {
 	b   []byte
 	enc *msgpack.Encoder
-	// long is called for byte strings that are too long to copy; nil to copy all.
-	long func(p []byte)
+	// onLongBytes is called for byte strings that are too long to copy; nil to copy all.
+	onLongBytes func(p []byte)
 }
 
 func newEncoder(dst []byte) *encoder {
@@ -45,8 +45,8 @@ func (e *encoder) must(err error)  { invariant.Hold(err == nil, "encoding into m
 
 // raw appends bytes after their header.
 func (e *encoder) raw(p []byte) {
-	if e.long != nil && len(p) >= cutBytes {
-		e.long(p)
+	if e.onLongBytes != nil && len(p) >= noCopyBytes {
+		e.onLongBytes(p)
 		return
 	}
 	e.b = append(e.b, p...)

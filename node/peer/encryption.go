@@ -32,19 +32,19 @@ func (h *Hello) OtherEnd() string {
 	return host
 }
 
-// notEncrypted returns an EncryptionError if err ended a TLS handshake, and otherwise err. raw is nil if this
+// asEncryptionError returns an EncryptionError if err ended a TLS handshake, and otherwise err. raw is nil if this
 // server could not connect.
-func notEncrypted(raw net.Conn, err error) error {
+func asEncryptionError(raw net.Conn, err error) error {
 	op, isOp := errors.AsType[*net.OpError](err)
 	refused := isOp && op.Op == "remote error" // an alert, which can arrive after the handshake
-	_, system := errors.AsType[syscall.Errno](err)
-	cut := system || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	_, isSystemError := errors.AsType[syscall.Errno](err)
+	connectionLost := isSystemError || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	switch {
 	case err == nil, isOp && op.Op == "dial", errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
 		errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 		return err
-	case raw != nil && !refused && (cut || !handshaking(raw)):
-		return err // also a port check
+	case raw != nil && !refused && (connectionLost || !handshaking(raw)):
+		return err // the handshake is not to blame, or a port scanner has hung up
 	}
 	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
 		err = errors.New("the other server does not use TLS, but this one does")
@@ -55,14 +55,14 @@ func notEncrypted(raw net.Conn, err error) error {
 	if raw != nil {
 		err = fmt.Errorf("TLS with %v: %w", raw.RemoteAddr(), err)
 	}
-	return &EncryptionError{Err: err, Unsure: cut}
+	return &EncryptionError{Err: err, Unsure: connectionLost}
 }
 
 // handshaking reports whether an accepted connection uses TLS and has not completed its handshake.
 func handshaking(raw net.Conn) bool {
 	t, ok := raw.(*tls.Conn)
-	if maybe, either := raw.(interface{ Encrypted() *tls.Conn }); either {
-		t = maybe.Encrypted()
+	if conn, unified := raw.(interface{ Encrypted() *tls.Conn }); unified {
+		t = conn.Encrypted()
 		ok = t != nil
 	}
 	return ok && !t.ConnectionState().HandshakeComplete

@@ -21,10 +21,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // frameReader splits a stream into frames.
 type frameReader struct {
 	r     *bufio.Reader
-	max   int
+	max   int // the limit for the length of a payload
 	arena []byte
-	// partial is called when a part of a payload has arrived; nil for none.
-	partial func()
+	// onPartial is called when a part of a payload has arrived; nil for none.
+	onPartial func()
 }
 
 func newFrameReader(r io.Reader, max int) *frameReader {
@@ -97,8 +97,8 @@ func (f *frameReader) fill(p []byte) error {
 		if err != nil {
 			return err
 		}
-		if f.partial != nil {
-			f.partial()
+		if f.onPartial != nil {
+			f.onPartial()
 		}
 	}
 }
@@ -129,39 +129,39 @@ func appendFrame(dst, payload []byte) []byte {
 // frameWriter builds a frame of messages. It does not copy long byte strings: the frame is a list of pieces,
 // sent with one gathering write.
 type frameWriter struct {
-	enc  *encoder
-	cuts []cut
-	long int // bytes in cuts
-	out  net.Buffers
+	enc           *encoder
+	insertions    []insertion
+	insertedBytes int // the total size of insertions
+	out           net.Buffers
 }
 
-// cut inserts p before enc.b[at].
-type cut struct {
+// insertion is a long byte string p that is not copied. It belongs before enc.b[at].
+type insertion struct {
 	at int
 	p  []byte
 }
 
 func newFrameWriter() *frameWriter {
 	w := &frameWriter{enc: newEncoder(nil)}
-	w.enc.long = w.cut
+	w.enc.onLongBytes = w.insert
 	w.reset()
 	return w
 }
 
 func (w *frameWriter) reset() {
-	if cap(w.enc.b) > encodeBufferKept {
+	if cap(w.enc.b) > encodeBufferBytesMax {
 		w.enc.b = nil
 	}
 	w.enc.b = append(w.enc.b[:0], make([]byte, frameHeaderSize)...)
-	clear(w.cuts)
-	w.cuts, w.long = w.cuts[:0], 0
+	clear(w.insertions)
+	w.insertions, w.insertedBytes = w.insertions[:0], 0
 }
 
 func (w *frameWriter) add(from zxid.ServerID, m *zab.Message) { w.enc.message(from, m) }
 
-func (w *frameWriter) cut(p []byte) {
-	w.cuts = append(w.cuts, cut{len(w.enc.b), p})
-	w.long += len(p)
+func (w *frameWriter) insert(p []byte) {
+	w.insertions = append(w.insertions, insertion{len(w.enc.b), p})
+	w.insertedBytes += len(p)
 }
 
 // send passes the pieces of the frame to out, which may change the list, and empties w.
@@ -189,13 +189,13 @@ func (w *frameWriter) seal() {
 	b, from, sum := w.enc.b, frameHeaderSize, uint32(0)
 	w.out = w.out[:0]
 	at := 0
-	for _, c := range w.cuts {
+	for _, c := range w.insertions {
 		sum = crc32.Update(crc32.Update(sum, castagnoli, b[from:c.at]), castagnoli, c.p)
 		w.out = append(w.out, b[at:c.at], c.p)
 		at, from = c.at, c.at
 	}
 	sum = crc32.Update(sum, castagnoli, b[from:])
 	w.out = append(w.out, b[at:])
-	binary.BigEndian.PutUint32(b, uint32(len(b)-frameHeaderSize+w.long))
+	binary.BigEndian.PutUint32(b, uint32(len(b)-frameHeaderSize+w.insertedBytes))
 	binary.BigEndian.PutUint32(b[4:], sum)
 }

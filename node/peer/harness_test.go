@@ -142,7 +142,7 @@ func cluster(t testing.TB, n int) []*server {
 		peers = append(peers, Peer{ID: id, Places: []Place{{s.Addr().String(), l.Addr().String()}}})
 		h := newInbox()
 		all[i] = &server{inbox: h, opt: Options{Self: id, Incarnation: zab.Incarnation{byte(id)}, Boot: 1, TableHash: 9, TableText: "table",
-			ServerListener: s, LeaderListener: l, Handler: h, silence: time.Hour, Dial: dialWithoutTimeout}}
+			ServerListener: s, LeaderListener: l, Handler: h, silenceTimeout: time.Hour, Dial: dialWithoutTimeout}}
 	}
 	for _, s := range all {
 		s.opt.Peers = peers

@@ -47,9 +47,9 @@ type Hello struct {
 	TableText   string
 	Row         string    // the server's line in /zookeeper/config; empty from older versions
 	Proof       string    // proof of an operator's invitation; empty for members
-	Progress    zxid.Zxid // of the data directory when the server started; 0 from older versions
-	// VotesAsOf is the newest committed configuration that the server knows to count the vote of its data directory; 0 for
-	// none, and from versions before 0.6.0.
+	Progress    zxid.Zxid // how far the data directory had got when the server started; 0 from older versions
+	// VotesAsOf is the newest committed configuration in which, as far as the server knows, the vote of its data directory
+	// counts. It is 0 if there is none, and from versions before 0.6.0.
 	VotesAsOf zxid.Zxid
 
 	// Address is the remote address.
@@ -196,7 +196,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 		return false, refusal.Errorf("server %d answered instead of server %d; compare the node tables", h.Server, want)
 	}
 	h.Follows = !h.Dialled && p == portLeader
-	h.Present = t.connectedIncarnation(h.Server, p) // also if this server has dialled, so that it talks to the one that it hears
+	h.Present = t.connectedIncarnation(h.Server, p) // also after dialling, so that both directions use the same data directory
 	if t.opt.Greet == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {
 			return false, refusal.Errorf("server %d is not in the node table", h.Server)
@@ -235,9 +235,9 @@ func (t *Transport) connectedIncarnation(id zxid.ServerID, p port) (inc zab.Inca
 	l, c := t.accepted[id], t.electionConns[id]
 	switch {
 	case l != nil && (p == portLeader || c == nil):
-		return l.inc
+		return l.incarnation
 	case c != nil:
-		return c.from
+		return c.incarnation
 	}
 	return inc
 }

@@ -16,16 +16,16 @@ import (
 // the disk while a snapshot is transferred. The sender of a small message may write it directly instead of
 // the writer (push).
 type link struct {
-	t       *Transport
-	id      zab.LinkID
-	peer    zxid.ServerID
-	inc     zab.Incarnation
-	conn    *connection
-	work    sync.WaitGroup // writer and snapshot goroutines
-	wake    chan struct{}  // wakes the writer
-	out     output         // used by the goroutine that has set writing
-	arrived time.Time      // when the reader last delivered zab.Arriving
-	kept    int64          // the bytes of a snapshot that this server has offered to keep
+	t            *Transport
+	id           zab.LinkID
+	peer         zxid.ServerID
+	incarnation  zab.Incarnation
+	conn         *connection
+	goroutines   sync.WaitGroup // writer and snapshot goroutines
+	wake         chan struct{}  // wakes the writer
+	out          output         // used by the goroutine that has set writing
+	lastArriving time.Time      // when the reader last delivered zab.Arriving
+	resumeOffset int64          // how many bytes of an interrupted snapshot this server has offered to resume after
 	// ended is closed when the link has failed. No goroutine of the link waits longer.
 	ended chan struct{}
 
@@ -33,15 +33,15 @@ type link struct {
 	writing    bool  // a frame is being sent
 	why        error // reason for the end of the link
 	draining   error // reason to close the link once the queue is empty
-	idleTimer  *time.Timer
-	urgent     []zab.Message
+	drainTimer *time.Timer
+	urgent     []zab.Message // pings and pongs, which are sent before the queue
 	queue      []queued
 	head       int // queue[:head] was sent
 	queueBytes int
-	outgoing   *outgoing // the snapshot being sent; the queue waits for it
-	incoming   *incoming // the snapshot being received
-	ack        *zab.Message
-	offered    *zab.Message // the part of a snapshot that the other server has
+	outgoing   *outgoing    // the snapshot being sent; the queue waits for it
+	incoming   *incoming    // the snapshot being received
+	ack        *zab.Message // the next acknowledgement of the incoming snapshot to send
+	offered    *zab.Message // the other server's snapshotOffer: how much of a snapshot it already has
 }
 
 // queued is a message or a snapshot in the queue.
@@ -53,7 +53,7 @@ type queued struct {
 
 func newLink(t *Transport, c *connection, h Hello) *link {
 	c.frames.max = FrameBytesMax
-	return &link{t: t, id: zab.LinkID(t.lastID.Add(1)), peer: h.Server, inc: h.Incarnation, conn: c,
+	return &link{t: t, id: zab.LinkID(t.lastID.Add(1)), peer: h.Server, incarnation: h.Incarnation, conn: c,
 		out: output{frame: newFrameWriter(), socket: socket.NewSender(c.Conn)}, wake: make(chan struct{}, 1),
 		ended: make(chan struct{})}
 }
@@ -69,7 +69,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	t.links[l.id] = l
 	var old *link
 	if accepted {
-		if old = t.accepted[l.peer]; old != nil && !l.conn.replaces(old.inc) {
+		if old = t.accepted[l.peer]; old != nil && !l.conn.replaces(old.incarnation) {
 			t.mu.Unlock()
 			_ = l.conn.Close()
 			return
@@ -81,10 +81,10 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		old.fail(fmt.Errorf("%w: link %d replaces %d of server %d", ErrReplaced, l.id, old.id, l.peer))
 	}
 	t.partials.offer(l)
-	t.opt.Handler.LinkUp(l.id, l.peer, l.inc)
-	l.work.Go(l.write)
+	t.opt.Handler.LinkUp(l.id, l.peer, l.incarnation)
+	l.goroutines.Go(l.write)
 	l.fail(l.read())
-	l.work.Wait()
+	l.goroutines.Wait()
 	l.abandonQueue()
 	t.mu.Lock()
 	delete(t.links, l.id)
@@ -92,15 +92,15 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		delete(t.accepted, l.peer)
 	}
 	t.mu.Unlock()
-	if isBad(l.why) {
+	if isInvalidData(l.why) {
 		t.Counters.FramesBad.Add(1)
 	}
 	t.opt.Log.Debug().Uint64("link", uint64(l.id)).Uint32("peer", uint32(l.peer)).Err(l.why).Msg("link ended")
 	t.opt.Handler.LinkDown(l.id, l.why)
 }
 
-// fail closes the link at once. Only the first reason is kept; the reason for drain comes before the end of
-// the stream that it causes.
+// fail closes the link at once. Only the first reason is kept. If the link is draining, the reason given to drain takes
+// precedence, because draining causes the end of the stream.
 func (l *link) fail(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,8 +111,8 @@ func (l *link) fail(why error) {
 		why = l.draining
 	}
 	l.why = why
-	if l.idleTimer != nil {
-		l.idleTimer.Stop()
+	if l.drainTimer != nil {
+		l.drainTimer.Stop()
 	}
 	close(l.ended)
 	_ = l.conn.Close()
@@ -126,7 +126,7 @@ func (l *link) drain(why error) {
 		return
 	}
 	l.draining = why
-	l.idleTimer = time.AfterFunc(l.t.opt.closing+l.t.dialTimes.Allowance(l.peer), func() { l.fail(why) })
+	l.drainTimer = time.AfterFunc(l.t.opt.closeTimeout+l.t.dialTimeouts.Allowance(l.peer), func() { l.fail(why) })
 	l.signal()
 }
 
@@ -143,10 +143,10 @@ func signal(c chan struct{}) {
 // abandonQueue reports the failure of snapshots that were still queued.
 func (l *link) abandonQueue() {
 	l.mu.Lock()
-	rest := l.queue[l.head:]
+	unsent := l.queue[l.head:]
 	l.queue, l.head = nil, 0
 	l.mu.Unlock()
-	for _, q := range rest {
+	for _, q := range unsent {
 		if q.snapshot != nil {
 			q.snapshot.done(l.stopped(q.snapshot))
 		}
@@ -165,17 +165,17 @@ func (l *link) read() error {
 		batch = batch[:0]
 	}
 	defer deliver()
-	keep := false
+	aliased := false
 	take := func(m *zab.Message) error {
-		keep = keep || m.Runs != nil || m.Config != nil || m.Payload != nil
-		own, err := l.snapshotMessage(m, deliver)
-		if !own && err == nil {
+		aliased = aliased || m.Runs != nil || m.Config != nil || m.Payload != nil
+		isSnapshot, err := l.snapshotMessage(m, deliver)
+		if !isSnapshot && err == nil {
 			batch = append(batch, m)
 		}
 		return err
 	}
 	d, frames := newDecoder(nil), l.conn.frames
-	frames.partial = l.arriving
+	frames.onPartial = l.arriving
 	for bytes := 0; ; {
 		p, err := frames.next()
 		if err != nil {
@@ -183,11 +183,11 @@ func (l *link) read() error {
 		}
 		bytes += len(p)
 		d.reset(p)
-		keep = false
+		aliased = false
 		if err := d.messages(l.peer, take); err != nil {
 			return err
 		}
-		if !keep {
+		if !aliased {
 			frames.recycle(p)
 		}
 		if !frames.ready() || bytes > deliveryBytesMax || len(batch) > MessagesPerFrameMax {
@@ -199,8 +199,8 @@ func (l *link) read() error {
 
 // arriving tells the handler that bytes come in, although no message is complete (rule bytes-are-life).
 func (l *link) arriving() {
-	if now := time.Now(); now.Sub(l.arrived) >= arrivingEvery && !l.closing() {
-		l.arrived = now
+	if now := time.Now(); now.Sub(l.lastArriving) >= arrivingEvery && !l.closing() {
+		l.lastArriving = now
 		l.t.opt.Handler.Messages(l.id, []*zab.Message{{Kind: zab.Arriving}})
 	}
 }

@@ -63,14 +63,14 @@ type output struct {
 	socket *socket.Sender
 	batch  []zab.Message
 	flat   []byte // a short frame as one buffer
-	rest   []byte // the part of flat that the socket has not accepted yet
+	unsent []byte // the part of flat that the socket has not accepted yet
 }
 
 // write sends queued messages until the link ends. It puts all that wait into one frame and one write.
 func (l *link) write() {
 	for {
-		some, drained := l.claimWriter(true)
-		if some {
+		claimed, drained := l.claimWriter(true)
+		if claimed {
 			if err := l.writeFrame(); err != nil {
 				l.fail(err)
 				return
@@ -95,7 +95,7 @@ const pushBytesMax = 16 << 10
 
 // push sends queued messages if that is possible without waiting. Otherwise the writer does it.
 func (l *link) push() {
-	if some, _ := l.claimWriter(false); !some {
+	if claimed, _ := l.claimWriter(false); !claimed {
 		l.signal()
 		return
 	}
@@ -108,20 +108,20 @@ func (l *link) push() {
 	}
 }
 
-// claimWriter reserves the writing side and takes the messages for the next frame. It returns some = false if
+// claimWriter reserves the writing side and takes the messages for the next frame. It returns false if
 // another goroutine is writing or there is nothing to send. mayBlock is set if the caller can wait for the
-// socket. If some is true, the caller must call release.
-func (l *link) claimWriter(mayBlock bool) (some, drained bool) {
+// socket. If claimed is true, the caller must call release.
+func (l *link) claimWriter(mayBlock bool) (claimed, drained bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.writing || !mayBlock && (l.queueBytes > pushBytesMax || len(l.out.rest) > 0 || l.outgoing != nil) {
+	if l.writing || !mayBlock && (l.queueBytes > pushBytesMax || len(l.out.unsent) > 0 || l.outgoing != nil) {
 		return false, false
 	}
 	l.out.batch = l.out.batch[:0]
-	if len(l.out.rest) == 0 {
+	if len(l.out.unsent) == 0 {
 		drained = l.take()
 	}
-	l.writing = len(l.out.batch) > 0 || len(l.out.rest) > 0
+	l.writing = len(l.out.batch) > 0 || len(l.out.unsent) > 0
 	return l.writing, drained && !l.writing
 }
 
@@ -131,12 +131,12 @@ func (l *link) release() (more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writing = false
-	return l.head < len(l.queue) || len(l.urgent) > 0 || len(l.out.rest) > 0 || l.ack != nil || l.outgoing != nil ||
+	return l.head < len(l.queue) || len(l.urgent) > 0 || len(l.out.unsent) > 0 || l.ack != nil || l.outgoing != nil ||
 		l.draining != nil
 }
 
-// fill encodes the batch.
-func (l *link) fill() {
+// encodeBatch encodes the batch.
+func (l *link) encodeBatch() {
 	o := &l.out
 	for i := range o.batch {
 		o.frame.add(l.t.opt.Self, &o.batch[i])
@@ -146,22 +146,22 @@ func (l *link) fill() {
 
 // writeFrame sends the rest of a push or the batch, and waits for the socket.
 func (l *link) writeFrame() error {
-	if o := &l.out; len(o.rest) > 0 {
-		_, err := l.conn.Write(o.rest)
-		o.rest = nil
+	if o := &l.out; len(o.unsent) > 0 {
+		_, err := l.conn.Write(o.unsent)
+		o.unsent = nil
 		return err
 	}
-	l.fill()
+	l.encodeBatch()
 	return l.out.frame.send(l.out.socket.Send)
 }
 
 // tryFrame sends as much of the batch as the socket accepts now.
 func (l *link) tryFrame() error {
-	l.fill()
+	l.encodeBatch()
 	o := &l.out
 	o.flat = o.frame.appendTo(o.flat[:0])
 	n, err := o.socket.Try(o.flat)
-	o.rest = o.flat[n:]
+	o.unsent = o.flat[n:]
 	return err
 }
 

@@ -17,10 +17,10 @@ const (
 	kindQuestion = 32
 	kindAnswer   = 33
 
-	// LetterBytesMax limits a question or an answer, because heartbeats wait for it.
+	// LetterBytesMax limits the size of a question or an answer, because heartbeats queue behind it.
 	LetterBytesMax = 16 << 10
-	askFramesMax   = 16 // queued for one peer
-	answeringMax   = 16
+	askFramesMax   = 16 // questions and answers queued for one peer
+	answeringMax   = 16 // questions that this server answers at the same time
 )
 
 // Why a question has no answer.
@@ -32,13 +32,13 @@ var (
 
 type questions struct {
 	mu        sync.Mutex
-	open      map[question]chan []byte
+	pending   map[question]chan []byte
 	answering int
 }
 
 type question struct {
 	to     zxid.ServerID
-	number uint64 // random, so that an answer to an earlier run of this server fits no question
+	number uint64 // random, so that an answer to an earlier run of this server matches no question
 }
 
 // Ask passes up to LetterBytesMax bytes to the Options.Answer of another server, and waits for the result. The question is sent
@@ -57,10 +57,10 @@ func (t *Transport) Ask(ctx context.Context, to zxid.ServerID, text []byte) ([]b
 	}
 	q, key, answer := &t.questions, question{to, rand.Uint64()}, make(chan []byte, 1)
 	q.mu.Lock()
-	if q.open == nil {
-		q.open = map[question]chan []byte{}
+	if q.pending == nil {
+		q.pending = map[question]chan []byte{}
 	}
-	q.open[key] = answer
+	q.pending[key] = answer
 	q.mu.Unlock()
 	defer q.take(key)
 	if !sender.queueAskFrame(kindQuestion, key.number, text) {
@@ -82,13 +82,13 @@ func (t *Transport) Ask(ctx context.Context, to zxid.ServerID, text []byte) ([]b
 func (q *questions) take(key question) chan []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	answer := q.open[key]
-	delete(q.open, key)
+	answer := q.pending[key]
+	delete(q.pending, key)
 	return answer
 }
 
-// count adds n to the questions that are being answered, unless they would be too many.
-func (q *questions) count(n int) bool {
+// addAnswering adds n to the questions that are being answered, unless they would be too many.
+func (q *questions) addAnswering(n int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.answering+n > answeringMax {
@@ -132,11 +132,11 @@ func (t *Transport) handleAskFrame(from zxid.ServerID, p []byte) bool {
 	case kind != kindQuestion:
 		return false
 	case sender == nil || t.opt.Answer == nil:
-	case !t.questions.count(1):
+	case !t.questions.addAnswering(1):
 		sender.queueAskFrame(kindAnswer, number, nil)
 	default:
 		t.spawn(func() {
-			defer t.questions.count(-1)
+			defer t.questions.addAnswering(-1)
 			if answer := t.opt.Answer(t.ctx, from, text); len(answer) <= LetterBytesMax {
 				sender.queueAskFrame(kindAnswer, number, answer)
 			}

@@ -36,10 +36,10 @@ func TestQuestions(t *testing.T) {
 	expect(3, "hello", "", ErrNotConnected)
 	for range answeringMax {
 		expect(2, "hello", "hello from 1", nil)
-		for !b.questions.count(answeringMax - len(stuck)) { // its goroutine ends after it has answered
+		for !b.questions.addAnswering(answeringMax - len(stuck)) { // its goroutine ends after it has answered
 			time.Sleep(time.Millisecond)
 		}
-		b.questions.count(len(stuck) - answeringMax)
+		b.questions.addAnswering(len(stuck) - answeringMax)
 		waiting, giveUp := context.WithCancel(ctx)
 		go func(before int) {
 			for len(stuck) == before && ctx.Err() == nil {

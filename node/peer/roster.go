@@ -10,8 +10,8 @@ import (
 // Peer is another server.
 type Peer struct {
 	ID zxid.ServerID
-	// Places holds at least one pair of addresses. Several are tried in turn: while servers move, the node table
-	// and the configuration in the log may differ.
+	// Places holds the addresses at which the server may be reached, at least one pair. Several are tried in turn, because
+	// the node table and the configuration in the log may differ while servers move.
 	Places []Place
 }
 
@@ -43,8 +43,8 @@ func (t *Transport) SetPeers(peers []Peer) {
 	defer t.mu.Unlock()
 	old := t.roster.Load()
 	next := &roster{peers: map[zxid.ServerID]Peer{}, senders: map[zxid.ServerID]*electionSender{}}
-	leaving := maps.Clone(old.senders)
-	var arriving []*electionSender
+	removed := maps.Clone(old.senders)
+	var added []*electionSender
 	for _, p := range peers {
 		if p.ID == t.opt.Self {
 			continue
@@ -52,24 +52,24 @@ func (t *Transport) SetPeers(peers []Peer) {
 		next.peers[p.ID] = p
 		if s := old.senders[p.ID]; s != nil && slices.Equal(s.peer.Places, p.Places) {
 			next.senders[p.ID] = s
-			delete(leaving, p.ID)
+			delete(removed, p.ID)
 			continue
 		}
 		s := newElectionSender(t, p)
 		next.senders[p.ID] = s
-		arriving = append(arriving, s)
+		added = append(added, s)
 	}
-	for _, s := range leaving {
+	for _, s := range removed {
 		s.cancel()
 	}
 	t.roster.Store(next)
-	t.dialTimes.Keep(next.has)
-	t.helloTimes.Keep(next.has)
+	t.dialTimeouts.Keep(next.has)
+	t.helloTimeouts.Keep(next.has)
 	if t.closed {
 		return
 	}
 	// A sender looks its peer up as soon as that answers, so it starts only after the roster is stored.
-	for _, s := range arriving {
+	for _, s := range added {
 		t.wg.Go(s.run)
 	}
 }

@@ -46,10 +46,10 @@ func TestGuest(t *testing.T) {
 func TestFormerPeersAreForgotten(t *testing.T) {
 	s := cluster(t, 1)[0]
 	s.start(t)
-	s.dialTimes.Note(9, time.Millisecond, nil)
-	s.helloTimes.Note(9, time.Millisecond, nil)
+	s.dialTimeouts.Note(9, time.Millisecond, nil)
+	s.helloTimeouts.Note(9, time.Millisecond, nil)
 	s.SetPeers(nil)
-	if s.dialTimes.Allowance(9) != 0 || s.helloTimes.Allowance(9) != 0 {
+	if s.dialTimeouts.Allowance(9) != 0 || s.helloTimeouts.Allowance(9) != 0 {
 		t.Error("the transport still knows how long a former peer took to answer")
 	}
 }

@@ -13,8 +13,8 @@ import (
 // server. If that server is to send the same snapshot again, it resumes there. The checksum at the end covers the whole file.
 // Releases before 0.4.0 skip the offer as a message of an unknown type, and start over.
 
-// partialKept is how long the receiver keeps a part of a snapshot, which occupies the disk space of the whole.
-const partialKept = 5 * time.Minute
+// partialRetention is how long the receiver keeps a partial snapshot, which takes as much disk space as the complete one.
+const partialRetention = 5 * time.Minute
 
 // ResumableSink is a SnapshotSink that may outlive its link.
 type ResumableSink interface {
@@ -45,7 +45,7 @@ type partials struct {
 func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	s.mu.Lock()
 	p := s.release()
-	if p != nil && in.from == p.written && p.from == l.peer && p.zxid == in.zxid && p.size == in.size {
+	if p != nil && in.resumeOffset == p.written && p.from == l.peer && p.zxid == in.zxid && p.size == in.size {
 		s.mu.Unlock()
 		p.sink.(ResumableSink).Resume(l.id) //nolint:forcetypeassert // keep has checked it
 		return p, nil
@@ -56,7 +56,7 @@ func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	p = &partial{from: l.peer, zxid: in.zxid, size: in.size}
 	s.latest = p
 	s.mu.Unlock()
-	if in.from > 0 {
+	if in.resumeOffset > 0 {
 		return nil, fmt.Errorf("%w: it resumes, but this server no longer has its beginning", ErrProtocol)
 	}
 	var err error
@@ -78,11 +78,11 @@ func (s *partials) release() *partial {
 func (s *partials) keep(p *partial, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, can := p.sink.(ResumableSink); !can || p != s.latest || p.written == 0 || isBad(why) {
+	if _, resumable := p.sink.(ResumableSink); !resumable || p != s.latest || p.written == 0 || isInvalidData(why) {
 		p.sink.Abort()
 		return
 	}
-	s.expiry = time.AfterFunc(partialKept, s.discard)
+	s.expiry = time.AfterFunc(partialRetention, s.discard)
 }
 
 func (s *partials) discard() {
@@ -93,25 +93,25 @@ func (s *partials) discard() {
 	}
 }
 
-// offer tells the server at the other end of a new link what is kept of its snapshot.
+// offer tells the server at the other end of a new link how much of its snapshot this server already has.
 func (s *partials) offer(l *link) {
 	if !s.mu.TryLock() { // the link must not wait for a disk
 		return
 	}
 	defer s.mu.Unlock()
 	if p := s.latest; s.expiry != nil && p.from == l.peer {
-		l.kept = p.written
+		l.resumeOffset = p.written
 		l.send([]zab.Message{{Kind: snapshotOffer, Zxid: p.zxid, Seq: uint64(p.written)}})
 	}
 }
 
-// resumeAt returns how much of a snapshot the receiver has offered to keep. An offer counts once.
-func (l *link) resumeAt(o *outgoing) int64 {
+// resumeAt returns the offset at which the receiver has offered to resume the snapshot, or 0. An offer is used only once.
+func (l *link) resumeAt(out *outgoing) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if m := l.offered; m != nil && m.Zxid == o.zxid && m.Seq <= uint64(o.size) {
-		o.acked = int64(m.Seq)
+	if m := l.offered; m != nil && m.Zxid == out.zxid && m.Seq <= uint64(out.size) {
+		out.acked = int64(m.Seq)
 	}
 	l.offered = nil
-	return o.acked
+	return out.acked
 }

@@ -32,28 +32,28 @@ func newOutgoing(z zxid.Zxid, r io.ReaderAt, size int64, done func(error)) *outg
 		credit: make(chan struct{}, 1)}
 }
 
-func (l *link) sendSnapshot(o *outgoing) bool {
+func (l *link) sendSnapshot(out *outgoing) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining != nil || l.why != nil || l.queueBytes+messageOverhead > LinkQueueBytesMax {
 		return false
 	}
 	l.queueBytes += messageOverhead
-	l.queue = append(l.queue, queued{bytes: messageOverhead, snapshot: o})
+	l.queue = append(l.queue, queued{bytes: messageOverhead, snapshot: out})
 	l.signal()
 	return true
 }
 
-// startSnapshot starts sending o. The writer calls it with the lock held.
-func (l *link) startSnapshot(o *outgoing) {
-	l.outgoing = o
-	l.work.Go(func() {
-		err := l.feed(o)
+// startSnapshot starts sending out. The writer calls it with the lock held.
+func (l *link) startSnapshot(out *outgoing) {
+	l.outgoing = out
+	l.goroutines.Go(func() {
+		err := l.feed(out)
 		l.mu.Lock()
 		l.outgoing = nil
 		l.mu.Unlock()
 		l.signal()
-		o.done(err)
+		out.done(err)
 		if err != nil {
 			l.fail(err)
 		}
@@ -61,54 +61,54 @@ func (l *link) startSnapshot(o *outgoing) {
 }
 
 // feed reads the snapshot and passes it to the writer piece by piece.
-func (l *link) feed(o *outgoing) error {
-	begin := zab.Message{Kind: snapshotBegin, Zxid: o.zxid, Seq: uint64(o.size)}
-	off, kept := l.resumeAt(o), crc32.New(castagnoli)
+func (l *link) feed(out *outgoing) error {
+	begin := zab.Message{Kind: snapshotBegin, Zxid: out.zxid, Seq: uint64(out.size)}
+	off, prefixSum := l.resumeAt(out), crc32.New(castagnoli)
 	if off > 0 {
 		begin.Kind = snapshotResume
-		if _, err := io.CopyN(kept, io.NewSectionReader(o.r, 0, off), off); err != nil {
-			return fmt.Errorf("peer: snapshot %v: read the first %d bytes: %w", o.zxid, off, err)
+		if _, err := io.CopyN(prefixSum, io.NewSectionReader(out.r, 0, off), off); err != nil {
+			return fmt.Errorf("peer: snapshot %v: read the first %d bytes: %w", out.zxid, off, err)
 		}
-		l.t.opt.Log.Info().Uint32("server", uint32(l.peer)).Int64("at_byte", off).Int64("bytes", o.size).
+		l.t.opt.Log.Info().Uint32("server", uint32(l.peer)).Int64("at_byte", off).Int64("bytes", out.size).
 			Msg("resuming the transfer of a snapshot")
 	}
-	if err := l.piece(o, begin); err != nil {
+	if err := l.sendPiece(out, begin); err != nil {
 		return err
 	}
-	sum := kept.Sum32()
-	for off < o.size {
-		p := make([]byte, min(SnapshotChunkBytes, o.size-off))
-		if n, err := o.r.ReadAt(p, off); n < len(p) {
-			return fmt.Errorf("peer: snapshot %v: read %d bytes at %d of %d: %w", o.zxid, len(p), off, o.size, err)
+	sum := prefixSum.Sum32()
+	for off < out.size {
+		chunk := make([]byte, min(SnapshotChunkBytes, out.size-off))
+		if n, err := out.r.ReadAt(chunk, off); n < len(chunk) {
+			return fmt.Errorf("peer: snapshot %v: read %d bytes at %d of %d: %w", out.zxid, len(chunk), off, out.size, err)
 		}
-		sum = crc32.Update(sum, castagnoli, p)
-		err := l.await(o, func() bool { return off+int64(len(p)) <= o.acked+SnapshotWindowBytes })
+		sum = crc32.Update(sum, castagnoli, chunk)
+		err := l.await(out, func() bool { return off+int64(len(chunk)) <= out.acked+SnapshotWindowBytes })
 		if err != nil {
 			return err
 		}
-		if err := l.piece(o, zab.Message{Kind: snapshotChunk, Seq: uint64(off), Payload: p}); err != nil {
+		if err := l.sendPiece(out, zab.Message{Kind: snapshotChunk, Seq: uint64(off), Payload: chunk}); err != nil {
 			return err
 		}
-		off += int64(len(p))
+		off += int64(len(chunk))
 	}
-	if err := l.piece(o, zab.Message{Kind: snapshotEnd, Seq: uint64(sum)}); err != nil {
+	if err := l.sendPiece(out, zab.Message{Kind: snapshotEnd, Seq: uint64(sum)}); err != nil {
 		return err
 	}
-	return l.await(o, func() bool { return o.finished })
+	return l.await(out, func() bool { return out.finished })
 }
 
-func (l *link) piece(o *outgoing, m zab.Message) error {
+func (l *link) sendPiece(out *outgoing, m zab.Message) error {
 	select {
-	case o.pieces <- m:
+	case out.pieces <- m:
 		l.signal()
 		return nil
 	case <-l.ended:
-		return l.stopped(o)
+		return l.stopped(out)
 	}
 }
 
 // await waits until the receiver's acknowledgements make ok true.
-func (l *link) await(o *outgoing, ok func() bool) error {
+func (l *link) await(out *outgoing, ok func() bool) error {
 	for {
 		l.mu.Lock()
 		good := ok()
@@ -117,35 +117,35 @@ func (l *link) await(o *outgoing, ok func() bool) error {
 			return nil
 		}
 		select {
-		case <-o.credit:
+		case <-out.credit:
 		case <-l.ended:
-			return l.stopped(o)
+			return l.stopped(out)
 		}
 	}
 }
 
-func (l *link) stopped(o *outgoing) error {
-	return fmt.Errorf("peer: snapshot %v was not sent: %w", o.zxid, l.why)
+func (l *link) stopped(out *outgoing) error {
+	return fmt.Errorf("peer: snapshot %v was not sent: %w", out.zxid, l.why)
 }
 
 // incoming is a snapshot being received. The reader checks the order of its pieces; another goroutine writes
 // them.
 type incoming struct {
-	zxid   zxid.Zxid
-	size   int64
-	from   int64 // where it resumes; 0 if it begins
-	off    int64 // the reader's
-	ended  bool  // the reader's
-	pieces chan *zab.Message
+	zxid         zxid.Zxid
+	size         int64
+	resumeOffset int64 // where it resumes; 0 if it begins
+	off          int64 // the offset of the next chunk; used only by the reader
+	ended        bool  // snapshotEnd has arrived; used only by the reader
+	pieces       chan *zab.Message
 }
 
 // snapshotMessage handles m if it belongs to a snapshot. It calls deliver before a snapshot begins, to keep
 // the order of messages.
-func (l *link) snapshotMessage(m *zab.Message, deliver func()) (own bool, err error) {
+func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool, err error) {
 	l.mu.Lock()
 	in := l.incoming
 	l.mu.Unlock()
-	switch m.Kind { //nolint:exhaustive // everything else is none of its own
+	switch m.Kind { //nolint:exhaustive // other kinds do not belong to a snapshot
 	case snapshotOffer:
 		l.mu.Lock()
 		l.offered = m
@@ -178,14 +178,14 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (own bool, err er
 }
 
 func (l *link) startReceiving(m *zab.Message) {
-	in := &incoming{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksHeld)}
+	in := &incoming{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksBuffered)}
 	if m.Kind == snapshotResume {
-		in.from, in.off = l.kept, l.kept
+		in.resumeOffset, in.off = l.resumeOffset, l.resumeOffset
 	}
 	l.mu.Lock()
 	l.incoming = in
 	l.mu.Unlock()
-	l.work.Go(func() {
+	l.goroutines.Go(func() {
 		if err := l.receive(in); err != nil {
 			l.fail(err)
 		}
@@ -193,7 +193,7 @@ func (l *link) startReceiving(m *zab.Message) {
 }
 
 // take checks a chunk or the end and passes it on. It never waits, because a sender that respects the window
-// leaves room.
+// cannot fill the channel.
 func (in *incoming) take(m *zab.Message) error {
 	switch {
 	case in == nil || in.ended:
@@ -217,37 +217,37 @@ func (in *incoming) take(m *zab.Message) error {
 
 // receive writes a snapshot to the handler's sink.
 func (l *link) receive(in *incoming) error {
-	p, err := l.t.partials.open(l, in)
+	progress, err := l.t.partials.open(l, in)
 	if err != nil {
 		return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 	}
-	sink := p.sink
+	sink := progress.sink
 	for {
 		var m *zab.Message
 		select {
 		case m = <-in.pieces:
 		case <-l.ended:
-			l.t.partials.keep(p, l.why)
+			l.t.partials.keep(progress, l.why)
 			return l.why
 		}
 		if m.Kind == snapshotEnd {
-			if m.Seq != uint64(p.sum) {
+			if m.Seq != uint64(progress.sum) {
 				sink.Abort()
-				return fmt.Errorf("%w: snapshot %v has %08x, want %08x", ErrChecksum, in.zxid, p.sum, m.Seq)
+				return fmt.Errorf("%w: snapshot %v has %08x, want %08x", ErrChecksum, in.zxid, progress.sum, m.Seq)
 			}
 			if err := sink.Finish(); err != nil {
 				return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 			}
-			l.confirm(p.written, true)
+			l.confirm(progress.written, true)
 			return nil
 		}
 		if _, err := sink.Write(m.Payload); err != nil {
 			sink.Abort()
 			return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 		}
-		p.sum = crc32.Update(p.sum, castagnoli, m.Payload)
-		p.written += int64(len(m.Payload))
-		l.confirm(p.written, false)
+		progress.sum = crc32.Update(progress.sum, castagnoli, m.Payload)
+		progress.written += int64(len(m.Payload))
+		l.confirm(progress.written, false)
 	}
 }
 
@@ -265,12 +265,12 @@ func (l *link) confirm(written int64, finished bool) {
 func (l *link) acknowledged(m *zab.Message) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	o := l.outgoing
-	if o == nil || m.Seq > uint64(o.size) || int64(m.Seq) < o.acked {
+	out := l.outgoing
+	if out == nil || m.Seq > uint64(out.size) || int64(m.Seq) < out.acked {
 		return fmt.Errorf("%w: acknowledgement of %d bytes of a snapshot", ErrProtocol, m.Seq)
 	}
-	o.acked = int64(m.Seq)
-	o.finished = m.Vote && o.acked == o.size
-	signal(o.credit)
+	out.acked = int64(m.Seq)
+	out.finished = m.Vote && out.acked == out.size
+	signal(out.credit)
 	return nil
 }

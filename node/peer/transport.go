@@ -32,26 +32,26 @@ const (
 	SnapshotChunkBytes    = 256 << 10 // pings are sent between chunks (rule pings-overtake)
 	SnapshotWindowBytes   = 2 << 20   // how far a snapshot's sender may be ahead of the receiver's disk
 
-	batchBytes         = 1 << 20 // one write on a link, so that a ping waits for no more than this
-	urgentMax          = 256     // pings and pongs that wait on one link
-	electionQueueMax   = 64
-	handshakesMax      = 64                    // accepted connections without a hello
-	dialTimeout        = time.Second           // at first
-	arrivingEvery      = 50 * time.Millisecond // between two reports of a long message
-	handshakeTimeout   = 5 * time.Second       // at first
-	electionTimeout    = 2 * time.Second       // an election connection without progress is dialled again
-	silenceMax         = 10 * time.Second      // of an election connection, which has many heartbeats a second
-	closeTimeout       = 100 * time.Millisecond
-	acceptRetryDelay   = 50 * time.Millisecond
-	backoffMin         = 20 * time.Millisecond
-	backoffMax         = 500 * time.Millisecond
-	stableAfter        = time.Second // a connection that lasted this long resets the back-off
-	readBufferBytes    = 64 << 10
-	messageOverhead    = 64      // what a queued message counts in addition to its bytes
-	deliveryBytesMax   = 4 << 20 // one call of Handler.Messages
-	encodeBufferKept   = 2 << 20 // a longer encode buffer is released
-	cutBytes           = 4 << 10 // byte strings from here on are not copied into the encode buffer
-	snapshotChunksHeld = SnapshotWindowBytes/SnapshotChunkBytes + 3
+	batchBytes             = 1 << 20 // one write on a link, so that a ping waits for no more than this
+	urgentMax              = 256     // pings and pongs that wait on one link
+	electionQueueMax       = 64
+	handshakesMax          = 64                    // accepted connections without a hello
+	dialTimeout            = time.Second           // initial value; see socket.Timeouts
+	arrivingEvery          = 50 * time.Millisecond // between two zab.Arriving messages
+	handshakeTimeout       = 5 * time.Second       // initial value; see socket.Timeouts
+	electionTimeout        = 2 * time.Second       // an election connection without progress is dialled again
+	silenceMax             = 10 * time.Second      // an election connection without any data for this long is closed
+	closeTimeout           = 100 * time.Millisecond
+	acceptRetryDelay       = 50 * time.Millisecond
+	backoffMin             = 20 * time.Millisecond
+	backoffMax             = 500 * time.Millisecond
+	stableAfter            = time.Second // a connection that lasted this long resets the back-off
+	readBufferBytes        = 64 << 10
+	messageOverhead        = 64      // what a queued message counts in addition to its bytes
+	deliveryBytesMax       = 4 << 20 // one call of Handler.Messages
+	encodeBufferBytesMax   = 2 << 20 // a longer encode buffer is released
+	noCopyBytes            = 4 << 10 // byte strings of this length or more are not copied into the encode buffer
+	snapshotChunksBuffered = SnapshotWindowBytes/SnapshotChunkBytes + 3
 )
 
 // Reasons for the end of a connection.
@@ -107,11 +107,11 @@ type Options struct {
 	Log     zerolog.Logger
 	// Dial opens connections; nil for a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// silence is the time without data after which an election connection is closed; 0 for silenceMax. Tests
+	// silenceTimeout is the time without data after which an election connection is closed; 0 for silenceMax. Tests
 	// shorten it.
-	silence time.Duration
-	// closing is how long a link that is closed may go on sending; 0 for closeTimeout. Tests lengthen it.
-	closing time.Duration
+	silenceTimeout time.Duration
+	// closeTimeout is how long a link that is being closed may go on sending; 0 for the default. Tests lengthen it.
+	closeTimeout time.Duration
 }
 
 // Handler handles messages and events from other servers. Goroutines of the transport call it and read
@@ -157,20 +157,20 @@ type Counters struct {
 
 // Transport holds the connections to all other servers.
 type Transport struct {
-	opt        Options
-	roster     atomic.Pointer[roster]
-	server     net.Listener
-	leader     net.Listener
-	ctx        context.Context
-	cancel     context.CancelFunc
-	wg         sync.WaitGroup
-	greeting   handshakes
-	questions  questions
-	dialTimes  socket.Timeouts[zxid.ServerID]
-	helloTimes socket.Timeouts[zxid.ServerID]
-	partials   partials
-	Counters   Counters
-	lastID     atomic.Uint64
+	opt           Options
+	roster        atomic.Pointer[roster]
+	server        net.Listener
+	leader        net.Listener
+	ctx           context.Context
+	cancel        context.CancelFunc
+	wg            sync.WaitGroup
+	handshakes    handshakes
+	questions     questions
+	dialTimeouts  socket.Timeouts[zxid.ServerID]
+	helloTimeouts socket.Timeouts[zxid.ServerID]
+	partials      partials
+	Counters      Counters
+	lastID        atomic.Uint64
 
 	mu            sync.Mutex
 	closed        bool
@@ -191,13 +191,13 @@ func Start(o Options) (*Transport, error) {
 	if o.Lack == nil {
 		o.Lack = func(error) bool { return false }
 	}
-	o.silence = cmp.Or(o.silence, silenceMax)
-	o.closing = cmp.Or(o.closing, closeTimeout)
+	o.silenceTimeout = cmp.Or(o.silenceTimeout, silenceMax)
+	o.closeTimeout = cmp.Or(o.closeTimeout, closeTimeout)
 	t := &Transport{opt: o,
 		server: o.ServerListener, leader: o.LeaderListener,
 		links: map[zab.LinkID]*link{}, accepted: map[zxid.ServerID]*link{}, electionConns: map[zxid.ServerID]*connection{},
 		dialling: map[zxid.ServerID]bool{}}
-	t.dialTimes.First, t.helloTimes.First = dialTimeout, handshakeTimeout
+	t.dialTimeouts.First, t.helloTimeouts.First = dialTimeout, handshakeTimeout
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.roster.Store(&roster{})
 	var err error
@@ -254,8 +254,8 @@ func (t *Transport) dialLeader(to zxid.ServerID) {
 	var conn *connection
 	var h Hello
 	err := fmt.Errorf("server %d is unknown", to)
-	for _, at := range t.roster.Load().peers[to].Places {
-		if conn, h, err = t.connect(to, at.LeaderAddress, portLeader); err == nil {
+	for _, addresses := range t.roster.Load().peers[to].Places {
+		if conn, h, err = t.connect(to, addresses.LeaderAddress, portLeader); err == nil {
 			break
 		}
 	}

@@ -58,7 +58,7 @@ func TestLinkUpNamesThePeer(t *testing.T) {
 }
 
 // closeWithoutHurry gives the first server's closed links the time to send their queues, even on a busy machine.
-func closeWithoutHurry(a, _ *Options) { a.closing = time.Minute }
+func closeWithoutHurry(a, _ *Options) { a.closeTimeout = time.Minute }
 
 // TestCloseLinkWritesWhatIsQueued: the goodbye arrives, and both sides get LinkDown once.
 func TestCloseLinkWritesWhatIsQueued(t *testing.T) {
@@ -450,7 +450,7 @@ func TestElectionMessageOfAnotherServer(t *testing.T) {
 // block its number forever.
 func TestSilentPeerIsDisconnected(t *testing.T) {
 	s := cluster(t, 2)
-	s[0].opt.silence = 20 * time.Millisecond
+	s[0].opt.silenceTimeout = 20 * time.Millisecond
 	s[0].start(t)
 	s[1].start(t)
 	s[0].await(2, true)

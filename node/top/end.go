@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// EndTimeouts is how many times the timeout the server that was asked may spend on ending sessions.
+	// EndTimeouts multiplies the timeout of a request: the server that was asked may spend that long on ending sessions.
 	EndTimeouts = 10
-	// endsAtOnce limits the sessions whose end is under way.
-	endsAtOnce = 1000
+	// endBatchSize limits the number of sessions that are being ended at the same time.
+	endBatchSize = 1000
 )
 
-// end ends the sessions that this server knows to match. Then the others do, because only they know all identities of their clients,
-// and their local sessions.
+// end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because only
+// they know all identities of their clients, and their local sessions.
 func (s *Server) end(ctx context.Context, q *question, others []member) (*Answer, error) {
 	target, _ := ParseTarget(q.Target) // it was checked
-	own := s.ownPartWithTimeout(func() *Answer {
+	own := s.timeOwnPart(func() *Answer {
 		return s.endOwn(ctx, q, func(zxid.ServerID) bool { return true }, EndTimeouts*q.Timeout())
 	})
 	if own.Problem != "" || target.Session != 0 && own.Count > 0 {
@@ -32,54 +32,54 @@ func (s *Server) end(ctx context.Context, q *question, others []member) (*Answer
 	if target.Session != 0 && !tree.IsLocalSession(target.Session) {
 		others = nil
 	}
-	a := sum(append(s.askAll(ctx, others, q), own))
-	if a.Count == 0 && a.complete() {
+	answer := sum(append(s.askAll(ctx, others, q), own))
+	if answer.Count == 0 && answer.complete() {
 		return nil, notFound("no session matches %q; 'zabkeeper top' lists the clients", target)
 	}
-	return a, nil
+	return answer, nil
 }
 
 // endOwn ends the matching sessions that are connected to this server, or belong to one for which covers returns true. It counts
 // those whose end this server has applied.
 func (s *Server) endOwn(ctx context.Context, q *question, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
 	target, _ := ParseTarget(q.Target) // it was checked
-	until, a := time.Now().Add(limit), &Answer{}
+	deadline, answer := time.Now().Add(limit), &Answer{}
 	if !s.catchUp(ctx, min(limit, q.Timeout())) {
 		return &Answer{Error: "no leader answers it, so it has ended no session"}
 	}
-	a.Count = s.Clients.EndLocalSessions(target.Matches)
+	answer.Count = s.Clients.EndLocalSessions(target.Matches)
 	var sessions []uint64
-	s.eachSession(covers, func(st *replica.State, v *session) {
-		if _, global := st.Tree.Session(v.id); global && target.Matches(v.id, v.client) && !st.Tree.FromOriginal(v.id) {
-			sessions = append(sessions, v.id)
+	s.eachSession(covers, func(st *replica.State, sess *session) {
+		if _, global := st.Tree.Session(sess.id); global && target.Matches(sess.id, sess.client) && !st.Tree.FromOriginal(sess.id) {
+			sessions = append(sessions, sess.id)
 		}
 	})
-	total := a.Count + len(sessions)
-	for some := range slices.Chunk(sessions, endsAtOnce) {
-		left := s.endSessions(ctx, some, identitiesOf(q.Operator), until)
-		if a.Count += len(some) - left; left > 0 {
-			a.Error = fmt.Sprintf("the leader has not confirmed the end of %d of %d sessions in time; repeat the command", total-a.Count, total)
+	total := answer.Count + len(sessions)
+	for batch := range slices.Chunk(sessions, endBatchSize) {
+		left := s.endSessions(ctx, batch, identitiesOf(q.Operator), deadline)
+		if answer.Count += len(batch) - left; left > 0 {
+			answer.Error = fmt.Sprintf("the leader has not confirmed the end of %d of %d sessions in time; repeat the command", total-answer.Count, total)
 			break
 		}
 	}
 	if total > 0 {
-		s.logFor(q).Warn().Int("sessions", a.Count).Msg("an operator ended sessions")
+		s.logFor(q).Warn().Int("sessions", answer.Count).Msg("an operator ended sessions")
 	}
-	return a
+	return answer
 }
 
-// resendAfter is when a request to end sessions counts as lost, as it is with a leader.
+// resendAfter is when a request to end sessions is sent again, because it may have been lost in a change of leader.
 const resendAfter = time.Second
 
 // endSessions returns how many sessions are left when the time is over. It changes the slice.
-func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tree.Identities, until time.Time) int {
-	for len(sessions) > 0 && ctx.Err() == nil && time.Now().Before(until) {
+func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tree.Identities, deadline time.Time) int {
+	for len(sessions) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 		var framed []byte
 		for _, id := range sessions {
 			framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpCloseSession, Origin: s.ID, Session: id, Identities: operator})
 		}
 		s.Engine.Do(func(r *replica.Replica) { tree.EachFramed(framed, r.Submit) })
-		await(ctx, min(resendAfter, time.Until(until)), func() bool {
+		await(ctx, min(resendAfter, time.Until(deadline)), func() bool {
 			s.read(func(st *replica.State) {
 				sessions = slices.DeleteFunc(sessions, func(id uint64) bool { _, live := st.Tree.Session(id); return !live })
 			})
@@ -92,7 +92,7 @@ func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tr
 // identitiesOf returns identities that name c in the history.
 func identitiesOf(c tree.Client) tree.Identities {
 	list := []tree.Identity{{Scheme: "ip", ID: c.Address}}
-	for _, name := range shown(c.Identities) {
+	for _, name := range firstIdentities(c.Identities) {
 		scheme, user, _ := strings.Cut(name, ":")
 		list = append(list, tree.Identity{Scheme: scheme, ID: user})
 	}

@@ -9,17 +9,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// report asks the other members first, because this server stands in for those that do not answer.
+// report asks the other members first, because this server must count the sessions of those that do not answer.
 func (s *Server) report(ctx context.Context, q *question, others []member) (*Answer, error) {
 	q.Query = q.Query.withDefaults()
 	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largest(q.Query); return true }); err != nil {
-		return nil, s.stuck(err)
+		return nil, s.busyError(err)
 	}
 	parts := s.askAll(ctx, others, q)
 	covers := func(id zxid.ServerID) bool {
 		return !slices.ContainsFunc(parts, func(p part) bool { return p.Number == uint32(id) && p.Report != nil })
 	}
-	own := s.ownPartWithTimeout(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*spare) })
+	own := s.timeOwnPart(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
 	parts = append(parts, own)
 	r := &Report{Slowed: []Slowed{}}
 	sessions, addresses, subtrees := table{}, table{}, table{}
@@ -59,16 +59,16 @@ func (t table) addAll(rows []Row) {
 }
 
 func (r *Report) addSlowed(list []Slowed) {
-	for _, one := range list {
-		if i := slices.IndexFunc(r.Slowed, func(s Slowed) bool { return s.Target == one.Target && s.Rate == one.Rate }); i >= 0 {
-			r.Slowed[i].Servers = slices.Sorted(slices.Values(append(r.Slowed[i].Servers, one.Servers...)))
+	for _, slowed := range list {
+		if i := slices.IndexFunc(r.Slowed, func(s Slowed) bool { return s.Target == slowed.Target && s.Rate == slowed.Rate }); i >= 0 {
+			r.Slowed[i].Servers = slices.Sorted(slices.Values(append(r.Slowed[i].Servers, slowed.Servers...)))
 		} else {
-			r.Slowed = append(r.Slowed, one)
+			r.Slowed = append(r.Slowed, slowed)
 		}
 	}
 }
 
-// largestMax limits the large subtrees that are in a report whatever their depth.
+// largestMax limits the large subtrees that a report includes regardless of their depth.
 const largestMax = 20
 
 // largest returns the paths of the largest subtrees.

@@ -13,10 +13,10 @@ import (
 
 // Limits of a measurement.
 const (
-	samplesMax   = 2048   // of watched paths, and of ephemeral znodes
-	sessionsKept = 1024   // rows at which the table of sessions is thinned
-	addressesMax = 20_000 // the same for addresses, whose sums then begin again
-	pathsMax     = 20_000 // further subtrees count only in their ancestors
+	samplesMax     = 2048   // of watched paths, and of ephemeral znodes
+	sessionRowsMax = 1024   // the table of sessions is pruned when it has this many rows
+	addressesMax   = 20_000 // the same for addresses; the sum of a pruned address restarts at 0
+	pathsMax       = 20_000 // rows for subtrees; further subtrees count only in their ancestors
 	// The pause after a report is about a hundred times what it takes; see BenchmarkTop in package node.
 	pausePerSession = 400 * time.Microsecond
 	pausePerSample  = 100 * time.Microsecond
@@ -24,9 +24,9 @@ const (
 
 // measurement is one server's part of a Report.
 type measurement struct {
-	s     *Server
-	query Query
-	also  []string // subtrees to count whatever their depth
+	s          *Server
+	query      Query
+	extraPaths []string // subtrees to count whatever their depth
 
 	total                         Usage
 	sessions, addresses, subtrees table
@@ -36,8 +36,8 @@ type measurement struct {
 
 // measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers for which
 // covers returns true, as far as the tree knows them.
-func (s *Server) measure(q Query, also []string, covers func(zxid.ServerID) bool) *measurement {
-	m := &measurement{s: s, query: q, also: also, sessions: table{}, addresses: table{}, subtrees: table{}, active: map[uint64]*Row{}}
+func (s *Server) measure(q Query, extraPaths []string, covers func(zxid.ServerID) bool) *measurement {
+	m := &measurement{s: s, query: q, extraPaths: extraPaths, sessions: table{}, addresses: table{}, subtrees: table{}, active: map[uint64]*Row{}}
 	m.traffic()
 	s.eachSession(covers, m.session)
 	for id, r := range m.active { // they have ended or moved
@@ -71,30 +71,30 @@ func (m *measurement) traffic() {
 }
 
 // session counts a session. The state is locked.
-func (m *measurement) session(st *replica.State, v *session) {
-	r := m.active[v.id]
+func (m *measurement) session(st *replica.State, sess *session) {
+	r := m.active[sess.id]
 	if r == nil {
 		r = &Row{}
 	}
-	delete(m.active, v.id)
-	r.Address, r.Identities, r.Server, r.Sessions = v.address(), shown(v.client.Identities), uint32(v.server), 1
-	znodes := st.Tree.EphemeralBytesOf(v.id)
-	if v.conn != nil {
+	delete(m.active, sess.id)
+	r.Address, r.Identities, r.Server, r.Sessions = sess.address(), firstIdentities(sess.client.Identities), uint32(sess.server), 1
+	znodes := st.Tree.EphemeralBytesOf(sess.id)
+	if sess.conn != nil {
 		m.s.State.Watches.Lock()
-		count, bytes := st.Watches.Of(v.conn.Watcher())
+		count, bytes := st.Watches.Of(sess.conn.Watcher())
 		m.s.State.Watches.Unlock()
-		r.Watches, r.Stored = float64(count), float64(bytes+v.conn.Bytes())
-		znodes = max(znodes, min(v.conn.Grown(), st.Tree.Bytes())) // others may have deleted them
+		r.Watches, r.Stored = float64(count), float64(bytes+sess.conn.Bytes())
+		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes())) // others may have deleted them
 	}
 	r.Stored += float64(tree.SessionBytes + znodes)
-	if count := st.Tree.EphemeralsOf(v.id); count > 0 {
+	if count := st.Tree.EphemeralsOf(sess.id); count > 0 {
 		r.Ephemerals = float64(count)
-		every, before := st.Tree.EphemeralCount()/samplesMax+1, int(m.total.Ephemerals)
-		for path := range st.Tree.SampleEphemerals(v.id, (before+count)/every-before/every, pathBytesMax) {
-			m.addPath(path, &Usage{Ephemerals: float64(every)})
+		sampleEvery, before := st.Tree.EphemeralCount()/samplesMax+1, int(m.total.Ephemerals)
+		for path := range st.Tree.SampleEphemerals(sess.id, (before+count)/sampleEvery-before/sampleEvery, pathBytesMax) {
+			m.addPath(path, &Usage{Ephemerals: float64(sampleEvery)})
 		}
 	}
-	m.addSession(v.id, r, v.client.Address)
+	m.addSession(sess.id, r, sess.client.Address)
 }
 
 func (m *measurement) addSession(id uint64, r *Row, address string) {
@@ -102,7 +102,7 @@ func (m *measurement) addSession(id uint64, r *Row, address string) {
 	m.total.add(&r.Usage)
 	r.Session = sessionText(id)
 	m.sessions.add(r)
-	m.sessions.prune(sessionsKept, m.query)
+	m.sessions.prune(sessionRowsMax, m.query)
 	if address != "" {
 		m.addresses.add(&Row{Address: address, Usage: r.Usage})
 		m.addresses.prune(addressesMax, m.query)
@@ -126,7 +126,7 @@ func (m *measurement) addPath(path string, u *Usage) {
 		}
 		m.addSubtree(path[:end], u)
 	}
-	for _, deep := range m.also {
+	for _, deep := range m.extraPaths {
 		if len(deep) > end && deep != root && Within(path, deep) {
 			m.addSubtree(deep, u)
 		}
@@ -145,7 +145,7 @@ func (m *measurement) addSubtree(path string, u *Usage) {
 func (m *measurement) report(limit int) *Report {
 	r := &Report{Total: m.total, Clients: m.sessions.topRows(m.query.Sort, limit), Addresses: m.addresses.topRows(m.query.Sort, limit),
 		Subtrees: m.subtrees.topRows(m.query.Sort, limit), PauseMs: m.pause.Milliseconds()}
-	for _, path := range append([]string{m.query.Path}, m.also...) {
+	for _, path := range append([]string{m.query.Path}, m.extraPaths...) {
 		if row := m.subtrees[path]; row != nil && !slices.ContainsFunc(r.Subtrees, func(r Row) bool { return r.Path == path }) {
 			r.Subtrees = append(r.Subtrees, *row)
 		}
@@ -163,19 +163,19 @@ type session struct {
 }
 
 // address has the port if it is known.
-func (v *session) address() string {
-	if v.conn != nil {
-		return v.remote
+func (sess *session) address() string {
+	if sess.conn != nil {
+		return sess.remote
 	}
-	return v.client.Address
+	return sess.client.Address
 }
 
-// identitiesShown limits the identities in a Row.
-const identitiesShown = 4
+// identitiesPerRow limits the identities in a Row.
+const identitiesPerRow = 4
 
-func shown(identities []string) []string {
-	if len(identities) > identitiesShown {
-		return slices.Clone(identities[:identitiesShown])
+func firstIdentities(identities []string) []string {
+	if len(identities) > identitiesPerRow {
+		return slices.Clone(identities[:identitiesPerRow])
 	}
 	return identities
 }
@@ -187,27 +187,27 @@ const sessionsAtOnce = 128
 // belong to a server for which covers returns true.
 func (s *Server) eachSession(covers func(zxid.ServerID) bool, visit func(*replica.State, *session)) {
 	connected := map[uint64]bool{}
-	var part []session
+	var batch []session
 	for conns := range slices.Chunk(s.Clients.Connections(), sessionsAtOnce) {
-		part = part[:0]
+		batch = batch[:0]
 		for _, c := range conns {
 			if id, remote := c.Session(); id != 0 && !connected[id] {
 				connected[id] = true
-				part = append(part, session{id: id, server: s.ID, client: c.Client(), conn: c, remote: remote})
+				batch = append(batch, session{id: id, server: s.ID, client: c.Client(), conn: c, remote: remote})
 			}
 		}
 		s.read(func(st *replica.State) {
-			for i := range part {
-				visit(st, &part[i])
+			for i := range batch {
+				visit(st, &batch[i])
 			}
 		})
 	}
 	for last, more := uint64(0), true; more; {
 		s.read(func(st *replica.State) {
 			left := sessionsAtOnce
-			for one := range st.Tree.SessionsAfter(last) {
-				if last = one.ID; covers(one.Owner) && !connected[one.ID] {
-					visit(st, &session{id: one.ID, server: one.Owner, client: st.IdentitiesOf(one.ID).Client()})
+			for stored := range st.Tree.SessionsAfter(last) {
+				if last = stored.ID; covers(stored.Owner) && !connected[stored.ID] {
+					visit(st, &session{id: stored.ID, server: stored.Owner, client: st.IdentitiesOf(stored.ID).Client()})
 				}
 				if left--; left == 0 {
 					break

@@ -26,50 +26,50 @@ func (s *Server) owner(ctx context.Context, q *question, others []member) (*Answ
 		}
 	}
 	q.Target = sessionText(id)
-	o := s.describe(id)
-	if o != nil && o.Address != "" { // only its own server can add anything
-		others = slices.DeleteFunc(others, func(m member) bool { return uint32(m.id) != o.Server })
+	owner := s.describe(id)
+	if owner != nil && owner.Address != "" { // only its own server can add anything
+		others = slices.DeleteFunc(others, func(m member) bool { return uint32(m.id) != owner.Server })
 	}
 	parts := s.askAll(ctx, others, q)
 	for _, p := range parts {
-		if p.Owner != nil && (o == nil || p.Owner.Connected || o.Address == "") {
-			o = p.Owner
+		if p.Owner != nil && (owner == nil || p.Owner.Connected || owner.Address == "") {
+			owner = p.Owner
 		}
 	}
-	if o == nil {
+	if owner == nil {
 		return nil, notFound("there is no session %s; 'zabkeeper history --session' shows how it ended%s", q.Target, stale)
 	}
 	for _, p := range parts {
-		if p.Number == o.Server && p.Problem != "" {
-			o.Problem = fmt.Sprintf("server %d: %s", p.Number, p.Problem)
+		if p.Number == owner.Server && p.Problem != "" {
+			owner.Problem = fmt.Sprintf("server %d: %s", p.Number, p.Problem)
 		}
 	}
-	if o.Problem == "" && stale != "" {
-		o.Problem = stale[len("; "):]
+	if owner.Problem == "" && stale != "" {
+		owner.Problem = stale[len("; "):]
 	}
-	return &Answer{Servers: statesOf(parts), Owner: o}, nil
+	return &Answer{Servers: statesOf(parts), Owner: owner}, nil
 }
 
 // ownerIdentitiesMax limits the identities of an Owner.
 const ownerIdentitiesMax = 20
 
 // describe returns what this server knows about a session, or nil.
-func (s *Server) describe(id uint64) (o *Owner) {
+func (s *Server) describe(id uint64) (owner *Owner) {
 	s.read(func(st *replica.State) {
-		if one, live := st.Tree.Session(id); live {
+		if stored, live := st.Tree.Session(id); live {
 			c := st.IdentitiesOf(id).Client()
-			o = &Owner{Session: sessionText(id), Address: c.Address, Identities: c.Identities, Server: uint32(one.Owner),
-				TimeoutMs: one.TimeoutMs, Ephemerals: st.Tree.EphemeralsOf(id)}
+			owner = &Owner{Session: sessionText(id), Address: c.Address, Identities: c.Identities, Server: uint32(stored.Owner),
+				TimeoutMs: stored.TimeoutMs, Ephemerals: st.Tree.EphemeralsOf(id)}
 		}
 	})
 	for _, c := range s.Clients.Connections() {
 		if session, remote := c.Session(); session == id && id != 0 {
-			if o == nil { // a local session
-				o = &Owner{Session: sessionText(id), TimeoutMs: c.Info().TimeoutMs}
+			if owner == nil { // a local session
+				owner = &Owner{Session: sessionText(id), TimeoutMs: c.Info().TimeoutMs}
 			}
 			names := c.Client().Identities
-			o.Address, o.Identities, o.Server, o.Connected = remote, names[:min(len(names), ownerIdentitiesMax)], uint32(s.ID), true
+			owner.Address, owner.Identities, owner.Server, owner.Connected = remote, names[:min(len(names), ownerIdentitiesMax)], uint32(s.ID), true
 		}
 	}
-	return o
+	return owner
 }

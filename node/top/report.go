@@ -15,7 +15,7 @@ type Report struct {
 	Addresses []Row         `json:"addresses"` // the sums of their sessions
 	Subtrees  []Row         `json:"subtrees"`  // each includes those below it; the first is the Query's path
 	Slowed    []Slowed      `json:"slowed"`
-	// PauseMs is the time between reports with which they take a server about 1 % of a processor.
+	// PauseMs is how long to wait between reports so that they cost a server about 1 % of a processor.
 	PauseMs int64 `json:"pause_ms"`
 }
 
@@ -85,19 +85,20 @@ func (r *Row) key() string { return cmp.Or(r.Session, r.Path, r.Address) }
 type table map[string]*Row
 
 func (t table) add(r *Row) {
-	have := t[r.key()]
-	if have == nil {
+	existing := t[r.key()]
+	if existing == nil {
 		copied := *r
 		t[r.key()] = &copied
 		return
 	}
-	if r.Sessions > 0 && have.Sessions == 0 { // the session has moved there
-		have.Address, have.Identities, have.Server = r.Address, r.Identities, r.Server
+	if r.Sessions > 0 && existing.Sessions == 0 { // the session has moved there
+		existing.Address, existing.Identities, existing.Server = r.Address, r.Identities, r.Server
 	}
-	have.add(&r.Usage)
+	existing.add(&r.Usage)
 }
 
-// topRows returns up to limit rows: the first by a column, or without one, the first of each column, then the second of each, and so on.
+// topRows returns up to limit rows: the highest by a column. If column is "", it takes the highest row of each column, then
+// the second highest of each, and so on.
 func (t table) topRows(column string, limit int) []Row {
 	var rankings [][]*Row
 	first := max(0, slices.Index(Columns[:], column))
@@ -107,10 +108,10 @@ func (t table) topRows(column string, limit int) []Row {
 		}
 	}
 	var chosen []*Row
-	for place := range limit {
+	for rank := range limit {
 		for _, ranking := range rankings {
-			if place < len(ranking) && len(chosen) < limit && !slices.Contains(chosen, ranking[place]) {
-				chosen = append(chosen, ranking[place])
+			if rank < len(ranking) && len(chosen) < limit && !slices.Contains(chosen, ranking[rank]) {
+				chosen = append(chosen, ranking[rank])
 			}
 		}
 	}
@@ -135,7 +136,7 @@ func (t table) ranking(column, limit int) (list []*Row) {
 	return list
 }
 
-// compare puts the row first that has more in a column, or else more in memory.
+// compare sorts rows by a column in descending order, and ties by their memory.
 func compare(column int, a, b *Row) int {
 	if x, y := *a.columns()[column], *b.columns()[column]; x != y {
 		return cmp.Compare(y, x)
@@ -146,17 +147,18 @@ func compare(column int, a, b *Row) int {
 	return strings.Compare(a.key(), b.key())
 }
 
-// prune keeps the best rows of a table that has grown to most.
-func (t table) prune(most int, q Query) {
-	if len(t) < most {
+// prune reduces a table to its top rows once it has maxRows rows.
+func (t table) prune(maxRows int, q Query) {
+	if len(t) < maxRows {
 		return
 	}
-	kept := t.topRows(q.Sort, q.Limit*spare)
+	kept := t.topRows(q.Sort, q.Limit*overfetch)
 	clear(t)
 	for i := range kept {
 		t.add(&kept[i])
 	}
 }
 
-// spare is how many times more rows than the limit a server reports, because sums can change the order.
-const spare = 3
+// overfetch is the factor by which a server reports more rows than the limit, because adding up the rows of all servers can
+// change their order.
+const overfetch = 3

@@ -35,14 +35,15 @@ const (
 type Request struct {
 	Op     Op      `json:"op"`
 	Login  *Login  `json:"login,omitempty"`
-	Quiet  bool    `json:"quiet,omitempty"` // the server does not log that the client is no operator
+	Quiet  bool    `json:"quiet,omitempty"` // the server does not log a refusal if the client is not an operator
 	Target string  `json:"target,omitempty"`
 	Query  Query   `json:"query,omitzero"`
 	Rate   float64 `json:"rate,omitempty"`
 	ForMs  int64   `json:"for_ms,omitempty"`
 	// TimeoutMs is how long each server may take, without the round trip; 0 for DefaultTimeout.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
-	// Token is set by the web page, which is an operator, when it asks for a browser. The server then also demands a valid token.
+	// Token is set by the web page, which is itself an operator, when it asks on behalf of a browser. The server then also
+	// checks that the token is valid.
 	Token string `json:"token,omitempty"`
 }
 
@@ -57,7 +58,7 @@ type Query struct {
 	Path  string `json:"path,omitempty"`  // only traffic and subtrees below it count
 	Depth int    `json:"depth,omitempty"` // of subtrees below Path
 	Limit int    `json:"limit,omitempty"` // rows of each table
-	Sort  string `json:"sort,omitempty"`  // one of Columns; "" for the leaders of all columns
+	Sort  string `json:"sort,omitempty"`  // one of Columns; "" for the top rows of all columns
 }
 
 // Defaults and limits.
@@ -150,7 +151,7 @@ type ServerState struct {
 	Number  uint32 `json:"number"`
 	Role    string `json:"role,omitempty"`
 	TookMs  int64  `json:"took_ms"`
-	Problem string `json:"problem,omitempty"` // "" if it has
+	Problem string `json:"problem,omitempty"` // why it has not; "" for success
 	Usage   *Usage `json:"usage,omitempty"`   // of its clients, in a Report
 }
 

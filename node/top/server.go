@@ -36,14 +36,14 @@ type Options struct {
 // Server answers requests on one server.
 type Server struct {
 	Options
-	measuring chan struct{} // holds a token for the one scan that may run
-	looping   chan struct{} // the same for a wait for the event loop
-	tokens    tokens
+	measuring      chan struct{} // a semaphore: only one measurement may run at a time
+	waitingForLoop chan struct{} // a semaphore: only one goroutine may wait for the event loop
+	tokens         tokens
 }
 
 // NewServer returns a Server.
 func NewServer(o Options) *Server {
-	return &Server{Options: o, measuring: make(chan struct{}, 1), looping: make(chan struct{}, 1)}
+	return &Server{Options: o, measuring: make(chan struct{}, 1), waitingForLoop: make(chan struct{}, 1)}
 }
 
 // question is a Request between servers.
@@ -87,7 +87,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 	q.Operator = c.Client()
 	others, err := s.others(ctx, q.Timeout())
 	if err != nil {
-		return nil, s.stuck(err)
+		return nil, s.busyError(err)
 	}
 	var secret string
 	switch q.Op {
@@ -101,7 +101,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 		return s.end(ctx, &q, others)
 	default:
 	}
-	own := s.ownPartWithTimeout(func() *Answer { return s.doOwn(ctx, &q) })
+	own := s.timeOwnPart(func() *Answer { return s.doOwn(ctx, &q) })
 	a := sum(append(s.askAll(ctx, others, &q), own))
 	a.Token = secret
 	if q.Op == OpRelease && a.Count == 0 && a.complete() {
@@ -110,7 +110,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 	return a, nil
 }
 
-func (s *Server) stuck(err error) error {
+func (s *Server) busyError(err error) error {
 	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, problem(err))
 }
 
@@ -135,7 +135,7 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 	}
 	q.Query = q.Query.withDefaults()
 	m := s.measureWithin(ctx, &q, s.isSelf)
-	for limit := q.Query.Limit * spare; ; limit /= 2 {
+	for limit := q.Query.Limit * overfetch; ; limit /= 2 {
 		if answer := encode(s.withRole(m.answer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
 			return answer
 		}
@@ -185,7 +185,7 @@ type member struct {
 }
 
 func (s *Server) others(ctx context.Context, timeout time.Duration) ([]member, error) {
-	return runSerialized(ctx, timeout, s.looping, func() []member {
+	return runSerialized(ctx, timeout, s.waitingForLoop, func() []member {
 		found := make(chan []member, 1)
 		s.Engine.Do(func(r *replica.Replica) {
 			var list []member
@@ -207,19 +207,19 @@ func (s *Server) others(ctx context.Context, timeout time.Duration) ([]member, e
 	})
 }
 
-// runSerialized runs f once it has put a token into turn, and gives up waiting after the timeout. So however long f hangs, only one
-// goroutine does.
-func runSerialized[T any](ctx context.Context, timeout time.Duration, turn chan struct{}, f func() T) (result T, err error) {
+// runSerialized runs f while it holds the semaphore, and stops waiting for the result after the timeout. So however long f
+// hangs, it blocks only one goroutine.
+func runSerialized[T any](ctx context.Context, timeout time.Duration, semaphore chan struct{}, f func() T) (result T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
-	case turn <- struct{}{}:
+	case semaphore <- struct{}{}:
 	case <-ctx.Done():
 		return result, ctx.Err()
 	}
 	done := make(chan T, 1)
 	go func() {
-		defer func() { <-turn }()
+		defer func() { <-semaphore }()
 		done <- f()
 	}()
 	select {
@@ -256,8 +256,8 @@ func partOf(id zxid.ServerID, began time.Time, a *Answer) part {
 	return p
 }
 
-// ownPartWithTimeout returns this server's own part.
-func (s *Server) ownPartWithTimeout(do func() *Answer) part {
+// timeOwnPart calls do, and returns its answer as this server's part, with the time that it took.
+func (s *Server) timeOwnPart(do func() *Answer) part {
 	began := time.Now()
 	return partOf(s.ID, began, s.withRole(do()))
 }
@@ -316,7 +316,7 @@ func (a *Answer) complete() bool {
 	return !slices.ContainsFunc(a.Servers, func(s ServerState) bool { return s.Problem != "" })
 }
 
-// pollEvery is how often await looks.
+// pollEvery is how often await checks its condition.
 const pollEvery = 5 * time.Millisecond
 
 // await reports whether done returned true before the timeout.

@@ -50,7 +50,7 @@ func (s *Server) logOperator(q *question) zerolog.Logger {
 	if q.Operator.Address == "" {
 		return s.Log
 	}
-	names := append([]string{q.Operator.Address}, shown(q.Operator.Identities)...)
+	names := append([]string{q.Operator.Address}, firstIdentities(q.Operator.Identities)...)
 	return s.Log.With().Str("operator", printable.Line(strings.Join(names, " "))).Logger()
 }
 

@@ -83,6 +83,6 @@ func sessionText(id uint64) string { return fmt.Sprintf("0x%x", id) }
 
 // Within reports whether path is root or below it.
 func Within(path, root string) bool {
-	rest, is := strings.CutPrefix(path, root)
-	return is && (rest == "" || rest[0] == '/' || root == "/")
+	rest, ok := strings.CutPrefix(path, root)
+	return ok && (rest == "" || rest[0] == '/' || root == "/")
 }

@@ -17,7 +17,8 @@ const tokensMax = 64
 
 var errToken = fmt.Errorf("%w: this server does not know the token; it has expired, or the server has restarted", ErrNotOperator)
 
-// tokens are the tokens with which operators have opened reports to their browsers. Servers keep and exchange only digests.
+// tokens are the secrets that operators have created so that their browsers may see reports. Servers store and exchange only
+// the digests.
 type tokens struct {
 	mu    sync.Mutex
 	valid []token // the oldest first

@@ -18,7 +18,7 @@ var (
 	ErrWrongServer = errors.New("wrong data directory")
 	// ErrIdentityLost: the directory has content, but no readable identity.
 	ErrIdentityLost = errors.New("the data directory has lost its identity")
-	// ErrMetaLost: both slots of the file meta are damaged.
+	// ErrMetaLost: both slots of the meta file are damaged.
 	ErrMetaLost = errors.New("the data directory has lost its promises")
 	// ErrBound: the directory already belongs to another cluster.
 	ErrBound = errors.New("the data directory belongs to another cluster")
@@ -45,7 +45,7 @@ type Options struct {
 	// AnyServer also opens the directory of another server, to find out what is in it.
 	AnyServer bool
 
-	begin *Beginning // for Create
+	beginning *Beginning // the initial content; set only by Create
 }
 
 // Dir is an open data directory.
@@ -56,8 +56,8 @@ type Dir struct {
 	identity atomic.Pointer[Identity]  // only the owner's goroutine sets it
 	meta     metaFile
 	failed   error
-	// anonymous: the file system does not tell whether a name leads to an open file.
-	anonymous bool
+	// noFileIdentity is set if the file system cannot tell whether a name still refers to an open file.
+	noFileIdentity bool
 }
 
 // Beginning is what a new directory contains if its server continues with the data of another program.
@@ -70,7 +70,7 @@ type Beginning struct {
 
 // Create creates a data directory that is not empty, and closes it. It can be repeated after a crash interrupted it.
 func Create(fsys vfs.FS, dir string, o Options, b *Beginning) error {
-	o.begin = b
+	o.beginning = b
 	d, err := Open(fsys, dir, o)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	d := &Dir{fs: fsys, dir: dir, anonymous: vfs.Unlinked(lock, path.Join(dir, lockFile))}
+	d := &Dir{fs: fsys, dir: dir, noFileIdentity: vfs.Unlinked(lock, path.Join(dir, lockFile))}
 	d.lock.Store(&lock)
 	err = d.checkFormat()
 	if err == nil {
@@ -98,7 +98,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 		err = d.open(o)
 	}
 	if err == nil {
-		err = d.noteFormat(o.Program)
+		err = d.writeFormatFile(o.Program)
 	}
 	if err != nil {
 		if d.meta.f != nil {
@@ -126,14 +126,14 @@ func (d *Dir) open(o Options) error {
 	if err := d.fs.SyncDir(d.dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	alike, err := d.readMeta(d.fs.OpenWrite)
+	inSync, err := d.readMeta(d.fs.OpenWrite)
 	if err != nil {
 		return err
 	}
-	if alike {
+	if inSync {
 		return d.meta.f.Sync() // it may have been read from the page cache only (rule sync-what-you-read)
 	}
-	return d.meta.write(d.meta.now)
+	return d.meta.write(d.meta.current)
 }
 
 func (d *Dir) readIdentity() error {
@@ -150,8 +150,8 @@ func (d *Dir) readIdentity() error {
 	return nil
 }
 
-// readMeta opens and reads the promises. It reports whether both slots have them.
-func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (alike bool, err error) {
+// readMeta opens and reads the meta file. inSync reports whether both slots have the same content.
+func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (inSync bool, err error) {
 	d.meta.f, err = open(d.path(metaFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, d.metaLost("the file is missing")
@@ -159,11 +159,11 @@ func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (alike bool, er
 	if err != nil {
 		return false, fmt.Errorf("data directory: %w", err)
 	}
-	found, alike, err := d.meta.load()
+	found, inSync, err := d.meta.load()
 	if err == nil && !found {
 		return false, d.metaLost("both slots are damaged")
 	}
-	return alike, err
+	return inSync, err
 }
 
 // WrongServer returns the error for a server that must not use this directory.
@@ -176,7 +176,8 @@ func identityLost(file, reason string) error {
 	return fmt.Errorf("%w: %s: %s; %s", ErrIdentityLost, file, reason, StartAgain(path.Dir(file)))
 }
 
-// StartAgain says what to do with a directory whose server cannot continue. Emptying it is safe only if the others are a majority.
+// StartAgain returns advice for an error message: what to do with a directory whose server cannot continue. Emptying it is
+// safe only if the other servers form a majority.
 func StartAgain(dir string) string {
 	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
 		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
@@ -189,7 +190,7 @@ func (d *Dir) metaLost(reason string) error {
 
 // create sets up a new directory. It can be repeated after a crash interrupted it.
 func (d *Dir) create(o Options) (err error) {
-	if o.begin == nil {
+	if o.beginning == nil {
 		err = d.refuseContent()
 	} else {
 		err = d.removeLeftovers()
@@ -218,7 +219,7 @@ func (d *Dir) create(o Options) (err error) {
 		}
 	}
 	fresh := Identity{Server: o.ServerID, Incarnation: o.Incarnation}
-	if b := o.begin; b != nil {
+	if b := o.beginning; b != nil {
 		fresh.ClusterID = b.Cluster
 		if err := b.Fill(d); err != nil {
 			return err
@@ -238,7 +239,7 @@ func (d *Dir) create(o Options) (err error) {
 // (rule votes-belong-to-directories): if it has records, snapshots, or a meta file that is not empty.
 func (d *Dir) refuseContent() error {
 	for _, dir := range []string{d.LogDir(), d.SnapDir()} {
-		names, err := content(d.fs, dir)
+		names, err := serverFiles(d.fs, dir)
 		if err != nil {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -255,7 +256,7 @@ func (d *Dir) refuseContent() error {
 	return err
 }
 
-// slots returns the valid slots of the meta file, if there is one.
+// slots returns the content of the valid slots of the meta file, if that file exists.
 func (d *Dir) slots() (valid []Meta, err error) {
 	b, err := vfs.ReadFile(d.fs, d.path(metaFileName), 2*slotBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -272,8 +273,8 @@ func (d *Dir) slots() (valid []Meta, err error) {
 	return valid, nil
 }
 
-// removeLeftovers removes what an interrupted Create has left behind: a server with this directory has never started.
-// It fails if one has.
+// removeLeftovers removes what an interrupted Create has left behind. It fails if a server has ever started with this
+// directory.
 func (d *Dir) removeLeftovers() error {
 	metas, err := d.slots()
 	if err != nil {
@@ -304,7 +305,7 @@ func Discard(fsys vfs.FS, dir string) error {
 
 func (d *Dir) removeContent() error {
 	for _, dir := range []string{d.LogDir(), d.SnapDir()} {
-		names, err := content(d.fs, dir)
+		names, err := serverFiles(d.fs, dir)
 		for _, name := range names {
 			err = errors.Join(err, d.fs.Remove(path.Join(dir, name)))
 		}
@@ -330,12 +331,12 @@ func (d *Dir) SnapDir() string { return d.path("snap") }
 func (d *Dir) Identity() Identity { return *d.identity.Load() }
 
 // Meta returns the durable numbers.
-func (d *Dir) Meta() Meta { return d.meta.now }
+func (d *Dir) Meta() Meta { return d.meta.current }
 
 // Fresh reports whether this server has never belonged to a cluster or promised an epoch, so that
 // it may help to found one (rule found-together).
 func (d *Dir) Fresh() bool {
-	return d.Identity().ClusterID == [16]byte{} && d.meta.now.Accepted == 0 && d.meta.now.Config == 0
+	return d.Identity().ClusterID == [16]byte{} && d.meta.current.Accepted == 0 && d.meta.current.Config == 0
 }
 
 // BindCluster binds the directory to a cluster, durably and permanently.
@@ -365,7 +366,7 @@ func (d *Dir) BindCluster(id [16]byte) error {
 // one-promise-per-epoch). A promise may be repeated. It returns ErrPromised for an earlier epoch,
 // or for another leader of the same epoch.
 func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
-	m := d.meta.now
+	m := d.meta.current
 	if e < m.Accepted || e == m.Accepted && to != m.PromisedTo {
 		return fmt.Errorf("%w: epoch %d to server %d, not %d to %d", ErrPromised, m.Accepted, m.PromisedTo, e, to)
 	}
@@ -379,7 +380,7 @@ func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
 // MarkConfig durably notes that the configuration in record z is committed. It ignores a
 // configuration that is older than the noted one.
 func (d *Dir) MarkConfig(z zxid.Zxid) error {
-	m := d.meta.now
+	m := d.meta.current
 	if z <= m.Config {
 		return d.meta.failed
 	}
@@ -390,7 +391,7 @@ func (d *Dir) MarkConfig(z zxid.Zxid) error {
 // Boot counts a start of the server and returns its number, beginning with 1. It also clears Clean,
 // because the directory is now in use.
 func (d *Dir) Boot() (uint64, error) {
-	m := d.meta.now
+	m := d.meta.current
 	m.Boots++
 	m.Clean = false
 	return m.Boots, d.meta.write(m)
@@ -398,7 +399,7 @@ func (d *Dir) Boot() (uint64, error) {
 
 // SetClean notes whether the server shut down cleanly. Call it last, after closing the log.
 func (d *Dir) SetClean(clean bool) error {
-	m := d.meta.now
+	m := d.meta.current
 	if m.Clean == clean {
 		return d.meta.failed
 	}

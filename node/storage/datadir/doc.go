@@ -3,9 +3,9 @@
 //
 //	lock      held while the process runs
 //	identity  the owner of the directory; written at creation, and again when a cluster is founded or joined
-//	meta      promises and marks, in two slots
+//	meta      the promised epoch and the other numbers of Meta, in two slots
 //	format    the number of the content's format (package formats), and the program's version
-//	refused   only if the cluster has refused the directory as an older copy: why
+//	refused   exists only if the cluster has refused the directory as an older copy; holds the reason
 //	stopped   the last record of the log at the last clean shutdown
 //	log/      the write-ahead log
 //	snap/     snapshots

@@ -29,20 +29,20 @@ func (d *Dir) checkFormat() error {
 	return nil
 }
 
-// formatUnnoted is the format of a directory without a note. All programs that read notes know it.
-const formatUnnoted = 2
+// formatWithoutFile is the format of a directory that has no format file. Every version that reads the file supports it.
+const formatWithoutFile = 2
 
-// noteFormat says that this program writes to the directory. On a full disk, the version of the program can wait, so that the
-// server starts after an upgrade.
-func (d *Dir) noteFormat(program string) error {
+// writeFormatFile records the format and this program's version. If the disk is full and only the version has changed, it
+// skips the write, so that the server still starts after an upgrade.
+func (d *Dir) writeFormatFile(program string) error {
 	text := fmt.Sprintf(formatText, formats.Number, program)
 	b, err := vfs.ReadFile(d.fs, d.path(formatFile), slotBytes)
 	if err == nil && string(b) == text {
 		return nil
 	}
-	noted := formatUnnoted
-	_, _ = fmt.Sscanf(string(b), formatText, &noted)
-	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.LacksSpace(err) || noted != formats.Number) {
+	storedFormat := formatWithoutFile
+	_, _ = fmt.Sscanf(string(b), formatText, &storedFormat)
+	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.LacksSpace(err) || storedFormat != formats.Number) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// IsUsed reports whether dir has a server's identity, or the file meta with the epochs that it has promised, readable or not.
+// IsUsed reports whether dir has an identity file or a meta file, readable or not.
 func IsUsed(fsys vfs.FS, dir string) bool {
 	for _, name := range []string{IdentityFile, metaFileName} {
 		if _, err := fsys.Stat(path.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
@@ -18,8 +18,8 @@ func IsUsed(fsys vfs.FS, dir string) bool {
 	return false
 }
 
-// Inspect reads both files as Open does, but changes and locks nothing, so the server may be running. The result can only be read,
-// and need not be closed.
+// Inspect reads the identity and meta files as Open does, but changes and locks nothing, so the server may be running. The
+// result is read-only, and need not be closed.
 func Inspect(fsys vfs.FS, dir string) (*Dir, error) {
 	d := &Dir{fs: fsys, dir: path.Clean(dir)}
 	if err := d.checkFormat(); err != nil {

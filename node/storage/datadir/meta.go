@@ -22,9 +22,9 @@ const (
 type Meta struct {
 	Accepted   zxid.Epoch    // the highest epoch promised
 	PromisedTo zxid.ServerID // the server that it was promised to
-	Boots      uint64
-	Config     zxid.Zxid // the newest configuration known to be committed (rule mark-committed-members)
-	Clean      bool      // the last shutdown was clean
+	Boots      uint64        // how often the server has started
+	Config     zxid.Zxid     // the newest configuration known to be committed (rule mark-committed-members)
+	Clean      bool          // the last shutdown was clean
 }
 
 func encodeSlot(generation uint64, m Meta) []byte {
@@ -66,30 +66,31 @@ type metaFile struct {
 	generation uint64
 	written    atomic.Uint64 // the generation that both slots have, for other goroutines
 	next       int64         // the slot to write first; never the only valid one
-	now        Meta
+	current    Meta
 	failed     error
 }
 
-// load reads both slots, and takes the newer one. found is false if neither is valid, and alike if one is older or damaged.
-func (m *metaFile) load() (found, alike bool, err error) {
+// load reads both slots, and uses the newer one. found is false if neither is valid. inSync is false if one of them is older
+// or damaged.
+func (m *metaFile) load() (found, inSync bool, err error) {
 	best := int64(-1)
-	alike = true
+	inSync = true
 	for slot := range int64(2) {
 		b := make([]byte, metaBytes)
 		if n, err := m.f.ReadAt(b, slot*slotBytes); n < len(b) && !errors.Is(err, io.EOF) {
 			return false, false, err
 		}
 		generation, meta, ok := decodeSlot(b)
-		alike = alike && ok && (slot == 0 || generation == m.generation)
+		inSync = inSync && ok && (slot == 0 || generation == m.generation)
 		if ok && (best < 0 || generation > m.generation) {
-			best, m.generation, m.now = slot, generation, meta
+			best, m.generation, m.current = slot, generation, meta
 		}
 	}
 	if best < 0 {
 		return false, false, nil
 	}
 	m.next = 1 - best
-	return true, alike, nil
+	return true, inSync, nil
 }
 
 // write writes meta to both slots. If the disk lacks space, it can be repeated. After another failure it
@@ -115,7 +116,7 @@ func (m *metaFile) write(meta Meta) error {
 	}
 	m.generation++
 	m.written.Store(m.generation)
-	m.now = meta
+	m.current = meta
 	return nil
 }
 

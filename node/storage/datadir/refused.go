@@ -15,13 +15,14 @@ const refusedFile = "refused"
 // ErrRefused says that the cluster has refused a directory as an older copy (rule copies-do-not-vote).
 var ErrRefused = errors.New("this data directory must not vote again")
 
-// refusalStart begins the file, so that it does not apply to a later directory in the same place.
-func (d *Dir) refusalStart() string { return fmt.Sprintf("%x: ", d.Identity().Incarnation) }
+// refusalPrefix returns the start of the file's content. It names this directory's incarnation, so that the file does not
+// apply to a later directory at the same path.
+func (d *Dir) refusalPrefix() string { return fmt.Sprintf("%x: ", d.Identity().Incarnation) }
 
 // Refuse makes Open fail from now on, and returns the error with which it will. Any goroutine may call it, once.
 func (d *Dir) Refuse(reason string) error {
 	reason = reason[:min(len(reason), slotBytes/2)]
-	return errors.Join(d.refusal(reason), vfs.WriteFile(d.fs, d.path(refusedFile), []byte(d.refusalStart()+reason+"\n")))
+	return errors.Join(d.refusal(reason), vfs.WriteFile(d.fs, d.path(refusedFile), []byte(d.refusalPrefix()+reason+"\n")))
 }
 
 func (d *Dir) refusal(reason string) error {
@@ -36,7 +37,7 @@ func (d *Dir) checkRefused() error {
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if reason, applies := strings.CutPrefix(string(b), d.refusalStart()); applies {
+	if reason, applies := strings.CutPrefix(string(b), d.refusalPrefix()); applies {
 		return d.refusal(strings.TrimSpace(reason))
 	}
 	return nil

@@ -12,8 +12,8 @@ import (
 // ErrEmptied says that the directory of a running server is no longer its own. Nothing is written there: an operator may want it empty.
 var ErrEmptied = errors.New("the data directory was emptied, moved or replaced while the server ran")
 
-// Check reads the identity and the promises from the disk, and returns their damage, and the folders that are missing. Any goroutine may
-// call it.
+// Check reads the identity and meta files from the disk. It returns an error if they are damaged, or if the snapshot
+// directory or the lock file is missing. Any goroutine may call it.
 func (d *Dir) Check() error {
 	own := d.Identity()
 	identity := d.check(IdentityFile, 0, identityBytes, func(b []byte) bool {
@@ -35,7 +35,7 @@ func (d *Dir) Check() error {
 	return all
 }
 
-// check reads a part of a file.
+// check reads a part of a file from the disk, and returns an error unless valid accepts it.
 func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) error {
 	f, err := d.fs.Open(d.path(name))
 	if vfs.Lacks(err) {
@@ -47,7 +47,7 @@ func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) e
 	defer f.Close() //nolint:errcheck // read only
 	vfs.Evict(f, off, slotBytes)
 	b := make([]byte, size)
-	for range 2 { // the first read may meet a write
+	for range 2 { // the first read may race with a write
 		if _, err = f.ReadAt(b, off); (err == nil || errors.Is(err, io.EOF)) && valid(b) {
 			return nil
 		}
@@ -56,11 +56,12 @@ func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) e
 }
 
 func (d *Dir) lostLock() bool {
-	return !d.anonymous && vfs.Unlinked(*d.lock.Load(), d.path(lockFile))
+	return !d.noFileIdentity && vfs.Unlinked(*d.lock.Load(), d.path(lockFile))
 }
 
-// Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It returns ErrEmptied
-// if both the lock and the identity are gone, and takes the lock again if only that is.
+// Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
+// returns ErrEmptied if both the lock file and the identity are gone. If only the lock file is gone, it takes the lock
+// again.
 func (d *Dir) Reclaim() error {
 	if !d.lostLock() {
 		return nil
@@ -79,7 +80,7 @@ func (d *Dir) Reclaim() error {
 	return (*d.lock.Swap(&lock)).Close()
 }
 
-// Mend writes the identity and the promises again, and creates the folder of the snapshots if it is missing.
+// Mend rewrites the identity and meta files, and creates the snapshot directory if it is missing.
 func (d *Dir) Mend() error {
 	if d.failed != nil {
 		return d.failed
@@ -98,19 +99,20 @@ func (d *Dir) Mend() error {
 	if _, _, ok := decodeSlot(b); !ok {
 		d.meta.next = 1 - d.meta.next
 	}
-	return d.writeMeta(d.meta.now)
+	return d.writeMeta(d.meta.current)
 }
 
-// writeMeta writes the promises, to a new file if the open one was deleted or replaced (rule write-only-to-named-files).
+// writeMeta writes the meta file. It creates a new file if the open one was deleted or replaced
+// (rule write-only-to-named-files).
 func (d *Dir) writeMeta(m Meta) error {
 	name := d.path(metaFileName)
-	if d.meta.failed != nil || d.anonymous || !vfs.Unlinked(d.meta.f, name) {
+	if d.meta.failed != nil || d.noFileIdentity || !vfs.Unlinked(d.meta.f, name) {
 		return d.meta.write(m)
 	}
 	if err := d.Reclaim(); err != nil {
 		return err
 	}
-	slot := encodeSlot(d.meta.generation, d.meta.now)
+	slot := encodeSlot(d.meta.generation, d.meta.current)
 	if err := vfs.WriteFile(d.fs, name, append(slot, slot...)); err != nil {
 		return fmt.Errorf("write meta: %w", err)
 	}

@@ -64,7 +64,7 @@ func (d *Dir) rename(name, prefix string) error {
 }
 
 func renameAll(fsys vfs.FS, dir, prefix string) error {
-	names, err := content(fsys, dir)
+	names, err := serverFiles(fsys, dir)
 	for _, name := range names {
 		if err == nil {
 			err = fsys.Rename(dir+"/"+name, dir+"/"+prefix+name)
@@ -87,9 +87,9 @@ func IsOwn(name string) bool {
 	return strings.HasPrefix(name, asidePrefix) || ownName.MatchString(name)
 }
 
-// content lists a server's files in dir, except those that were set aside. Others are neither in the way nor touched: the directory
-// can be a volume with lost+found, or ZooKeeper's dataLogDir.
-func content(fsys vfs.FS, dir string) ([]string, error) {
+// serverFiles lists a server's files in dir, except those that were set aside. Other files are ignored and never touched,
+// because the directory can be a volume with lost+found, or ZooKeeper's dataLogDir.
+func serverFiles(fsys vfs.FS, dir string) ([]string, error) {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -8,14 +8,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// stoppedFile says with which record the log ended at a clean shutdown. Without it, a log that was cut at a seal, or has lost its newest
-// segment, looks whole. It holds only for the start that it names, because versions up to 0.4.0 ignore it.
+// stoppedFile holds the last record of the log at a clean shutdown. Without it, a log that was truncated at a seal, or has
+// lost its newest segment, looks complete. It is valid only for the start that it names, because versions up to 0.4.0 do not
+// update it.
 const stoppedFile = "stopped"
 
 const stoppedText = "directory %x\nstart %d\nlast record %016x\n"
 
 func (d *Dir) stoppedNote(last zxid.Zxid) string {
-	return fmt.Sprintf(stoppedText, d.Identity().Incarnation, d.meta.now.Boots, uint64(last))
+	return fmt.Sprintf(stoppedText, d.Identity().Incarnation, d.meta.current.Boots, uint64(last))
 }
 
 // Stop notes a clean shutdown, and the last record of the log. Call it last, after closing the log.
@@ -34,10 +35,10 @@ func (d *Dir) Stop(last zxid.Zxid) error {
 
 // Stopped returns the last record at the clean shutdown after the last start, if that is known. Call it before Boot.
 func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
-	if !d.meta.now.Clean {
+	if !d.meta.current.Clean {
 		return 0, false
 	}
-	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes) // without the note, less damage is noticed
+	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes) // without the file, some damage goes unnoticed
 	var incarnation []byte
 	var boots, z uint64
 	_, _ = fmt.Sscanf(string(b), stoppedText, &incarnation, &boots, &z) // the comparison below checks it
@@ -47,6 +48,6 @@ func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
 	return zxid.Zxid(z), true
 }
 
-// Unboot takes back Boot after a start has found damage, with the numbers from before. Otherwise the next start would take the damage
-// for a write that a crash has interrupted.
+// Unboot undoes Boot after a start has found damage, by restoring the earlier Meta. Otherwise the next start would mistake
+// the damage for a write that a crash has interrupted.
 func (d *Dir) Unboot(before Meta) error { return d.meta.write(before) }

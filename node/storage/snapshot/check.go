@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Evict makes the next reads show what the disk has, and not the system's cache.
+// Evict drops the file from the page cache, so that the next reads come from the disk.
 func (r *Reader) Evict() { vfs.Evict(r.blocks.f, 0, r.blocks.size) }
 
 // CheckEnds reads only the header and the trailer of a snapshot. That is quick, and finds a file that was deleted, emptied or cut short.
@@ -24,14 +24,14 @@ func CheckEnds(fsys vfs.FS, dir, name string) error {
 	if err != nil {
 		return err
 	}
-	if t, ok := decodeTrailer(last); !ok || t.file != b.size {
+	if t, ok := decodeTrailer(last); !ok || t.fileBytes != b.size {
 		return corrupt(b.name, at, "the trailer is invalid")
 	}
 	return nil
 }
 
-// Skip passes about size bytes of the file and compares their checksums. It returns how many, and 0 at the end of a valid file.
-// That is much faster than Read, which cannot be used afterwards.
+// Skip reads about size bytes of the file and verifies their checksums, without decompressing them. It returns how many
+// bytes it has read, and 0 at the end of a valid file. That is much faster than Read, which cannot be used afterwards.
 func (r *Reader) Skip(size int64) (read int64, err error) {
 	b := &r.blocks
 	from := b.off

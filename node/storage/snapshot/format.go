@@ -103,8 +103,8 @@ func headerSize(b []byte) int {
 	return 0
 }
 
-// wholeHeader reports whether a header of headerSize bytes has the right checksum.
-func wholeHeader(b []byte) bool {
+// validHeaderSum reports whether a header of headerSize bytes has the right checksum.
+func validHeaderSum(b []byte) bool {
 	sum := len(b) - 4
 	return crc32.Checksum(b[:sum], castagnoli) == binary.LittleEndian.Uint32(b[sum:])
 }
@@ -130,18 +130,18 @@ func decodeHeader(b []byte) (Header, bool) {
 
 // trailer is the end of a file.
 type trailer struct {
-	blocks  uint32
-	file    int64
-	body    int64
-	bodySum uint32
+	blocks    uint32
+	fileBytes int64
+	bodyBytes int64
+	bodySum   uint32
 }
 
 func (t trailer) encode() []byte {
 	le := binary.LittleEndian
 	b := make([]byte, 4, trailerBytes)
 	b = le.AppendUint32(b, t.blocks)
-	b = le.AppendUint64(b, uint64(t.file))
-	b = le.AppendUint64(b, uint64(t.body))
+	b = le.AppendUint64(b, uint64(t.fileBytes))
+	b = le.AppendUint64(b, uint64(t.bodyBytes))
 	b = le.AppendUint32(b, t.bodySum)
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
@@ -149,10 +149,10 @@ func (t trailer) encode() []byte {
 func decodeTrailer(b []byte) (trailer, bool) {
 	le := binary.LittleEndian
 	return trailer{
-		blocks:  le.Uint32(b[4:]),
-		file:    int64(le.Uint64(b[8:])),
-		body:    int64(le.Uint64(b[16:])),
-		bodySum: le.Uint32(b[24:]),
+		blocks:    le.Uint32(b[4:]),
+		fileBytes: int64(le.Uint64(b[8:])),
+		bodyBytes: int64(le.Uint64(b[16:])),
+		bodySum:   le.Uint32(b[24:]),
 	}, le.Uint32(b) == 0 && le.Uint32(b[28:]) == crc32.Checksum(b[:28], castagnoli)
 }
 

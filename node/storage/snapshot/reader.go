@@ -15,12 +15,12 @@ import (
 
 // Reader reads and verifies the body of a snapshot. It returns io.EOF only if the whole file is valid.
 type Reader struct {
-	header  Header
-	blocks  blockReader
-	decoder io.Reader
-	body    int64
-	bodySum uint32
-	err     error
+	header    Header
+	blocks    blockReader
+	decoder   io.Reader
+	bodyBytes int64
+	bodySum   uint32
+	err       error
 }
 
 // Open opens a finished snapshot.
@@ -58,17 +58,17 @@ func (r *Reader) begin(name string) error {
 		return corrupt(b.name, 0, "not the header of a snapshot")
 	}
 	b.off = 0
-	whole, err := b.take(n)
+	encoded, err := b.take(n)
 	if err != nil {
 		return err
 	}
-	if !wholeHeader(whole) {
+	if !validHeaderSum(encoded) {
 		return corrupt(b.name, 0, "the header has a wrong checksum")
 	}
-	if err := formats.Check(b.name, int(binary.LittleEndian.Uint32(whole[8:])), version); err != nil {
+	if err := formats.Check(b.name, int(binary.LittleEndian.Uint32(encoded[8:])), version); err != nil {
 		return err
 	}
-	h, ok := decodeHeader(whole)
+	h, ok := decodeHeader(encoded)
 	if !ok {
 		return corrupt(b.name, 0, "the header has a wrong length")
 	}
@@ -88,7 +88,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.decoder.Read(p)
-	r.body += int64(n)
+	r.bodyBytes += int64(n)
 	r.bodySum = crc32.Update(r.bodySum, castagnoli, p[:n])
 	switch {
 	case errors.Is(err, io.EOF):
@@ -115,9 +115,9 @@ func (r *Reader) finish() error {
 		return b.err
 	}
 	t := b.trailer
-	if t.body != r.body || t.bodySum != r.bodySum {
+	if t.bodyBytes != r.bodyBytes || t.bodySum != r.bodySum {
 		return corrupt(b.name, b.off, "the body has %d bytes, checksum %08x, want %d, %08x",
-			r.body, r.bodySum, t.body, t.bodySum)
+			r.bodyBytes, r.bodySum, t.bodyBytes, t.bodySum)
 	}
 	return io.EOF
 }
@@ -158,7 +158,7 @@ type blockReader struct {
 	off     int64
 	count   uint32
 	buf     []byte
-	rest    []byte // unread bytes of the current block
+	unread  []byte // unread bytes of the current block
 	trailer trailer
 	err     error
 }
@@ -180,14 +180,14 @@ func (b *blockReader) take(n int) ([]byte, error) {
 }
 
 func (b *blockReader) Read(p []byte) (int, error) {
-	if b.err == nil && len(b.rest) == 0 {
-		b.rest, b.err = b.next()
+	if b.err == nil && len(b.unread) == 0 {
+		b.unread, b.err = b.next()
 	}
 	if b.err != nil {
 		return 0, b.err
 	}
-	n := copy(p, b.rest)
-	b.rest = b.rest[n:]
+	n := copy(p, b.unread)
+	b.unread = b.unread[n:]
 	return n, nil
 }
 
@@ -201,12 +201,12 @@ func (b *blockReader) next() ([]byte, error) {
 	n, sum := binary.LittleEndian.Uint32(head), binary.LittleEndian.Uint32(head[4:])
 	if n == 0 {
 		b.off = at
-		whole, err := b.take(trailerBytes)
+		encoded, err := b.take(trailerBytes)
 		if err != nil {
 			return nil, err
 		}
-		t, ok := decodeTrailer(whole)
-		if !ok || t.blocks != b.count || t.file != b.size || b.off != b.size {
+		t, ok := decodeTrailer(encoded)
+		if !ok || t.blocks != b.count || t.fileBytes != b.size || b.off != b.size {
 			return nil, corrupt(b.name, at, "the trailer is invalid")
 		}
 		b.trailer = t

@@ -18,17 +18,17 @@ const windowBytes = 256 << 10
 // Writer writes a snapshot. Finish it with Commit or Abort. A caller that works in small steps uses
 // Finish, Check until it reports true, and Install instead.
 type Writer struct {
-	fs      vfs.FS
-	dir     string
-	name    string
-	temp    string
-	blocks  blockWriter
-	encoder *s2.Writer
-	body    int64
-	bodySum uint32
-	err     error // the first error, which all later calls return
-	check   *Reader
-	checked []byte
+	fs        vfs.FS
+	dir       string
+	name      string
+	temp      string
+	blocks    blockWriter
+	encoder   *s2.Writer
+	bodyBytes int64
+	bodySum   uint32
+	err       error   // the first error, which all later calls return
+	readBack  *Reader // reads the finished file back, for Check
+	checkBuf  []byte
 }
 
 // Create begins a snapshot as of h.Zxid in dir.
@@ -59,7 +59,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 		return 0, w.err
 	}
 	n, err := w.encoder.Write(p)
-	w.body += int64(n)
+	w.bodyBytes += int64(n)
 	w.bodySum = crc32.Update(w.bodySum, castagnoli, p[:n])
 	w.err = err
 	return n, err
@@ -68,8 +68,8 @@ func (w *Writer) Write(p []byte) (int, error) {
 // Commit finishes the file, reads it back, and durably gives it its name. If it fails, it removes the file.
 func (w *Writer) Commit() (Info, error) {
 	err := w.Finish()
-	for whole := false; err == nil && !whole; {
-		whole, err = w.Check()
+	for done := false; err == nil && !done; {
+		done, err = w.Check()
 	}
 	if err != nil {
 		return Info{}, err
@@ -89,25 +89,25 @@ func (w *Writer) Finish() error {
 	w.blocks.f = nil
 	err := f.Close()
 	if err == nil {
-		w.check, err = open(w.fs, w.temp, w.name)
+		w.readBack, err = open(w.fs, w.temp, w.name)
 	}
 	if err != nil {
 		return errors.Join(err, w.fs.Remove(w.temp))
 	}
-	w.checked = make([]byte, blockBytes)
+	w.checkBuf = make([]byte, blockBytes)
 	return nil
 }
 
-// Check reads back the next piece of the file. whole is true once the whole file has been verified.
-func (w *Writer) Check() (whole bool, err error) {
-	_, err = w.check.Read(w.checked)
+// Check reads back the next piece of the file. done is true once the whole file has been verified.
+func (w *Writer) Check() (done bool, err error) {
+	_, err = w.readBack.Read(w.checkBuf)
 	if err == nil {
 		return false, nil
 	}
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	if err = errors.Join(err, w.check.Close()); err != nil {
+	if err = errors.Join(err, w.readBack.Close()); err != nil {
 		err = errors.Join(err, w.fs.Remove(w.temp))
 	}
 	return err == nil, err
@@ -115,7 +115,7 @@ func (w *Writer) Check() (whole bool, err error) {
 
 // Install durably gives the verified file its name.
 func (w *Writer) Install() (Info, error) {
-	return install(w.fs, w.dir, w.temp, w.name, w.check.blocks.size)
+	return install(w.fs, w.dir, w.temp, w.name, w.readBack.blocks.size)
 }
 
 func (w *Writer) finish() error {
@@ -126,7 +126,7 @@ func (w *Writer) finish() error {
 	if err := b.flush(); err != nil {
 		return err
 	}
-	t := trailer{b.count, b.off + trailerBytes, w.body, w.bodySum}
+	t := trailer{b.count, b.off + trailerBytes, w.bodyBytes, w.bodySum}
 	if err := b.put(t.encode()); err != nil {
 		return err
 	}

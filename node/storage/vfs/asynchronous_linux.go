@@ -45,22 +45,22 @@ type syncRing struct {
 	batch   [1]*iocb
 	outcome ioEvent
 	counter [8]byte
-	arrived func(fd uintptr) bool
+	isDone  func(fd uintptr) bool // read, bound once so that a sync does not allocate
 }
 
-// rings has the free rings of a kind. Together with those in use, they are as many as the most concurrent
-// uses so far.
-type rings[R any] struct {
-	create func() (*R, error)
-	mu     sync.Mutex
-	free   []*R
-	absent bool // this system does not support them
+// ringPool holds the unused rings of one kind. It never shrinks, so there are as many rings as were ever in use at the same
+// time.
+type ringPool[R any] struct {
+	create      func() (*R, error)
+	mu          sync.Mutex
+	free        []*R
+	unsupported bool // this system does not support them
 }
 
-var syncRings = rings[syncRing]{create: newSyncRing}
+var syncRings = ringPool[syncRing]{create: newSyncRing}
 
 // acquire returns a free ring, or nil if the system does not support them.
-func (r *rings[R]) acquire() *R {
+func (r *ringPool[R]) acquire() *R {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.free); n > 0 {
@@ -68,15 +68,15 @@ func (r *rings[R]) acquire() *R {
 		r.free = r.free[:n-1]
 		return ring
 	}
-	if r.absent {
+	if r.unsupported {
 		return nil
 	}
 	ring, err := r.create()
-	r.absent = err != nil && !Lacks(err) // not permitted or not supported
+	r.unsupported = err != nil && !Lacks(err) // not permitted or not supported
 	return ring
 }
 
-func (r *rings[R]) release(ring *R) {
+func (r *ringPool[R]) release(ring *R) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.free = append(r.free, ring)
@@ -88,7 +88,7 @@ func newSyncRing() (*syncRing, error) {
 		return nil, err
 	}
 	r := &syncRing{event: os.NewFile(uintptr(fd), "eventfd"), eventfd: uint32(fd)}
-	r.arrived = r.read
+	r.isDone = r.read
 	if r.raw, err = r.event.SyscallConn(); err != nil {
 		return nil, errors.Join(err, r.event.Close())
 	}
@@ -107,11 +107,11 @@ func (r *syncRing) read(fd uintptr) bool {
 // errNoOutcome means that the kernel reported the end of a sync without its result.
 var errNoOutcome = errors.New("the kernel returned no result for a sync")
 
-// errNotTaken means that the sync was not started, because this system or file system does not
-// support asynchronous syncs.
-var errNotTaken = errors.New("asynchronous syncs are not supported")
+// errNotSubmitted means that the sync was not started, because this system or file system does not support asynchronous
+// syncs.
+var errNotSubmitted = errors.New("asynchronous syncs are not supported")
 
-// sync makes fd's content durable. After any error except errNotTaken it is unknown what is
+// sync makes fd's content durable. After any error except errNotSubmitted it is unknown what is
 // durable, and the ring must not be reused.
 func (r *syncRing) sync(fd uintptr) error {
 	r.request = iocb{opcode: iocbCmdFdsync, fd: uint32(fd), options: iocbFlagResfd, eventfd: r.eventfd}
@@ -120,11 +120,11 @@ func (r *syncRing) sync(fd uintptr) error {
 		uintptr(unsafe.Pointer(&r.batch[0]))); e {
 	case 0:
 	case unix.EINVAL, unix.ENOSYS, unix.EOPNOTSUPP, unix.EPERM, unix.EAGAIN:
-		return errNotTaken
+		return errNotSubmitted
 	default:
 		return e
 	}
-	if err := r.raw.Read(r.arrived); err != nil {
+	if err := r.raw.Read(r.isDone); err != nil {
 		return err
 	}
 	// The kernel stores the result before it signals the eventfd, so this does not wait.

@@ -32,8 +32,8 @@ func TestAsynchronousSync(t *testing.T) {
 		_, err = f.WriteString("more")
 		must(t, err)
 		must(t, r.sync(f.Fd()))
-		if err := r.sync(in.Fd()); !errors.Is(err, errNotTaken) {
-			t.Fatalf("sync of a pipe: got %v, want errNotTaken", err)
+		if err := r.sync(in.Fd()); !errors.Is(err, errNotSubmitted) {
+			t.Fatalf("sync of a pipe: got %v, want errNotSubmitted", err)
 		}
 	}
 	fd := f.Fd()

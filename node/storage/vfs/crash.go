@@ -50,15 +50,15 @@ func (n *inode) crash(rng *rand.Rand) *inode {
 		return &inode{dir: true}
 	}
 	size := len(n.disk)
-	if n.sized && rng.IntN(2) == 0 {
-		size = len(n.now)
+	if n.resized && rng.IntN(2) == 0 {
+		size = len(n.cached)
 	}
-	disk := sized(slices.Clone(n.disk), size)
+	disk := withLength(slices.Clone(n.disk), size)
 	for _, s := range slices.Sorted(maps.Keys(n.dirty)) {
 		versions := n.dirty[s]
 		if pick := rng.IntN(2 * len(versions)); pick < len(versions) {
-			put(disk, s, versions[pick])
+			putSector(disk, s, versions[pick])
 		}
 	}
-	return &inode{now: slices.Clone(disk), disk: disk, dirty: map[int64][][]byte{}}
+	return &inode{cached: slices.Clone(disk), disk: disk, dirty: map[int64][][]byte{}}
 }

@@ -12,15 +12,15 @@ import (
 // descriptors, memory or disk space. Then nothing was lost, and the caller may repeat the operation.
 // That is never true for a failed Sync (rule failed-sync-is-final).
 func Lacks(err error) bool {
-	var at *fs.PathError
-	if errors.As(err, &at) && at.Op == opSync {
+	var pathErr *fs.PathError
+	if errors.As(err, &pathErr) && pathErr.Op == opSync {
 		return false
 	}
 	return LacksSpace(err) || errno.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
 		errno.Is(err, syscall.ENOMEM)
 }
 
-// LacksSpace reports whether the disk, or the user's share of it, is full.
+// LacksSpace reports whether the disk is full, or the user's quota is used up.
 func LacksSpace(err error) bool {
 	return errno.Is(err, syscall.ENOSPC) || errno.Is(err, syscall.EDQUOT)
 }

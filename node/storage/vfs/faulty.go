@@ -65,15 +65,15 @@ type faultyFile struct {
 	name string
 }
 
-// ask calls the base's function unless the hook returns an error.
-func ask[T any](f Faulty, op Op, name string, base func(string) (T, error)) (result T, err error) {
+// withHook calls base unless the hook returns an error.
+func withHook[T any](f Faulty, op Op, name string, base func(string) (T, error)) (result T, err error) {
 	if err = f.Hook(op, name); err != nil {
 		return result, err
 	}
 	return base(name)
 }
 
-// do is ask for functions without a result.
+// do is like withHook, for functions that return only an error.
 func (f Faulty) do(op Op, name string, base func(string) error) error {
 	if err := f.Hook(op, name); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (f Faulty) do(op Op, name string, base func(string) error) error {
 }
 
 func (f Faulty) file(op Op, name string, open func(string) (File, error)) (File, error) {
-	file, err := ask(f, op, name, open)
+	file, err := withHook(f, op, name, open)
 	if err != nil {
 		return nil, err
 	}
@@ -110,10 +110,10 @@ func (f Faulty) Remove(name string) error { return f.do(OpRemove, name, f.Base.R
 func (f Faulty) MkdirAll(dir string) error { return f.do(OpMkdirAll, dir, f.Base.MkdirAll) }
 
 // List implements FS.
-func (f Faulty) List(dir string) ([]string, error) { return ask(f, OpList, dir, f.Base.List) }
+func (f Faulty) List(dir string) ([]string, error) { return withHook(f, OpList, dir, f.Base.List) }
 
 // Stat implements FS.
-func (f Faulty) Stat(name string) (int64, error) { return ask(f, OpStat, name, f.Base.Stat) }
+func (f Faulty) Stat(name string) (int64, error) { return withHook(f, OpStat, name, f.Base.Stat) }
 
 // SyncDir implements FS.
 func (f Faulty) SyncDir(dir string) error { return f.do(OpSyncDir, dir, f.Base.SyncDir) }
@@ -126,7 +126,7 @@ type faultyDir struct {
 
 // OpenDir implements FS.
 func (f Faulty) OpenDir(dir string) (Dir, error) {
-	d, err := ask(f, OpOpen, dir, f.Base.OpenDir)
+	d, err := withHook(f, OpOpen, dir, f.Base.OpenDir)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (d *faultyDir) Sync() error {
 }
 
 // Lock implements FS.
-func (f Faulty) Lock(name string) (io.Closer, error) { return ask(f, OpLock, name, f.Base.Lock) }
+func (f Faulty) Lock(name string) (io.Closer, error) { return withHook(f, OpLock, name, f.Base.Lock) }
 
 func (f *faultyFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.hook(OpRead, f.name); err != nil {

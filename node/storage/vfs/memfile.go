@@ -14,39 +14,39 @@ const versionsMax = 4
 
 // inode is the content of a file, in the page cache and on the disk.
 type inode struct {
-	dir   bool
-	now   []byte
-	disk  []byte
-	dirty map[int64][][]byte // all contents of a sector since the last sync, newest last
-	sized bool               // the size changed since the last sync
+	dir     bool
+	cached  []byte
+	disk    []byte
+	dirty   map[int64][][]byte // all contents of a sector since the last sync, newest last
+	resized bool               // the size changed since the last sync
 }
 
 // resize sets the length. Added bytes are zero.
 func (n *inode) resize(size int64) {
-	was := int64(len(n.now))
-	if size == was {
+	oldSize := int64(len(n.cached))
+	if size == oldSize {
 		return
 	}
-	n.sized = true
-	if size < was {
-		clear(n.now[size:]) // a later extension must not reveal the old bytes
-		n.now = n.now[:size]
-		n.touch(size, was)
+	n.resized = true
+	if size < oldSize {
+		clear(n.cached[size:]) // a later extension must not reveal the old bytes
+		n.cached = n.cached[:size]
+		n.touch(size, oldSize)
 		return
 	}
-	if size <= int64(cap(n.now)) {
-		n.now = n.now[:size]
+	if size <= int64(cap(n.cached)) {
+		n.cached = n.cached[:size]
 		return
 	}
-	grown := make([]byte, size, max(size, min(2*int64(cap(n.now)), size+1<<20)))
-	copy(grown, n.now)
-	n.now = grown
+	grown := make([]byte, size, max(size, min(2*int64(cap(n.cached)), size+1<<20)))
+	copy(grown, n.cached)
+	n.cached = grown
 }
 
 // touch notes that the bytes in [from, to) changed.
 func (n *inode) touch(from, to int64) {
 	for s := from / sector; s*sector < to; s++ {
-		versions := append(n.dirty[s], n.sectorOf(n.now, s))
+		versions := append(n.dirty[s], n.sectorOf(n.cached, s))
 		n.dirty[s] = versions[max(0, len(versions)-versionsMax):]
 	}
 }
@@ -60,14 +60,14 @@ func (n *inode) sectorOf(b []byte, s int64) []byte {
 	return c
 }
 
-// put writes one sector, unless it begins after the end of disk.
-func put(disk []byte, s int64, content []byte) {
+// putSector writes one sector, unless it begins after the end of disk.
+func putSector(disk []byte, s int64, content []byte) {
 	if s*sector < int64(len(disk)) {
 		copy(disk[s*sector:], content)
 	}
 }
 
-func sized(b []byte, size int) []byte {
+func withLength(b []byte, size int) []byte {
 	if size <= len(b) {
 		return b[:size:size]
 	}
@@ -88,7 +88,7 @@ func (f *memFile) fail(op string, err error) error {
 	return &fs.PathError{Op: op, Path: f.name, Err: err}
 }
 
-func (f *memFile) usable(op string, write bool) error {
+func (f *memFile) checkUsable(op string, write bool) error {
 	if f.closed {
 		return f.fail(op, fs.ErrClosed)
 	}
@@ -101,13 +101,13 @@ func (f *memFile) usable(op string, write bool) error {
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable("read", false); err != nil {
+	if err := f.checkUsable("read", false); err != nil {
 		return 0, err
 	}
-	if off >= int64(len(f.n.now)) {
+	if off >= int64(len(f.n.cached)) {
 		return 0, io.EOF
 	}
-	n := copy(p, f.n.now[off:])
+	n := copy(p, f.n.cached[off:])
 	if n < len(p) {
 		return n, io.EOF
 	}
@@ -117,20 +117,20 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable("write", true); err != nil {
+	if err := f.checkUsable("write", true); err != nil {
 		return 0, err
 	}
 	end := off + int64(len(p))
 	if err := f.grow("write", end); err != nil {
 		return 0, err
 	}
-	copy(f.n.now[off:], p)
+	copy(f.n.cached[off:], p)
 	f.n.touch(off, end)
 	return len(p), nil
 }
 
 func (f *memFile) grow(op string, size int64) error {
-	more := size - int64(len(f.n.now))
+	more := size - int64(len(f.n.cached))
 	if more <= 0 {
 		return nil
 	}
@@ -144,16 +144,16 @@ func (f *memFile) grow(op string, size int64) error {
 func (f *memFile) Sync() error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable(opSync, false); err != nil {
+	if err := f.checkUsable(opSync, false); err != nil {
 		return err
 	}
 	n := f.n
-	n.disk = sized(n.disk, len(n.now))
+	n.disk = withLength(n.disk, len(n.cached))
 	for s := range n.dirty {
-		put(n.disk, s, n.sectorOf(n.now, s))
+		putSector(n.disk, s, n.sectorOf(n.cached, s))
 	}
 	clear(n.dirty)
-	n.sized = false
+	n.resized = false
 	return nil
 }
 
@@ -168,7 +168,7 @@ func (f *memFile) loseDirty() {
 func (f *memFile) Truncate(size int64) error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable("truncate", true); err != nil {
+	if err := f.checkUsable("truncate", true); err != nil {
 		return err
 	}
 	if err := f.grow("truncate", size); err != nil {
@@ -181,7 +181,7 @@ func (f *memFile) Truncate(size int64) error {
 func (f *memFile) Preallocate(size int64) error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable("preallocate", true); err != nil {
+	if err := f.checkUsable("preallocate", true); err != nil {
 		return err
 	}
 	return f.grow("preallocate", size)
@@ -190,13 +190,13 @@ func (f *memFile) Preallocate(size int64) error {
 func (f *memFile) Size() (int64, error) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	return int64(len(f.n.now)), f.usable("size", false)
+	return int64(len(f.n.cached)), f.checkUsable("size", false)
 }
 
 func (f *memFile) Close() error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.usable("close", false); err != nil {
+	if err := f.checkUsable("close", false); err != nil {
 		return err
 	}
 	f.closed = true

@@ -179,7 +179,7 @@ func (m *Memory) Stat(name string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return int64(len(n.now)), nil
+	return int64(len(n.cached)), nil
 }
 
 // SyncDir implements FS.
@@ -270,7 +270,7 @@ func (m *Memory) Used() int64 {
 func (m *Memory) used() int64 {
 	var sum int64
 	for _, n := range m.names {
-		sum += int64(len(n.now))
+		sum += int64(len(n.cached))
 	}
 	return sum
 }
@@ -283,10 +283,10 @@ func (m *Memory) Corrupt(name string, offset int64) error {
 	if err != nil {
 		return err
 	}
-	if offset < 0 || offset >= int64(len(n.now)) {
+	if offset < 0 || offset >= int64(len(n.cached)) {
 		return &fs.PathError{Op: "corrupt", Path: name, Err: io.ErrUnexpectedEOF}
 	}
-	n.now[offset] ^= 0x10
+	n.cached[offset] ^= 0x10
 	if offset < int64(len(n.disk)) {
 		n.disk[offset] ^= 0x10
 	}

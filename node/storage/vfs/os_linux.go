@@ -12,10 +12,10 @@ func datasync(f *os.File) error {
 	if ring := syncRings.acquire(); ring != nil {
 		err := ring.sync(f.Fd())
 		runtime.KeepAlive(f)
-		if err == nil || errors.Is(err, errNotTaken) {
+		if err == nil || errors.Is(err, errNotSubmitted) {
 			syncRings.release(ring)
 		}
-		if !errors.Is(err, errNotTaken) {
+		if !errors.Is(err, errNotSubmitted) {
 			return err
 		}
 	}

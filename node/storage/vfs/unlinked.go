@@ -33,8 +33,9 @@ func Unlinked(open io.Closer, name string) bool {
 	return false
 }
 
-// SizeIfDue returns the size of an open file, for a caller that asks before every write. A file of the operating system answers once a
-// second, for the reason given at nameCheck, and otherwise due is false. So it is if the size is unknown.
+// SizeIfDue returns the size of an open file, for a caller that asks before every write. For a file of the operating system
+// it checks only once a second, for the reason given at nameCheck. due is false if it has not checked, or if the size is
+// unknown.
 func SizeIfDue(open File) (size int64, due bool) {
 	switch f := open.(type) {
 	case osFile:
@@ -66,8 +67,9 @@ func leadsTo(name string, f *os.File) (bool, error) {
 	return os.SameFile(own, named), nil
 }
 
-// nameCheck remembers that an open file had its name, so that the log can ask before every write. Looking the name up may wait for
-// the disk, so Go's scheduler must be told, and that would add a tenth to the cost of a write (decision 8).
+// nameCheck caches the fact that a name refers to an open file, so that the log can check before every write. A real lookup
+// may wait for the disk, so it must be announced to Go's scheduler, and that would add a tenth to the cost of a write
+// (decision 8).
 type nameCheck struct {
 	mu sync.Mutex
 	// name led to the file at the time checkedAt, when the kernel's own path for the file was kernelPath.
@@ -87,7 +89,7 @@ func (c *nameCheck) unlinked(f *os.File, name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// It is read before the lookup, so that the next call notices a move between the two.
+	// Read the path before the lookup, so that the next call notices a move between the two.
 	current := c.link.read(f)
 	unchanged := current != nil && name == c.name && bytes.Equal(current, c.kernelPath)
 	if unchanged && time.Since(c.checkedAt) < nameCheckTTL {

@@ -19,7 +19,7 @@ const (
 	ringFsyncData   = 1
 	ringLink        = 1 << 2    // the next request begins when this one has succeeded completely
 	ringAsync       = 1 << 4    // a thread of the kernel carries it out, even if it would not have to wait
-	ringSkipSuccess = 1 << 6    // has no result if it succeeds; otherwise, the next request has none
+	ringSkipSuccess = 1 << 6    // posts no result if it succeeds; if it fails, the linked request posts none
 	ringFeatures    = 1 | 1<<11 // one mapping for both queues, and ringSkipSuccess (5.17)
 	ringRequestsAt  = 0x10000000
 	ringRequests    = 2
@@ -28,6 +28,7 @@ const (
 
 type ringQueue struct{ head, tail, _, _, _, results, indexes, _, _, _ uint32 }
 
+// ringLayout is io_uring_params.
 type ringLayout struct {
 	_         [5]uint32
 	features  uint32
@@ -36,6 +37,7 @@ type ringLayout struct {
 	completed ringQueue
 }
 
+// ringRequest is io_uring_sqe.
 type ringRequest struct {
 	opcode, flags uint8
 	_             uint16
@@ -44,10 +46,11 @@ type ringRequest struct {
 	address       uint64
 	length        uint32
 	options       uint32
-	isSync        uint64 // which the result repeats
+	isSync        uint64 // user_data, which the kernel copies into the result
 	_             [3]uint64
 }
 
+// ringResult is io_uring_cqe.
 type ringResult struct {
 	isSync uint64
 	result int32
@@ -61,31 +64,31 @@ type writeRing struct {
 	fd        uintptr
 	raw       syscall.RawConn
 	requests  *[ringRequests]ringRequest
-	submitted *uint32
+	submitted *uint32 // the tail of the submission queue
 	results   *[ringResults]ringResult
-	taken     *uint32
-	completed *uint32
-	arrived   func(fd uintptr) bool
+	consumed  *uint32               // the head of the completion queue
+	completed *uint32               // the tail of the completion queue
+	isDone    func(fd uintptr) bool // reports whether a result is available
 	mappings  [2][]byte
 }
 
-var writeRings = rings[writeRing]{create: newWriteRing}
+var writeRings = ringPool[writeRing]{create: newWriteRing}
 
 func newWriteRing() (*writeRing, error) {
-	var l ringLayout
-	fd, _, e := unix.Syscall(unix.SYS_IO_URING_SETUP, ringRequests, uintptr(unsafe.Pointer(&l)), 0)
+	var layout ringLayout
+	fd, _, e := unix.Syscall(unix.SYS_IO_URING_SETUP, ringRequests, uintptr(unsafe.Pointer(&layout)), 0)
 	if e != 0 {
 		return nil, e
 	}
 	err := unix.SetNonblock(int(fd), true) // so that Go's poller can wait for results
 	r := &writeRing{file: os.NewFile(fd, "io_uring"), fd: fd}
-	if l.features&ringFeatures != ringFeatures {
-		err = errNotTaken
+	if layout.features&ringFeatures != ringFeatures {
+		err = errNotSubmitted
 	}
 	if err == nil {
 		r.raw, err = r.file.SyscallConn()
 	}
-	size := max(l.requests.indexes+4*ringRequests, l.completed.results+uint32(unsafe.Sizeof(*r.results)))
+	size := max(layout.requests.indexes+4*ringRequests, layout.completed.results+uint32(unsafe.Sizeof(*r.results)))
 	for i, m := range []struct{ at, size int }{{0, int(size)}, {ringRequestsAt, int(unsafe.Sizeof(*r.requests))}} {
 		if err == nil {
 			r.mappings[i], err = unix.Mmap(int(fd), int64(m.at), m.size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_POPULATE)
@@ -96,10 +99,10 @@ func newWriteRing() (*writeRing, error) {
 	}
 	at := func(offset uint32) unsafe.Pointer { return unsafe.Pointer(&r.mappings[0][offset]) }
 	r.requests = (*[ringRequests]ringRequest)(unsafe.Pointer(&r.mappings[1][0]))
-	r.submitted, r.taken, r.completed = (*uint32)(at(l.requests.tail)), (*uint32)(at(l.completed.head)), (*uint32)(at(l.completed.tail))
-	r.results = (*[ringResults]ringResult)(at(l.completed.results))
-	*(*[ringRequests]uint32)(at(l.requests.indexes)) = [ringRequests]uint32{0, 1} // always submitted together
-	r.arrived = func(uintptr) bool { return atomic.LoadUint32(r.completed) != *r.taken }
+	r.submitted, r.consumed, r.completed = (*uint32)(at(layout.requests.tail)), (*uint32)(at(layout.completed.head)), (*uint32)(at(layout.completed.tail))
+	r.results = (*[ringResults]ringResult)(at(layout.completed.results))
+	*(*[ringRequests]uint32)(at(layout.requests.indexes)) = [ringRequests]uint32{0, 1} // always submitted together
+	r.isDone = func(uintptr) bool { return atomic.LoadUint32(r.completed) != *r.consumed }
 	return r, nil
 }
 
@@ -113,7 +116,7 @@ func (r *writeRing) close() error {
 	return err
 }
 
-// write writes b, and then makes the file durable. If it returns errNotTaken, the write was not carried out completely
+// write writes b, and then makes the file durable. If it returns errNotSubmitted, the write was not carried out completely
 // and there was no sync, so the caller may do both in another way. After any other error it is unknown what is durable,
 // and the ring must not be reused.
 func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
@@ -124,20 +127,20 @@ func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
 	switch n, _, e := unix.RawSyscall6(unix.SYS_IO_URING_ENTER, r.fd, ringRequests, 0, 0, 0, 0); {
 	case e != 0: // the kernel has taken neither
 		atomic.AddUint32(r.submitted, ^uint32(ringRequests-1))
-		return errNotTaken
+		return errNotSubmitted
 	case n != ringRequests: // the write may still be using b
 		return errNoOutcome
 	}
-	err := r.raw.Read(r.arrived)
+	err := r.raw.Read(r.isDone)
 	runtime.KeepAlive(b)
 	if err != nil {
 		return err
 	}
-	result := r.results[*r.taken%ringResults]
-	atomic.AddUint32(r.taken, 1)
+	result := r.results[*r.consumed%ringResults]
+	atomic.AddUint32(r.consumed, 1)
 	switch {
 	case result.isSync == 0:
-		return errNotTaken
+		return errNotSubmitted
 	case result.result < 0:
 		return unix.Errno(-result.result)
 	}
@@ -152,7 +155,7 @@ func (f osFile) WriteSync(b []byte, at int64) (done bool, err error) {
 	}
 	err = r.write(f.Fd(), b, at)
 	runtime.KeepAlive(f)
-	if err == nil || errors.Is(err, errNotTaken) {
+	if err == nil || errors.Is(err, errNotSubmitted) {
 		writeRings.release(r)
 		return err == nil, nil
 	}

@@ -33,13 +33,13 @@ func TestWriteRing(t *testing.T) {
 	for i := range 9 {
 		must(t, r.write(f.Fd(), b, int64(i*len(b))))
 		for name, fd := range map[string]uintptr{"file open for reading": read.Fd(), "full disk": full.Fd()} {
-			if err := r.write(fd, b, 0); !errors.Is(err, errNotTaken) {
-				t.Errorf("%s: got %v, want errNotTaken", name, err)
+			if err := r.write(fd, b, 0); !errors.Is(err, errNotSubmitted) {
+				t.Errorf("%s: got %v, want errNotSubmitted", name, err)
 			}
 		}
 	}
-	if err := r.write(out.Fd(), b, 0); !errors.Is(err, errNotTaken) { // the pipe takes only a part
-		t.Errorf("short write: got %v, want errNotTaken", err)
+	if err := r.write(out.Fd(), b, 0); !errors.Is(err, errNotSubmitted) { // the pipe takes only a part
+		t.Errorf("short write: got %v, want errNotSubmitted", err)
 	}
 	got, err := os.ReadFile(f.Name())
 	must(t, err)
@@ -48,8 +48,8 @@ func TestWriteRing(t *testing.T) {
 	}
 	fd := int(r.fd)
 	r.fd = in.Fd() // the kernel refuses both
-	if err := r.write(f.Fd(), b, 0); !errors.Is(err, errNotTaken) {
-		t.Errorf("refused: got %v, want errNotTaken", err)
+	if err := r.write(f.Fd(), b, 0); !errors.Is(err, errNotSubmitted) {
+		t.Errorf("refused: got %v, want errNotSubmitted", err)
 	}
 	r.fd = uintptr(fd)
 	must(t, r.write(f.Fd(), b, 0))

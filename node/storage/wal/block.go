@@ -6,17 +6,17 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// packMin is the length above which compression pays off. A disk writes at least one sector anyway.
-const packMin = sectorBytes
+// compressMinBytes is the length above which compression pays off. A disk writes at least one sector anyway.
+const compressMinBytes = sectorBytes
 
 // packer compresses the records of each frame on its own (decision 7), and reuses its buffer.
 type packer struct{ buf []byte }
 
 // pack returns the compressed records, valid until the next call, or nil if compression does not
-// pay off. A frame longer than frameTarget is a single record and is never compressed, so unpacking
+// pay off. A frame longer than frameTarget is a single record and is never compressed, so decompression
 // never needs a larger buffer.
 func (p *packer) pack(records []byte) []byte {
-	if len(records) <= packMin || len(records) > frameTarget {
+	if len(records) <= compressMinBytes || len(records) > frameTarget {
 		return nil
 	}
 	if p.buf == nil {

@@ -34,7 +34,7 @@ func frames(t *testing.T, l *Log) []found {
 		if !ok {
 			t.Fatalf("no frame at %d", off)
 		}
-		if !h.seal() {
+		if !h.isSeal() {
 			out = append(out, found{h, off})
 		}
 		off += frameHeader + h.length

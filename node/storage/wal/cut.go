@@ -23,12 +23,12 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	chain, at := h.chain, h.base
-	l.buf, l.written = l.buf[:0], l.written[:0]
+	chain, lastCopied := h.chain, h.base
+	l.buf, l.frames = l.buf[:0], l.frames[:0]
 	flush := func() error {
 		_, err := dst.f.WriteAt(l.buf, dst.end)
-		l.note(dst)
-		l.buf, l.written = l.buf[:0], l.written[:0]
+		l.noteWritten(dst)
+		l.buf, l.frames = l.buf[:0], l.frames[:0]
 		return err
 	}
 	err = src.walk(src.cursor(segmentHeader, src.end), h.base, func(recs []record.Record) (more bool, err error) {
@@ -38,7 +38,7 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 		if len(recs) == 0 {
 			return false, nil
 		}
-		chain, at = recs[len(recs)-1].Chain, recs[len(recs)-1].Zxid
+		chain, lastCopied = recs[len(recs)-1].Chain, recs[len(recs)-1].Zxid
 		if l.encodeFrame(dst, recs, segmentHeader); len(l.buf) > rebuildBatch {
 			err = flush()
 		}
@@ -47,7 +47,7 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	if err == nil && len(l.buf) > 0 {
 		err = flush()
 	}
-	if err == nil && at != z {
+	if err == nil && lastCopied != z {
 		err = fmt.Errorf("%w: %v in %s", ErrUnknown, z, src.name)
 	}
 	if err != nil {
@@ -144,9 +144,9 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 	l.mu.Unlock()
 	l.release(active)
 	l.durable, l.sealed = s.end, false
-	for _, o := range old {
-		if o.name != s.name {
-			err = errors.Join(err, l.retire(o))
+	for _, replaced := range old {
+		if replaced.name != s.name {
+			err = errors.Join(err, l.retire(replaced))
 		}
 	}
 	if err = errors.Join(err, l.dir.Sync()); err != nil {

@@ -14,7 +14,7 @@ import (
 type Place struct {
 	generation uint64
 	off        int64
-	cursor     *cursor // for its buffers: a server that makes garbage does not count as idle, and keeps its memory
+	cursor     *cursor // reuses its buffers, because a server that allocates does not count as idle, and then frees no memory
 }
 
 // Check reads about size bytes of the log from the disk, and notes damage for Damage. It returns where to continue and how much
@@ -81,7 +81,7 @@ func (l *Log) checkHeader(s *segment) error {
 	if l.isUnlinked(s.f, s.name) {
 		return errUnlinked(s.name)
 	}
-	if _, err := l.fs.Stat(l.path(s.name)); err != nil { // also where the file system cannot tell files apart
+	if _, err := l.fs.Stat(l.path(s.name)); err != nil { // works even if the file system cannot tell files apart
 		return err
 	}
 	if h, err := readHeader(s.f); err != nil || h != s.header {
@@ -103,7 +103,7 @@ func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error)
 	return c.off, err
 }
 
-// noteDamage notes that reading a segment has failed, unless the machine only lacked something.
+// noteDamage records that reading a segment has failed, unless the machine has only run out of a resource.
 func (l *Log) noteDamage(s *segment, err error) {
 	if err == nil || vfs.Lacks(err) {
 		return

@@ -26,22 +26,22 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // frame is a decoded frame header.
 type frame struct {
-	durable   int64
+	durable   int64     // the offset up to which the segment was durable when the frame was written
 	committed zxid.Zxid // known to be committed when the frame was written
 	length    int64     // length of the stored records, compressed or not
 	count     uint32    // number of records
 	packed    bool      // the records are compressed
 }
 
-func (h frame) seal() bool { return h.length == 0 && !h.packed }
+func (h frame) isSeal() bool { return h.length == 0 && !h.packed }
 
 // frameSum returns the checksum of a frame's header and offset.
 func frameSum(b []byte, off int64) uint32 {
 	// Add the eight bytes of the offset without package crc32, which would allocate them.
-	place, crc := uint64(off), ^uint32(0)
+	offset, crc := uint64(off), ^uint32(0)
 	for range 8 {
-		crc = castagnoli[byte(crc)^byte(place)] ^ crc>>8
-		place >>= 8
+		crc = castagnoli[byte(crc)^byte(offset)] ^ crc>>8
+		offset >>= 8
 	}
 	return crc32.Update(^crc, castagnoli, b[8:frameHeader])
 }
@@ -142,7 +142,7 @@ func (c *cursor) next() (records []byte, count uint32, err error) {
 			return nil, 0, errFrame
 		}
 		c.off = c.at + frameHeader + h.length
-		if h.seal() {
+		if h.isSeal() {
 			continue
 		}
 		records, err = c.w.at(c.at+frameHeader, int(h.length))

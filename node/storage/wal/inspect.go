@@ -27,8 +27,8 @@ func Inspect(fsys vfs.FS, dir string, fn func(record.Record) error) (base, commi
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn}).run()
 }
 
-// InspectAll is Inspect, but also passes the records after the mark. A mark follows its records, so clients may have been told
-// that those are committed. It returns the last record.
+// InspectAll is like Inspect, but also passes the records that the log does not mark as committed yet. The mark is written
+// after its records, so clients may already have been told that they are committed. It returns the last record.
 func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, last zxid.Zxid, err error) {
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn, all: true}).run()
 }
@@ -36,12 +36,13 @@ func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, la
 func (i *inspection) run() (base, committed zxid.Zxid, err error) {
 	err = readUntilStable(func() (bool, error) {
 		err := i.read()
-		return i.refused, err
+		return i.fnFailed, err
 	})
 	return i.base, i.committed, err
 }
 
-// readUntilStable repeats a read until its result is final, or does not come from a server that writes to the log.
+// readUntilStable repeats a read as long as its error may have been caused by a server that is writing to the log. It stops
+// at once if read reports its result as final.
 func readUntilStable(read func() (final bool, err error)) error {
 	var last CorruptError
 	for range inspectTries {
@@ -79,8 +80,8 @@ type inspection struct {
 	dir             string
 	fn              func(record.Record) error
 	all             bool // every record counts as committed
-	began           bool
-	refused         bool // by fn
+	started         bool
+	fnFailed        bool // fn has returned an error
 	base, committed zxid.Zxid
 	after           zxid.Zxid // the last record that fn got
 }
@@ -93,8 +94,8 @@ func (i *inspection) read() error {
 	}
 	defer func() { _ = l.abandon(nil) }()
 	base := l.segs[0].base
-	if !i.began {
-		i.began, i.base, i.after = true, base, base
+	if !i.started {
+		i.started, i.base, i.after = true, base, base
 	}
 	if base > i.after {
 		return errChanged
@@ -109,7 +110,7 @@ func (i *inspection) read() error {
 				return done
 			}
 			if err := i.fn(r); err != nil {
-				i.refused = true
+				i.fnFailed = true
 				return err
 			}
 			i.after = r.Zxid
@@ -137,7 +138,7 @@ func inspect(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	}
 	scan := scanner{clean: o.Clean}
 	if err == nil {
-		err = scan.all(l)
+		err = scan.scanAll(l)
 	}
 	if err != nil {
 		return nil, Recovered{}, l.abandon(err)

@@ -50,21 +50,21 @@ type Log struct {
 	dir vfs.Dir
 
 	// Used only by the writer's goroutine.
-	buf        []byte
-	written    []written // the frames in buf
-	packer     packer
-	durable    int64     // offset in the active segment
-	sealed     bool      // the last frame of the active segment is a seal
-	unfinished int64     // end of a write after the last frame for which the disk had no space; 0 for none
-	committed  zxid.Zxid // stored in frames, as a hint for recovery
-	generation uint64
-	floor      uint64
-	next       spare    // the file of the next segment, if it is ready
-	spares     []string // further files for segments
-	spareCount int      // number for the next spare's name
-	anonymous  bool     // the file system does not tell whether a name leads to an open file
-	// checked saves Unlinked from joining the path of the active segment before every write.
-	checked struct{ name, path string }
+	buf             []byte
+	frames          []bufferedFrame // the frames in buf
+	packer          packer
+	durable         int64     // offset in the active segment
+	sealed          bool      // the last frame of the active segment is a seal
+	partialWriteEnd int64     // where a partial write ends that failed because the disk was full; 0 for none
+	committed       zxid.Zxid // stored in frames, as a hint for recovery
+	generation      uint64    // the highest generation used so far
+	floor           uint64    // see header.floor
+	next            spare     // the file of the next segment, if it is ready
+	spares          []string  // further files for segments
+	spareCount      int       // number for the next spare's name
+	noFileIdentity  bool      // the file system cannot tell whether a name still refers to an open file
+	// activePath caches the path of the active segment, so that Unlinked need not build it before every write.
+	activePath struct{ name, path string }
 
 	// mu guards the fields below, which only the writer changes. A server's event loop takes it, so it is never held during a
 	// file operation (rule no-disk-under-a-lock).
@@ -147,7 +147,7 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.note(s)
+	l.noteWritten(s)
 	for _, r := range recs {
 		l.spans = record.ExtendSpans(l.spans, r.Zxid)
 	}
@@ -175,28 +175,28 @@ func (l *Log) write(s *segment, syncNext bool) error {
 	}
 	switch {
 	case vfs.Lacks(err): // a file system that copies on write can need space here; the next write overwrites this one
-		l.unfinished = max(l.unfinished, end)
+		l.partialWriteEnd = max(l.partialWriteEnd, end)
 		return fmt.Errorf("write %s: %w", s.name, err)
 	case err != nil:
 		return l.fail("write "+s.name, err)
 	case done:
 		l.durable = end
 	}
-	if end >= l.unfinished {
-		l.unfinished = 0
+	if end >= l.partialWriteEnd {
+		l.partialWriteEnd = 0
 	}
 	return nil
 }
 
-// written is a frame in Log.buf.
-type written struct {
-	mark
+// bufferedFrame is a frame in Log.buf.
+type bufferedFrame struct {
+	indexEntry
 	size int64 // uncompressed
 }
 
 // encode fills l.buf with the frames of recs.
 func (l *Log) encode(s *segment, recs []record.Record, durable int64) {
-	l.buf, l.written = l.buf[:0], l.written[:0]
+	l.buf, l.frames = l.buf[:0], l.frames[:0]
 	for len(recs) > 0 {
 		n, size := 0, frameHeader
 		for n < len(recs) && (n == 0 || size+len(recs[n].Raw) <= frameTarget) {
@@ -217,7 +217,7 @@ func (l *Log) encodeFrame(s *segment, recs []record.Record, durable int64) {
 	for _, r := range recs {
 		l.buf = append(l.buf, r.Raw...)
 	}
-	l.written = append(l.written, written{mark{recs[0].Zxid, off}, int64(len(l.buf) - start)})
+	l.frames = append(l.frames, bufferedFrame{indexEntry{recs[0].Zxid, off}, int64(len(l.buf) - start)})
 	h := frame{durable: durable, committed: l.committed, count: uint32(len(recs))}
 	if block := l.packer.pack(l.buf[start+frameHeader:]); block != nil {
 		l.buf, h.packed = append(l.buf[:start+frameHeader], block...), true
@@ -226,11 +226,10 @@ func (l *Log) encodeFrame(s *segment, recs []record.Record, durable int64) {
 	putFrame(l.buf[start:], off, s.generation, h)
 }
 
-// note updates s after the frames in l.buf were written to its end. The caller holds Log.mu
-// if s can have readers.
-func (l *Log) note(s *segment) {
-	for _, w := range l.written {
-		s.noteFrame(w.mark, w.size)
+// noteWritten updates s after the frames in l.buf were written to its end. The caller holds Log.mu if s can have readers.
+func (l *Log) noteWritten(s *segment) {
+	for _, w := range l.frames {
+		s.noteFrame(w.indexEntry, w.size)
 	}
 	s.end += int64(len(l.buf))
 }
@@ -270,7 +269,8 @@ func (l *Log) Seal() error {
 	return l.Sync()
 }
 
-// errUnfinished keeps the shutdown from counting as clean, after which the next start would take the remains for damage.
+// errUnfinished prevents the shutdown from counting as clean. After a clean shutdown, the next start would mistake the
+// partial write for damage.
 var errUnfinished = errors.New("the log ends with a write for which the disk had no room")
 
 // Close seals and closes the log. Current readers can finish.
@@ -282,7 +282,7 @@ func (l *Log) Close() error {
 	if errors.Is(l.failed, ErrClosed) {
 		return err
 	}
-	if err == nil && l.unfinished > 0 {
+	if err == nil && l.partialWriteEnd > 0 {
 		err = errUnfinished
 	}
 	l.mu.Lock()

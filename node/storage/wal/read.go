@@ -86,7 +86,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 		if err != nil || s == nil {
 			return dst, err
 		}
-		full, began := false, after
+		full, previous := false, after
 		err = s.walk(s.cursor(from, end), after, func(recs []record.Record) (bool, error) {
 			for _, r := range recs {
 				if len(dst) > start && len(dst)-start+len(r.Raw) > maxBytes {
@@ -99,7 +99,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 		})
 		l.release(s)
 		l.noteDamage(s, err)
-		invariant.Hold(err != nil || full || after > began, "%s ends without the record after %v", s.name, began)
+		invariant.Hold(err != nil || full || after > previous, "%s ends without the record after %v", s.name, previous)
 		if err != nil || full || len(dst)-start >= maxBytes {
 			return dst, err
 		}
@@ -113,13 +113,13 @@ func (l *Log) ForEach(after zxid.Zxid, fn func([]record.Record) error) error {
 		if err != nil || s == nil {
 			return err
 		}
-		began := after
+		previous := after
 		err = s.walk(s.cursor(from, end), after, func(recs []record.Record) (bool, error) {
 			after = recs[len(recs)-1].Zxid
 			return true, fn(recs)
 		})
 		l.release(s)
-		invariant.Hold(err != nil || after > began, "%s ends without the record after %v", s.name, began)
+		invariant.Hold(err != nil || after > previous, "%s ends without the record after %v", s.name, previous)
 		if err != nil {
 			return err
 		}

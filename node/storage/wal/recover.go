@@ -69,7 +69,7 @@ func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 // recover scans the segments before it changes any file.
 func (l *Log) recover(names []string, invalidated []*segment) (Recovered, error) {
 	scan := scanner{clean: l.o.Clean}
-	if err := scan.all(l); err != nil {
+	if err := scan.scanAll(l); err != nil {
 		return Recovered{}, err
 	}
 	l.committed = scan.committed
@@ -120,7 +120,7 @@ func (l *Log) recover(names []string, invalidated []*segment) (Recovered, error)
 		}
 		l.segs[len(l.segs)-1], scan.sealed = fresh, false
 	}
-	l.anonymous = vfs.Unlinked(l.active().f, l.path(l.active().name))
+	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
 	l.last, l.chain, l.spans = scan.last, scan.chain, scan.spans
 	if scan.sealed {

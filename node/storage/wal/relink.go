@@ -10,15 +10,15 @@ import (
 // Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost with the process.
 // Call it before every change that will be acknowledged, and then Relink (rule write-only-to-named-files).
 func (l *Log) Unlinked() bool {
-	if l.failed != nil || l.anonymous {
+	if l.failed != nil || l.noFileIdentity {
 		return false
 	}
 	active := l.active()
-	if active.name != l.checked.name {
-		l.checked.name = active.name
-		l.checked.path = l.path(active.name)
+	if active.name != l.activePath.name {
+		l.activePath.name = active.name
+		l.activePath.path = l.path(active.name)
 	}
-	return vfs.Unlinked(active.f, l.checked.path)
+	return vfs.Unlinked(active.f, l.activePath.path)
 }
 
 // NoteCutShort reports whether the active segment's file has become shorter, and notes that for Damage. Further writes would succeed,
@@ -32,8 +32,8 @@ func (l *Log) NoteCutShort() bool {
 	if !due {
 		return active.cutShort
 	}
-	if had := max(active.size, active.end); size < had {
-		l.noteDamage(active, fmt.Errorf("%s was cut from %d to %d bytes while this server had it open", active.name, had, size))
+	if expected := max(active.size, active.end); size < expected {
+		l.noteDamage(active, fmt.Errorf("%s was cut from %d to %d bytes while this server had it open", active.name, expected, size))
 		active.cutShort = true
 	}
 	active.size = max(active.size, size)
@@ -45,7 +45,8 @@ func (l *Log) NoteDeleted() {
 	l.mu.Lock()
 	older := slices.Clone(l.segs[:len(l.segs)-1])
 	l.mu.Unlock()
-	// An archive asks every second, and may have thousands of files on a network. If the listing fails, each one is looked up.
+	// A log archive calls this every second, and may have thousands of files on a network file system, so list the directory
+	// once. If that fails, each file is looked up.
 	listed, _ := l.fs.List(l.o.Dir)
 	for _, s := range older {
 		if _, found := slices.BinarySearch(listed, s.name); found {
@@ -57,7 +58,7 @@ func (l *Log) NoteDeleted() {
 }
 
 func (l *Log) isUnlinked(f vfs.File, name string) bool {
-	return !l.anonymous && vfs.Unlinked(f, l.path(name))
+	return !l.noFileIdentity && vfs.Unlinked(f, l.path(name))
 }
 
 func errUnlinked(name string) error {
@@ -93,7 +94,7 @@ func (l *Log) Relink() error {
 	l.release(old)
 	l.durable = fresh.end
 	l.sealed = false
-	l.unfinished = 0
+	l.partialWriteEnd = 0
 	return nil
 }
 

@@ -118,7 +118,7 @@ func (l *Log) rotate() error {
 	l.segs = append(l.segs, s)
 	l.mu.Unlock()
 	l.release(full)
-	l.durable, l.sealed, l.unfinished = s.end, false, 0
+	l.durable, l.sealed, l.partialWriteEnd = s.end, false, 0
 	return nil
 }
 

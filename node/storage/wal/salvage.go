@@ -38,7 +38,7 @@ func Salvage(fsys vfs.FS, dir string, fn func(record.Record) error) (damage []*C
 		}
 		base, _ := vfs.ParseNumberedName(segmentPrefix, name)
 		s := salvager{name: name, last: zxid.Zxid(base), fn: fn}
-		if err := errors.Join(s.read(patchedFile{f}, floor), f.Close()); err != nil {
+		if err := errors.Join(s.read(zeroFilledFile{f}, floor), f.Close()); err != nil {
 			return nil, err
 		}
 		if s.damage != nil {
@@ -61,7 +61,7 @@ func LastRecord(fsys vfs.FS, dir string) (zxid.Zxid, error) {
 	}
 	base, _ := vfs.ParseNumberedName(segmentPrefix, name)
 	s := salvager{name: name, last: zxid.Zxid(base), fn: func(record.Record) error { return nil }}
-	err = errors.Join(s.read(patchedFile{f}, 0), f.Close())
+	err = errors.Join(s.read(zeroFilledFile{f}, 0), f.Close())
 	return s.last, err
 }
 
@@ -176,10 +176,10 @@ func nextFrame(w *window, off int64, s header) (int64, error) {
 	return -1, nil
 }
 
-// patchedFile reads zeros in place of the sectors that the disk cannot read.
-type patchedFile struct{ vfs.File }
+// zeroFilledFile reads zeros in place of the sectors that the disk cannot read.
+type zeroFilledFile struct{ vfs.File }
 
-func (f patchedFile) ReadAt(b []byte, off int64) (int, error) {
+func (f zeroFilledFile) ReadAt(b []byte, off int64) (int, error) {
 	if n, err := f.File.ReadAt(b, off); err == nil || errors.Is(err, io.EOF) {
 		return n, err
 	}

@@ -15,7 +15,7 @@ const sectorBytes = 512
 
 // scanner reads a log from the beginning and decides whether its end is valid.
 type scanner struct {
-	clean bool
+	clean bool // see Options.Clean
 
 	last      zxid.Zxid
 	chain     uint64
@@ -30,14 +30,14 @@ type scanner struct {
 	torn      *TornTail // the removed end of the newest segment
 }
 
-// stop says where and why a segment's valid frames end.
-type stop struct {
+// scanEnd says where and why a segment's valid frames end.
+type scanEnd struct {
 	off    int64
 	reason string
 	length int64 // length of the records if the frame's header is valid, otherwise -1
 }
 
-func (sc *scanner) all(l *Log) error {
+func (sc *scanner) scanAll(l *Log) error {
 	if len(l.segs) == 0 {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (sc *scanner) all(l *Log) error {
 	for i, s := range l.segs {
 		err := l.hold(s)
 		if err == nil {
-			err = sc.segment(s, l.segs[i+1:])
+			err = sc.scanSegment(s, l.segs[i+1:])
 			l.release(s)
 		}
 		if err != nil {
@@ -58,13 +58,13 @@ func (sc *scanner) all(l *Log) error {
 	return nil
 }
 
-func (sc *scanner) segment(s *segment, later []*segment) error {
+func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 	size, err := s.f.Size()
 	if err != nil {
 		return err
 	}
 	w := &window{f: s.f, limit: size}
-	proven, st, err := sc.frames(s, w)
+	knownDurable, st, err := sc.scanFrames(s, w)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.name, err)
 	}
@@ -81,55 +81,55 @@ func (sc *scanner) segment(s *segment, later []*segment) error {
 	if sc.sealed {
 		s.end -= frameHeader // Open writes it again, because it may be in the page cache only
 	}
-	sc.maybeTorn = sc.torn != nil || s.end > max(proven, segmentHeader)
+	sc.maybeTorn = sc.torn != nil || s.end > max(knownDurable, segmentHeader)
 	return nil
 }
 
-// frames reads the valid frames of a segment in order. proven is the highest offset that
+// scanFrames reads the valid frames of a segment in order. knownDurable is the highest offset that
 // they report as durable.
-func (sc *scanner) frames(s *segment, w *window) (proven int64, st stop, err error) {
+func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st scanEnd, err error) {
 	off := int64(segmentHeader)
 	sc.sealed = false
 	for {
 		s.end, sc.count = off, 0
 		if w.limit-off < frameHeader {
-			return proven, stop{off, "the file ends", -1}, nil
+			return knownDurable, scanEnd{off, "the file ends", -1}, nil
 		}
 		b, err := w.at(off, frameHeader)
 		if err != nil {
-			return 0, stop{}, err
+			return 0, scanEnd{}, err
 		}
 		h, ok := getFrame(b, off, s.header)
 		if !ok {
-			return proven, stop{off, "no valid frame header", -1}, nil
+			return knownDurable, scanEnd{off, "no valid frame header", -1}, nil
 		}
 		sc.count = h.count
 		if h.length > w.limit-off-frameHeader {
-			return proven, stop{off, "the frame is longer than the file", w.limit - off - frameHeader}, nil
+			return knownDurable, scanEnd{off, "the frame is longer than the file", w.limit - off - frameHeader}, nil
 		}
 		body, err := w.at(off+frameHeader, int(h.length))
 		if err != nil {
-			return 0, stop{}, err
+			return 0, scanEnd{}, err
 		}
 		if h.packed {
 			if body, err = sc.blocks.unpack(body); err != nil {
-				return proven, stop{off, err.Error(), h.length}, nil
+				return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 			}
 		}
-		if err := sc.take(body, h.count); err != nil {
-			return proven, stop{off, err.Error(), h.length}, nil
+		if err := sc.addFrame(body, h.count); err != nil {
+			return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 		}
-		if !h.seal() {
-			s.noteFrame(mark{sc.recs[0].Zxid, off}, int64(frameHeader+len(body)))
+		if !h.isSeal() {
+			s.noteFrame(indexEntry{sc.recs[0].Zxid, off}, int64(frameHeader+len(body)))
 		}
-		proven, sc.sealed = max(proven, h.durable), h.seal()
+		knownDurable, sc.sealed = max(knownDurable, h.durable), h.isSeal()
 		sc.committed = max(sc.committed, h.committed)
 		off += frameHeader + h.length
 	}
 }
 
-// take adds all records of one frame to the history, or none.
-func (sc *scanner) take(body []byte, count uint32) error {
+// addFrame adds all records of one frame to the history, or none.
+func (sc *scanner) addFrame(body []byte, count uint32) error {
 	recs, err := record.DecodeAll(body, sc.recs[:0])
 	sc.recs = recs
 	if err != nil {
@@ -157,8 +157,8 @@ func (sc *scanner) take(body []byte, count uint32) error {
 
 // checkEnd decides how the newest segment ends: normally, with a torn tail, or with corruption
 // (rule damage-is-not-a-torn-tail).
-func (sc *scanner) checkEnd(s *segment, w *window, st stop) error {
-	remains, durable, err := search(w, st.off, s.header)
+func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
+	hasFrames, durable, err := search(w, st.off, s.header)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.name, err)
 	}
@@ -166,13 +166,13 @@ func (sc *scanner) checkEnd(s *segment, w *window, st stop) error {
 		return &CorruptError{s.name, st.off, sc.last, fmt.Sprintf(
 			"%s, but a later frame says that %d bytes were durable", st.reason, durable)}
 	}
-	if remains {
+	if hasFrames {
 		sc.torn = &TornTail{File: s.name, Offset: st.off, After: sc.last, Reason: st.reason, Records: sc.count}
-		if sc.torn.Doubtful, err = full(w, st); err != nil {
+		if sc.torn.Doubtful, err = fullyWritten(w, st); err != nil {
 			return fmt.Errorf("read %s: %w", s.name, err)
 		}
 	}
-	if sc.clean && (!sc.sealed || remains) {
+	if sc.clean && (!sc.sealed || hasFrames) {
 		return &CorruptError{s.name, st.off, sc.last, st.reason + ", although the shutdown was clean"}
 	}
 	return nil
@@ -180,7 +180,7 @@ func (sc *scanner) checkEnd(s *segment, w *window, st stop) error {
 
 // search looks for frames of the segment's generation from off on. It reports whether there are
 // any, valid or not, and the highest offset that valid ones report as durable.
-func search(w *window, off int64, s header) (remains bool, durable int64, err error) {
+func search(w *window, off int64, s header) (hasFrames bool, durable int64, err error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)
 	binary.LittleEndian.PutUint64(needle[4:], s.generation)
@@ -198,7 +198,7 @@ func search(w *window, off int64, s header) (remains bool, durable int64, err er
 			continue
 		}
 		off += int64(i)
-		remains = true
+		hasFrames = true
 		if w.limit-off >= frameHeader {
 			if b, err = w.at(off, frameHeader); err != nil {
 				return false, 0, err
@@ -209,7 +209,7 @@ func search(w *window, off int64, s header) (remains bool, durable int64, err er
 		}
 		off++
 	}
-	return remains, durable, nil
+	return hasFrames, durable, nil
 }
 
 // findFrame finds a frame header by its magic and its generation, which are separated by the checksum.
@@ -226,8 +226,8 @@ func findFrame(b []byte, needle [12]byte) int {
 	}
 }
 
-// full reports whether every sector of the frame at st seems to have been written.
-func full(w *window, st stop) (bool, error) {
+// fullyWritten reports whether every sector of the frame at st seems to have been written.
+func fullyWritten(w *window, st scanEnd) (bool, error) {
 	if st.length < 0 {
 		return false, nil
 	}

@@ -72,8 +72,8 @@ func readHeader(f vfs.File) (header, error) {
 	return h, nil
 }
 
-// mark is one entry of a segment's sparse index.
-type mark struct {
+// indexEntry is one entry of a segment's sparse index.
+type indexEntry struct {
 	first zxid.Zxid // the first record of the frame at off
 	off   int64
 }
@@ -86,7 +86,7 @@ type segment struct {
 	users          int      // the readers, and the writer if the segment is active
 	end            int64    // the end of the last frame
 	damage         error    // why it could not be read; nil if it could
-	index          []mark
+	index          []indexEntry
 	unindexedBytes int64 // total size of the frames since the last one in the index, including that one
 
 	// For NoteCutShort:
@@ -157,7 +157,7 @@ func segmentName(base zxid.Zxid) string { return vfs.NumberedName(segmentPrefix,
 
 // noteFrame extends the index. size is how much a reader must read of the frame: header and
 // uncompressed records, not its size on disk, which can be tiny.
-func (s *segment) noteFrame(m mark, size int64) {
+func (s *segment) noteFrame(m indexEntry, size int64) {
 	if len(s.index) == 0 || s.unindexedBytes >= indexEvery {
 		s.index, s.unindexedBytes = append(s.index, m), 0
 	}

@@ -32,7 +32,7 @@ part_test() {
     HOME="$home" USER=nobody GOPROXY="$(go env GOPROXY)" make test
 }
 
-part_lint() { make --no-print-directory lint; }
+part_lint() { GOGC=400 GOMEMLIMIT=3GiB make --no-print-directory lint; }
 
 part_exports() { make --no-print-directory exports; }
 
@@ -86,9 +86,9 @@ part_clients() {
   system_test -short -run Applications ./systemtest/applications -applications Dubbo,tooz
 }
 
-# The real clusters and the README's lines of 'make test' again, now with root and other programs, such as kazoo and zsh.
+# Those tests of 'make test' again that do more with root and other programs, such as kazoo and zsh.
 part_clusters() {
-  system_test -p 2 ./systemtest/{members,operating,recipes,released}
+  system_test -p 2 ./systemtest/{operating,recipes}
   ./test_scripts/ordered_test.sh
 }
 

@@ -97,7 +97,8 @@ func wantAll(t *testing.T, output string, want ...string) {
 
 // java returns the arguments of java for a class that compile has compiled, or that a library has.
 func java(classPath string, args ...string) []string {
-	return append([]string{"-cp", classPath, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}, args...)
+	options := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
+	return append(options, args...)
 }
 
 // compile compiles a Java program and returns its class path.

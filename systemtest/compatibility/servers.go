@@ -142,6 +142,9 @@ func StartZabkeeper(dir string, port int, c Configuration) (*Server, error) {
 // Java is processes.Java.
 func Java(jars string, flags ...string) []string { return processes.Java(jars, flags...) }
 
+// quickJava saves a short-lived JVM much processor time. These tests do not measure speed.
+var quickJava = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
+
 func newServer(kind, dir string, port int, c Configuration) (*Server, error) {
 	spec := processes.Spec{Host: cmp.Or(c.Host, "127.0.0.1"), Ports: [3]int{2: port}, Command: c.machine.Command}
 	s := processes.NewServer(c.number, dir, spec)
@@ -153,7 +156,7 @@ func newServer(kind, dir string, port int, c Configuration) (*Server, error) {
 	if kind == ZooKeeper {
 		// The servers do not remove containers and TTL nodes while answers are compared. Syncs are off:
 		// these tests never cut the power.
-		flags := slices.Concat([]string{"-Xmx3g", "-Dzookeeper.forceSync=no",
+		flags := slices.Concat(quickJava, []string{"-Xmx3g", "-Dzookeeper.forceSync=no",
 			"-Dznode.container.checkIntervalMs=86400000", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, c.Java)
 		if c.JAAS != "" {
 			flags = append(flags, "-Djava.security.auth.login.config="+filepath.Join(dir, jaasName))

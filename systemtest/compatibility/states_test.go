@@ -41,9 +41,6 @@ var setUps = []setUp{
 	{name: "TLS and a warning", secure: true},
 }
 
-// quickJava lets a JVM start with little work.
-var quickJava = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
-
 // referenceJars returns the class path of the ZooKeeper to compare with. Debian's has the libraries of the admin server and the shell.
 func referenceJars(t *testing.T) string {
 	t.Helper()
@@ -67,7 +64,6 @@ func newStage(t *testing.T, s setUp, jars string) *stage {
 	ports := processes.FreePorts(t, EnsemblePorts+2*EnsembleSize)
 	st := &stage{T: t, setUp: s, ports: ports[:EnsemblePorts]}
 	st.c.Jars = jars
-	st.c.Java = quickJava
 	st.c.Lines += "initLimit=100\nsyncLimit=20\n"
 	st.c.AdminPorts = ports[EnsemblePorts:][:EnsembleSize]
 	if s.single {
@@ -78,7 +74,7 @@ func newStage(t *testing.T, s setUp, jars string) *stage {
 	}
 	if s.readOnly {
 		st.c.Lines += "readonlymode.enabled=true\n"
-		st.c.Java = append(slices.Clip(quickJava), "-Dreadonlymode.enabled=true")
+		st.c.Java = []string{"-Dreadonlymode.enabled=true"}
 	}
 	if s.secure {
 		st.tls = t.TempDir()

@@ -49,7 +49,7 @@ func (o *official) start() {
 	processes.Must(o.t, "install", "-d", volume("datalog"), volume("logs"))
 	processes.Must(o.t, "chown", "-R", user+":"+user, volume("data"), volume("datalog"), volume("logs"))
 	all := slices.Concat(o.Enter, []string{"unshare", "--uts", "--mount", "sh", "-c", startJava, o.name, volume("etc/hosts"),
-		"setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--pdeathsig", "KILL"}, compatibility.Java("", "-Xmx128m"), []string{volume("conf-official/zoo.cfg")})
+		"setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--pdeathsig", "KILL"}, compatibility.Java("", "-Xmx128m", "-XX:TieredStopAtLevel=1"), []string{volume("conf-official/zoo.cfg")})
 	var err error
 	if o.java, err = process.Start(exec.Command(all[0], all[1:]...), o.Root+".zookeeper.log"); err != nil {
 		o.t.Fatal(err)

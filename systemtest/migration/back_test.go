@@ -52,7 +52,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 				t.Error(err)
 				return
 			}
-			c := compatibility.Configuration{Lines: observing, Jars: classes, Java: quickJava,
+			c := compatibility.Configuration{Lines: observing, Jars: classes,
 				StartTime: 5 * time.Minute} // for a copy of a million znodes
 			old[i], err = compatibility.StartZooKeeper(filepath.Join(dir, fmt.Sprint(i+1)), port, c)
 			if err != nil || !strings.Contains(old[i].Word("srvr"), "Mode: observer") {

@@ -168,7 +168,7 @@ func TestTheWayBack(t *testing.T) {
 	kept, _, _ := strings.Cut(run(t, c, "backup", "create", t.TempDir(), c.Addresses()[0]), " ")
 	dir := t.TempDir()
 	run(t, c, "backup", "zookeeper", kept, filepath.Join(dir, "data"))
-	old, err := compatibility.StartZooKeeper(dir, processes.FreePorts(t, 1)[0], compatibility.Configuration{Java: quickJava})
+	old, err := compatibility.StartZooKeeper(dir, processes.FreePorts(t, 1)[0], compatibility.Configuration{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -162,7 +162,7 @@ func newEnsembleIn(t *testing.T, dir, version string) []*compatibility.Server {
 	old, err := compatibility.StartZooKeepers(dir, processes.FreePorts(t, compatibility.EnsemblePorts),
 		compatibility.Configuration{Lines: "initLimit=20\nsyncLimit=10\nreconfigEnabled=true\n",
 			Host: "127.0.0.2", // clients cannot reach servers that only listen on 127.0.0.1
-			Jars: jars(t, version), Java: quickJava})
+			Jars: jars(t, version)})
 	t.Cleanup(func() { kill(old) })
 	if err != nil {
 		t.Fatal(err)

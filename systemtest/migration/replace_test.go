@@ -28,7 +28,7 @@ func TestReplaceStandalone(t *testing.T) {
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
 	for _, version := range []string{"", newerZooKeeper} {
 		t.Run("version "+version, func(t *testing.T) {
-			c := compatibility.Configuration{Jars: jars(t, version), Java: quickJava, Logs: version != "", Lines: "snapCount=100\n"}
+			c := compatibility.Configuration{Jars: jars(t, version), Logs: version != "", Lines: "snapCount=100\n"}
 			replaceStandalone(t, c)
 		})
 	}
@@ -118,7 +118,7 @@ func TestReplaceEnsemble(t *testing.T) {
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
 	for name, singly := range map[string]bool{"all at once": false, "one after the other": true} {
 		t.Run(name, func(t *testing.T) {
-			c := compatibility.Configuration{Host: "127.0.0.2", Jars: jars(t, newerZooKeeper), Java: quickJava,
+			c := compatibility.Configuration{Host: "127.0.0.2", Jars: jars(t, newerZooKeeper),
 				Logs: !singly, Lines: "initLimit=20\nsyncLimit=10\nsnapCount=300\n"}
 			if singly {
 				c.Places, c.Flags = compatibility.AnywhereForItself, []string{"--one-by-one=false"}

@@ -32,7 +32,7 @@ func TestSecuredEnsemble(t *testing.T) {
 		t.Fatal(err)
 	}
 	cert, ca := filepath.Join(tls, "server.pem"), filepath.Join(tls, certificates.AuthorityFile)
-	c := compatibility.Configuration{JAAS: quorumUsers, Java: quickJava,
+	c := compatibility.Configuration{JAAS: quorumUsers,
 		Lines: "initLimit=20\nsyncLimit=10\nreconfigEnabled=true\nsslQuorum=true\n" +
 			"ssl.quorum.keyStore.location=" + cert + "\nssl.quorum.trustStore.location=" + ca + "\n" +
 			"quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true\n"}

@@ -28,6 +28,7 @@ func NeedJavaClients(t testing.TB) (classPath string) {
 func Compile(t testing.TB, jars string, files ...string) (classPath string) {
 	t.Helper()
 	classes := t.TempDir()
-	Must(t, append([]string{NeedProgram(t, "javac"), "-cp", jars, "-d", classes}, files...)...)
+	javac := []string{NeedProgram(t, "javac"), "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-cp", jars, "-d", classes}
+	Must(t, append(javac, files...)...)
 	return classes + ":" + jars
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -40,12 +41,15 @@ type Image struct {
 func Need(t testing.TB) {
 	t.Helper()
 	if what := missing(); what != "" {
+		processes.Need(t, what, !slices.Contains(programs, what)) // in CI, a missing program is a failure
 		t.Skipf("skipped: no %s", what)
 	}
 }
 
+var programs = []string{"mkfs.ext4", "mount", "strace"}
+
 var missing = sync.OnceValue(func() string {
-	if what := processes.Lacking("mkfs.ext4", "mount", "strace"); what != "" {
+	if what := processes.Lacking(programs...); what != "" {
 		return what
 	}
 	devices, _ := filepath.Glob("/dev/loop[0-9]*")

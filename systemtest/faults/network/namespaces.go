@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,12 +49,15 @@ type Namespaces struct {
 func Need(t testing.TB) {
 	t.Helper()
 	if what := missing(); what != "" {
+		processes.Need(t, what, !slices.Contains(programs, what)) // in CI, a missing program is a failure
 		t.Skipf("skipped: no %s", what)
 	}
 }
 
+var programs = []string{"ip", "nft", "nsenter"}
+
 var missing = sync.OnceValue(func() string {
-	if what := processes.Lacking("ip", "nft", "nsenter"); what != "" {
+	if what := processes.Lacking(programs...); what != "" {
 		return what
 	}
 	name := fmt.Sprintf("%sp%d", namesPrefix, os.Getpid())

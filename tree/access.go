@@ -19,6 +19,11 @@ func CheckAccess(g *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 	switch operationOf(code).access {
 	case accessElsewhere:
 		return nil
+	case accessConfig:
+		if g.Allows([]byte(pathConfig), access.Write) {
+			return nil
+		}
+		return &Forbidden{}
 	case accessOfSteps:
 		index := int32(0)
 		m := wire.NewMultiReader(body)
@@ -53,7 +58,7 @@ func (s *Step) need() access.Need {
 			return access.CreateSequential
 		}
 		return access.Create
-	case accessControl, accessOfSteps, accessElsewhere: // the last two are no steps
+	case accessControl, accessOfSteps, accessConfig, accessElsewhere: // the last three are no steps
 	}
 	return access.Control
 }

@@ -15,7 +15,7 @@ func TestEveryStepAsksTheAccessRules(t *testing.T) {
 		if row.record == recordOwn || row.action == actionReap {
 			continue
 		}
-		if row.access == accessElsewhere || row.access == accessOfSteps {
+		if row.access == accessElsewhere || row.access == accessConfig || row.access == accessOfSteps {
 			t.Errorf("%s has a path, but the access rules do not apply to it", row.code)
 		}
 		s := Step{Op: row.code}

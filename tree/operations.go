@@ -68,7 +68,8 @@ const (
 	accessCreate
 	accessControl
 	accessOfSteps
-	accessElsewhere // it names no znode of a client: only operators or servers may send it, or the ACL of /zookeeper/config decides
+	accessConfig    // it counts as a change of /zookeeper/config, because a new member gets every znode
+	accessElsewhere // it names no znode of a client, and only operators or servers may send it
 )
 
 // growthType says how an operation changes Tree.Bytes, and so how the memory limit judges it.
@@ -124,7 +125,7 @@ var operations = [...]operation{
 	{wire.OpCheckCzxid, onlyInMulti, inMulti, recordCheckCzxid, actionCheckCzxid, accessRead, growthNone, replyEmpty, notAudited},
 
 	{wire.OpMulti, OpMulti, alone, recordOwn, actionOwn, accessOfSteps, growthOfSteps, replyResults, "multiOperation"},
-	{wire.OpReconfig, OpReconfig, alone, recordOwn, actionOwn, accessElsewhere, growthUnlimited, replyConfig, "reconfig"},
+	{wire.OpReconfig, OpReconfig, alone, recordOwn, actionOwn, accessConfig, growthUnlimited, replyConfig, "reconfig"},
 	// The steps of a copy were changes in another cluster.
 	{wire.OpMirror, OpMirror, alone, recordOwn, actionOwn, accessElsewhere, growthUnlimited, replyMirror, notAudited},
 	// The audit log has an entry for each ephemeral znode of a session that ends.

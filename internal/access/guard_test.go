@@ -67,7 +67,8 @@ func TestNearestRuleDecides(t *testing.T) {
 
 		{"sasl:a", "/zookeeper/quota/t", Read, ""},
 		{"sasl:a", "/zookeeper/quota/t", Create, "/zookeeper"},
-		{"sasl:a", "/zookeeper/config", Write, ""},
+		{"sasl:a", "/zookeeper/config", Read, ""},
+		{"sasl:a", "/zookeeper/config/guest-0", Create, "/zookeeper"},
 		{"sasl:a", "", Read, ""},
 		{"sasl:a", "no slash", CreateSequential, ""},
 	} {

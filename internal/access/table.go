@@ -7,11 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The paths that have rules of their own as soon as any other path has one.
-const (
-	SystemPath = "/zookeeper"
-	configPath = "/zookeeper/config"
-)
+// SystemPath has a rule of its own as soon as any other path has one.
+const SystemPath = "/zookeeper"
 
 // table finds the rules that concern a path.
 type table struct {
@@ -28,7 +25,7 @@ var sequenceNumber = regexp.MustCompile(`(a[0-9]{19}|[0-9]{10})$`)
 func newTable(list []Rule) *table {
 	t := &table{byPath: map[string]*Rule{}, below: map[string][]*Rule{}, numbered: map[string][]*Rule{}}
 	anyone := []Member{{Identity: Identity{"world", "anyone"}}}
-	system := &Rule{Path: SystemPath, Read: anyone} // otherwise anyone could set and remove quotas
+	system := &Rule{Path: SystemPath, Read: anyone} // otherwise anyone could change quotas, or invite a server
 	for i := range list {
 		rule := &list[i]
 		if rule.Path == SystemPath {
@@ -46,7 +43,6 @@ func newTable(list []Rule) *table {
 		}
 	}
 	t.add(system)
-	t.add(&Rule{Path: configPath, Write: anyone}) // its ACL protects it
 	t.root = t.byPath["/"]
 	return t
 }

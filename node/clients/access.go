@@ -112,6 +112,10 @@ func (c *Conn) checkAccess(r *request, body []byte) {
 	if guard == nil {
 		return
 	}
+	op, _ := tree.OpFor(r.op)
+	if c.managesMembers(op, body) {
+		return
+	}
 	step := tree.CheckAccess(guard, r.op, body)
 	if step == nil {
 		if guard.Refused() { // on trial
@@ -119,10 +123,14 @@ func (c *Conn) checkAccess(r *request, body []byte) {
 		}
 		return
 	}
-	op, _ := tree.OpFor(r.op)
 	r.code = wire.ErrNoAuth
 	r.body = body // so that the queue counts the memory of the refusal
 	r.forbidden = &forbiddenWrite{Refusal: guard.Take(), step: step.Index, mayExist: step.MayExist, auditName: op.AuditName()}
+}
+
+// managesMembers reports whether a write changes the members or invites a server, and comes from an operator. mu is held.
+func (c *Conn) managesMembers(op tree.Op, body []byte) bool {
+	return (op == tree.OpReconfig || isInvitation(op, body)) && c.isAdmitted(auth.Manage)
 }
 
 // settleForbidden decides on the error of a refused write in its turn, and reports the refusal. The state is locked, and mu is held.

@@ -2,6 +2,7 @@ package entrances_test
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -41,6 +42,30 @@ func TestWordListsZnodesForOperators(t *testing.T) {
 	a, _ = newTeam(t, superDigest+"operators = []")
 	if out, err := processes.Run("word", "dump", a.server.Client); err == nil || !strings.Contains(out, "needs admin rights") {
 		t.Errorf("an outsider got %q, %v", out, err)
+	}
+}
+
+// TestOnlyOperatorsLetServersIn: a server that follows gets every znode, so skip_acl must not let an outsider invite or add one.
+func TestOnlyOperatorsLetServersIn(t *testing.T) {
+	t.Parallel()
+	a, _ := newTeam(t, superDigest+"skip_acl = true\noperators = []")
+	if out, err := processes.Run("node", "invite", "--server", a.server.Client); err == nil {
+		t.Errorf("an outsider got the token %q", out)
+	}
+	if _, err := a.member.Create(a.Context(), "/zookeeper/config/guest-0", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNoAuth) {
+		t.Errorf("an outsider creates the znode of a guest: %v", err)
+	}
+	ports := processes.FreePorts(t, 2)
+	observer := fmt.Sprintf("server.9=127.0.0.1:%d:%d:observer", ports[0], ports[1])
+	change := client.Reconfig{Joining: []string{observer}, IfConfig: client.AnyConfig}
+	if _, _, err := a.member.Reconfig(a.Context(), change); !errors.Is(err, client.ErrNoAuth) {
+		t.Errorf("an outsider adds a member: %v", err)
+	}
+
+	a, _ = newTeam(t, superDigest)
+	processes.Must(t, processes.Binary, "node", "invite", "--server", a.server.Client)
+	if _, _, err := a.member.Reconfig(a.Context(), change); err != nil {
+		t.Errorf("an operator adds a member: %v", err)
 	}
 }
 

@@ -46,7 +46,8 @@ func (c *Config) AccessRules() (*access.Rules, error) {
 	return access.New(rules), nil
 }
 
-// accessFile collects the mistakes in a file of access rules. They never quote an identity with a password or its hash.
+// accessFile collects the mistakes in a file of access rules. Their messages never quote an identity that contains a
+// password or its hash.
 type accessFile struct {
 	c        *Config
 	lines    []string
@@ -76,13 +77,13 @@ func (f *accessFile) decode(text []byte) (tables map[string]any) {
 		}
 	}
 	_, err := toml.Decode(string(text), &tables)
-	if at, ok := errors.AsType[toml.ParseError](err); ok {
-		line := f.lines[min(max(at.Position.Line, 1), len(f.lines))-1]
+	if parseErr, ok := errors.AsType[toml.ParseError](err); ok {
+		line := f.lines[min(max(parseErr.Position.Line, 1), len(f.lines))-1]
 		fix := ruleExample + `, and write lists like write = ["sasl:kafka"]`
 		if oddity := textfile.Oddity(line); oddity != "" {
 			fix = "the line has " + oddity
 		}
-		f.add(at.Position.Line, "", at.Message, fix)
+		f.add(parseErr.Position.Line, "", parseErr.Message, fix)
 		return nil
 	}
 	if err != nil {
@@ -92,8 +93,8 @@ func (f *accessFile) decode(text []byte) (tables map[string]any) {
 	return tables
 }
 
-// lineOf returns the number of the first line from this one on that has one of the texts, because the decoder does not report lines.
-// If there is none, it returns from.
+// lineOf returns the number of the first line, starting at from, that contains one of the texts. It is needed because the
+// decoder does not report lines. If there is no such line, it returns from.
 func (f *accessFile) lineOf(from int, texts ...string) int {
 	for i := max(from, 1); i <= len(f.lines); i++ {
 		line := f.lines[i-1]
@@ -142,7 +143,8 @@ func (f *accessFile) rule(path string, value any) access.Rule {
 	return rule
 }
 
-// wrongRulePath also refuses valid paths that are probably not meant, because such a rule would silently protect nothing.
+// wrongRulePath returns what is wrong with the path of a rule and how to fix it, or "" if nothing is. It also refuses valid
+// paths that are probably typing errors, because such a rule would silently protect nothing.
 func wrongRulePath(path string) (what, fix string) {
 	switch oddity := textfile.Oddity(path); {
 	case wire.CheckPath([]byte(path)) != wire.OK:

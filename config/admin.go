@@ -20,23 +20,23 @@ type Admin struct {
 // finishAdmin handles the keys of ZooKeeper's admin server, which is off by default, as in ZooKeeper 3.10. It
 // uses the servers' certificates, as in ZooKeeper.
 func (z *zooCfg) finishAdmin() {
-	a, h := &z.c.Admin, &z.c.AdminTLS
+	admin, https := &z.config.Admin, &z.config.AdminTLS
 	if port := z.values["admin.serverPort"]; port.key != nil && z.values["admin.enableServer"].key == nil {
 		z.warn(port.property, "no effect, because the admin server is off by default, as in ZooKeeper 3.10", "write admin.enableServer=true")
 	}
-	if !z.has("admin.enableServer") || !z.is("admin.enableServer") {
+	if !z.has("admin.enableServer") || !z.isOn("admin.enableServer") {
 		return
 	}
 	if url := z.values["admin.commandURL"]; url.key != nil {
-		a.Commands = url.value
+		admin.Commands = url.value
 		if !strings.HasPrefix(url.value, "/") || strings.Trim(url.value, "/") == "" {
 			z.problem(url.property, "not a path", "write a path like /commands")
 		}
 	}
 	port, host := "8080", strings.Trim(z.text("admin.serverAddress"), "[]")
 	if p := z.values["admin.serverPort"]; p.key != nil {
-		port = fmt.Sprint(p.read)
-		if !portNumber(port, 0) {
+		port = fmt.Sprint(p.parsed)
+		if !isPortNumber(port, 0) {
 			z.problem(p.property, "not a port", "write a number from 1 to 65535")
 			return
 		}
@@ -44,16 +44,16 @@ func (z *zooCfg) finishAdmin() {
 	if host == "0.0.0.0" {
 		host = ""
 	}
-	a.Address = net.JoinHostPort(host, port)
-	a.Snapshot, a.Restore = z.is("admin.snapshot.enabled"), z.is("admin.restore.enabled")
-	if !z.is("admin.forceHttps") && !z.is("admin.portUnification") {
+	admin.Address = net.JoinHostPort(host, port)
+	admin.Snapshot, admin.Restore = z.isOn("admin.snapshot.enabled"), z.isOn("admin.restore.enabled")
+	if !z.isOn("admin.forceHttps") && !z.isOn("admin.portUnification") {
 		return
 	}
-	h.Certificates, h.Address, h.Clients = z.c.ServerTLS.Certificates, a.Address, "none"
-	if z.is("admin.needClientAuth") {
-		h.Clients = "need"
+	https.Certificates, https.Address, https.Clients = z.config.ServerTLS.Certificates, admin.Address, "none"
+	if z.isOn("admin.needClientAuth") {
+		https.Clients = "need"
 	}
-	if z.is("admin.forceHttps") {
-		a.Address = ""
+	if z.isOn("admin.forceHttps") {
+		admin.Address = ""
 	}
 }

@@ -33,7 +33,7 @@ type X509 struct {
 	SuperUser string `toml:"super_user"` // subject of the super user's certificate
 }
 
-// Known reports whether ACLs may contain sasl identities.
+// Known reports whether the scheme sasl is enabled, so that ACLs may contain its identities.
 func (s *SASL) Known() bool {
 	return s.Enabled || len(s.Users) > 0 || s.JAASFile != "" || s.Keytab != ""
 }
@@ -53,7 +53,7 @@ func (s *SASL) Passwords() map[string]string {
 	return users
 }
 
-// loadUsers adds what JAASFile has. properties are those of Java's command line, if there is one.
+// loadUsers adds the users or the keytab from JAASFile. properties are those of Java's command line, if there is one.
 func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaProperties) (warnings Problems, err error) {
 	if s.JAASFile == "" {
 		return nil, nil
@@ -73,7 +73,7 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaPrope
 	}
 	var p Problems
 	for _, user := range slices.Sorted(maps.Keys(users)) {
-		if _, twice := s.Users[user]; twice {
+		if _, duplicate := s.Users[user]; duplicate {
 			p.add(s.JAASFile, 0, userOption+user, "this user is also in sasl.users", "remove one of them")
 		}
 	}
@@ -82,7 +82,7 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaPrope
 	}
 	maps.Copy(s.Users, users)
 	for _, user := range slices.Sorted(maps.Keys(login.oldPasswords)) {
-		if _, twice := s.OldPasswords[user]; twice {
+		if _, duplicate := s.OldPasswords[user]; duplicate {
 			p.add(s.JAASFile, 0, oldUserOption+user, "this user is also in sasl.old_passwords", "remove one of them")
 		}
 	}
@@ -96,17 +96,17 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaPrope
 // checkAuthentication finds contradictions between the settings. line returns the line of a key.
 func (c *Config) checkAuthentication(file string, line func(key string) int, p *Problems) {
 	add := func(key, value, what, fix string) { p.add(file, line(key), value, what, fix) }
-	known := []string{"ip"}
+	schemes := []string{"ip"}
 	for _, s := range []struct {
-		scheme string
-		is     bool
+		scheme  string
+		enabled bool
 	}{{"digest", c.DigestEnabled}, {"sasl", c.SASL.Known()}, {"x509", c.X509.Enabled}} {
-		if s.is {
-			known = append(known, s.scheme)
+		if s.enabled {
+			schemes = append(schemes, s.scheme)
 		}
 	}
 	for _, scheme := range c.EnforceAuth {
-		what, fix := "unknown authentication scheme", "use one of "+strings.Join(known, ", ")
+		what, fix := "unknown authentication scheme", "use one of "+strings.Join(schemes, ", ")
 		switch scheme {
 		case "sasl":
 			what, fix = "sasl is enforced, but there are no users", "set sasl.users or sasl.jaas_file"
@@ -117,7 +117,7 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 		case "ensemble":
 			what, fix = "scheme ensemble provides no identity, so no client could do anything", "remove it"
 		}
-		if !slices.Contains(known, scheme) {
+		if !slices.Contains(schemes, scheme) {
 			add("enforce_auth", scheme, what, fix)
 		}
 	}
@@ -129,8 +129,8 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 		add("sasl.allow_failed", "sasl.allow_failed = true", "failed logins cannot be allowed while sasl is enforced",
 			"remove one of the settings")
 	}
-	if k := &c.SASL; k.Keytab != "" && (k.Principal == "" || k.JAASFile == "" && !strings.Contains(k.Principal, "@")) {
-		add("sasl.keytab", "sasl.principal = "+k.Principal, "sasl.keytab needs the server's principal",
+	if sasl := &c.SASL; sasl.Keytab != "" && (sasl.Principal == "" || sasl.JAASFile == "" && !strings.Contains(sasl.Principal, "@")) {
+		add("sasl.keytab", "sasl.principal = "+sasl.Principal, "sasl.keytab needs the server's principal",
 			"write it like zookeeper/host.example.org@EXAMPLE.ORG")
 	}
 	for _, user := range slices.Sorted(maps.Keys(c.SASL.Users)) {

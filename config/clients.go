@@ -44,9 +44,9 @@ func (c *Config) validateReplay(p *Problems) {
 
 // validateThrottle checks that the bucket has enough tokens for every kind of connection.
 func (c *Config) validateThrottle(p *Problems) {
-	n := &c.ConnectionThrottle
-	if dearest := max(n.GlobalWeight, n.LocalWeight, n.RenewWeight); n.WeightEnabled && n.Tokens > 0 &&
-		n.Tokens < dearest {
+	throttle := &c.ConnectionThrottle
+	if heaviest := max(throttle.GlobalWeight, throttle.LocalWeight, throttle.RenewWeight); throttle.WeightEnabled && throttle.Tokens > 0 &&
+		throttle.Tokens < heaviest {
 		p.add("", 0, "connection_throttle.tokens",
 			"less than the weight of one session, so some clients could never connect",
 			"make it at least as large as the largest weight")

@@ -12,16 +12,17 @@ import (
 // numbers and durations, and the tag choices limits texts.
 type Config struct {
 	ID       uint32 `toml:"id" range:"1,2147483647"`
-	Numbered bool   // the file sets id
+	Numbered bool   // the settings file sets id
 	Data     string `toml:"data"`
 	// DynamicFile is the file in which a zoo.cfg keeps the members. The server updates it when they
 	// change. Empty for none.
 	DynamicFile string
-	DynamicText string // what the file had when it was read
-	ServerZero  bool   // a zoo.cfg calls the server wire.NumberOfZero 0
+	DynamicText string // the content of DynamicFile when it was read
+	ServerZero  bool   // a zoo.cfg has a server 0, which is wire.NumberOfZero here
 	// DataLogDir is where a new server keeps its log; empty for the data directory.
 	DataLogDir string
-	// PurgeInterval is how often old files of ZooKeeper may be removed, as long as the server has a ZooKeeper's place; 0 for never.
+	// PurgeInterval is how often ZooKeeper's old files may be removed while the server stands in for a ZooKeeper; 0 for
+	// never.
 	PurgeInterval time.Duration
 	// Nodes is the path of the node table; empty for a standalone server. Load resolves it against
 	// the directory of the file.
@@ -156,6 +157,6 @@ func Standalone(id uint32) *Table {
 
 // SessionTimeouts returns the limits of session timeouts, with the defaults that depend on the tick
 // time.
-func (c *Config) SessionTimeouts() (least, most time.Duration) {
+func (c *Config) SessionTimeouts() (shortest, longest time.Duration) {
 	return cmp.Or(c.MinSessionTimeout, 2*c.TickTime), cmp.Or(c.MaxSessionTimeout, 20*c.TickTime)
 }

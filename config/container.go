@@ -20,12 +20,13 @@ type Container struct {
 	Own      string // path of the operator's own zoo.cfg; if it exists, it replaces Text
 	Data     string // the data directory
 	Log      string // directory of the log, if it is not the data directory
-	Number   string // content of the file myid, if that does not exist yet; empty if the server lines tell
+	Number   string // content of the file myid, if that does not exist yet; empty to derive it from the server lines
 	LogLevel string // empty for the default
 	User     int    // user ID that owns the volumes and runs the server
 	Warnings Problems
 
-	// LogWithData is set if Log is only where ZooKeeper had its logs, and may not outlive the container. A new log then goes to Data.
+	// LogWithData is set if Log is only where ZooKeeper kept its logs, and may not outlive the container. A new log is then
+	// created in Data.
 	LogWithData bool
 
 	origins []string // the variable that each line of Text comes from
@@ -46,17 +47,17 @@ func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 	return append(slices.Clone(c.Warnings), warnings...), err
 }
 
-// FromEnvironment translates the environment of the official ZooKeeper image, of Confluent's, or of Bitnami's if
-// bitnami is set or one of its variables is present. A variable NAME_FILE names a file with the value of NAME; read
-// returns its content. It goes by the names of variables alone; see ChooseContainer.
+// FromEnvironment translates the environment of the official ZooKeeper image, of Confluent's, or of Bitnami's if bitnami is
+// set or one of its variables is present. A variable NAME_FILE names a file with the value of NAME; read returns its
+// content. It chooses the image only by the names of the variables; see ChooseContainer.
 func FromEnvironment(environment []string, bitnami bool, read func(string) ([]byte, error)) (*Container, error) {
 	e, err := readEnvironment(environment, read)
 	if err != nil {
 		return nil, err
 	}
-	e.setPlace(e.imageByNames(bitnami))
+	e.useDirectoriesOf(e.imageByNames(bitnami))
 	e.honorsVariable = func(string, string) bool { return true }
-	c, err := e.translate(e.place)
+	c, err := e.translate(e.dirImage)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func FromEnvironment(environment []string, bitnami bool, read func(string) ([]by
 }
 
 func readEnvironment(environment []string, read func(string) ([]byte, error)) (*containerEnvironment, error) {
-	e := &containerEnvironment{values: map[string]string{}, known: map[string]bool{}}
+	e := &containerEnvironment{values: map[string]string{}, recognized: map[string]bool{}}
 	for _, line := range environment {
 		if name, value, _ := strings.Cut(line, "="); !serviceVariable.MatchString(line) {
 			e.values[name] = value
@@ -75,7 +76,7 @@ func readEnvironment(environment []string, read func(string) ([]byte, error)) (*
 		if !isFile || file == "" || !strings.HasPrefix(name, "ZOO_") {
 			continue
 		}
-		if strings.HasSuffix(base, "STORE") || slices.Contains(needlessVariables, name) { // the name of the file is the value
+		if strings.HasSuffix(base, "STORE") || slices.Contains(jvmOnlyVariables, name) { // the name of the file is the value
 			continue
 		}
 		text, err := read(file)
@@ -83,7 +84,7 @@ func readEnvironment(environment []string, read func(string) ([]byte, error)) (*
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		e.values[base] = strings.TrimRight(string(text), "\r\n")
-		e.known[name] = true
+		e.recognized[name] = true
 	}
 	return e, nil
 }
@@ -99,13 +100,15 @@ func (e *containerEnvironment) imageByNames(bitnami bool) *image {
 	return officialImage
 }
 
-// imageNote is in the written file. It tells later starts whose variables apply, because the directory may be that of another image.
-func imageNote(i *image) string { return "# The variables are those of " + i.name + "." }
+// imageNote returns a comment for the generated file. It tells later starts which image's variables apply, because the
+// directory may be that of another image.
+func imageNote(img *image) string { return "# The variables are those of " + img.name + "." }
 
-// translate reads the variables of an image. It also returns a container with an error, which has the directories.
-func (e *containerEnvironment) translate(i *image) (c *Container, err error) {
-	e.raw([]string{"# Written at every start from the container's environment.", imageNote(i)}, "")
-	switch i {
+// translate converts the variables of an image to settings. Even with an error it returns a container, so that the caller
+// learns the directories.
+func (e *containerEnvironment) translate(img *image) (c *Container, err error) {
+	e.raw([]string{"# Written at every start from the container's environment.", imageNote(img)}, "")
+	switch img {
 	case bitnamiImage:
 		c, err = e.bitnami()
 	case confluentImage:
@@ -116,7 +119,7 @@ func (e *containerEnvironment) translate(i *image) (c *Container, err error) {
 	c.Text = e.text.String()
 	c.origins = e.origins
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
-		if strings.HasPrefix(name, "ZOO_") && !e.known[name] && !slices.Contains(needlessVariables, name) {
+		if strings.HasPrefix(name, "ZOO_") && !e.recognized[name] && !slices.Contains(jvmOnlyVariables, name) {
 			c.Warnings.add("$"+name, 0, "", "unknown variable: it has no effect", "correct or remove it")
 		}
 	}
@@ -126,31 +129,32 @@ func (e *containerEnvironment) translate(i *image) (c *Container, err error) {
 // serviceVariable matches variables that Kubernetes sets for services, such as one with the name zookeeper-client.
 var serviceVariable = regexp.MustCompile(`^\w+(_SERVICE_HOST|_SERVICE_PORT\w*|_PORT_\d+_\w+)=|^\w+=(tcp|udp|sctp)://`)
 
-// needlessVariables are about logs, users and memory of the JVM.
-var needlessVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG4J_PROP", "ZOO_USER", "ZOO_HEAP_SIZE", "ZOO_HC_TIMEOUT",
+// jvmOnlyVariables have no effect here and cause no warning. They are about the JVM's logs, users, memory and directories.
+var jvmOnlyVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG4J_PROP", "ZOO_USER", "ZOO_HEAP_SIZE", "ZOO_HC_TIMEOUT",
 	"ZOO_LOG_FILE", "ZOO_BASE_DIR", "ZOO_VOLUME_DIR", "ZOO_BIN_DIR", "ZOO_DEFAULT_CONF_DIR", "ZOO_CONF_FILE",
 	"ZOO_CONF_DIR", "ZOO_DATA_DIR", "ZOO_DAEMON_USER", "ZOO_DAEMON_GROUP", "ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"}
 
 // containerEnvironment translates environment variables into a zoo.cfg.
 type containerEnvironment struct {
-	values  map[string]string
-	known   map[string]bool // the image has this variable
-	text    strings.Builder
-	origins []string // by line
+	values     map[string]string
+	recognized map[string]bool // the variables that the translation has recognized
+	text       strings.Builder
+	origins    []string // for each line of text, the variable that it comes from
 
-	place     *image // whose directories the server uses
+	dirImage  *image // the image whose directories the server uses
 	data, log string // those directories; log is "" to keep the log with the data
-	// honorsVariable decides whether a directory that a variable names, but the image ignores, replaces the usual one.
+	// honorsVariable decides whether to use the directory that a variable names instead of the usual one, although the
+	// original image ignores that variable.
 	honorsVariable func(named, usual string) bool
 }
 
-// setPlace chooses the image whose directories the server uses.
-func (e *containerEnvironment) setPlace(place *image) {
-	e.place = place
-	e.data = place.data
-	e.log = place.log
-	if place == officialImage {
-		e.data = cmp.Or(e.values["ZOO_DATA_DIR"], place.data)
+// useDirectoriesOf chooses the image whose directories the server uses.
+func (e *containerEnvironment) useDirectoriesOf(dirImage *image) {
+	e.dirImage = dirImage
+	e.data = dirImage.data
+	e.log = dirImage.log
+	if dirImage == officialImage {
+		e.data = cmp.Or(e.values["ZOO_DATA_DIR"], dirImage.data)
 	}
 }
 
@@ -159,7 +163,7 @@ func (e *containerEnvironment) hasAny(names []string) bool {
 }
 
 func (e *containerEnvironment) get(name, fallback string) string {
-	e.known[name] = true
+	e.recognized[name] = true
 	return cmp.Or(e.values[name], fallback)
 }
 

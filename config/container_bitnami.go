@@ -69,23 +69,23 @@ func (e *containerEnvironment) bitnami() (*Container, error) {
 	}
 	c.LogLevel = map[string]string{"ALL": "trace", "TRACE": "trace", "DEBUG": "debug", "WARN": "warn", "ERROR": "error",
 		"FATAL": "error", "OFF": "error"}[e.get("ZOO_LOG_LEVEL", "")]
-	// They have an effect only together with others.
+	// These variables have an effect only together with others, so do not report them as unknown.
 	for _, name := range []string{"ZOO_ADMIN_SERVER_ADDRESS", "ZOO_ADMIN_SERVER_PORT_NUMBER",
 		"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS"} {
-		e.known[name] = true
+		e.recognized[name] = true
 	}
 	return c, err
 }
 
-// list splits a list as Bitnami's image does.
-func list(s string) []string {
+// splitBitnamiList splits a list as Bitnami's image does.
+func splitBitnamiList(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(";, \t\n", r) })
 }
 
 // bitnamiServers translates ZOO_SERVERS: a list of host:port:port or host:port:port::NUMBER. Servers
 // without a number are numbered in order. A single server is standalone.
 func (e *containerEnvironment) bitnamiServers() {
-	servers := list(e.get("ZOO_SERVERS", ""))
+	servers := splitBitnamiList(e.get("ZOO_SERVERS", ""))
 	if len(servers) < 2 {
 		return
 	}
@@ -114,7 +114,7 @@ func (e *containerEnvironment) bitnamiTLS() {
 		switch on := e.isYes(side.variable + "ENABLE"); {
 		case !on:
 			for _, v := range append(settings, port) {
-				e.known[v.name] = true
+				e.recognized[v.name] = true
 			}
 			continue
 		case side.key == "ssl.":
@@ -135,7 +135,7 @@ func (e *containerEnvironment) bitnamiUsers(c *Container) error {
 	if !e.isYes("ZOO_ENABLE_AUTH") {
 		return nil
 	}
-	users, passwords := list(e.get("ZOO_SERVER_USERS", "")), list(e.get("ZOO_SERVER_PASSWORDS", ""))
+	users, passwords := splitBitnamiList(e.get("ZOO_SERVER_USERS", "")), splitBitnamiList(e.get("ZOO_SERVER_PASSWORDS", ""))
 	if len(users) == 0 || len(users) != len(passwords) {
 		return fmt.Errorf("ZOO_ENABLE_AUTH: ZOO_SERVER_USERS has %d users, but ZOO_SERVER_PASSWORDS has %d "+
 			"passwords; give every user one", len(users), len(passwords))

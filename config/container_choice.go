@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// This file decides which of ZooKeeper's images a container takes the place of; see docs/decisions/0038.
+// This file decides which of ZooKeeper's images a container replaces; see docs/decisions/0038.
 
-// ContainerFiles shows ChooseContainer the files of a container.
+// ContainerFiles gives ChooseContainer access to the files of a container.
 type ContainerFiles struct {
 	Read func(file string) ([]byte, error)
 	// Mounted reports whether a directory is the mount point of a volume.
@@ -36,72 +36,75 @@ var (
 	confluentImage = &image{"Confluent's image", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log",
 		[]string{"/var/lib/zookeeper", "/var/lib/zookeeper/data"}}
 
-	// images has the official one last, because its volumes prove the least: this program's image declares them, too.
+	// images has the official one last, because its volumes are the weakest evidence: zabkeeper's own image declares them,
+	// too.
 	images = []*image{bitnamiImage, confluentImage, officialImage}
 )
 
 // layout is one way to run a container: with the variables of an image, and usually in the directories of the same one.
 type layout struct {
 	*Container
-	image      *image // whose variables apply
-	place      *image // whose directories the server uses
-	data, log  string // in effect, after a zoo.cfg and the variables for extra settings
-	hasFile    bool   // the operator's own zoo.cfg exists
-	own, any   bool   // data holds this server's data; data or log holds any
-	unnamedLog bool   // an earlier version has put this server's log where the operator has not asked for it
-	used       map[string]bool
-	err        error // the variables are invalid for this image
+	image                  *image          // the image whose variables apply
+	dirImage               *image          // the image whose directories the server uses
+	data, log              string          // the directories in effect, after applying a zoo.cfg and the variables for extra settings
+	hasZooCfg              bool            // the operator's own zoo.cfg exists
+	hasOwnData, hasAnyData bool            // hasOwnData: data has this server's data; hasAnyData: data or log has its or ZooKeeper's
+	unnamedLog             bool            // an earlier version has put this server's log in a directory that the operator has not named
+	used                   map[string]bool // the variables that this layout obeys
+	err                    error           // the variables are invalid for this image
 }
 
-// containerChoice has what ChooseContainer knows.
+// containerChoice holds the input of ChooseContainer.
 type containerChoice struct {
-	files  ContainerFiles
-	values map[string]string
-	read   map[string]bool // variables that name files
+	files         ContainerFiles
+	values        map[string]string
+	fileVariables map[string]bool // the NAME_FILE variables whose files were read
 }
 
-// ChooseContainer is FromEnvironment for a container that may have variables of several images. Data decides which image
-// it stands for; without data, the list of servers, a zoo.cfg and the volumes do. It returns an error instead of a
-// container that would start empty beside data, or without its servers, logins or encryption. It changes nothing.
+// ChooseContainer is like FromEnvironment, for a container that may have variables of several images. Existing data decides
+// which image it replaces. Without data, the list of servers, a zoo.cfg and the volumes decide. It returns an error if the
+// server would start empty although there is data elsewhere, or would start without its servers, logins or encryption. It
+// changes nothing.
 func ChooseContainer(environment []string, files ContainerFiles) (*Container, error) {
 	e, err := readEnvironment(environment, files.Read)
 	if err != nil {
 		return nil, err
 	}
-	ch := &containerChoice{files: files, values: e.values, read: e.known}
-	named := e.imageByNames(ch.hasVolume(bitnamiImage))
-	l, err := ch.withData(named)
+	ch := &containerChoice{files: files, values: e.values, fileVariables: e.recognized}
+	suggested := e.imageByNames(ch.hasVolume(bitnamiImage))
+	chosen, err := ch.withData(suggested)
 	if err != nil {
 		return nil, err
 	}
-	if l == nil {
-		l = ch.withoutData(named)
+	if chosen == nil {
+		chosen = ch.withoutData(suggested)
 	}
-	if err := ch.checkNamedDirectory(l, named); err != nil {
+	if err := ch.checkNamedDirectory(chosen, suggested); err != nil {
 		return nil, err
 	}
-	// Earlier versions went by the names alone. Where that led to data, the server still starts, with warnings.
-	established := l.image == named && l.place == named && l.any
-	if err := ch.checkVariables(l, established); err != nil {
+	// Earlier versions chose the image only by the names of the variables. If that choice has data, the server still starts,
+	// with warnings.
+	alreadyInUse := chosen.image == suggested && chosen.dirImage == suggested && chosen.hasAnyData
+	if err := ch.checkVariables(chosen, alreadyInUse); err != nil {
 		return nil, err
 	}
-	if l.err != nil {
-		return nil, l.err
+	if chosen.err != nil {
+		return nil, chosen.err
 	}
-	if err := ch.checkVolumes(l); err != nil {
+	if err := ch.checkVolumes(chosen); err != nil {
 		return nil, err
 	}
-	return l.Container, ch.checkOtherPlaces(l)
+	return chosen.Container, ch.checkOtherDirectories(chosen)
 }
 
 // checkVolumes returns an error if the operator has added a volume that would stay empty, and warns of a log outside of volumes.
 func (ch *containerChoice) checkVolumes(l *layout) error {
-	if l.place == officialImage && l.image != officialImage && l.data != l.image.data && ch.hasVolume(l.image) {
+	if l.dirImage == officialImage && l.image != officialImage && l.data != l.image.data && ch.hasVolume(l.image) {
 		return fmt.Errorf("the data is in %s, which may be an anonymous volume, and not in the new volume for %s; "+
 			"remove the new volume, and keep the data in named volumes at %[1]s and /datalog", l.data, l.image.data)
 	}
 	switch {
-	case l.LogWithData && l.own: // the server no longer needs that directory
+	case l.LogWithData && l.hasOwnData: // the server no longer needs that directory
 	case ch.lacksLogVolume(l):
 		l.Warnings.add("", 0, l.log, "the log is in no volume, so the data is lost when the container is replaced", "mount a volume there")
 	case l.unnamedLog && ch.files.Mounted(l.log):
@@ -113,9 +116,9 @@ func (ch *containerChoice) checkVolumes(l *layout) error {
 
 // checkNamedDirectory returns an error if a layout would take over the data in another image's directory, although the operator
 // has named a different one. Outside of a container, that data belongs to another server.
-func (ch *containerChoice) checkNamedDirectory(l *layout, named *image) error {
+func (ch *containerChoice) checkNamedDirectory(l *layout, suggested *image) error {
 	dir := ch.values["ZOO_DATA_DIR"]
-	if named != officialImage || l.image == officialImage || l.hasFile || !l.any {
+	if suggested != officialImage || l.image == officialImage || l.hasZooCfg || !l.hasAnyData {
 		return nil
 	}
 	if dir == "" || path.Clean(dir) == officialImage.data || path.Clean(dir) == l.data {
@@ -124,8 +127,8 @@ func (ch *containerChoice) checkNamedDirectory(l *layout, named *image) error {
 	return fmt.Errorf("%s holds data, but ZOO_DATA_DIR names %s, where clients would find an empty tree; correct it, or remove that volume", l.data, dir)
 }
 
-func (ch *containerChoice) hasVolume(i *image) bool {
-	return slices.ContainsFunc(i.volumes, ch.files.Mounted)
+func (ch *containerChoice) hasVolume(img *image) bool {
+	return slices.ContainsFunc(img.volumes, ch.files.Mounted)
 }
 
 // lacksLogVolume reports whether the data directory of a layout outlives the container, but the directory of its log does not.
@@ -143,7 +146,7 @@ func (ch *containerChoice) inVolume(dir string) bool {
 	return false
 }
 
-// hasData reports whether a directory has data. checkOtherPlaces reports one that cannot be read.
+// hasData reports whether a directory has data. checkOtherDirectories reports one that cannot be read.
 func (ch *containerChoice) hasData(dir string) bool {
 	if dir == "" {
 		return false
@@ -158,14 +161,14 @@ func (ch *containerChoice) holdsOwnLog(dir string) bool {
 	return err == nil
 }
 
-// layout translates the variables of an image, for the directories of place. An existing log is found where it is. A new one stays with
-// the data, unless the operator has named its place, by a setting or a volume. A volume at /datalog proves nothing: this program's
-// image declares it, so the runtime mounts a throw-away one.
-func (ch *containerChoice) layout(i, place *image) *layout {
-	l := ch.layoutWithLog(i, place, place.log)
-	withData := ch.layoutWithLog(i, place, "")
-	named := l.hasFile || l.log == withData.log || place != officialImage && !ch.lacksLogVolume(l)
-	if named {
+// layout translates the variables of img, using the directories of dirImage. An existing log stays where it is. A new one
+// goes with the data, unless the operator has chosen its directory with a setting or a volume. A volume at /datalog does not
+// count: zabkeeper's image declares it, so the runtime always mounts an anonymous one there.
+func (ch *containerChoice) layout(img, dirImage *image) *layout {
+	l := ch.layoutWithLog(img, dirImage, dirImage.log)
+	withData := ch.layoutWithLog(img, dirImage, "")
+	logDirChosen := l.hasZooCfg || l.log == withData.log || dirImage != officialImage && !ch.lacksLogVolume(l)
+	if logDirChosen {
 		return l
 	}
 	if ch.holdsOwnLog(l.log) {
@@ -180,21 +183,21 @@ func (ch *containerChoice) layout(i, place *image) *layout {
 }
 
 // layoutWithLog is layout with a default for the directory of the log, which is "" to keep the log with the data.
-func (ch *containerChoice) layoutWithLog(i, place *image, log string) *layout {
-	e := &containerEnvironment{values: ch.values, known: maps.Clone(ch.read)}
-	e.setPlace(place)
+func (ch *containerChoice) layoutWithLog(img, dirImage *image, log string) *layout {
+	e := &containerEnvironment{values: ch.values, recognized: maps.Clone(ch.fileVariables)}
+	e.useDirectoriesOf(dirImage)
 	e.log = log
 	e.honorsVariable = func(named, usual string) bool {
-		return ch.hasData(named) || !ch.hasData(usual) && !ch.hasVolume(place)
+		return ch.hasData(named) || !ch.hasData(usual) && !ch.hasVolume(dirImage)
 	}
-	l := &layout{image: i, place: place}
-	l.Container, l.err = e.translate(i)
-	l.used = e.known
+	l := &layout{image: img, dirImage: dirImage}
+	l.Container, l.err = e.translate(img)
+	l.used = e.recognized
 	text := []byte(l.Text)
 	if l.Own != "" {
 		if own, err := ch.files.Read(l.Own); err == nil {
 			text = own
-			l.hasFile = true
+			l.hasZooCfg = true
 		}
 	}
 	for _, p := range parseProperties(text) {
@@ -206,23 +209,23 @@ func (ch *containerChoice) layoutWithLog(i, place *image, log string) *layout {
 		}
 	}
 	if l.data != "" {
-		l.own, _, _ = ch.files.Holds(l.data)
+		l.hasOwnData, _, _ = ch.files.Holds(l.data)
 	}
-	l.any = ch.hasData(l.data) || ch.hasData(l.log)
+	l.hasAnyData = ch.hasData(l.data) || ch.hasData(l.log)
 	return l
 }
 
-// layoutIn returns the layout for the data in the directories of an image. That has the variables of another image if this
-// server has run there with them, and some of them are still set.
-func (ch *containerChoice) layoutIn(place, named *image) *layout {
-	l := ch.layout(place, place)
-	if !l.own || l.hasFile {
+// layoutIn returns the layout for the data in the directories of an image. That layout uses the variables of another image
+// if this server has run there with them, and some of them are still set.
+func (ch *containerChoice) layoutIn(dirImage, suggested *image) *layout {
+	l := ch.layout(dirImage, dirImage)
+	if !l.hasOwnData || l.hasZooCfg {
 		return l
 	}
-	wanted := ch.imageWithoutData(named)
-	for _, i := range append([]*image{wanted}, images...) { // a variable that was added since may suggest another image
-		moved := ch.layout(i, place)
-		inUse := i == wanted || slices.ContainsFunc(ch.ignoredBy(l), func(name string) bool { return moved.used[name] })
+	wanted := ch.imageWithoutData(suggested)
+	for _, img := range append([]*image{wanted}, images...) { // a variable that was added since may suggest another image
+		moved := ch.layout(img, dirImage)
+		inUse := img == wanted || slices.ContainsFunc(ch.ignoredBy(l), func(name string) bool { return moved.used[name] })
 		if inUse && ch.hasRun(moved) {
 			return moved
 		}
@@ -237,18 +240,18 @@ func (ch *containerChoice) hasRun(l *layout) bool {
 }
 
 // withData returns the layout that has data, or nil if there is none.
-func (ch *containerChoice) withData(named *image) (*layout, error) {
-	first := ch.layoutIn(named, named)
-	if first.own {
+func (ch *containerChoice) withData(suggested *image) (*layout, error) {
+	first := ch.layoutIn(suggested, suggested)
+	if first.hasOwnData {
 		return ch.preferFile(first), nil
 	}
 	var found []*layout
 	if ch.hasData(first.data) {
 		found = append(found, first)
 	}
-	for _, place := range images {
-		l := ch.layoutIn(place, named)
-		if place == named || !ch.hasData(l.data) {
+	for _, dirImage := range images {
+		l := ch.layoutIn(dirImage, suggested)
+		if dirImage == suggested || !ch.hasData(l.data) {
 			continue
 		}
 		same := slices.IndexFunc(found, func(f *layout) bool { return f.data == l.data })
@@ -263,7 +266,7 @@ func (ch *containerChoice) withData(named *image) (*layout, error) {
 		return nil, nil //nolint:nilnil // there need not be any
 	case len(found) == 1:
 		return found[0], nil
-	case found[0] == first && ch.onlyVariablesOf(first) && !slices.ContainsFunc(found, func(l *layout) bool { return l.own }):
+	case found[0] == first && ch.onlyVariablesOf(first) && !slices.ContainsFunc(found, func(l *layout) bool { return l.hasOwnData }):
 		return first, nil
 	}
 	return nil, fmt.Errorf("both %s and %s hold data, and the variables (%s) do not tell which is meant; remove one of the volumes",
@@ -272,24 +275,24 @@ func (ch *containerChoice) withData(named *image) (*layout, error) {
 
 // hasMoreEvidence reports whether l has more evidence than another layout with the same data: a zoo.cfg, or else an earlier run.
 func (ch *containerChoice) hasMoreEvidence(l, other *layout) bool {
-	if other.hasFile {
+	if other.hasZooCfg {
 		return false
 	}
-	if l.hasFile {
+	if l.hasZooCfg {
 		return true
 	}
 	return ch.hasRun(l) && !ch.hasRun(other)
 }
 
-// preferFile returns the layout of another image if its zoo.cfg has put the data where l has found it. A server that had run with
-// the variables of l would have written its settings.
+// preferFile returns the layout of another image if that image's zoo.cfg names the directory in which l has found the data.
+// It does so only if l's generated settings are missing, because a server that had run with l would have written them.
 func (ch *containerChoice) preferFile(l *layout) *layout {
 	_, err := ch.files.Read(path.Join(l.Data, l.File))
-	if l.hasFile || !errors.Is(err, fs.ErrNotExist) {
+	if l.hasZooCfg || !errors.Is(err, fs.ErrNotExist) {
 		return l
 	}
-	for _, i := range images {
-		if other := ch.layout(i, i); other.hasFile && other.data == l.data {
+	for _, img := range images {
+		if other := ch.layout(img, img); other.hasZooCfg && other.data == l.data {
 			return other
 		}
 	}
@@ -309,30 +312,30 @@ func (ch *containerChoice) hasBitnamiSetting() bool {
 	return slices.ContainsFunc(bitnamiOnly, func(name string) bool { return name != anonymousLogin && ch.values[name] != "" })
 }
 
-// imageWithoutData returns whose variables a new server obeys.
-func (ch *containerChoice) imageWithoutData(named *image) *image {
-	if ch.layout(named, named).hasFile {
-		return named
+// imageWithoutData returns the image whose variables a new server obeys.
+func (ch *containerChoice) imageWithoutData(suggested *image) *image {
+	if ch.layout(suggested, suggested).hasZooCfg {
+		return suggested
 	}
-	for _, i := range images {
-		if ch.layout(i, i).hasFile {
-			return i
+	for _, img := range images {
+		if ch.layout(img, img).hasZooCfg {
+			return img
 		}
 	}
-	if i, _ := ch.serverList(named); i != nil {
-		return i
+	if img, _ := ch.serverList(suggested); img != nil {
+		return img
 	}
 	if ch.hasOfficialLine() {
 		return officialImage
 	}
-	if named == bitnamiImage && !ch.hasBitnamiSetting() && ch.values[extraSettings] != "" && ch.values["ZOO_SERVERS"] == "" {
+	if suggested == bitnamiImage && !ch.hasBitnamiSetting() && ch.values[extraSettings] != "" && ch.values["ZOO_SERVERS"] == "" {
 		return officialImage
 	}
 	e := containerEnvironment{values: ch.values}
 	if ch.hasVolume(confluentImage) && !ch.hasVolume(bitnamiImage) && e.hasAny(confluentOnly) {
 		return confluentImage
 	}
-	return named
+	return suggested
 }
 
 // hasOfficialLine reports whether ZOO_SERVERS is in the notation of the official image, which Bitnami's refuses.
@@ -341,19 +344,19 @@ func (ch *containerChoice) hasOfficialLine() bool {
 }
 
 // withoutData returns the layout of a new server. Its data goes to a volume if there is one.
-func (ch *containerChoice) withoutData(named *image) *layout {
-	i := ch.imageWithoutData(named)
-	l := ch.layout(i, i)
-	if l.hasFile || l.data != i.data || l.any || i != officialImage && ch.hasVolume(i) {
+func (ch *containerChoice) withoutData(suggested *image) *layout {
+	img := ch.imageWithoutData(suggested)
+	l := ch.layout(img, img)
+	if l.hasZooCfg || l.data != img.data || l.hasAnyData || img != officialImage && ch.hasVolume(img) {
 		return l
 	}
-	for _, place := range images {
-		if !ch.hasVolume(place) {
+	for _, dirImage := range images {
+		if !ch.hasVolume(dirImage) {
 			continue
 		}
 		// Variables or a zoo.cfg may name other directories for that image, in which a later start would look.
-		moved := ch.layout(i, place)
-		if usual := ch.layout(place, place); !usual.hasFile && usual.data == moved.data {
+		moved := ch.layout(img, dirImage)
+		if usual := ch.layout(dirImage, dirImage); !usual.hasZooCfg && usual.data == moved.data {
 			return moved
 		}
 	}
@@ -370,7 +373,7 @@ func (ch *containerChoice) serverList(preferred *image) (*image, string) {
 		return confluentImage, "ZOOKEEPER_SERVERS"
 	case strings.Count(servers, "=") > 1:
 		return officialImage, "ZOO_SERVERS"
-	case !strings.Contains(servers, "=") && len(list(servers)) > 1:
+	case !strings.Contains(servers, "=") && len(splitBitnamiList(servers)) > 1:
 		return bitnamiImage, "ZOO_SERVERS"
 	case confluent:
 		return confluentImage, "ZOOKEEPER_SERVERS"
@@ -385,11 +388,11 @@ var serverLine = regexp.MustCompile(`(^|\s)server\.\d+=`)
 // imageVariables returns the variables that belong to one of the images, and have an effect there.
 func (ch *containerChoice) imageVariables() (names []string) {
 	var layouts []*layout
-	for _, i := range images {
-		layouts = append(layouts, ch.layout(i, i))
+	for _, img := range images {
+		layouts = append(layouts, ch.layout(img, img))
 	}
 	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
-		if ch.values[name] == "" || slices.Contains(needlessVariables, name) {
+		if ch.values[name] == "" || slices.Contains(jvmOnlyVariables, name) {
 			continue
 		}
 		if name == anonymousLogin || slices.ContainsFunc(layouts, func(l *layout) bool { return l.used[name] }) {
@@ -409,19 +412,19 @@ var securityVariable = regexp.MustCompile(`^(ZOO_(ENABLE_(QUORUM_)?AUTH|TLS_\w+_
 	`^ZOOKEEPER_SECURE_CLIENT_PORT=|(?i:(require_?client_?sasl_?auth|enforce[._]auth[._]enabled|sslQuorum)=true|secureClientPort=)`)
 
 // checkVariables returns an error if a layout ignores variables that name the servers or protect them. It warns of others.
-func (ch *containerChoice) checkVariables(l *layout, established bool) error {
+func (ch *containerChoice) checkVariables(l *layout, alreadyInUse bool) error {
 	refuse := func(name string) error {
 		return fmt.Errorf("%s is written for another image, but this container takes the place of %s, with its data in %s; "+
 			"remove the variable, or write it as that image expects it", name, l.image.name, l.data)
 	}
-	if other, name := ch.serverList(l.image); other != nil && other != l.image && !l.hasFile && !established {
+	if other, name := ch.serverList(l.image); other != nil && other != l.image && !l.hasZooCfg && !alreadyInUse {
 		return refuse(name)
 	}
-	if l.image == bitnamiImage && ch.hasOfficialLine() && !l.hasFile && !established {
+	if l.image == bitnamiImage && ch.hasOfficialLine() && !l.hasZooCfg && !alreadyInUse {
 		return refuse("ZOO_SERVERS")
 	}
 	for _, name := range ch.ignoredBy(l) {
-		if securityVariable.MatchString(name+"="+ch.values[name]) && !established {
+		if securityVariable.MatchString(name+"="+ch.values[name]) && !alreadyInUse {
 			return refuse(name)
 		}
 		l.Warnings = slices.DeleteFunc(l.Warnings, func(p Problem) bool { return p.File == "$"+name })
@@ -430,13 +433,13 @@ func (ch *containerChoice) checkVariables(l *layout, established bool) error {
 	return nil
 }
 
-// checkOtherPlaces returns an error if a layout has no data, while another directory that an image uses may have some. If both
+// checkOtherDirectories returns an error if a layout has no data, while another directory that an image uses may have some. If both
 // have data, it warns.
-func (ch *containerChoice) checkOtherPlaces(l *layout) error {
+func (ch *containerChoice) checkOtherDirectories(l *layout) error {
 	var dirs []string
-	for _, i := range images {
-		other := ch.layout(i, i)
-		dirs = append(dirs, i.data, i.log, other.Data, other.Log, other.data, other.log)
+	for _, img := range images {
+		other := ch.layout(img, img)
+		dirs = append(dirs, img.data, img.log, other.Data, other.Log, other.data, other.log)
 	}
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
@@ -445,13 +448,13 @@ func (ch *containerChoice) checkOtherPlaces(l *layout) error {
 		}
 		own, zooKeepers, err := ch.files.Holds(dir)
 		switch {
-		case err != nil && !l.any && ch.isUnrelated(dir, l):
+		case err != nil && !l.hasAnyData && ch.isUnrelated(dir, l):
 			l.Warnings.add("", 0, dir, "this directory cannot be read, and the server starts without data in "+l.data,
 				"if it holds this server's data, stop the server, move "+l.data+" away and correct the permissions")
-		case err != nil && !l.any:
+		case err != nil && !l.hasAnyData:
 			return fmt.Errorf("%s has no data, and it is unknown whether %s has some: %w", l.data, dir, err)
 		case !own && !zooKeepers:
-		case !l.any:
+		case !l.hasAnyData:
 			return fmt.Errorf("%s holds data, but the settings (%s) name %s, where clients would find an empty tree; "+
 				"correct them, or remove that volume", dir, ch.sourceOf(l), l.data)
 		default:
@@ -465,15 +468,15 @@ func (ch *containerChoice) checkOtherPlaces(l *layout) error {
 // isUnrelated reports whether nothing suggests that dir has the data of a layout: the operator has named another directory, and dir is
 // only the default of an image without a volume. For example, Debian's ZooKeeper has the same path as Confluent's image.
 func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
-	if l.image != officialImage || l.data == l.place.data { // for the other images, data in their default wins over a variable
+	if l.image != officialImage || l.data == l.dirImage.data { // for the other images, data in their default wins over a variable
 		return false
 	}
 	if dir == officialImage.data || dir == officialImage.log { // always volumes, because this program's image declares them
 		return true
 	}
-	for _, i := range images {
-		if dir == i.data || dir == i.log {
-			return !ch.hasVolume(i) && !ch.files.Mounted(dir)
+	for _, img := range images {
+		if dir == img.data || dir == img.log {
+			return !ch.hasVolume(img) && !ch.files.Mounted(dir)
 		}
 	}
 	return false
@@ -481,7 +484,7 @@ func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
 
 // sourceOf returns what has named the directories of a layout.
 func (ch *containerChoice) sourceOf(l *layout) string {
-	if l.hasFile {
+	if l.hasZooCfg {
 		return l.Own
 	}
 	return strings.Join(append(ch.imageVariables(), "ZOO_DATA_DIR"), ", ")

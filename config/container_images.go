@@ -55,7 +55,7 @@ func (e *containerEnvironment) official() *Container {
 	return c
 }
 
-// confluentOnly are variables of which Confluent's image needs one.
+// confluentOnly are variables that identify Confluent's image, which needs at least one of them.
 var confluentOnly = []string{"ZOOKEEPER_CLIENT_PORT", "ZOOKEEPER_SECURE_CLIENT_PORT", "ZOOKEEPER_SERVERS"}
 
 const confluentPrefix = "ZOOKEEPER_"

@@ -17,9 +17,9 @@ func (h *HTTPS) Effective(clients *Certificates) *Certificates {
 	if h.Certificate != "" {
 		return &h.Certificates
 	}
-	with := *clients
-	with.Clients = h.Clients
-	return &with
+	effective := *clients
+	effective.Clients = h.Clients
+	return &effective
 }
 
 func (c *Config) validateHTTPS(p *Problems) {
@@ -37,11 +37,12 @@ func (c *Config) validateHTTPS(p *Problems) {
 
 const prometheusClass = "write metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 
-// portWithoutProvider returns a port that ZooKeeper ignores, or "" if it cannot be used. That must not keep the server from starting.
+// portWithoutProvider handles a metrics port that ZooKeeper ignores because the Prometheus provider is not set. It returns
+// the port, or "" if it cannot be used. Either way it only warns, so that the server still starts.
 func (z *zooCfg) portWithoutProvider(key string, usable bool) string {
 	switch v := z.values[key]; {
 	case v.value == "":
-	case usable && portNumber(v.value, 0):
+	case usable && isPortNumber(v.value, 0):
 		z.warn(v.property, "this server obeys it, but ZooKeeper only with the Prometheus provider", prometheusClass)
 		return v.value
 	default:
@@ -53,7 +54,7 @@ func (z *zooCfg) portWithoutProvider(key string, usable bool) string {
 // finishMetrics handles the keys of ZooKeeper's Prometheus provider.
 func (z *zooCfg) finishMetrics() {
 	const ssl = "metricsProvider.ssl."
-	c := &z.c.HTTPTLS
+	httpTLS := &z.config.HTTPTLS
 	port, https, host := z.text("metricsProvider.httpPort"), z.text("metricsProvider.httpsPort"),
 		strings.Trim(z.text("metricsProvider.httpHost"), "[]")
 	class := z.values["metricsProvider.className"]
@@ -63,14 +64,14 @@ func (z *zooCfg) finishMetrics() {
 		z.warn(class.property, "unsupported class: it gets no metrics", prometheusClass)
 	}
 	if !prometheus {
-		certified := z.text(ssl+"keyStore.location") != "" || z.c.TLS.Certificate != ""
-		port, https = z.portWithoutProvider("metricsProvider.httpPort", true), z.portWithoutProvider("metricsProvider.httpsPort", certified)
+		hasCertificate := z.text(ssl+"keyStore.location") != "" || z.config.TLS.Certificate != ""
+		port, https = z.portWithoutProvider("metricsProvider.httpPort", true), z.portWithoutProvider("metricsProvider.httpsPort", hasCertificate)
 		if port == "" && https == "" {
 			return
 		}
 	}
 	for _, key := range []string{"metricsProvider.httpPort", "metricsProvider.httpsPort"} {
-		if v := z.values[key]; prometheus && v.value != "" && !portNumber(v.value, 0) {
+		if v := z.values[key]; prometheus && v.value != "" && !isPortNumber(v.value, 0) {
 			z.problem(v.property, "not a port", "write a number from 1 to 65535")
 			return
 		}
@@ -78,24 +79,24 @@ func (z *zooCfg) finishMetrics() {
 	if port == "" && https == "" {
 		port = "7000"
 	}
-	need, asked := z.values[ssl+"need.client.auth"].read, z.values[ssl+"clientAuth"].read
+	need, clientAuth := z.values[ssl+"need.client.auth"].parsed, z.values[ssl+"clientAuth"].parsed
 	switch {
-	case need == true, need == nil && prometheus, asked == "need": // ZooKeeper's default is true
-		c.Clients = "need"
-	case z.values[ssl+"want.client.auth"].read == true, asked == "want":
-		c.Clients = "want"
+	case need == true, need == nil && prometheus, clientAuth == "need": // ZooKeeper's default is true
+		httpTLS.Clients = "need"
+	case z.values[ssl+"want.client.auth"].parsed == true, clientAuth == "want":
+		httpTLS.Clients = "want"
 	default:
-		c.Clients = "none"
+		httpTLS.Clients = "none"
 	}
-	c.PasswordFile, c.TrustedPasswordFile = z.text(ssl+"keyStore.passwordPath"), z.text(ssl+"trustStore.passwordPath")
-	c.Certificate, c.Password = z.text(ssl+"keyStore.location"), z.text(ssl+"keyStore.password")
-	c.Trusted, c.TrustedPassword = z.text(ssl+"trustStore.location"), z.text(ssl+"trustStore.password")
-	z.protocols(&c.Certificates, ssl, https != "")
-	locate(z.file, c.paths())
+	httpTLS.PasswordFile, httpTLS.TrustedPasswordFile = z.text(ssl+"keyStore.passwordPath"), z.text(ssl+"trustStore.passwordPath")
+	httpTLS.Certificate, httpTLS.Password = z.text(ssl+"keyStore.location"), z.text(ssl+"keyStore.password")
+	httpTLS.Trusted, httpTLS.TrustedPassword = z.text(ssl+"trustStore.location"), z.text(ssl+"trustStore.password")
+	z.protocols(&httpTLS.Certificates, ssl, https != "")
+	locate(z.file, httpTLS.paths())
 	if port != "" {
-		z.c.HTTPAddress = net.JoinHostPort(host, port)
+		z.config.HTTPAddress = net.JoinHostPort(host, port)
 	}
 	if https != "" {
-		c.Address = net.JoinHostPort(host, https)
+		httpTLS.Address = net.JoinHostPort(host, https)
 	}
 }

@@ -30,10 +30,10 @@ type jaasLogin struct {
 
 // jaasModule is a login module of a section.
 type jaasModule struct {
-	class   string
-	line    int
-	options map[string]string
-	twice   []string // options that a later one has replaced
+	class    string
+	line     int
+	options  map[string]string
+	repeated []string // options that a later one has replaced
 }
 
 // missingSectionError is the error for a JAAS file without the section, or without users in it. ZooKeeper's servers accept such
@@ -73,7 +73,7 @@ func readJAAS(name, section string, text []byte, properties javaProperties) (*ja
 				login.oldPasswords[user] = password
 			}
 		}
-		for _, key := range m.twice {
+		for _, key := range m.repeated {
 			if strings.HasPrefix(key, userOption) {
 				login.warnings.add(name, m.line, key, "this user appears twice, and has the later password", "remove one of them")
 			}
@@ -103,13 +103,13 @@ func parseJAAS(name, section string, text []byte, properties javaProperties) (mo
 	p.Init(bytes.NewReader(text))
 	p.Mode = scanner.ScanIdents | scanner.ScanStrings | scanner.ScanComments | scanner.SkipComments
 	p.Whitespace |= 1 << '\f'
-	p.IsIdentRune = func(r rune, _ int) bool { return jaasWord(r) }
-	p.Error = func(*scanner.Scanner, string) {} // the parser notices by itself
+	p.IsIdentRune = func(r rune, _ int) bool { return isJAASWordRune(r) }
+	p.Error = func(*scanner.Scanner, string) {} // the parser reports errors itself
 	found := false
 	for p.next(); p.token != "" && len(p.problems) == 0; p.next() {
 		wanted, line := p.token == section, p.line
 		p.inside = true
-		p.want("{")
+		p.expect("{")
 		if wanted && found {
 			p.problems.add(name, line, section, "this section appears twice", "remove one of them")
 		}
@@ -145,7 +145,7 @@ func (p *jaasParser) section(wanted bool) (modules []jaasModule) {
 		p.next() // required, requisite, sufficient or optional
 		for p.next(); len(p.problems) == 0 && !p.is(";"); p.next() {
 			key := p.token
-			p.want("=")
+			p.expect("=")
 			p.next()
 			if wanted && len(p.problems) == 0 {
 				p.option(&m, key)
@@ -155,7 +155,7 @@ func (p *jaasParser) section(wanted bool) (modules []jaasModule) {
 			modules = append(modules, m)
 		}
 	}
-	p.want(";")
+	p.expect(";")
 	return modules
 }
 
@@ -167,8 +167,8 @@ func (p *jaasParser) option(m *jaasModule, key string) {
 		p.problems.add(p.file, p.line, key, "the value has a ${property} that is not defined",
 			"write the value itself, or define the property with -D on Java's command line")
 	}
-	if _, twice := m.options[key]; twice {
-		m.twice = append(m.twice, key)
+	if _, repeated := m.options[key]; repeated {
+		m.repeated = append(m.repeated, key)
 	}
 	if m.options == nil {
 		m.options = map[string]string{}
@@ -178,8 +178,8 @@ func (p *jaasParser) option(m *jaasModule, key string) {
 
 func (p *jaasParser) is(token string) bool { return !p.quoted && p.token == token }
 
-// want reads the next token and reports a problem if it is a different one.
-func (p *jaasParser) want(token string) {
+// expect reads the next token and reports a problem if it is a different one.
+func (p *jaasParser) expect(token string) {
 	if p.next(); !p.is(token) && len(p.problems) == 0 {
 		p.reportToken(fmt.Sprintf("%q is missing here", token))
 	}
@@ -209,7 +209,7 @@ func (p *jaasParser) next() {
 	}
 }
 
-func jaasWord(r rune) bool {
+func isJAASWordRune(r rune) bool {
 	return r == '.' || r == '_' || r == '-' || r == '$' || r == '*' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' ||
 		r >= 'A' && r <= 'Z' || r >= 0xa0
 }

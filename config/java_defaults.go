@@ -21,14 +21,15 @@ func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 	if dir != debianDirectory || e.client || e.withoutDefaults {
 		return files
 	}
-	if _, err := e.script(filepath.Join(dir, debianEnvironment)); err == nil {
+	if _, err := e.readScript(filepath.Join(dir, debianEnvironment)); err == nil {
 		return append(files, debianDefaults)
 	}
 	return slices.Insert(files, 0, debianDefaults)
 }
 
-// evaluateServer is evaluate for a server. The file debianDefaults may add and change settings, but it cannot remove one, nor keep
-// the server from starting because it is no shell script: systemd has another syntax, and reads it as root.
+// evaluateServer is like evaluate, for a server. The file debianDefaults may add and change settings, but it cannot remove
+// one. If it is not a readable shell script, the server still starts: systemd accepts another syntax, and reads the file as
+// root.
 func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
 	if e.directory() != debianDirectory {
 		return e.evaluate(true)
@@ -47,14 +48,14 @@ func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript
 	return append(all, e.removedByDefaults(plain, all)...), skipped, nil
 }
 
-// ignoreDefaults goes on without debianDefaults, and notes the settings that the file seems to have.
+// ignoreDefaults continues without debianDefaults, and records the required logins that the file seems to have as ignored.
 func (e *javaEnvironment) ignoreDefaults(evalErr *shellscript.Error) {
 	e.withoutDefaults = true
 	const fix = "write it as a shell script that the server's user can read, or let the service pass its variables to the server"
-	e.notes.add(evalErr.File, evalErr.Line, shownCommand(evalErr.Text), "the server ignores "+debianDefaults+": "+evalErr.Why, fix)
-	text, _ := e.script(debianDefaults) // the note says if it cannot be read
+	e.warnings.add(evalErr.File, evalErr.Line, shownCommand(evalErr.Text), "the server ignores "+debianDefaults+": "+evalErr.Why, fix)
+	text, _ := e.readScript(debianDefaults) // the note says if it cannot be read
 	for _, p := range apparentOptions(debianDefaults, text) {
-		if asksForProtection(p) {
+		if requiresLogin(p) {
 			e.ignored = append(e.ignored, ignoredOption{property: p, why: "the server cannot evaluate this file", fix: fix})
 		}
 	}
@@ -69,12 +70,12 @@ func (e *javaEnvironment) removedByDefaults(plain, all []property) (removed []pr
 			continue
 		}
 		value, kept := after[p.key]
-		turnedOff := asksForProtection(p) && !strings.EqualFold(value, "true")
+		turnedOff := requiresLogin(p) && !strings.EqualFold(value, "true")
 		if kept && !turnedOff {
 			continue
 		}
 		removed = append(removed, p)
-		e.notes.add(p.file, p.line, p.shown(), "this option applies, although "+debianDefaults+" replaces it", "remove it, or write it there, too")
+		e.warnings.add(p.file, p.line, p.shown(), "this option applies, although "+debianDefaults+" replaces it", "remove it, or write it there, too")
 	}
 	return removed
 }

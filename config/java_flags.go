@@ -25,8 +25,9 @@ var (
 		"KAFKA_OPTS", "EXTRA_ARGS"}
 )
 
-// variables returns the variables that have Java's options, of which later ones win, and those of the other start script. Kafka's
-// settings are in zookeeper.properties. The link zkServer.sh, which sets ZOOBINDIR, may be given such a file, too.
+// variables returns the variables with Java's options, of which later ones win: own for the start script in use, and others
+// for the other one (ZooKeeper's or Kafka's). A file named *.properties means Kafka. If the link zkServer.sh, which sets
+// ZOOBINDIR, is given such a file, both sets apply.
 func (e *javaEnvironment) variables() (own, others []string) {
 	if e.client {
 		return clientVariables, nil
@@ -55,17 +56,17 @@ type javaEnvironment struct {
 	lookUp func(string) (string, bool)
 	// withoutStores is set as long as nothing needs the options that name key and trust stores. Their values may then be unknown.
 	withoutStores bool
-	written       []property // the lines of zoocfg
+	zooCfgLines   []property // the lines of zoocfg
 	// withoutDefaults leaves debianDefaults out.
 	withoutDefaults bool
 	// withoutFiles leaves all shell files out.
 	withoutFiles bool
 	lenient      bool // see Launch
 
-	files, texts []string // that were read
+	files, texts []string // the files that were read, and their contents
 	// ignored are settings in variables that do not reach this ZooKeeper, and why.
-	ignored []ignoredOption
-	notes   Problems // warnings about debianDefaults and zkEnv.sh
+	ignored  []ignoredOption
+	warnings Problems // warnings about debianDefaults and zkEnv.sh
 }
 
 type ignoredOption struct {
@@ -85,7 +86,7 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 	if !e.withoutFiles {
 		all = append(all, e.readZkEnv()...)
 	}
-	warnings = e.notes
+	warnings = e.warnings
 	if skipped != nil {
 		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
 			"if the server needs their effect, run them before it starts")
@@ -96,7 +97,7 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 			continue
 		}
 		report := &warnings
-		if asksForProtection(o.property) && !e.isWritten(o.property) && !o.harmless {
+		if requiresLogin(o.property) && !e.isInZooCfg(o.property) && !o.harmless {
 			report = &mistakes
 		}
 		report.add(o.file, o.line, o.shown(), o.why, o.fix)
@@ -120,15 +121,15 @@ func explainEvalError(evalErr *shellscript.Error) Problems {
 	return Problems{{evalErr.File, evalErr.Line, shownCommand(evalErr.Text), evalErr.Why, fix}}
 }
 
-// asksForProtection reports whether an option makes logins mandatory.
-func asksForProtection(p property) bool {
+// requiresLogin reports whether an option makes logins mandatory.
+func requiresLogin(p property) bool {
 	name := strings.TrimPrefix(p.key, "-D"+flagPrefix)
 	return (name == "sessionRequireClientSASLAuth" || name == "enforce.auth.enabled") && strings.EqualFold(p.value, "true")
 }
 
-// isWritten reports whether the zoo.cfg gives an option's setting the same value.
-func (e *javaEnvironment) isWritten(option property) (same bool) {
-	for _, p := range e.written {
+// isInZooCfg reports whether the zoo.cfg gives an option's setting the same value.
+func (e *javaEnvironment) isInZooCfg(option property) (same bool) {
+	for _, p := range e.zooCfgLines {
 		if "-D"+flagPrefix+p.key == option.key {
 			same = strings.EqualFold(p.value, option.value)
 		}
@@ -140,7 +141,7 @@ func (e *javaEnvironment) isWritten(option property) (same bool) {
 // It leaves mistakes that depend on the content of that file to LoadZooCfg, so the values for Java's trust store may be incomplete.
 func JavaSettings(zoocfg string) (map[string]string, error) { return Launch{}.JavaSettings(zoocfg) }
 
-// JavaSettings is the function of that name for a server that a script starts.
+// JavaSettings is like the function JavaSettings, for a server that a script starts.
 func (l Launch) JavaSettings(zoocfg string) (map[string]string, error) {
 	e := l.java(zoocfg)
 	e.withoutStores = true
@@ -151,7 +152,7 @@ func (l Launch) JavaSettings(zoocfg string) (map[string]string, error) {
 	return settingsOf(all), nil
 }
 
-// shownCommand returns how messages quote a piece of a script. They do not show passwords.
+// shownCommand returns a piece of a script for quoting in a message, or "" if it may contain a password.
 func shownCommand(text string) string {
 	if lower := strings.ToLower(text); strings.Contains(lower, "pass") || strings.Contains(lower, "digest") {
 		return ""
@@ -162,7 +163,7 @@ func shownCommand(text string) string {
 // evaluate returns the options and the first command that was not run, or why the settings cannot be evaluated.
 func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
 	outcomes, err := e.outcomes(unsetIsEmpty)
-	if failed, is := errors.AsType[*shellscript.Error](err); is {
+	if failed, ok := errors.AsType[*shellscript.Error](err); ok {
 		return nil, nil, failed
 	}
 	first := outcomes[0]
@@ -214,7 +215,7 @@ func (e *javaEnvironment) outcomes(unsetIsEmpty bool) ([]*shellscript.Outcome, e
 		known = unsetIsEmpty && !slices.Contains(startScriptVariables, name)
 		return value, set, known || slices.Contains(own, name) || slices.Contains(others, name)
 	}
-	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.script, Stat: os.Stat}, files...)
+	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.readScript, Stat: os.Stat}, files...)
 }
 
 // StartScriptVariable returns a variable as ZooKeeper's start script has it after reading the files beside a zoo.cfg, such as
@@ -245,8 +246,8 @@ func (l Launch) Variable(zoocfg, name string) (string, error) {
 	return value, nil
 }
 
-// script reads a file, and keeps it to find the lines of options.
-func (e *javaEnvironment) script(file string) ([]byte, error) {
+// readScript reads a file, and keeps it to find the lines of options.
+func (e *javaEnvironment) readScript(file string) ([]byte, error) {
 	if i := slices.Index(e.files, file); i >= 0 {
 		return []byte(e.texts[i]), nil
 	}
@@ -260,7 +261,8 @@ func (e *javaEnvironment) script(file string) ([]byte, error) {
 // options returns the command line of an outcome, or why a part that could be a setting is unknown. It notes what is ignored.
 func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalErr *shellscript.Error) {
 	own, others := e.variables()
-	// A server without a script may have been Kafka's, whatever the name of its file. One that has run with 0.4.0 had no such login.
+	// A server that no script has started may have been Kafka's, whatever its file is called, so an ignored login is a
+	// mistake. In lenient mode it is harmless, because the server has already run with 0.4.0, which ignored it too.
 	bin, _ := e.lookUp("ZOOBINDIR")
 	ignore := func(name, why, fix string) {
 		harmless := e.lenient || bin != "" && !isJVMVariable(name)
@@ -294,57 +296,58 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 
 // optionsOf returns the options in a variable, and in the files that they name.
 func (e *javaEnvironment) optionsOf(o *shellscript.Outcome, name string) (all []property, evalErr *shellscript.Error) {
-	wrong := func(err error) *shellscript.Error {
+	variableError := func(err error) *shellscript.Error {
 		return &shellscript.Error{Place: shellscript.Place{File: "$" + name}, Why: err.Error()}
 	}
 	words := strings.Fields(o.Value(name))
 	if isJVMVariable(name) {
 		var err error
 		if words, err = splitJavaOptions(o.Value(name)); err != nil {
-			return nil, wrong(err)
+			return nil, variableError(err)
 		}
 	}
 	for _, word := range words {
-		known, cause := o.Unknown(word)
-		if cause != nil && !e.isForJava(known) {
+		resolved, cause := o.Unknown(word)
+		if cause != nil && !e.isJVMOption(resolved) {
 			if evalErr := cannotEvaluate(cause); !isJVMVariable(name) || !e.tolerate(evalErr) {
 				return nil, evalErr
 			}
 			continue
 		}
 		p := property{file: "$" + name}
-		p.key, p.value, _ = strings.Cut(known, "=")
-		for _, piece := range []string{p.key, known} {
+		p.key, p.value, _ = strings.Cut(resolved, "=")
+		for _, piece := range []string{p.key, resolved} {
 			for i, text := range e.texts {
 				if before, _, found := strings.Cut(text, piece); found {
 					p.file, p.line = e.files[i], strings.Count(before, "\n")+1
 				}
 			}
 		}
-		more, err := e.optionsIn(known, false)
-		if err != nil && !e.tolerate(wrong(err)) {
-			return nil, wrong(err)
+		more, err := e.optionsIn(resolved, false)
+		if err != nil && !e.tolerate(variableError(err)) {
+			return nil, variableError(err)
 		}
 		all = append(append(all, p), more...)
 	}
 	return all, nil
 }
 
-// tolerate notes a warning instead of an error if the reading is lenient, and reports whether it has.
+// tolerate turns an error into a warning in lenient mode, and reports whether it has done so.
 func (e *javaEnvironment) tolerate(evalErr *shellscript.Error) bool {
 	if !e.lenient {
 		return false
 	}
 	note := explainEvalError(evalErr)[0]
 	note.What += "; the server starts without it, as version 0.4.0 did"
-	if !slices.Contains(e.notes, note) {
-		e.notes = append(e.notes, note)
+	if !slices.Contains(e.warnings, note) {
+		e.warnings = append(e.warnings, note)
 	}
 	return true
 }
 
-// isForJava reports whether an option that begins with this text cannot be a setting, whatever follows.
-func (e *javaEnvironment) isForJava(beginning string) bool {
+// isJVMOption reports whether an option that begins with this text is certainly for the JVM itself and not a setting,
+// whatever follows.
+func (e *javaEnvironment) isJVMOption(beginning string) bool {
 	key, _, complete := strings.Cut(beginning, "=")
 	switch {
 	case strings.HasPrefix(beginning, "@"), strings.HasPrefix(beginning, optionsFile):
@@ -385,8 +388,8 @@ func isSetting(option string) bool {
 	if defined && strings.HasPrefix(name, javaTrustKey) {
 		return true
 	}
-	key := zooNamed(strings.TrimPrefix(name, flagPrefix))
-	return defined && key != nil && key.effectHere.needless == ""
+	key := zooKeyNamed(strings.TrimPrefix(name, flagPrefix))
+	return defined && key != nil && key.effect.needless == ""
 }
 
 // settingsOf returns the options that can have an effect on this server.
@@ -400,7 +403,7 @@ func (z *zooCfg) collectFlags(flags []property) {
 	for _, p := range flags {
 		name, defined := strings.CutPrefix(p.key, "-D")
 		short, prefixed := strings.CutPrefix(name, flagPrefix)
-		key := zooNamed(short)
+		key := zooKeyNamed(short)
 		switch {
 		case strings.HasPrefix(p.key, "-javaagent:"), strings.HasPrefix(name, "com.sun.management.jmxremote.port"):
 			z.warn(p, "there is no Java here, and no JMX", "get metrics from /metrics or mntr; see docs/operate/monitoring.md")
@@ -408,11 +411,11 @@ func (z *zooCfg) collectFlags(flags []property) {
 			// It is for Java itself.
 		case key == nil:
 			z.warn(p, "unknown key", "")
-		case key.place == inFile:
+		case key.readFrom == inFile:
 			z.warn(p, "ZooKeeper and this server read this key only in zoo.cfg", "write "+property{key: short, value: p.value}.shown()+" there")
-		case key.place == asFlag && prefixed:
+		case key.readFrom == asFlag && prefixed:
 			z.warn(p, "ZooKeeper and this server read this property only without the prefix", "write -D"+short)
-		case key.place == inBoth && !prefixed && key.effectHere.needless == "":
+		case key.readFrom == inBoth && !prefixed && key.effect.needless == "":
 			z.warn(p, "ZooKeeper and this server read this property only with its prefix", "write -D"+flagPrefix+short)
 		default:
 			z.add(short, key, p, key.rule.read(p.value))

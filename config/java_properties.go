@@ -66,8 +66,8 @@ func (all javaProperties) expand(text string) (expanded string, ok bool) {
 // javaTrustKey names the JVM's own trust store. Other properties of that store begin with it.
 const javaTrustKey = "javax.net.ssl.trustStore"
 
-// defaultTrust applies the JVM's own trust store, which ZooKeeper uses if it has none. Otherwise every public authority would be
-// trusted instead. Java does that if the file does not exist, too.
+// defaultTrust applies the JVM's own trust store, which ZooKeeper uses if its settings name none. Without it, every public
+// authority would be trusted. That also happens, as in Java, if the file does not exist.
 func (all javaProperties) defaultTrust(c *Certificates, read func(string) ([]byte, error)) (warnings Problems) {
 	store := all[javaTrustKey]
 	if c.Trusted != "" || store.value == "" {

@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it names. That part of
-// ZooKeeper's start script has none of its own, and runs too many commands to be evaluated. So they are noted as ignored, which
-// keeps the server from starting if they require a login. A lenient reading returns them in that case.
+// readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it sources. The
+// original zkEnv.sh has no settings, and runs too many commands to be evaluated. So any settings are recorded as ignored,
+// which keeps the server from starting if they require a login. In lenient mode, they are returned and obeyed in that case.
 func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := filepath.Join(cmp.Or(bin, filepath.Join(e.directory(), "..", "bin")), "zkEnv.sh")
 	text, err := e.read(file)
 	if errors.Is(err, fs.ErrPermission) { // most servers have no such file
-		e.notes.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
+		e.warnings.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
 	}
 	options := apparentOptions(file, text)
 	for _, line := range includeLine.FindAllSubmatch(text, -1) {
@@ -30,8 +30,8 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 		}
 	}
 	options = slices.DeleteFunc(options, func(p property) bool { return !isSetting(p.key) })
-	if e.lenient && slices.ContainsFunc(options, asksForProtection) {
-		e.notes.add(file, 0, "", "this file seems to require a login, so the server obeys the options in it, although it does not run it",
+	if e.lenient && slices.ContainsFunc(options, requiresLogin) {
+		e.warnings.add(file, 0, "", "this file seems to require a login, so the server obeys the options in it, although it does not run it",
 			"move them to SERVER_JVMFLAGS in java.env")
 		return options
 	}

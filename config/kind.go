@@ -5,7 +5,7 @@ import "regexp"
 // kinds are the files that this package reads, with the flags that name them.
 var kinds = []struct {
 	flag, name string
-	is         func(text []byte) bool
+	matches    func(text []byte) bool
 }{
 	{"--nodes", "a node table", func(text []byte) bool {
 		t, _ := parseTable("", text)
@@ -28,7 +28,7 @@ func orOtherKind(problems error, file string, text []byte, flag string) error {
 	var other error
 	for _, k := range kinds {
 		switch {
-		case problems == nil || !k.is(text):
+		case problems == nil || !k.matches(text):
 		case k.flag == flag:
 			return problems
 		default:

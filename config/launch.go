@@ -10,11 +10,13 @@ import (
 type Launch struct {
 	// Variables replace those of this process. ZOOCFGDIR names the directory with the shell files.
 	Variables map[string]string
-	// Sourced is set if a shell has run those files. Variables then has all that count, and the files are not read.
+	// Sourced is set if a shell has already run those files. Variables is then complete, and the files are not read.
 	Sourced bool
-	// Lenient warns of options that cannot be found out, if version 0.4.0 did not look for them. Otherwise they are mistakes.
+	// Lenient turns errors into warnings for options that cannot be evaluated, if version 0.4.0 did not look for them
+	// either.
 	Lenient bool
-	// Kept is the earlier version whose reading of the files this is, if the present one differs.
+	// Kept names the earlier version whose interpretation of the files these variables preserve. It is "" if the current
+	// interpretation applies.
 	Kept string
 }
 

@@ -56,12 +56,12 @@ func LoadWith(path string, complete func(*Config)) (*Config, error) {
 	}
 	resolve(path, []*string{&c.Nodes, &c.AccessFile, &c.Log.File, &c.SASL.JAASFile, &c.SASL.Keytab, &c.ServerTLS.SecretFile},
 		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
-	doubtful, err := c.SASL.loadUsers(readFile, nil)
+	warnings, err := c.SASL.loadUsers(readFile, nil)
 	if err != nil {
 		return nil, err
 	}
-	if doubtful != nil { // only a zoo.cfg must take whatever ZooKeeper takes
-		return nil, doubtful
+	if warnings != nil { // these are errors here; only a zoo.cfg must accept whatever ZooKeeper accepts
+		return nil, warnings
 	}
 	return c, nil
 }
@@ -166,10 +166,10 @@ func (c *Config) contradictions(name string, lines map[string]int) (found Proble
 func decode(name string, text []byte) (map[string]any, error) {
 	raw, flat := map[string]any{}, map[string]any{}
 	if _, err := toml.Decode(string(text), &raw); err != nil {
-		if at, ok := errors.AsType[toml.ParseError](err); ok {
-			p := Problem{File: name, Line: at.Position.Line, What: at.Message, Fix: badSyntax(at.Message, text, at.Position.Line)}
+		if parseErr, ok := errors.AsType[toml.ParseError](err); ok {
+			p := Problem{File: name, Line: parseErr.Position.Line, What: parseErr.Message, Fix: badSyntax(parseErr.Message, text, parseErr.Position.Line)}
 			for key, line := range keyLines(text) {
-				if line == p.Line && secret(key) { // both may quote the password
+				if line == p.Line && isSecret(key) { // both may quote the password
 					p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
 				}
 			}
@@ -187,8 +187,8 @@ const (
 	oldPasswordsKey = "sasl.old_passwords" //nolint:gosec // the name of a setting
 )
 
-// secret reports whether the value of a key may be a password.
-func secret(key string) bool {
+// isSecret reports whether the value of a key may be a password.
+func isSecret(key string) bool {
 	return strings.HasPrefix(key, usersKey) || strings.HasPrefix(key, oldPasswordsKey) ||
 		strings.HasSuffix(key, "password") || key == "join_token"
 }
@@ -233,7 +233,7 @@ func keyLines(text []byte) map[string]int {
 
 // assign stores a decoded value. If the value is invalid, it returns the reason.
 func (s *setting) assign(v any) string {
-	switch place := s.place.(type) {
+	switch place := s.field.(type) {
 	case *bool:
 		b, ok := v.(bool)
 		if !ok {
@@ -251,13 +251,13 @@ func (s *setting) assign(v any) string {
 		*place = text
 	case *float64:
 		f, ok := v.(float64)
-		if n, whole := v.(int64); whole {
+		if n, isInteger := v.(int64); isInteger {
 			f, ok = float64(n), true
 		}
 		if !ok {
 			return "not a number"
 		}
-		if !(f >= float64(s.least) && f <= float64(s.most)) {
+		if !(f >= float64(s.lowest) && f <= float64(s.highest)) {
 			return "out of range"
 		}
 		*place = f
@@ -274,7 +274,7 @@ func (s *setting) assign(v any) string {
 		if err != nil {
 			return "not a duration"
 		}
-		if int64(d) < s.least || int64(d) > s.most {
+		if int64(d) < s.lowest || int64(d) > s.highest {
 			return "out of range"
 		}
 		*place = d
@@ -291,18 +291,18 @@ func (s *setting) assign(v any) string {
 }
 
 func (s *setting) assignNumber(n int64) string {
-	if n < s.least || n > s.most {
+	if n < s.lowest || n > s.highest {
 		return "out of range"
 	}
-	if place := reflect.ValueOf(s.place).Elem(); place.CanUint() {
-		place.SetUint(uint64(n))
+	if field := reflect.ValueOf(s.field).Elem(); field.CanUint() {
+		field.SetUint(uint64(n))
 	} else {
-		place.SetInt(n)
+		field.SetInt(n)
 	}
 	return ""
 }
 
-func assignStrings(place *[]string, v any) string {
+func assignStrings(field *[]string, v any) string {
 	list, ok := v.([]any)
 	if !ok {
 		return "not a list of strings"
@@ -315,20 +315,20 @@ func assignStrings(place *[]string, v any) string {
 		}
 		words = append(words, word)
 	}
-	*place = nil
+	*field = nil
 	if len(words) > 0 {
-		*place = words
+		*field = words
 	}
 	return ""
 }
 
-func assignTable(place *map[string]string, v any) string {
+func assignTable(field *map[string]string, v any) string {
 	table, ok := v.(map[string]any)
 	if !ok {
 		return "not a table of strings"
 	}
 	all := map[string]string{}
-	maps.Copy(all, *place) // an included file adds its entries
+	maps.Copy(all, *field) // an included file adds its entries
 	for key, v := range table {
 		text, ok := v.(string)
 		if !ok {
@@ -337,21 +337,21 @@ func assignTable(place *map[string]string, v any) string {
 		all[key] = text
 	}
 	if len(all) > 0 {
-		*place = all
+		*field = all
 	}
 	return ""
 }
 
 // shown returns how messages quote an invalid value. They do not show passwords.
 func (s *setting) shown(v any) string {
-	if secret(s.key) {
+	if isSecret(s.key) {
 		return s.key
 	}
 	return fmt.Sprintf("%s = %v", s.key, v)
 }
 
 func (s *setting) fix() string {
-	switch s.place.(type) {
+	switch s.field.(type) {
 	case *bool:
 		return "write true or false"
 	case *string:
@@ -364,8 +364,8 @@ func (s *setting) fix() string {
 	case *map[string]string:
 		return `write a table like { bob = "password" }`
 	case *time.Duration:
-		return fmt.Sprintf(`write a duration like "2s" or "500ms", from %v to %v`, time.Duration(s.least),
-			time.Duration(s.most))
+		return fmt.Sprintf(`write a duration like "2s" or "500ms", from %v to %v`, time.Duration(s.lowest),
+			time.Duration(s.highest))
 	}
-	return fmt.Sprintf("write a number from %d to %d", s.least, s.most)
+	return fmt.Sprintf("write a number from %d to %d", s.lowest, s.highest)
 }

@@ -48,7 +48,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	// only a zoo.cfg sets the first five
 	reached := map[any]bool{&c.DataLogDir: true, &c.PurgeInterval: true, &c.DynamicFile: true, &c.DynamicText: true, &c.ServerZero: true, &c.Numbered: true}
 	for _, s := range c.settings() {
-		reached[s.place] = true
+		reached[s.field] = true
 	}
 	for _, v := range []reflect.Value{reflect.ValueOf(c).Elem(), reflect.ValueOf(&c.Log).Elem(),
 		reflect.ValueOf(&c.SASL).Elem(), reflect.ValueOf(&c.X509).Elem(), reflect.ValueOf(&c.Timing).Elem()} {

@@ -29,18 +29,18 @@ func unknownKey(key string, known []string, lines map[string]int) string {
 			others = append(others, "["+other+"]")
 		}
 	}
-	near := spelling.Nearest(name, own)
+	nearest := spelling.Nearest(name, own)
 	if section == "" && foreignKeys[name] != "" {
-		near = foreignKeys[name]
+		nearest = foreignKeys[name]
 	}
-	if near != "" {
-		near = section + near
+	if nearest != "" {
+		nearest = section + nearest
 	} else if len(own) == 0 {
-		near = spelling.Nearest(key, known)
+		nearest = spelling.Nearest(key, known)
 	}
 	switch {
-	case near != "":
-		return "did you mean " + near + "?"
+	case nearest != "":
+		return "did you mean " + nearest + "?"
 	case name == "enabled" && slices.Contains(own, "address"):
 		return "remove it: an address turns this section on"
 	case slices.ContainsFunc(known, func(k string) bool { return strings.HasPrefix(k, key+".") }):
@@ -82,8 +82,8 @@ func badSyntax(message string, text []byte, line int) string {
 	}
 	lines := strings.Split(string(text), "\n")
 	written := lines[min(max(line, 1), len(lines))-1]
-	if odd := textfile.Oddity(written); odd != "" {
-		return "this line has " + odd
+	if oddity := textfile.Oddity(written); oddity != "" {
+		return "this line has " + oddity
 	}
 	key, value, assigned := strings.Cut(written, "=")
 	if !assigned {
@@ -97,7 +97,7 @@ func badSyntax(message string, text []byte, line int) string {
 		if strings.ContainsAny(value, `"'`) || s.key != key && !strings.HasSuffix(s.key, "."+key) {
 			continue
 		}
-		switch s.place.(type) {
+		switch s.field.(type) {
 		case *string, *time.Duration:
 			return fmt.Sprintf("write %s = %q", key, value)
 		}

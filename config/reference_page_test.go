@@ -137,13 +137,13 @@ func allowedValues(key string) string {
 	if len(s.choices) > 0 {
 		return "`" + strings.Join(s.choices, "`, `") + "`"
 	}
-	if s.most == 0 {
+	if s.highest == 0 {
 		return ""
 	}
-	if _, isDuration := s.place.(*time.Duration); isDuration {
-		return briefDuration(s.least) + " to " + briefDuration(s.most)
+	if _, isDuration := s.field.(*time.Duration); isDuration {
+		return briefDuration(s.lowest) + " to " + briefDuration(s.highest)
 	}
-	return strconv.FormatInt(s.least, 10) + " to " + strconv.FormatInt(s.most, 10)
+	return strconv.FormatInt(s.lowest, 10) + " to " + strconv.FormatInt(s.highest, 10)
 }
 
 // briefDuration writes 1h instead of 1h0m0s.

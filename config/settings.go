@@ -10,31 +10,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
-// setting connects a key with a field of Config. place points to the field, whose type is the type
-// of the value. Numbers and durations must be between least and most.
+// setting connects a key with a field of Config. field points to that field, whose type is the type of the value. Numbers
+// and durations must be between lowest and highest.
 type setting struct {
-	key         string
-	place       any // *string, *bool, *int, *int64, *uint32, *float64, *time.Duration, *[]string, *map[string]string
-	least, most int64
-	choices     []string
+	key             string
+	field           any // *string, *bool, *int, *int64, *uint32, *float64, *time.Duration, *[]string, *map[string]string
+	lowest, highest int64
+	choices         []string
 }
 
 func (c *Config) settings() []setting { return settingsIn("", reflect.ValueOf(c).Elem()) }
 
 // settingsIn lists the fields of a struct that have a key. table is its table in the file, with a dot.
-func settingsIn(table string, of reflect.Value) (all []setting) {
-	for i := range of.NumField() {
-		field, place := of.Type().Field(i), of.Field(i)
+func settingsIn(table string, structValue reflect.Value) (all []setting) {
+	for i := range structValue.NumField() {
+		field, value := structValue.Type().Field(i), structValue.Field(i)
 		key, hasKey := field.Tag.Lookup("toml")
 		switch {
 		case field.Anonymous:
-			all = append(all, settingsIn(table, place)...)
-		case place.Kind() == reflect.Struct:
-			all = append(all, settingsIn(key+".", place)...)
+			all = append(all, settingsIn(table, value)...)
+		case value.Kind() == reflect.Struct:
+			all = append(all, settingsIn(key+".", value)...)
 		case hasKey:
-			s := setting{key: table + key, place: place.Addr().Interface()}
-			if least, most, limited := strings.Cut(field.Tag.Get("range"), ","); limited {
-				s.least, s.most = limit(least), limit(most)
+			s := setting{key: table + key, field: value.Addr().Interface()}
+			if lowest, highest, limited := strings.Cut(field.Tag.Get("range"), ","); limited {
+				s.lowest, s.highest = parseLimit(lowest), parseLimit(highest)
 			}
 			if choices := field.Tag.Get("choices"); choices != "" {
 				s.choices = strings.Split(choices, ",")
@@ -45,8 +45,8 @@ func settingsIn(table string, of reflect.Value) (all []setting) {
 	return all
 }
 
-// limit reads a limit from a tag: a duration, a number, or a number such as 1<<20.
-func limit(text string) int64 {
+// parseLimit reads a limit from a tag: a duration, a number, or a number such as 1<<20.
+func parseLimit(text string) int64 {
 	if d, err := time.ParseDuration(text); err == nil {
 		return int64(d)
 	}
@@ -61,7 +61,7 @@ func limit(text string) int64 {
 func Changed(a, b *Config, except ...string) (keys []string) {
 	now := b.settings()
 	for i, s := range a.settings() {
-		if !reflect.DeepEqual(s.place, now[i].place) && !slices.Contains(except, s.key) {
+		if !reflect.DeepEqual(s.field, now[i].field) && !slices.Contains(except, s.key) {
 			keys = append(keys, s.key)
 		}
 	}

@@ -140,10 +140,10 @@ func settingsPage() string {
 	exceptions(&b, keys, func(e effect) string { return joined(e.refused, e.fix) })
 	b.WriteString("| `weight.N=0` | every voter's vote counts; make that server an observer |\n")
 	b.WriteString("\n| No effect, with a warning | What is missing |\n|---|---|\n")
-	exceptions(&b, keys, func(e effect) string { return joined(e.lost, e.fix) })
+	exceptions(&b, keys, func(e effect) string { return joined(e.unsupported, e.fix) })
 	b.WriteString("\n| Another effect | What differs |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return e.difference })
-	words := slices.DeleteFunc(slices.Clone(wordSwitches), func(name string) bool { return securitySettings[name] != "" })
+	words := slices.DeleteFunc(slices.Clone(yesNoSwitches), func(name string) bool { return securitySettings[name] != "" })
 	var guarded []string
 	for _, k := range keys {
 		if _, is := securitySettings[k.name]; is {
@@ -153,9 +153,9 @@ func settingsPage() string {
 	fmt.Fprintf(&b, pageReading, "`"+strings.Join(words, "`, `")+"`", "`"+strings.Join(guarded, "`, `")+"`")
 	b.WriteString(pageKeys)
 	for _, k := range keys {
-		if k.effectHere.needless == "" {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", k.pattern(), k.effectHere, k.rule.name(), k.zooDefault,
-				[]string{"file", "both", "option", "nowhere"}[k.place], k.since)
+		if k.effect.needless == "" {
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", k.pattern(), k.effect, k.rule.name(), k.zooDefault,
+				[]string{"file", "both", "option", "nowhere"}[k.readFrom], k.since)
 		}
 	}
 	b.WriteString(pageNeedless)
@@ -200,7 +200,7 @@ func exceptions(b *strings.Builder, keys []zooKey, text func(effect) string) {
 	about := map[string][]string{}
 	var texts []string
 	for _, k := range keys {
-		if what := text(k.effectHere); what != "" {
+		if what := text(k.effect); what != "" {
 			if about[what] == nil {
 				texts = append(texts, what)
 			}
@@ -224,13 +224,13 @@ func (r *rule) name() string {
 
 // String describes the effect for the documentation.
 func (e effect) String() string {
-	text := e.by
+	text := e.handledBy
 	switch {
 	case e.sets != "":
 		text = "`" + e.sets + "`"
 	case e.refused != "":
 		return "**refused**"
-	case e.lost != "":
+	case e.unsupported != "":
 		return "**no effect**"
 	}
 	if e.difference != "" {

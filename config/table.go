@@ -35,7 +35,7 @@ type Row struct {
 	Priority   int // 0 by default; not in Text, because a server uses only its own
 	Line       int // in the file
 
-	valid bool // no problem so far
+	valid bool // parsing the row has found no problem
 	// Only from a zoo.cfg: where clients connect if not to Host, and where they connect with TLS.
 	clientHost, secureHost string
 	securePort             uint16
@@ -87,7 +87,7 @@ type Table struct {
 	Rows     []Row
 	Warnings []Problem
 
-	lines bool // the rows are the server lines of a zoo.cfg
+	fromZooCfg bool // the rows are the server lines of a zoo.cfg
 }
 
 // Row returns the row of a server, or nil if there is none.
@@ -164,13 +164,13 @@ func ParseTable(name string, text []byte) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	var p Problems
+	var problems Problems
 	for i := range t.Rows {
 		if r := &t.Rows[i]; r.isUnspecified() {
-			p.add(name, r.Line, r.Host, "other servers cannot connect to this address", "write the address of the host")
+			problems.add(name, r.Line, r.Host, "other servers cannot connect to this address", "write the address of the host")
 		}
 	}
-	if err := p.orNil(); err != nil {
+	if err := problems.orNil(); err != nil {
 		return nil, err
 	}
 	return t, nil
@@ -184,18 +184,18 @@ func parseTable(name string, text []byte) (*Table, error) {
 			TableBytesMax), Fix: "is this the node table?"}}
 	}
 	t := &Table{Name: name}
-	var p Problems
-	n := 0
+	var problems Problems
+	lineNumber := 0
 	for line := range strings.Lines(string(text)) {
-		n++
+		lineNumber++
 		line, _, _ = strings.Cut(line, "#")
 		if fields := strings.FieldsFunc(line, isSeparator); len(fields) > 0 {
-			t.Rows = append(t.Rows, parseRow(name, n, fields, &p))
+			t.Rows = append(t.Rows, parseRow(name, lineNumber, fields, &problems))
 		}
 	}
-	t.check(&p)
-	if len(p) > 0 {
-		return nil, p
+	t.check(&problems)
+	if len(problems) > 0 {
+		return nil, problems
 	}
 	return t, nil
 }
@@ -203,13 +203,13 @@ func parseTable(name string, text []byte) (*Table, error) {
 // isSeparator reports whether a character separates fields. Spreadsheets write commas or semicolons, and quotation marks.
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,;"`, r) }
 
-func parseRow(name string, line int, fields []string, p *Problems) Row {
+func parseRow(name string, line int, fields []string, problems *Problems) Row {
 	r := Row{Weight: 1, Line: line}
-	before := len(*p)
+	before := len(*problems)
 	required := [...]string{"server number", "IP", "server_port", "leader_port", "client_port"}
 	for i, what := range required {
 		if i >= len(fields) || strings.Contains(fields[i], "=") {
-			p.add(name, line, strings.Join(fields, " "), what+" is missing",
+			problems.add(name, line, strings.Join(fields, " "), what+" is missing",
 				"write: number IP server_port leader_port client_port")
 			return r
 		}
@@ -218,33 +218,33 @@ func parseRow(name string, line int, fields []string, p *Problems) Row {
 		case 0:
 			id, err := strconv.ParseUint(f, 10, 31)
 			if err != nil || id == 0 {
-				p.add(name, line, fields[i], "not a server number",
+				problems.add(name, line, fields[i], "not a server number",
 					fmt.Sprintf("write a number from 1 to %d, or # before a heading", ServerNumberMax))
 			}
 			r.ID = uint32(id)
 		case 1:
-			r.Host = parseHost(name, line, f, p)
+			r.Host = parseHost(name, line, f, problems)
 		default:
-			*[]*uint16{&r.ServerPort, &r.LeaderPort, &r.ClientPort}[i-2] = parsePort(name, line, fields[i], what, p)
+			*[]*uint16{&r.ServerPort, &r.LeaderPort, &r.ClientPort}[i-2] = parsePort(name, line, fields[i], what, problems)
 		}
 	}
 	seen := map[string]bool{}
 	for _, word := range fields[len(required):] {
 		key, _, _ := strings.Cut(word, "=")
 		if seen[key] {
-			p.add(name, line, word, key+" appears twice", "remove one of them")
+			problems.add(name, line, word, key+" appears twice", "remove one of them")
 		}
 		seen[key] = true
-		r.parseWord(name, line, word, p)
+		r.parseWord(name, line, word, problems)
 	}
 	if r.Observer && r.Priority > 0 {
-		p.add(name, line, fmt.Sprintf("priority=%d", r.Priority), "an observer never leads", "remove it")
+		problems.add(name, line, fmt.Sprintf("priority=%d", r.Priority), "an observer never leads", "remove it")
 	}
-	r.valid = len(*p) == before
+	r.valid = len(*problems) == before
 	return r
 }
 
-func parseHost(name string, line int, s string, p *Problems) string {
+func parseHost(name string, line int, s string, problems *Problems) string {
 	if a, err := netip.ParseAddr(s); err == nil {
 		return a.String()
 	}
@@ -252,29 +252,29 @@ func parseHost(name string, line int, s string, p *Problems) string {
 		return r != '-' && r != '.' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
 	})
 	if s == "" || bad >= 0 || len(s) > 253 || strings.Trim(s, "0123456789.") == "" {
-		p.add(name, line, s, "not an IP address or host name", "write an address like 10.0.0.1")
+		problems.add(name, line, s, "not an IP address or host name", "write an address like 10.0.0.1")
 	}
 	return strings.ToLower(s)
 }
 
-func parsePort(name string, line int, s, what string, p *Problems) uint16 {
+func parsePort(name string, line int, s, what string, problems *Problems) uint16 {
 	if s == "-" && what != "admin" {
 		return 0
 	}
 	n, err := strconv.ParseUint(strings.Trim(s, "[]"), 10, 16)
 	if err != nil || n == 0 {
-		p.add(name, line, s, "not a port for "+what, "write a number from 1 to 65535")
+		problems.add(name, line, s, "not a port for "+what, "write a number from 1 to 65535")
 		return 0
 	}
 	return uint16(n)
 }
 
-func (r *Row) parseWord(name string, line int, word string, p *Problems) {
+func (r *Row) parseWord(name string, line int, word string, problems *Problems) {
 	key, value, _ := strings.Cut(word, "=")
-	number := func(least, most uint64) int {
+	number := func(lowest, highest uint64) int {
 		n, err := strconv.ParseUint(value, 10, 31)
-		if err != nil || n < least || n > most {
-			p.add(name, line, word, "out of range", fmt.Sprintf("write a number from %d to %d", least, most))
+		if err != nil || n < lowest || n > highest {
+			problems.add(name, line, word, "out of range", fmt.Sprintf("write a number from %d to %d", lowest, highest))
 		}
 		return int(n)
 	}
@@ -282,10 +282,10 @@ func (r *Row) parseWord(name string, line int, word string, p *Problems) {
 	case "role":
 		r.Observer = value == "observer"
 		if value != "observer" && value != "voter" {
-			p.add(name, line, word, "unknown role", "write role=voter or role=observer")
+			problems.add(name, line, word, "unknown role", "write role=voter or role=observer")
 		}
 	case "admin":
-		r.AdminPort = parsePort(name, line, value, "admin", p)
+		r.AdminPort = parsePort(name, line, value, "admin", problems)
 	case "weight":
 		r.Weight = number(1, 1000)
 	case "group":
@@ -300,34 +300,34 @@ func (r *Row) parseWord(name string, line int, word string, p *Problems) {
 		if n := spelling.Nearest(key, []string{"role", "admin", "weight", "group", "priority"}); n != "" {
 			fix = "did you mean " + n + "=?"
 		}
-		p.add(name, line, word, "unknown word", fix)
+		problems.add(name, line, word, "unknown word", fix)
 	}
 }
 
-func (t *Table) checkVotes(voters []*Row, p *Problems) {
-	alike := true // each has one vote, and none a group
+func (t *Table) checkVotes(voters []*Row, problems *Problems) {
+	equalVotes := true // all have the same weight, and none is in a group
 	for _, r := range voters {
-		alike = alike && r.Weight == voters[0].Weight && r.Group == 0
-		if len(*p) == 0 && r.Group == 0 && slices.ContainsFunc(voters, func(o *Row) bool { return o.Group != 0 }) {
-			p.add(t.Name, r.Line, fmt.Sprintf("server %d", r.ID), "in no group, but other voters are",
+		equalVotes = equalVotes && r.Weight == voters[0].Weight && r.Group == 0
+		if len(*problems) == 0 && r.Group == 0 && slices.ContainsFunc(voters, func(o *Row) bool { return o.Group != 0 }) {
+			problems.add(t.Name, r.Line, fmt.Sprintf("server %d", r.ID), "in no group, but other voters are",
 				"put all voters into groups, or none")
 		}
 	}
-	if n := len(voters); alike && n%2 == 0 {
+	if n := len(voters); equalVotes && n%2 == 0 {
 		t.Warnings = append(t.Warnings, Problem{t.Name, 0, "",
 			"an even number of voters adds no safety", fmt.Sprintf("use %d or %d instead of %d", n-1, n+1, n)})
 	}
 }
 
 // check finds contradictions between rows, then sorts them.
-func (t *Table) check(p *Problems) {
+func (t *Table) check(problems *Problems) {
 	lines := map[uint32]int{}
 	used := map[string]string{}
 	var voters []*Row
 	for i := range t.Rows {
 		r := &t.Rows[i]
 		if before := lines[r.ID]; before > 0 && r.ID > 0 {
-			p.add(t.Name, r.Line, strconv.Itoa(int(r.ID)), fmt.Sprintf("line %d has the same server number", before),
+			problems.add(t.Name, r.Line, strconv.Itoa(int(r.ID)), fmt.Sprintf("line %d has the same server number", before),
 				"give every server its own number")
 		}
 		lines[r.ID] = r.Line
@@ -335,28 +335,28 @@ func (t *Table) check(p *Problems) {
 			voters = append(voters, r)
 		}
 		if len(t.Rows) > 1 && r.valid && (r.ServerPort == 0 || r.LeaderPort == 0) {
-			p.add(t.Name, r.Line, r.text(), "server_port or leader_port is missing, and other servers need both",
+			problems.add(t.Name, r.Line, r.text(), "server_port or leader_port is missing, and other servers need both",
 				"write both ports")
 		}
 		names := [...]string{"server_port", "leader_port", "client_port", "admin"}
 		for j, port := range [...]uint16{r.ServerPort, r.LeaderPort, r.ClientPort, r.AdminPort} {
-			at := r.address(port)
+			address := r.address(port)
 			here := fmt.Sprintf("%s on line %d", names[j], r.Line)
-			if before := used[at]; before != "" && port > 0 && r.Host != "" {
-				p.add(t.Name, r.Line, at, names[j]+" is the same as "+before, "give every port its own number")
+			if before := used[address]; before != "" && port > 0 && r.Host != "" {
+				problems.add(t.Name, r.Line, address, names[j]+" is the same as "+before, "give every port its own number")
 			} else {
-				used[at] = here
+				used[address] = here
 			}
 		}
 	}
 	switch {
 	case len(t.Rows) > RowsMax:
-		p.add(t.Name, 0, "", fmt.Sprintf("the table has %d servers, the limit is %d", len(t.Rows), RowsMax),
+		problems.add(t.Name, 0, "", fmt.Sprintf("the table has %d servers, the limit is %d", len(t.Rows), RowsMax),
 			"remove some")
 	case len(voters) == 0:
-		p.add(t.Name, 0, "", "the table has no voters", "add a row without role=observer")
+		problems.add(t.Name, 0, "", "the table has no voters", "add a row without role=observer")
 	default:
-		t.checkVotes(voters, p)
+		t.checkVotes(voters, problems)
 	}
 	slices.SortStableFunc(t.Rows, func(a, b Row) int { return int(int64(a.ID) - int64(b.ID)) })
 }

@@ -53,9 +53,9 @@ func (t *Table) Hash() uint64 {
 
 // Differences compares this server's table with another server's and lists all rows that differ.
 func Differences(own, other *Table) []Problem {
-	var d Problems
+	var differences Problems
 	shown, fix := (*Row).text, "make the tables equal"
-	if own.lines {
+	if own.fromZooCfg {
 		shown = (*Row).line
 		fix = "make the server lines equal"
 	}
@@ -63,17 +63,17 @@ func Differences(own, other *Table) []Problem {
 		r := &own.Rows[i]
 		o := other.Row(r.ID)
 		if o == nil {
-			d.add(own.Name, r.Line, shown(r), "this row is missing from "+other.Name, fix)
+			differences.add(own.Name, r.Line, shown(r), "this row is missing from "+other.Name, fix)
 		} else if o.text() != r.text() {
-			d.add(own.Name, r.Line, shown(r), fmt.Sprintf("%s has %q", other.place(o), shown(o)), fix)
+			differences.add(own.Name, r.Line, shown(r), fmt.Sprintf("%s has %q", other.location(o), shown(o)), fix)
 		}
 	}
 	for i := range other.Rows {
 		if r := &other.Rows[i]; own.Row(r.ID) == nil {
-			d.add(own.Name, 0, shown(r), "this row is only in "+other.place(r), fix)
+			differences.add(own.Name, 0, shown(r), "this row is only in "+other.location(r), fix)
 		}
 	}
-	return d
+	return differences
 }
 
 // line returns what servers compare of a row, as in a zoo.cfg.
@@ -93,26 +93,26 @@ func (r *Row) line() string {
 
 // Changes lists how the members of a running cluster differ from the table.
 func (t *Table) Changes(members []wire.EnsembleServer) []Problem {
-	var d Problems
-	const joins, leaves = "restart the servers with this table to add it", "add it to this table if it is to stay"
+	var differences Problems
+	const fixToAdd, fixToKeep = "restart the servers with this table to add it", "add it to this table if it is to stay"
 	for i := range t.Rows {
 		r := &t.Rows[i]
 		at := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == r.ID })
 		if at < 0 {
-			d.add(t.Name, r.Line, r.text(), fmt.Sprintf("server %d is not a member of the cluster", r.ID), joins)
+			differences.add(t.Name, r.Line, r.text(), fmt.Sprintf("server %d is not a member of the cluster", r.ID), fixToAdd)
 		} else if m := &members[at]; m.ElectionAddress() != r.ServerAddress() || m.QuorumAddress() != r.LeaderAddress() || m.Observer != r.Observer {
-			d.add(t.Name, r.Line, r.text(), "the cluster has "+m.Line(), "restart the servers with this table to change it")
+			differences.add(t.Name, r.Line, r.text(), "the cluster has "+m.Line(), "restart the servers with this table to change it")
 		}
 	}
 	for i := range members {
 		if m := &members[i]; t.Row(m.Number) == nil {
-			d.add(t.Name, 0, m.Line(), "this member of the cluster is missing", leaves)
+			differences.add(t.Name, 0, m.Line(), "this member of the cluster is missing", fixToKeep)
 		}
 	}
-	return d
+	return differences
 }
 
-func (t *Table) place(r *Row) string {
+func (t *Table) location(r *Row) string {
 	if r.Line == 0 {
 		return t.Name
 	}
@@ -146,10 +146,10 @@ func (r *Row) takeAddress(from *Row) {
 	r.ClientPort = from.ClientPort
 }
 
-// Compare compares the table of this server, own, with the text of the table of another server, from.
-// It returns a KnownAsError if own lacks its own address and the other table has it. Otherwise it returns
-// the differences. It is no difference if the other server lacks its own address: it learns that from
-// this table. In a zoo.cfg, the same goes for any address in a server's own line; see OwnLineError.
+// Compare compares the table of this server, whose number is own, with the text of the table of the server from. It returns
+// a KnownAsError if this server lacks its own address and the other table has it. Otherwise it returns the differences. It
+// does not count as a difference if the other server lacks its own address, because it learns that from this table. In a
+// zoo.cfg, the same applies to any address in a server's own line; see OwnLineError.
 func (t *Table) Compare(own, from uint32, text string) error {
 	other, err := parseTable(fmt.Sprintf("the node table of server %d", from), []byte(text))
 	if err != nil {
@@ -161,11 +161,11 @@ func (t *Table) Compare(own, from uint32, text string) error {
 	if r, o := t.Row(from), other.Row(from); r != nil && o != nil && o.isUnspecified() {
 		o.Host = r.Host
 	}
-	if r, o := t.Row(from), other.Row(from); r != nil && o != nil && t.lines {
+	if r, o := t.Row(from), other.Row(from); r != nil && o != nil && t.fromZooCfg {
 		o.takeAddress(r)
 	}
 	differences := Problems(Differences(t, other))
-	if r, o := t.Row(own), other.Row(own); len(differences) == 1 && r != nil && o != nil && t.lines {
+	if r, o := t.Row(own), other.Row(own); len(differences) == 1 && r != nil && o != nil && t.fromZooCfg {
 		learned := *r
 		learned.takeAddress(o)
 		if r.text() != o.text() && learned.text() == o.text() && !o.isUnspecified() {

@@ -32,7 +32,7 @@ type TLS struct {
 	Address    string `toml:"address"`  // an address that only accepts TLS; empty for none
 	Unified    bool   `toml:"unified"`  // client_address accepts TLS and plain connections
 	Required   bool   `toml:"required"` // client_address accepts only TLS
-	ClientsSet bool   // the file sets clients
+	ClientsSet bool   // the settings file sets the key clients
 }
 
 // Enabled reports whether clients can use TLS.
@@ -66,9 +66,9 @@ func (c *Certificates) Passwords() (own, trusted string, err error) {
 	return own, trusted, err
 }
 
-func passwordFrom(file, instead string) (string, error) {
+func passwordFrom(file, password string) (string, error) {
 	if file == "" {
-		return instead, nil
+		return password, nil
 	}
 	b, err := readFile(file)
 	return strings.TrimRight(string(b), "\r\n"), err
@@ -152,8 +152,8 @@ func resolve(file string, paths ...[]*string) {
 	}
 }
 
-// locate resolves the relative paths of ZooKeeper's files. ZooKeeper uses its working directory, which is often not the
-// one of its successor. So the directory of the file comes first.
+// locate resolves the relative paths in ZooKeeper's files. ZooKeeper resolves them against its working directory, but this
+// server often has another one. So locate tries the directory of the file first, and then the working directory.
 func locate(file string, paths ...[]*string) {
 	for _, p := range slices.Concat(paths...) {
 		written := *p

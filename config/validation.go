@@ -30,9 +30,9 @@ func (c *Config) Validate(t *Table) Problems {
 		p.add(t.Name, 0, fmt.Sprintf("id = %d", c.ID), "this server is not in the node table",
 			"set id to one of "+t.numbers())
 	}
-	if least, most := c.SessionTimeouts(); least > most {
-		p.add("", 0, fmt.Sprintf("min_session_timeout = %v", least),
-			fmt.Sprintf("longer than max_session_timeout = %v", most), "make it shorter")
+	if shortest, longest := c.SessionTimeouts(); shortest > longest {
+		p.add("", 0, fmt.Sprintf("min_session_timeout = %v", shortest),
+			fmt.Sprintf("longer than max_session_timeout = %v", longest), "make it shorter")
 	}
 	for _, a := range []struct{ key, value, port string }{
 		{"client_address", c.ClientAddress, "2181"}, {"server_address", c.ServerAddress, "2181"},
@@ -40,7 +40,7 @@ func (c *Config) Validate(t *Table) Problems {
 		{"admin.address", c.Admin.Address, "8080"}, {"tls.address", c.TLS.Address, "2281"},
 		{"http_tls.address", c.HTTPTLS.Address, "7443"}, {"admin_tls.address", c.AdminTLS.Address, "7443"},
 	} {
-		if _, port, err := net.SplitHostPort(a.value); a.value != "" && (err != nil || !portNumber(port, 0)) {
+		if _, port, err := net.SplitHostPort(a.value); a.value != "" && (err != nil || !isPortNumber(port, 0)) {
 			p.add("", 0, a.key+" = "+a.value, "not host:port", fmt.Sprintf(`write ":%s" or "10.0.0.1:%s"`, a.port, a.port))
 		}
 	}
@@ -92,25 +92,25 @@ func parseNetwork(s string) (netip.Prefix, bool) {
 	return n, err == nil
 }
 
-func portNumber(s string, least uint64) bool {
+func isPortNumber(s string, lowest uint64) bool {
 	n, err := strconv.ParseUint(s, 10, 16)
-	return err == nil && n >= least
+	return err == nil && n >= lowest
 }
 
 // validateTiming checks the order of timeouts on which the protocol depends: a leader must step down
 // before its followers may promise a new epoch to another server.
 func (c *Config) validateTiming(p *Problems) {
 	t := &c.Timing
-	below := func(a string, x time.Duration, b string, y time.Duration, why string) {
+	mustBeLess := func(a string, x time.Duration, b string, y time.Duration, why string) {
 		if x >= y {
 			p.add("", 0, fmt.Sprintf("timing.%s = %v", a, x), fmt.Sprintf("must be less than %s, which is %v", b, y), why)
 		}
 	}
-	below("quorum_timeout", t.QuorumTimeout, "timing.follow_timeout", t.FollowTimeout,
+	mustBeLess("quorum_timeout", t.QuorumTimeout, "timing.follow_timeout", t.FollowTimeout,
 		"a leader must step down before its followers leave it")
-	below("ping", t.Ping, "half of timing.quorum_timeout", t.QuorumTimeout/2, "leave room for two pings")
-	below("ping", t.Ping, "half of timing.peer_timeout", t.PeerTimeout/2, "leave room for two pings")
-	below("heartbeat", t.Heartbeat, "half of timing.link_timeout", t.LinkTimeout/2, "leave room for two heartbeats")
+	mustBeLess("ping", t.Ping, "half of timing.quorum_timeout", t.QuorumTimeout/2, "leave room for two pings")
+	mustBeLess("ping", t.Ping, "half of timing.peer_timeout", t.PeerTimeout/2, "leave room for two pings")
+	mustBeLess("heartbeat", t.Heartbeat, "half of timing.link_timeout", t.LinkTimeout/2, "leave room for two heartbeats")
 	if t.PenaltyMin > t.PenaltyMax {
 		p.add("", 0, fmt.Sprintf("timing.penalty_min = %v", t.PenaltyMin),
 			fmt.Sprintf("longer than timing.penalty_max = %v", t.PenaltyMax), "make it shorter")

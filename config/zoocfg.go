@@ -9,7 +9,7 @@ import (
 
 // LoadZooCfg reads ZooKeeper's configuration file, its dynamic configuration file if there is one, the
 // file myid in its dataDir, and Java's command line in java.env and the environment. It returns a warning for
-// everything that the operator wrote and that has no effect, or another one than the word says. With one server
+// everything that the operator wrote and that has no effect, or a different effect than it seems to have. With one server
 // line or none, the server is standalone. Without myid, the server is the one whose line has one of hosts, the
 // names and addresses of this machine.
 //
@@ -19,7 +19,7 @@ func LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Problem, error
 	return Launch{}.LoadZooCfg(path, hosts...)
 }
 
-// LoadZooCfg is the function of that name for a server that a script starts.
+// LoadZooCfg is like the function LoadZooCfg, for a server that a script starts.
 func (l Launch) LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Problem, error) {
 	text, err := readFile(path)
 	if err != nil {
@@ -37,7 +37,7 @@ func (l Launch) LoadZooCfg(path string, hosts ...string) (*Config, *Table, []Pro
 func (z *zooCfg) load(l Launch, text []byte, hosts []string, withoutStores bool) (*Config, *Table, []Problem, error) {
 	e := l.java(z.file)
 	e.withoutStores = withoutStores
-	e.written = parseProperties(text)
+	e.zooCfgLines = parseProperties(text)
 	z.lenient = l.Lenient
 	flags, warnings, mistakes := e.flags()
 	z.hosts, z.problems = hosts, mistakes
@@ -51,8 +51,8 @@ func (z *zooCfg) load(l Launch, text []byte, hosts []string, withoutStores bool)
 // zooCfg is the state while a zoo.cfg is read.
 type zooCfg struct {
 	file     string
-	c        *Config
-	t        *Table
+	config   *Config
+	table    *Table
 	problems Problems
 	warnings Problems
 	values   map[string]zooValue // by name
@@ -60,17 +60,17 @@ type zooCfg struct {
 	hosts    []string // names and addresses of this machine
 
 	lenient        bool // see Launch
-	needsJavaTrust bool // certificates are verified, and there is no trust store for that
+	needsJavaTrust bool // certificates must be verified, but the settings name no trust store
 }
 
 func newZooCfg(name string) *zooCfg {
-	return &zooCfg{file: name, c: Defaults(), t: &Table{Name: name, lines: true}, values: map[string]zooValue{}}
+	return &zooCfg{file: name, config: Defaults(), table: &Table{Name: name, fromZooCfg: true}, values: map[string]zooValue{}}
 }
 
 // parse parses a zoo.cfg. read returns the content of other files. flags are the options on Java's command line.
 func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []property) (*Config, *Table, []Problem, error) {
-	z.c.ReconfigEnabled, z.c.VotersMin = false, 2 // ZooKeeper's defaults
-	z.c.Data, z.c.TickTime = "", 3*time.Second
+	z.config.ReconfigEnabled, z.config.VotersMin = false, 2 // ZooKeeper's defaults
+	z.config.Data, z.config.TickTime = "", 3*time.Second
 	z.collectFlags(flags)
 	z.collect(z.file, text)
 	z.dynamicFile(read)
@@ -86,18 +86,18 @@ func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []p
 	z.finishTable()
 	z.applyPriorities()
 	z.applyTiming()
-	z.problems = append(z.problems, z.c.Validate(nil)...)
+	z.problems = append(z.problems, z.config.Validate(nil)...)
 	for i := range z.problems {
 		if z.problems[i].File == "" {
 			z.problems[i].File = z.file
 			z.translate(&z.problems[i])
 		}
 	}
-	warnings := append(z.warnings, z.t.Warnings...)
+	warnings := append(z.warnings, z.table.Warnings...)
 	if err := z.problems.orNil(); err != nil {
 		return nil, nil, warnings, err
 	}
-	return z.c, z.t, warnings, nil
+	return z.config, z.table, warnings, nil
 }
 
 // translate replaces our name for a setting by ZooKeeper's, and adds the line.
@@ -105,7 +105,7 @@ func (z *zooCfg) translate(p *Problem) {
 	ours, value, _ := strings.Cut(p.Value, " ")
 	for i := range zooTable {
 		k := &zooTable[i]
-		if v, written := z.values[k.name]; k.effectHere.sets == ours && (written || strings.HasPrefix(k.name, "ssl.")) {
+		if v, written := z.values[k.name]; k.effect.sets == ours && (written || strings.HasPrefix(k.name, "ssl.")) {
 			p.Line, p.Value = v.line, strings.TrimSpace(k.name+" "+value)
 			if written {
 				p.File = v.file
@@ -119,13 +119,13 @@ func (z *zooCfg) dynamicFile(read func(string) ([]byte, error)) {
 	if file == "" {
 		return
 	}
-	z.c.DynamicFile = file
-	locate(z.file, []*string{&z.c.DynamicFile})
+	z.config.DynamicFile = file
+	locate(z.file, []*string{&z.config.DynamicFile})
 	text, err := read(file)
 	if err != nil {
 		z.problems.add(z.file, z.values["dynamicConfigFile"].line, file, err.Error(), "correct dynamicConfigFile")
 	}
-	z.c.DynamicText = string(text)
+	z.config.DynamicText = string(text)
 	z.collect(file, text)
 }
 
@@ -134,54 +134,54 @@ const readBytesMax = 1 << 30
 
 // applyBasicKeys handles keys that need more than a value.
 func (z *zooCfg) applyBasicKeys() {
-	z.c.Data, z.c.DataLogDir = z.text("dataDir"), z.text("dataLogDir")
-	z.c.PurgeInterval, _ = z.values["autopurge.purgeInterval"].read.(time.Duration)
-	if !z.is("standaloneEnabled") {
-		z.c.VotersMin = 1
+	z.config.Data, z.config.DataLogDir = z.text("dataDir"), z.text("dataLogDir")
+	z.config.PurgeInterval, _ = z.values["autopurge.purgeInterval"].parsed.(time.Duration)
+	if !z.isOn("standaloneEnabled") {
+		z.config.VotersMin = 1
 	}
 	if words := z.values["4lw.commands.whitelist"]; words.key != nil {
 		z.words(words.property)
 	}
 	if v := z.values["operators"]; v.key != nil {
-		z.c.Operators = splitList(v.value)
+		z.config.Operators = splitList(v.value)
 	}
-	z.c.AccessFile = z.text("accessFile")
-	locate(z.file, []*string{&z.c.AccessFile})
+	z.config.AccessFile = z.text("accessFile")
+	locate(z.file, []*string{&z.config.AccessFile})
 	// ZooKeeper lets anyone follow. With access rules, that would give every client a backup of all znodes.
-	z.c.JoinWithoutToken = z.c.AccessFile == ""
-	if open, written := z.values["joinWithoutToken"].read.(bool); written {
-		z.c.JoinWithoutToken = open
+	z.config.JoinWithoutToken = z.config.AccessFile == ""
+	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
+		z.config.JoinWithoutToken = open
 	}
-	z.c.OperatorProof = z.is("operatorProof")
-	z.c.ReplayWatchEvents = z.is("replayWatchEvents")
+	z.config.OperatorProof = z.isOn("operatorProof")
+	z.config.ReplayWatchEvents = z.isOn("replayWatchEvents")
 	z.applyMemoryLimits()
-	if size, ok := z.values["jute.maxbuffer"].read.(int64); ok {
-		z.c.ReadBytesMax = max(z.c.ReadBytesMax, int(min(size, readBytesMax)))
+	if size, ok := z.values["jute.maxbuffer"].parsed.(int64); ok {
+		z.config.ReadBytesMax = max(z.config.ReadBytesMax, int(min(size, readBytesMax)))
 	}
-	if z.is("audit.enable") {
-		z.c.AuditLog = filepath.Join(z.c.Data, "zookeeper_audit.log")
+	if z.isOn("audit.enable") {
+		z.config.AuditLog = filepath.Join(z.config.Data, "zookeeper_audit.log")
 	}
-	if z.c.SkipACL {
+	if z.config.SkipACL {
 		z.warn(z.values["skipACL"].property, "ACLs are off: every client may read and change everything",
 			"remove it to turn them on")
 	}
-	if z.values["minSessionTimeout"].read == int64(0) { // no minimum; 0 is the default here
-		z.c.MinSessionTimeout = time.Millisecond
+	if z.values["minSessionTimeout"].parsed == int64(0) { // no minimum; 0 is the default here
+		z.config.MinSessionTimeout = time.Millisecond
 	}
-	if t := &z.c.ConnectionThrottle; t.WeightEnabled {
+	if t := &z.config.ConnectionThrottle; t.WeightEnabled {
 		t.GlobalWeight, t.RenewWeight = max(t.GlobalWeight, t.LocalWeight), max(t.RenewWeight, t.LocalWeight)
 		t.Tokens, t.FillCount = t.Tokens*t.GlobalWeight, t.FillCount*t.GlobalWeight // ZooKeeper counts global sessions
 	}
 }
 
 func (z *zooCfg) words(p property) {
-	z.c.FourLetterWords = nil
+	z.config.FourLetterWords = nil
 	for _, w := range splitList(p.value) {
 		if w != "*" && len(w) != 4 {
 			z.warn(p, fmt.Sprintf("%.40q is not a four-letter word and is ignored", w), "remove it")
 			continue
 		}
-		z.c.FourLetterWords = append(z.c.FourLetterWords, w)
+		z.config.FourLetterWords = append(z.config.FourLetterWords, w)
 	}
 }
 

@@ -21,11 +21,11 @@ var authProviders = map[string]string{"SASLAuthenticationProvider": "sasl", "X50
 func (z *zooCfg) authProvider(p property) {
 	switch authProviders[strings.TrimPrefix(p.value, authPackage)] {
 	case "sasl":
-		z.c.SASL.Enabled = true
+		z.config.SASL.Enabled = true
 	case "x509":
-		z.c.X509.Enabled = true
+		z.config.X509.Enabled = true
 	case "ensemble":
-		z.c.EnsembleNames = []string{"*"}
+		z.config.EnsembleNames = []string{"*"}
 	case "ip", "digest":
 	default:
 		z.warn(p, "unsupported class: clients cannot authenticate with it",
@@ -36,14 +36,14 @@ func (z *zooCfg) authProvider(p property) {
 // superUsers ignores names of super users that no client can have.
 func (z *zooCfg) superUsers() {
 	for _, s := range []struct {
-		key, sign string
-		user      *string
-		fix       string
+		key, separator string
+		user           *string
+		fix            string
 	}{
-		{"DigestAuthenticationProvider.superDigest", ":", &z.c.SuperDigest, "write super: and the digest of the password"},
-		{"X509AuthenticationProvider.superUser", "=", &z.c.X509.SuperUser, `write it like "CN=admin,O=example"`},
+		{"DigestAuthenticationProvider.superDigest", ":", &z.config.SuperDigest, "write super: and the digest of the password"},
+		{"X509AuthenticationProvider.superUser", "=", &z.config.X509.SuperUser, `write it like "CN=admin,O=example"`},
 	} {
-		if *s.user != "" && !strings.Contains(*s.user, s.sign) {
+		if *s.user != "" && !strings.Contains(*s.user, s.separator) {
 			z.warn(z.values[s.key].property, "there is no super user, because no client can have this name", s.fix)
 			*s.user = ""
 		}
@@ -51,12 +51,12 @@ func (z *zooCfg) superUsers() {
 }
 
 func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
-	c := z.c
+	c := z.config
 	z.superUsers()
-	for _, v := range z.below("superUser") {
+	for _, v := range z.withPrefix("superUser") {
 		c.SASL.SuperUsers = append(c.SASL.SuperUsers, v.value)
 	}
-	for _, v := range z.below("authProvider.") {
+	for _, v := range z.withPrefix("authProvider.") {
 		z.authProvider(v.property)
 	}
 	jaas := z.values[jaasKey]
@@ -80,13 +80,13 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 			z.problem(jaas.property, fmt.Sprintf("cannot read the JAAS file: %v", err), "correct the path")
 		}
 	}
-	if fips := z.values["fips-mode"]; fips.read == true {
+	if fips := z.values["fips-mode"]; fips.parsed == true {
 		if c.FIPSMode = len(c.SASL.Passwords()) == 0; !c.FIPSMode {
 			z.warn(fips.property, "users log in with MD5, which FIPS 140 does not allow; ZooKeeper's servers accept it, too",
 				"use Kerberos or certificates")
 		}
 	}
-	for _, v := range z.below("authProvider.") {
+	for _, v := range z.withPrefix("authProvider.") {
 		if strings.HasSuffix(v.value, ".SASLAuthenticationProvider") && c.SASL.Keytab == "" && len(c.SASL.Passwords()) == 0 {
 			z.warn(v.property, "there are no users, so the server refuses every login with SASL", "write "+jaasKey+"=FILE")
 		}
@@ -100,11 +100,11 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 	c.checkAuthentication(z.file, func(key string) int { return lines[key] }, &z.problems)
 }
 
-// javaProperties returns the system properties of ZooKeeper, which makes some of the lines of zoo.cfg, too.
+// javaProperties returns ZooKeeper's system properties. ZooKeeper also turns some lines of zoo.cfg into such properties.
 func (z *zooCfg) javaProperties() javaProperties {
 	all := maps.Clone(z.system)
 	for name, v := range z.values {
-		if v.key.place == inBoth {
+		if v.key.readFrom == inBoth {
 			all[flagPrefix+name] = v.property
 		}
 	}
@@ -112,7 +112,7 @@ func (z *zooCfg) javaProperties() javaProperties {
 }
 
 func (z *zooCfg) ensembleNames() {
-	names, c := z.values["ensembleAuthName"], z.c
+	names, c := z.values["ensembleAuthName"], z.config
 	if names.value != "" && c.EnsembleNames == nil {
 		z.warn(names.property, "ignored without the authentication provider",
 			"write authProvider.1="+authPackage+"EnsembleAuthenticationProvider")
@@ -129,17 +129,17 @@ func (z *zooCfg) findRequiredLogins() {
 	enforced, schemes, required := z.values["enforce.auth.enabled"], z.text("enforce.auth.schemes"),
 		z.values["sessionRequireClientSASLAuth"]
 	switch {
-	case required.read == true && !z.c.SASL.Known():
+	case required.parsed == true && !z.config.SASL.Known():
 		z.problem(required.property, "SASL is required, but there are no users",
 			"write "+jaasKey+"=FILE and authProvider.1="+authPackage+"SASLAuthenticationProvider")
-	case required.read == true:
-		z.c.EnforceAuth = []string{"sasl"}
-	case enforced.read == true && strings.Trim(schemes, ", ") == "":
+	case required.parsed == true:
+		z.config.EnforceAuth = []string{"sasl"}
+	case enforced.parsed == true && strings.Trim(schemes, ", ") == "":
 		z.problem(enforced.property, "authentication is enforced without a scheme",
 			"write enforce.auth.schemes=sasl or another scheme")
-	case enforced.read == true:
+	case enforced.parsed == true:
 		for scheme := range strings.SplitSeq(schemes, ",") {
-			z.c.EnforceAuth = append(z.c.EnforceAuth, strings.TrimSpace(scheme))
+			z.config.EnforceAuth = append(z.config.EnforceAuth, strings.TrimSpace(scheme))
 		}
 	}
 }

@@ -12,13 +12,13 @@ import (
 
 // identity finds this server's number. A standalone server needs none.
 func (z *zooCfg) identity(read func(string) ([]byte, error)) {
-	if z.c.Data == "" {
+	if z.config.Data == "" {
 		z.problems.add(z.file, 0, "dataDir", "the data directory is missing", "set dataDir")
-		z.c.Data = "-" // so that Validate does not report it again
+		z.config.Data = "-" // so that Validate does not report it again
 		return
 	}
-	path := filepath.Join(z.c.Data, "myid")
-	absolute, _ := filepath.Abs(path) // dataDir is relative to the working directory, and read to the zoo.cfg
+	path := filepath.Join(z.config.Data, "myid")
+	absolute, _ := filepath.Abs(path) // dataDir is relative to the working directory, but read resolves paths against the zoo.cfg
 	text, err := read(absolute)
 	if errors.Is(err, fs.ErrNotExist) {
 		text, err = read(path)
@@ -26,24 +26,24 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 	switch {
 	case err == nil:
 		number := strings.TrimSpace(string(text))
-		z.c.ID = parseNumber(number)
-		if z.c.ID == 0 {
+		z.config.ID = parseNumber(number)
+		if z.config.ID == 0 {
 			z.problems.add(path, 1, strings.TrimSpace(string(text[:min(len(text), 40)])), "not a server number",
 				"write the N of this server's server.N line")
 			return
 		}
-		if len(z.t.Rows) > 0 && z.own() == nil {
+		if len(z.table.Rows) > 0 && z.own() == nil {
 			z.problems.add(path, 1, number, "no line server."+number+" exists",
 				"add it to "+z.file+" or correct myid")
 		}
 	case errors.Is(err, syscall.ENOTDIR):
-		z.problems.add(z.file, z.values["dataDir"].line, z.c.Data, "not a directory", "correct dataDir")
+		z.problems.add(z.file, z.values["dataDir"].line, z.config.Data, "not a directory", "correct dataDir")
 	case !errors.Is(err, fs.ErrNotExist):
 		z.problems.add(path, 0, "", err.Error(), "make it readable for the server's user")
-	case len(z.t.Rows) == 1:
-		z.c.ID = z.t.Rows[0].ID
-	case len(z.t.Rows) > 1:
-		if z.c.ID = z.numberByHost(); z.c.ID == 0 {
+	case len(z.table.Rows) == 1:
+		z.config.ID = z.table.Rows[0].ID
+	case len(z.table.Rows) > 1:
+		if z.config.ID = z.numberByHost(); z.config.ID == 0 {
 			z.problems.add(path, 0, "", "the file does not exist, and there is not exactly one server line with a name or address of this machine",
 				"write the N of this server's server.N line to this file")
 		}
@@ -52,12 +52,12 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 
 // numberByHost returns the number of the only server line that names this machine, or 0.
 func (z *zooCfg) numberByHost() uint32 {
-	if id := z.t.NumberOf(z.hosts); id != 0 {
+	if id := z.table.NumberOf(z.hosts); id != 0 {
 		return id
 	}
 	var own []uint32
-	for i := range z.t.Rows {
-		r := &z.t.Rows[i]
+	for i := range z.table.Rows {
+		r := &z.table.Rows[i]
 		addresses, _ := net.LookupHost(r.Host) // another server's name may not exist yet
 		if r.isUnspecified() || slices.ContainsFunc(addresses, func(a string) bool { return slices.Contains(z.hosts, a) }) {
 			own = append(own, r.ID)

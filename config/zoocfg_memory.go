@@ -20,7 +20,7 @@ func zooMemory() (keys []zooKey) {
 }
 
 func (z *zooCfg) applyMemoryLimits() {
-	for _, s := range z.c.settings() {
+	for _, s := range z.config.settings() {
 		if v := z.values[s.key]; slices.Contains(memoryKeys, s.key) && v.value != "" {
 			var value any = v.value
 			if n, err := strconv.ParseInt(v.value, 10, 64); err == nil {

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Versions 0.1.0 and 0.2.0 read a zoo.cfg by its words, and 0.3.0 as ZooKeeper does. This file lets the lines of both work; see
-// docs/decisions/0023.
+// Versions 0.1.0 and 0.2.0 interpreted the values in a zoo.cfg by what they say, and 0.3.0 exactly as ZooKeeper does. This
+// file keeps files that were written for either working; see docs/decisions/0023.
 
-// securitySettings are the settings on which it depends who gets access, each with its safer value; "" is no value at all. If two
-// readings of a file differ, the safer one wins.
+// securitySettings are the settings that decide who gets access, each with its safer value; "" stands for no value at all.
+// If the two interpretations of a line differ, the safer one wins.
 var securitySettings = map[string]string{
 	"skipACL": "no", "allowSaslFailedClients": "false", "letAnySaslUserDoX": "", "superUser": "", "superUser.": "",
 	"DigestAuthenticationProvider.superDigest": "", "SASLAuthenticationProvider.superPassword": "", "X509AuthenticationProvider.superUser": "",
@@ -24,31 +24,32 @@ var securitySettings = map[string]string{
 }
 
 // classifySecurity reports whether a setting is one of securitySettings, and whether a value is its safer one.
-func (k *zooKey) classifySecurity(value any) (protects, safe bool) {
-	safer, protects := securitySettings[k.name]
-	return protects, protects && value == k.rule.read(safer)
+func (k *zooKey) classifySecurity(value any) (isSecurity, safe bool) {
+	safer, isSecurity := securitySettings[k.name]
+	return isSecurity, isSecurity && value == k.rule.read(safer)
 }
 
-// wordSwitches are the switches that took yes and no, in any case, beside those that ZooKeeper refuses with these words.
-var wordSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
+// yesNoSwitches are the switches for which earlier versions accepted yes and no, in upper or lower case. They also did for
+// all switches with flagRule, for which ZooKeeper refuses these words.
+var yesNoSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
 	"connection_throttle_weight_enabled", "DigestAuthenticationProvider.enabled", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"}
 
 // readLine returns the value of a line in a file: what ZooKeeper reads, unless an earlier version obeyed the line in another way.
 func (k *zooKey) readLine(text string) any {
 	theirs, word := k.rule.read(text), strings.ToLower(text)
-	says, isSwitch := map[string]bool{"true": true, "yes": true, "false": false, "no": false}[word]
+	on, isSwitch := map[string]bool{"true": true, "yes": true, "false": false, "no": false}[word]
 	number, err := strconv.ParseInt(text, 10, 64)
 	var ours any
 	switch {
 	case k.name == "admin.enableServer":
 		ours = word == "true"
 	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // it was read as off
-	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(wordSwitches, k.name)):
-		ours = says
-	case theirs == nil && err == nil && k.effectHere.sets != "" && k.rule.what == isNumber: // too large for Java
+	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(yesNoSwitches, k.name)):
+		ours = on
+	case theirs == nil && err == nil && k.effect.sets != "" && k.rule.what == isNumber: // too large for Java
 		ours = number
 	}
-	if protects, safe := k.classifySecurity(ours); ours == nil || protects && !safe && theirs != nil {
+	if isSecurity, safe := k.classifySecurity(ours); ours == nil || isSecurity && !safe && theirs != nil {
 		return theirs
 	}
 	return ours
@@ -58,7 +59,7 @@ func (k *zooKey) readLine(text string) any {
 func (z *zooCfg) addLine(name string, key *zooKey, p property) {
 	value := key.readLine(p.value)
 	switch theirs := key.rule.read(p.value); {
-	case value == theirs, key.effectHere.needless != "":
+	case value == theirs, key.effect.needless != "":
 	case theirs == nil && key.rule.strict:
 		z.warn(p, "this server reads it as "+shownValue(value)+", but ZooKeeper does not start with it", key.rule.want)
 	case theirs == nil:
@@ -74,13 +75,13 @@ func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	value, fix := key.readLine(p.value), "write "+name
 	before, written := z.values[name]
 	written = written && !before.prefixed
-	protects, safe := key.classifySecurity(value)
+	isSecurity, safe := key.classifySecurity(value)
 	switch {
-	case value == nil, key.effectHere.sets+key.effectHere.by == "", name == "operators":
+	case value == nil, key.effect.sets+key.effect.handledBy == "", name == "operators":
 		z.warn(p, "ZooKeeper and this server ignore this key with the prefix in a file", fix)
 	case written && !safe:
 		z.warn(p, "the value without the prefix has precedence", "remove one")
-	case protects && !safe && value != key.rule.read(key.zooDefault) && !z.onlyPrefixedTLS(name), name == "admin.enableServer" && !safe:
+	case isSecurity && !safe && value != key.rule.read(key.zooDefault) && !z.onlyPrefixedTLS(name), name == "admin.enableServer" && !safe:
 		z.warn(p, "ignored, as in ZooKeeper, because it would give clients more access", "if you want that, "+fix)
 	default:
 		z.warn(p, "this server obeys it, but ZooKeeper ignores keys with this prefix in a file", fix)
@@ -92,8 +93,8 @@ func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	}
 }
 
-// onlyPrefixedTLS reports whether a key belongs to TLS that ZooKeeper would not offer, because it finds no certificate. Then there
-// is no second reading.
+// onlyPrefixedTLS reports whether a key belongs to TLS that ZooKeeper would not offer, because it finds no certificate. Then
+// ZooKeeper has no interpretation that could be safer.
 func (z *zooCfg) onlyPrefixedTLS(name string) bool {
 	store, set := z.values[name[:strings.LastIndexByte(name, '.')+1]+"keyStore.location"]
 	return strings.HasPrefix(name, "ssl.") && (!set || store.prefixed)

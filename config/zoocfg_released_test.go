@@ -64,7 +64,7 @@ func TestReleasedLines(t *testing.T) {
 }
 
 func TestListedKeysExist(t *testing.T) {
-	names := wordSwitches
+	names := yesNoSwitches
 	for name := range securitySettings {
 		names = append(names, name)
 	}

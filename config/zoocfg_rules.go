@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// rule is how ZooKeeper's source turns a text into a value. The word that an operator wrote can mean
-// something else there: skipACL=true is false.
+// rule is how ZooKeeper's source turns a text into a value. What an operator wrote can mean something else there:
+// skipACL=true is false.
 type rule struct {
-	what string // it should be
+	what string // what the value should be, for messages: "a number"
 	text string // how ZooKeeper reads it, for the documentation
 	// read returns a bool, int64, float64, string or time.Duration, or nil if ZooKeeper cannot read the text.
 	read func(text string) any
@@ -85,7 +85,7 @@ func readDecimal(s string) any {
 }
 
 // decodeJava reads a number as Java's Integer.decode and Long.decode do.
-func decodeJava(s string, most int64) any {
+func decodeJava(s string, highest int64) any {
 	digits, base := strings.TrimPrefix(strings.TrimPrefix(s, "-"), "+"), 10
 	switch {
 	case strings.HasPrefix(digits, "0x"), strings.HasPrefix(digits, "0X"):
@@ -96,7 +96,7 @@ func decodeJava(s string, most int64) any {
 		base, digits = 8, digits[1:]
 	}
 	n, err := strconv.ParseUint(digits, base, 63)
-	if err != nil || int64(n) > most {
+	if err != nil || int64(n) > highest {
 		return nil
 	}
 	if strings.HasPrefix(s, "-") {
@@ -126,21 +126,21 @@ func readHours(s string) any {
 // misleadingValue returns what to tell the operator if a switch or a number does not mean what it says.
 func misleadingValue(text string, value any) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) > 1 && text[0] == '0' {
-		if octal, is := value.(int64); is && octal != n {
+		if octal, ok := value.(int64); ok && octal != n {
 			return "ZooKeeper reads this as " + shownValue(value) + ", and so does this server"
 		}
 	}
 	on, ok := value.(bool)
-	says := slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(text))
-	denies := slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(text))
-	if !ok || on && says || !on && denies {
+	saysOn := slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(text))
+	saysOff := slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(text))
+	if !ok || on && saysOn || !on && saysOff {
 		return ""
 	}
 	return "ZooKeeper reads this as " + shownValue(value) + ", and so does this server"
 }
 
 func shownValue(value any) string {
-	if on, is := value.(bool); is {
+	if on, ok := value.(bool); ok {
 		return map[bool]string{true: "on", false: "off"}[on]
 	}
 	return fmt.Sprint(value)

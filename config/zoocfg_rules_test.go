@@ -93,13 +93,13 @@ func TestEveryKeyHasOneEffect(t *testing.T) {
 	seen := map[string]bool{}
 	for _, k := range zooTable {
 		effects := 0
-		for _, text := range []string{k.effectHere.sets, k.effectHere.by, k.effectHere.needless, k.effectHere.lost, k.effectHere.refused} {
+		for _, text := range []string{k.effect.sets, k.effect.handledBy, k.effect.needless, k.effect.unsupported, k.effect.refused} {
 			if text != "" {
 				effects++
 			}
 		}
-		if effects != 1 || k.effectHere.sets != "" && !settings[k.effectHere.sets] {
-			t.Errorf("%s: got %+v, want one effect", k.name, k.effectHere)
+		if effects != 1 || k.effect.sets != "" && !settings[k.effect.sets] {
+			t.Errorf("%s: got %+v, want one effect", k.name, k.effect)
 		}
 		if seen[k.name] {
 			t.Errorf("%s appears twice", k.name)

@@ -13,7 +13,7 @@ import (
 
 // servers handles server.N, group.N and weight.N.
 func (z *zooCfg) servers() {
-	for _, v := range z.below("server.") {
+	for _, v := range z.withPrefix("server.") {
 		if v.key.name == "server." { // not server.realm
 			z.server(v.property, strings.TrimPrefix(v.property.key, "server."))
 		}
@@ -42,7 +42,7 @@ func (z *zooCfg) server(p property, number string) {
 		return
 	}
 	if s.Number == 0 {
-		s.Number, z.c.ServerZero = wire.NumberOfZero, true
+		s.Number, z.config.ServerZero = wire.NumberOfZero, true
 		z.warn(p, fmt.Sprintf("this server has the number %d in messages", wire.NumberOfZero), "")
 	}
 	if len(s.Others) > 0 {
@@ -59,13 +59,13 @@ func (z *zooCfg) server(p property, number string) {
 		*before = r // server.01 after server.1
 		return
 	}
-	z.t.Rows = append(z.t.Rows, r)
+	z.table.Rows = append(z.table.Rows, r)
 }
 
 // applyGroups applies group.G=1:2:3 and weight.N=W to the rows.
 func (z *zooCfg) applyGroups() {
 	row := func(number string) *Row { return z.row(parseNumber(number)) }
-	for _, p := range slices.Concat(z.below("group."), z.below("weight.")) {
+	for _, p := range slices.Concat(z.withPrefix("group."), z.withPrefix("weight.")) {
 		if number, ok := strings.CutPrefix(p.property.key, "weight."); ok {
 			w, err := strconv.ParseUint(p.value, 10, 10)
 			r := row(number)
@@ -95,13 +95,13 @@ func (z *zooCfg) applyGroups() {
 
 // row returns the row of a server, or nil if there is none. The rows may not be sorted yet.
 func (z *zooCfg) row(id uint32) *Row {
-	if i := slices.IndexFunc(z.t.Rows, func(r Row) bool { return r.ID == id }); i >= 0 {
-		return &z.t.Rows[i]
+	if i := slices.IndexFunc(z.table.Rows, func(r Row) bool { return r.ID == id }); i >= 0 {
+		return &z.table.Rows[i]
 	}
 	return nil
 }
 
-func (z *zooCfg) own() *Row { return z.row(z.c.ID) }
+func (z *zooCfg) own() *Row { return z.row(z.config.ID) }
 
 // clientAddress determines where this server's clients connect: to the port in its server line or to
 // clientPort, on all addresses unless one is given.
@@ -114,34 +114,34 @@ func (z *zooCfg) clientAddress() {
 	switch {
 	case text == "" && at.value != "":
 		z.problem(at.property, "clientPortAddress without clientPort", "set clientPort")
-	case text == "" && z.c.TLS.Address != "":
-		z.c.ClientAddress, z.c.TLS.Address, z.c.TLS.Required = z.c.TLS.Address, "", true
+	case text == "" && z.config.TLS.Address != "":
+		z.config.ClientAddress, z.config.TLS.Address, z.config.TLS.Required = z.config.TLS.Address, "", true
 	case text == "" && port.key == nil:
 		z.problems.add(z.file, 0, "clientPort", "the client port is missing", "set clientPort")
 	case text == "": // an invalid one, which is a problem already
-	case !portNumber(text, 1):
+	case !isPortNumber(text, 1):
 		z.problem(port.property, "not a port", "write a number from 1 to 65535")
 	default:
-		z.c.ClientAddress = net.JoinHostPort(host, text)
+		z.config.ClientAddress = net.JoinHostPort(host, text)
 	}
 }
 
 // finishTable checks the table, or creates one for a standalone server.
 func (z *zooCfg) finishTable() {
-	if len(z.t.Rows) <= 1 && z.is("standaloneEnabled") {
-		if z.c.LocalSessions.Enabled {
+	if len(z.table.Rows) <= 1 && z.isOn("standaloneEnabled") {
+		if z.config.LocalSessions.Enabled {
 			z.warn(z.values["localSessionsEnabled"].property, "no effect on a standalone server, as in ZooKeeper", "remove it")
 		}
-		z.c.LocalSessions = LocalSessions{}
+		z.config.LocalSessions = LocalSessions{}
 	}
-	if len(z.t.Rows) == 0 {
+	if len(z.table.Rows) == 0 {
 		port, _ := strconv.ParseUint(z.text("clientPort"), 10, 16)
-		z.t.Rows = []Row{{ID: z.c.ID, Host: "127.0.0.1", ClientPort: uint16(port), Weight: 1, valid: true}}
+		z.table.Rows = []Row{{ID: z.config.ID, Host: "127.0.0.1", ClientPort: uint16(port), Weight: 1, valid: true}}
 		return
 	}
-	z.t.check(&z.problems)
+	z.table.check(&z.problems)
 	role := z.values["peerType"]
-	if r := z.t.Row(z.c.ID); r != nil && role.read == "observer" && !r.Observer {
+	if r := z.table.Row(z.config.ID); r != nil && role.parsed == "observer" && !r.Observer {
 		z.warn(role.property, "ignored: the server line says participant", "add :observer to the server line")
 	}
 }

@@ -6,54 +6,54 @@ import (
 	"time"
 )
 
-const milli = int64(time.Millisecond)
+const millisecond = int64(time.Millisecond)
 
-// place is where ZooKeeper finds a setting.
-type place int
+// keySource says where ZooKeeper looks for a setting.
+type keySource int
 
 const (
-	inFile  place = iota // only in zoo.cfg
-	inBoth               // in zoo.cfg, and as -Dzookeeper.KEY=VALUE on Java's command line
-	asFlag               // only as -DKEY=VALUE on Java's command line; this server also reads it in zoo.cfg
-	nowhere              // ZooKeeper's documentation names it, but its source does not read it
+	inFile  keySource = iota // only in zoo.cfg
+	inBoth                   // in zoo.cfg, and as -Dzookeeper.KEY=VALUE on Java's command line
+	asFlag                   // only as -DKEY=VALUE on Java's command line; this server also reads it in zoo.cfg
+	nowhere                  // ZooKeeper's documentation names it, but its source does not read it
 )
 
 // zooKey is a setting of ZooKeeper's server: how ZooKeeper reads it, and what it does here.
 type zooKey struct {
 	name       string // in zoo.cfg; a final dot stands for any ending, as in authProvider.1
 	since      string // the first version with it, from 3.4
-	place      place
+	readFrom   keySource
 	rule       rule
 	zooDefault string // ZooKeeper's default
 	source     string // the class and method that read it; empty for QuorumPeerConfig.parseProperties
-	effectHere effect
+	effect     effect
 }
 
-// effect is what a setting of ZooKeeper does here: one of the first five fields.
+// effect is what a setting of ZooKeeper does in this server. Exactly one of the first five fields is set.
 type effect struct {
-	sets     string // our setting with the same meaning
-	by       string // what several settings together do; a function of zooCfg reads them
-	needless string // why nothing is lost without it
-	lost     string // what is missing, if the value is not ZooKeeper's default
-	refused  string // why the server does not start, unless the value is ZooKeeper's default
+	sets        string // our setting with the same meaning
+	handledBy   string // describes an effect that a method of zooCfg implements, often from several keys
+	needless    string // it is ignored; this says why it is not needed
+	unsupported string // it is not supported; this is the warning if the value is not ZooKeeper's default
+	refused     string // why the server does not start, unless the value is ZooKeeper's default
 
 	difference string // with sets: in what it differs from ZooKeeper
 	unit       int64  // with sets: ZooKeeper's unit in ours; for durations, in nanoseconds
-	least      int64  // with sets: ZooKeeper replaces smaller values, by instead
-	// instead is in our unit.
-	instead int64
-	fix     string // with refused or lost
-	ignored bool   // with by: an unreadable value is ignored, because earlier versions did not read it
+	lowest     int64  // with sets: ZooKeeper replaces values below this one by fallback
+	// fallback is in our unit.
+	fallback      int64
+	fix           string // with refused or unsupported
+	ignoreInvalid bool   // with handledBy: an unreadable value is ignored, because earlier versions did not read it
 }
 
 func sets(ours string) effect                    { return effect{sets: ours, unit: 1} }
-func setsTime(ours string) effect                { return effect{sets: ours, unit: milli} }
-func by(text string) effect                      { return effect{by: text} }
+func setsTime(ours string) effect                { return effect{sets: ours, unit: millisecond} }
+func by(text string) effect                      { return effect{handledBy: text} }
 func needless(why string) effect                 { return effect{needless: why} }
-func lost(what, fix string) effect               { return effect{lost: what, fix: fix} }
+func unsupported(what, fix string) effect        { return effect{unsupported: what, fix: fix} }
 func refused(what, fix string) effect            { return effect{refused: what, fix: fix} }
-func (e effect) below(least, to int64) effect    { e.least, e.instead = least, to; return e }
-func (e effect) orIgnored() effect               { e.ignored = true; return e }
+func (e effect) ifBelow(lowest, to int64) effect { e.lowest, e.fallback = lowest, to; return e }
+func (e effect) orIgnoredIfInvalid() effect      { e.ignoreInvalid = true; return e }
 func (e effect) except(difference string) effect { e.difference = difference; return e }
 
 // zooTable has every setting of ZooKeeper 3.4 to 3.10, and some that only this server has. docs/zookeeper-settings.md is made from it.
@@ -80,8 +80,8 @@ var zooByName = func() map[string]*zooKey {
 	return all
 }()
 
-// zooNamed returns the setting with a name, or nil if ZooKeeper has none.
-func zooNamed(name string) *zooKey {
+// zooKeyNamed returns the setting with a name, or nil if ZooKeeper has none.
+func zooKeyNamed(name string) *zooKey {
 	if k := zooByName[name]; k != nil {
 		return k
 	}
@@ -111,7 +111,7 @@ func (s *ZooKeeperSetting) Refuses(value string) bool {
 
 // ReadsAlike reports whether this server reads a value in a zoo.cfg as ZooKeeper does. If not, it warns.
 func (s *ZooKeeperSetting) ReadsAlike(value string) bool {
-	return zooNamed(s.Name).readLine(value) == s.rule.read(value)
+	return zooKeyNamed(s.Name).readLine(value) == s.rule.read(value)
 }
 
 // ZooKeeperSettings returns every setting of ZooKeeper.
@@ -121,8 +121,8 @@ func ZooKeeperSettings() (all []ZooKeeperSetting) {
 		if k.since == ownKey {
 			continue
 		}
-		all = append(all, ZooKeeperSetting{k.name, k.place == asFlag, k.rule.values, k.effectHere.lost+k.effectHere.refused+k.effectHere.difference != "",
-			k.effectHere.needless != "" || k.effectHere.ignored, k.rule})
+		all = append(all, ZooKeeperSetting{k.name, k.readFrom == asFlag, k.rule.values, k.effect.unsupported+k.effect.refused+k.effect.difference != "",
+			k.effect.needless != "" || k.effect.ignoreInvalid, k.rule})
 	}
 	return all
 }
@@ -140,7 +140,7 @@ const (
 	ownWatches  = "watches need little memory"
 	ownCatchUp  = "chosen by the leader"
 	noNegative  = "negative values are refused"
-	noProbes    = "see `/metrics`"
+	seeMetrics  = "see `/metrics`"
 )
 
 var zooBasics = []zooKey{
@@ -149,11 +149,11 @@ var zooBasics = []zooKey{
 	{"clientPort", "3.4", inFile, numberRule, "", "", by("`client_address`")},
 	{"clientPortAddress", "3.4", inFile, textRule, "all addresses", "", by("`client_address`")},
 	{"tickTime", "3.4", inFile, numberRule, "3000", "", setsTime("tick_time")},
-	{"minSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("min_session_timeout").below(0, 0)},
-	{"maxSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("max_session_timeout").below(0, 0)},
-	{"maxClientCnxns", "3.4", inFile, numberRule, "60", "", sets("max_client_connections").below(0, 0).except("`conf` shows 0 for no limit")},
+	{"minSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("min_session_timeout").ifBelow(0, 0)},
+	{"maxSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("max_session_timeout").ifBelow(0, 0)},
+	{"maxClientCnxns", "3.4", inFile, numberRule, "60", "", sets("max_client_connections").ifBelow(0, 0).except("`conf` shows 0 for no limit")},
 	{"maxCnxns", "3.6", inBoth, integerRule, "0", "ServerCnxnFactory.initMaxCnxns",
-		sets("max_connections").below(0, 0)},
+		sets("max_connections").ifBelow(0, 0)},
 	{"clientPortListenBacklog", "3.5", inFile, numberRule, "-1", "", needless("the system's limit applies").except("`conf` shows -1")},
 	{"4lw.commands.whitelist", "3.4", inBoth, textRule, "`srvr`", "FourLetterCommands.isEnabled",
 		by("`four_letter_words`")},
@@ -184,13 +184,13 @@ var zooMembers = []zooKey{
 	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", by("`voters_min`: 2, or 1 with `false`")},
 	{"reconfigEnabled", "3.5", inFile, flagRule, "false", "", sets("reconfig_enabled")},
 	{"quorumListenOnAllIPs", "3.4", inFile, flagRule, "false", "", sets("listen_on_all")},
-	{"initLimit", "3.4", inFile, numberRule, "", "", by("`timing.init_limit`, an upper bound").orIgnored()},
-	{"syncLimit", "3.4", inFile, numberRule, "", "", by("`timing.sync_limit`, an upper bound").orIgnored()},
+	{"initLimit", "3.4", inFile, numberRule, "", "", by("`timing.init_limit`, an upper bound").orIgnoredIfInvalid()},
+	{"syncLimit", "3.4", inFile, numberRule, "", "", by("`timing.sync_limit`, an upper bound").orIgnoredIfInvalid()},
 	{"connectToLearnerMasterLimit", "3.6", inFile, numberRule, "`initLimit`", "", needless(ownElection)},
 	{"electionAlg", "3.4", inFile, numberRule, "3", "", needless("there is one algorithm")},
-	{"leaderServes", "3.4", inBoth, notNoRule, "yes", "Leader.lead", lost("the leader serves clients as well", "")},
-	{"observerMasterPort", "3.6", inFile, numberRule, "0", "", lost("observers follow the leader, not each other", "")},
-	{"oraclePath", "3.7", inFile, textRule, "", "", lost("no oracle is supported: with two servers, both must be up", "")},
+	{"leaderServes", "3.4", inBoth, notNoRule, "yes", "Leader.lead", unsupported("the leader serves clients as well", "")},
+	{"observerMasterPort", "3.6", inFile, numberRule, "0", "", unsupported("observers follow the leader, not each other", "")},
+	{"oraclePath", "3.7", inFile, textRule, "", "", unsupported("no oracle is supported: with two servers, both must be up", "")},
 	{"multiAddress.enabled", "3.6", inBoth, flagRule, "false", "",
 		needless("only the first address is used")},
 	{"multiAddress.reachabilityCheckEnabled", "3.6", inBoth, flagRule, "true", "", needless("only the first address is used")},
@@ -206,7 +206,7 @@ var zooMembers = []zooKey{
 	{"leader.maxConcurrentSnapshotTimeout", "3.5", inBoth, longRule, "5", "LearnerSnapshotThrottler", needless(ownCatchUp)},
 	{"leader.maxConcurrentSnapSyncs", "3.6", inBoth, integerRule, "10", "LearnerMaster", needless(ownCatchUp)},
 	{"leader.maxConcurrentDiffSyncs", "3.6", inBoth, integerRule, "100", "LearnerMaster", needless(ownCatchUp)},
-	{"leader.ackLoggingFrequency", "3.6", inBoth, integerRule, "1000", "Leader", needless(noProbes)},
+	{"leader.ackLoggingFrequency", "3.6", inBoth, integerRule, "1000", "Leader", needless(seeMetrics)},
 	{"leaderConnectDelayDuringRetryMs", "3.6", inBoth, integerRule, "100", "Learner", needless(ownElection)},
 	{"observer.reconnectDelayMs", "3.6", inBoth, longRule, "0", "Observer", needless(ownElection)},
 	{"observer.election.DelayMs", "3.6", inBoth, longRule, "200", "Observer", needless(ownElection)},

@@ -15,7 +15,7 @@ var zooAuthentication = []zooKey{
 	{"X509AuthenticationProvider.superUser", "3.5", inBoth, textRule, "", "X509AuthenticationProvider",
 		sets("x509.super_user")},
 	{"IPAuthenticationProvider.usexforwardedfor", "3.9", inBoth, trueRule, "false", "IPAuthenticationProvider",
-		lost("ACLs with scheme ip apply to the address of the connection",
+		unsupported("ACLs with scheme ip apply to the address of the connection",
 			"let the proxy send the PROXY protocol, and set proxies")},
 	{"SASLAuthenticationProvider.superPassword", "3.4", inBoth, textRule, "", "SaslServerCallbackHandler",
 		sets("sasl.super_password")},
@@ -31,7 +31,7 @@ var zooAuthentication = []zooKey{
 	{"enforce.auth.schemes", "3.7", inBoth, textRule, "", "AuthenticationHelper", by("`enforce_auth`")},
 	{"sessionRequireClientSASLAuth", "3.5", inBoth, trueRule, "false", "AuthenticationHelper",
 		by("`enforce_auth = [\"sasl\"]`")},
-	{"requireClientAuthScheme", "3.4", nowhere, textRule, "", "", lost("neither ZooKeeper nor this server has this key",
+	{"requireClientAuthScheme", "3.4", nowhere, textRule, "", "", unsupported("neither ZooKeeper nor this server has this key",
 		"to require logins, write sessionRequireClientSASLAuth=true")},
 	{"jaasLoginRenew", "3.4", nowhere, textRule, "", "", needless("the server's key does not expire")},
 	{"fips-mode", "3.8", inBoth, trueRule, "true", "X509Util.getFipsMode", by("`fips_mode`, unless there are SASL users")},
@@ -43,7 +43,7 @@ var zooAuthentication = []zooKey{
 	{"kerberos.removeRealmFromPrincipal", "3.4", inBoth, exactTrueRule, "false", "SaslServerCallbackHandler",
 		sets("sasl.remove_realm")},
 	{"security.auth_to_local", "3.4", inBoth, textRule, "DEFAULT", "KerberosName",
-		lost("clients keep the names in their Kerberos principals, and ACLs must contain those", "")},
+		unsupported("clients keep the names in their Kerberos principals, and ACLs must contain those", "")},
 	{"requireKerberosConfig", "3.4", inBoth, textRule, "", "KerberosName", needless("only the server's key is needed")},
 	{"kerberos.minReLoginTimeMs", "3.5", inBoth, longRule, "60000", "Login", needless("the server's key does not expire")},
 	{"kinit", "3.4", inBoth, textRule, "/usr/bin/kinit", "Login", needless("the server's key does not expire")},
@@ -81,10 +81,10 @@ var zooAdminKeys = []zooKey{
 	{"admin.idleTimeout", "3.5", inBoth, integerRule, "30000", "JettyAdminServer", needless("the server chooses")},
 	{"admin.httpVersion", "3.6", inBoth, integerRule, "11", "JettyAdminServer", needless("clients choose")},
 	{"admin.rateLimiterIntervalInMS", "3.9", inBoth, numberRule, "300000", "Commands",
-		lost("snapshot and restore may be called at any time", "")},
+		unsupported("snapshot and restore may be called at any time", "")},
 	{"audit.enable", "3.6", inBoth, trueRule, "false", "ZKAuditProvider", by("`audit_log`")},
 	{"audit.impl.class", "3.6", inBoth, textRule, "org.apache.zookeeper.audit.Slf4jAuditLogger", "ZKAuditProvider",
-		lost("the audit log is a file in dataDir", "")},
+		unsupported("the audit log is a file in dataDir", "")},
 	{"metricsProvider.className", "3.6", inFile, textRule, "DefaultMetricsProvider", "", by("`http_address`").except("only the Prometheus provider has an effect, and its ports are opened without this key, too")},
 	{"metricsProvider.httpPort", "3.6", inFile, textRule, "7000", "PrometheusMetricsProvider", by("`http_address`")},
 	{"metricsProvider.httpHost", "3.8", inFile, textRule, "0.0.0.0", "PrometheusMetricsProvider", by("`http_address`")},
@@ -112,14 +112,14 @@ var zooTLSKeys = []zooKey{
 	{"portUnification", "3.5", inFile, flagRule, "false", "", sets("server_tls.unified")},
 	{"sslQuorumReloadCertFiles", "3.5", inFile, flagRule, "false", "", needless("changed files are always read again")},
 	{"ssl.authProvider", "3.5", inBoth, textRule, "x509", "NettyServerCnxnFactory",
-		lost("clients with certificates get identities of scheme x509", "")},
+		unsupported("clients with certificates get identities of scheme x509", "")},
 	{"ssl.sslProvider", "3.8", inBoth, textRule, "JDK", "ClientX509Util.getSslProvider", needless("there is one")},
 }
 
 // tlsKeys returns the settings that exist for clients and between servers.
 func tlsKeys(prefix, table, class string) []zooKey {
-	text := func(name, since, zooDefault, source string, effectHere effect) zooKey {
-		return zooKey{prefix + name, since, inBoth, textRule, zooDefault, source, effectHere}
+	text := func(name, since, zooDefault, source string, effect effect) zooKey {
+		return zooKey{prefix + name, since, inBoth, textRule, zooDefault, source, effect}
 	}
 	const always13 = "TLS 1.3 is always accepted"
 	const noRevocation = "this server does not check whether certificates were revoked"
@@ -128,7 +128,7 @@ func tlsKeys(prefix, table, class string) []zooKey {
 	incoming := by("`server_tls.check_hosts`")
 	if table == "tls." {
 		hosts = needless("the server connects to no other program with these certificates")
-		incoming = lost("any host may use a client's certificate", "")
+		incoming = unsupported("any host may use a client's certificate", "")
 	}
 	return []zooKey{
 		text("keyStore.location", "3.5", "", "X509Util", sets(table+"certificate")),

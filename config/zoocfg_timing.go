@@ -14,9 +14,9 @@ import (
 
 // applyTiming applies initLimit and syncLimit, and then lines like timing.ping=20ms, which have precedence.
 func (z *zooCfg) applyTiming() {
-	z.applyTicks("initLimit", &z.c.Timing.InitLimit)
-	z.applyTicks("syncLimit", &z.c.Timing.SyncLimit)
-	settings := slices.DeleteFunc(z.c.settings(), func(s setting) bool { return !strings.HasPrefix(s.key, "timing.") })
+	z.applyTicks("initLimit", &z.config.Timing.InitLimit)
+	z.applyTicks("syncLimit", &z.config.Timing.SyncLimit)
+	settings := slices.DeleteFunc(z.config.settings(), func(s setting) bool { return !strings.HasPrefix(s.key, "timing.") })
 	var keys []string
 	for _, s := range settings {
 		keys = append(keys, s.key)
@@ -37,12 +37,12 @@ func (z *zooCfg) applyTiming() {
 // applyTicks sets a limit that is written in ticks.
 func (z *zooCfg) applyTicks(name string, limit *time.Duration) {
 	v := z.values[name]
-	switch ticks, written := v.read.(int64); {
-	case !written || z.c.TickTime <= 0:
+	switch ticks, written := v.parsed.(int64); {
+	case !written || z.config.TickTime <= 0:
 	case ticks <= 0:
 		z.warn(v.property, fmt.Sprintf("out of range, using %v", *limit), "write a number of ticks above 0")
 	default:
-		*limit = time.Duration(min(ticks, max(1, int64(time.Hour/z.c.TickTime)))) * min(z.c.TickTime, time.Hour)
+		*limit = time.Duration(min(ticks, max(1, int64(time.Hour/z.config.TickTime)))) * min(z.config.TickTime, time.Hour)
 	}
 }
 
@@ -62,7 +62,7 @@ func (z *zooCfg) applyPriorities() {
 	}
 }
 
-// valuesByName is like below, but with the names of the values, which lack the prefix of Java's command line.
+// valuesByName is like withPrefix, but with the names of the values, which lack the prefix of Java's command line.
 func (z *zooCfg) valuesByName(prefix string) iter.Seq2[string, zooValue] {
 	return func(yield func(string, zooValue) bool) {
 		for _, name := range slices.Sorted(maps.Keys(z.values)) {

@@ -11,52 +11,52 @@ import (
 
 // finishTLS handles the keys for TLS that need more than a value.
 func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
-	c := &z.c.TLS
+	clientTLS := &z.config.TLS
 	if port := z.values["secureClientPort"]; port.key != nil {
-		if !portNumber(port.value, 1) {
+		if !isPortNumber(port.value, 1) {
 			z.problem(port.property, "not a port", "write a number from 1 to 65535")
 			return
 		}
-		c.Address = net.JoinHostPort(strings.Trim(z.text("secureClientPortAddress"), "[]"), port.value)
+		clientTLS.Address = net.JoinHostPort(strings.Trim(z.text("secureClientPortAddress"), "[]"), port.value)
 	} else if at := z.values["secureClientPortAddress"]; at.value != "" {
 		z.problem(at.property, "secureClientPortAddress without secureClientPort", "set secureClientPort")
 	}
 	if r := z.own(); r != nil && r.securePort > 0 {
-		c.Address = net.JoinHostPort(r.secureHost, strconv.Itoa(int(r.securePort)))
+		clientTLS.Address = net.JoinHostPort(r.secureHost, strconv.Itoa(int(r.securePort)))
 	}
-	if c.Address != "" && c.Certificate == "" && z.hasPlainPort() {
+	if clientTLS.Address != "" && clientTLS.Certificate == "" && z.hasPlainPort() {
 		port := z.values["secureClientPort"].property
 		z.warnings.add(cmp.Or(port.file, z.file), port.line, "secureClientPort", "this port stays closed, because there is no certificate for clients",
 			"write ssl.keyStore.location=FILE")
-		c.Address = ""
+		clientTLS.Address = ""
 	}
-	if c.Unified && c.Address == "" && c.Certificate == "" {
+	if clientTLS.Unified && clientTLS.Address == "" && clientTLS.Certificate == "" {
 		z.warn(z.values["client.portUnification"].property, "no effect without a certificate", "write ssl.keyStore.location=FILE")
-		c.Unified = false
+		clientTLS.Unified = false
 	}
-	if len(z.t.Rows) == 0 { // there are no other servers
-		z.c.ServerTLS.Enabled, z.c.ServerTLS.Unified = false, false
+	if len(z.table.Rows) == 0 { // there are no other servers
+		z.config.ServerTLS.Enabled, z.config.ServerTLS.Unified = false, false
 	}
-	z.protocols(&c.Certificates, "ssl.", c.Enabled())
-	z.protocols(&z.c.ServerTLS.Certificates, "ssl.quorum.", z.c.ServerTLS.Enabled || z.c.ServerTLS.Unified)
-	if c.Enabled() && c.Clients != "none" {
-		z.c.X509.Enabled = true // as ZooKeeper's default ssl.authProvider does
+	z.protocols(&clientTLS.Certificates, "ssl.", clientTLS.Enabled())
+	z.protocols(&z.config.ServerTLS.Certificates, "ssl.quorum.", z.config.ServerTLS.Enabled || z.config.ServerTLS.Unified)
+	if clientTLS.Enabled() && clientTLS.Clients != "none" {
+		z.config.X509.Enabled = true // as ZooKeeper's default ssl.authProvider does
 	}
-	z.c.ServerTLS.ByAddress = z.c.ServerTLS.Enabled || z.c.ServerTLS.Unified
-	z.c.ServerTLS.VerifyHost = z.is("ssl.quorum.hostnameVerification")
-	z.c.ServerTLS.CheckHosts = z.c.ServerTLS.VerifyHost && z.is("ssl.quorum.clientHostnameVerification")
-	if c.Enabled() && z.verifiesClients() {
-		z.defaultTrust(&c.Certificates, read)
+	z.config.ServerTLS.ByAddress = z.config.ServerTLS.Enabled || z.config.ServerTLS.Unified
+	z.config.ServerTLS.VerifyHost = z.isOn("ssl.quorum.hostnameVerification")
+	z.config.ServerTLS.CheckHosts = z.config.ServerTLS.VerifyHost && z.isOn("ssl.quorum.clientHostnameVerification")
+	if clientTLS.Enabled() && z.verifiesClients() {
+		z.defaultTrust(&clientTLS.Certificates, read)
 	}
-	if s := &z.c.ServerTLS; s.Enabled || s.Unified {
+	if s := &z.config.ServerTLS; s.Enabled || s.Unified {
 		z.defaultTrust(&s.Certificates, read)
 	}
-	locate(z.file, c.paths(), z.c.ServerTLS.paths())
+	locate(z.file, clientTLS.paths(), z.config.ServerTLS.paths())
 }
 
 // verifiesClients reports whether the trust store for clients may be used. The ports for HTTPS can share it.
 func (z *zooCfg) verifiesClients() bool {
-	return z.c.TLS.Clients != "none" || z.is("admin.needClientAuth") || z.text("metricsProvider.httpsPort") != ""
+	return z.config.TLS.Clients != "none" || z.isOn("admin.needClientAuth") || z.text("metricsProvider.httpsPort") != ""
 }
 
 // defaultTrust applies the JVM's own trust store to certificates that have none.

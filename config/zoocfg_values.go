@@ -13,8 +13,8 @@ import (
 type zooValue struct {
 	property // with the name as written
 	key      *zooKey
-	read     any  // the value by the rule of the key
-	order    int  // in which the values were written
+	parsed   any  // the value as the key's rule parses it; nil if it is invalid
+	order    int  // its position among the values in the files
 	prefixed bool // its line has flagPrefix
 }
 
@@ -23,16 +23,16 @@ const flagPrefix = "zookeeper."
 
 // collect adds the lines of a zoo.cfg or a dynamic file to the values. The last one wins.
 func (z *zooCfg) collect(file string, text []byte) {
-	var later []property
+	var prefixedLines []property
 	for _, p := range parseProperties(text) {
 		p.file = file
 		name, prefixed := strings.CutPrefix(p.key, flagPrefix)
-		key := zooNamed(p.key)
+		key := zooKeyNamed(p.key)
 		switch {
 		case key != nil:
 			z.addLine(p.key, key, p)
-		case prefixed && zooNamed(name) != nil:
-			later = append(later, p)
+		case prefixed && zooKeyNamed(name) != nil:
+			prefixedLines = append(prefixedLines, p)
 		default:
 			fix := ""
 			if n := nearestKey(p.key); n != "" {
@@ -41,9 +41,9 @@ func (z *zooCfg) collect(file string, text []byte) {
 			z.warn(p, "unknown key", fix)
 		}
 	}
-	for _, p := range later {
+	for _, p := range prefixedLines {
 		name := strings.TrimPrefix(p.key, flagPrefix)
-		z.addPrefixed(name, zooNamed(name), p)
+		z.addPrefixed(name, zooKeyNamed(name), p)
 	}
 }
 
@@ -56,9 +56,9 @@ func nearestKey(written string) string {
 	return spelling.Nearest(written, names)
 }
 
-// notPlain returns what to tell the operator about a value with a comment or quotes, which have no meaning in this
-// file. They are a part of the value.
-func notPlain(value string) (what, fix string) {
+// commentOrQuotes returns a warning for a value that contains a comment or quotes. They have no special meaning in this
+// file, so they become part of the value.
+func commentOrQuotes(value string) (what, fix string) {
 	if at := strings.IndexByte(value, '#'); at > 0 && strings.Contains(blanks, value[at-1:at]) {
 		return "the comment is a part of the value", "write it on a line of its own"
 	}
@@ -77,38 +77,39 @@ func zooNames() (names []string) {
 
 // add adds a value, which is nil if it is unreadable. name is the full name, also for keys like authProvider.1.
 func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
-	v := zooValue{property: p, key: key, read: value, order: len(z.values)}
-	if before, twice := z.values[name]; twice {
+	v := zooValue{property: p, key: key, parsed: value, order: len(z.values)}
+	if before, duplicate := z.values[name]; duplicate {
 		v.order = before.order
 		switch {
 		case before.file == p.file && p.line > 0:
 			z.warn(p, fmt.Sprintf("replaces the value on line %d", before.line), "remove one")
-		case before.value != p.value && key.place == asFlag && isOption(before.property) && !isOption(p):
+		case before.value != p.value && key.readFrom == asFlag && isOption(before.property) && !isOption(p):
 			z.warn(p, "the value in "+before.file+" has precedence", "remove one")
 			return
 		case before.value != p.value:
 			z.warn(p, "replaces the value in "+before.file, "remove one")
 		}
 	}
-	odd, fix := notPlain(p.value)
+	warning, fix := commentOrQuotes(p.value)
 	switch {
-	case v.read == nil && key.effectHere.needless != "" && key.place != inFile: // ZooKeeper may not read it either
-	case v.read == nil && (key.effectHere.needless+key.effectHere.lost != "" || key.effectHere.ignored) && key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
+	case v.parsed == nil && key.effect.needless != "" && key.readFrom != inFile: // ZooKeeper may not read it either
+	case v.parsed == nil && (key.effect.needless+key.effect.unsupported != "" || key.effect.ignoreInvalid) &&
+		key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
 		z.warn(p, "ignored: not "+key.rule.what+", so ZooKeeper does not start with it", key.rule.want)
-	case odd != "" && v.read == nil && key.rule.strict:
-		z.problem(p, odd, fix)
+	case warning != "" && v.parsed == nil && key.rule.strict:
+		z.problem(p, warning, fix)
 		v.value = ""
-	case odd != "":
-		z.warn(p, odd, fix)
-	case v.read == nil && key.rule.strict:
+	case warning != "":
+		z.warn(p, warning, fix)
+	case v.parsed == nil && key.rule.strict:
 		z.problem(p, "not "+key.rule.what, key.rule.want)
 		v.value = ""
-	case v.read == nil:
+	case v.parsed == nil:
 		z.warn(p, "not "+key.rule.what+": ZooKeeper and this server use the default", key.rule.want)
 		v.value = ""
 	}
-	if odd = misleadingValue(p.value, v.read); odd != "" && key.effectHere.needless == "" && value == key.rule.read(p.value) {
-		z.warn(p, odd, key.rule.want)
+	if warning = misleadingValue(p.value, v.parsed); warning != "" && key.effect.needless == "" && value == key.rule.read(p.value) {
+		z.warn(p, warning, key.rule.want)
 	}
 	z.values[name] = v
 }
@@ -119,21 +120,21 @@ func isOption(p property) bool { return strings.HasPrefix(p.key, "-D") }
 // text returns a value as the operator wrote it, or an empty string.
 func (z *zooCfg) text(name string) string { return z.values[name].value }
 
-// is returns the value of a switch, or ZooKeeper's default.
-func (z *zooCfg) is(name string) bool {
-	if on, set := z.values[name].read.(bool); set {
+// isOn returns the value of a switch, or ZooKeeper's default.
+func (z *zooCfg) isOn(name string) bool {
+	if on, set := z.values[name].parsed.(bool); set {
 		return on
 	}
-	return zooNamed(name).rule.read(zooNamed(name).zooDefault).(bool)
+	return zooKeyNamed(name).rule.read(zooKeyNamed(name).zooDefault).(bool)
 }
 
 // has reports whether the operator wrote a valid value.
 func (z *zooCfg) has(name string) bool {
-	return z.values[name].read != nil
+	return z.values[name].parsed != nil
 }
 
-// below returns the values whose names begin with a prefix, in the order of the files.
-func (z *zooCfg) below(prefix string) (all []zooValue) {
+// withPrefix returns the values whose names begin with a prefix, in the order of the files.
+func (z *zooCfg) withPrefix(prefix string) (all []zooValue) {
 	for name, v := range z.values {
 		if strings.HasPrefix(name, prefix) {
 			all = append(all, v)
@@ -143,25 +144,25 @@ func (z *zooCfg) below(prefix string) (all []zooValue) {
 	return all
 }
 
-// apply sets our settings, and reports what is lost or refused.
+// apply sets our settings, and reports what is unsupported or refused.
 func (z *zooCfg) apply() {
 	settings := map[string]setting{}
-	for _, s := range z.c.settings() {
+	for _, s := range z.config.settings() {
 		settings[s.key] = s
 	}
-	for _, v := range z.below("") {
-		effectHere := &v.key.effectHere
-		isDefault := v.read == v.key.rule.read(v.key.zooDefault) && v.key.place != nowhere
+	for _, v := range z.withPrefix("") {
+		effect := &v.key.effect
+		isDefault := v.parsed == v.key.rule.read(v.key.zooDefault) && v.key.readFrom != nowhere
 		switch {
-		case v.read == nil:
-		case effectHere.sets != "":
-			if z.assign(settings[effectHere.sets], v); v.key.place == nowhere {
-				z.warn(v.property, effectHere.difference, effectHere.fix)
+		case v.parsed == nil:
+		case effect.sets != "":
+			if z.assign(settings[effect.sets], v); v.key.readFrom == nowhere {
+				z.warn(v.property, effect.difference, effect.fix)
 			}
-		case effectHere.lost != "" && !isDefault:
-			z.warn(v.property, effectHere.lost, effectHere.fix)
-		case effectHere.refused != "" && !isDefault:
-			z.problem(v.property, effectHere.refused, effectHere.fix)
+		case effect.unsupported != "" && !isDefault:
+			z.warn(v.property, effect.unsupported, effect.fix)
+		case effect.refused != "" && !isDefault:
+			z.problem(v.property, effect.refused, effect.fix)
 		}
 	}
 }
@@ -169,23 +170,23 @@ func (z *zooCfg) apply() {
 // assign stores a value in our setting. It replaces a number outside this server's limits by the limit,
 // because an unmodified zoo.cfg must work.
 func (z *zooCfg) assign(s setting, v zooValue) {
-	value, effectHere := v.read, &v.key.effectHere
+	value, effect := v.parsed, &v.key.effect
 	n, isNumber := value.(int64)
 	if isNumber {
 		switch {
-		case n < effectHere.least || effectHere.least == 0 && n < 0:
+		case n < effect.lowest || effect.lowest == 0 && n < 0:
 			if n > 0 {
-				z.warn(v.property, fmt.Sprintf("too small: ZooKeeper and this server use %d", effectHere.instead/effectHere.unit), "")
+				z.warn(v.property, fmt.Sprintf("too small: ZooKeeper and this server use %d", effect.fallback/effect.unit), "")
 			}
-			n = effectHere.instead
-		case n > 1<<62/effectHere.unit:
+			n = effect.fallback
+		case n > 1<<62/effect.unit:
 			n = 1 << 62
 		default:
-			n *= effectHere.unit
+			n *= effect.unit
 		}
 		value = n
 	}
-	if _, isTime := s.place.(*time.Duration); isTime {
+	if _, isTime := s.field.(*time.Duration); isTime {
 		value = time.Duration(n).String()
 	}
 	if s.choices != nil {
@@ -198,9 +199,9 @@ func (z *zooCfg) assign(s setting, v zooValue) {
 	if what == "" {
 		return
 	}
-	lenient := n > 0 || v.key.place != inFile // ZooKeeper checks only what zoo.cfg alone can have
-	if limit := min(max(n, s.least), s.most); isNumber && lenient && s.assignNumber(limit) == "" {
-		z.warn(v.property, fmt.Sprintf("out of range, using %d", limit/effectHere.unit), s.fix())
+	lenient := n > 0 || v.key.readFrom != inFile // ZooKeeper checks only what zoo.cfg alone can have
+	if limit := min(max(n, s.lowest), s.highest); isNumber && lenient && s.assignNumber(limit) == "" {
+		z.warn(v.property, fmt.Sprintf("out of range, using %d", limit/effect.unit), s.fix())
 		return
 	}
 	z.problem(v.property, what, s.fix())

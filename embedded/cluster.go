@@ -23,7 +23,7 @@ type Cluster struct {
 
 	mu    sync.Mutex
 	nodes []*node.Node     // nil while stopped
-	held  [][]net.Listener // the ports of stopped servers
+	held  [][]net.Listener // listeners that reserve the ports of stopped servers
 }
 
 // sizeMax is the size of the largest Cluster.
@@ -76,7 +76,7 @@ func (c *Cluster) Addresses() []string {
 // Stop stops a server, unless it is stopped. It warns neither its clients nor the other servers, and keeps its data.
 func (c *Cluster) Stop(server int) {
 	c.t.Helper()
-	c.check(server)
+	c.checkNumber(server)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.nodes[server]; n != nil {
@@ -88,7 +88,8 @@ func (c *Cluster) Stop(server int) {
 	}
 }
 
-// holdPorts keeps tests that run in parallel from taking the ports of a stopped server. It hangs up on all who connect.
+// holdPorts keeps tests that run in parallel from taking the ports of a stopped server. It closes every connection to them
+// at once.
 func (c *Cluster) holdPorts(server int) {
 	o := &c.options[server]
 	for _, address := range []string{o.ClientAddress, o.Members[server].ServerAddress, o.Members[server].LeaderAddress} {
@@ -115,7 +116,7 @@ func (c *Cluster) releasePorts(server int) {
 // Start starts a server again, unless it runs. It does not wait for a leader.
 func (c *Cluster) Start(server int) {
 	c.t.Helper()
-	c.check(server)
+	c.checkNumber(server)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.nodes[server] == nil {
@@ -163,7 +164,7 @@ func (c *Cluster) serving() []*node.Node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node.Node) bool { return n == nil || !n.Serving() })
 }
 
-func (c *Cluster) check(server int) {
+func (c *Cluster) checkNumber(server int) {
 	c.t.Helper()
 	if server < 0 || server >= len(c.nodes) {
 		c.t.Fatal(fmt.Sprintf("there is no server %d; the numbers are 0 to %d", server, len(c.nodes)-1))

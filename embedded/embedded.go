@@ -38,7 +38,7 @@ const (
 	// sessionMinMs is low, so that tests can let a session expire.
 	sessionMinMs = 500
 	sessionMaxMs = 60_000
-	// reapIntervalMs is short, so that tests can see empty containers go.
+	// reapIntervalMs is short, so that tests can see empty containers being deleted.
 	reapIntervalMs = 1000
 	reapPerMinute  = 60_000
 )
@@ -85,7 +85,7 @@ func New(o Options) (*Server, error) {
 }
 
 // stablePath returns a name that still leads to dir after the program has changed its working directory. A server stops if the name of its
-// directory leads elsewhere. filepath.Abs would take ".." for the parent of a link in $PWD.
+// directory leads elsewhere. filepath.Abs would resolve ".." wrongly if $PWD has a symbolic link.
 func stablePath(dir string) (string, error) {
 	if filepath.IsAbs(dir) || os.IsPathSeparator(dir[0]) {
 		return dir, nil

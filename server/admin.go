@@ -42,7 +42,7 @@ func serveAdmin(port *httpPort, c *config.Config, n *node.Node, current *policy.
 		<-n.Done()
 		site.Close()
 	}()
-	if err := port.serve(followLogins(current, site.Close, mux)); err != nil {
+	if err := port.serve(logOutOnChange(current, site.Close, mux)); err != nil {
 		return err
 	}
 	for _, l := range port.listeners {
@@ -51,9 +51,9 @@ func serveAdmin(port *httpPort, c *config.Config, n *node.Node, current *policy.
 	return nil
 }
 
-// followLogins calls logOut before the first request after users or passwords have changed. The page keeps a session for each login
-// while requests use it, so a password that was removed would otherwise work for ever.
-func followLogins(current *policy.Current, logOut func(), next http.Handler) http.Handler {
+// logOutOnChange calls logOut before the first request after users or passwords have changed. The page keeps a session for
+// each login as long as requests use it, so a password that was removed would otherwise work forever.
+func logOutOnChange(current *policy.Current, logOut func(), next http.Handler) http.Handler {
 	var mu sync.Mutex
 	last := current.Load()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -81,9 +81,9 @@ func standInAdmin(m *monitor.Monitor, path string) http.Handler {
 	})
 }
 
-// localOnly protects a server on loopback from DNS rebinding: another site could make its name point to this
-// machine, and then read through a local browser what only this machine may read. A login makes no difference, because
-// such a site can make one up. The names in the server's own addresses are the operator's.
+// localOnly protects a server on loopback from DNS rebinding: another site could make its name point to this machine, and
+// then use a local browser to read what only this machine may read. Requests with a login are checked too, because such a
+// site can invent one. The host names in the server's own addresses are allowed, because the operator has chosen them.
 func localOnly(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
 	log = log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

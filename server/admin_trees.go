@@ -34,12 +34,12 @@ func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
 	return t
 }
 
-// freshTime limits the wait until the log marks the last transactions as committed.
-const freshTime = 30 * time.Second
+// commitMarkTimeout limits the wait until the log marks the last transactions as committed.
+const commitMarkTimeout = 30 * time.Second
 
 // LoadRunning reads the state of a running server from its files, with everything that it had applied.
 func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Loaded, error) {
-	ctx, cancel := context.WithTimeout(ctx, freshTime)
+	ctx, cancel := context.WithTimeout(ctx, commitMarkTimeout)
 	defer cancel()
 	state, err := backup.LoadCommitted(data)
 	for err != nil || state.Zxid < applied {
@@ -99,18 +99,18 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	if n, err := io.Copy(f, io.LimitReader(r, free/2)); err != nil || n == free/2 {
 		return 0, errors.Join(errors.New("the snapshot is incomplete, or larger than half of the free disk space"), err)
 	}
-	zxid, err := readAgain(f, files.Discard{})
+	zxid, err := readSnapshotFromStart(f, files.Discard{})
 	if err != nil {
 		return 0, err
 	}
 	dial := func(ctx context.Context) (*client.Client, error) {
 		return dialSelf(ctx, n, client.Options{FrameBytesMax: remote.OperatorFrameBytesMax, ReadOnly: true})
 	}
-	to := migration.NewCopier(ctx, dial)
-	to.Replace = true
-	defer to.Close()
-	err = to.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
-		_, err := readAgain(f, into)
+	copier := migration.NewCopier(ctx, dial)
+	copier.Replace = true
+	defer copier.Close()
+	err = copier.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
+		_, err := readSnapshotFromStart(f, into)
 		return err
 	}})
 	if err != nil {
@@ -119,7 +119,7 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	return zxid, nil
 }
 
-func readAgain(f *os.File, to zookeeper.Receiver) (zxid int64, err error) {
+func readSnapshotFromStart(f *os.File, to zookeeper.Receiver) (zxid int64, err error) {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return 0, err
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// The node table has the pods of the day when the chart was installed. Pods that came later may have the cluster's data, so a pod
-// with an empty volume founds a cluster only together with all pods (decision 14).
+// The node table lists the pods that existed when the chart was installed. Pods that were added later may have the cluster's
+// data, so a pod with an empty volume founds a cluster only together with all pods (decision 14).
 
 // errScaled makes a server start again, with a row for each pod that there is now.
 var errScaled = errors.New("the number of pods has changed")
@@ -42,7 +42,7 @@ func (s *statefulSet) foundingTable(ctx context.Context, c *config.Config, t *co
 	for loggedAt := (time.Time{}); ; {
 		pods, err := s.pods(ctx)
 		if err == nil {
-			s.founding = pods
+			s.foundingPods = pods
 			return withPods(t, c.StatefulSet, pods), nil
 		}
 		if time.Since(loggedAt) > time.Minute && ctx.Err() == nil {
@@ -56,23 +56,23 @@ func (s *statefulSet) foundingTable(ctx context.Context, c *config.Config, t *co
 	}
 }
 
-// withPods returns a table with a row for each of so many pods, as if its file had them.
+// withPods returns a copy of the table with a row for each of the given number of pods, as if its file listed them.
 func withPods(t *config.Table, set string, pods int) *config.Table {
 	listed := slices.DeleteFunc(slices.Clone(t.Rows), func(r config.Row) bool { return r.Line == 0 }) // see addPod
 	if len(listed) == 0 {
 		return t
 	}
-	whole, last := *t, listed[len(listed)-1]
-	whole.Rows = listed
+	extended, last := *t, listed[len(listed)-1]
+	extended.Rows = listed
 	for id := last.ID + 1; int(id) <= min(pods, podsMax); id++ {
 		row := podRow(&last, set, id)
 		row.Line = last.Line
-		whole.Rows = append(whole.Rows, row)
+		extended.Rows = append(extended.Rows, row)
 	}
-	if own := t.Rows[len(t.Rows)-1]; whole.Row(own.ID) == nil { // a pod that is about to end
-		whole.Rows = append(whole.Rows, own)
+	if own := t.Rows[len(t.Rows)-1]; extended.Row(own.ID) == nil { // a pod that is about to end
+		extended.Rows = append(extended.Rows, own)
 	}
-	return &whole
+	return &extended
 }
 
 // podsMax is the number of rows that a node table can have.
@@ -81,7 +81,7 @@ const podsMax = 1000
 // watchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster. Otherwise the server
 // could wait for pods that no longer exist.
 func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan struct{} {
-	if s == nil || s.founding == 0 {
+	if s == nil || s.foundingPods == 0 {
 		return nil
 	}
 	changed := make(chan struct{})
@@ -91,7 +91,7 @@ func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan st
 			if inCluster(dir) {
 				return
 			}
-			if err == nil && now != s.founding {
+			if err == nil && now != s.foundingPods {
 				s.log.Info().Int("pods", now).Msg("the number of pods has changed before the cluster was bootstrapped; starting again")
 				close(changed)
 				return

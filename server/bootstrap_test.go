@@ -91,7 +91,7 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 func TestEmptyPodNoticesFewerPods(t *testing.T) {
 	t.Parallel()
 	s, c, _ := installedAlone(t, "zk-0", scaleOf(1, 1))
-	s.founding = 3
+	s.foundingPods = 3
 	select {
 	case <-s.watchReplicas(t.Context().Done(), c.Data):
 	case <-time.After(time.Minute):

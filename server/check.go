@@ -12,9 +12,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
-// Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on
-// this machine. It also describes the data of a ZooKeeper whose place the server can take. A node table can be checked
-// without --id. clientsKnowAll is the operator's word that a client that is refused can use another server.
+// Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on this
+// machine. It also describes the data of a ZooKeeper that the server can replace. A node table can be checked without --id.
+// With clientsKnowAll, the operator confirms that every client knows all servers, so that one that is refused can use
+// another.
 func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
 	if f.Nodes != "" && f.ID == 0 && f.Settings == "" {
 		t, err := config.LoadTable(f.Nodes)
@@ -24,10 +25,10 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		return t, "", t.Warnings, nil
 	}
 	if f.Nodes != "" && f.Settings != "" { // Resolve stops at the first of these
-		_, wrong := config.Load(f.Settings)
-		_, also := config.LoadTable(f.Nodes)
-		if wrong != nil && also != nil {
-			return nil, "", nil, append(ProblemsIn(wrong), ProblemsIn(also)...)
+		_, settingsErr := config.Load(f.Settings)
+		_, tableErr := config.LoadTable(f.Nodes)
+		if settingsErr != nil && tableErr != nil {
+			return nil, "", nil, append(ProblemsIn(settingsErr), ProblemsIn(tableErr)...)
 		}
 	}
 	p, err := Resolve(f)
@@ -47,8 +48,8 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err != nil || textOnly {
 		return t, "", warnings, err
 	}
-	found, err := p.rehearse()
-	mistakes, more := p.notStartable(ctx, found != nil || err != nil)
+	survey, err := p.rehearse()
+	mistakes, more := p.checkMachine(ctx, survey != nil || err != nil)
 	if outdated := p.outdatedFiles(); outdated != nil && len(t.Rows) == 1 {
 		mistakes = append(mistakes, config.Problem{What: outdated.Error()})
 	} else if outdated != nil {
@@ -60,20 +61,20 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
-	if err == nil && found != nil {
-		if more = append(more, replacementWarnings(found)...); len(mistakes) == 0 { // otherwise, it would repeat one
+	if err == nil && survey != nil {
+		if more = append(more, replacementWarnings(survey)...); len(mistakes) == 0 { // otherwise, it would repeat one
 			mistakes = ProblemsIn(p.checkStartable())
 		}
 	}
-	if err == nil && found != nil && len(t.Rows) > 1 && p.OneByOne {
-		wrong, uncertain := p.duringReplacement(ctx, found, clientsKnowAll)
-		mistakes, more = append(mistakes, wrong...), append(more, uncertain...)
+	if err == nil && survey != nil && len(t.Rows) > 1 && p.OneByOne {
+		moreMistakes, moreWarnings := p.checkProxying(ctx, survey, clientsKnowAll)
+		mistakes, more = append(mistakes, moreMistakes...), append(more, moreWarnings...)
 	}
 	if len(mistakes) > 0 {
 		return t, "", append(warnings, more...), mistakes
 	}
-	if found != nil {
-		data = p.describeReplacement(found)
+	if survey != nil {
+		data = p.describeReplacement(survey)
 	}
 	return t, data, append(warnings, more...), nil
 }
@@ -94,9 +95,9 @@ func (p *Plan) ProbeTarget() (string, client.Dialer, error) {
 	if !p.Config.TLS.Required {
 		return address, nil, nil
 	}
-	k, err := (&encryption{c: p.Config, log: zerolog.Nop()}).forClients(&p.Config.TLS.Certificates)
+	keeper, err := (&encryption{c: p.Config, log: zerolog.Nop()}).forClients(&p.Config.TLS.Certificates)
 	return address, func(ctx context.Context, network, address string) (net.Conn, error) {
-		settings := k.Client("localhost")
+		settings := keeper.Client("localhost")
 		settings.VerifyConnection = nil // the other end is on this machine, and gets no secrets
 		return (&tls.Dialer{Config: settings}).DialContext(ctx, network, address)
 	}, err

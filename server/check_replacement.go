@@ -20,30 +20,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )
 
-// replacementWarnings returns what clients of a ZooKeeper could not do any more once this server has its place.
-func replacementWarnings(found *replace.Survey) (warnings config.Problems) {
-	for _, scheme := range slices.Sorted(maps.Keys(found.Schemes)) {
+// replacementWarnings returns what the clients of a ZooKeeper could no longer do once this server has replaced it.
+func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
+	for _, scheme := range slices.Sorted(maps.Keys(survey.Schemes)) {
 		if !slices.Contains([]string{"world", "digest", "ip", "sasl", "x509"}, scheme) {
-			warnings = append(warnings, config.Problem{Value: found.Schemes[scheme], Fix: "set ACLs with other schemes first",
+			warnings = append(warnings, config.Problem{Value: survey.Schemes[scheme], Fix: "set ACLs with other schemes first",
 				What: fmt.Sprintf("its ACL, and maybe others, has the scheme %q, with which no client can log in here", scheme)})
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(found.LongLists)) {
+	for _, path := range slices.Sorted(maps.Keys(survey.LongLists)) {
 		warnings = append(warnings, config.Problem{Value: path,
-			What: fmt.Sprintf("its list of children has %d bytes, so this server would not let ZooKeeper's clients read it", found.LongLists[path]),
+			What: fmt.Sprintf("its list of children has %d bytes, so this server would not let ZooKeeper's clients read it", survey.LongLists[path]),
 			Fix:  "delete children, or set this server's jute.maxbuffer to more than that"})
 	}
 	return warnings
 }
 
-// duringReplacement returns what happens to clients while this server proxies them to a ZooKeeper that leads. A client that is turned
-// away loses its session unless it knows other servers. Nothing here can prove that it does, so the operator has to say so.
-func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, knowAll bool) (mistakes, warnings config.Problems) {
+// checkProxying returns what happens to clients while this server proxies them to a ZooKeeper that leads. A client that is
+// rejected loses its session unless it knows other servers. Nothing here can prove that it does, so the operator has to
+// confirm it.
+func (p *Plan) checkProxying(ctx context.Context, survey *replace.Survey, clientsKnowAll bool) (mistakes, warnings config.Problems) {
 	c := p.Config
 	refusalFor := func(value, whom string) {
 		problem := config.Problem{Value: value, What: "while a ZooKeeper leads, this server rejects " + whom,
 			Fix: "replace the other ZooKeepers soon, because in the end the leader has all these clients"}
-		if knowAll {
+		if clientsKnowAll {
 			warnings = append(warnings, problem)
 			return
 		}
@@ -56,28 +57,28 @@ func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, kno
 			What: "while a ZooKeeper leads, the limit applies to all clients of this server together, and further ones must use another server",
 			Fix:  "if it has more clients, raise the limit on the ZooKeepers first"})
 	}
-	if path := found.Schemes["ip"]; path != "" {
+	if path := survey.Schemes["ip"]; path != "" {
 		refusalFor(path, "clients to which an ACL with the scheme ip, such as this one, gives other rights than to the server's own address")
 	}
 	if i := slices.IndexFunc(p.Warnings, func(w config.Problem) bool { return strings.Contains(w.Value, "leaderServes") }); i >= 0 {
 		mistakes = append(mistakes, config.Problem{Value: p.Warnings[i].Value, What: "replaced servers proxy their clients to the leader, " +
 			"which would serve none", Fix: "first restart the ZooKeepers one by one without this setting"})
 	}
-	o, _ := p.options(zerolog.Nop()) // notStartable reports the error
+	o, _ := p.options(zerolog.Nop()) // checkMachine reports the error
 	var plain, encrypted error
 	for i := range p.Table.Rows {
-		m := &p.Table.Rows[i]
-		if m.ID == c.ID || m.Observer {
+		row := &p.Table.Rows[i]
+		if row.ID == c.ID || row.Observer {
 			continue
 		}
-		s := p.probeEligibility(ctx, m, o.TLS.Config, false)
-		if s.lost == nil {
-			plain, encrypted = cmp.Or(plain, s.plain), cmp.Or(encrypted, s.encrypted)
-		} else if checkReachable(ctx, m.ServerAddress(), "", false) == nil {
-			mistakes = append(mistakes, config.Problem{What: s.lost.Error(), Fix: addClientAddresses})
+		eligibility := p.probeEligibility(ctx, row, o.TLS.Config, false)
+		if eligibility.unreachable == nil {
+			plain, encrypted = cmp.Or(plain, eligibility.plain), cmp.Or(encrypted, eligibility.encrypted)
+		} else if checkReachable(ctx, row.ServerAddress(), "", false) == nil {
+			mistakes = append(mistakes, config.Problem{What: eligibility.unreachable.Error(), Fix: addClientAddresses})
 		} else {
-			warnings = append(warnings, config.Problem{Value: m.ServerAddress(), Fix: "start it, and check again before you stop this one",
-				What: fmt.Sprintf("server %d does not answer, so it is unknown whether it could serve this server's clients", m.ID)})
+			warnings = append(warnings, config.Problem{Value: row.ServerAddress(), Fix: "start it, and check again before you stop this one",
+				What: fmt.Sprintf("server %d does not answer, so it is unknown whether it could serve this server's clients", row.ID)})
 		}
 	}
 	switch {
@@ -99,7 +100,7 @@ func (p *Plan) duringReplacement(ctx context.Context, found *replace.Survey, kno
 // checkKeys returns an error if the keytab has no key with which a client could log in.
 func checkKeys(o auth.Options) error {
 	for _, m := range o.Mechanisms {
-		if keys, is := m.(*kerberos.Mechanism); is {
+		if keys, ok := m.(*kerberos.Mechanism); ok {
 			return keys.CheckKeys()
 		}
 	}

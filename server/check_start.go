@@ -20,31 +20,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
-// notStartable returns what keeps a server on this machine from starting, or its clients from connecting, although
-// its settings are valid. It also returns warnings about what may change until the server starts. If it takes ZooKeeper's place, that
-// one may still have the ports.
-func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warnings config.Problems) {
+// checkMachine returns what keeps a server on this machine from starting, or its clients from connecting, although its
+// settings are valid. It also returns warnings about what may still change before the server starts. If the server replaces
+// a ZooKeeper, ports in use are expected.
+func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warnings config.Problems) {
 	c, t := p.Config, p.Table
-	note := func(all *config.Problems, place string, err error, fix string) {
-		*all = append(*all, config.Problem{Value: place, What: err.Error(), Fix: fix})
+	add := func(all *config.Problems, value string, err error, fix string) {
+		*all = append(*all, config.Problem{Value: value, What: err.Error(), Fix: fix})
 	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption{c: c, log: zerolog.Nop(), strict: true}
-	logins, noLogins := authOptions(c)
-	if noLogins == nil {
-		noLogins = checkKeys(logins)
+	logins, loginsErr := authOptions(c)
+	if loginsErr == nil {
+		loginsErr = checkKeys(logins)
 	}
 	mistakes, warnings = p.rehearseTLS(ctx)
-	_, noAdmin := files.https(&c.AdminTLS)
-	log, noLog := findLog(c)
-	for _, err := range []error{noLogins, files.apply(&o, t), noAdmin, noLog} {
+	_, adminErr := files.https(&c.AdminTLS)
+	log, logErr := findLog(c)
+	for _, err := range []error{loginsErr, files.apply(&o, t), adminErr, logErr} {
 		if err != nil {
-			note(&mistakes, "", err, "")
+			add(&mistakes, "", err, "")
 		}
 	}
 	dirs := []string{c.Data, c.DataLogDir}
-	warnings = append(warnings, sharedLog(c)...)
-	for _, dir := range append(placeOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
+	warnings = append(warnings, warnOfSharedLogDir(c)...)
+	for _, dir := range append(directoriesOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
 		if info, err := os.Stat(dir); dir != "." && err == nil && info.IsDir() && !slices.Contains(dirs, dir) {
 			dirs = append(dirs, dir)
 		}
@@ -58,21 +58,21 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 		if dir == "" {
 			continue
 		}
-		_, missing := os.Stat(dir)
+		_, statErr := os.Stat(dir)
 		switch err := Writable(dir); {
 		case err == nil:
 		case errors.Is(err, errBrokenLink):
-			note(&mistakes, dir, err, "create or mount its target")
-		case errors.Is(missing, fs.ErrNotExist):
-			note(&warnings, dir, errors.New("this user cannot create the directory"), "create it, unless systemd does")
+			add(&mistakes, dir, err, "create or mount its target")
+		case errors.Is(statErr, fs.ErrNotExist):
+			add(&warnings, dir, errors.New("this user cannot create the directory"), "create it, unless systemd does")
 		default:
-			note(&mistakes, dir, err, "make it writable for the server's user")
+			add(&mistakes, dir, err, "make it writable for the server's user")
 		}
 	}
 	own := o.Own()
 	if host := listensOn(own); host != "" {
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
-			note(&warnings, host, err, "the server waits until its own name has an address")
+			add(&warnings, host, err, "the server waits until its own name has an address")
 			own = engine.Member{}
 		}
 	}
@@ -84,9 +84,9 @@ func (p *Plan) notStartable(ctx context.Context, replaces bool) (mistakes, warni
 		switch err := portIsFree(ctx, address); {
 		case err == nil, replaces && errno.Is(err, syscall.EADDRINUSE):
 		case errno.Is(err, syscall.EADDRINUSE):
-			note(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
+			add(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
 		default:
-			note(&mistakes, address, errors.New(wording.Explain(err)), "")
+			add(&mistakes, address, errors.New(wording.Explain(err)), "")
 		}
 	}
 	return mistakes, warnings
@@ -111,7 +111,7 @@ func Writable(dir string) error {
 			return errors.Join(f.Close(), os.Remove(f.Name()))
 		}
 		parent := filepath.Dir(dir)
-		if _, missing := os.Stat(dir); !errors.Is(missing, fs.ErrNotExist) || parent == dir {
+		if _, statErr := os.Stat(dir); !errors.Is(statErr, fs.ErrNotExist) || parent == dir {
 			return errors.Unwrap(err)
 		}
 		if _, err := os.Lstat(dir); err == nil {
@@ -127,8 +127,8 @@ func listensOn(m engine.Member) string {
 	return host
 }
 
-// nameRetry is how often a server looks up its own name.
-const nameRetry = time.Second
+// lookupEvery is how often a server looks up its own name.
+const lookupEvery = time.Second
 
 // AwaitOwnName waits until this server's own name has an address. In containers, names can appear after the programs.
 func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context, string) ([]string, error), log zerolog.Logger) {
@@ -145,6 +145,6 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 		if attempt == 0 {
 			log.Warn().Err(err).Msg("waiting until this server's own name has an address")
 		}
-		wait.For(nameRetry, ctx.Done())
+		wait.For(lookupEvery, ctx.Done())
 	}
 }

@@ -11,46 +11,47 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
-// rehearseTLS makes the handshakes that the server will make, with its own files. It leaves files that do not open to its caller.
+// rehearseTLS tries the handshakes that the server will make, with its own files. It skips files that cannot be opened,
+// which its caller reports.
 func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Problems) {
 	c := p.Config
 	e := &encryption{c: c, log: zerolog.Nop(), strict: true, skipped: func(why error) {
 		warnings = append(warnings, config.Problem{What: notTrusted + ": " + why.Error()})
 	}}
-	var shown []*config.Certificates // to clients
+	var forClients []*config.Certificates // the certificates that clients see
 	if c.TLS.Enabled() {
-		shown = append(shown, &c.TLS.Certificates)
+		forClients = append(forClients, &c.TLS.Certificates)
 	}
 	for _, h := range []*config.HTTPS{&c.HTTPTLS, &c.AdminTLS} {
 		if h.Address != "" {
-			shown = append(shown, h.Effective(&c.TLS.Certificates))
+			forClients = append(forClients, h.Effective(&c.TLS.Certificates))
 		}
 	}
-	for _, files := range shown {
-		k, err := e.forClients(files)
+	for _, files := range forClients {
+		keeper, err := e.forClients(files)
 		if err != nil {
 			continue
 		}
-		if err := k.RehearseWithClient(ctx); err != nil {
+		if err := keeper.RehearseWithClient(ctx); err != nil {
 			mistakes = append(mistakes, config.Problem{Value: "TLS for clients", What: err.Error()})
 		}
 	}
-	s := &c.ServerTLS
-	if !s.Enabled && !s.Unified || s.SecretFile != "" || !hasPortsForServers(p.Table) {
+	serverTLS := &c.ServerTLS
+	if !serverTLS.Enabled && !serverTLS.Unified || serverTLS.SecretFile != "" || !hasPortsForServers(p.Table) {
 		return mistakes, warnings
 	}
-	k, err := e.forServers(s, p.Table)
+	keeper, err := e.forServers(serverTLS, p.Table)
 	if err != nil {
 		return mistakes, warnings
 	}
-	if err = k.Rehearse(ctx, p.dialledAs()); err == nil {
+	if err = keeper.Rehearse(ctx, p.dialledAs()); err == nil {
 		return mistakes, warnings
 	}
 	problem := config.Problem{Value: "TLS between servers", What: err.Error()}
 	switch {
-	case !s.Enabled:
+	case !serverTLS.Enabled:
 		problem.Fix = "correct that before the servers begin to use TLS"
-	case errors.Is(err, certificates.ErrNotTrusted) && k.MayTrustOthersOnly(len(p.Table.Rows)):
+	case errors.Is(err, certificates.ErrNotTrusted) && keeper.MayTrustOthersOnly(len(p.Table.Rows)):
 		problem.Fix = "make sure that the other servers trust it"
 	default:
 		return append(mistakes, problem), warnings

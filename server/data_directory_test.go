@@ -22,7 +22,7 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 	dir := t.TempDir()
 	c := config.Defaults()
 	c.Data, c.DataLogDir = filepath.Join(dir, "data"), filepath.Join(dir, "volume")
-	lock, err := placeLog(c)
+	lock, err := setUpLog(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "volume", "zabkeeper", "log", "x")); err != nil {
 		t.Errorf("the log is not in dataLogDir: %v", err)
 	}
-	if _, err := placeLog(c); !errors.Is(err, vfs.ErrLocked) {
+	if _, err := setUpLog(c); !errors.Is(err, vfs.ErrLocked) {
 		t.Errorf("a second server with the same log: %v", err)
 	}
 	if err := lock.Close(); err != nil {
@@ -42,7 +42,7 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 	if err := os.Rename(filepath.Join(dir, "volume"), filepath.Join(dir, "away")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := placeLog(c); err == nil || !strings.Contains(err.Error(), "mount its volume") {
+	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "mount its volume") {
 		t.Errorf("without the volume: %v", err)
 	}
 }
@@ -53,7 +53,7 @@ func TestAnExistingLogStaysWhereItIs(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(c.Data, "log"), 0o750); err != nil {
 		t.Fatal(err)
 	}
-	if lock, err := placeLog(c); lock != nil || err != nil {
+	if lock, err := setUpLog(c); lock != nil || err != nil {
 		t.Errorf("got %v, %v", lock, err)
 	}
 	if s, err := os.Lstat(filepath.Join(c.Data, "log")); err != nil || !s.IsDir() {
@@ -62,11 +62,11 @@ func TestAnExistingLogStaysWhereItIs(t *testing.T) {
 }
 
 func TestFilesOfAnotherUser(t *testing.T) {
-	err := withOwner(fmt.Errorf("log: %w", &fs.PathError{Op: "open", Path: "/data/log/log.0", Err: syscall.EACCES}), "/data")
+	err := withChownAdvice(fmt.Errorf("log: %w", &fs.PathError{Op: "open", Path: "/data/log/log.0", Err: syscall.EACCES}), "/data")
 	if want := "give /data to this user with 'chown -R'"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%v does not say: %s", err, want)
 	}
-	if port := errors.New("another reason"); withOwner(port, "/data") != port {
+	if port := errors.New("another reason"); withChownAdvice(port, "/data") != port {
 		t.Error("another error is changed")
 	}
 }
@@ -97,7 +97,7 @@ func TestPlacesOfTheLog(t *testing.T) {
 			}
 		}
 		for range 2 {
-			lock, err := placeLog(c)
+			lock, err := setUpLog(c)
 			if lock != nil {
 				err = lock.Close()
 			}
@@ -108,7 +108,7 @@ func TestPlacesOfTheLog(t *testing.T) {
 		if _, err := os.Stat(test.want + "/x"); err != nil {
 			t.Errorf("%+v: %v", test, err)
 		}
-		if !strings.Contains(sharedLog(c).Error(), "such as x") {
+		if !strings.Contains(warnOfSharedLogDir(c).Error(), "such as x") {
 			t.Errorf("%+v: no warning about the other file", test)
 		}
 	}
@@ -120,7 +120,7 @@ func TestAFileInTheWay(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(c.Data, "log"), []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := placeLog(c); err == nil || !strings.Contains(err.Error(), "needs the name") {
+	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "needs the name") {
 		t.Errorf("got %v", err)
 	}
 }

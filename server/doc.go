@@ -1,4 +1,4 @@
-// Package server is the process of a server: the way from files and flags to a running node. Serve takes four steps:
+// Package server is the process of a server: everything between files and flags and a running node. Serve takes four steps:
 //
 //	Resolve  reads files and flags into a Plan. It has no side effects, so Check, reloads and probes use it, too.
 //	listen   opens the ports for probes and operators, which stay open through both phases, stand-in and node.

@@ -48,8 +48,8 @@ func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
 
 // dynamicFile is a dynamic file with the text that the server has read or written last.
 type dynamicFile struct {
-	path, known string
-	serverZero  bool // it has a server 0
+	path, lastText string
+	serverZero     bool // it has a server 0
 }
 
 // update updates the server lines of the file. If this server is not a member, it leaves the
@@ -70,14 +70,14 @@ func (f *dynamicFile) update(own uint32, members []wire.EnsembleServer) error {
 		changed = withMembers(string(text), members)
 	}
 	switch {
-	case changed != string(text) && f.known != string(text):
+	case changed != string(text) && f.lastText != string(text):
 		return errEdited
 	case changed != string(text):
 		if err = vfs.WriteFile(vfs.OS{}, f.path, []byte(changed)); err != nil {
 			return err
 		}
 	}
-	f.known = changed
+	f.lastText = changed
 	return nil
 }
 
@@ -86,19 +86,19 @@ func (f *dynamicFile) update(own uint32, members []wire.EnsembleServer) error {
 // there.
 func withMembers(text string, members []wire.EnsembleServer) string {
 	var b strings.Builder
-	left := slices.Clone(members)
+	remaining := slices.Clone(members)
 	for line := range strings.Lines(text) {
 		old, err := wire.ParseEnsembleServer(strings.TrimSpace(line))
 		if err != nil {
 			b.WriteString(line)
 			continue
 		}
-		i := slices.IndexFunc(left, func(m wire.EnsembleServer) bool { return m.Number == old.Number })
+		i := slices.IndexFunc(remaining, func(m wire.EnsembleServer) bool { return m.Number == old.Number })
 		if i < 0 {
 			continue // it was removed
 		}
-		m := left[i]
-		left = slices.Delete(left, i, i+1)
+		m := remaining[i]
+		remaining = slices.Delete(remaining, i, i+1)
 		sameHost := old.Host == m.Host || old.Addresses()[0].Anywhere()
 		samePorts := old.QuorumPort == m.QuorumPort && old.ElectionPort == m.ElectionPort
 		if sameHost && samePorts && old.Observer == m.Observer {
@@ -108,10 +108,10 @@ func withMembers(text string, members []wire.EnsembleServer) string {
 		}
 	}
 	out := b.String()
-	if len(left) > 0 && out != "" && !strings.HasSuffix(out, "\n") {
+	if len(remaining) > 0 && out != "" && !strings.HasSuffix(out, "\n") {
 		out += "\n"
 	}
-	for _, m := range left {
+	for _, m := range remaining {
 		out += m.Line() + "\n"
 	}
 	return out

@@ -34,7 +34,7 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 			t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)
 		}
 	}
-	f := dynamicFile{path: file, known: before}
+	f := dynamicFile{path: file, lastText: before}
 	if err := f.update(2, members); err != nil { // this server was removed
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestDynamicFileKeepsServerZero(t *testing.T) {
 		if err := os.WriteFile(file, []byte(before), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f := dynamicFile{path: file, known: before, serverZero: true}
+		f := dynamicFile{path: file, lastText: before, serverZero: true}
 		if err := f.update(wire.NumberOfZero, members); err != nil {
 			t.Fatal(err)
 		}

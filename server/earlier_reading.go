@@ -15,8 +15,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Each release has found more of the options that ZooKeeper's scripts give to Java. A server that has run with an earlier reading keeps
-// it if the present one would stop or change it, but only until it has once started with the present one (docs/decisions/0055).
+// Each release has found more of the options that ZooKeeper's scripts pass to Java. A "reading" is the way in which one
+// release interprets those scripts. A server that has run with an earlier reading keeps it if the current one would stop the
+// server or change its settings. Once it has started with the current reading, it never goes back (docs/decisions/0055).
 
 // The versions whose readings a server can keep.
 const (
@@ -24,7 +25,8 @@ const (
 	Reading05 = "0.5"
 )
 
-// ReadingFile in a data directory names the reading that its server keeps. It is needed because each start notes its own version.
+// ReadingFile in a data directory names the reading that its server keeps. The format file cannot tell that, because each
+// start overwrites the version in it.
 const ReadingFile = "earlier-reading"
 
 var writtenBy = regexp.MustCompile(`written by zabkeeper v?(\S+)`)
@@ -63,30 +65,30 @@ func EarlierReading(zoocfg string) string {
 // loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
 func (p *Plan) loadZooCfg() (err error) {
 	p.Config, p.Table, p.Warnings, err = p.Launch.LoadZooCfg(p.ZooCfg, names.ThisHost()...)
-	p.kept = p.Launch.Kept
+	p.keptReading = p.Launch.Kept
 	if err == nil || EarlierReading(p.ZooCfg) != Reading04 {
 		return err
 	}
 	lenient := p.Launch
 	lenient.Lenient = true
-	c, t, warnings, still := lenient.LoadZooCfg(p.ZooCfg, names.ThisHost()...)
-	if still != nil {
+	c, t, warnings, lenientErr := lenient.LoadZooCfg(p.ZooCfg, names.ThisHost()...)
+	if lenientErr != nil {
 		return err
 	}
 	p.Config, p.Table, p.Warnings = c, t, warnings
-	p.kept = Reading04
+	p.keptReading = Reading04
 	return nil
 }
 
 // noteReading records for the next start whether this one keeps an earlier reading.
 func (p *Plan) noteReading() (err error) {
 	file := filepath.Join(p.Config.Data, ReadingFile)
-	noted, missing := textfile.Read(file)
+	stored, readErr := textfile.Read(file)
 	switch {
-	case p.kept == "" && missing == nil:
+	case p.keptReading == "" && readErr == nil:
 		err = os.Remove(file)
-	case p.kept != "" && string(noted) != p.kept:
-		err = vfs.WriteFile(vfs.OS{}, file, []byte(p.kept))
+	case p.keptReading != "" && string(stored) != p.keptReading:
+		err = vfs.WriteFile(vfs.OS{}, file, []byte(p.keptReading))
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -96,8 +98,8 @@ func (p *Plan) noteReading() (err error) {
 
 // readingWarning returns what status says about a server that keeps an earlier reading, or "".
 func (p *Plan) readingWarning() string {
-	if p.kept == "" {
+	if p.keptReading == "" {
 		return ""
 	}
-	return "it reads Java's options as version " + p.kept + " did, and so differs from ZooKeeper; run 'zabkeeper config check'"
+	return "it reads Java's options as version " + p.keptReading + " did, and so differs from ZooKeeper; run 'zabkeeper config check'"
 }

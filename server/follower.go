@@ -32,37 +32,37 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 		_ = f.askWithOwnCertificate(ctx, c, from.Addresses()) // findCluster reports a failure
 	}
 	for began := time.Now(); !hasLeader(ctx, from.Addresses()); time.Sleep(invitePause) {
-		if time.Since(began) > searchTime || ctx.Err() != nil { // not only an election
+		if time.Since(began) > electionTimeout || ctx.Err() != nil { // longer than an election takes
 			return nil, errors.New("the cluster has no leader; see 'zabkeeper status'")
 		}
 	}
-	v, err := f.startLease(ctx, from)
+	lease, err := f.startLease(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	if v.denied != nil { // the cluster may admit the follower without an invitation
-		hint := time.AfterFunc(searchTime, func() {
+	if lease.denied != nil { // the cluster may admit the follower without an invitation
+		hint := time.AfterFunc(electionTimeout, func() {
 			_, _ = fmt.Fprintf(stderr, "%s still waiting for the cluster's data; this command could not invite its follower: %v\n",
-				time.Now().Format(time.TimeOnly), v.denied)
+				time.Now().Format(time.TimeOnly), lease.denied)
 		})
 		defer hint.Stop()
 	}
-	f.Token, f.ID = v.token, newHelperNumber()
+	f.Token, f.ID = lease.token, newHelperNumber()
 	n, o, err := f.openFollower(ctx, stderr)
 	if err != nil {
-		v.end()
+		lease.end()
 		return nil, err
 	}
-	opened := &Follower{n, v}
-	members := func() []string { return opened.Addresses(from.Addresses()) }
-	v.members.Store(&members)
-	if err = awaitLeader(ctx, n.Admitted, func() error { return otherEncryption(ctx, o) }, n.DialInternal); err == nil {
-		err = opened.AwaitEverything(ctx)
+	follower := &Follower{n, lease}
+	members := func() []string { return follower.Addresses(from.Addresses()) }
+	lease.members.Store(&members)
+	if err = awaitLeader(ctx, n.Admitted, func() error { return checkSameEncryption(ctx, o) }, n.DialInternal); err == nil {
+		err = follower.AwaitEverything(ctx)
 	}
 	if err != nil {
-		return nil, errors.Join(err, opened.Close())
+		return nil, errors.Join(err, follower.Close())
 	}
-	return opened, nil
+	return follower, nil
 }
 
 // Close stops the follower, and ends its permission to follow.
@@ -91,7 +91,7 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, 
 	return n, &o, err
 }
 
-// thisProcess stands for the address of a server whose dialer needs none.
+// thisProcess is a placeholder address for dialers that connect to this process and ignore the address.
 const thisProcess = "127.0.0.1:1"
 
 // dialSelf starts a session with a node of this process.
@@ -100,12 +100,12 @@ func dialSelf(ctx context.Context, n *node.Node, o client.Options) (*client.Clie
 	return client.Dial(ctx, o)
 }
 
-// followTime bounds how long a server may take to get what the cluster has.
-const followTime = 30 * time.Minute
+// catchUpTimeout limits how long a follower may take to get the cluster's data.
+const catchUpTimeout = 30 * time.Minute
 
 // AwaitEverything waits until the follower has what was acknowledged before the call.
 func (f *Follower) AwaitEverything(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, followTime)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	go func() {
@@ -115,13 +115,13 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}()
-	k, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
+	session, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 	if err != nil {
 		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))
 	}
-	defer remote.Close(k)
+	defer remote.Close(session)
 	for {
-		err := k.Sync(ctx, "/")
+		err := session.Sync(ctx, "/")
 		if !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
 			return err // otherwise the follower has only lost its leader for a moment
 		}
@@ -143,26 +143,26 @@ func hasLeader(ctx context.Context, servers []string) bool {
 	return answers == 0
 }
 
-// leaderTime is how long a follower may look for the leader before its user gets to know why it finds none.
-const leaderTime = time.Minute
+// findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
+const findLeaderTimeout = time.Minute
 
-// awaitLeader waits until a leader has admitted the follower. differs compares its encryption with that of the others.
-func awaitLeader(ctx context.Context, admitted func() bool, differs func() error, self client.Dialer) error {
+// awaitLeader waits until a leader has admitted the follower. checkEncryption compares its encryption with that of the others.
+func awaitLeader(ctx context.Context, admitted func() bool, checkEncryption func() error, self client.Dialer) error {
 	compared := false
 	for began := time.Now(); !admitted(); time.Sleep(invitePause) {
 		waited := time.Since(began)
-		if !compared && waited > searchTime {
+		if !compared && waited > electionTimeout {
 			compared = true
-			if err := differs(); err != nil {
+			if err := checkEncryption(); err != nil {
 				return err
 			}
 		}
-		if waited < leaderTime && ctx.Err() == nil {
+		if waited < findLeaderTimeout && ctx.Err() == nil {
 			continue
 		}
 		why := "it does not answer"
-		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
-		if status, err := client.Status(asking, self, thisProcess); err == nil {
+		askCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
+		if status, err := client.Status(askCtx, self, thisProcess); err == nil {
 			why = status.Why
 		}
 		cancel()

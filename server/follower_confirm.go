@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// Confirm is AwaitEverything, and returns what that proves.
+// Confirm calls AwaitEverything, and returns a proof of how current the follower's data is.
 func (f *Follower) Confirm(ctx context.Context) (backup.Proof, error) {
 	asked := time.Now()
 	if err := f.AwaitEverything(ctx); err != nil {
@@ -28,15 +28,15 @@ const confirmEvery = time.Second
 // gets no transactions.
 func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Proof)) {
 	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
-		k, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
+		session, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 		if err != nil {
 			continue
 		}
-		for asked := time.Now(); k.Sync(ctx, "/") == nil; asked = time.Now() {
+		for asked := time.Now(); session.Sync(ctx, "/") == nil; asked = time.Now() {
 			confirmed(backup.Proof{Zxid: f.Applied(), At: asked})
 			wait.For(confirmEvery, ctx.Done())
 		}
-		remote.Close(k)
+		remote.Close(session)
 	}
 }
 

@@ -48,8 +48,9 @@ func hostOnThisMachine(self *remote.Self) string {
 	return host
 }
 
-// UseKeysOf makes a Follower encrypt like the server with these settings, one of which is empty. If the servers accept only
-// TLS, and connections are not encrypted yet, all client connections of this process also use that server's keys.
+// UseKeysOf makes a Follower use the same encryption as the server whose settings are in zooCfg or toml, one of which is
+// empty. If the servers accept only TLS, and connections are not encrypted yet, all client connections of this process also
+// use that server's keys.
 func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool) (err error) {
 	var c *config.Config
 	if zooCfg != "" {
@@ -66,10 +67,10 @@ func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool)
 	if encrypted || !secure && !c.TLS.Required {
 		return nil
 	}
-	k, err := (&encryption{c: c, log: zerolog.Nop()}).keeper(&c.TLS.Certificates, func(*certificates.Options) {})
+	keeper, err := (&encryption{c: c, log: zerolog.Nop()}).keeper(&c.TLS.Certificates, func(*certificates.Options) {})
 	if err != nil {
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
-	client.DefaultDialer = k.Dial
+	client.DefaultDialer = keeper.Dial
 	return nil
 }

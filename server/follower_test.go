@@ -21,7 +21,7 @@ func TestFollowerWaitsAMinuteForAdmission(t *testing.T) {
 	}{
 		{59 * time.Second, 59 * time.Second, nil, "<nil>"},
 		{time.Hour, time.Minute, nil, "does not find the cluster's leader"},
-		{time.Hour, searchTime, errors.New("server 2 encrypts"), "server 2 encrypts"},
+		{time.Hour, electionTimeout, errors.New("server 2 encrypts"), "server 2 encrypts"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

@@ -73,7 +73,7 @@ func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {
 	return config.Problems{{
 		Value: "--host, --ports",
 		What:  fmt.Sprintf("ignored, because this server has joined with the host %s and the ports %d,%d,%d", own.Host, ports[0], ports[1], ports[2]),
-		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.inside(data), joinedTable.beside(data)),
+		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data)),
 	}}
 }
 
@@ -90,7 +90,7 @@ func (f Flags) readJoinedTable(data string) (*config.Table, error) {
 	}
 	if _, invalid := errors.AsType[config.Problems](err); invalid {
 		return nil, fmt.Errorf("%w\nthis server wrote that file when it joined; to join again, delete %s and %s",
-			err, joinedTable.inside(data), joinedTable.beside(data))
+			err, joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data))
 	}
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	case p.Table == nil:
 		return p.join(ctx)
 	case p.Join != "":
-		return p.withPresentMembers(ctx), nil
+		return p.withCurrentMembers(ctx), nil
 	}
 	return p, nil
 }
@@ -123,11 +123,11 @@ var errNoAnswer = errors.New("no server answers")
 // table only when the plan is valid, because the table decides every later start.
 func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	f := p.Flags
-	at, self, err := f.findCluster(ctx, p.Config)
+	cluster, contact, err := f.findCluster(ctx, p.Config)
 	if err != nil {
 		return p, err
 	}
-	own, token, err := f.chooseRow(ctx, at, self, p.Config.Data)
+	own, token, err := f.chooseRow(ctx, cluster, contact, p.Config.Data)
 	if err != nil {
 		return p, err
 	}
@@ -141,7 +141,7 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	}
 
 	trial := f
-	trial.joined = tableText(own, self)
+	trial.joined = tableText(own, contact)
 	if _, err := Resolve(trial); err != nil {
 		return p, err
 	}
@@ -158,55 +158,55 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 
 // findCluster returns the cluster that --join names, and the answer of one of its servers.
 func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluster, *remote.Self, error) {
-	at, err := f.Find(f.Join)
+	cluster, err := f.Find(f.Join)
 	if err != nil {
-		return at, nil, err
+		return cluster, nil, err
 	}
-	handshake := f.askWithOwnCertificate(ctx, c, at.Addresses())
-	self, err := serverOf(ctx, at.Addresses())
+	handshakeErr := f.askWithOwnCertificate(ctx, c, cluster.Addresses())
+	contact, err := findFollowable(ctx, cluster.Addresses())
 	if err != nil {
-		if remote.Mute(err) && handshake != nil { // the port waits for TLS
-			err = handshake
+		if remote.Mute(err) && handshakeErr != nil { // the port waits for TLS
+			err = handshakeErr
 		} else if remote.Mute(err) {
 			err = fmt.Errorf("%w; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", err)
 		}
-		return at, nil, fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
+		return cluster, nil, fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
 	}
 	if f.helper { // it serves no clients
-		return at, self, nil
+		return cluster, contact, nil
 	}
-	return at, self, f.checkClientRules(*c, self)
+	return cluster, contact, f.checkClientRules(*c, contact)
 }
 
-// memberRefreshTimeout limits how long a joined server asks for the present members before it starts without an answer.
+// memberRefreshTimeout limits how long a joined server asks for the current members before it starts without an answer.
 const memberRefreshTimeout = time.Second
 
-// withPresentMembers returns the plan of a joined server with the members that its cluster has now, because those of its
+// withCurrentMembers returns the plan of a joined server with the members that its cluster has now, because those of its
 // stored table may have moved or left. It stores nothing. Without a usable answer, it returns p.
-func (p *Plan) withPresentMembers(ctx context.Context) *Plan {
+func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 	if p.Find == nil {
 		return p
 	}
-	at, err := p.Find(p.Join)
+	cluster, err := p.Find(p.Join)
 	if err != nil {
 		return p
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRefreshTimeout)
 	defer cancel()
-	_ = p.askWithOwnCertificate(ctx, p.Config, at.Addresses()) // the server also starts without an answer
+	_ = p.askWithOwnCertificate(ctx, p.Config, cluster.Addresses()) // the server also starts without an answer
 	own := *p.own()
-	for _, address := range at.Addresses() {
-		self, err := remote.AskSelf(ctx, address)
-		if err != nil || self.Number == own.ID || len(self.Ensemble()) == 0 {
+	for _, address := range cluster.Addresses() {
+		contact, err := remote.AskSelf(ctx, address)
+		if err != nil || contact.Number == own.ID || len(contact.Ensemble()) == 0 {
 			continue
 		}
-		if _, err := ownerOf(p.Config.Data, self); err != nil {
+		if _, err := ownerOf(p.Config.Data, contact); err != nil {
 			continue
 		}
 		f := p.Flags
-		f.joined = tableText(own, self)
-		if present, err := Resolve(f); err == nil {
-			return present
+		f.joined = tableText(own, contact)
+		if current, err := Resolve(f); err == nil {
+			return current
 		}
 	}
 	return p
@@ -215,17 +215,17 @@ func (p *Plan) withPresentMembers(ctx context.Context) *Plan {
 // clusterStartTimeout is how long a cluster may need to start, if it was started just before the command that joins it.
 const clusterStartTimeout = 3 * time.Second
 
-// serverOf returns the first server that this machine can follow.
-func serverOf(ctx context.Context, addresses []string) (*remote.Self, error) {
+// findFollowable returns the status of the first server that this machine can follow.
+func findFollowable(ctx context.Context, addresses []string) (*remote.Self, error) {
 	for began := time.Now(); ; time.Sleep(invitePause) {
 		var problems []error
 		for _, address := range addresses {
-			self, err := remote.AskSelf(ctx, address)
+			contact, err := remote.AskSelf(ctx, address)
 			if err == nil {
-				err = reachable(ctx, self)
+				err = checkFollowable(ctx, contact)
 			}
 			if err == nil {
-				return self, nil
+				return contact, nil
 			}
 			problems = append(problems, err)
 		}
@@ -235,28 +235,28 @@ func serverOf(ctx context.Context, addresses []string) (*remote.Self, error) {
 	}
 }
 
-// reachable returns an error if the server was started without a node table, and this program runs on another machine or outside its
-// container.
-func reachable(ctx context.Context, self *remote.Self) error {
-	servers := self.Ensemble()
+// checkFollowable returns an error if the server was started without a node table, and this program runs on another machine
+// or outside its container.
+func checkFollowable(ctx context.Context, contact *remote.Self) error {
+	servers := contact.Ensemble()
 	switch {
 	case len(servers) == 0:
-		return fmt.Errorf("%s has no ports for other servers; start it with a node table", self.Address)
-	case len(self.Members) > 0:
+		return fmt.Errorf("%s has no ports for other servers; start it with a node table", contact.Address)
+	case len(contact.Members) > 0:
 		return nil
 	}
 	conn, err := names.DialWithin(ctx, remote.AskTime, servers[0].ElectionAddress())
 	if err != nil {
 		return fmt.Errorf("%s was started without a node table, so that only programs on its machine can follow it: "+
-			"run this command there, or start the server with a node table", self.Address)
+			"run this command there, or start the server with a node table", contact.Address)
 	}
 	return conn.Close()
 }
 
 // tableText returns the node table of a joined server: its own row, and those of the other members.
-func tableText(own config.Row, self *remote.Self) []byte {
+func tableText(own config.Row, contact *remote.Self) []byte {
 	t := config.Table{Rows: []config.Row{own}}
-	for _, s := range self.Ensemble() {
+	for _, s := range contact.Ensemble() {
 		if s.Number != own.ID {
 			t.Rows = append(t.Rows, config.RowOf(&s))
 		}
@@ -266,8 +266,8 @@ func tableText(own config.Row, self *remote.Self) []byte {
 }
 
 // chooseRow returns the row of a server that joins for the first time, and its token, which may be "".
-func (f Flags) chooseRow(ctx context.Context, at remote.Cluster, self *remote.Self, data string) (config.Row, string, error) {
-	owner, err := ownerOf(data, self)
+func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *remote.Self, data string) (config.Row, string, error) {
+	owner, err := ownerOf(data, contact)
 	if err != nil {
 		return config.Row{}, "", err
 	}
@@ -275,31 +275,31 @@ func (f Flags) chooseRow(ctx context.Context, at remote.Cluster, self *remote.Se
 	if owner != 0 && owner != own.ID {
 		return own, "", fmt.Errorf("--id %d: %s belongs to server %d; name an empty directory with --data", f.ID, data, owner)
 	}
-	if err := f.chooseAddress(self, &own); err != nil {
+	if err := f.chooseAddress(contact, &own); err != nil {
 		return own, "", err
 	}
-	if err := checkAddressIsFree(&own, self); err != nil {
+	if err := checkAddressIsFree(&own, contact); err != nil {
 		return own, "", err
 	}
-	for _, member := range self.Ensemble() {
+	for _, member := range contact.Ensemble() {
 		if member.Number == own.ID { // it needs no token, because the members look for it at that member's address
-			return own, "", checkIsLost(ctx, &member, self)
+			return own, "", checkNotRunning(ctx, &member, contact)
 		}
 	}
-	token, reserved, err := f.firstToken(ctx, at)
+	token, reserved, err := f.firstToken(ctx, cluster)
 	if err != nil {
 		return own, "", err
 	}
 	own.ID = cmp.Or(own.ID, reserved)
 	if own.ID == 0 { // without an invitation, none is reserved
-		own.ID = freeNumber(ctx, self)
+		own.ID = freeNumber(ctx, contact)
 	}
 	return own, token, nil
 }
 
 // ownerOf returns the number of the server that has used a data directory; 0 for none. It returns an error if the directory
-// has the data of another cluster than self's.
-func ownerOf(data string, self *remote.Self) (uint32, error) {
+// has the data of another cluster than contact's.
+func ownerOf(data string, contact *remote.Self) (uint32, error) {
 	if data == "" || !datadir.IsUsed(vfs.OS{}, data) {
 		return 0, nil
 	}
@@ -308,17 +308,17 @@ func ownerOf(data string, self *remote.Self) (uint32, error) {
 		return 0, err
 	}
 	identity := dir.Identity()
-	bothFounded := identity.ClusterID != [16]byte{} && self.Cluster != ""
-	if bothFounded && fmt.Sprintf("%x", identity.ClusterID) != self.Cluster {
+	bothFounded := identity.ClusterID != [16]byte{} && contact.Cluster != ""
+	if bothFounded && fmt.Sprintf("%x", identity.ClusterID) != contact.Cluster {
 		return 0, fmt.Errorf("%s has the data of another cluster than that of %s; name an empty directory with --data",
-			data, self.Address)
+			data, contact.Address)
 	}
 	return uint32(identity.Server), nil
 }
 
 // checkAddressIsFree returns an error if a member with another number has the new server's address.
-func checkAddressIsFree(own *config.Row, self *remote.Self) error {
-	for _, member := range self.Ensemble() {
+func checkAddressIsFree(own *config.Row, contact *remote.Self) error {
+	for _, member := range contact.Ensemble() {
 		if member.Number == own.ID {
 			continue
 		}
@@ -330,13 +330,13 @@ func checkAddressIsFree(own *config.Row, self *remote.Self) error {
 	return nil
 }
 
-// checkIsLost returns an error if the member whose place a server wants to take still runs.
-func checkIsLost(ctx context.Context, member *wire.EnsembleServer, self *remote.Self) error {
-	leader := leaderOf(ctx, self)
+// checkNotRunning returns an error if the member that a server wants to replace is still running.
+func checkNotRunning(ctx context.Context, member *wire.EnsembleServer, contact *remote.Self) error {
+	leader := leaderOf(ctx, contact)
 	follows := slices.ContainsFunc(leader.Followers, func(f wire.FollowerStatus) bool {
 		return f.Number == member.Number && f.UpToDate
 	})
-	if follows || member.Number == self.Number || member.Number == self.Leader {
+	if follows || member.Number == contact.Number || member.Number == contact.Leader {
 		return fmt.Errorf("--id %d: this number belongs to server %s, which is running; omit --id to get a free one",
 			member.Number, member.String())
 	}
@@ -344,25 +344,25 @@ func checkIsLost(ctx context.Context, member *wire.EnsembleServer, self *remote.
 }
 
 // leaderOf returns the answer of a server's leader, or else that of the server itself.
-func leaderOf(ctx context.Context, self *remote.Self) *remote.Self {
-	for _, s := range self.Ensemble() {
-		if s.Number != self.Leader || s.Number == self.Number {
+func leaderOf(ctx context.Context, contact *remote.Self) *remote.Self {
+	for _, s := range contact.Ensemble() {
+		if s.Number != contact.Leader || s.Number == contact.Number {
 			continue
 		}
 		if leader, err := remote.AskSelf(ctx, s.ClientAddress()); err == nil {
 			return leader
 		}
 	}
-	return self
+	return contact
 }
 
 // freeNumber returns a number above those of all members and joined servers.
-func freeNumber(ctx context.Context, self *remote.Self) uint32 {
-	highest := self.Number
-	for _, s := range self.Ensemble() {
+func freeNumber(ctx context.Context, contact *remote.Self) uint32 {
+	highest := contact.Number
+	for _, s := range contact.Ensemble() {
 		highest = max(highest, s.Number)
 	}
-	for _, f := range leaderOf(ctx, self).Followers {
+	for _, f := range leaderOf(ctx, contact).Followers {
 		if f.Number < replica.HelperNumbers {
 			highest = max(highest, f.Number)
 		}
@@ -372,18 +372,18 @@ func freeNumber(ctx context.Context, self *remote.Self) uint32 {
 
 // chooseAddress chooses the address and ports of the new server. Without flags, it uses the address from which this
 // machine reaches the cluster, and the ports of the cluster's servers, or free ones if those are taken.
-func (f Flags) chooseAddress(self *remote.Self, own *config.Row) error {
-	servers := self.Ensemble()
+func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
+	servers := contact.Ensemble()
 	own.Host = f.Host
 	if own.Host == "" {
-		conn, err := names.DialWithin(context.Background(), remote.AskTime, self.Address)
+		conn, err := names.DialWithin(context.Background(), remote.AskTime, contact.Address)
 		if err != nil {
 			return err
 		}
 		own.Host, _, _ = net.SplitHostPort(conn.LocalAddr().String())
 		_ = conn.Close()
 		if f.helper && net.ParseIP(own.Host).IsLoopback() { // a leader on another machine could not connect to that
-			own.Host = cmp.Or(hostOnThisMachine(self), own.Host)
+			own.Host = cmp.Or(hostOnThisMachine(contact), own.Host)
 		}
 	}
 	ports := f.Ports
@@ -392,7 +392,7 @@ func (f Flags) chooseAddress(self *remote.Self, own *config.Row) error {
 	}
 	if len(f.Ports) == 0 && (!f.helper || !sharesMachineWithMember(servers)) { // firewalls know the usual ports
 		for _, s := range servers {
-			if s.Number == self.Number {
+			if s.Number == contact.Number {
 				ports = []int{int(s.ElectionPort), int(s.QuorumPort), int(s.ClientPort)}
 			}
 		}
@@ -412,9 +412,9 @@ func (f Flags) chooseAddress(self *remote.Self, own *config.Row) error {
 
 // portIfFree returns port if this host can listen on it. Otherwise it returns an error if the user asked for
 // that port, or else a free one.
-func portIfFree(host string, port int, asked bool) (uint16, error) {
+func portIfFree(host string, port int, required bool) (uint16, error) {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-	if err != nil && asked {
+	if err != nil && required {
 		return 0, fmt.Errorf("--ports: %w", err)
 	}
 	if err != nil {

@@ -10,10 +10,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
-// joinedFile is what a joined server needs for its next start. It is in the data directory, which may be all that a container keeps.
-// A copy next to that lets the server return with its number after the directory was emptied, and is where 0.3.0 looks.
+// joinedFile is a file that a joined server needs for its next start. It is in the data directory, which may be all that a
+// container keeps. A second copy next to that directory lets the server return with its number after the directory was
+// emptied, and is where 0.3.0 looks.
 type joinedFile struct {
-	ending string
+	suffix string
 	mode   fs.FileMode
 }
 
@@ -22,15 +23,15 @@ var (
 	joinedToken = joinedFile{".token", 0o600} // in case the server stops before the cluster has accepted it
 )
 
-func (j joinedFile) inside(data string) string { return filepath.Join(data, "joined"+j.ending) }
-func (j joinedFile) beside(data string) string { return filepath.Clean(data) + j.ending }
+func (j joinedFile) pathInDataDir(data string) string     { return filepath.Join(data, "joined"+j.suffix) }
+func (j joinedFile) pathNextToDataDir(data string) string { return filepath.Clean(data) + j.suffix }
 
 // find returns the name of the copy to read.
 func (j joinedFile) find(data string) string {
-	if _, err := os.Stat(j.beside(data)); err == nil {
-		return j.beside(data)
+	if _, err := os.Stat(j.pathNextToDataDir(data)); err == nil {
+		return j.pathNextToDataDir(data)
 	}
-	return j.inside(data)
+	return j.pathInDataDir(data)
 }
 
 func (j joinedFile) write(data string, text []byte) error {
@@ -39,12 +40,12 @@ func (j joinedFile) write(data string, text []byte) error {
 	}
 	err := os.MkdirAll(data, 0o700)
 	if err == nil {
-		err = j.replace(j.inside(data), text)
+		err = j.replace(j.pathInDataDir(data), text)
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	_ = j.replace(j.beside(data), text) // the parent of a volume need not be writable
+	_ = j.replace(j.pathNextToDataDir(data), text) // the parent of a volume need not be writable
 	return nil
 }
 
@@ -64,10 +65,10 @@ func (j joinedFile) replace(name string, text []byte) error {
 
 // copyInside adds the copy that a server of an earlier version, or with an emptied directory, lacks.
 func (j joinedFile) copyInside(data string) {
-	if _, err := os.Stat(j.inside(data)); err == nil {
+	if _, err := os.Stat(j.pathInDataDir(data)); err == nil {
 		return
 	}
-	if text, err := textfile.ReadBytes(j.beside(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
-		_ = j.replace(j.inside(data), text) // the server reports a directory that it cannot use
+	if text, err := textfile.ReadBytes(j.pathNextToDataDir(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
+		_ = j.replace(j.pathInDataDir(data), text) // the server reports a directory that it cannot use
 	}
 }

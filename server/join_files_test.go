@@ -16,7 +16,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 	if err := joinedTable.write(f.Data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")); err != nil {
 		t.Fatal(err)
 	}
-	for _, lost := range []string{f.Data, joinedTable.beside(f.Data)} {
+	for _, lost := range []string{f.Data, joinedTable.pathNextToDataDir(f.Data)} {
 		if err := os.RemoveAll(lost); err != nil {
 			t.Fatal(err)
 		}

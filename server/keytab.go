@@ -13,11 +13,11 @@ import (
 // keytabEvery is how often the keytab is read again. A login cannot do that, because it holds a lock that the event loop takes.
 const keytabEvery = time.Second
 
-// followKeytab uses the new keys of a changed keytab, until done is closed.
-func followKeytab(o auth.Options, done <-chan struct{}, log zerolog.Logger) {
+// reloadKeytab uses the new keys of a changed keytab, until done is closed.
+func reloadKeytab(o auth.Options, done <-chan struct{}, log zerolog.Logger) {
 	for _, m := range o.Mechanisms {
-		keys, is := m.(*kerberos.Mechanism)
-		if !is {
+		keys, ok := m.(*kerberos.Mechanism)
+		if !ok {
 			continue
 		}
 		for failed := false; wait.For(keytabEvery, done); {

@@ -36,7 +36,7 @@ const leasePause = time.Second
 
 // startLease invites a server, unless the user gave it a token. If the cluster refuses that, the server may still join
 // in another way: earlier versions do not know leases.
-func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error) {
+func (f Flags) startLease(ctx context.Context, cluster remote.Cluster) (*lease, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &lease{cancel: cancel}
 	given, err := f.givenToken()
@@ -46,7 +46,7 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 	}
 	var token replica.Token
 	_, _ = rand.Read(token[:]) // never fails
-	k, err := l.admit(ctx, to, token)
+	session, err := l.invite(ctx, cluster, token)
 	if err != nil {
 		if l.denied = err; errors.Is(err, client.ErrNoAuth) {
 			l.denied = remote.NotOperator(err)
@@ -57,12 +57,12 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 	l.renewing.Go(func() {
 		for {
 			select {
-			case <-k.Done():
+			case <-session.Done():
 			case <-ctx.Done():
-				remote.Close(k)
+				remote.Close(session)
 				return
 			}
-			for k, err = l.admit(ctx, to, token); err != nil; k, err = l.admit(ctx, to, token) {
+			for session, err = l.invite(ctx, cluster, token); err != nil; session, err = l.invite(ctx, cluster, token) {
 				if !wait.For(leasePause, ctx.Done()) {
 					return
 				}
@@ -72,28 +72,28 @@ func (f Flags) startLease(ctx context.Context, to remote.Cluster) (*lease, error
 	return l, nil
 }
 
-// admit creates the invitation, which lasts as long as the session of the client that it returns.
-func (l *lease) admit(ctx context.Context, to remote.Cluster, token replica.Token) (*client.Client, error) {
-	k, err := to.Connect(ctx, client.Options{Operator: true, Dialer: l.dial})
+// invite creates the invitation, which lasts as long as the session of the client that it returns.
+func (l *lease) invite(ctx context.Context, cluster remote.Cluster, token replica.Token) (*client.Client, error) {
+	session, err := cluster.Connect(ctx, client.Options{Operator: true, Dialer: l.dial})
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
-	// No number is reserved, because such a server takes none of the members'.
-	_, err = k.Create(ctx, token.Invitation(), nil, client.CreateOptions{Mode: client.ModeEphemeral, ACL: append(client.ReadACL(), replica.ServersOnly())})
+	// No number is reserved, because a follower's number is outside the range of the members.
+	_, err = session.Create(ctx, token.Invitation(), nil, client.CreateOptions{Mode: client.ModeEphemeral, ACL: append(client.ReadACL(), replica.ServersOnly())})
 	if err != nil { // also if an earlier session still has it: it would end with that one
-		remote.Close(k)
+		remote.Close(session)
 		return nil, err
 	}
-	return k, nil
+	return session, nil
 }
 
-// leaseDialTime is short, so that the session has time to try other servers.
-const leaseDialTime = 2 * time.Second
+// leaseDialTimeout is short, so that the session has time to try other servers.
+const leaseDialTimeout = 2 * time.Second
 
-// dial tries the members in turn with the address that the user gave, so that the invitation outlives any one server. Only an operator
-// can create it, but any server continues its session.
+// dial rotates through the members and the address that the user gave, so that the invitation outlives any one server. Only
+// an operator can create the invitation, but any server can continue its session.
 func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	members := l.members.Load()
 	if members == nil {
@@ -101,10 +101,10 @@ func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, er
 	}
 	others := slices.DeleteFunc((*members)(), func(a string) bool { return a == address })
 	all := append(others, address) //nolint:gocritic // others is not used again
-	turn := l.dials.Add(1) - 1
-	ctx, cancel := context.WithTimeout(ctx, leaseDialTime)
+	attempt := l.dials.Add(1) - 1
+	ctx, cancel := context.WithTimeout(ctx, leaseDialTimeout)
 	defer cancel()
-	return client.DefaultDialer(ctx, network, all[turn%uint32(len(all))])
+	return client.DefaultDialer(ctx, network, all[attempt%uint32(len(all))])
 }
 
 // Addresses returns the given addresses for clients, and those of all members that the follower knows.
@@ -143,7 +143,7 @@ func addMembers(given []string, members []wire.EnsembleServer) []string {
 	return all
 }
 
-// end takes the permission back.
+// end revokes the permission.
 func (l *lease) end() {
 	l.cancel()
 	l.renewing.Wait()

@@ -18,13 +18,13 @@ func TestLogWithoutItsDataDirectory(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(own+"/log", 0o750), os.WriteFile(own+"/log/log.0000000100000000", nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := placeLog(c); err == nil || !strings.Contains(err.Error(), "move the content of "+c.DataLogDir+" away") {
+	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "move the content of "+c.DataLogDir+" away") {
 		t.Fatalf("got %v, want a refusal that names dataLogDir", err)
 	}
 	if err := os.RemoveAll(own); err != nil {
 		t.Fatal(err)
 	}
-	lock, err := placeLog(c)
+	lock, err := setUpLog(c)
 	if err != nil {
 		t.Fatalf("after following the advice: %v", err)
 	}

@@ -13,22 +13,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// ports are the ports for HTTP, which stay open while a node takes over from a stand-in. So do those for clients, but the phase that
-// comes first opens them: clients must not wait at a server that reads its data.
+// ports are the ports for HTTP, which stay open while a node takes over from a stand-in. The ports for clients stay open
+// too, but the first phase opens them itself, so that clients do not wait at a server that is still reading its data.
 type ports struct {
 	metrics, admin httpPort
 	cancel         context.CancelFunc
 }
 
-// listen opens the ports; requests wait there until a phase serves them. That also reports a port that is in use, because a locked
-// directory, or a ZooKeeper that still runs, explains it better.
+// listen opens the ports; requests wait there until a phase serves them. It ignores errors, and httpPort.serve reports them
+// later: if a port is in use, a locked directory or a ZooKeeper that still runs is the better explanation.
 func (p *Plan) listen(o *node.Options) *ports {
 	ctx, cancel := context.WithCancel(context.Background())
 	all := &ports{cancel: cancel,
 		metrics: httpPort{plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: ctx.Done()},
 		admin:   httpPort{plain: p.Config.Admin.Address, local: true, log: o.Log, ended: ctx.Done()},
 	}
-	all.admin.secure, all.admin.unusable = (&encryption{c: p.Config, log: o.Log}).https(&p.Config.AdminTLS)
+	all.admin.secure, all.admin.certificateErr = (&encryption{c: p.Config, log: o.Log}).https(&p.Config.AdminTLS)
 	_, _ = all.metrics.open(), all.admin.open()
 	return all
 }
@@ -42,11 +42,11 @@ func (p *ports) close() {
 
 // httpPort is a plain address and one with TLS, either of which may be empty. One goroutine opens and serves it.
 type httpPort struct {
-	plain    string
-	secure   node.HTTPS
-	unusable error // its certificate
-	local    bool  // see localOnly
-	log      zerolog.Logger
+	plain          string
+	secure         node.HTTPS
+	certificateErr error // why its certificate cannot be used; nil if it can
+	local          bool  // see localOnly
+	log            zerolog.Logger
 
 	listeners []net.Listener
 	handler   atomic.Pointer[http.Handler] // nil until it serves
@@ -54,10 +54,10 @@ type httpPort struct {
 }
 
 func (h *httpPort) open() (err error) {
-	if h.listeners == nil && h.unusable == nil {
+	if h.listeners == nil && h.certificateErr == nil {
 		h.listeners, err = node.ListenHTTP(h.plain, h.secure)
 	}
-	return cmp.Or(h.unusable, err)
+	return cmp.Or(h.certificateErr, err)
 }
 
 // serve lets a handler answer all further requests, also on connections that are open.

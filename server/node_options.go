@@ -36,11 +36,11 @@ func (p *Plan) options(log zerolog.Logger) (o node.Options, err error) {
 		}
 	}
 	if p.Faults != "" {
-		wrong, err := faults.Parse(p.Faults)
+		injected, err := faults.Parse(p.Faults)
 		if err != nil {
 			return o, err
 		}
-		o.Faults = &wrong
+		o.Faults = &injected
 	}
 	if o.Auth, err = authOptions(p.Config); err != nil {
 		return o, err
@@ -105,7 +105,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 	o.MemberList = p.memberList(o.Standalone)
 	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
 	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod
-		leaveTable(&o)
+		startAsNonMember(&o)
 	}
 	return o
 }
@@ -129,23 +129,22 @@ func (f Flags) readTable() (members []engine.Member, hash uint64) {
 	return o.Members, o.TableHash
 }
 
-// leaveTable removes this server from the members: it follows the cluster, but
-// has no vote until it is added.
-func leaveTable(o *node.Options) {
+// startAsNonMember removes this server from the members: it follows the cluster, but has no vote until it is added.
+func startAsNonMember(o *node.Options) {
 	o.TableHash, o.TableText, o.TableDiffers, o.Joining = 0, "", nil, o.Own()
 	o.ReadTable = nil
 	o.Members = slices.DeleteFunc(o.Members, func(m engine.Member) bool { return m.ID == o.ID })
 }
 
 func treeSettings(c *config.Config) (all tree.Settings) {
-	for setting, is := range map[tree.Settings]bool{
+	for setting, enabled := range map[tree.Settings]bool{
 		tree.SettingExtendedTypes: c.ExtendedTypes,
 		tree.SettingSkipACL:       c.SkipACL,
 		tree.SettingSASL:          c.SASL.Known(),
 		tree.SettingX509:          c.X509.Enabled,
 		tree.SettingEnforceQuota:  c.EnforceQuota,
 	} {
-		if is {
+		if enabled {
 			all |= setting
 		}
 	}

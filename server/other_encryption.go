@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// otherEncryption returns an error if only this server or only another one encrypts its connections, which neither can
-// see from a connection that fails.
-func otherEncryption(ctx context.Context, o *node.Options) error {
+// checkSameEncryption returns an error if one of this server and another one encrypts its connections and the other does
+// not. Neither of them can tell that from a connection that fails.
+func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	for _, m := range o.Members {
 		if m.ID == o.ID || m.LeaderAddress == "" {
 			continue
@@ -46,17 +46,17 @@ func speaksTLS(ctx context.Context, address string) (bool, error) {
 	return remote.SpeaksTLS(ctx, nc)
 }
 
-// searchTime is how long an election may take, and how long a server may look for the others before it compares their
+// electionTimeout is how long an election may take, and how long a server may look for the others before it compares their
 // encryption with its own.
-const searchTime = 5 * time.Second
+const electionTimeout = 5 * time.Second
 
-// warnOfOtherEncryption logs why a server that joins finds no leader. Members need no such warning: their connections come
+// warnOfEncryptionMismatch logs why a server that joins finds no leader. Members need no such warning: their connections come
 // from both sides, and one of the two notices.
-func warnOfOtherEncryption(o *node.Options, n *node.Node, log zerolog.Logger) {
-	if !wait.For(searchTime, n.Done()) || n.Admitted() {
+func warnOfEncryptionMismatch(o *node.Options, n *node.Node, log zerolog.Logger) {
+	if !wait.For(electionTimeout, n.Done()) || n.Admitted() {
 		return
 	}
-	if err := otherEncryption(context.Background(), o); err != nil {
+	if err := checkSameEncryption(context.Background(), o); err != nil {
 		log.Warn().Err(err).Msg("cannot connect to the other servers")
 	}
 }

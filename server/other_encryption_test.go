@@ -38,9 +38,9 @@ func TestOtherEncryption(t *testing.T) {
 		}()
 		o := node.Options{ID: 1, Members: []engine.Member{{ID: 1, LeaderAddress: "127.0.0.1:1"}, {ID: 2, LeaderAddress: "127.0.0.1:1"},
 			{ID: 3, LeaderAddress: l.Addr().String()}}}
-		plain := otherEncryption(t.Context(), &o)
+		plain := checkSameEncryption(t.Context(), &o)
 		o.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-		secure := otherEncryption(t.Context(), &o)
+		secure := checkSameEncryption(t.Context(), &o)
 		wrong, right := plain, secure
 		if !encrypts {
 			wrong, right = secure, plain

@@ -18,7 +18,8 @@ import (
 // In a zoo.cfg, a server's own line says where it listens, and the others' lines say how they dial it. Behind NAT or mapped ports,
 // the two differ, and the server continues with the others' line; see docs/decisions/0039.
 
-// ownLineFile is in the data directory of a server whose own line has proved to be only for listening. It has that line's addresses.
+// ownLineFile exists in the data directory of a server that has learned that its own line in zoo.cfg only says where it
+// listens. It holds that line's addresses.
 const ownLineFile = "listens-at"
 
 func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.ServerAddress() + "\n" }
@@ -27,27 +28,28 @@ func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.
 // listening. If an operator has edited them since, the server has moved.
 func (p *Plan) readOwnLine() {
 	if own := p.own(); own != nil {
-		p.written = listenAddresses(own)
-		noted, _ := textfile.Read(filepath.Join(p.Config.Data, ownLineFile)) // most servers have none
-		p.listensOnly = string(noted) == p.written
+		p.ownLineAddresses = listenAddresses(own)
+		stored, _ := textfile.Read(filepath.Join(p.Config.Data, ownLineFile)) // most servers have none
+		p.listensOnly = string(stored) == p.ownLineAddresses
 	}
 }
 
-// tableDiffers returns what compares another server's table with this one's. The caller stops the server for any difference while
-// there is no cluster, and for a replica.MisconfiguredError also later. So in a cluster, a new line means that the server has moved.
+// tableDiffers returns a function that compares another server's table with this one's. While there is no cluster yet, the
+// caller stops the server for any difference; later only for a replica.MisconfiguredError. So once there is a cluster, a
+// changed line means that the server has moved.
 func (p *Plan) tableDiffers(founding bool) func(zxid.ServerID, string) error {
-	t, id, learned := p.Table, p.Config.ID, p.learned
+	t, id, learned := p.Table, p.Config.ID, p.learnedAddress
 	mayLearn := founding || p.listensOnly
 	return func(server zxid.ServerID, text string) error {
 		err := t.Compare(id, uint32(server), text)
-		if known, is := errors.AsType[*config.KnownAsError](err); is {
+		if known, ok := errors.AsType[*config.KnownAsError](err); ok {
 			return &replica.MisconfiguredError{Err: known}
 		}
-		other, is := errors.AsType[*config.OwnLineError](err)
+		other, ok := errors.AsType[*config.OwnLineError](err)
 		switch {
-		case is && learned: // the others disagree about this server
+		case ok && learned: // the others disagree about this server
 			return other.Differences
-		case is && mayLearn:
+		case ok && mayLearn:
 			return &replica.MisconfiguredError{Err: other}
 		}
 		return err
@@ -57,27 +59,27 @@ func (p *Plan) tableDiffers(founding bool) func(zxid.ServerID, string) error {
 // learnAddress gives this server the address that the others have for it, if err has one. It reports whether it did.
 func (p *Plan) learnAddress(err error, log zerolog.Logger) bool {
 	c, own := p.Config, p.own()
-	if known, is := errors.AsType[*config.KnownAsError](err); is {
+	if known, ok := errors.AsType[*config.KnownAsError](err); ok {
 		log.Info().Str("host", known.Host).Msg("zoo.cfg has no address for this server; using the one that the other servers have")
 		own.Host = known.Host
 		c.ListenOnAll = true
 		return true
 	}
-	other, is := errors.AsType[*config.OwnLineError](err)
-	if !is {
+	other, ok := errors.AsType[*config.OwnLineError](err)
+	if !ok {
 		return false
 	}
-	listens := own.Host
+	listenHost := own.Host
 	if c.ListenOnAll {
-		listens = ""
+		listenHost = ""
 	}
-	c.ServerAddress = net.JoinHostPort(listens, strconv.Itoa(int(own.ServerPort)))
-	c.LeaderAddress = net.JoinHostPort(listens, strconv.Itoa(int(own.LeaderPort)))
+	c.ServerAddress = net.JoinHostPort(listenHost, strconv.Itoa(int(own.ServerPort)))
+	c.LeaderAddress = net.JoinHostPort(listenHost, strconv.Itoa(int(own.LeaderPort)))
 	other.Apply(own)
-	p.learned = true
+	p.learnedAddress = true
 	log.Info().Str("line", own.Server().Line()).Str("listening", c.LeaderAddress+" "+c.ServerAddress).
 		Msg("the other servers have another line for this one, as behind NAT; using theirs, and listening as zoo.cfg says")
-	if err := os.WriteFile(filepath.Join(c.Data, ownLineFile), []byte(p.written), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(c.Data, ownLineFile), []byte(p.ownLineAddresses), 0o644); err != nil {
 		log.Warn().Err(err).Msg("after a restart, this server will take the difference for a move")
 	}
 	return true

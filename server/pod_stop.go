@@ -18,21 +18,22 @@ import (
 // server uses its grace period to wait until the cluster can do without it (decision 59).
 
 const (
-	// leaveTime is how long a pod may wait. The chart gives it more time before it is killed.
-	leaveTime = 40 * time.Second
+	// leaveTimeout is how long a pod may wait. The chart's grace period is longer.
+	leaveTimeout = 40 * time.Second
 	// leaveEvery is how often it asks Kubernetes and the leader in that time.
 	leaveEvery = 250 * time.Millisecond
 )
 
-// leave waits until this server may stop. If its pod ends for good, that is when the cluster has removed it, so that the others
-// never count a vote that cannot come any more. Otherwise it is when writes can go on without it.
-func (s *statefulSet) leave(n *node.Node, c *config.Config) {
+// awaitSafeStop waits until this server may stop. If its pod is being removed permanently, that is when the cluster has
+// removed the server, so that the others never count on a vote that can no longer come. Otherwise it is when writes can
+// continue without it.
+func (s *statefulSet) awaitSafeStop(n *node.Node, c *config.Config) {
 	if s == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
-	d := podShutdown{id: c.ID, leaderSeen: time.Now()}
+	shutdown := podShutdown{id: c.ID, leaderSeen: time.Now()}
 	dial := ownDialer(c)
 	for lastLogged := ""; ; {
 		replicas, _, err := s.scale(ctx)
@@ -41,7 +42,7 @@ func (s *statefulSet) leave(n *node.Node, c *config.Config) {
 			s.log.Warn().Str("why", lastLogged).Msg("stopping although the cluster may still need this server, because the pod's time is up")
 			return
 		}
-		why := d.mustStay(replicas, err, view, time.Now())
+		why := shutdown.mustStay(replicas, err, view, time.Now())
 		if why == "" {
 			return
 		}
@@ -99,8 +100,8 @@ func askMargin(ctx context.Context, leader string, encrypted client.Dialer) *wir
 // podShutdown decides whether a server whose pod ends must keep running for now.
 type podShutdown struct {
 	id         uint32
-	replicas   int // the last answer of the API
-	answered   bool
+	replicas   int  // from the last answer of the Kubernetes API
+	answered   bool // the API has answered at least once
 	leaderSeen time.Time
 }
 
@@ -115,15 +116,15 @@ func (d *podShutdown) mustStay(replicas int, failure error, view clusterView, no
 	switch {
 	case !view.member:
 		return ""
-	case isRefusal(failure): // as after the chart was uninstalled
+	case isPermanentAPIError(failure): // as after the chart was uninstalled
 		return ""
-	case !d.answered && d.id > 1: // pod 0 never ends for good
+	case !d.answered && d.id > 1: // pod 0 is never removed permanently
 		return fmt.Sprintf("cannot find out whether this pod ends for good: %v", failure)
 	case d.answered && d.replicas == 0: // the whole cluster pauses
 		return ""
 	case d.answered && int(d.id) > d.replicas:
 		return "this pod ends for good, and its server is still a member"
-	case view.margin == nil && now.Sub(d.leaderSeen) < searchTime:
+	case view.margin == nil && now.Sub(d.leaderSeen) < electionTimeout:
 		return "no leader says whether the cluster can do without this server"
 	}
 	verdict := view.margin.Of(d.id)

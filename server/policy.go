@@ -28,7 +28,8 @@ func readPolicy(c *config.Config) (*policy.Policy, error) {
 	return p, nil
 }
 
-// currentPolicy returns what holds the policy in force. It reads the policy unless an earlier call or a reload has.
+// currentPolicy returns the holder of the policy in force. It reads the policy unless an earlier call or a reload has
+// already done so.
 func (p *Plan) currentPolicy(log zerolog.Logger) (*policy.Current, error) {
 	if p.policy == nil { // the plan does not come from Resolve
 		p.policy = new(policy.Current)

@@ -29,22 +29,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// proxy has the ports for clients until the server can serve them. It answers four-letter words, so that health checks
-// and 'zabkeeper status' know what the server waits for. It passes clients on to a ZooKeeper, lets them wait, or turns them away.
+// proxy owns the ports for clients until the server can serve them. It answers four-letter words, so that health checks and
+// 'zabkeeper status' know what the server waits for. It forwards clients to a ZooKeeper, lets them wait, or rejects them.
 type proxy struct {
 	monitor  *monitor.Monitor
 	self     wire.ServerStatus
 	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
 	rights   addressRights
-	why      atomic.Pointer[string]
+	why      atomic.Pointer[string]   // what the server is waiting for
 	upstream atomic.Pointer[upstream] // nil if there is none
-	clients  atomic.Int64             // that were passed on
+	clients  atomic.Int64             // the number of clients that are being forwarded
 	refusals *refusals
 	ports    []*proxyPort // only the goroutine that starts the server uses the list
 
 	mu        sync.Mutex
-	kept      map[*proxyPort][]net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
-	keepUntil time.Time
+	waiting   map[*proxyPort][]net.Conn // clients that wait for a ZooKeeper, or for the server; nothing was read from them
+	waitUntil time.Time                 // until when clients may wait for an upstream
 }
 
 // proxyPort is the usual port for clients, or the one for TLS.
@@ -55,176 +55,177 @@ type proxyPort struct {
 	ended      chan struct{} // no more clients are accepted
 	tls        *tls.Config   // nil if no client uses TLS here
 	tlsOnly    bool
-	slots      chan struct{}
-	handshakes chan struct{} // so that clients with TLS that are refused leave the slots to probes
+	slots      chan struct{} // a semaphore for connections whose first bytes are being read or answered
+	handshakes chan struct{} // a separate semaphore for TLS handshakes, so that they leave the slots to probes
 }
 
 // checkUpstream returns an error unless the ZooKeeper that leads was found at its address for clients. It is nil without a leader.
-func (w *proxy) checkUpstream() error {
-	to := w.upstream.Load()
+func (p *proxy) checkUpstream() error {
+	to := p.upstream.Load()
 	if to == nil || to.reached() {
 		return nil
 	}
-	if s := to.proxyEligibility.Load(); s != nil && s.lost != nil {
-		return fmt.Errorf("stop no ZooKeeper: this server has no clients, because %w; %s", s.lost, addClientAddresses)
+	if s := to.proxyEligibility.Load(); s != nil && s.unreachable != nil {
+		return fmt.Errorf("stop no ZooKeeper: this server has no clients, because %w; %s", s.unreachable, addClientAddresses)
 	}
 	return errors.New("wait: this server asks the leader whether it can serve this server's clients")
 }
 
 const (
-	waitingMax   = 100 // connections at a time
-	waitingBrief = time.Second
-	forwardTime  = 3 * time.Second        // for a ZooKeeper to accept a client, even if a packet is lost
-	forwardedMax = 10_000                 // clients at a time
-	noticeWithin = 200 * time.Millisecond // that a ZooKeeper has stopped
-	leaderSoon   = 3 * time.Second        // after that, also if the servers found a cluster with a large tree
+	slotsMax          = 100                    // the capacity of proxyPort.slots and proxyPort.handshakes
+	firstBytesTimeout = time.Second            // how long a new connection may take to send its first bytes
+	forwardTimeout    = 3 * time.Second        // for a ZooKeeper to accept a client, even if a packet is lost
+	forwardedMax      = 10_000                 // clients that are forwarded, or that wait at one port
+	stopNoticeDelay   = 200 * time.Millisecond // how long this server may need to notice that a ZooKeeper has stopped
+	nextLeaderTimeout = 3 * time.Second        // how long clients then wait for the next leader; enough to found a cluster with a large tree
 )
 
 func newProxy(self wire.ServerStatus, o monitor.Options) *proxy {
-	w := &proxy{self: self, refusals: newRefusals(o.Log), kept: make(map[*proxyPort][]net.Conn),
+	p := &proxy{self: self, refusals: newRefusals(o.Log), waiting: make(map[*proxyPort][]net.Conn),
 		rights: addressRights{routes: make(map[*route]bool)}}
-	w.monitor = monitor.ForStandIn(o, w.status)
-	w.report("reading ZooKeeper's data")
-	return w
+	p.monitor = monitor.ForStandIn(o, p.status)
+	p.report("reading ZooKeeper's data")
+	return p
 }
 
 // listen opens a port. With secured, it accepts TLS; with tlsOnly, nothing else.
-func (w *proxy) listen(address string, secured *tls.Config, tlsOnly bool) error {
+func (p *proxy) listen(address string, secured *tls.Config, tlsOnly bool) error {
 	l, err := socket.Listen(address)
 	if err != nil {
 		return err
 	}
-	port := &proxyPort{proxy: w, address: address, listener: l, ended: make(chan struct{}), tls: secured, tlsOnly: tlsOnly,
-		slots: make(chan struct{}, waitingMax), handshakes: make(chan struct{}, waitingMax)}
-	w.ports = append(w.ports, port)
+	port := &proxyPort{proxy: p, address: address, listener: l, ended: make(chan struct{}), tls: secured, tlsOnly: tlsOnly,
+		slots: make(chan struct{}, slotsMax), handshakes: make(chan struct{}, slotsMax)}
+	p.ports = append(p.ports, port)
 	go port.run()
 	return nil
 }
 
-// changed takes note of ZooKeeper's tree.
-func (w *proxy) changed(s replace.Summary) {
-	w.tree.Store(&s)
-	w.rights.set(s.Networks)
+// changed records a new summary of ZooKeeper's tree.
+func (p *proxy) changed(s replace.Summary) {
+	p.tree.Store(&s)
+	p.rights.set(s.Networks)
 }
 
 // report sets what the server waits for.
-func (w *proxy) report(why string) { w.why.Store(&why) }
+func (p *proxy) report(why string) { p.why.Store(&why) }
 
-// forwardTo lets a ZooKeeper serve the clients from now on; nil for none. As when a ZooKeeper loses its leader, the
-// clients so far are disconnected, and can connect again at once. Then they wait a while for the next one, because many clients
-// pause for up to a second after a refusal.
-func (w *proxy) forwardTo(next *upstream) {
-	if before := w.upstream.Swap(next); before != nil {
+// forwardTo lets a ZooKeeper serve the clients from now on; nil for none. As when a ZooKeeper loses its leader, the current
+// clients are disconnected, and can connect again at once. They then wait a while for the next leader instead of being
+// refused, because many clients pause for up to a second after a refusal.
+func (p *proxy) forwardTo(next *upstream) {
+	if before := p.upstream.Swap(next); before != nil {
 		before.stop()
 	}
 	if next == nil {
-		w.mu.Lock()
-		w.keepUntil = time.Now().Add(leaderSoon)
-		w.mu.Unlock()
-		time.AfterFunc(leaderSoon, w.dispatchAll)
+		p.mu.Lock()
+		p.waitUntil = time.Now().Add(nextLeaderTimeout)
+		p.mu.Unlock()
+		time.AfterFunc(nextLeaderTimeout, p.dispatchAll)
 		return
 	}
-	w.dispatchAll()
+	p.dispatchAll()
 }
 
 // dispatchAll decides again about the clients that wait.
-func (w *proxy) dispatchAll() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for port, kept := range w.kept {
-		for _, c := range kept {
+func (p *proxy) dispatchAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for port, waiting := range p.waiting {
+		for _, c := range waiting {
 			go port.dispatch(c)
 		}
 	}
-	clear(w.kept)
+	clear(p.waiting)
 }
 
-// dispatch passes a client on, lets it wait, or turns it away.
-func (w *proxyPort) dispatch(c net.Conn) {
-	w.mu.Lock()
-	to := w.upstream.Load()
-	waits := to == nil && time.Now().Before(w.keepUntil) && len(w.kept[w]) < forwardedMax
+// dispatch forwards a client, lets it wait, or rejects it.
+func (p *proxyPort) dispatch(c net.Conn) {
+	p.mu.Lock()
+	to := p.upstream.Load()
+	waits := to == nil && time.Now().Before(p.waitUntil) && len(p.waiting[p]) < forwardedMax
 	if waits {
-		w.kept[w] = append(w.kept[w], c)
+		p.waiting[p] = append(p.waiting[p], c)
 	}
-	w.mu.Unlock()
+	p.mu.Unlock()
 	if waits {
 		return
 	}
 	defer c.Close() //nolint:errcheck // nothing waits to be sent
-	secure := w.tlsOnly
-	if !secure && w.tls != nil {
+	secure := p.tlsOnly
+	if !secure && p.tls != nil {
 		first, _ := socket.Peek(c) // it has arrived
 		secure = certificates.IsTLS(first)
 	}
-	var away error
+	var refusal error
 	if to != nil {
-		if away = to.refusalFor(secure); away == nil {
-			w.relay(c, to)
+		if refusal = to.refusalFor(secure); refusal == nil {
+			p.relay(c, to)
 			return
 		}
 	}
-	if (!secure || !w.answerWithTLS(c)) && away != nil {
-		w.refusals.notEligible.note(c, away)
+	if (!secure || !p.answerWithTLS(c)) && refusal != nil {
+		p.refusals.notEligible.note(c, refusal)
 	}
 }
 
 // answerWithTLS shows this server's own certificate, and answers a four-letter word. It returns false if the connection is a client's.
-func (w *proxyPort) answerWithTLS(c net.Conn) bool {
+func (p *proxyPort) answerWithTLS(c net.Conn) bool {
 	select {
-	case w.handshakes <- struct{}{}:
-		defer func() { <-w.handshakes }()
+	case p.handshakes <- struct{}{}:
+		defer func() { <-p.handshakes }()
 	default:
 		return false
 	}
-	secured := tls.Server(c, w.tls)
+	secured := tls.Server(c, p.tls)
 	defer secured.Close() //nolint:errcheck // it only tells the other end that the answer is complete
-	return c.SetDeadline(time.Now().Add(forwardTime)) != nil || w.answerWord(secured)
+	return c.SetDeadline(time.Now().Add(forwardTimeout)) != nil || p.answerWord(secured)
 }
 
-// close ends the proxy. It returns the ports with these addresses open, and they accept the clients that wait once more.
-func (w *proxy) close(handOn ...string) map[string]*socket.Listener {
-	for _, port := range w.ports {
+// close ends the proxy. It leaves the ports with the given addresses open and returns them. Their Accept returns the waiting
+// clients again.
+func (p *proxy) close(keepOpen ...string) map[string]*socket.Listener {
+	for _, port := range p.ports {
 		port.listener.Interrupt()
 		<-port.ended
 	}
-	w.forwardTo(nil)
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	p.forwardTo(nil)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	opened := make(map[string]*socket.Listener)
-	for _, port := range w.ports {
-		if slices.Contains(handOn, port.address) {
-			port.listener.Continue(w.kept[port])
+	for _, port := range p.ports {
+		if slices.Contains(keepOpen, port.address) {
+			port.listener.Continue(p.waiting[port])
 			opened[port.address] = port.listener
 			continue
 		}
-		for _, c := range w.kept[port] {
+		for _, c := range p.waiting[port] {
 			_ = c.Close()
 		}
 		_ = port.listener.Close()
 	}
-	clear(w.kept)
-	w.keepUntil = time.Time{}
+	clear(p.waiting)
+	p.waitUntil = time.Time{}
 	return opened
 }
 
-func (w *proxyPort) run() {
-	defer close(w.ended)
+func (p *proxyPort) run() {
+	defer close(p.ended)
 	for {
-		c, err := w.listener.Accept()
+		c, err := p.listener.Accept()
 		if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
-			time.Sleep(waitingBrief / 10) // the machine lacks file descriptors
+			time.Sleep(firstBytesTimeout / 10) // the machine lacks file descriptors
 			continue
 		}
 		select {
-		case w.slots <- struct{}{}:
+		case p.slots <- struct{}{}:
 			go func() {
-				isClient := w.tlsOnly || !w.answer(c)
-				if <-w.slots; isClient {
-					w.dispatch(c)
+				isClient := p.tlsOnly || !p.answer(c)
+				if <-p.slots; isClient {
+					p.dispatch(c)
 				} else {
 					_ = c.Close()
 				}
@@ -235,26 +236,27 @@ func (w *proxyPort) run() {
 	}
 }
 
-// answer answers a four-letter word, or silence. It returns false, and reads nothing, if a client has sent a request.
-func (w *proxyPort) answer(c net.Conn) bool {
-	if c.SetDeadline(time.Now().Add(waitingBrief)) != nil {
+// answer answers a four-letter word, and gives up on a connection that sends nothing. It returns false, and reads nothing,
+// if a client has sent a request.
+func (p *proxyPort) answer(c net.Conn) bool {
+	if c.SetDeadline(time.Now().Add(firstBytesTimeout)) != nil {
 		return true
 	}
 	first, err := socket.Peek(c)
-	if err == nil && first < 'a' { // it begins the length of the request
+	if err == nil && first < 'a' { // the first byte of a request's length, not a letter
 		return c.SetDeadline(time.Time{}) != nil
 	}
-	w.answerWord(c)
+	p.answerWord(c)
 	return true
 }
 
 // answerWord returns false if it has read the beginning of a client's request instead.
-func (w *proxy) answerWord(c net.Conn) bool {
+func (p *proxy) answerWord(c net.Conn) bool {
 	var first4 [4]byte
 	_, err := io.ReadFull(c, first4[:])
 	word, known := wire.FourLetterWord(first4)
 	for rest := []byte(nil); known && err == nil; {
-		answer, more := w.monitor.Word(nil, word, rest)
+		answer, more := p.monitor.Word(nil, word, rest)
 		if more == 0 {
 			_, _ = io.WriteString(c, answer)
 			if word == "oper" {
@@ -269,20 +271,20 @@ func (w *proxy) answerWord(c net.Conn) bool {
 }
 
 // status tells the monitor about this server.
-func (w *proxy) status() monitor.Status {
-	s := monitor.Status{Self: w.self, Clients: int(w.clients.Load()), Rejected: w.refusals.count.Load()}
-	if tree := w.tree.Load(); tree != nil {
+func (p *proxy) status() monitor.Status {
+	s := monitor.Status{Self: p.self, Clients: int(p.clients.Load()), Rejected: p.refusals.count.Load()}
+	if tree := p.tree.Load(); tree != nil {
 		s.Applied, s.Znodes = tree.Last, tree.Znodes
 	}
-	s.Self.Why = *w.why.Load()
-	if err := w.checkUpstream(); err != nil {
+	s.Self.Why = *p.why.Load()
+	if err := p.checkUpstream(); err != nil {
 		s.Self.Why = err.Error()
 	}
 	s.Role = engine.Role{Mode: string(role.Looking), Why: s.Self.Why}
-	if to := w.upstream.Load(); to != nil && to.reached() {
+	if to := p.upstream.Load(); to != nil && to.reached() {
 		s.Mode, s.Waiting = state.ReadWrite, s.Self.Why
 		s.Role = engine.Role{Mode: string(role.Follower), Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
-		if !w.self.Voter {
+		if !p.self.Voter {
 			s.Role.Mode = string(role.Observer)
 		}
 	}
@@ -291,59 +293,60 @@ func (w *proxy) status() monitor.Status {
 }
 
 // relay connects a client to the ZooKeeper until one of them hangs up, or another ZooKeeper serves the clients.
-func (w *proxyPort) relay(c net.Conn, to *upstream) {
-	defer w.clients.Add(-1)
-	if w.clients.Add(1) > forwardedMax {
-		w.refusals.tooMany.note(c, nil)
+func (p *proxyPort) relay(c net.Conn, to *upstream) {
+	defer p.clients.Add(-1)
+	if p.clients.Add(1) > forwardedMax {
+		p.refusals.tooMany.note(c, nil)
 		return
 	}
 	address := to.address
-	if w.tlsOnly {
+	if p.tlsOnly {
 		address = cmp.Or(to.secureAddress, address)
 	}
-	server, err := names.DialWithin(to.ctx, forwardTime, address)
+	server, err := names.DialWithin(to.ctx, forwardTimeout, address)
 	if err == nil {
 		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()
 	}
-	answered := &answered{Conn: c}
-	turnedAway := err == nil && !w.relayWhileEquivalent(answered, server)
+	tracked := &answerTracker{Conn: c}
+	rejected := err == nil && !p.relayWhileEquivalent(tracked, server)
 	_ = c.Close()
-	if turnedAway || err == nil && answered.is {
+	if rejected || err == nil && tracked.answered {
 		return
 	}
-	if !wait.For(noticeWithin, to.ctx.Done()) { // the ZooKeeper has just stopped
+	if !wait.For(stopNoticeDelay, to.ctx.Done()) { // the ZooKeeper has just stopped
 		return
 	}
 	if err != nil {
-		w.refusals.unreachable.note(c, err)
+		p.refusals.unreachable.note(c, err)
 	} else {
-		w.refusals.hungUp.note(c, nil)
+		p.refusals.hungUp.note(c, nil)
 	}
 }
 
-// relayWhileEquivalent relays as long as the ZooKeeper treats the client as if it had connected itself. It returns false if that has ended it.
-func (w *proxy) relayWhileEquivalent(c, server net.Conn) bool {
-	var turnedAway atomic.Bool
+// relayWhileEquivalent relays as long as the ZooKeeper gives the client the same rights as on a direct connection. It
+// returns false if it has ended the connection because that is no longer so.
+func (p *proxy) relayWhileEquivalent(c, server net.Conn) bool {
+	var rejected atomic.Bool
 	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
-		turnedAway.Store(true)
+		rejected.Store(true)
 		_ = server.Close()
-		w.refusals.otherRights.note(c, fmt.Errorf("an ACL has ip:%s", network))
+		p.refusals.otherRights.note(c, fmt.Errorf("an ACL has ip:%s", network))
 	}}
-	defer w.rights.remove(r)
-	if w.rights.add(r) {
+	defer p.rights.remove(r)
+	if p.rights.add(r) {
 		socket.Relay(c, server, func() {})
 	}
-	return !turnedAway.Load()
+	return !rejected.Load()
 }
 
-// answered notes whether a client has got an answer.
-type answered struct {
+// answerTracker records whether anything was written to a client.
+type answerTracker struct {
 	net.Conn
-	is bool // only the goroutine that writes sets it
+	answered bool // only the goroutine that writes sets it
 }
 
-func (a *answered) Write(p []byte) (int, error) {
-	a.is = true
-	return a.Conn.Write(p)
+func (a *answerTracker) Write(b []byte) (int, error) {
+	a.answered = true
+	return a.Conn.Write(b)
 }

@@ -23,66 +23,69 @@ import (
 // refused before their handshake is answered, so that they try the next server. 'config check' and the proxy both go by it.
 type proxyEligibility struct {
 	plain, encrypted error // why such clients are refused; nil if they are not
-	// lost says that the ZooKeeper is not where its clients should be. Operators must correct that before they go on.
-	lost error
+	// unreachable is set if the ZooKeeper was not found at its address for clients. Operators must correct that before they
+	// continue.
+	unreachable error
 	// retry says that a ZooKeeper has not answered as it should, which may change.
 	retry bool
 }
 
 // probeEligibility asks another server at its addresses for clients, which are guesses unless its server line has them. leads says that it
 // should be the leader. own has this server's certificate; nil without TLS.
-func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Config, leads bool) (s proxyEligibility) {
+func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Config, leads bool) (result proxyEligibility) {
 	c := p.Config
 	plain, encrypted := p.clientAddresses(to)
 	ownPlain, _ := p.clientAddresses(p.own())
-	listens := c.TLS.Address
-	if listens == "" {
-		encrypted, listens = plain, p.clientAddress()
+	ownAddress := c.TLS.Address
+	if ownAddress == "" {
+		encrypted, ownAddress = plain, p.clientAddress()
 	}
 	if to.ClientPort != 0 && plain == ownPlain && c.TLS.Address != "" { // as with 127.0.0.1:12181 in each line
-		s.plain = fmt.Errorf("server %d accepts clients without TLS only on its own machine", to.ID)
+		result.plain = fmt.Errorf("server %d accepts clients without TLS only on its own machine", to.ID)
 	} else if err := checkReachable(ctx, plain, p.clientAddress(), leads && !c.TLS.Required); err != nil {
-		s.lost = fmt.Errorf("server %d does not accept clients at %s: %w", to.ID, plain, err)
-		return proxyEligibility{s.lost, s.lost, s.lost, true}
+		result.unreachable = fmt.Errorf("server %d does not accept clients at %s: %w", to.ID, plain, err)
+		return proxyEligibility{result.unreachable, result.unreachable, result.unreachable, true}
 	}
 	// A connection that ends during the login would be too late: kazoo then gives up for good.
-	if isOwnPrincipal(c.SASL.Principal, p.own().Host, to.Host) {
-		s.plain = fmt.Errorf("server %d may be unable to read Kerberos tickets for %s", to.ID, c.SASL.Principal)
-		s.encrypted = s.plain
-		return s
+	if isHostPrincipal(c.SASL.Principal, p.own().Host, to.Host) {
+		result.plain = fmt.Errorf("server %d may be unable to read Kerberos tickets for %s", to.ID, c.SASL.Principal)
+		result.encrypted = result.plain
+		return result
 	}
 	if own == nil {
-		return s
+		return result
 	}
-	theirs, err := certificateAt(ctx, encrypted, listens)
-	if s.retry = err != nil; err != nil {
-		s.encrypted = fmt.Errorf("server %d shows no certificate at %s: %w", to.ID, encrypted, err)
+	theirs, err := certificateAt(ctx, encrypted, ownAddress)
+	if result.retry = err != nil; err != nil {
+		result.encrypted = fmt.Errorf("server %d shows no certificate at %s: %w", to.ID, encrypted, err)
 	} else if !isAcceptedInPlaceOf(theirs, own) {
-		s.encrypted = fmt.Errorf("the certificate of server %d lacks names of this server's, or is from another CA", to.ID)
+		result.encrypted = fmt.Errorf("the certificate of server %d lacks names of this server's, or is from another CA", to.ID)
 	}
-	return s
+	return result
 }
 
-// isOwnPrincipal reports whether another server may have another Kerberos principal. Names prove nothing, because a host has many.
-func isOwnPrincipal(principal, ownHost, otherHost string) bool {
+// isHostPrincipal reports whether a Kerberos principal names a host, so that another server may have a different one.
+// Comparing it with the host names would prove nothing, because a host has many.
+func isHostPrincipal(principal, ownHost, otherHost string) bool {
 	name, _, _ := strings.Cut(principal, "@")
 	_, instance, _ := strings.Cut(name, "/")
 	return instance != "" && instance != "localhost" && ownHost != otherHost
 }
 
-// dialOther connects to another server. listens is where this one listens for the same clients: a proxy must not connect to itself.
-func dialOther(ctx context.Context, address, listens string) (net.Conn, error) {
-	conn, err := names.DialWithin(ctx, forwardTime, address)
-	if op, is := errors.AsType[*net.OpError](err); is {
+// dialOther connects to another server. ownAddress is where this one listens for the same clients: a proxy must not connect to itself.
+func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error) {
+	conn, err := names.DialWithin(ctx, forwardTimeout, address)
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err // without the address
 	}
 	if err != nil {
 		return nil, err
 	}
-	own, err := net.ResolveTCPAddr("tcp", listens)
-	far, _ := conn.RemoteAddr().(*net.TCPAddr)
-	here := addressOf(conn.RemoteAddr()).IsLoopback() || addressOf(conn.RemoteAddr()) == addressOf(conn.LocalAddr())
-	if err == nil && far != nil && far.Port == own.Port && (far.IP.Equal(own.IP) || here && (own.IP == nil || own.IP.IsUnspecified())) {
+	own, err := net.ResolveTCPAddr("tcp", ownAddress)
+	remoteAddr, _ := conn.RemoteAddr().(*net.TCPAddr)
+	local := addressOf(conn.RemoteAddr()).IsLoopback() || addressOf(conn.RemoteAddr()) == addressOf(conn.LocalAddr())
+	if err == nil && remoteAddr != nil && remoteAddr.Port == own.Port &&
+		(remoteAddr.IP.Equal(own.IP) || local && (own.IP == nil || own.IP.IsUnspecified())) {
 		_ = conn.Close()
 		return nil, errors.New("that is this server's own port")
 	}
@@ -91,15 +94,15 @@ func dialOther(ctx context.Context, address, listens string) (net.Conn, error) {
 
 // checkReachable returns an error unless another server listens at an address, and leads if it should. Silence proves nothing, because
 // a ZooKeeper does not answer above maxClientCnxns.
-func checkReachable(ctx context.Context, address, listens string, leads bool) error {
-	conn, err := dialOther(ctx, address, listens)
+func checkReachable(ctx context.Context, address, ownAddress string, leads bool) error {
+	conn, err := dialOther(ctx, address, ownAddress)
 	if err != nil {
 		return err
 	}
 	if _ = conn.Close(); !leads {
 		return nil
 	}
-	answer, _ := remote.Word(ctx, address, "srvr", askOthers)
+	answer, _ := remote.Word(ctx, address, "srvr", askOthersTimeout)
 	if r := role.Role(client.Line(answer, "Mode: ")); r != "" && r != role.Leader {
 		return errors.New("the server there is not the ZooKeeper that leads")
 	}
@@ -109,24 +112,25 @@ func checkReachable(ctx context.Context, address, listens string, leads bool) er
 	return nil
 }
 
-// certificateAt returns the certificate that another server shows its clients. It ends the handshake before it would have to show one.
-func certificateAt(ctx context.Context, address, listens string) (shown *x509.Certificate, err error) {
-	conn, err := dialOther(ctx, address, listens)
+// certificateAt returns the certificate that another server presents to its clients. It ends the handshake before it would
+// have to present one itself.
+func certificateAt(ctx context.Context, address, ownAddress string) (presented *x509.Certificate, err error) {
+	conn, err := dialOther(ctx, address, ownAddress)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close() //nolint:errcheck // nothing was sent
-	ctx, cancel := context.WithTimeout(ctx, 3*forwardTime)
+	ctx, cancel := context.WithTimeout(ctx, 3*forwardTimeout)
 	defer cancel()
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, //nolint:gosec // clients verify it themselves
 		VerifyConnection: func(s tls.ConnectionState) error {
-			shown = s.PeerCertificates[0]
+			presented = s.PeerCertificates[0]
 			return errors.ErrUnsupported
 		}}).HandshakeContext(ctx)
-	if shown == nil {
+	if presented == nil {
 		return nil, err
 	}
-	return shown, nil
+	return presented, nil
 }
 
 // isAcceptedInPlaceOf reports whether each client that accepts this server's certificate also accepts the other one.

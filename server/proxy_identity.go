@@ -7,20 +7,20 @@ import (
 	"sync"
 )
 
-// The ZooKeeper that leads takes this server for the client. Where that would change who a client is, this server turns the client
-// away, so that it connects to a ZooKeeper itself.
+// The ZooKeeper that leads sees this server's address instead of the client's. Where that would change a client's rights,
+// this server rejects the client, so that it connects to a ZooKeeper directly.
 
 // addressRights keeps clients from getting the rights of this server's address, or losing those of their own.
 type addressRights struct {
 	mu       sync.Mutex
-	networks []netip.Prefix // in access lists
+	networks []netip.Prefix // those named in ACLs
 	routes   map[*route]bool
 }
 
-// route is a client's way through this server.
+// route is a client's connection through this server.
 type route struct {
-	client, seen netip.Addr // its own address, and the one that the ZooKeeper sees
-	cut          func(netip.Prefix)
+	client, proxied netip.Addr // its own address, and the one that the ZooKeeper sees
+	disconnect      func(netip.Prefix)
 }
 
 func addressOf(a net.Addr) netip.Addr {
@@ -28,17 +28,18 @@ func addressOf(a net.Addr) netip.Addr {
 	return at.Addr().Unmap().WithZone("")
 }
 
-// check cuts the route if a network has only one of its two addresses. mu is held.
+// check disconnects the route if a network contains only one of its two addresses, and reports whether the route may stay.
+// mu is held.
 func (a *addressRights) check(r *route) bool {
-	i := slices.IndexFunc(a.networks, func(n netip.Prefix) bool { return n.Contains(r.client) != n.Contains(r.seen) })
+	i := slices.IndexFunc(a.networks, func(n netip.Prefix) bool { return n.Contains(r.client) != n.Contains(r.proxied) })
 	if i >= 0 {
 		delete(a.routes, r)
-		r.cut(a.networks[i])
+		r.disconnect(a.networks[i])
 	}
 	return i < 0
 }
 
-// add reports whether a route may be used. It is cut as soon as it may not.
+// add registers a route and reports whether it may be used. It is disconnected as soon as that changes.
 func (a *addressRights) add(r *route) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

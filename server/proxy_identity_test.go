@@ -83,7 +83,7 @@ func TestProxiedClientsKeepTheirRights(t *testing.T) {
 // openUpstream returns a ZooKeeper that serves all clients.
 func openUpstream(address string) *upstream {
 	u := newUpstream(address, func(context.Context) proxyEligibility { return proxyEligibility{} })
-	<-u.known
+	<-u.probed
 	return u
 }
 
@@ -102,7 +102,7 @@ func besideLeader(t *testing.T, secured *tls.Config) (*Plan, *proxyPort) {
 func leadAt(p *Plan, r *proxyPort, address string) {
 	p.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
 	r.forwardTo(p.upstream(2, r.tls))
-	<-r.upstream.Load().known
+	<-r.upstream.Load().probed
 }
 
 // TestNotTheLeader: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
@@ -118,7 +118,7 @@ func TestNotTheLeader(t *testing.T) {
 		}
 	}
 	p.Table.Rows[1].ClientPort = 0
-	mistakes, warnings := p.duringReplacement(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
+	mistakes, warnings := p.checkProxying(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
 	if !strings.Contains(mistakes.Error(), "server 2 does not accept clients at") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
 	}
@@ -138,8 +138,8 @@ func TestKerberosClientsAreRefused(t *testing.T) {
 			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.status().Self.Why)
 		}
 		_ = c.Close()
-		refused, _ := p.duringReplacement(t.Context(), &replace.Survey{}, false)
-		confirmed, warnings := p.duringReplacement(t.Context(), &replace.Survey{}, true)
+		refused, _ := p.checkProxying(t.Context(), &replace.Survey{}, false)
+		confirmed, warnings := p.checkProxying(t.Context(), &replace.Survey{}, true)
 		if len(refused) > 0 != away || len(confirmed) > 0 || strings.Contains(warnings.Error(), "rejects all clients") != away {
 			t.Errorf("%s: config check says %q, and then %q and %q", principal, refused, confirmed, warnings)
 		}

@@ -101,7 +101,7 @@ func TestClientsWaitForServer(t *testing.T) {
 	processes.Eventually(t, "the client waits", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return len(w.kept[w]) == 1
+		return len(w.waiting[w]) == 1
 	})
 	c, err := w.close(w.address)[w.address].Accept()
 	if err != nil {

@@ -18,22 +18,23 @@ type upstream struct {
 	ctx           context.Context //nolint:containedctx // for the clients' connections
 	stop          context.CancelFunc
 
-	proxyEligibility atomic.Pointer[proxyEligibility] // nil until known is closed
-	known            chan struct{}
+	proxyEligibility atomic.Pointer[proxyEligibility] // nil until probed is closed
+	probed           chan struct{}
 }
 
-// askAgainMax is the longest pause between questions to a ZooKeeper that does not answer as it should. It logs each of them.
-const askAgainMax = 30 * time.Second
+// probePauseMax is the longest pause between probes of a ZooKeeper that does not answer as it should. The ZooKeeper logs
+// each probe.
+const probePauseMax = 30 * time.Second
 
-// newUpstream returns a ZooKeeper that serves clients as soon as ask has found out which.
-func newUpstream(address string, ask func(context.Context) proxyEligibility) *upstream {
-	u := &upstream{address: address, known: make(chan struct{})}
+// newUpstream returns an upstream that serves clients as soon as probe has found out which ones are eligible.
+func newUpstream(address string, probe func(context.Context) proxyEligibility) *upstream {
+	u := &upstream{address: address, probed: make(chan struct{})}
 	u.ctx, u.stop = context.WithCancel(context.Background())
 	go func() {
-		u.proxyEligibility.Store(new(ask(u.ctx)))
-		close(u.known)
-		for pause := waitingBrief; u.proxyEligibility.Load().retry && wait.For(pause, u.ctx.Done()); pause = min(2*pause, askAgainMax) {
-			u.proxyEligibility.Store(new(ask(u.ctx)))
+		u.proxyEligibility.Store(new(probe(u.ctx)))
+		close(u.probed)
+		for pause := firstBytesTimeout; u.proxyEligibility.Load().retry && wait.For(pause, u.ctx.Done()); pause = min(2*pause, probePauseMax) {
+			u.proxyEligibility.Store(new(probe(u.ctx)))
 		}
 	}()
 	return u
@@ -57,12 +58,12 @@ func (p *Plan) upstream(id zxid.ServerID, own *tls.Config) *upstream {
 // reached reports whether the ZooKeeper was found at its address.
 func (u *upstream) reached() bool {
 	s := u.proxyEligibility.Load()
-	return s != nil && s.lost == nil
+	return s != nil && s.unreachable == nil
 }
 
 // refusalFor returns why a client, with or without TLS, must connect to a ZooKeeper itself; nil if it need not.
 func (u *upstream) refusalFor(secure bool) error {
-	if <-u.known; secure {
+	if <-u.probed; secure {
 		return u.proxyEligibility.Load().encrypted
 	}
 	return u.proxyEligibility.Load().plain

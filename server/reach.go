@@ -65,9 +65,9 @@ func clientDialer(c *config.Config) (client.Dialer, error) {
 	if o == nil {
 		return nil, err
 	}
-	k, err := certificates.New(*o)
+	keeper, err := certificates.New(*o)
 	if err != nil {
 		return nil, err
 	}
-	return k.Dial, nil
+	return keeper.Dial, nil
 }

@@ -27,17 +27,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func placeOf(c *config.Config) replace.Place { return replace.Place{Data: c.Data, Logs: c.DataLogDir} }
+func directoriesOf(c *config.Config) replace.Place {
+	return replace.Place{Data: c.Data, Logs: c.DataLogDir}
+}
 
 // refuseZooKeeperData returns an error if a directory contains ZooKeeper's data with which this server does not continue:
 // clients would find an empty tree instead of their znodes.
 func (p *Plan) refuseZooKeeperData() error {
 	c := p.Config
-	owner, err := placeOf(c).Owner()
+	owner, err := directoriesOf(c).Owner()
 	if err != nil || owner != replace.ZooKeeper || p.ZooCfg != "" {
 		return err
 	}
-	found, err := placeOf(c).Folders()
+	found, err := directoriesOf(c).Folders()
 	if err != nil {
 		return err
 	}
@@ -45,8 +47,11 @@ func (p *Plan) refuseZooKeeperData() error {
 		"start the server with ZooKeeper's settings: zabkeeper serve --zoocfg zoo.cfg", found[0])
 }
 
-// outdatedFiles returns an explanation if this server has only the fenced files of an ensemble's member, or else nil.
-func (p *Plan) outdatedFiles() error { return placeOf(p.Config).Outdated(inCluster(p.Config.Data)) }
+// outdatedFiles returns an explanation if this server has only the outdated files of a former ensemble member, which were
+// fenced off when ZooKeeper was replaced. Otherwise it returns nil.
+func (p *Plan) outdatedFiles() error {
+	return directoriesOf(p.Config).Outdated(inCluster(p.Config.Data))
+}
 
 // keepFromBootstrap makes a server with outdated files wait for its cluster, or returns an error if it has none.
 func (p *Plan) keepFromBootstrap(o *node.Options) error {
@@ -69,7 +74,7 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *por
 	if err := p.refuseEmptyAmongZooKeepers(ctx); err != nil {
 		return err
 	}
-	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
+	if owner, err := directoriesOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
 		return err
 	}
 	if c.AccessFile != "" && len(o.Members) > 1 {
@@ -156,32 +161,32 @@ func (p *Plan) replaceMember(ctx context.Context, o *node.Options, r *replace.Op
 	}
 }
 
-// askOthers is how long other servers have to say whether they run ZooKeeper.
-const askOthers = time.Second
+// askOthersTimeout is how long other servers have to say whether they run ZooKeeper.
+const askOthersTimeout = time.Second
 
 // refuseEmptyAmongZooKeepers returns an error if this server has no data, but others of its ensemble run ZooKeeper. Only a server that has
 // ZooKeeper's data can take the place of one.
 func (p *Plan) refuseEmptyAmongZooKeepers(ctx context.Context) error {
 	c := p.Config
-	if owner, err := placeOf(c).Owner(); p.ZooCfg == "" || err != nil || owner != replace.NoOwner {
+	if owner, err := directoriesOf(c).Owner(); p.ZooCfg == "" || err != nil || owner != replace.NoOwner {
 		return nil //nolint:nilerr // others report it
 	}
 	found := make([]error, len(p.Table.Rows))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, m := range p.Table.Rows {
 		if m.ID == c.ID {
 			continue
 		}
-		asking.Go(func() {
+		wg.Go(func() {
 			address, _ := p.clientAddresses(&m)
-			answer, _ := remote.Word(ctx, address, "srvr", askOthers) // silence proves nothing
+			answer, _ := remote.Word(ctx, address, "srvr", askOthersTimeout) // silence proves nothing
 			if version := client.Line(answer, "Zookeeper version: "); version != "" && !strings.Contains(version, "-zabkeeper-") {
 				found[i] = fmt.Errorf("%s runs ZooKeeper, but %s has no data with which this server could take the place of another one. Run ZooKeeper "+
 					"here until it has copied the data, or replace the other servers first: then this one copies it", address, c.Data)
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return cmp.Or(found...)
 }
 
@@ -222,19 +227,19 @@ func (p *Plan) ensemble(o *node.Options) *replace.Ensemble {
 // replacement describes this server as one that takes ZooKeeper's place.
 func (p *Plan) replacement(o *node.Options) replace.Options {
 	own := o.Own()
-	return replace.Options{Place: placeOf(p.Config), Disk: o.Disk(), Member: own.Recorded(), Table: o.TableHash, Log: o.Log, Startable: p.checkStartable,
+	return replace.Options{Place: directoriesOf(p.Config), Disk: o.Disk(), Member: own.Recorded(), Table: o.TableHash, Log: o.Log, Startable: p.checkStartable,
 		EnsembleOfOne: !o.Standalone, ReadBytesMax: o.ReadBytesMax,
 		SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, PurgeInterval: p.Config.PurgeInterval}
 }
 
-// rehearse tries what the server would do with ZooKeeper's data, and describes that data; nil if there is none.
+// rehearse makes a dry run of what the server would do with ZooKeeper's data, and describes that data; nil if there is none.
 func (p *Plan) rehearse() (*replace.Survey, error) {
 	c := p.Config
-	if owner, err := placeOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
+	if owner, err := directoriesOf(c).Owner(); err != nil || owner != replace.ZooKeeper {
 		return nil, err
 	}
 	logs := ""
-	if place, err := findLog(c); err == nil && place.create { // notStartable reports the error
+	if location, err := findLog(c); err == nil && location.create { // checkMachine reports the error
 		logs = c.DataLogDir
 	}
 	memory.TightenCollector() // ZooKeeper still needs its memory
@@ -246,7 +251,7 @@ func (p *Plan) rehearse() (*replace.Survey, error) {
 const backupAdvice = "From then on, version-2 no longer changes: if a backup job copies it, make it run 'zabkeeper backup create' instead.\n"
 
 // describeReplacement says what happens to ZooKeeper's data.
-func (p *Plan) describeReplacement(found *replace.Survey) string {
+func (p *Plan) describeReplacement(survey *replace.Survey) string {
 	then := "ZooKeeper's files in %s stay, but are closed."
 	if len(p.Table.Rows) > 1 && !p.OneByOne {
 		then = "Clients wait until a majority of the servers runs it. ZooKeeper's files in %s stay, but are closed then."
@@ -255,5 +260,5 @@ func (p *Plan) describeReplacement(found *replace.Survey) string {
 			"the leader last. ZooKeeper's files in %s stay, but are closed when the last ZooKeeper leader has stopped."
 	}
 	return fmt.Sprintf("This server can take the place of ZooKeeper, with %s, and all transactions up to 0x%x so far. Stop ZooKeeper,\n"+
-		"and run 'zabkeeper serve --zoocfg %s'. "+then+"\n"+backupAdvice, wording.Plural(found.Sessions, "session"), found.Zxid, p.ZooCfg, p.Config.Data)
+		"and run 'zabkeeper serve --zoocfg %s'. "+then+"\n"+backupAdvice, wording.Plural(survey.Sessions, "session"), survey.Zxid, p.ZooCfg, p.Config.Data)
 }

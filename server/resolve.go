@@ -24,7 +24,7 @@ type Flags struct {
 	Nodes, Settings, ZooCfg                                  string // files
 	Data, ClientAddress, Admin, LogLevel, TLS, Faults, Pprof string
 	OneByOne                                                 bool
-	Container                                                *config.Container // from whose variables ZooCfg was written
+	Container                                                *config.Container // the container from whose variables ZooCfg was written; nil for none
 
 	Launch config.Launch // what a start script has found out for ZooCfg
 
@@ -32,7 +32,7 @@ type Flags struct {
 	Ports            []int
 	Priority         int
 	Token, TokenFile string
-	// Find returns the cluster at the addresses in Join. A server's first start needs it. Later ones ask for the present
+	// Find returns the cluster at the addresses in Join. A server's first start needs it. Later ones ask for the current
 	// members, unless it is nil.
 	Find func(addresses string) (remote.Cluster, error)
 	// Encrypted reports, after Find, whether the user has named certificates for client connections. It may be nil.
@@ -56,12 +56,12 @@ type Plan struct {
 
 	policy *policy.Current // empty until the server starts; SIGHUP replaces its value
 
-	kept string // the earlier reading of Java's options that this start keeps; see earlier_reading.go
+	keptReading string // the earlier reading of Java's options that this start keeps; see earlier_reading.go
 
 	// See own_line.go.
-	written     string // the addresses in this server's own line
-	listensOnly bool   // an earlier run has found that others dial other ones
-	learned     bool   // Table has those by now
+	ownLineAddresses string // the addresses in this server's own line
+	listensOnly      bool   // an earlier run has found that the other servers dial different addresses
+	learnedAddress   bool   // Table now has the addresses that the other servers dial
 }
 
 // Resolve combines files and flags. It only reads: it opens no socket, and changes no file. With an error, the plan has only
@@ -83,7 +83,8 @@ func Resolve(f Flags) (p *Plan, err error) {
 	return p, err
 }
 
-// makeAbsolute is not filepath.Abs, which would take ".." for the parent of a link in $PWD.
+// makeAbsolute makes the paths to which the server writes absolute. It avoids filepath.Abs, which would resolve ".." wrongly
+// if $PWD has a symbolic link.
 func makeAbsolute(c *config.Config) error {
 	for _, path := range []*string{&c.Data, &c.DataLogDir, &c.DynamicFile, &c.AuditLog, &c.Log.File} {
 		if *path == "" || filepath.IsAbs(*path) {

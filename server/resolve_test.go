@@ -39,7 +39,7 @@ func TestPathsAreAbsolute(t *testing.T) {
 func TestLeaderThatServesNoClients(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for value, refused := range map[string]bool{"no": true, "yes": false} {
-		mistakes, _ := resolveZooCfg(t, "dataDir=data\nleaderServes="+value).duringReplacement(t.Context(), &replace.Survey{}, true)
+		mistakes, _ := resolveZooCfg(t, "dataDir=data\nleaderServes="+value).checkProxying(t.Context(), &replace.Survey{}, true)
 		if strings.Contains(mistakes.Error(), "which would serve none") != refused {
 			t.Errorf("leaderServes=%s: config check says %q", value, mistakes)
 		}

@@ -40,8 +40,9 @@ func (e *Error) Unwrap() error { return e.Cause }
 
 func misconfigured(err error) error { return &Error{Cause: err, Misconfigured: true} }
 
-// misconfiguredOrEarly is for a failure that may also pass: while machines boot, an address, a mount or another server may still be
-// missing. Under systemd it does not count as wrong settings, after which the server would never be started again.
+// misconfiguredOrEarly is for a failure that may be temporary: while machines boot, an address, a mount or another server
+// may still be missing. Under systemd it does not count as wrong settings, because systemd would then never restart the
+// server.
 func misconfiguredOrEarly(err error) error {
 	return &Error{Cause: err, Misconfigured: os.Getenv("NOTIFY_SOCKET") == ""}
 }
@@ -118,10 +119,11 @@ func logLookups(log zerolog.Logger, host string, err error) {
 	log.Info().Str("host", host).Msg("a server's name can be looked up again")
 }
 
-// start takes a resolved server through the other steps, once. The pods of a StatefulSet extend only its copy of the plan.
+// start runs the remaining steps for a resolved server, once. It works on a copy of the plan, so rows for the pods of a
+// StatefulSet do not carry over to the next attempt.
 func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	p := *resolved
-	defer func() { resolved.learned = p.learned }() // a stand-in may learn its line
+	defer func() { resolved.learnedAddress = p.learnedAddress }() // a stand-in may learn its line
 	set, err := openStatefulSet(p.Config.StatefulSet, serviceAccount, log)
 	if err != nil {
 		return misconfigured(err)
@@ -167,25 +169,25 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 	n, err := node.Open(*o)
 	o.State = nil
 	if err != nil {
-		return fmt.Errorf("the server cannot start: %w", withOwner(err, o.DataDir))
+		return fmt.Errorf("the server cannot start: %w", withChownAdvice(err, o.DataDir))
 	}
 	p.node.Store(n)
 	if err := p.startBackgroundTasks(n, o, ports); err != nil {
 		return errors.Join(err, n.Close())
 	}
 	started()
-	go set.follow(n)
+	go set.followReplicas(n)
 	select {
 	case <-ctx.Done():
 		log.Info().Msg("shutting down")
-		set.leave(n, c)
+		set.awaitSafeStop(n, c)
 		n.Drain()
 	case <-set.watchReplicas(n.Done(), c.Data):
 		return cmp.Or(n.Close(), errScaled)
 	case <-n.Done():
 	}
 	err = n.Close()
-	if _, is := errors.AsType[*replica.MisconfiguredError](err); is {
+	if _, ok := errors.AsType[*replica.MisconfiguredError](err); ok {
 		return misconfigured(err)
 	}
 	if err != nil {
@@ -194,15 +196,15 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 	return nil
 }
 
-// startBackgroundTasks starts what goes on beside the server until it ends: its probes and web page, and reports to systemd, to operators and to
-// the files of a zoo.cfg.
+// startBackgroundTasks starts what runs alongside the server until it ends: its probes and web page, and reports to systemd,
+// to operators and to the files of a zoo.cfg.
 func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports) error {
 	c, t, log := p.Config, p.Table, o.Log
 	if err := ports.metrics.serve(n.Handler()); err != nil {
 		return fmt.Errorf("the server cannot start: %w", err)
 	}
 	own := t.Row(c.ID)
-	inTable := own != nil && own.AdminPort != 0 // where earlier versions ignored it
+	inTable := own != nil && own.AdminPort != 0 // earlier versions ignored the port there, so it must not stop the server
 	if err := serveAdmin(&ports.admin, c, n, p.policy, p.ZooCfg != "" && p.Admin == ""); err != nil && (len(t.Rows) > 1 || inTable) {
 		log.Error().Err(err).Msg("the server runs without its web page and admin commands, because clients need it")
 	} else if err != nil {
@@ -211,10 +213,10 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 	go func() { <-n.Done(); ports.close() }()
 	go memory.PaceCollector(n.Done())
 	go reportToSystemd(n)
-	go followKeytab(o.Auth, n.Done(), log)
+	go reloadKeytab(o.Auth, n.Done(), log)
 	go warnOfExpiry(o.Certificates, n.Done(), log)
 	if o.Joining.ID != 0 {
-		go warnOfOtherEncryption(o, n, log)
+		go warnOfEncryptionMismatch(o, n, log)
 	}
 	if c.DynamicFile != "" && t.Rows[0].ServerPort != 0 {
 		go updateDynamicFile(n, c, log)

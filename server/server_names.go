@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// serverNames tells the certificates of servers from those of clients, which the same authority may have signed. A server's
-// certificate names a host of the node table, a present member, or a pod of the StatefulSet.
+// serverNames distinguishes the certificates of servers from those of clients, which the same authority may have signed. A server's
+// certificate names a host of the node table, a current member, or a pod of the StatefulSet.
 type serverNames struct {
 	c     *config.Config
 	table *config.Table

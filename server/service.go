@@ -17,8 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// watchdogReports is how many reports systemd gets in the time without one after which it kills the server. A loop that is
-// busy for a few seconds misses one or two.
+// watchdogReports is how many reports the server sends within systemd's watchdog timeout. An event loop that is busy for a
+// few seconds misses one or two.
 const watchdogReports = 6
 
 // reportToSystemd reports that the server is up, and then regularly its role while its event
@@ -43,8 +43,8 @@ func reportToSystemd(n *node.Node) {
 	}
 }
 
-// tellSystemd reports what a server waits for that does not serve clients yet. It counts as started, because an operator
-// may start the others only then.
+// tellSystemd reports what a server that does not serve clients yet is waiting for. It also reports the server as ready,
+// because an operator may start the other servers only after that.
 func tellSystemd(waiting string) {
 	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS=waiting: "+waiting)
 }

@@ -36,17 +36,17 @@ const kubernetesHostVariable = "KUBERNETES_SERVICE_HOST"
 const (
 	// replicasEvery is how often the leader asks for the number of replicas.
 	replicasEvery = 2 * time.Second
-	// alignTime limits one attempt to change the members.
-	alignTime = 20 * time.Second
+	// alignTimeout limits one attempt to change the members.
+	alignTimeout = 20 * time.Second
 )
 
 // statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have (decision 14).
 type statefulSet struct {
-	url       string
-	client    http.Client
-	tokenFile string
-	log       zerolog.Logger
-	founding  int // the number of pods when the server started with an empty directory; 0 if it had data
+	url          string
+	client       http.Client
+	tokenFile    string
+	log          zerolog.Logger
+	foundingPods int // the number of pods when the server started with an empty directory; 0 if it had data
 }
 
 // openStatefulSet reads a pod's credentials from the directory account. Without a name, it returns nil, which does nothing.
@@ -56,8 +56,8 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 	}
 	host, port := os.Getenv(kubernetesHostVariable), os.Getenv("KUBERNETES_SERVICE_PORT")
 	namespace, err := textfile.Read(filepath.Join(account, "namespace"))
-	authority, unread := textfile.Read(filepath.Join(account, "ca.crt"))
-	if err = errors.Join(err, unread); err != nil || host == "" {
+	authority, caErr := textfile.Read(filepath.Join(account, "ca.crt"))
+	if err = errors.Join(err, caErr); err != nil || host == "" {
 		return nil, errors.Join(errors.New("stateful_set: this server does not run in a pod with a service account"), err)
 	}
 	trusted := x509.NewCertPool()
@@ -108,27 +108,28 @@ func (e *apiError) Error() string {
 	return text
 }
 
-// isRefusal reports whether the API has failed in a way that another request would repeat.
-func isRefusal(err error) bool {
-	e, is := errors.AsType[*apiError](err)
-	return is && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.status == http.StatusNotFound)
+// isPermanentAPIError reports whether the API has failed in a way that another request would repeat.
+func isPermanentAPIError(err error) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.status == http.StatusNotFound)
 }
 
-// follow changes the members whenever this server leads and the number of replicas has changed, until the server ends.
-func (s *statefulSet) follow(n *node.Node) {
+// followReplicas changes the members whenever this server leads and the number of replicas has changed, until the server
+// ends.
+func (s *statefulSet) followReplicas(n *node.Node) {
 	if s == nil {
 		return
 	}
 	for loggedAt := (time.Time{}); wait.For(replicasEvery, n.Done()); {
-		if err := s.align(n); err != nil && time.Since(loggedAt) > time.Minute {
+		if err := s.alignMembers(n); err != nil && time.Since(loggedAt) > time.Minute {
 			loggedAt = time.Now()
 			s.log.Warn().Err(err).Msg("the members do not follow the number of replicas at the moment; trying again")
 		}
 	}
 }
 
-func (s *statefulSet) align(n *node.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), alignTime)
+func (s *statefulSet) alignMembers(n *node.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), alignTimeout)
 	defer cancel()
 	self, err := client.Status(ctx, n.DialInternal, "this server")
 	if err != nil || role.Role(self.Mode) != role.Leader {
@@ -144,12 +145,12 @@ func (s *statefulSet) align(n *node.Node) error {
 	}
 	s.log.Info().Int("replicas", replicas).Strs("add", change.Joining).Strs("remove", change.Leaving).
 		Msg("changing the members, because the number of replicas has changed")
-	k, err := dialSelf(ctx, n, client.Options{Operator: true})
+	session, err := dialSelf(ctx, n, client.Options{Operator: true})
 	if err != nil {
 		return err
 	}
-	defer k.Close(ctx) //nolint:errcheck // the change is committed or refused
-	_, _, err = k.Reconfig(ctx, change)
+	defer session.Close(ctx) //nolint:errcheck // the change is committed or refused
+	_, _, err = session.Reconfig(ctx, change)
 	return err
 }
 

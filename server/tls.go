@@ -18,11 +18,11 @@ import (
 
 // encryption opens the certificates of a server.
 type encryption struct {
-	c      *config.Config
-	log    zerolog.Logger
-	strict bool // an expired certificate for clients is an error
-	open   []*certificates.Keeper
-	node   *atomic.Pointer[node.Node] // see serverNames
+	c       *config.Config
+	log     zerolog.Logger
+	strict  bool // an expired certificate for clients is an error
+	keepers []*certificates.Keeper
+	node    *atomic.Pointer[node.Node] // see serverNames
 	// skipped is called for a trusted certificate that cannot be read; nil to log it.
 	skipped func(error)
 }
@@ -32,11 +32,11 @@ func (e *encryption) apply(o *node.Options, t *config.Table) error {
 	c := e.c
 	o.Certificates = e.expiries
 	if c.TLS.Enabled() {
-		k, err := e.forClients(&c.TLS.Certificates)
+		keeper, err := e.forClients(&c.TLS.Certificates)
 		if err != nil {
 			return fmt.Errorf("TLS for clients: %w", err)
 		}
-		o.TLS = node.TLS{Config: k.Server(), Address: c.TLS.Address, Unified: c.TLS.Unified, Required: c.TLS.Required}
+		o.TLS = node.TLS{Config: keeper.Server(), Address: c.TLS.Address, Unified: c.TLS.Unified, Required: c.TLS.Required}
 	}
 	var err error
 	if o.HTTPS, err = e.https(&c.HTTPTLS); err != nil {
@@ -55,13 +55,13 @@ func (e *encryption) apply(o *node.Options, t *config.Table) error {
 	if !s.Enabled && !s.Unified {
 		return nil
 	}
-	k, err := e.forServers(s, t)
+	keeper, err := e.forServers(s, t)
 	if err != nil {
 		return fmt.Errorf("TLS between servers: %w", err)
 	}
-	o.PeerListener = func(l net.Listener) net.Listener { return k.Listener(l, s.Unified) }
+	o.PeerListener = func(l net.Listener) net.Listener { return keeper.Listener(l, s.Unified) }
 	if s.Enabled {
-		o.DialPeer = k.Dial
+		o.DialPeer = keeper.Dial
 	}
 	return nil
 }
@@ -70,11 +70,11 @@ func (e *encryption) https(h *config.HTTPS) (node.HTTPS, error) {
 	if h.Address == "" {
 		return node.HTTPS{}, nil
 	}
-	k, err := e.forClients(h.Effective(&e.c.TLS.Certificates))
+	keeper, err := e.forClients(h.Effective(&e.c.TLS.Certificates))
 	if err != nil {
 		return node.HTTPS{}, fmt.Errorf("TLS for %s: %w", h.Address, err)
 	}
-	return node.HTTPS{Address: h.Address, Wrap: k.Listener}, nil
+	return node.HTTPS{Address: h.Address, Wrap: keeper.Listener}, nil
 }
 
 // forClients opens certificates that clients see. An expired one does not keep the server from starting, because the
@@ -91,7 +91,7 @@ func (e *encryption) forClients(c *config.Certificates) (*certificates.Keeper, e
 
 func (e *encryption) forServers(s *config.ServerTLS, t *config.Table) (*certificates.Keeper, error) {
 	if s.SecretFile != "" {
-		return certificates.FromSecret(s.SecretFile, changed(s.SecretFile, e.log))
+		return certificates.FromSecret(s.SecretFile, logReload(s.SecretFile, e.log))
 	}
 	servers := serverNames{c: e.c, table: t, node: e.node}
 	return e.keeper(&s.Certificates, func(o *certificates.Options) {
@@ -111,13 +111,13 @@ func (e *encryption) keeper(c *config.Certificates, change func(*certificates.Op
 	}
 	o := certificates.Options{Certificate: c.Certificate, Key: c.Key, Password: own, Trusted: c.Trusted,
 		TrustedPassword: trusted, ClientAuth: c.ClientAuth(), VersionMin: c.Version(), Ciphers: c.CipherSuites(),
-		Changed: changed(c.Certificate, e.log), Skipped: e.skip}
+		Changed: logReload(c.Certificate, e.log), Skipped: e.skip}
 	change(&o)
-	k, err := certificates.New(o)
+	keeper, err := certificates.New(o)
 	if err == nil {
-		e.open = append(e.open, k)
+		e.keepers = append(e.keepers, keeper)
 	}
-	return k, err
+	return keeper, err
 }
 
 func (e *encryption) skip(why error) {
@@ -130,11 +130,11 @@ func (e *encryption) skip(why error) {
 
 const notTrusted = "a certificate of the trust store is left out"
 
-// expiries returns until when the certificates are valid, each file once.
+// expiries returns when the certificates expire, once for each file.
 func (e *encryption) expiries() (all []certificates.Expiry) {
-	for _, k := range e.open {
-		if x, ok := k.Expiry(); ok && !slices.ContainsFunc(all, func(o certificates.Expiry) bool { return o.File == x.File }) {
-			all = append(all, x)
+	for _, keeper := range e.keepers {
+		if expiry, ok := keeper.Expiry(); ok && !slices.ContainsFunc(all, func(o certificates.Expiry) bool { return o.File == expiry.File }) {
+			all = append(all, expiry)
 		}
 	}
 	return all
@@ -146,16 +146,16 @@ const expiryEvery = 24 * time.Hour
 // warnOfExpiry logs which certificates must be renewed, until done is closed.
 func warnOfExpiry(all func() []certificates.Expiry, done <-chan struct{}, log zerolog.Logger) {
 	for again := true; again; again = wait.For(expiryEvery, done) {
-		for _, x := range all() {
-			if x.Due {
-				log.Warn().EmbedObject(diagnosis.CertificateExpires).Str("file", x.File).Time("expires", x.At).Msg(x.String())
+		for _, expiry := range all() {
+			if expiry.Due {
+				log.Warn().EmbedObject(diagnosis.CertificateExpires).Str("file", expiry.File).Time("expires", expiry.At).Msg(expiry.String())
 			}
 		}
 	}
 }
 
-// changed returns a function that logs whether replaced files are in use.
-func changed(file string, log zerolog.Logger) func(error) {
+// logReload returns a function that logs whether replaced files are in use.
+func logReload(file string, log zerolog.Logger) func(error) {
 	return func(err error) {
 		if err != nil {
 			log.Error().Err(err).Msg("cannot use the changed certificates; the old ones stay in use")

@@ -32,7 +32,7 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		return
 	}
 	s := &c.ServerTLS
-	firstStep := s.Unified && !s.Enabled // of the switch to TLS, in which the others cannot accept it yet
+	firstStep := s.Unified && !s.Enabled // the first step of the switch to TLS, in which the others cannot accept it yet
 	s.Enabled = hasPortsForServers(t) && !firstStep
 	if f.namesSecret() {
 		s.SecretFile = f.TLS

@@ -28,17 +28,17 @@ type Token = replica.Token
 // Invite creates a token, and its invitation in the cluster. If a server fails just then, it tries again, because
 // a server that joined without a token would never be let in.
 func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token replica.Token, err error) {
-	k, err := c.Connect(ctx, client.Options{Operator: true})
+	session, err := c.Connect(ctx, client.Options{Operator: true})
 	if err != nil {
 		return token, err
 	}
-	defer remote.Close(k)
-	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer remote.Close(session)
+	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
 	_, _ = rand.Read(token[:]) // never fails
 	for {
 		var answer wire.ErrorCode
-		err = createInvitation(ctx, k, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
+		err = createInvitation(ctx, session, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
 		refused := errors.As(err, &answer) && answer != client.ErrConnectionLoss && answer != client.ErrNotReadOnly
 		if err == nil || ctx.Err() != nil || refused {
 			break
@@ -51,19 +51,20 @@ func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token r
 	return token, err
 }
 
-// inviteTime limits the work on an invitation after connecting. It takes about ten round trips, and may meet an election.
-const inviteTime = 20 * time.Second
+// inviteTimeout limits the work on an invitation after connecting. It takes about ten round trips, and may have to wait for
+// an election.
+const inviteTimeout = 20 * time.Second
 
 // invitePause is the pause between attempts to create an invitation.
 const invitePause = 50 * time.Millisecond
 
 // createInvitation creates an invitation that lasts as long as o says.
-func createInvitation(ctx context.Context, k *client.Client, invitation string, o client.CreateOptions) error {
+func createInvitation(ctx context.Context, session *client.Client, invitation string, o client.CreateOptions) error {
 	o.ACL = append(client.ReadACL(), replica.ServersOnly())
-	if err := reserveNumber(ctx, k, invitation, o); err != nil {
+	if err := reserveNumber(ctx, session, invitation, o); err != nil {
 		return err
 	}
-	_, err := k.Create(ctx, invitation, nil, o)
+	_, err := session.Create(ctx, invitation, nil, o)
 	if errors.Is(err, client.ErrNodeExists) {
 		return nil // an earlier attempt whose answer was lost
 	}
@@ -75,13 +76,13 @@ const numberPath = tree.PathInvitations + "number-"
 
 // reserveNumber reserves a number for the server with an invitation, because servers that join at the same time
 // would choose the same one.
-func reserveNumber(ctx context.Context, k *client.Client, invitation string, o client.CreateOptions) error {
-	self, err := remote.AskSelf(ctx, k.Server())
+func reserveNumber(ctx context.Context, session *client.Client, invitation string, o client.CreateOptions) error {
+	self, err := remote.AskSelf(ctx, session.Server())
 	if err != nil {
 		return err
 	}
 	for number := freeNumber(ctx, self); ; number++ {
-		_, err := k.Create(ctx, fmt.Sprintf("%s%d", numberPath, number), []byte(invitation), o)
+		_, err := session.Create(ctx, fmt.Sprintf("%s%d", numberPath, number), []byte(invitation), o)
 		if !errors.Is(err, client.ErrNodeExists) {
 			return err
 		}
@@ -89,13 +90,13 @@ func reserveNumber(ctx context.Context, k *client.Client, invitation string, o c
 }
 
 // reservedNumber returns the number that is reserved for the server with an invitation, or 0.
-func reservedNumber(ctx context.Context, k *client.Client, invitation string) uint32 {
+func reservedNumber(ctx context.Context, session *client.Client, invitation string) uint32 {
 	dir, prefix := path.Split(numberPath)
-	names, _ := k.Children(ctx, path.Clean(dir)) // if this fails, the server chooses a number
+	names, _ := session.Children(ctx, path.Clean(dir)) // if this fails, the server chooses a number
 	for _, name := range names {
 		text, reserves := strings.CutPrefix(name, prefix)
 		number, _ := strconv.ParseUint(text, 10, 31)
-		if data, _, err := k.Get(ctx, dir+name); reserves && err == nil && string(data) == invitation {
+		if data, _, err := session.Get(ctx, dir+name); reserves && err == nil && string(data) == invitation {
 			return uint32(number)
 		}
 	}
@@ -116,25 +117,25 @@ func readToken(file string) (string, error) {
 // checkToken reports an invalid token early; the servers check it again. It returns the number that is reserved for
 // the server with the token, or 0.
 func checkToken(ctx context.Context, c remote.Cluster, token replica.Token) (number uint32, err error) {
-	k, err := c.Connect(ctx, client.Options{ReadOnly: true})
+	session, err := c.Connect(ctx, client.Options{ReadOnly: true})
 	if err != nil {
 		return 0, nil //nolint:nilerr // clients may not be served at the moment
 	}
-	defer remote.Close(k)
-	ctx, cancel := context.WithTimeout(ctx, inviteTime)
+	defer remote.Close(session)
+	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
-	if err := k.Sync(ctx, "/"); err != nil {
+	if err := session.Sync(ctx, "/"); err != nil {
 		return 0, nil //nolint:nilerr // the same
 	}
-	if _, valid, err := k.Exists(ctx, token.Invitation()); err == nil && !valid {
+	if _, valid, err := session.Exists(ctx, token.Invitation()); err == nil && !valid {
 		return 0, replica.ErrToken
 	}
-	return reservedNumber(ctx, k, token.Invitation()), nil
+	return reservedNumber(ctx, session, token.Invitation()), nil
 }
 
 // configureJoining makes this server a follower without a vote, and gives it its token.
 func (f Flags) configureJoining(o *node.Options) error {
-	leaveTable(o)
+	startAsNonMember(o)
 	given, err := f.givenToken()
 	if err == nil && given == "" {
 		if given, err = readToken(joinedToken.find(o.DataDir)); errors.Is(err, fs.ErrNotExist) {

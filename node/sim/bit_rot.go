@@ -19,7 +19,7 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 	if !s.up || !s.engine.Sealed() || !w.canLoseDirectory(s) {
 		return // damage to an unsealed last write looks like a torn write
 	}
-	name, size := s.someFile(r)
+	name, size := s.randomFile(r)
 	if size == 0 {
 		return
 	}
@@ -44,13 +44,13 @@ func (w *World) flip(s *server, name string, at int64) {
 	s.noteDamage()
 }
 
-// bitsFlipped describes the damage of a server's files.
-type bitsFlipped struct {
-	run, scrubs uint64 // when they were last damaged, or could not be opened
+// fileDamage describes the damage to a server's files.
+type fileDamage struct {
+	run, scrubs uint64 // server.run and the number of scrubs when the files were last damaged or could not be opened
 
 	// singleFileLoss says that the only damage is that of one call of loseFiles, and that the server could open its files since.
 	singleFileLoss bool
-	found          bool   // the server has noticed that loss
+	noticed        bool   // the server has noticed that loss
 	logEnd         string // the last segment that was deleted or emptied while it was the newest
 }
 
@@ -61,7 +61,7 @@ func (s *server) noteDamage() {
 
 // markFilesUnverified notes that the server may have overlooked damage until now.
 func (s *server) markFilesUnverified() {
-	s.bitsFlipped = bitsFlipped{run: s.run, scrubs: s.engine.Counters.Scrubs.Load(), logEnd: s.bitsFlipped.logEnd}
+	s.fileDamage = fileDamage{run: s.run, scrubs: s.engine.Counters.Scrubs.Load(), logEnd: s.fileDamage.logEnd}
 }
 
 // checkHealed checks the files of a damaged server, when it has read them all and sees nothing more to replace.
@@ -70,13 +70,13 @@ func (w *World) checkHealed(s *server) {
 		return
 	}
 	scrubs := s.engine.Counters.Scrubs.Load()
-	if s.run == s.bitsFlipped.run {
-		scrubs -= s.bitsFlipped.scrubs
+	if s.run == s.fileDamage.run {
+		scrubs -= s.fileDamage.scrubs
 	}
 	if scrubs < 2 || s.disk.Damage().Err != nil { // the first one may have begun before the damage
 		return
 	}
-	s.damaged, s.bitsFlipped = false, bitsFlipped{}
+	s.damaged, s.fileDamage = false, fileDamage{}
 	if err := verifyFiles(s.fs); err != nil {
 		w.fail("server %d overlooks damage: %v (replace-what-is-damaged)", s.id, err)
 	}

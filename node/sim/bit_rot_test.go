@@ -14,7 +14,7 @@ func TestDamagedMinorityHeals(t *testing.T) {
 		t.Run(fmt.Sprint(prefixes), func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(uint64(seed), Options{Clients: 3})
-			w.params.servers, w.params.spares, w.params.moves, w.params.edits, w.params.snapshotEvery = 5, 0, false, false, 200
+			w.params.servers, w.params.spares, w.params.migrates, w.params.editsTables, w.params.snapshotEvery = 5, 0, false, false, 200
 			w.build()
 			w.run(20_000_000)
 			leader := slices.IndexFunc(w.servers, func(s *server) bool { return s.serving() && s.core().IsLeader() })
@@ -28,7 +28,7 @@ func TestDamagedMinorityHeals(t *testing.T) {
 				}
 			}
 			emptied := w.servers[(leader+2)%5]
-			w.crash(emptied, w.disks)
+			w.crash(emptied, w.diskRand)
 			w.replaceDirectory(emptied)
 			emptied.start()
 			w.finish()

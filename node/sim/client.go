@@ -14,7 +14,7 @@ import (
 // connection still holds requests, and reads slowly. It checks every answer against what it knows.
 type client struct {
 	w            *World
-	n            int
+	n            int // its number, from 0
 	user         user
 	address      string
 	home         *server   // the only server that it connects to; nil for any
@@ -26,17 +26,17 @@ type client struct {
 	password              [wire.PasswordBytes]byte
 	conn                  *socket // nil while disconnected
 	attempt               int     // number of connections so far
-	welcomed              bool    // the session is established
+	hasSession            bool    // the session is established
 	input                 []byte  // the beginning of a frame that has not arrived completely
 	xid                   int32
 	calls                 []call // in flight, in order
 	lastCall              int64  // when the last request was sent
 	stopped               bool   // sends no more requests
-	done                  int    // answered requests
+	answeredCalls         int    // answered requests
 	unexpectedDisconnects int    // connections that ended although the client had not closed its session
 	lastZxid              zxid.Zxid
 	exchanges             []exchange // the recent ones of this connection
-	keptAlive             exchange   // the last one, if the client has never been silent for its timeout on this connection
+	keptAlive             exchange   // the last exchange, as long as the client has never been silent for its timeout on this connection
 	pingsManually         bool       // its user decides when it pings
 
 	clientModel
@@ -54,7 +54,7 @@ type call struct {
 	kind   string
 	value  int
 	write  bool
-	at     int64
+	sentAt int64     // when it was sent, in µs
 	newest zxid.Zxid // the newest write that any client had an answer to when this was sent
 	answer func(*call, wire.ReplyHeader, *wire.Reader)
 }
@@ -67,23 +67,23 @@ func (c *client) act() {
 	if c.w.failed() || c.stopped {
 		return
 	}
-	c.w.sched.after(int64(c.w.cli.IntN(int(c.pauseUsMax()))), c.act)
+	c.w.sched.after(int64(c.w.clientRand.IntN(int(c.pauseUsMax()))), c.act)
 	switch {
 	case c.conn == nil:
 		c.connect()
-	case len(c.calls) > 0 && c.w.sched.now-max(c.calls[0].at, c.w.faultFreeSince) > c.replyTimeoutUs():
-		if c.conn.s.reliable() {
+	case len(c.calls) > 0 && c.w.sched.now-max(c.calls[0].sentAt, c.w.faultFreeSince) > c.replyTimeoutUs():
+		if c.conn.s.mustAnswer() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
-				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].at)/1e6)
+				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].sentAt)/1e6)
 		}
-		c.leave()
-	case !c.welcomed:
+		c.disconnect()
+	case !c.hasSession:
 	case c.w.clientsIdle && c.user == user(c):
-	case c.w.faulty && c != c.w.holder && c.w.cli.IntN(c.w.params.cutEvery) == 0:
-		c.leave()
+	case c.w.faulty && c != c.w.sessionHolder && c.w.clientRand.IntN(c.w.params.disconnectEvery) == 0:
+		c.disconnect()
 	case len(c.calls) < c.w.params.pipeline:
-		for range 1 + c.w.cli.IntN(c.w.params.burst) {
-			if c.conn != nil && c.welcomed {
+		for range 1 + c.w.clientRand.IntN(c.w.params.burst) {
+			if c.conn != nil && c.hasSession {
 				c.user.next()
 			}
 		}
@@ -104,7 +104,7 @@ func (c *client) replyTimeoutUs() int64 {
 	switch {
 	case c.conn.repliesDelayed:
 		return math.MaxInt64
-	case c.w.faultFree || c.w.mode == Lasting || !c.welcomed:
+	case c.w.faultFree || c.w.mode == Lasting || !c.hasSession:
 		return int64(c.w.params.sessionMs) * 1000 / 2
 	case c.waitsForever:
 		return math.MaxInt64
@@ -119,93 +119,93 @@ func (c *client) ping() {
 	}
 	timeout := int64(c.timeoutMs) * 1000
 	c.w.sched.after(timeout/10, c.ping)
-	if c.welcomed && !c.pingsManually && c.w.sched.now-c.lastCall > timeout/3 {
+	if c.hasSession && !c.pingsManually && c.w.sched.now-c.lastCall > timeout/3 {
 		c.send(&call{xid: wire.XidPing, kind: "ping"}, wire.OpPing, nil)
 	}
 }
 
-// leave drops the connection. The server learns of it after everything that was sent, or never.
-func (c *client) leave() {
-	k := c.conn
-	if c.w.cli.IntN(2) == 0 {
-		k.hangUp()
+// disconnect drops the connection. The server learns of it after everything that was sent, or never.
+func (c *client) disconnect() {
+	sock := c.conn
+	if c.w.clientRand.IntN(2) == 0 {
+		sock.hangUp()
 	}
-	k.lost = true
-	c.disconnected(k)
+	sock.clientGone = true
+	c.onDisconnect(sock)
 }
 
 func (c *client) connect() {
-	s := cmp.Or(c.home, c.w.servers[c.w.cli.IntN(len(c.w.servers))])
+	s := cmp.Or(c.home, c.w.servers[c.w.clientRand.IntN(len(c.w.servers))])
 	if c.candidates != nil {
-		s = c.candidates[c.w.cli.IntN(len(c.candidates))]
+		s = c.candidates[c.w.clientRand.IntN(len(c.candidates))]
 	}
 	if !s.up || c.candidates != nil && !s.serving() { // the system accepts connections even for a process that is paused
 		return
 	}
 	c.attempt++
-	k := c.dial(s)
-	if k == nil {
+	sock := c.dial(s)
+	if sock == nil {
 		return
 	}
-	c.conn, c.welcomed, c.input, c.exchanges = k, false, nil, nil
+	c.conn, c.hasSession, c.input, c.exchanges = sock, false, nil, nil
 	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: c.timeoutMs, SessionID: c.session,
 		Password: c.password[:], HasReadOnly: true, ReadOnly: c.address == operatorAddress}
-	k.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
-	c.calls = []call{{kind: "connect", at: c.w.sched.now}}
+	sock.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
+	c.calls = []call{{kind: "connect", sentAt: c.w.sched.now}}
 }
 
-// disconnected ends the connection. Requests in flight may have been carried out. Those that were
+// onDisconnect ends the connection. Requests in flight may have been carried out. Those that were
 // not must never be carried out once the client has resumed its session.
-func (c *client) disconnected(k *socket) {
-	if c.conn != k {
+func (c *client) onDisconnect(sock *socket) {
+	if c.conn != sock {
 		return
 	}
-	surprised := c.welcomed && !k.lost && !c.closing
-	excused := k.leaseEnded || c.waitsForBrokenOldLeader()
-	if surprised && !excused && k.s.keepsClients() {
-		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, k.s.id)
+	unexpected := c.hasSession && !sock.clientGone && !c.closing
+	excused := sock.leaseEnded || c.waitsForBrokenOldLeader()
+	if unexpected && !excused && sock.s.mustNotDisconnect() {
+		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, sock.s.id)
 	}
-	if c.welcomed && !c.closing {
+	if c.hasSession && !c.closing {
 		c.unexpectedDisconnects++
 	}
-	if c.welcomed {
-		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{k: k, session: c.session})
+	if c.hasSession {
+		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
 	}
-	c.conn, c.welcomed, c.calls = nil, false, nil
+	c.conn, c.hasSession, c.calls = nil, false, nil
 	c.forgetConnection()
 }
 
-// leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now: two thirds of the lease
-// are used up, and there is a reason why the leader has not renewed it. Either the leader is broken, or has only just been replaced,
-// or this server still waits for it. Or the network is too slow for so short a session, or the client itself has used the
-// lease up.
-func (k *socket) leaseMayEnd() bool {
-	w, timeoutUs := k.c.w, int64(k.c.timeoutMs)*1000
-	start := k.conn.LeaseStart()
-	if start == 0 || (k.s.Now()-start).Microseconds() < timeoutUs*2/3 {
+// leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now. Two
+// thirds of the lease must be used up, and there must be a reason why the leader has not renewed it: the leader is broken or
+// has only just been replaced, this server still follows a broken one, the network is too slow for so short a session, or
+// the client itself has stayed silent for too long.
+func (sock *socket) leaseMayEnd() bool {
+	w, timeoutUs := sock.c.w, int64(sock.c.timeoutMs)*1000
+	start := sock.conn.LeaseStart()
+	if start == 0 || (sock.s.Now()-start).Microseconds() < timeoutUs*2/3 {
 		return false
 	}
-	if k.c.pingsManually {
+	if sock.c.pingsManually {
 		return true
 	}
-	if leading := w.check.leading; leading != 0 && w.servers[leading-1].broken {
+	if leading := w.check.leaderID; leading != 0 && w.servers[leading-1].broken {
 		return true
 	}
-	if k.s.up {
-		if followed, _ := k.s.core().Leader(); followed != 0 && w.servers[followed-1].broken {
-			return true // on the word of a server that had not missed that leader yet
+	if sock.s.up {
+		if followed, _ := sock.s.core().Leader(); followed != 0 && w.servers[followed-1].broken {
+			return true // this server has not noticed yet that its leader is broken
 		}
 	}
 	return w.sched.now <= w.check.leasesEndUntil || w.conditions.tooSlowFor(timeoutUs)
 }
 
-// received handles bytes from the server.
-func (c *client) received(k *socket, b []byte) {
-	if c.conn != k || c.w.failed() {
+// onBytes handles bytes from the server.
+func (c *client) onBytes(sock *socket, b []byte) {
+	if c.conn != sock || c.w.failed() {
 		return
 	}
 	c.input = append(c.input, b...)
-	for c.conn == k && len(c.input) >= wire.FrameHeaderBytes {
+	for c.conn == sock && len(c.input) >= wire.FrameHeaderBytes {
 		n := wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(c.input))
 		if len(c.input) < n {
 			return
@@ -213,72 +213,72 @@ func (c *client) received(k *socket, b []byte) {
 		frame := c.input[wire.FrameHeaderBytes:n]
 		c.input = c.input[n:]
 		r := wire.NewReader(frame)
-		if !c.welcomed {
-			c.welcome(&r)
+		if !c.hasSession {
+			c.onConnectResponse(&r)
 		} else {
-			c.answered(&r)
+			c.onReply(&r)
 		}
-		if c.conn == k && c.breaksAfterFrame() {
-			c.leave()
+		if c.conn == sock && c.breaksAfterFrame() {
+			c.disconnect()
 		}
 	}
 }
 
 // breaksAfterFrame decides whether the connection breaks now. That is likely while the client renews its watches.
 func (c *client) breaksAfterFrame() bool {
-	_, listens := c.user.(*listener)
-	if !c.w.faulty || c.user != user(c) && !listens {
+	_, isListener := c.user.(*listener)
+	if !c.w.faulty || c.user != user(c) && !isListener {
 		return false
 	}
 	if len(c.calls) > 0 && c.calls[0].kind == renewal {
-		return c.w.cli.IntN(8) == 0
+		return c.w.clientRand.IntN(8) == 0
 	}
-	return c.w.cli.IntN(20*c.w.params.cutEvery) == 0
+	return c.w.clientRand.IntN(20*c.w.params.disconnectEvery) == 0
 }
 
-// welcome handles the response to the connect request.
-func (c *client) welcome(r *wire.Reader) {
+// onConnectResponse handles the response to the connect request.
+func (c *client) onConnectResponse(r *wire.Reader) {
 	var a wire.ConnectResponse
 	a.Decode(r)
-	c.keptAlive = exchange{c.calls[0].at, c.w.sched.now}
+	c.keptAlive = exchange{c.calls[0].sentAt, c.w.sched.now}
 	c.calls = nil
 	if a.SessionID == 0 { // the session has expired, or was local to another server
 		c.session, c.password = 0, [wire.PasswordBytes]byte{}
 		c.forgetSession()
-		c.leave()
+		c.disconnect()
 		return
 	}
-	if c.conn.late {
+	if c.conn.duringDrain {
 		c.w.fail("server %d gives client %d a session while it stops (drain-leaves-no-doubt)", c.conn.s.id, c.n)
 	}
 	if a.SessionID != c.session {
 		c.forgetSession()
 		c.w.check.sessionBegins(uint64(a.SessionID))
 	}
-	c.session, c.password, c.welcomed = a.SessionID, a.Password, true
+	c.session, c.password, c.hasSession = a.SessionID, a.Password, true
 	c.w.check.sessionMoved(c, c.w.check.committed.zxid)
 	c.user.begin()
 }
 
 // send sends a request.
-func (c *client) send(q *call, op wire.OpCode, body []byte) {
-	if q.xid == 0 {
+func (c *client) send(req *call, op wire.OpCode, body []byte) {
+	if req.xid == 0 {
 		c.xid++
-		q.xid = c.xid
+		req.xid = c.xid
 	}
-	q.at, q.newest, c.lastCall = c.w.sched.now, c.w.check.newestWrite, c.w.sched.now
-	q.write = op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
-	c.calls = append(c.calls, *q)
-	b := wire.RequestHeader{Xid: q.xid, Op: op}.Append(wire.BeginFrame(nil))
+	req.sentAt, req.newest, c.lastCall = c.w.sched.now, c.w.check.newestWrite, c.w.sched.now
+	req.write = op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
+	c.calls = append(c.calls, *req)
+	b := wire.RequestHeader{Xid: req.xid, Op: op}.Append(wire.BeginFrame(nil))
 	c.conn.write(wire.EndFrame(append(b, body...), 0))
 }
 
-// answered handles a reply or a watch event.
-func (c *client) answered(r *wire.Reader) {
+// onReply handles a reply or a watch event.
+func (c *client) onReply(r *wire.Reader) {
 	var h wire.ReplyHeader
 	h.Decode(r)
-	l, listens := c.user.(*listener)
-	if h.Xid == wire.XidEvent && listens {
+	l, isListener := c.user.(*listener)
+	if h.Xid == wire.XidEvent && isListener {
 		l.event(zxid.Zxid(h.Zxid), r)
 		return
 	}
@@ -290,10 +290,10 @@ func (c *client) answered(r *wire.Reader) {
 		c.w.fail("client %d got a reply to request %d out of order", c.n, h.Xid)
 		return
 	}
-	q := c.calls[0]
+	req := c.calls[0]
 	c.calls = c.calls[1:]
-	c.done++
-	c.w.check.writes++
+	c.answeredCalls++
+	c.w.check.answers++
 	z := zxid.Zxid(h.Zxid)
 	if z < c.lastZxid {
 		c.w.fail("client %d saw %s after %s (never-backwards)", c.n, z, c.lastZxid)
@@ -302,25 +302,25 @@ func (c *client) answered(r *wire.Reader) {
 		c.w.fail("client %d got an answer as of %s, but only %s is committed (answered-is-done)", c.n, z,
 			c.w.check.committed.zxid)
 	}
-	c.hasEventsThrough(z, &q)
-	if listens {
-		l.replied(z, &q)
+	c.checkEventsThrough(z, &req)
+	if isListener {
+		l.replied(z, &req)
 	}
-	if q.xid != wire.XidPing { // the Java client's rule
+	if req.xid != wire.XidPing { // the Java client's rule
 		c.lastZxid = z
 	}
-	c.noteExchange(&q)
+	c.noteExchange(&req)
 	if h.Err == wire.ErrThrottledOp && c.w.params.throttle.RefuseWait > 0 {
-		c.throttled(&q)
-	} else if q.answer != nil {
-		q.answer(&q, h, r)
+		c.throttled(&req)
+	} else if req.answer != nil {
+		req.answer(&req, h, r)
 	}
 }
 
 // throttled handles a request that the server has refused, because it had waited too long. Like the Java client, this one does not
 // notice if that is the renewal of a watch.
-func (c *client) throttled(q *call) {
-	switch q.kind {
+func (c *client) throttled(req *call) {
+	switch req.kind {
 	case "lock", "release":
 		c.lock.busy = false
 	case "sync":

@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// conditions are what a cluster has to live with: distance, narrow links and slow disks. Unlike faults they never end. The
-// zero value is a cluster in one rack.
+// conditions are the permanent properties of a cluster's environment: distance, low bandwidth and slow disks. Unlike faults
+// they never end. The zero value is a cluster in one rack.
 type conditions struct {
 	oneWayUs map[direction]int64
 	mbit     map[direction]int64 // 0 for no limit
@@ -26,51 +26,51 @@ func (w *World) chooseConditions(r *rand.Rand) {
 	roundTrip := []int64{2_000, 30_000, 200_000, roundTripUsMax}[r.IntN(4)]
 	sync := []int64{0, 0, 50_000, syncUsMax}[r.IntN(4)]
 	mbit := []int64{0, mbitMin, mbitMin, 100}[r.IntN(4)]
-	alike := r.IntN(2) == 0
-	upTo := func(most int64) int64 {
-		if alike {
-			return most
+	uniform := r.IntN(2) == 0
+	upTo := func(limit int64) int64 {
+		if uniform {
+			return limit
 		}
-		return r.Int64N(most + 1)
+		return r.Int64N(limit + 1)
 	}
 	c := conditions{oneWayUs: make(map[direction]int64), mbit: make(map[direction]int64)}
 	for i, a := range w.servers {
 		c.syncUs = append(c.syncUs, upTo(sync))
 		for _, b := range w.servers[:i] {
-			oneWay, width := upTo(roundTrip)/2, mbit*(4-upTo(3))
+			oneWay, bandwidth := upTo(roundTrip)/2, mbit*(4-upTo(3))
 			for _, d := range []direction{{a.id, b.id}, {b.id, a.id}} {
-				c.oneWayUs[d], c.mbit[d] = oneWay, width
+				c.oneWayUs[d], c.mbit[d] = oneWay, bandwidth
 			}
 		}
 	}
 	w.conditions = c
-	w.trace("round trips up to %d ms, at least %d Mbit/s, syncs up to %d ms, alike: %t", roundTrip/1000, mbit, sync/1000, alike)
+	w.trace("round trips up to %d ms, at least %d Mbit/s, syncs up to %d ms, alike: %t", roundTrip/1000, mbit, sync/1000, uniform)
 }
 
 // syncDelay returns what the conditions add to a step of the log writer.
 func (s *server) syncDelay() int64 {
-	if most := s.w.conditions.syncUs; most != nil {
-		return most[s.id-1] - s.w.disks.Int64N(most[s.id-1]/2+1)
+	if limit := s.w.conditions.syncUs; limit != nil {
+		return limit[s.id-1] - s.w.diskRand.Int64N(limit[s.id-1]/2+1)
 	}
 	return 0
 }
 
-// Real megabytes would make runs slow, so the network charges more for some bytes than they are. A large value stands for
-// 1 MB, and eight of them fill a leader's window, as in a real server.
+// Real megabytes would make runs slow, so the network treats some messages as larger than they are. A value that contains
+// largeMark counts as 1 MB, and eight of them fill a leader's window, as in a real server.
 const (
 	largeMark     = "a value of 1 MB"
 	largeBytes    = 4000
 	largeWeight   = 1 << 20
 	largeWindow   = 8 * largeBytes
-	snapshotScale = 500
+	snapshotScale = 500 // each byte of a snapshot counts as this many
 )
 
-// weight returns how many bytes a message stands for.
-func weight(m *zab.Message) int64 {
-	of := func(b []byte) int { return len(b) + largeWeight*bytes.Count(b, []byte(largeMark)) }
-	n := of(m.Payload)
+// simulatedSize returns how many bytes a message counts as.
+func simulatedSize(m *zab.Message) int64 {
+	sizeOf := func(b []byte) int { return len(b) + largeWeight*bytes.Count(b, []byte(largeMark)) }
+	n := sizeOf(m.Payload)
 	for _, run := range m.Runs {
-		n += of(run)
+		n += sizeOf(run)
 	}
 	return int64(n)
 }

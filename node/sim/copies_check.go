@@ -23,8 +23,8 @@ func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// hearsProgress notes what an election message says about its sender's disk.
-func (s *server) hearsProgress(from *server, last zxid.Zxid) {
+// noteProgress records what an election message says about its sender's disk.
+func (s *server) noteProgress(from *server, last zxid.Zxid) {
 	inc := zab.Incarnation(from.identity())
 	if s.votingDirectory(from.id) == inc {
 		s.progressOf[inc] = max(s.progressOf[inc], last)
@@ -33,10 +33,10 @@ func (s *server) hearsProgress(from *server, last zxid.Zxid) {
 	}
 }
 
-// olderCopies checks that each server refuses a voter that starts with less than it has reported.
-func (k *checker) olderCopies() {
-	for _, s := range k.w.servers {
-		for _, voter := range k.w.servers {
+// checkOlderCopiesRefused checks that each server refuses a voter that starts with less than it has reported.
+func (ch *checker) checkOlderCopiesRefused() {
+	for _, s := range ch.w.servers {
+		for _, voter := range ch.w.servers {
 			if !s.up || s.isStalled(eventLoop) || voter.disk == nil {
 				continue
 			}
@@ -45,13 +45,13 @@ func (k *checker) olderCopies() {
 			if reported <= 1 {
 				continue
 			}
-			h := hello(voter, calls)
+			h := hello(voter, onServerPort)
 			h.Cluster = s.inForce[0].Cluster
 			h.Incarnation = inc
 			h.Progress = reported - 1
 			h.Boot = roster.RunNumber(math.MaxInt32, 0)
 			if _, err := s.engine.Greet(&h); err == nil {
-				k.w.fail("server %d accepts a copy of server %d that lacks %s (copies-do-not-vote)", s.id, voter.id, reported)
+				ch.w.fail("server %d accepts a copy of server %d that lacks %s (copies-do-not-vote)", s.id, voter.id, reported)
 			}
 		}
 	}

@@ -22,15 +22,16 @@ type powerCut struct {
 // cutPower makes the power fail at the server's n-th write to its disk from now.
 func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true, after: n, r: r} }
 
-// turningPoints aims power cuts at the rare work of a disk: promises, truncations, snapshots of a leader, and changes of the members.
-type turningPoints struct {
-	left int // how many of the next ones are hit
-	r    *rand.Rand
+// rareWrites aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and changes of
+// the members.
+type rareWrites struct {
+	remaining int // how many of the next ones are hit
+	r         *rand.Rand
 }
 
-// crashAtTurningPoints causes a change of leader or of members, and cuts the power of servers while they store what follows from that.
-func (w *World) crashAtTurningPoints(s *server, r *rand.Rand) {
-	w.check.turningPoints = turningPoints{left: 1 + r.IntN(3), r: r}
+// crashAtRareWrites causes a change of leader or of members, and cuts the power of servers while they store what follows from that.
+func (w *World) crashAtRareWrites(s *server, r *rand.Rand) {
+	w.check.rareWrites = rareWrites{remaining: 1 + r.IntN(3), r: r}
 	if r.IntN(2) == 0 {
 		w.atLeader(func(leader *server) { w.reconfigure(leader, r) })
 	} else {
@@ -38,8 +39,8 @@ func (w *World) crashAtTurningPoints(s *server, r *rand.Rand) {
 	}
 }
 
-func (t *turningPoints) notice(s *server, op *zab.PersistOp) {
-	if t.left == 0 || !s.w.faulty || s.power.armed {
+func (t *rareWrites) maybeCutPower(s *server, op *zab.PersistOp) {
+	if t.remaining == 0 || !s.w.faulty || s.power.armed {
 		return
 	}
 	oneIn := 1
@@ -55,7 +56,7 @@ func (t *turningPoints) notice(s *server, op *zab.PersistOp) {
 	case zab.PersistMark, zab.PersistTruncate, zab.PersistInstall:
 	}
 	if t.r.IntN(oneIn) == 0 {
-		t.left--
+		t.remaining--
 		s.cutPower(1+t.r.IntN(10), t.r)
 	}
 }
@@ -77,7 +78,7 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 		}
 	}
 	if s.failSyncs && op == vfs.OpSync {
-		s.unsynced = true
+		s.syncFailed = true
 		s.w.trace("server %d: the disk fails to sync %s", s.id, name)
 		return syscall.EIO
 	}
@@ -126,34 +127,34 @@ func (s *server) dieInWrite() {
 
 func (s *server) diskDelay() int64 {
 	if s.slowDisk > 0 {
-		return s.w.disks.Int64N(s.slowDisk)
+		return s.w.diskRand.Int64N(s.slowDisk)
 	}
-	return 50 + s.w.disks.Int64N(400)
+	return 50 + s.w.diskRand.Int64N(400)
 }
 
 // unfreezeDisk continues the steps that waited for a frozen disk.
 func (s *server) unfreezeDisk() {
 	s.frozen = false
-	for _, do := range s.waiting {
+	for _, do := range s.diskSteps {
 		s.w.sched.after(0, do)
 	}
-	s.waiting = nil
+	s.diskSteps = nil
 }
 
 // diskFailed ends a server whose disk failed (rule failed-sync-is-final). It is a violation if the
 // run did not make the disk fail.
 func (s *server) diskFailed(err error) {
 	s.w.trace("server %d: disk: %v", s.id, err)
-	if failedSync := s.unsynced && errors.Is(err, syscall.EIO); !failedSync && !s.damaged {
+	if failedSync := s.syncFailed && errors.Is(err, syscall.EIO); !failedSync && !s.damaged {
 		s.w.fail("server %d: disk: %v", s.id, err)
 		return
 	}
 	s.failSyncs = false
-	s.w.crash(s, s.w.disks)
+	s.w.crash(s, s.w.diskRand)
 }
 
-// someFile picks a random file of the data directory.
-func (s *server) someFile(r *rand.Rand) (name string, size int64) {
+// randomFile picks a random file of the data directory.
+func (s *server) randomFile(r *rand.Rand) (name string, size int64) {
 	var names []string
 	for _, dir := range []string{"/data", "/data/log", "/data/snap"} {
 		list, err := s.fs.List(dir)

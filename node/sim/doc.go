@@ -9,6 +9,6 @@
 // After every step of a server's event loop, the checker compares the server with
 // everything that the cluster has done so far. A failure names the rule of
 // docs/internals/rules.md that was broken. At the end the faults stop, and the cluster must
-// elect a leader, catch up, answer every client, and endure a drain and one more trial. In mode Lasting it must do so while distance,
+// elect a leader, catch up, answer every client, and get through a drain and one final test with a single fault. In mode Lasting it must do so while distance,
 // narrow links and slow or hung disks remain.
 package sim

@@ -26,9 +26,9 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 			s.delayReplies(r)
 			s.engine.Drain(func(bool) {
 				s.later(0, func() {
-					w.check.drained(s)
+					w.check.noteDrained(s)
 					if r.IntN(2) == 0 {
-						w.stopInOrder(s, r)
+						w.stopCleanly(s, r)
 					} else {
 						w.kill(s, r)
 					}
@@ -40,9 +40,9 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 
 // delayReplies holds up the answers to some clients of a server, for longer than a closed connection usually lingers.
 func (s *server) delayReplies(r *rand.Rand) {
-	for _, k := range s.sockets {
+	for _, sock := range s.sockets {
 		if r.IntN(3) == 0 {
-			k.delayReplies(r.Int64N(1_600_000))
+			sock.delayReplies(r.Int64N(1_600_000))
 		}
 	}
 }
@@ -65,24 +65,25 @@ func (h recordingClients) TurnAway() (disconnectClients func() (left, inDoubt in
 	return h.Service.TurnAway()
 }
 
-// noteWarning sees the warnings in the server's log.
+// noteWarning is a hook that gets the warnings in the server's log.
 func (s *server) noteWarning(_ *zerolog.Event, _ zerolog.Level, message string) {
 	if s.drainResult != nil && strings.HasPrefix(message, "stopping before all clients have their answers") {
 		s.drainResult.warned = true
 	}
 }
 
-// noteClosed notes that a client sees the end of its connection. f is nil if the server did not drain.
-func (f *drainResult) noteClosed(k *socket) {
-	if f != nil && k.c.welcomed {
-		f.drainedConns[k.conn.ID()] = drainedConn{k.c.n, k.c.lastZxid}
+// noteClosed records that a client sees the end of its connection. d is nil if the server did not drain.
+func (d *drainResult) noteClosed(sock *socket) {
+	if d != nil && sock.c.hasSession {
+		d.drainedConns[sock.conn.ID()] = drainedConn{sock.c.n, sock.c.lastZxid}
 	}
 }
 
-// drained notes that a server stops at the end of its drain. Unless it has warned, its clients may rely on that.
-func (k *checker) drained(s *server) {
+// noteDrained records that a server stops at the end of its drain. Unless it has logged a warning, all its clients must have
+// their answers; see checkDrainedWrites.
+func (ch *checker) noteDrained(s *server) {
 	if !s.drainResult.warned {
-		k.drainResults = append(k.drainResults, s.drainResult)
+		ch.drainResults = append(ch.drainResults, s.drainResult)
 	}
 }
 
@@ -90,7 +91,7 @@ func (k *checker) drained(s *server) {
 // own clients may be carried out without an answer (rule drain-leaves-no-doubt).
 func (w *World) requireCleanDrain(r *rand.Rand) {
 	s := w.servers[r.IntN(len(w.servers))]
-	if i := slices.IndexFunc(w.clients, func(c *client) bool { return c.welcomed }); i >= 0 {
+	if i := slices.IndexFunc(w.clients, func(c *client) bool { return c.hasSession }); i >= 0 {
 		s = w.clients[i].conn.s
 	}
 	if r.IntN(2) == 0 {
@@ -106,7 +107,7 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 	}
 	for range 5 {
 		for _, c := range w.clients {
-			if c.welcomed && c.conn.s == s {
+			if c.hasSession && c.conn.s == s {
 				c.user.next()
 			}
 		}
@@ -133,7 +134,7 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 	if w.err != nil {
 		return
 	}
-	w.check.drained(s)
+	w.check.noteDrained(s)
 	s.stop()
 	s.fs.Kill()
 	w.network.crashed(s)
@@ -141,17 +142,17 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 }
 
 // checkDrainedWrites checks, for every drain without a warning, that the clients got answers to all their writes that were carried out.
-func (k *checker) checkDrainedWrites() {
-	for _, f := range k.drainResults {
-		for _, e := range k.order {
-			q := k.proposals[e.zxid]
-			d, disconnected := f.drainedConns[tree.RequestConnection(q.number)]
-			if q.origin != f.server || !disconnected || k.harmless[e.zxid] {
+func (ch *checker) checkDrainedWrites() {
+	for _, drain := range ch.drainResults {
+		for _, e := range ch.order {
+			q := ch.proposals[e.zxid]
+			d, disconnected := drain.drainedConns[tree.RequestConnection(q.number)]
+			if q.origin != drain.server || !disconnected || ch.needsNoAnswer[e.zxid] {
 				continue
 			}
 			if e.zxid > d.answered {
-				k.w.fail("server %d stopped without a warning, and without answering a write of client %d that is committed as %s "+
-					"(drain-leaves-no-doubt)", f.server, d.client, e.zxid)
+				ch.w.fail("server %d stopped without a warning, and without answering a write of client %d that is committed as %s "+
+					"(drain-leaves-no-doubt)", drain.server, d.client, e.zxid)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ var faults = []struct {
 		s.operate(func(r *replica.Replica) { r.CallElection() })
 	}},
 	{"break at barriers", (*World).breakBarriers},
-	{"renewal beside a leader", (*World).renewBesideAnother},
+	{"renewal beside a leader", (*World).renewDuringOtherLeader},
 	{editsTables, (*World).editTables},
 	{outsiders, (*World).startOutsiders},
 	{drains, (*World).terminate},
@@ -86,7 +86,7 @@ var faults = []struct {
 	{heldUpLink, (*World).holdUpLink},
 	{secondMachine, (*World).replaceRunning},
 	{lostFiles, (*World).loseFiles},
-	{turningPoint, (*World).crashAtTurningPoints},
+	{turningPoint, (*World).crashAtRareWrites},
 }
 
 // These faults happen in some seeds only, and are not chosen with the others.
@@ -219,10 +219,10 @@ func (w *World) wipe(s *server, r *rand.Rand) {
 // without it and let it join.
 func (w *World) replaceDirectory(s *server) {
 	w.trace("server %d loses its data directory", s.id)
-	w.check.lost(s)
+	w.check.archiveLog(s)
 	s.fs, s.disk = vfs.NewMemory(), nil
 	s.incarnation++
-	s.damaged, s.unusable, s.bitsFlipped = false, false, bitsFlipped{}
+	s.damaged, s.unusable, s.fileDamage = false, false, fileDamage{}
 	s.join()
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Faults that aim at the writes that servers keep through a change of leader.
+// This file has faults that target the writes which servers hold during a change of leader.
 
 // isOldRelease reports whether this server behaves like release 0.3.0: it keeps no clients without a leader, and as leader it ignores rule
 // renewal-adopts-nothing.
@@ -26,7 +26,8 @@ func (h recordingClients) Hold() {
 	}
 }
 
-// breakBarriers causes a break, and more of them when the servers send their barriers.
+// breakBarriers interrupts a server, and interrupts servers again when they send their barriers, the transactions with which
+// they find out what became of their writes.
 func (w *World) breakBarriers(s *server, r *rand.Rand) {
 	w.check.barrierBreaks, w.check.barrierRandom = 1+r.IntN(4), r
 	w.interrupt(s, r)
@@ -52,25 +53,25 @@ func (w *World) resetLink(follower *server) {
 }
 
 // noteBarriers interrupts a server that sends a barrier, before or after that arrives.
-func (k *checker) noteBarriers(s *server, sent []zab.Outbound) {
-	if k.barrierBreaks == 0 || !k.w.faulty {
+func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
+	if ch.barrierBreaks == 0 || !ch.w.faulty {
 		return
 	}
 	for i := range sent {
 		var txn tree.Transaction
 		first, _, _ := tree.CutFramed(sent[i].M.Payload)
 		if sent[i].M.Kind == replica.TransactionRequest && tree.DecodeTransaction(first, &txn) == nil && txn.IsBarrier() {
-			k.barrierBreaks--
-			r := k.barrierRandom
-			s.later(r.Int64N(2_000), func() { k.w.interrupt(s, r) })
+			ch.barrierBreaks--
+			r := ch.barrierRandom
+			s.later(r.Int64N(2_000), func() { ch.w.interrupt(s, r) })
 			return
 		}
 	}
 }
 
-// renewBesideAnother makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others follow another
-// leader, and they return before the first one misses them.
-func (w *World) renewBesideAnother(successor *server, _ *rand.Rand) {
+// renewDuringOtherLeader makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others follow
+// another leader, and they return before the first one notices that they were gone.
+func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 	w.atLeader(func(first *server) {
 		if successor == first || !successor.up || !successor.core().Eligible() {
 			return
@@ -111,15 +112,15 @@ func forceRole(core *zab.Core, self, leader zxid.ServerID) {
 	}
 }
 
-// changeUnnoticed changes the leader of a healthy cluster and resets its links, while there are no faults. No client may lose its
-// connection, or wait long for an answer.
-func (w *World) changeUnnoticed(r *rand.Rand) {
+// requireHiddenFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No client
+// may lose its connection, or wait long for an answer.
+func (w *World) requireHiddenFailover(r *rand.Rand) {
 	if w.mode == Liveness || w.params.oldServers != 0 {
 		return
 	}
 	for i := range int64(3) {
 		w.sched.after(500_000+i*1_000_000, func() {
-			w.check.unnoticed = true
+			w.check.mustHideFailover = true
 			if s := w.servers[r.IntN(len(w.servers))]; r.IntN(2) == 0 {
 				w.trace("server %d is interrupted", s.id)
 				w.interrupt(s, r)
@@ -134,19 +135,19 @@ func (w *World) changeUnnoticed(r *rand.Rand) {
 // both broken and of an old release. Its server cannot send such a write again, and must close the connection
 // (rule renewal-adopts-nothing).
 func (c *client) waitsForBrokenOldLeader() bool {
-	k := c.w.check
-	inDoubt := func(q call) bool { return q.write && q.at <= k.deposedAt }
-	if len(k.deposed) == 0 || !slices.ContainsFunc(c.calls, inDoubt) {
+	ch := c.w.check
+	inDoubt := func(q call) bool { return q.write && q.sentAt <= ch.deposedAt }
+	if len(ch.deposed) == 0 || !slices.ContainsFunc(c.calls, inDoubt) {
 		return false
 	}
-	previous := c.w.servers[k.deposed[len(k.deposed)-1]-1]
+	previous := c.w.servers[ch.deposed[len(ch.deposed)-1]-1]
 	return previous.isOldRelease() && previous.broken
 }
 
 // mustKeepClients reports whether a server must keep its clients although it has no leader. A snapshot ends a hold.
 func (s *server) mustKeepClients() bool {
-	k := s.w.check
-	return k.unnoticed && s.w.sched.now-k.snapshotSentAt > 3_000_000 && s.admittedByEveryLeader()
+	ch := s.w.check
+	return ch.mustHideFailover && s.w.sched.now-ch.snapshotSentAt > 3_000_000 && s.admittedByEveryLeader()
 }
 
 // admittedByEveryLeader reports whether every leader must let this server follow. A guest that has used no token depends on the
@@ -162,7 +163,7 @@ func (s *server) admittedByEveryLeader() bool {
 
 // hasClients reports whether this server keeps the connection of a client with a session.
 func (s *server) hasClients() bool {
-	return slices.ContainsFunc(s.sockets, func(k *socket) bool {
-		return k.c.conn == k && k.c.welcomed && !k.ended && len(k.rest) == 0
+	return slices.ContainsFunc(s.sockets, func(sock *socket) bool {
+		return sock.c.conn == sock && sock.c.hasSession && !sock.ended && len(sock.unsent) == 0
 	})
 }

@@ -15,9 +15,9 @@ func busy(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...fun
 	t.Helper()
 	w := newWorld(seed, Options{Clients: servers})
 	p := &w.params
-	p.servers, p.spares, p.moves, p.edits, p.oldServers, p.slowKind = servers, 0, false, false, 0, ""
-	p.counterLimit, p.snapshotEvery, p.cutEvery, p.driftMax = 1<<31, 1<<20, 1<<30, 0
-	p.thinkUs, p.pipeline, p.burst, p.window, p.readUs, p.requests = 20_000, 20, 3, 1<<20, 0, 100
+	p.servers, p.spares, p.migrates, p.editsTables, p.oldServers, p.slowKind = servers, 0, false, false, 0, ""
+	p.counterLimit, p.snapshotEvery, p.disconnectEvery, p.driftMax = 1<<31, 1<<20, 1<<30, 0
+	p.thinkUs, p.pipeline, p.burst, p.receiveBufferBytes, p.readUs, p.requests = 20_000, 20, 3, 1<<20, 0, 100
 	for _, f := range change {
 		f(p)
 	}
@@ -25,7 +25,7 @@ func busy(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...fun
 	for i, c := range w.clients {
 		c.timeoutMs, c.home = timeoutMs, w.servers[i]
 	}
-	w.awaitServing(w.servers, w.split(8))
+	w.awaitServing(w.servers, w.randomStream(8))
 	w.awaitAnswers(t, w.clients)
 	w.faulty = true
 	return w
@@ -35,8 +35,8 @@ func busy(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...fun
 func (w *World) awaitAnswers(t *testing.T, clients []*client) {
 	t.Helper()
 	for _, c := range clients {
-		goal := c.done + 40
-		w.await(t, fmt.Sprintf("client %d gets answers", c.n), func() bool { return c.done > goal })
+		goal := c.answeredCalls + 40
+		w.await(t, fmt.Sprintf("client %d gets answers", c.n), func() bool { return c.answeredCalls > goal })
 	}
 }
 
@@ -51,12 +51,12 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 		do     func(w *World, leader *server)
 		victim bool // the leader's own client may notice
 	}{
-		{"kill", func(w *World, s *server) { w.crash(s, w.split(8)) }, true},
+		{"kill", func(w *World, s *server) { w.crash(s, w.randomStream(8)) }, true},
 		{"isolation", (*World).isolate, false},
 		{"freeze", func(w *World, s *server) { s.pause(w.sched.now + 2_000_000) }, false},
 		{"hand-over", func(_ *World, s *server) { s.operate(func(r *replica.Replica) { r.HandOver(0) }) }, false},
 		{"reset link", func(w *World, _ *server) { w.resetLink(w.follower()) }, false},
-		{"breaks at barriers", func(w *World, _ *server) { w.breakBarriers(w.follower(), w.split(8)) }, false},
+		{"breaks at barriers", func(w *World, _ *server) { w.breakBarriers(w.follower(), w.randomStream(8)) }, false},
 		{"cut of all links", func(w *World, _ *server) {
 			for _, s := range w.servers {
 				w.isolate(s)
@@ -97,7 +97,7 @@ func TestHoldEnds(t *testing.T) {
 		o := w.clients[s.id-1]
 		o.waitsForever = true
 		w.network.cutOff(s, true, true, c.ports...)
-		if ms := w.await(t, "the hold ends", func() bool { return !o.welcomed }) / 1000; ms < c.fromMs || ms > c.toMs {
+		if ms := w.await(t, "the hold ends", func() bool { return !o.hasSession }) / 1000; ms < c.fromMs || ms > c.toMs {
 			t.Errorf("%+v: disconnected after %d ms", c, ms)
 		}
 	}
@@ -108,7 +108,7 @@ func TestEndlessElectionEndsTheHold(t *testing.T) {
 	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.localSessions = true })
 	o := w.clients[0]
 	o.waitsForever, w.network.dead[leaderPort] = true, true
-	if ms := w.await(t, "the hold ends", func() bool { return !o.welcomed }) / 1000; ms < 10_000 || ms > 13_000 {
+	if ms := w.await(t, "the hold ends", func() bool { return !o.hasSession }) / 1000; ms < 10_000 || ms > 13_000 {
 		t.Errorf("disconnected after %d ms", ms)
 	}
 }
@@ -178,7 +178,7 @@ func TestGuestWithATokenKeepsItsClients(t *testing.T) {
 func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
 	w := busy(t, 1, 3, 2_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
 	host, guest, o := w.servers[0], w.servers[3], w.clients[3]
-	r := w.split(8)
+	r := w.randomStream(8)
 	afterInvitations := func() { w.run(1_000_001 - w.sched.now%1_000_000) } // the next ones come in a second
 	w.restartWith(host, w.tableOf(w.servers), r)
 	w.awaitServing(w.servers, r)
@@ -198,7 +198,7 @@ func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
 	o.waitsForever = true
 	w.handOver(t, w.servers[1])
 	last := guest.core().Last()
-	w.await(t, "the hold ends", func() bool { return !o.welcomed })
+	w.await(t, "the hold ends", func() bool { return !o.hasSession })
 	if guest.core().Last() != last || !strings.Contains(guest.engine.Why(), "has no token") {
 		t.Errorf("the guest's log went from %s to %s, and it says %q", last, guest.core().Last(), guest.engine.Why())
 	}
@@ -226,9 +226,9 @@ func TestRenewalBesideAnotherLeader(t *testing.T) {
 		}
 		w.lines = nil
 		for range 6 { // a client's writes do not reach the queue if a sync is before them
-			w.renewBesideAnother(w.follower(), nil)
+			w.renewDuringOtherLeader(w.follower(), nil)
 			w.run(500_000)
-			w.awaitServing(w.servers, w.split(8))
+			w.awaitServing(w.servers, w.randomStream(8))
 			w.awaitAnswers(t, w.clients)
 		}
 		if !strings.Contains(strings.Join(w.lines, "\n"), happens) {

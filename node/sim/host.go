@@ -22,8 +22,8 @@ type task struct {
 	done    bool
 	parks   int // number of times it was parked; cancels the timers of earlier ones
 
-	busyUntil    int64 // its last step takes until then
-	stalledUntil int64 // it alone makes no step until then
+	busyUntil    int64 // when its last step ends, in µs
+	stalledUntil int64 // this task makes no step until then, while the others run
 
 	snapshotWriter *task // of an event loop: the last one that it has started
 }
@@ -92,12 +92,12 @@ func (t *task) queue() {
 // and in some runs one kind of worker is always slow.
 func (t *task) delay() int64 {
 	w := t.s.w
-	us := int64(w.steps.IntN(20)) + w.slowness[t.s.id-1]
-	if w.steps.IntN(50) == 0 {
-		us += int64(w.steps.IntN(5_000))
+	us := int64(w.stepRand.IntN(20)) + w.slowness[t.s.id-1]
+	if w.stepRand.IntN(50) == 0 {
+		us += int64(w.stepRand.IntN(5_000))
 	}
 	if t.name == w.params.slowKind {
-		us += int64(w.steps.IntN(2_000))
+		us += int64(w.stepRand.IntN(2_000))
 	}
 	if t.name == "log writer" {
 		us += t.s.syncDelay()
@@ -117,7 +117,7 @@ func (t *task) step() {
 		return
 	}
 	if t.s.paused() {
-		t.s.stopped = append(t.s.stopped, t.step)
+		t.s.pausedSteps = append(t.s.pausedSteps, t.step)
 		return
 	}
 	if t.stalled() {
@@ -125,7 +125,7 @@ func (t *task) step() {
 		return
 	}
 	if (t.s.frozen || t.s.hung) && t.usesDisk() {
-		t.s.waiting = append(t.s.waiting, t.step)
+		t.s.diskSteps = append(t.s.diskSteps, t.step)
 		return
 	}
 	t.queued, t.running, t.woken = false, true, false

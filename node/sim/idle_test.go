@@ -14,7 +14,7 @@ func TestIdleServersTakeFewSteps(t *testing.T) {
 	w.build()
 	w.conditions = conditions{}
 	w.clients[0].user = idleUser{}
-	w.awaitServing(w.servers, w.split(8))
+	w.awaitServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 
 	before := make(map[*server]int)

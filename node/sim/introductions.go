@@ -6,14 +6,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// introduction is what a server may know about another one's node table from one link. The link can outlast the other's process.
+// introduction is what a server may know about another one's node table from the hello on one link. The link can outlast the
+// other server's process.
 type introduction struct {
 	link     *simLink
 	from, to *server
-	run      uint64   // of from
-	tables   []uint64 // that from had read when the link began
+	run      uint64   // from's run when the link began
+	tables   []uint64 // the hashes of the tables that from had read when the link began
 	arrived  int64
-	used     bool // to has had the link as a leader
+	used     bool // to has used the link as its leader
 }
 
 // tables returns the hashes of the node tables that the server's process has read.
@@ -25,42 +26,42 @@ func (s *server) tables() []uint64 {
 }
 
 // introduced notes a link that reaches a server.
-func (k *checker) introduced(to *server, i introduction) {
-	i.to = to
-	i.arrived = k.w.sched.now
-	k.introductions = append(k.introductions, i)
+func (ch *checker) introduced(to *server, intro introduction) {
+	intro.to = to
+	intro.arrived = ch.w.sched.now
+	ch.introductions = append(ch.introductions, intro)
 }
 
-// introductionUsMax is longer than any fault keeps a server from looking at a new link.
+// introductionUsMax is longer than any fault can keep a server from handling a new link.
 const introductionUsMax = 30_000_000
 
-// forgetIntroductions forgets the links that s has given up, or will never have as a leader.
-func (k *checker) forgetIntroductions(s *server) {
-	kept := k.introductions[:0]
-	for _, i := range k.introductions {
+// forgetIntroductions forgets the links that s has closed, or will never use as a leader.
+func (ch *checker) forgetIntroductions(s *server) {
+	kept := ch.introductions[:0]
+	for _, intro := range ch.introductions {
 		switch {
-		case i.to == s && s.core().IsFollower(i.link.id):
-			i.used = true
-		case i.to == s && (i.used || i.link.closed && !s.core().IsLeader()):
+		case intro.to == s && s.core().IsFollower(intro.link.id):
+			intro.used = true
+		case intro.to == s && (intro.used || intro.link.closed && !s.core().IsLeader()):
 			continue
-		case !i.used && k.w.sched.now-i.arrived > introductionUsMax:
+		case !intro.used && ch.w.sched.now-intro.arrived > introductionUsMax:
 			continue
 		}
-		kept = append(kept, i)
+		kept = append(kept, intro)
 	}
-	k.introductions = kept
+	ch.introductions = kept
 }
 
 // runsWith reports whether a leader has reason to believe that a member's data directory runs with a node table.
-func (k *checker) runsWith(leader *server, m *zab.Member, table uint64) bool {
+func (ch *checker) runsWith(leader *server, m *zab.Member, table uint64) bool {
 	if m.Incarnation == leader.identity() {
 		return slices.Contains(leader.tables(), table)
 	}
-	return slices.ContainsFunc(k.introductions, func(i introduction) bool {
-		if i.to != leader || i.link.directoryOpposite(leader) != m.Incarnation {
+	return slices.ContainsFunc(ch.introductions, func(intro introduction) bool {
+		if intro.to != leader || intro.link.peerIncarnation(leader) != m.Incarnation {
 			return false
 		}
-		stillRuns := i.from.run == i.run
-		return slices.Contains(i.tables, table) || stillRuns && slices.Contains(i.from.tables(), table)
+		stillRuns := intro.from.run == intro.run
+		return slices.Contains(intro.tables, table) || stillRuns && slices.Contains(intro.from.tables(), table)
 	})
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// What mode Lasting demands of a cluster while its conditions last.
+// This file has what mode Lasting requires of a cluster under its permanent conditions.
 
 // lastingSessionMs is long enough for a request under the worst conditions.
 const lastingSessionMs = 40_000
 
-// lasting changes the parameters to a load that the worst conditions can carry.
-func (p *parameters) lasting() {
+// limitForLasting reduces the parameters to a load that the worst conditions can carry.
+func (p *parameters) limitForLasting() {
 	p.servers, p.spares, p.clients = min(max(p.servers, 3), 5), min(p.spares, 1), min(p.clients, 3)
-	p.us, p.thinkUs, p.snapshotEvery = p.us/4, 4*p.thinkUs, 4*p.snapshotEvery+200
-	p.pipeline, p.burst, p.moves, p.edits = min(p.pipeline, 2), 1, false, false
+	p.faultyUs, p.thinkUs, p.snapshotEvery = p.faultyUs/4, 4*p.thinkUs, 4*p.snapshotEvery+200
+	p.pipeline, p.burst, p.migrates, p.editsTables = min(p.pipeline, 2), 1, false, false
 	p.sessionMs, p.windowBytes = lastingSessionMs, largeWindow
 }
 
@@ -24,10 +24,10 @@ func (p *parameters) lasting() {
 func (w *World) beginLasting() {
 	bulk := w.newConnectingClient(len(w.clients), clientAddress)
 	bulk.user = &bulkWriter{c: bulk}
-	w.holder = w.newConnectingClient(len(w.clients)+1, clientAddress)
-	w.holder.user, w.holder.timeoutMs = idleUser{}, minSessionMs
-	w.others = []*client{bulk, w.holder}
-	r := w.split(13)
+	w.sessionHolder = w.newConnectingClient(len(w.clients)+1, clientAddress)
+	w.sessionHolder.user, w.sessionHolder.timeoutMs = idleUser{}, minSessionMs
+	w.others = []*client{bulk, w.sessionHolder}
+	r := w.randomStream(13)
 	if founders := w.servers[:w.params.servers]; w.awaitServing(founders, r) {
 		w.requireProgress(founders)
 	}
@@ -73,17 +73,17 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 	if r.IntN(3) > 0 {
 		w.atLeader(func(s *server) { order = slices.Insert(order, 0, s) })
 	}
-	outside := make(map[*server]bool)
+	excluded := make(map[*server]bool)
 	for _, s := range order {
-		if outside[s] {
+		if excluded[s] {
 			continue
 		}
-		if outside[s] = true; !w.quorumWithout(outside) {
-			delete(outside, s)
+		if excluded[s] = true; !w.quorumWithout(excluded) {
+			delete(excluded, s)
 		}
 	}
 	for _, s := range w.servers {
-		if s.broken = outside[s]; !s.broken {
+		if s.broken = excluded[s]; !s.broken {
 			continue
 		}
 		if s.hung = r.IntN(3) > 0; s.hung {
@@ -104,20 +104,20 @@ func (w *World) ledByHealthy(s *server) bool {
 
 // bulkWriter is a user who writes up to three large values at once, and leaves the narrowest link idle most of the time.
 type bulkWriter struct {
-	c     *client
-	after int64 // the time of its next writes
+	c      *client
+	nextAt int64 // the time of its next writes
 }
 
 func (b *bulkWriter) begin() {}
 
 func (b *bulkWriter) next() {
 	c, w := b.c, b.c.w
-	if len(c.calls) > 0 || w.sched.now < b.after {
+	if len(c.calls) > 0 || w.sched.now < b.nextAt {
 		return
 	}
 	value := append([]byte(largeMark), make([]byte, largeBytes-len(largeMark))...)
-	count := 1 + w.cli.Int64N(3)
-	b.after = w.sched.now + count*3*largeWeight*8/mbitMin
+	count := 1 + w.clientRand.Int64N(3)
+	b.nextAt = w.sched.now + count*3*largeWeight*8/mbitMin
 	for range count {
 		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", answer: c.expect(wire.ErrNodeExists)})
 	}

@@ -22,7 +22,7 @@ func distantCluster(t *testing.T, seed uint64, roundTripUs int64, priorities ...
 			w.conditions.oneWayUs[direction{a.id, b.id}] = roundTripUs / 2
 		}
 	}
-	w.awaitServing(w.servers, w.split(8))
+	w.awaitServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 	return w
 }
@@ -50,7 +50,7 @@ func TestFailoverAtADistance(t *testing.T) {
 		w := distantCluster(t, uint64(seed+4), roundTrip)
 		old := w.leader()
 		old.gone = true
-		w.crash(old, w.split(8))
+		w.crash(old, w.randomStream(8))
 		if took := w.await(t, "a new leader", func() bool { return w.leader() != nil }); took > 150_000+6*roundTrip {
 			report(t, Result{Err: fmt.Errorf("at a round trip of %d µs, failover takes %d µs", roundTrip, took), Trace: w.lines})
 		}
@@ -61,7 +61,7 @@ func TestFrozenLeaderIsReplaced(t *testing.T) {
 	w := distantCluster(t, 1, 2_000)
 	old := w.leader()
 	old.pause(1 << 60)
-	took := w.await(t, "a new leader", func() bool { return w.check.leading != old.id })
+	took := w.await(t, "a new leader", func() bool { return w.check.leaderID != old.id })
 	if took > 1_100_000 {
 		t.Errorf("it takes %d µs", took)
 	}
@@ -70,14 +70,14 @@ func TestFrozenLeaderIsReplaced(t *testing.T) {
 // The server with the highest priority gets the leadership. If it keeps failing, it waits ever longer for it.
 func TestPriority(t *testing.T) {
 	w := distantCluster(t, 1, 30_000, 9, 5, 0)
-	leads := func(id zxid.ServerID) func() bool { return func() bool { return w.check.leading == id } }
+	leads := func(id zxid.ServerID) func() bool { return func() bool { return w.check.leaderID == id } }
 	before := w.check.established
 	w.await(t, "server 1 leads", leads(1))
 	if w.run(30_000_000); !leads(1)() || w.check.established != before+1 {
-		t.Fatalf("server %d leads after %d changes", w.check.leading, w.check.established-before)
+		t.Fatalf("server %d leads after %d changes", w.check.leaderID, w.check.established-before)
 	}
 	for _, least := range []int64{20_000_000, 40_000_000} {
-		w.crash(w.servers[0], w.split(8))
+		w.crash(w.servers[0], w.randomStream(8))
 		w.await(t, "another server leads", func() bool { return !leads(1)() })
 		if took := w.await(t, "server 1 leads again", leads(1)); took < least {
 			t.Errorf("server 1 leads again after %d µs, want at least %d", took, least)
@@ -106,18 +106,18 @@ func TestLeaderWithAHangingDiskIsReplaced(t *testing.T) {
 	w := distantCluster(t, 4, 2_000)
 	old := w.leader()
 	old.frozen = true
-	w.await(t, "another server leads", func() bool { return w.check.leading != old.id })
+	w.await(t, "another server leads", func() bool { return w.check.leaderID != old.id })
 }
 
 // While all disks hang, no other server could lead better. A session that is being attached waits for them, and does not expire.
 func TestAllDisksHang(t *testing.T) {
 	w := distantCluster(t, 4, 2_000)
 	w.beginLasting()
-	leader, established, session := w.leader(), w.check.established, w.holder.session
+	leader, established, session := w.leader(), w.check.established, w.sessionHolder.session
 	for _, s := range w.servers {
 		s.frozen = true
 	}
-	w.holder.leave()
+	w.sessionHolder.disconnect()
 	w.run(15_000_000)
 	if w.leader() != leader || leader.engine.Trouble() == "" || !leader.engine.WritesWait() {
 		t.Errorf("the leader has gone, or does not report its disk: %q", leader.engine.Trouble())
@@ -125,8 +125,8 @@ func TestAllDisksHang(t *testing.T) {
 	w.heal()
 	w.run(3_000_000)
 	report(t, Result{Err: w.err, Trace: w.lines})
-	if w.holder.session != session || w.check.established != established || leader.engine.Trouble() != "" {
-		t.Errorf("session %x, was %x; %d new leaders; %q", w.holder.session, session, w.check.established-established, leader.engine.Trouble())
+	if w.sessionHolder.session != session || w.check.established != established || leader.engine.Trouble() != "" {
+		t.Errorf("session %x, was %x; %d new leaders; %q", w.sessionHolder.session, session, w.check.established-established, leader.engine.Trouble())
 	}
 }
 
@@ -135,11 +135,11 @@ func TestToldBeforeExpiry(t *testing.T) {
 	for seed := range uint64(4) {
 		w := distantCluster(t, seed+4, 300_000)
 		w.beginLasting()
-		w.await(t, "a session", func() bool { return w.holder.welcomed })
-		session := uint64(w.holder.session)
-		w.network.cutOff(w.holder.conn.s, true, true, leaderPort)
-		w.await(t, "the client is disconnected", func() bool { return !w.holder.welcomed })
-		w.holder.stopped = true
+		w.await(t, "a session", func() bool { return w.sessionHolder.hasSession })
+		session := uint64(w.sessionHolder.session)
+		w.network.cutOff(w.sessionHolder.conn.s, true, true, leaderPort)
+		w.await(t, "the client is disconnected", func() bool { return !w.sessionHolder.hasSession })
+		w.sessionHolder.stopped = true
 		w.await(t, "the session expires", func() bool {
 			leader := w.leader()
 			if leader == nil {
@@ -156,7 +156,7 @@ func TestPriorityNeedsAPromptDisk(t *testing.T) {
 	w := distantCluster(t, 1, 2_000, 9, 0, 0)
 	w.conditions.syncUs = []int64{1_900_000, 5_000, 5_000}
 	before := w.check.established
-	if w.check.leading == 1 {
+	if w.check.leaderID == 1 {
 		t.Fatal("server 1 leads from the start")
 	}
 	w.run(25_000_000)
@@ -171,10 +171,10 @@ func TestDrainOfASlowLeader(t *testing.T) {
 	w.run(10_000_000)
 	leader, c := w.leader(), w.clients[0]
 	w.await(t, "the leader has the client", func() bool {
-		if c.welcomed && c.conn.s != leader {
-			c.leave()
+		if c.hasSession && c.conn.s != leader {
+			c.disconnect()
 		}
-		return c.welcomed && len(c.calls) > 0
+		return c.hasSession && len(c.calls) > 0
 	})
 	ended := false
 	leader.engine.Drain(func(complete bool) {

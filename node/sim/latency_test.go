@@ -23,7 +23,7 @@ func (u *timedWriter) next() {
 	}
 	at := c.conn.s.id
 	c.createWith("/timed", nil, wire.FlagPersistent, &call{kind: "timed write", answer: func(q *call, _ wire.ReplyHeader, _ *wire.Reader) {
-		u.took[at] = append(u.took[at], c.w.sched.now-q.at)
+		u.took[at] = append(u.took[at], c.w.sched.now-q.sentAt)
 	}})
 }
 

@@ -62,7 +62,7 @@ type ledger struct {
 // queued records an operation that was passed to the log writer.
 func (l *ledger) queued(op *zab.PersistOp, installed entry) {
 	l.queue = append(l.queue, *op)
-	l.written = carriedOut(l.written, op, installed)
+	l.written = applyOp(l.written, op, installed)
 	if op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall {
 		l.configurations = slices.DeleteFunc(l.configurations, func(z zxid.Zxid) bool { return z > op.Zxid })
 	}
@@ -79,7 +79,8 @@ func (l *ledger) noteConfigurations(recs []record.Record) {
 
 func hasMembers(r record.Record) bool { return r.Kind != record.Transaction && len(r.Body()) > 0 }
 
-func carriedOut(e entries, op *zab.PersistOp, installed entry) entries {
+// applyOp returns the entries of a log after op. installed is the snapshot of a PersistInstall.
+func applyOp(e entries, op *zab.PersistOp, installed entry) entries {
 	switch op.Kind {
 	case zab.PersistAppend:
 		for _, r := range op.Records {
@@ -102,7 +103,7 @@ func (l *ledger) durableThrough(seq uint64) {
 	for len(l.queue) > 0 && l.queue[0].Seq <= seq {
 		op := &l.queue[0]
 		installed, _ := l.written.at(op.Zxid)
-		l.durable = carriedOut(l.durable, op, installed)
+		l.durable = applyOp(l.durable, op, installed)
 		if op.Kind == zab.PersistPromise {
 			l.accepted, l.promised = op.Epoch, op.To
 		}
@@ -113,16 +114,16 @@ func (l *ledger) durableThrough(seq uint64) {
 	}
 }
 
-// lastKept returns the last record that unfinished operations are certain to keep: a truncation or
-// an installed snapshot may have taken effect although it was not reported.
-func (l *ledger) lastKept() (least zxid.Zxid, found bool) {
+// truncationPoint returns the last record that is certain to survive the unfinished operations: a truncation or an installed
+// snapshot may have taken effect although it was not reported. found is false if none of them removes records.
+func (l *ledger) truncationPoint() (lowest zxid.Zxid, found bool) {
 	for i := range l.queue {
 		op := &l.queue[i]
-		if (op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall) && (!found || op.Zxid < least) {
-			least, found = op.Zxid, true
+		if (op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall) && (!found || op.Zxid < lowest) {
+			lowest, found = op.Zxid, true
 		}
 	}
-	return least, found
+	return lowest, found
 }
 
 // restarted resets the ledger to what a server found on its disk when it started: the applied state

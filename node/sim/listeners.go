@@ -35,16 +35,16 @@ func (t topic) has(kind wire.EventType, path string) bool {
 // replays are the settings of a run for missed events.
 type replays struct {
 	historyBytes int64 // 0 for a run without listeners
-	unasked      bool  // replay_watch_events
+	byDefault    bool  // the setting replay_watch_events: replay events even if the client does not ask
 }
 
 // randomReplays gives listeners to a third of the random runs. Most of their servers remember only a few events.
 func (w *World) randomReplays() replays {
-	r := w.split(63)
-	if w.params.moves || w.mode == Lasting || r.IntN(3) > 0 {
+	r := w.randomStream(63)
+	if w.params.migrates || w.mode == Lasting || r.IntN(3) > 0 {
 		return replays{}
 	}
-	return replays{historyBytes: []int64{600, 3_000, 3_000, 100_000}[r.IntN(4)], unasked: r.IntN(4) > 0}
+	return replays{historyBytes: []int64{600, 3_000, 3_000, 100_000}[r.IntN(4)], byDefault: r.IntN(4) > 0}
 }
 
 // historyBytes is 0 for a server of an earlier release, which replays nothing.
@@ -63,17 +63,17 @@ const (
 
 // listener is a user that behaves like the Java client, or like a Go client that asks for each event exactly once.
 type listener struct {
-	c       *client
-	exact   bool
-	ids     tree.Identities
-	session int64
-	streams []stream
-	through zxid.Zxid // if it is exact: it has all events up to there
+	c           *client
+	exactlyOnce bool // it asks for each event exactly once
+	ids         tree.Identities
+	session     int64
+	streams     []stream
+	through     zxid.Zxid // if exactlyOnce is set: it has all events up to this record
 
 	// Of the current connection:
-	since    zxid.Zxid   // the zxid of the renewal
-	due      zxid.Zxid   // what the server had applied before the renewal
-	wasShort func() bool // reports whether the server has counted a history that was too short
+	since           zxid.Zxid   // the zxid of the renewal
+	appliedBefore   zxid.Zxid   // what the server had applied before the renewal
+	historyWasShort func() bool // reports whether the server has counted a history that was too short
 
 	// The version of the shared counter that the listener has read, plus the events since.
 	version      int32
@@ -85,16 +85,16 @@ type stream struct {
 	topic
 	set      bool // the session has the watch
 	renewing bool // its renewal is not answered yet
-	resumed  bool // since then, the listener has got neither one of its events nor a further reply
+	resumed  bool // since the renewal, the listener has got neither an event of this stream nor a further reply
 	next     int  // in liveEvents.list
-	furthest int  // that next has been
+	furthest int  // the highest value that next has had
 }
 
 func (w *World) startListeners() {
-	for _, exact := range []bool{false, true} {
+	for _, exactlyOnce := range []bool{false, true} {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 		c.timeoutMs = listenerTimeoutMs
-		c.user = &listener{c: c, exact: exact, ids: tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}})}
+		c.user = &listener{c: c, exactlyOnce: exactlyOnce, ids: tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}})}
 		w.others = append(w.others, c)
 	}
 }
@@ -105,13 +105,13 @@ func (l *listener) begin() {
 		for _, t := range topics {
 			l.streams = append(l.streams, stream{topic: t})
 		}
-		if l.c.lastZxid > 0 && l.sometimes() {
+		if l.c.lastZxid > 0 && l.misbehaves() {
 			l.askForEarlierEvents()
 			return
 		}
 	}
-	if l.sometimes() {
-		l.c.conn.stopReading(l.c.w.cli.Int64N(replayStallUsMax))
+	if l.misbehaves() {
+		l.c.conn.stopReading(l.c.w.clientRand.Int64N(replayStallUsMax))
 	}
 	l.renew()
 	for i := range l.streams {
@@ -121,8 +121,8 @@ func (l *listener) begin() {
 	}
 }
 
-// sometimes decides whether the listener behaves badly on this connection.
-func (l *listener) sometimes() bool { return l.c.w.faulty && l.c.w.cli.IntN(2) == 0 }
+// misbehaves decides whether the listener behaves badly on this connection.
+func (l *listener) misbehaves() bool { return l.c.w.faulty && l.c.w.clientRand.IntN(2) == 0 }
 
 // askForEarlierEvents asks for events from before the new session. Any event fails the run, because the listener has no watch yet.
 // It then leaves, so that the watch of this request ends.
@@ -134,7 +134,7 @@ func (l *listener) askForEarlierEvents() {
 		if string(r.Rest()) == catchup.Complete {
 			l.c.w.fail("client %d is given the events after %s, but its session began later (replay-equals-live)", l.c.n, since)
 		}
-		l.c.leave()
+		l.c.disconnect()
 	}}, wire.OpSetWatches2, catchup.Append(body, int64(since)))
 }
 
@@ -146,15 +146,15 @@ func (l *listener) addWatch(s *stream) {
 	}}, wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(s.path), Mode: int32(s.mode)}).Append(nil))
 }
 
-// renew sends a packet for each watch, or one for all if the listener is exact.
+// renew sends a packet for each watch, or one for all if exactlyOnce is set.
 func (l *listener) renew() {
 	server := l.c.conn.s
 	short := &server.clients.Counters.ReplaysShort
 	before := short.Load()
-	l.wasShort = func() bool { return short.Load() > before }
-	l.due = server.state.Applied()
+	l.historyWasShort = func() bool { return short.Load() > before }
+	l.appliedBefore = server.state.Applied()
 	l.since = l.c.lastZxid
-	if l.exact {
+	if l.exactlyOnce {
 		l.since = l.through
 	}
 	var packet []*stream
@@ -163,7 +163,7 @@ func (l *listener) renew() {
 			s.renewing, s.resumed, s.next = true, true, l.c.w.live.after(l.since)
 			packet = append(packet, s)
 		}
-		if len(packet) > 0 && (!l.exact || i == len(l.streams)-1) {
+		if len(packet) > 0 && (!l.exactlyOnce || i == len(l.streams)-1) {
 			l.sendRenewal(packet)
 			packet = nil
 		}
@@ -177,7 +177,7 @@ func (l *listener) sendRenewal(streams []*stream) {
 	}
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Persistent: wire.NewStrings(paths[wire.WatchPersistent]...),
 		Recursive: wire.NewStrings(paths[wire.WatchRecursive]...)}).AppendPersistent(nil)
-	if l.exact {
+	if l.exactlyOnce {
 		body = catchup.Append(body, int64(l.since))
 	}
 	l.c.send(&call{kind: renewal, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
@@ -194,26 +194,26 @@ func (l *listener) renewed(s *stream, complete bool) {
 	switch {
 	case complete:
 		s.resumed = false
-	case l.exact && !s.resumed:
+	case l.exactlyOnce && !s.resumed:
 		l.c.w.fail("client %d got missed events of %s, but the server says that it has sent none (replay-equals-live)", l.c.n, s.path)
-	case l.exact:
+	case l.exactlyOnce:
 		l.through, l.versionKnown = 0, false
 	}
 	s.renewing = false
-	l.hasEventsThrough(s, l.due)
+	l.checkEventsThrough(s, l.appliedBefore)
 }
 
-// mayLack reports whether the listener has no promise for the events of its last break.
-func (l *listener) mayLack(s *stream) bool {
+// mayMissEvents reports whether the listener has no guarantee of getting the events from while it was disconnected.
+func (l *listener) mayMissEvents(s *stream) bool {
 	w := l.c.w
 	if !s.resumed {
 		return false
 	}
-	if l.exact {
+	if l.exactlyOnce {
 		return !s.renewing // otherwise the reply would have said "complete"
 	}
 	mayBeOld := w.faults["clock"] > 0 || w.sched.now/1000 > 2*listenerTimeoutMs
-	return !w.params.replays.unasked || l.wasShort() || mayBeOld
+	return !w.params.replays.byDefault || l.historyWasShort() || mayBeOld
 }
 
 // pending returns the next event of a stream that the listener may see, or nil.
@@ -226,13 +226,13 @@ func (l *listener) pending(s *stream) *tree.Event {
 	return nil
 }
 
-// hasEventsThrough checks that a stream lacks no event up to record z, unless it may.
-func (l *listener) hasEventsThrough(s *stream, z zxid.Zxid) {
+// checkEventsThrough checks that a stream lacks no event up to record z, unless it may.
+func (l *listener) checkEventsThrough(s *stream, z zxid.Zxid) {
 	ev := l.pending(s)
 	if ev == nil || zxid.Zxid(ev.Zxid) > z {
 		return
 	}
-	if !l.mayLack(s) {
+	if !l.mayMissEvents(s) {
 		l.c.w.fail("client %d has got as far as %s, but lacks the event for %s in %s (replay-equals-live, events-before-zxids)",
 			l.c.n, z, ev.Path, zxid.Zxid(ev.Zxid))
 	}
@@ -246,7 +246,7 @@ func (l *listener) replied(z zxid.Zxid, q *call) {
 	}
 	for i := range l.streams {
 		if s := &l.streams[i]; s.set {
-			l.hasEventsThrough(s, z)
+			l.checkEventsThrough(s, z)
 			s.resumed = false
 		}
 	}
@@ -272,13 +272,13 @@ func (l *listener) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
 	case z <= l.since || z > w.check.committed.zxid:
 		w.fail("client %d has asked for the events after %s, and %s is committed, but it gets one of %s (replay-equals-live)",
 			l.c.n, l.since, w.check.committed.zxid, z)
-	case s.renewing && !l.exact && !w.params.replays.unasked:
+	case s.renewing && !l.exactlyOnce && !w.params.replays.byDefault:
 		w.fail("client %d gets a missed event of %s, although neither it nor a setting has asked for that", l.c.n, got.Path)
 	case !w.live.knows(z):
 		l.versionKnown = false
 		return
 	}
-	l.hasEventsThrough(s, z-1)
+	l.checkEventsThrough(s, z-1)
 	s.resumed = false
 	want := l.pending(s)
 	if want == nil || zxid.Zxid(want.Zxid) != z || want.Type != got.Type || want.Path != string(got.Path) {
@@ -298,17 +298,17 @@ func (l *listener) next() {
 	if !l.c.w.faulty {
 		return
 	}
-	switch k := l.c.w.cli.IntN(40); {
-	case k == 0:
+	switch roll := l.c.w.clientRand.IntN(40); {
+	case roll == 0:
 		l.readCounter()
-	case k < 3:
-		l.leaveNote()
-	case k == 3:
-		l.c.leave()
+	case roll < 3:
+		l.createAndDeleteNote()
+	case roll == 3:
+		l.c.disconnect()
 	}
 }
 
-// readCounter checks that an exact listener has had one event for each version of the shared counter.
+// readCounter checks that a listener with exactlyOnce has had one event for each version of the shared counter.
 func (l *listener) readCounter() {
 	l.c.send(&call{kind: "look at counter", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect(wire.ErrNoNode)(q, h, r)
@@ -321,7 +321,7 @@ func (l *listener) readCounter() {
 		if l.versionKnown && l.version != stat.Version {
 			l.c.w.fail("client %d sees version %d of the counter, but its events say %d (replay-equals-live)", l.c.n, stat.Version, l.version)
 		}
-		l.version, l.versionKnown = stat.Version, l.exact && l.streams[0].set
+		l.version, l.versionKnown = stat.Version, l.exactlyOnce && l.streams[0].set
 	}}, wire.OpGetData, getBody("/shared", false))
 }
 
@@ -332,9 +332,9 @@ func aclOfAddress(address string) wire.ACLs {
 	return wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "ip", ID: address}})
 }
 
-// leaveNote creates and deletes a znode in one multi, which sometimes fails.
-func (l *listener) leaveNote() {
-	random, path := l.c.w.cli, []byte("/note")
+// createAndDeleteNote creates and deletes a znode in one multi, which sometimes fails.
+func (l *listener) createAndDeleteNote() {
+	random, path := l.c.w.clientRand, []byte("/note")
 	create := wire.CreateRequest{Path: path, ACL: noteACLs[random.IntN(len(noteACLs))]}
 	remove := wire.PathVersionRequest{Path: path, Version: []int32{0, 0, 0, 1}[random.IntN(4)]}
 	body := create.Append(wire.AppendMultiOp(nil, wire.OpCreate))

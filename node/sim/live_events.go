@@ -9,16 +9,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// liveEvents is what a watcher would have got that is never disconnected. Every server has such a watcher in its registry, and the
-// first one to apply a record adds its events.
+// liveEvents holds the events that a watcher would get if it were never disconnected. Every server has such a watcher in its
+// registry, and the first server to apply a record adds its events.
 type liveEvents struct {
 	list []tree.Event
 
 	through zxid.Zxid // the last record that has added events, or that a start has replayed
-	by      *server   // that has added them, in this run of it
+	by      *server   // the server that has added the events of that record, and its run
 	run     uint64
 
-	unknown [][2]zxid.Zxid // the first and last of records that no server has applied with watches
+	unknown [][2]zxid.Zxid // ranges of records that no server has applied with watches, so their events are unknown
 }
 
 // liveWatcher is the id of that watcher. No connection has it.

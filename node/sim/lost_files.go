@@ -18,9 +18,9 @@ func (w *World) loseFiles(s *server, r *rand.Rand) {
 	if !s.up || !w.canLoseDirectory(s) {
 		return
 	}
-	wasWhole := !s.damaged
+	wasIntact := !s.damaged
 	for range 1 + r.IntN(3) {
-		name, size := s.someFile(r)
+		name, size := s.randomFile(r)
 		if r.IntN(3) == 0 {
 			name = s.newestSegment()
 			size, _ = s.fs.Stat(name)
@@ -28,17 +28,17 @@ func (w *World) loseFiles(s *server, r *rand.Rand) {
 		// Without its lock, the directory is no longer the server's. A temporary file is not a part of it yet.
 		if size > 0 && name != "/data/lock" && !strings.HasSuffix(name, ".tmp") {
 			w.loseFile(s, name, size, r)
-			s.bitsFlipped.singleFileLoss = wasWhole
+			s.fileDamage.singleFileLoss = wasIntact
 		}
 	}
 	if r.IntN(2) == 0 {
-		s.later(r.Int64N(200_000), func() { w.stopInOrder(s, r) })
+		s.later(r.Int64N(200_000), func() { w.stopCleanly(s, r) })
 	}
 }
 
 func (w *World) loseFile(s *server, name string, size int64, r *rand.Rand) {
 	if name == s.newestSegment() {
-		s.bitsFlipped.logEnd = name
+		s.fileDamage.logEnd = name
 	}
 	s.noteDamage()
 	var err error
@@ -83,17 +83,17 @@ var errLogEndLost = errors.New("the end of the log was lost, and the server has 
 
 // lostLogEnd reports whether the log still ends with a file that was deleted or emptied.
 func (s *server) lostLogEnd() bool {
-	return s.bitsFlipped.logEnd != "" && s.newestSegment() <= s.bitsFlipped.logEnd
+	return s.fileDamage.logEnd != "" && s.newestSegment() <= s.fileDamage.logEnd
 }
 
-// stopInOrder ends a server as package node does after its workers have ended, and starts it again.
-func (w *World) stopInOrder(s *server, r *rand.Rand) {
+// stopCleanly ends a server as package node does after its workers have ended, and starts it again.
+func (w *World) stopCleanly(s *server, r *rand.Rand) {
 	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.writesSnapshot() {
 		w.kill(s, r)
 		return
 	}
 	w.trace("server %d stops", s.id)
-	wasOnlyDamage := s.bitsFlipped.singleFileLoss && s.bitsFlipped.run == s.run
+	wasOnlyDamage := s.fileDamage.singleFileLoss && s.fileDamage.run == s.run
 	s.stop()
 	needsSnapshot, err := s.disk.PrepareStop()
 	saved := true
@@ -105,7 +105,7 @@ func (w *World) stopInOrder(s *server, r *rand.Rand) {
 	err = errors.Join(err, s.disk.Close(true))
 	// A snapshot cannot replace records that are not applied yet.
 	if err == nil && saved && s.state.Applied() == s.disk.Last() && wasOnlyDamage {
-		w.check.startsAfter(s, "has stopped without an error")
+		w.check.checkWouldStart(s, "has stopped without an error")
 	}
 	s.fs.Kill()
 	w.network.crashed(s)
@@ -113,33 +113,33 @@ func (w *World) stopInOrder(s *server, r *rand.Rand) {
 }
 
 // checkRepaired checks a server that has noticed a lost file, at the moment when it sees nothing more to replace.
-func (k *checker) checkRepaired(s *server) {
-	if !s.bitsFlipped.singleFileLoss || s.bitsFlipped.run != s.run {
+func (ch *checker) checkRepaired(s *server) {
+	if !s.fileDamage.singleFileLoss || s.fileDamage.run != s.run {
 		return
 	}
 	if s.disk.Damage().Err != nil {
-		s.bitsFlipped.found = true
-	} else if s.bitsFlipped.found {
-		k.startsAfter(s, "reports that it has replaced its damaged files")
+		s.fileDamage.noticed = true
+	} else if s.fileDamage.noticed {
+		ch.checkWouldStart(s, "reports that it has replaced its damaged files")
 	}
 }
 
-// startsAfter checks that a power cut would leave a directory with which the server starts, and which has all that was durable.
-func (k *checker) startsAfter(s *server, what string) {
+// checkWouldStart checks that a power cut would leave a directory with which the server starts, and which has all that was durable.
+func (ch *checker) checkWouldStart(s *server, what string) {
 	o := s.diskOptions()
-	o.FS = s.fs.Crash(k.w.split(uint64(k.w.sched.now)))
+	o.FS = s.fs.Crash(ch.w.randomStream(uint64(ch.w.sched.now)))
 	d, _, rec, _, err := disk.Open(o)
-	s.bitsFlipped.singleFileLoss, s.bitsFlipped.found = false, false
+	s.fileDamage.singleFileLoss, s.fileDamage.noticed = false, false
 	if vfs.Lacks(err) {
 		return
 	}
 	if err != nil {
-		k.w.fail("server %d %s, but would not start: %v (replace-what-is-damaged)", s.id, what, err)
+		ch.w.fail("server %d %s, but would not start: %v (replace-what-is-damaged)", s.id, what, err)
 		return
 	}
 	_ = d.Close(false)
-	if _, undoes := s.history.lastKept(); !undoes && rec.Last < s.history.durable.last().zxid {
-		k.w.fail("server %d %s, but its log ends with %s (replace-what-is-damaged)", s.id, what, rec.Last)
+	if _, truncates := s.history.truncationPoint(); !truncates && rec.Last < s.history.durable.last().zxid {
+		ch.w.fail("server %d %s, but its log ends with %s (replace-what-is-damaged)", s.id, what, rec.Last)
 	}
-	s.bitsFlipped.logEnd = ""
+	s.fileDamage.logEnd = ""
 }

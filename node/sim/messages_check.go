@@ -10,45 +10,45 @@ import (
 
 // checkSend checks a message against the sender's disk: a server must not claim that a record or a
 // promise is durable before it is (rule durable-before-heard).
-func (k *checker) checkSend(s *server, l *simLink, m *zab.Message) {
+func (ch *checker) checkSend(s *server, l *simLink, m *zab.Message) {
 	h := &s.history
 	switch m.Kind {
 	case zab.Acknowledge:
 		if last := h.durable.last().zxid; m.Zxid > last {
-			k.w.fail("server %d acknowledges %s, but only %s is durable (durable-before-heard)", s.id, m.Zxid, last)
+			ch.w.fail("server %d acknowledges %s, but only %s is durable (durable-before-heard)", s.id, m.Zxid, last)
 		}
 	case zab.Pong, zab.FollowerInfo:
 		if last := h.durable.last().zxid; m.Zxid > last {
-			k.w.fail("server %d claims to have %s in %s, but only %s is durable (durable-before-heard)", s.id, m.Zxid,
+			ch.w.fail("server %d claims to have %s in %s, but only %s is durable (durable-before-heard)", s.id, m.Zxid,
 				m.Kind, last)
 		}
 	case zab.AckEpoch:
 		to, _, _ := l.other(s)
 		if m.Vote && (h.accepted != m.Epoch || h.promised != to.id) {
-			k.w.fail("server %d votes for epoch %d of server %d; its disk says epoch %d of server %d "+
+			ch.w.fail("server %d votes for epoch %d of server %d; its disk says epoch %d of server %d "+
 				"(durable-before-heard)",
 				s.id, m.Epoch, to.id, h.accepted, h.promised)
 		}
 		if m.Vote {
-			k.checkPromise(s, m.Epoch, l.directoryOpposite(s))
+			ch.checkPromise(s, m.Epoch, l.peerIncarnation(s))
 		}
 	case zab.NewEpoch:
 		if h.accepted != m.Epoch || h.promised != s.id {
-			k.w.fail("server %d offers epoch %d; its disk says epoch %d promised to server %d (durable-before-heard)",
+			ch.w.fail("server %d offers epoch %d; its disk says epoch %d promised to server %d (durable-before-heard)",
 				s.id, m.Epoch, h.accepted, h.promised)
 		}
-		k.checkPromise(s, m.Epoch, s.identity())
+		ch.checkPromise(s, m.Epoch, s.identity())
 	case zab.Proposal:
 		l.proposed(s, m)
 	case replica.TransactionRequest:
-		k.checkForward(s, l, m)
+		ch.checkForward(s, l, m)
 	default:
 	}
 }
 
 // checkForward checks that a server never repeats a request that it gave to a leader of an old release, which may still order it.
-func (k *checker) checkForward(s *server, l *simLink, m *zab.Message) {
-	if k.w.params.oldServers == 0 {
+func (ch *checker) checkForward(s *server, l *simLink, m *zab.Message) {
+	if ch.w.params.oldServers == 0 {
 		return
 	}
 	tree.EachFramed(m.Payload, func(encoded []byte) {
@@ -56,12 +56,12 @@ func (k *checker) checkForward(s *server, l *simLink, m *zab.Message) {
 		if tree.RequestConnection(q.number) < operatorConnections {
 			return
 		}
-		if k.sentToOld[q] {
-			k.w.fail("server %d sends request %d again, which a leader of an old release may still have (renewal-adopts-nothing)",
+		if ch.sentToOld[q] {
+			ch.w.fail("server %d sends request %d again, which a leader of an old release may still have (renewal-adopts-nothing)",
 				s.id, q.number)
 		}
 		if l.b.isOldRelease() {
-			k.sentToOld[q] = true
+			ch.sentToOld[q] = true
 		}
 	})
 }
@@ -75,7 +75,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			return
 		}
 		for _, r := range recs {
-			l.underWay = append(l.underWay, underWay{from, r.Zxid, len(r.Raw)})
+			l.inFlight = append(l.inFlight, sentRecord{from, r.Zxid, len(r.Raw)})
 			l.bytes += len(r.Raw)
 		}
 	}
@@ -85,8 +85,8 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 	}
 }
 
-// underWay is a record that was sent but not acknowledged.
-type underWay struct {
+// sentRecord is a record that was sent but not acknowledged.
+type sentRecord struct {
 	from  *server
 	zxid  zxid.Zxid
 	bytes int
@@ -94,35 +94,35 @@ type underWay struct {
 
 func (l *simLink) acknowledged(to *server, z zxid.Zxid) {
 	n := 0
-	for n < len(l.underWay) && l.underWay[n].from == to && l.underWay[n].zxid <= z {
-		l.bytes -= l.underWay[n].bytes
+	for n < len(l.inFlight) && l.inFlight[n].from == to && l.inFlight[n].zxid <= z {
+		l.bytes -= l.inFlight[n].bytes
 		n++
 	}
-	l.underWay = l.underWay[n:]
+	l.inFlight = l.inFlight[n:]
 }
 
 // checkInFlight checks how much a leader has in flight (rule bounded-window) and that at most one
 // configuration is pending (rule one-change-at-a-time).
-func (k *checker) checkInFlight(s *server) {
+func (ch *checker) checkInFlight(s *server) {
 	core := s.core()
 	if len(s.inForce) > 2 {
-		k.w.fail("server %d has %d configurations in force (one-change-at-a-time)", s.id, len(s.inForce))
+		ch.w.fail("server %d has %d configurations in force (one-change-at-a-time)", s.id, len(s.inForce))
 	}
 	if !core.IsLeader() {
 		return
 	}
 	for _, f := range core.Followers() {
-		if windowBytes := k.w.params.windowBytes; f.InFlight > 2*windowBytes {
-			k.w.fail("leader %d has %d bytes in flight to server %d; the window is %d (bounded-window)",
+		if windowBytes := ch.w.params.windowBytes; f.InFlight > 2*windowBytes {
+			ch.w.fail("leader %d has %d bytes in flight to server %d; the window is %d (bounded-window)",
 				s.id, f.InFlight, f.Server, windowBytes)
 		}
 	}
 }
 
-// wholeStates checks every server's complete state: every ephemeral znode must have a session
+// checkEphemerals checks every server's complete state: every ephemeral znode must have a session
 // (rule ephemerals-end-with-their-session).
-func (k *checker) wholeStates() {
-	for _, s := range k.w.servers {
+func (ch *checker) checkEphemerals() {
+	for _, s := range ch.w.servers {
 		if !s.up {
 			continue
 		}
@@ -132,13 +132,13 @@ func (k *checker) wholeStates() {
 			for _, p := range t.Ephemerals(session.ID) {
 				owned++
 				if _, _, found := s.get(p); !found {
-					k.w.fail("server %d: session %x owns %s, which does not exist (ephemerals-end-with-their-session)",
+					ch.w.fail("server %d: session %x owns %s, which does not exist (ephemerals-end-with-their-session)",
 						s.id, session.ID, p)
 				}
 			}
 		}
 		if n := t.EphemeralCount(); n != owned {
-			k.w.fail("server %d: only %d of %d ephemeral znodes have a session (ephemerals-end-with-their-session)",
+			ch.w.fail("server %d: only %d of %d ephemeral znodes have a session (ephemerals-end-with-their-session)",
 				s.id, owned, n)
 		}
 	}

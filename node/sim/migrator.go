@@ -11,13 +11,13 @@ import (
 // that: it takes the step back, or is killed.
 type migrator struct {
 	*client
-	from      *original
-	known     bool // the cluster has answered the last request with status
-	status    wire.MirrorResponse
-	copyID    int64
-	filled    int  // steps of filling this copy that are done
-	finishing bool // the cluster may have taken over
-	killed    bool // it has begun a hand-over, and does not take it back
+	from        *original
+	statusKnown bool // status is from the cluster's answer to the last request
+	status      wire.MirrorResponse
+	copyID      int64
+	filled      int  // steps of filling this copy that are done
+	finishing   bool // the cluster may have taken over
+	killed      bool // it has begun a hand-over, and does not take it back
 }
 
 // operatorAddress is the address of operators. All other clients have clientAddress.
@@ -25,7 +25,7 @@ const operatorAddress, clientAddress = "10.0.0.2", "10.0.0.1"
 
 // startMigration gives all clients sessions of the original, and starts the migrator.
 func (w *World) startMigration() {
-	m := &migrator{client: w.newConnectingClient(len(w.clients), operatorAddress), from: newOriginal(w.split(10), len(w.clients))}
+	m := &migrator{client: w.newConnectingClient(len(w.clients), operatorAddress), from: newOriginal(w.randomStream(10), len(w.clients))}
 	m.user, w.migrator = m, m
 	for _, c := range w.clients {
 		id := originalSession(c.n)
@@ -33,25 +33,25 @@ func (w *World) startMigration() {
 	}
 }
 
-// moved reports whether the cluster has completed its migration, and is in charge of its tree according to s.
-func (w *World) moved(s *server) bool {
+// migrated reports whether the cluster has completed its migration, and is in charge of its tree according to s.
+func (w *World) migrated(s *server) bool {
 	return w.migrator == nil || w.migrator.finishing && s.state.Current().Tree.Mirror().InCharge()
 }
 
-func (m *migrator) begin() { m.known = false }
+func (m *migrator) begin() { m.statusKnown = false }
 
 // next sends the next step when the previous one was answered.
 func (m *migrator) next() {
 	if len(m.calls) > 0 {
 		return
 	}
-	random := m.w.cli
+	random := m.w.clientRand
 	if random.IntN(50) == 0 { // a new process continues the copy
-		m.known = false
+		m.statusKnown = false
 	}
 	req := wire.MirrorRequest{Step: wire.MirrorStatus}
 	switch {
-	case !m.known:
+	case !m.statusKnown:
 	case !m.finishing && (m.status.Phase == wire.MirrorNone || m.w.faulty && random.IntN(30) == 0):
 		req.Step = wire.MirrorBegin // sometimes again, because the original lacks transactions that the copy needs
 	case m.status.Phase == wire.MirrorNone && m.w.faulty && random.IntN(100) == 0:
@@ -65,7 +65,7 @@ func (m *migrator) next() {
 	case m.status.Phase == wire.MirrorHandedOver && !m.killed && random.IntN(10) == 0:
 		req.Step, req.Zxid = wire.MirrorFinish, m.status.Zxid
 	}
-	m.send(&call{kind: "mirror", value: int(req.Step), answer: m.stepped}, wire.OpMirror, req.Append(nil))
+	m.send(&call{kind: "mirror", value: int(req.Step), answer: m.onStepReply}, wire.OpMirror, req.Append(nil))
 }
 
 // fill returns the next step of filling an empty copy.
@@ -87,16 +87,16 @@ func (m *migrator) transactions() (batch []byte) {
 	for next < len(m.from.log) && m.from.log[next].zxid <= m.status.Zxid {
 		next++
 	}
-	first := max(0, next-m.w.cli.IntN(3))
-	for _, txn := range m.from.log[first:min(len(m.from.log), next+1+m.w.cli.IntN(10))] {
+	first := max(0, next-m.w.clientRand.IntN(3))
+	for _, txn := range m.from.log[first:min(len(m.from.log), next+1+m.w.clientRand.IntN(10))] {
 		batch = wire.AppendBuffer(batch, txn.entry)
 	}
 	return batch
 }
 
-func (m *migrator) stepped(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (m *migrator) onStepReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	step := wire.MirrorStep(q.value)
-	if m.known = h.Err == wire.OK; !m.known {
+	if m.statusKnown = h.Err == wire.OK; !m.statusKnown {
 		return // an earlier attempt has had its effect, or the cluster's epoch is still too low
 	}
 	m.status.Decode(r)

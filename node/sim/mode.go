@@ -55,33 +55,33 @@ type Options struct {
 
 // parameters are derived from the seed of a run.
 type parameters struct {
-	servers       int // servers that found the cluster
-	spares        int // servers that can join later
-	clients       int
-	us            int64 // simulated microseconds with faults
-	thinkUs       int64
-	snapshotEvery int // records
-	counterLimit  uint32
-	driftMax      float64 // of each server's clock
-	adviceUs      int64   // minimum time between two pieces of the oracle's advice
-	moves         bool    // the cluster begins as a copy of another one
-	edits         bool    // operators edit the node tables
-	priorities    []uint8 // by server; nil for none
-	rewrites      bool    // servers update their tables when the members change
-	oldServers    uint64  // a bit for each server that behaves like an earlier release
+	servers        int // servers that found the cluster
+	spares         int // servers that can join later
+	clients        int
+	faultyUs       int64 // simulated microseconds with faults
+	thinkUs        int64 // the average time between a client's requests
+	snapshotEvery  int   // records
+	counterLimit   uint32
+	driftMax       float64 // of each server's clock
+	adviceUs       int64   // minimum time between two pieces of the oracle's advice
+	migrates       bool    // the cluster begins as a copy of another one
+	editsTables    bool    // operators edit the node tables
+	priorities     []uint8 // by server; nil for none
+	rewritesTables bool    // servers update their tables when the members change
+	oldServers     uint64  // a bit for each server that behaves like an earlier release
 
 	// Clients and their connections:
-	pipeline, burst int // requests in flight, and requests sent at once
-	cutEvery        int // a client drops its connection in one in this many actions
-	window          int // size of a client's receive buffer in bytes
-	readUs          int // the most time that a client takes to read what has arrived
-	localSessions   bool
-	sessionMs       int32
+	pipeline, burst    int // requests in flight, and requests sent at once
+	disconnectEvery    int // a client drops its connection once in this many actions, on average
+	receiveBufferBytes int // size of a client's receive buffer in bytes
+	readUs             int // the longest time that a client takes to read what has arrived
+	localSessions      bool
+	sessionMs          int32
 
 	// The servers' limits and workers:
 	stepBytes, requests, outstanding int
-	windowBytes                      int // that a leader may have in flight to one follower
-	slowKind                         string
+	windowBytes                      int    // that a leader may have in flight to one follower
+	slowKind                         string // the kind of worker that is always slow; "" for none
 	imageNodes                       int
 	longBytes                        int // replies of this length are shared, and windows can be this narrow; 0 for the usual one
 	replays                          replays
@@ -99,7 +99,7 @@ type timing struct {
 }
 
 func (w *World) randomTiming() timing {
-	r := w.split(51)
+	r := w.randomStream(51)
 	t := []timing{{}, {applyCost: 20, applyUs: 100}, {applyCost: 1, applyUs: 1_000}}[r.IntN(3)]
 	t.oneWayUs = []int64{0, 0, 1_500}[r.IntN(3)]
 	t.overtaking = r.IntN(4) > 0
@@ -109,33 +109,33 @@ func (w *World) randomTiming() timing {
 // randomThrottle lets the servers of some random runs refuse requests that have waited long. The clients of a migration, and those of
 // mode Lasting, do not repeat such requests.
 func (w *World) randomThrottle() clients.Throttle {
-	if w.params.moves || w.mode == Lasting || w.split(61).IntN(4) > 0 {
+	if w.params.migrates || w.mode == Lasting || w.randomStream(61).IntN(4) > 0 {
 		return clients.Throttle{}
 	}
 	return clients.Throttle{Requests: 2, RefuseWait: 50 * time.Millisecond}
 }
 
 func (w *World) randomParameters(o Options) parameters {
-	r := w.split(5)
+	r := w.randomStream(5)
 	p := parameters{
-		servers:       []int{1, 2, 3, 3, 3, 4, 5, 5, 7}[r.IntN(9)],
-		spares:        []int{0, 0, 1, 2, 2}[r.IntN(5)],
-		clients:       1 + r.IntN(6),
-		us:            (10 + r.Int64N(31)) * 1_000_000,
-		thinkUs:       10_000 + r.Int64N(60_000),
-		snapshotEvery: 10 + r.IntN(200),
-		counterLimit:  []uint32{300, 2_000, 0xF000_0000, 0xF000_0000}[r.IntN(4)],
-		driftMax:      []float64{0, 0.001, 0.05}[r.IntN(3)],
-		adviceUs:      []int64{500, 3_000, 20_000}[r.IntN(3)],
-		moves:         w.seed%8 == 5, // not random, so that other seeds keep their meaning
-		edits:         (w.seed%2 == 0) != (w.mode == Liveness),
-		rewrites:      w.seed/2%2 == 0,
-		sessionMs:     sessionTimeoutMs,
-		windowBytes:   10_000,
+		servers:        []int{1, 2, 3, 3, 3, 4, 5, 5, 7}[r.IntN(9)],
+		spares:         []int{0, 0, 1, 2, 2}[r.IntN(5)],
+		clients:        1 + r.IntN(6),
+		faultyUs:       (10 + r.Int64N(31)) * 1_000_000,
+		thinkUs:        10_000 + r.Int64N(60_000),
+		snapshotEvery:  10 + r.IntN(200),
+		counterLimit:   []uint32{300, 2_000, 0xF000_0000, 0xF000_0000}[r.IntN(4)],
+		driftMax:       []float64{0, 0.001, 0.05}[r.IntN(3)],
+		adviceUs:       []int64{500, 3_000, 20_000}[r.IntN(3)],
+		migrates:       w.seed%8 == 5, // not random, so that other seeds keep their meaning
+		editsTables:    (w.seed%2 == 0) != (w.mode == Liveness),
+		rewritesTables: w.seed/2%2 == 0,
+		sessionMs:      sessionTimeoutMs,
+		windowBytes:    10_000,
 	}
 	p.pipeline, p.burst = []int{1, 5, 50}[r.IntN(3)], []int{1, 3, 10}[r.IntN(3)]
-	p.cutEvery = []int{20, 200, 2_000}[r.IntN(3)]
-	p.window, p.readUs = []int{500, 10_000, 1 << 20}[r.IntN(3)], []int{0, 1_000, 30_000}[r.IntN(3)]
+	p.disconnectEvery = []int{20, 200, 2_000}[r.IntN(3)]
+	p.receiveBufferBytes, p.readUs = []int{500, 10_000, 1 << 20}[r.IntN(3)], []int{0, 1_000, 30_000}[r.IntN(3)]
 	p.localSessions = r.IntN(2) == 0
 	p.stepBytes, p.requests, p.outstanding = []int{1_000, 256 << 10}[r.IntN(2)], []int{4, 100,
 		8_192}[r.IntN(3)], []int{4, 20_000}[r.IntN(2)]
@@ -150,13 +150,13 @@ func (w *World) randomParameters(o Options) parameters {
 		p.servers = max(p.servers, 3)
 	}
 	if w.mode == Lasting {
-		p.lasting()
+		p.limitForLasting()
 	}
 	if o.Clients > 0 {
 		p.clients = o.Clients
 	}
 	if o.Seconds > 0 {
-		p.us = int64(o.Seconds * 1e6)
+		p.faultyUs = int64(o.Seconds * 1e6)
 	}
 	return p
 }

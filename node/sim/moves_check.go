@@ -4,45 +4,45 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// absence is a time in which another cluster is in charge of the tree: the original that it is copied from, or
-// one that is about to take over.
-type absence struct {
+// inactivePeriod is a time in which another cluster is in charge of the tree: the original that it is copied from, or one
+// that is about to take over.
+type inactivePeriod struct {
 	from, to zxid.Zxid // the first and the last record that is known to be in it
 	copying  bool
 	ended    int64 // when the first server knew its end; 0 before that
 }
 
 // trackInCharge follows whether the cluster is in charge of its tree, according to the server with the newest state.
-func (k *checker) trackInCharge(s *server) {
+func (ch *checker) trackInCharge(s *server) {
 	st := s.state.Current()
-	if st.Zxid <= k.newestState {
+	if st.Zxid <= ch.newestState {
 		return
 	}
-	k.newestState = st.Zxid
-	m, n := st.Tree.Mirror(), len(k.absences)
-	now := n > 0 && k.absences[n-1].ended == 0
+	ch.newestState = st.Zxid
+	m, n := st.Tree.Mirror(), len(ch.inactivePeriods)
+	ongoing := n > 0 && ch.inactivePeriods[n-1].ended == 0
 	switch {
-	case m.InCharge() && now:
-		k.absences[n-1].ended = k.w.sched.now
+	case m.InCharge() && ongoing:
+		ch.inactivePeriods[n-1].ended = ch.w.sched.now
 	case m.InCharge():
-	case now:
-		k.absences[n-1].to = st.Zxid
+	case ongoing:
+		ch.inactivePeriods[n-1].to = st.Zxid
 	default:
-		a := absence{from: st.Zxid, to: st.Zxid}
+		a := inactivePeriod{from: st.Zxid, to: st.Zxid}
 		if from, taken, _ := m.Successor(); taken {
 			a.from = from
 		} else {
 			a.copying = true
 		}
-		k.absences = append(k.absences, a)
+		ch.inactivePeriods = append(ch.inactivePeriods, a)
 	}
 }
 
-// wroteTo checks that a client's write was not carried out while another cluster was in charge.
-func (k *checker) wroteTo(c *client, z zxid.Zxid) {
-	for _, a := range k.absences {
+// checkWasInCharge checks that a client's write was not carried out while another cluster was in charge.
+func (ch *checker) checkWasInCharge(c *client, z zxid.Zxid) {
+	for _, a := range ch.inactivePeriods {
 		if a.from <= z && z <= a.to {
-			k.w.fail("client %d wrote %s, while another cluster was in charge from %s to %s (one-cluster-in-charge)", c.n, z,
+			ch.w.fail("client %d wrote %s, while another cluster was in charge from %s to %s (one-cluster-in-charge)", c.n, z,
 				a.from, a.to)
 		}
 	}
@@ -50,14 +50,14 @@ func (k *checker) wroteTo(c *client, z zxid.Zxid) {
 
 // checkExpiry checks that clients' sessions do not expire while another cluster is in charge, nor within their timeout
 // after that: the clients could not connect.
-func (k *checker) checkExpiry(s *server, session uint64) {
-	n := len(k.absences)
-	if n == 0 || k.absences[n-1].copying && session>>56 != originalServer {
+func (ch *checker) checkExpiry(s *server, session uint64) {
+	n := len(ch.inactivePeriods)
+	if n == 0 || ch.inactivePeriods[n-1].copying && session>>56 != originalServer {
 		return // while the cluster is a copy, its own sessions are those of operators
 	}
-	ended := k.absences[n-1].ended
-	if ago := k.w.sched.now - ended; ended == 0 || float64(ago) < 0.94*sessionTimeoutMs*1000 {
-		k.w.fail("leader %d expires session %x, whose client could not connect until a moment ago (full-timeout-after-a-move)",
+	ended := ch.inactivePeriods[n-1].ended
+	if ago := ch.w.sched.now - ended; ended == 0 || float64(ago) < 0.94*sessionTimeoutMs*1000 {
+		ch.w.fail("leader %d expires session %x, whose client could not connect until a moment ago (full-timeout-after-a-move)",
 			s.id, session)
 	}
 }

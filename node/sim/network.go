@@ -15,7 +15,7 @@ type port int
 const (
 	electionPort port = iota
 	leaderPort
-	ports
+	portCount
 )
 
 // direction is one direction between two servers: from, to.
@@ -25,14 +25,14 @@ type direction [2]zxid.ServerID
 // messages arrive in order, on connections that may break.
 type network struct {
 	w        *World
-	dead     [ports]bool               // between all servers
-	cut      [ports]map[direction]bool // from, to
-	clogged  map[direction]int64       // nothing arrives before this time
-	queued   map[direction]int64       // the same, but pings and pongs get through
-	lossPct  int                       // of election messages
+	dead     [portCount]bool               // between all servers
+	cut      [portCount]map[direction]bool // the directions in which messages are lost
+	clogged  map[direction]int64           // nothing arrives before this time
+	queued   map[direction]int64           // the same, but pings and pongs get through
+	lossPct  int                           // of election messages
 	delayMax int64
 	links    map[zab.LinkID]*simLink
-	order    []zab.LinkID
+	order    []zab.LinkID // the ids of links in the order of their creation, so that runs are deterministic
 	nextLink zab.LinkID
 	twins    *twins // nil while each server number has one machine
 }
@@ -42,7 +42,7 @@ type simLink struct {
 	id           zab.LinkID
 	a, b         *server // follower, leader
 	aRun         uint64
-	incarnation  zab.Incarnation // of a
+	aIncarnation zab.Incarnation // of a
 	bIncarnation zab.Incarnation
 	bRun         uint64
 	lastToA      int64 // when the last message to a arrives, to keep the order
@@ -55,8 +55,8 @@ type simLink struct {
 	blackholed   bool // it delivers nothing any more, but an end may not know yet
 	skip         bool // lose the next records but deliver what follows
 	skipped      bool
-	underWay     []underWay
-	bytes        int // of underWay
+	inFlight     []sentRecord
+	bytes        int // the total size of inFlight
 }
 
 func newNetwork(w *World) *network {
@@ -74,7 +74,7 @@ func (n *network) isCut(p port, from, to zxid.ServerID) bool {
 
 // delay returns how long a message travels.
 func (n *network) delay(from, to *server) int64 {
-	d := 50 + n.w.net.Int64N(n.delayMax) + n.w.conditions.oneWayUs[direction{from.id, to.id}] + n.w.params.oneWayUs
+	d := 50 + n.w.netRand.Int64N(n.delayMax) + n.w.conditions.oneWayUs[direction{from.id, to.id}] + n.w.params.oneWayUs
 	if until := n.clogged[direction{from.id, to.id}]; until > n.w.sched.now {
 		d += until - n.w.sched.now
 	}
@@ -89,12 +89,13 @@ func (l *simLink) other(s *server) (to *server, run uint64, last *int64) {
 	return l.a, l.aRun, &l.lastToA
 }
 
-// directoryOpposite returns the data directory at the other end of a link. A server that has dialled ahead may lead on its own link.
-func (l *simLink) directoryOpposite(s *server) zab.Incarnation {
+// peerIncarnation returns the data directory at the other end of a link. Either end may be the leader, because a server that
+// has dialled in advance may lead on its own link.
+func (l *simLink) peerIncarnation(s *server) zab.Incarnation {
 	if s == l.a {
 		return l.bIncarnation
 	}
-	return l.incarnation
+	return l.aIncarnation
 }
 
 // messageOrder says which earlier messages of its link a message must follow.
@@ -179,12 +180,12 @@ func (n *network) finish(s *server, id zab.LinkID) {
 	delete(n.links, id)
 	l.blackholed = true
 	to, run, last := l.other(s)
-	s.later(50+n.w.net.Int64N(n.delayMax), func() { s.engine.LinkDown(id, errBroken) })
+	s.later(50+n.w.netRand.Int64N(n.delayMax), func() { s.engine.LinkDown(id, errBroken) })
 	n.notifyEnd(l, to, run, max(0, *last-n.w.sched.now))
 }
 
 func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
-	n.w.sched.after(50+n.w.net.Int64N(n.delayMax)+late, func() {
+	n.w.sched.after(50+n.w.netRand.Int64N(n.delayMax)+late, func() {
 		l.closed = true
 		if s.up && s.run == run {
 			s.engine.LinkDown(l.id, errBroken)
@@ -195,9 +196,9 @@ func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
 // crashed closes all connections of a process that has ended.
 func (n *network) crashed(s *server) {
 	for _, o := range n.w.machines() {
-		o.later(50+n.w.net.Int64N(n.delayMax)+n.w.conditions.oneWayUs[direction{s.id, o.id}], func() {
-			if have, ok := o.transport.hears[s.id]; ok && have.machine == s && have.run != s.run {
-				delete(o.transport.hears, s.id)
+		o.later(50+n.w.netRand.Int64N(n.delayMax)+n.w.conditions.oneWayUs[direction{s.id, o.id}], func() {
+			if have, ok := o.transport.connected[s.id]; ok && have.machine == s && have.run != s.run {
+				delete(o.transport.connected, s.id)
 			}
 		})
 	}
@@ -246,27 +247,27 @@ func (n *network) flap(s *server, until int64) {
 	down := false
 	var toggle func()
 	toggle = func() {
-		goesOn := n.w.faulty && n.w.sched.now <= until
-		if down = !down && goesOn; down { // end in the connected state
+		continues := n.w.faulty && n.w.sched.now <= until
+		if down = !down && continues; down { // end in the connected state
 			n.cutOff(s, true, true, electionPort, leaderPort)
 		} else {
 			n.reconnect(s)
 		}
-		if goesOn {
+		if continues {
 			n.w.sched.after(200_000, toggle)
 		}
 	}
 	toggle()
 }
 
-// cutOff makes a server hear no other one, or the other way round, or both.
-func (n *network) cutOff(s *server, hearsNone, heardByNone bool, which ...port) {
+// cutOff drops all messages to a server, from it, or both.
+func (n *network) cutOff(s *server, incoming, outgoing bool, which ...port) {
 	for _, o := range n.w.servers {
 		for _, p := range which {
-			if o != s && hearsNone {
+			if o != s && incoming {
 				n.cut[p][direction{o.id, s.id}] = true
 			}
-			if o != s && heardByNone {
+			if o != s && outgoing {
 				n.cut[p][direction{s.id, o.id}] = true
 			}
 		}

@@ -21,7 +21,7 @@ import (
 func (s *server) Ready(rd *replica.Ready) {
 	s.w.check.checkPersistOps(s, rd.Persist)
 	for i := range rd.Events {
-		s.w.check.event(s, &rd.Events[i])
+		s.w.check.noteEvent(s, &rd.Events[i])
 	}
 	s.w.check.noteCommit(s)
 	s.w.check.noteBarriers(s, rd.Send)
@@ -31,7 +31,7 @@ func (s *server) Ready(rd *replica.Ready) {
 }
 
 func (s *server) Applied(before zxid.Zxid) {
-	s.w.check.applied(s, before)
+	s.w.check.checkApplied(s, before)
 	records := int64(1)
 	if now := s.state.Applied(); now.Epoch() == before.Epoch() {
 		records = int64(now - before)
@@ -41,26 +41,26 @@ func (s *server) Applied(before zxid.Zxid) {
 
 func (s *server) Durable(seq uint64) { s.history.durableThrough(seq) }
 
-func (s *server) Installed() { s.w.check.installed(s) }
+func (s *server) Installed() { s.w.check.checkInstalled(s) }
 
-func (s *server) RoundEnded() { s.w.check.round(s) }
+func (s *server) RoundEnded() { s.w.check.checkStep(s) }
 
 // SnapshotWritten implements engine.Observer. It reads the snapshot back, which must be exactly the
 // state as of its record (rule exact-snapshots).
 func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
-	k := s.w.check
+	ch := s.w.check
 	written, err := disk.ReadState(vfs.FS(s.fs), "/data/snap", fmt.Sprintf("snapshot.%016x", uint64(z)), tree.OneByOne)
 	switch {
 	case s.damaged, errors.Is(err, fs.ErrNotExist) && s.newerSnapshots(z) >= snapshotsKept:
-	case !k.contains(s.history.durable, entry{z, k.chains[z]}):
-		k.w.fail("server %d has a snapshot of %s, but its log lacks that record, and ends with %s (exact-snapshots)",
+	case !ch.contains(s.history.durable, entry{z, ch.chains[z]}):
+		ch.w.fail("server %d has a snapshot of %s, but its log lacks that record, and ends with %s (exact-snapshots)",
 			s.id, z, s.history.durable.last().zxid)
 	case err != nil:
-		k.w.fail("server %d: snapshot %s: %v", s.id, z, err)
+		ch.w.fail("server %d: snapshot %s: %v", s.id, z, err)
 	case written.Tree.Digest() != digest || written.Zxid != z:
-		k.w.fail("server %d: snapshot %s is not the state as of its record (exact-snapshots)", s.id, z)
-	case k.digests[z] != 0 && k.digests[z] != digest:
-		k.w.fail("server %d: snapshot %s differs from the state of other servers (exact-snapshots)", s.id, z)
+		ch.w.fail("server %d: snapshot %s is not the state as of its record (exact-snapshots)", s.id, z)
+	case ch.digests[z] != 0 && ch.digests[z] != digest:
+		ch.w.fail("server %d: snapshot %s differs from the state of other servers (exact-snapshots)", s.id, z)
 	}
 }
 
@@ -95,7 +95,7 @@ func (h recordingClients) Sweep(every time.Duration) []uint64 {
 	}
 	h.s.w.check.checkLeases(h.s)
 	h.s.w.check.checkAllReported(h.s)
-	h.s.w.check.reportsPaused(h.s)
+	h.s.w.check.checkPausedAreReported(h.s)
 	return sessions
 }
 
@@ -105,13 +105,13 @@ func (h recordingClients) EndLeases(interval time.Duration) {
 }
 
 func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, request uint64) {
-	h.s.w.check.heardAt[session] = h.s.w.sched.now
+	h.s.w.check.reportedAt[session] = h.s.w.sched.now
 	h.Service.SessionMoved(session, owner, request)
 }
 
 func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	if res.Failed() {
-		h.s.w.check.harmless[z] = true
+		h.s.w.check.needsNoAnswer[z] = true
 	}
 	h.Service.Reply(request, z, txn, res)
 }
@@ -124,13 +124,13 @@ func (h recordingClients) Written(txn *tree.Transaction, res *tree.Result) {
 // checkExpired checks that a leader does not expire a session that was reported as alive a moment ago,
 // even if the leader itself was paused before.
 func (w *World) checkExpired(s *server, session uint64) {
-	w.expiresInTime(s, session)
+	w.checkNoEarlyExpiry(s, session)
 	at, ok := s.touchedAt[session]
 	if !ok || !s.serving() {
 		return
 	}
-	known, _ := s.state.Current().Tree.Session(session)
-	if ago := w.sched.now - at; float64(ago) < 0.94*float64(known.TimeoutMs)*1000 {
+	stored, _ := s.state.Current().Tree.Session(session)
+	if ago := w.sched.now - at; float64(ago) < 0.94*float64(stored.TimeoutMs)*1000 {
 		w.fail("leader %d expires session %x, which was alive %.3f s ago (sleep-is-not-silence)",
 			s.id, session, float64(ago)/1e6)
 	}

@@ -13,7 +13,7 @@ import (
 
 // clientModel is what a client knows. It checks the servers' answers against it.
 type clientModel struct {
-	made int // how many of the initial paths exist
+	createdPaths int // how many of the initial paths exist
 
 	// The client's own znode holds a number that only this client changes, and that only
 	// grows. A new session uses a new znode, because writes of the old session may still be
@@ -24,23 +24,23 @@ type clientModel struct {
 	acked    int  // highest acknowledged number
 	tried    int  // highest number sent
 
-	casOK    int // acknowledged increments of the shared counter
-	casTried int // increments that may have happened
-	lastName string
-	watches  []watch // that have not fired, oldest first
-	follows  following
-	lock     lock
-	closing  bool // the client has asked to close its session, or has given the server a reason to close the connection
+	casOK        int // acknowledged increments of the shared counter
+	casTried     int // increments that may have happened
+	lastName     string
+	watches      []watch // that have not fired, oldest first
+	counterWatch counterWatch
+	lock         lock
+	closing      bool // the client has asked to close its session, or has given the server a reason to close the connection
 }
 
-// following is a persistent watch on the shared counter, which must report every change.
-type following struct {
+// counterWatch is a persistent watch on the shared counter, which must report every change.
+type counterWatch struct {
 	set     bool
 	known   bool  // the client has read the counter since then
 	version int32 // that it read, plus the events since
 }
 
-// lock is a client's place in the queue for the lock.
+// lock is a client's entry in the queue for the lock.
 type lock struct {
 	path  string
 	token zxid.Zxid // the fencing token: the zxid of its create
@@ -54,19 +54,19 @@ type claim struct {
 	seen  zxid.Zxid // the state in which the client was first in the queue
 }
 
-func (k *clientModel) forgetConnection() {
-	k.ownKnown = false
-	k.closing = false
-	k.lock.busy = false
-	k.follows.known = false // a persistent watch misses the changes during a break
+func (m *clientModel) forgetConnection() {
+	m.ownKnown = false
+	m.closing = false
+	m.lock.busy = false
+	m.counterWatch.known = false // a persistent watch misses the changes during a break
 }
 
-func (k *clientModel) forgetSession() {
-	k.sessions++
-	k.lock, k.own, k.acked, k.tried = lock{}, 0, 0, 0
-	k.watches = nil
-	k.follows = following{}
-	k.made = min(k.made, sharedPaths)
+func (m *clientModel) forgetSession() {
+	m.sessions++
+	m.lock, m.own, m.acked, m.tried = lock{}, 0, 0, 0
+	m.watches = nil
+	m.counterWatch = counterWatch{}
+	m.createdPaths = min(m.createdPaths, sharedPaths)
 }
 
 func (c *client) path() string { return fmt.Sprintf("/client-%d-%d", c.n, c.sessions) }
@@ -88,27 +88,27 @@ func (c *client) begin() {
 	if c.w.migrator != nil && uint64(c.session) == originalSession(c.n) {
 		c.send(&call{kind: "look at ephemeral", answer: c.expect()}, wire.OpGetData, getBody(ephemeralOf(c.n), false))
 	}
-	if c.made == len(c.paths()) {
+	if c.createdPaths == len(c.paths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 		c.readOwn(false)
 		if c.attempt%2 == 1 {
-			c.follow()
+			c.watchCounter()
 		}
 	}
 }
 
-// follow sets a persistent watch on the shared counter.
-func (c *client) follow() {
+// watchCounter sets a persistent watch on the shared counter.
+func (c *client) watchCounter() {
 	body := (&wire.PathModeRequest{Path: []byte("/shared"), Mode: int32(wire.WatchPersistent)}).Append(nil)
 	c.send(&call{kind: "follow", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
-		c.follows.set = true
+		c.counterWatch.set = true
 	}}, wire.OpAddWatch, body)
 }
 
 // checkSharedWatch checks that a persistent watch has reported each change of the counter once, before the client sees it.
 func (c *client) checkSharedWatch(version int32) {
-	f := &c.follows
+	f := &c.counterWatch
 	if f.known && f.version != version {
 		c.w.fail("client %d sees version %d of the counter, but its events say %d (clients-see-every-change)", c.n, version, f.version)
 	}
@@ -117,37 +117,37 @@ func (c *client) checkSharedWatch(version int32) {
 
 // next sends a random request.
 func (c *client) next() {
-	switch k := c.w.cli.IntN(100); {
+	switch roll := c.w.clientRand.IntN(100); {
 	case c.closing:
-	case c.made < len(c.paths()):
+	case c.createdPaths < len(c.paths()):
 		if len(c.calls) == 0 {
-			c.make()
+			c.createInitialPath()
 		}
-	case k < 22:
+	case roll < 22:
 		c.setOwn()
-	case k < 32:
+	case roll < 32:
 		c.increment()
-	case k < 37:
-		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", answer: c.gotName})
-	case k < 41:
+	case roll < 37:
+		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", answer: c.onSequenceReply})
+	case roll < 41:
 		c.create(fmt.Sprintf("/live/%d-%x", c.n, uint64(c.session)), wire.FlagEphemeral,
 			&call{kind: "ephemeral", answer: c.expect(wire.ErrNodeExists)})
-	case k < 50:
+	case roll < 50:
 		c.transfer()
-	case k < 56:
+	case roll < 56:
 		c.useLock()
-	case k < 57:
+	case roll < 57:
 		c.closing = true
-		c.send(&call{kind: "close", answer: c.wasClosed}, wire.OpCloseSession, nil)
-	case k < 58:
+		c.send(&call{kind: "close", answer: c.onCloseReply}, wire.OpCloseSession, nil)
+	case roll < 58:
 		c.sendOversizedRequest()
-	case k < 66:
-		c.readOwn(c.w.cli.IntN(3) == 0)
-	case k < 70:
+	case roll < 66:
+		c.readOwn(c.w.clientRand.IntN(3) == 0)
+	case roll < 70:
 		c.watchOthers()
-	case k < 75:
+	case roll < 75:
 		c.readBank()
-	case k < 83:
+	case roll < 83:
 		c.readLarge()
 	default:
 		c.syncAndRead()
@@ -180,7 +180,7 @@ func (c *client) checkWriteOrder(q *call, h wire.ReplyHeader) {
 			c.n, z, q.newest)
 	}
 	c.w.check.newestWrite = max(c.w.check.newestWrite, z)
-	c.w.check.wroteTo(c, z)
+	c.w.check.checkWasInCharge(c, z)
 }
 
 // expect returns a handler that accepts success and the given errors.
@@ -192,21 +192,21 @@ func (c *client) expect(codes ...wire.ErrorCode) func(*call, wire.ReplyHeader, *
 	}
 }
 
-func (c *client) make() {
-	path, data := c.paths()[c.made], []byte("0")
+func (c *client) createInitialPath() {
+	path, data := c.paths()[c.createdPaths], []byte("0")
 	if path == "/large" {
 		data = make([]byte, 1000)
 	}
 	c.createWith(path, data, wire.FlagPersistent, &call{kind: "make",
 		answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			c.expect(wire.ErrNodeExists)(q, h, r)
-			if c.made++; c.made == len(c.paths()) {
+			if c.createdPaths++; c.createdPaths == len(c.paths()) {
 				c.begin()
 			}
 		}})
 }
 
-func (c *client) wasSet(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (c *client) onSetReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.expect()(q, h, r)
 	c.checkWriteOrder(q, h)
 	c.own, c.acked = q.value, q.value
@@ -238,7 +238,7 @@ func (c *client) readOwn(watched bool) {
 // sendOversizedRequest ends a burst of reads and a write with a request that is too long. So the server begins to close the connection while it
 // has output to send, and a write in flight.
 func (c *client) sendOversizedRequest() {
-	if !c.w.faulty || c.w.cli.IntN(c.w.params.cutEvery) >= 100 { // rarely, if connections are to last
+	if !c.w.faulty || c.w.clientRand.IntN(c.w.params.disconnectEvery) >= 100 { // rarely, if connections are to last
 		return
 	}
 	c.readOwn(true)
@@ -250,11 +250,11 @@ func (c *client) sendOversizedRequest() {
 
 func (c *client) setOwn() {
 	c.tried++
-	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, answer: c.wasSet})
+	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, answer: c.onSetReply})
 }
 
 func (c *client) readLarge() {
-	for range c.w.cli.IntN(8) {
+	for range c.w.clientRand.IntN(8) {
 		c.send(&call{kind: "large read", answer: c.expect()}, wire.OpGetData, getBody("/large", false))
 	}
 }
@@ -271,11 +271,11 @@ func (c *client) increment() {
 		stat.Decode(r)
 		c.checkSharedWatch(stat.Version)
 		c.casTried++
-		c.set("/shared", "x", stat.Version, &call{kind: "increment", answer: c.incremented})
+		c.set("/shared", "x", stat.Version, &call{kind: "increment", answer: c.onIncrementReply})
 	}}, wire.OpGetData, getBody("/shared", false))
 }
 
-func (c *client) incremented(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (c *client) onIncrementReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.expect(wire.ErrBadVersion)(q, h, r)
 	c.checkWriteOrder(q, h)
 	if h.Err != wire.OK {
@@ -288,7 +288,7 @@ func (c *client) incremented(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.w.check.sharedAcked = max(c.w.check.sharedAcked, int(stat.Version))
 }
 
-func (c *client) gotName(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (c *client) onSequenceReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.expect()(q, h, r)
 	c.checkWriteOrder(q, h)
 	name := string(r.Buffer())
@@ -296,13 +296,13 @@ func (c *client) gotName(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.w.fail("client %d: sequential node %s was created after %s", c.n, name, c.lastName)
 	}
 	c.lastName = name
-	if c.conn != nil && !c.closing && c.w.cli.IntN(10) > 0 { // keep the tree small, so that snapshots are quick
+	if c.conn != nil && !c.closing && c.w.clientRand.IntN(10) > 0 { // keep the tree small, so that snapshots are quick
 		c.send(&call{kind: "delete", answer: c.expect()}, wire.OpDelete,
 			(&wire.PathVersionRequest{Path: []byte(name), Version: -1}).Append(nil))
 	}
 }
 
-func (c *client) wasClosed(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (c *client) onCloseReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.expect()(q, h, r)
 	c.session = 0
 	c.forgetSession()
@@ -356,8 +356,8 @@ func (c *client) transfer() {
 		if c.closing || c.conn == nil || c.w.failed() {
 			return
 		}
-		amount := 1 + c.w.cli.IntN(9)
-		if c.w.cli.IntN(4) == 0 {
+		amount := 1 + c.w.clientRand.IntN(9)
+		if c.w.clientRand.IntN(4) == 0 {
 			a[1].version += 1000 // make the second half fail: the first must not take effect
 		}
 		var body []byte
@@ -414,13 +414,13 @@ func (c *client) useLock() {
 		}}, wire.OpDelete, body)
 	default:
 		c.send(&call{kind: "sync", answer: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
-		c.send(&call{kind: "look at lock", answer: c.lookAtLock}, wire.OpGetChildren, getBody("/locks", false))
+		c.send(&call{kind: "look at lock", answer: c.checkLockHolder}, wire.OpGetChildren, getBody("/locks", false))
 	}
 }
 
-// lookAtLock checks whether the client is first in the queue. Fencing tokens must only grow: a later
+// checkLockHolder checks whether the client is first in the queue. Fencing tokens must only grow: a later
 // holder has a higher one.
-func (c *client) lookAtLock(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (c *client) checkLockHolder(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.expect()(q, h, r)
 	var names []string
 	for range r.Int() {
@@ -430,13 +430,13 @@ func (c *client) lookAtLock(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		return
 	}
 	c.lock.held = true
-	at, k := zxid.Zxid(h.Zxid), c.w.check
-	if at >= k.claimed.seen && c.lock.token < k.claimed.token {
+	at, ch := zxid.Zxid(h.Zxid), c.w.check
+	if at >= ch.claimed.seen && c.lock.token < ch.claimed.token {
 		c.w.fail("client %d holds the lock with token %s at %s, but the higher token %s held it at %s", c.n,
-			c.lock.token, at, k.claimed.token, k.claimed.seen)
+			c.lock.token, at, ch.claimed.token, ch.claimed.seen)
 	}
-	if at >= k.claimed.seen {
-		k.claimed = claim{c.lock.token, at}
+	if at >= ch.claimed.seen {
+		ch.claimed = claim{c.lock.token, at}
 	}
 }
 

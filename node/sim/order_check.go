@@ -14,40 +14,41 @@ type request struct {
 // operatorConnections is above the connection numbers in the simulated operators' requests. Those of clients are random.
 const operatorConnections = 1 << 20
 
-// orderedOnce checks a committed record. A request may be in several logs, but only once in the global order, and only after the
+// checkOrderedOnce checks a committed record. A request may be in several logs, but only once in the global order, and only after the
 // previous one of its connection (rule ordered-once). Leaders of old releases may skip one.
-func (k *checker) orderedOnce(z zxid.Zxid) {
-	q, ok := k.proposals[z]
+func (ch *checker) checkOrderedOnce(z zxid.Zxid) {
+	q, ok := ch.proposals[z]
 	if !ok {
 		return
 	}
-	if other, ok := k.requests[q]; ok {
-		k.w.fail("request %d of server %d is committed twice, as %s and as %s (ordered-once)", q.number, q.origin, other, z)
+	if other, ok := ch.requests[q]; ok {
+		ch.w.fail("request %d of server %d is committed twice, as %s and as %s (ordered-once)", q.number, q.origin, other, z)
 	}
-	k.requests[q] = z
-	if tree.RequestConnection(q.number) < operatorConnections || tree.RequestSequence(q.number) <= 1 || k.w.params.oldServers != 0 {
+	ch.requests[q] = z
+	if tree.RequestConnection(q.number) < operatorConnections || tree.RequestSequence(q.number) <= 1 || ch.w.params.oldServers != 0 {
 		return
 	}
-	if _, ok := k.requests[request{q.origin, q.number - 1}]; !ok {
-		k.w.fail("request %d of server %d is committed as %s without the one before (ordered-once)", q.number, q.origin, z)
+	if _, ok := ch.requests[request{q.origin, q.number - 1}]; !ok {
+		ch.w.fail("request %d of server %d is committed as %s without the one before (ordered-once)", q.number, q.origin, z)
 	}
 }
 
 // checkClosedBeforeExpiry checks a committed record. If it ends a session, its client's server must have closed the connection by now
-// (rule leave-before-expiry). A server whose event loop or connection stands still cannot, and a client that has stopped
+// (rule leave-before-expiry). A server whose event loop or connection is stalled cannot, and a client that has stopped
 // is silent. A migration ends sessions, too.
-func (k *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
-	session, ok := k.expiries[z]
-	if !ok || k.w.migrator != nil {
+func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
+	session, ok := ch.expiries[z]
+	if !ok || ch.w.migrator != nil {
 		return
 	}
-	k.expiredAt[session] = k.w.sched.now
-	for _, c := range append([]*client{k.w.holder}, k.w.clients...) {
-		if c == nil || c.stopped || !c.welcomed || uint64(c.session) != session {
+	ch.expiredAt[session] = ch.w.sched.now
+	for _, c := range append([]*client{ch.w.sessionHolder}, ch.w.clients...) {
+		if c == nil || c.stopped || !c.hasSession || uint64(c.session) != session {
 			continue
 		}
-		if s := c.conn.s; !c.conn.ended && !c.conn.excusedByStall(k.w.sched.now) && !s.isStalled(eventLoop) && k.w.sched.now-s.resumedAt > 100_000+3*k.w.slowness[s.id-1] {
-			k.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)
+		if s := c.conn.s; !c.conn.ended && !c.conn.excusedByStall(ch.w.sched.now) && !s.isStalled(eventLoop) &&
+			ch.w.sched.now-s.resumedAt > 100_000+3*ch.w.slowness[s.id-1] {
+			ch.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)
 		}
 	}
 }

@@ -15,15 +15,15 @@ import (
 // original is a ZooKeeper ensemble that the cluster copies. It has ended, and its clients move to the
 // cluster with their sessions.
 type original struct {
-	tree     *tree.Tree // after its last transaction
-	sessions []byte     // MirrorSession records
-	nodes    []byte     // a snapshot: MirrorNode records
-	copied   int64      // the snapshot's last transaction
-	log      []logged   // the transactions after it
+	tree     *tree.Tree          // after its last transaction
+	sessions []byte              // MirrorSession records
+	nodes    []byte              // a snapshot: MirrorNode records
+	copied   int64               // the snapshot's last transaction
+	log      []loggedTransaction // the transactions after it
 	last     int64
 }
 
-type logged struct {
+type loggedTransaction struct {
 	zxid  int64
 	entry []byte
 }
@@ -51,7 +51,7 @@ func newOriginal(r *rand.Rand, clients int) *original {
 			o.last = int64(zxid.New(originalEpoch+1, 1))
 		}
 		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Session: originalSession(0), Zxid: o.last}, o.change(i, r))
-		o.log = append(o.log, logged{o.last, entry})
+		o.log = append(o.log, loggedTransaction{o.last, entry})
 		o.apply(&wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: wire.AppendBuffer(nil, entry)})
 	}
 	return o
@@ -90,7 +90,7 @@ func (o *original) change(i int, r *rand.Rand) []zookeeper.Change {
 	case r.IntN(10) == 0:
 		return nil // the request failed
 	case node == nil:
-		c.Op, c.Created = wire.OpCreate, -1 // each repetition would count
+		c.Op, c.Created = wire.OpCreate, -1 // -1 increments the parent's count, so applying it twice would show
 	case r.IntN(3) == 0:
 		c.Op = wire.OpDelete
 	default:

@@ -25,7 +25,7 @@ func (w *World) startOutsiders(leftOver *server, r *rand.Rand) {
 		w.outsidersStarted++
 		s := &server{w: w, id: o.id, outsider: w.outsidersStarted, fs: vfs.NewMemory(), secrets: r, clockRate: 1}
 		if !sameNames {
-			copied[i].Address = s.home().String()
+			copied[i].Address = s.defaultRow().String()
 		}
 		w.outsiders, started = append(w.outsiders, s), append(started, s)
 	}
@@ -39,10 +39,10 @@ func (w *World) startOutsiders(leftOver *server, r *rand.Rand) {
 }
 
 // keepFollowing makes an outsider try to follow a server every second, even if no member tells it who leads.
-func (s *server) keepFollowing(on zxid.ServerID) {
+func (s *server) keepFollowing(leader zxid.ServerID) {
 	s.later(1_000_000, func() {
-		s.takeAdvice(false, on)
-		s.keepFollowing(on)
+		s.takeAdvice(false, leader)
+		s.keepFollowing(leader)
 	})
 }
 
@@ -59,7 +59,7 @@ const outsiderHost = "stranger"
 // with one table reach each other, whatever the address.
 func (s *server) machineAt(id zxid.ServerID, address string) *server {
 	for _, o := range s.w.outsiders {
-		if o.id == id && (address == o.home().ElectionAddress() || s.outsider != 0 && &s.table[0] == &o.table[0]) {
+		if o.id == id && (address == o.defaultRow().ElectionAddress() || s.outsider != 0 && &s.table[0] == &o.table[0]) {
 			return o
 		}
 	}
@@ -76,9 +76,9 @@ func (s *server) machineAt(id zxid.ServerID, address string) *server {
 }
 
 // checkFollow checks a new link between a follower and its leader.
-func (k *checker) checkFollow(follower, leader *server) {
+func (ch *checker) checkFollow(follower, leader *server) {
 	if follower.outsider != 0 && leader.outsider == 0 {
-		k.w.fail("a stranger with the number %d follows server %d (a-number-is-no-identity)", follower.id, leader.id)
+		ch.w.fail("a stranger with the number %d follows server %d (a-number-is-no-identity)", follower.id, leader.id)
 	}
 }
 

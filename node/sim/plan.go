@@ -24,7 +24,7 @@ func FaultKinds() (kinds []string) {
 
 // plan chooses the faults of a run.
 func (w *World) plan() []Fault {
-	r := w.split(3)
+	r := w.randomStream(3)
 	var kinds []string
 	for _, k := range FaultKinds() {
 		if !slices.Contains(plannedSeparately, k) && r.IntN(10) < 6 {
@@ -34,36 +34,36 @@ func (w *World) plan() []Fault {
 	kinds = append(kinds, "heal", "members")
 	gap := []int64{300_000, 1_000_000, 3_000_000}[r.IntN(3)]
 	var out []Fault
-	for at := 500_000 + r.Int64N(2*gap); at < w.params.us; at += r.Int64N(2 * gap) {
+	for at := 500_000 + r.Int64N(2*gap); at < w.params.faultyUs; at += r.Int64N(2 * gap) {
 		out = append(out, Fault{At: at, Kind: kinds[r.IntN(len(kinds))], Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 	}
-	if w.params.edits {
-		r := w.split(11)
-		for at := r.Int64N(8_000_000); at < w.params.us; at += 1_000_000 + r.Int64N(12_000_000) {
+	if w.params.editsTables {
+		r := w.randomStream(11)
+		for at := r.Int64N(8_000_000); at < w.params.faultyUs; at += 1_000_000 + r.Int64N(12_000_000) {
 			out = append(out, Fault{At: at, Kind: editsTables, Seed: r.Uint64()})
 		}
 	}
 	if w.seed%3 == 1 {
-		r := w.split(31)
-		for at := r.Int64N(4_000_000); at < w.params.us; at += r.Int64N(16_000_000) {
+		r := w.randomStream(31)
+		for at := r.Int64N(4_000_000); at < w.params.faultyUs; at += r.Int64N(16_000_000) {
 			out = append(out, Fault{At: at, Kind: outsiders, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
 	if w.seed%2 == 0 {
-		r := w.split(41)
-		for at := r.Int64N(6_000_000); at < w.params.us; at += r.Int64N(12_000_000) {
+		r := w.randomStream(41)
+		for at := r.Int64N(6_000_000); at < w.params.faultyUs; at += r.Int64N(12_000_000) {
 			out = append(out, Fault{At: at, Kind: drains, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
-	if r := w.split(52); r.IntN(2) == 0 {
+	if r := w.randomStream(52); r.IntN(2) == 0 {
 		kinds := []string{stalledWorker, stalledLoop, heldUpLink}
-		for at := r.Int64N(6_000_000); at < w.params.us; at += r.Int64N(12_000_000) {
+		for at := r.Int64N(6_000_000); at < w.params.faultyUs; at += r.Int64N(12_000_000) {
 			out = append(out, Fault{At: at, Kind: kinds[r.IntN(len(kinds))], Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
-	if r := w.split(61); r.IntN(4) > 0 {
+	if r := w.randomStream(61); r.IntN(4) > 0 {
 		kind := []string{secondMachine, lostFiles, turningPoint}[r.IntN(3)]
-		for at := 1_000_000 + r.Int64N(2_000_000); at < w.params.us; at += r.Int64N(6_000_000) {
+		for at := 1_000_000 + r.Int64N(2_000_000); at < w.params.faultyUs; at += r.Int64N(6_000_000) {
 			out = append(out, Fault{At: at, Kind: kind, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}

@@ -33,7 +33,7 @@ func (s *timedSyncer) next() {
 
 func (s *timedSyncer) answered(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	s.c.expect()(q, h, r)
-	s.took = append(s.took, s.c.w.sched.now-q.at)
+	s.took = append(s.took, s.c.w.sched.now-q.sentAt)
 }
 
 // With three voters, a sync takes one round trip at every server (rule a-request-confirms). The time is simulated.

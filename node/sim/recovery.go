@@ -20,9 +20,9 @@ func (w *World) finish() {
 	w.faulty = false
 	w.retireFormer()
 	w.healedAt = w.network.clearAt()
-	w.network.dead = [ports]bool{}
+	w.network.dead = [portCount]bool{}
 	w.heal()
-	r := w.split(8)
+	r := w.randomStream(8)
 	healthy := w.servers
 	if w.mode == Liveness {
 		healthy = w.breakOthers(r)
@@ -37,9 +37,9 @@ func (w *World) finish() {
 	if w.err != nil || !w.awaitServing(healthy, r) {
 		return
 	}
-	if w.params.edits && w.mode != Liveness {
-		w.settleTables(w.split(12))
-		w.replaceMachine(w.split(54))
+	if w.params.editsTables && w.mode != Liveness {
+		w.settleTables(w.randomStream(12))
+		w.replaceMachine(w.randomStream(54))
 	}
 	if w.mode == Lasting {
 		w.run(3_000_000) // let slow operations finish
@@ -47,12 +47,12 @@ func (w *World) finish() {
 	} else {
 		probe := w.startProbe(healthy)
 		w.requireAnswers(healthy, probe)
-		w.requireCleanDrain(w.split(42))
-		w.runTrial(probe, w.split(53))
+		w.requireCleanDrain(w.randomStream(42))
+		w.runTrial(probe, w.randomStream(53))
 	}
-	w.drain(healthy)
+	w.settle(healthy)
 	if w.err == nil {
-		w.check.finish(healthy)
+		w.check.checkFinalState(healthy)
 	}
 	if w.err == nil {
 		w.restartAll(healthy, r)
@@ -65,7 +65,7 @@ func (w *World) requireAnswers(healthy []*server, probe *probe) {
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
 	w.faultFree, w.faultFreeSince = true, w.sched.now
-	w.changeUnnoticed(w.split(15))
+	w.requireHiddenFailover(w.randomStream(15))
 	w.run(5_000_000)
 	w.faultFree = false
 	for _, id := range w.check.deposed[before:] {
@@ -102,7 +102,7 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 		}
 		healed := true
 		for _, s := range healthy {
-			healed = healed && s.upToDate() && !s.engine.Stopping() && !s.damaged && w.moved(s) && w.ledByHealthy(s)
+			healed = healed && s.upToDate() && !s.engine.Stopping() && !s.damaged && w.migrated(s) && w.ledByHealthy(s)
 		}
 		if healed {
 			return true
@@ -125,20 +125,20 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 // others for good. It returns the healthy servers.
 func (w *World) breakOthers(r *rand.Rand) []*server {
 	w.run(3_000_000) // let crashed servers restart and configurations settle
-	outside := make(map[*server]bool)
+	excluded := make(map[*server]bool)
 	for _, i := range r.Perm(len(w.servers)) {
 		s := w.servers[i]
-		outside[s] = true
+		excluded[s] = true
 		if s.damaged {
-			continue // leave it outside: its disk could not be replaced while others are broken for good
+			continue // leave it excluded: its disk could not be replaced while others are broken for good
 		}
-		if r.IntN(4) == 0 || !w.quorumWithout(outside) {
-			delete(outside, s)
+		if r.IntN(4) == 0 || !w.quorumWithout(excluded) {
+			delete(excluded, s)
 		}
 	}
 	var healthy []*server
 	for _, s := range w.servers {
-		if !outside[s] {
+		if !excluded[s] {
 			healthy = append(healthy, s)
 			continue
 		}
@@ -148,28 +148,28 @@ func (w *World) breakOthers(r *rand.Rand) []*server {
 }
 
 // quorumWithout reports whether every configuration that is in force on any server, and every node table, has a majority
-// of voters that are not outside, have the right data directory and are undamaged.
-func (w *World) quorumWithout(outside map[*server]bool) bool {
-	known := false
+// of voters that are not excluded, have the right data directory and are undamaged.
+func (w *World) quorumWithout(excluded map[*server]bool) bool {
+	hasConfig := false
 	for _, o := range w.servers {
 		if !o.up {
 			return false
 		}
 		for _, cfg := range o.core().InForce() {
-			known = true
+			hasConfig = true
 			if !isQuorum(cfg, func(m *zab.Member) bool {
 				p := w.servers[m.ID-1]
-				return !outside[p] && !p.damaged && m.Incarnation == zab.Incarnation(p.identity())
+				return !excluded[p] && !p.damaged && m.Incarnation == zab.Incarnation(p.identity())
 			}) {
 				return false
 			}
 		}
 		// The members may still change to any server's table.
-		if o.tableHash() != 0 && !isQuorum(&zab.Configuration{Members: o.table}, func(m *zab.Member) bool { return !outside[w.servers[m.ID-1]] }) {
+		if o.tableHash() != 0 && !isQuorum(&zab.Configuration{Members: o.table}, func(m *zab.Member) bool { return !excluded[w.servers[m.ID-1]] }) {
 			return false
 		}
 	}
-	return known
+	return hasConfig
 }
 
 // breakPermanently breaks a server in a way that never ends.
@@ -201,8 +201,8 @@ func (w *World) pauseForever(s *server, r *rand.Rand) {
 	})
 }
 
-// drain stops the clients and waits until all healthy servers have the same state.
-func (w *World) drain(healthy []*server) {
+// settle stops the clients and waits until all healthy servers have the same state.
+func (w *World) settle(healthy []*server) {
 	for _, c := range slices.Concat(w.clients, w.others) {
 		c.stopped = true
 	}
@@ -235,37 +235,37 @@ func (w *World) restartAll(healthy []*server, r *rand.Rand) {
 	}
 }
 
-// finish checks the final states: they must be the same on all healthy servers and include every
+// checkFinalState checks the final states: they must be the same on all healthy servers and include every
 // acknowledged write.
-func (k *checker) finish(healthy []*server) {
-	k.checkDrainedWrites()
+func (ch *checker) checkFinalState(healthy []*server) {
+	ch.checkDrainedWrites()
 	first := healthy[0].state.Current()
 	for _, s := range healthy[1:] {
 		if st := s.state.Current(); st.Zxid != first.Zxid || st.Tree.Digest() != first.Tree.Digest() {
-			k.w.fail("at the end server %d is at %s and server %d at %s, or their states differ", s.id, st.Zxid,
+			ch.w.fail("at the end server %d is at %s and server %d at %s, or their states differ", s.id, st.Zxid,
 				healthy[0].id, first.Zxid)
 		}
 	}
-	if first.Zxid < k.newestWrite {
-		k.w.fail("at the end all servers are at %s, but %s was acknowledged (answered-is-done)", first.Zxid, k.newestWrite)
+	if first.Zxid < ch.newestWrite {
+		ch.w.fail("at the end all servers are at %s, but %s was acknowledged (answered-is-done)", first.Zxid, ch.newestWrite)
 	}
-	if m := k.w.migrator; m != nil && !m.from.matchesTree(first.Tree) {
-		k.w.fail("the copied znodes differ from those of the original (exact-copies)")
+	if m := ch.w.migrator; m != nil && !m.from.matchesTree(first.Tree) {
+		ch.w.fail("the copied znodes differ from those of the original (exact-copies)")
 	}
 	ok, tried := 0, 0
-	for _, c := range k.w.clients {
+	for _, c := range ch.w.clients {
 		ok += c.casOK
 		tried += c.casTried
 		data, _, _ := healthy[0].get(c.path())
-		if got, _ := strconv.Atoi(data); c.made == len(c.paths()) && (got < c.acked || got > c.tried) {
-			k.w.fail("client %d wrote numbers up to %d, %d of them acknowledged, but its node holds %d "+
+		if got, _ := strconv.Atoi(data); c.createdPaths == len(c.paths()) && (got < c.acked || got > c.tried) {
+			ch.w.fail("client %d wrote numbers up to %d, %d of them acknowledged, but its node holds %d "+
 				"(answered-is-done)", c.n, c.tried, c.acked, got)
 		}
 	}
 	_, stat, _ := healthy[0].get("/shared")
 	shared := int(stat.Version)
 	if shared < ok || shared > tried {
-		k.w.fail("the shared counter is at %d after %d acknowledged increments of %d sent (answered-is-done)", shared,
+		ch.w.fail("the shared counter is at %d after %d acknowledged increments of %d sent (answered-is-done)", shared,
 			ok, tried)
 	}
 }

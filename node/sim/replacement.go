@@ -13,7 +13,7 @@ import (
 // the row is edited in all node tables, or 'node replace' runs. It must get the vote without a restart of any other server
 // (rule lost-row-needs-no-restart). The members must be those of the table with which they all run.
 func (w *World) replaceMachine(r *rand.Rand) {
-	if w.err != nil || w.params.rewrites || w.params.oldServers != 0 {
+	if w.err != nil || w.params.rewritesTables || w.params.oldServers != 0 {
 		return
 	}
 	members := w.newestMembers().Members
@@ -31,7 +31,7 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	lost.stop()
 	lost.fs = lost.fs.Crash(r)
 	w.network.crashed(lost)
-	t := w.newMachine(lost, w.split(55))
+	t := w.newMachine(lost, w.randomStream(55))
 	byCommand := r.IntN(2) == 0
 	if byCommand {
 		t.replacement.table = edited
@@ -99,7 +99,7 @@ func (w *World) bringBackFormer(t *twins) {
 	if w.err != nil {
 		return
 	}
-	if former.engine.VotesAsOf() != 0 { // otherwise it has stored the change, and passes for a new directory
+	if former.engine.VotesAsOf() != 0 { // otherwise it has stored the change, and looks like a new directory
 		w.checkKeptOut(t)
 	}
 	replacement.start()
@@ -130,7 +130,7 @@ func (s *server) readTable() (members []engine.Member, hash uint64) {
 	}
 	s.reread = s.rewritten
 	for _, m := range s.reread {
-		members = append(members, s.w.place(m))
+		members = append(members, s.w.engineMember(m))
 	}
 	return members, s.reread.hash()
 }

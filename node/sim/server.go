@@ -40,33 +40,33 @@ type server struct {
 	secrets     *rand.Rand
 	incarnation byte
 	table       table // its node table
-	rewritten   table // the one that the next start reads, if the file has changed since this one
-	reread      table // the one that it has read since its start
+	rewritten   table // the table that the next start reads, if the file has changed since this start
+	reread      table // the changed table, if the running process has read it
 	joins       bool  // started with --join
 	token       replica.Token
 	damaged     bool // the content of its disk is damaged
-	bitsFlipped bitsFlipped
+	fileDamage  fileDamage
 	unusable    bool // it has refused to start because of the damage
 	gone        bool // it stays down for good
 	broken      bool // it has a fault that never ends
 	history     ledger
 	power       powerCut
 	failSyncs   bool
-	unsynced    bool     // a sync has failed since the start, which the server may report later
+	syncFailed  bool     // a sync has failed since the start, which the server may report later
 	slowDisk    int64    // maximum duration of a write in µs; 0 for a fast disk
 	frozen      bool     // every write waits, as during a snapshot of the virtual machine
-	waiting     []func() // steps that continue when it ends
+	diskSteps   []func() // steps that continue when it ends
 	hung        bool     // the same, for good
-	descriptors int      // with as many connections of clients, it cannot open files; 0 for no limit
+	descriptors int      // with this many client connections, it cannot open files; 0 for no limit
 
 	up          bool
 	pausedUntil int64
 	resumedAt   int64
-	stopped     []func() // steps that continue when the pause ends
+	pausedSteps []func() // steps that continue when the pause ends
 	stalls      stalls
-	met         deviation.Set                 // as of its last step
+	deviations  deviation.Set                 // the rare situations that it was in at its last step
 	leadsSince  int64                         // the last time at which it did not serve as leader
-	progressOf  map[zab.Incarnation]zxid.Zxid // the most that each voter's heartbeats have reported
+	progressOf  map[zab.Incarnation]zxid.Zxid // the highest zxid that each voter's heartbeats have reported
 	drainResult *drainResult                  // nil unless it drains
 	disk        *disk.Disk
 	state       *state.Shared
@@ -77,14 +77,14 @@ type server struct {
 	sockets     []*socket
 	inForce     []*zab.Configuration // as of the last commit check
 	touchedAt   map[uint64]int64     // when each session was last reported as alive
-	answered    []activity           // since the last report while it served
+	answered    []activity           // the requests that it has answered since its last report of sessions
 	requests    uint64               // number of operators' requests
 }
 
 // options returns the engine's options, as package node would set them.
 func (s *server) options() engine.Options {
-	random := s.w.split(uint64(s.id)<<16 | s.run)
-	o := engine.Options{Self: s.w.place(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
+	random := s.w.randomStream(uint64(s.id)<<16 | s.run)
+	o := engine.Options{Self: s.w.engineMember(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
 		Joining: s.joins, TableHash: s.tableHash(), ReadTable: s.readTable, Random: random,
 		Log:        zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.noteWarning)),
 		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.params.snapshotEvery, SnapshotBytes: 1 << 30,
@@ -92,7 +92,7 @@ func (s *server) options() engine.Options {
 		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50, ApplyCostMax: s.w.params.applyCost,
 			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: tree.SettingExtendedTypes,
 			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
-				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.params.rewrites,
+				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.params.rewritesTables,
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
 				HistoryBytes: 20_000, WindowBytes: s.w.params.windowBytes, WindowRecords: windowRecords,
 				CounterLimit: s.w.params.counterLimit, RenewalAdopts: s.isOldRelease()}}}
@@ -100,13 +100,13 @@ func (s *server) options() engine.Options {
 		o.Replica.Priority = p[s.id-1]
 	}
 	if own := s.table.row(s.id); own != nil && own.Address == "" { // as package node does without a node table
-		o.Replica.Reconfig.Address = s.home().String()
+		o.Replica.Reconfig.Address = s.defaultRow().String()
 	}
 	if s.outsider != 0 {
 		o.Observer = nil
 	}
 	for _, m := range s.table {
-		o.Members = append(o.Members, s.w.place(m))
+		o.Members = append(o.Members, s.w.engineMember(m))
 	}
 	return o
 }
@@ -128,7 +128,7 @@ func (s *server) join() {
 		s.table = slices.Clone(cfg.Members)
 	}
 	if only := &s.table[0]; only.Address == "" { // a standalone server gives its own line
-		only.Address = s.w.servers[only.ID-1].home().String()
+		only.Address = s.w.servers[only.ID-1].defaultRow().String()
 	}
 	s.table, s.rewritten = slices.DeleteFunc(s.table, func(m zab.Member) bool { return m.ID == s.id }), nil
 }
@@ -138,14 +138,14 @@ const windowRecords = 200
 
 // start boots the server from its disk.
 func (s *server) start() {
-	s.unsynced = false
+	s.syncFailed = false
 	d, recovered, rec, found, err := disk.Open(s.diskOptions())
 	if s.power.happened {
 		s.dieInWrite()
 		return
 	}
 	if err != nil {
-		s.refused(err)
+		s.onStartFailure(err)
 		return
 	}
 	s.run++
@@ -154,14 +154,14 @@ func (s *server) start() {
 	}
 	s.reread = nil
 	s.up, s.disk = true, d
-	s.stopped, s.waiting, s.sockets, s.inForce, s.touchedAt = nil, nil, nil, nil, make(map[uint64]int64)
+	s.pausedSteps, s.diskSteps, s.sockets, s.inForce, s.touchedAt = nil, nil, nil, nil, make(map[uint64]int64)
 	s.answered = nil
 	s.stalls, s.drainResult, s.leadsSince = stalls{}, nil, s.w.sched.now
-	s.met = 0
+	s.deviations = 0
 	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)
 	s.w.trace("server %d starts: applied %s last %s accepted %d replayed %d", s.id, rec.Applied,
 		rec.Last, rec.Accepted, found.Replayed)
-	s.w.check.restarted(s, recovered, &rec)
+	s.w.check.checkRestart(s, recovered, &rec)
 	recovered.Watches = tree.NewWatchRegistry()
 	if s.w.params.replays.historyBytes > 0 && s.outsider == 0 {
 		s.w.live.started(recovered.Watches, recovered.Zxid)
@@ -189,7 +189,7 @@ func (s *server) clientOptions() clients.Options {
 		Settings: tree.SettingExtendedTypes,
 		Limits: clients.Limits{MinSessionMs: minSessionMs, MaxSessionMs: 60_000, HandshakeTimeout: 2 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: s.w.params.outstanding, RequestsPerClient: s.w.params.requests,
-			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.unasked},
+			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault},
 		StepBytes:     s.w.params.stepBytes,
 		LongBytes:     s.w.params.longBytes,
 		CostlySteps:   1,
@@ -205,13 +205,15 @@ func (s *server) upToDate() bool { return s.up && s.core().Serving() }
 
 func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWrite }
 
-// reliable reports whether nothing excuses this server if it does not serve a client.
-func (s *server) reliable() bool { return s.w.faultFree && s.unharmed() }
+// mustAnswer reports whether this server must answer its clients, because no fault excuses it.
+func (s *server) mustAnswer() bool { return s.w.faultFree && s.healthy() }
 
-// keepsClients reports whether nothing excuses this server if it closes a connection.
-func (s *server) keepsClients() bool { return (s.w.faultFree || s.w.steady) && s.unharmed() }
+// mustNotDisconnect reports whether this server must keep its connections open, because no fault excuses it.
+func (s *server) mustNotDisconnect() bool {
+	return (s.w.faultFree || s.w.mustStayConnected) && s.healthy()
+}
 
-func (s *server) unharmed() bool {
+func (s *server) healthy() bool {
 	return !s.broken && !s.engine.Stopping() && (s.serving() || s.mustKeepClients())
 }
 
@@ -228,20 +230,20 @@ func (s *server) diskOptions() disk.Options {
 		SegmentBytes: 8 << 10, SnapshotsKept: snapshotsKept, ImageNodes: s.w.params.imageNodes, HistoryBytes: s.historyBytes()}
 }
 
-// refused handles a server that does not start. That is a violation, unless the run has damaged its
-// disk or made it fail.
-func (s *server) refused(err error) {
+// onStartFailure handles a server that does not start. That is a violation, unless the run has damaged its disk or made it
+// fail.
+func (s *server) onStartFailure(err error) {
 	s.run++
 	s.w.trace("server %d does not start: %v", s.id, err)
 	switch {
 	case s.damaged:
 		s.unusable = true
-		r := s.w.split(uint64(s.id)<<20 | s.run)
+		r := s.w.randomStream(uint64(s.id)<<20 | s.run)
 		s.w.sched.after(1_000_000, func() { s.w.repair(s, r) })
 		s.fs = s.fs.Crash(r)
 	case s.failSyncs || vfs.Lacks(err):
 		s.failSyncs = false
-		s.fs = s.fs.Crash(s.w.disks)
+		s.fs = s.fs.Crash(s.w.diskRand)
 		s.w.restartLater(s, 1_000_000)
 	default:
 		s.w.fail("server %d does not start: %v", s.id, err)
@@ -258,7 +260,7 @@ func (s *server) onFatalError(err error) {
 		// operator starts it again with --join.
 		s.w.trace("server %d: %v", s.id, err)
 		s.join()
-		s.w.crash(s, s.w.disks)
+		s.w.crash(s, s.w.diskRand)
 	default:
 		s.diskFailed(err)
 	}
@@ -267,7 +269,7 @@ func (s *server) onFatalError(err error) {
 // canStart reports whether the server could start from its disk. It does not start it.
 func (s *server) canStart() bool {
 	o := s.diskOptions()
-	o.FS = s.fs.Crash(s.w.disks)
+	o.FS = s.fs.Crash(s.w.diskRand)
 	d, _, _, _, err := disk.Open(o)
 	if err == nil {
 		_ = d.Close(false)
@@ -280,8 +282,8 @@ func (s *server) stop() {
 	s.up = false
 	s.run++
 	s.power.armed = false
-	for _, k := range s.sockets {
-		k.serverGone()
+	for _, sock := range s.sockets {
+		sock.serverGone()
 	}
 }
 
@@ -315,8 +317,8 @@ func (s *server) pause(until int64) {
 // resume ends a pause.
 func (s *server) resume() {
 	s.pausedUntil, s.resumedAt = 0, s.w.sched.now
-	stopped := s.stopped
-	s.stopped = nil
+	stopped := s.pausedSteps
+	s.pausedSteps = nil
 	for _, do := range stopped {
 		s.w.sched.after(0, do)
 	}

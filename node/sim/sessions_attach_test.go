@@ -7,7 +7,7 @@ import (
 
 // moveTo makes a client drop its connection, and ask s for its session.
 func (c *client) moveTo(s *server) {
-	c.leave()
+	c.disconnect()
 	c.home = s
 	c.connect()
 }
@@ -19,13 +19,13 @@ func TestHeldUpAttachLeavesTheNewerConnection(t *testing.T) {
 	leader, slow := w.leader(), w.follower()
 	c := w.clients[slow.id-1]
 	w.clientsIdle = true // so that the client does not close its session
-	w.await(t, "the client is idle", func() bool { return c.welcomed && len(c.calls) == 0 })
+	w.await(t, "the client is idle", func() bool { return c.hasSession && len(c.calls) == 0 })
 
 	w.network.queued[direction{slow.id, leader.id}] = w.sched.now + heldUpUs
 	c.moveTo(slow)
 	w.run(heldUpUs / 10)
 	c.moveTo(leader)
-	w.await(t, "the leader gives the client its session", func() bool { return c.welcomed })
+	w.await(t, "the leader gives the client its session", func() bool { return c.hasSession })
 	newer := c.conn
 
 	w.run(2 * heldUpUs)

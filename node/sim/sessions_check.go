@@ -12,41 +12,41 @@ import (
 // The checker knows when the leader last heard of each session. It compares that with what servers and clients conclude.
 
 // noteSessionReport notes the sessions in a report that reaches a leader.
-func (k *checker) noteSessionReport(m *zab.Message) {
+func (ch *checker) noteSessionReport(m *zab.Message) {
 	if m.Kind != replica.SessionTouch {
 		return
 	}
 	for b := m.Payload; len(b) >= 8; b = b[8:] {
-		k.noteSessionActive(binary.LittleEndian.Uint64(b))
+		ch.noteSessionActive(binary.LittleEndian.Uint64(b))
 	}
 }
 
 // sessionBegins notes a new session. A server that has lost its data directory may give a local one the id of one that has ended.
-func (k *checker) sessionBegins(session uint64) {
+func (ch *checker) sessionBegins(session uint64) {
 	if tree.IsLocalSession(session) {
-		delete(k.heardAt, session)
-		delete(k.expiredAt, session)
+		delete(ch.reportedAt, session)
+		delete(ch.expiredAt, session)
 	}
 }
 
-func (k *checker) noteSessionActive(session uint64) {
-	if _, global := k.heardAt[session]; global {
-		k.heardAt[session] = k.w.sched.now
+func (ch *checker) noteSessionActive(session uint64) {
+	if _, global := ch.reportedAt[session]; global {
+		ch.reportedAt[session] = ch.w.sched.now
 	}
 }
 
 // checkLeases checks that no lease of a server's connections begins later than the leader last heard of its session.
-func (k *checker) checkLeases(s *server) {
-	for _, socket := range s.sockets {
-		c := socket.c
-		heardAt, global := k.heardAt[uint64(c.session)]
-		if c.conn != socket || !c.welcomed || !global {
+func (ch *checker) checkLeases(s *server) {
+	for _, sock := range s.sockets {
+		c := sock.c
+		reportedAt, global := ch.reportedAt[uint64(c.session)]
+		if c.conn != sock || !c.hasSession || !global {
 			continue
 		}
 		const roundingUs = 10
-		if start := k.w.sched.now + s.until(socket.conn.LeaseStart()); start > heardAt+roundingUs {
-			k.w.fail("server %d counts the lease of client %d from %.6f s, but the last report reached a leader at %.6f s "+
-				"(leave-before-expiry)", s.id, c.n, float64(start)/1e6, float64(heardAt)/1e6)
+		if start := ch.w.sched.now + s.until(sock.conn.LeaseStart()); start > reportedAt+roundingUs {
+			ch.w.fail("server %d counts the lease of client %d from %.6f s, but the last report reached a leader at %.6f s "+
+				"(leave-before-expiry)", s.id, c.n, float64(start)/1e6, float64(reportedAt)/1e6)
 		}
 	}
 }
@@ -58,13 +58,13 @@ type activity struct {
 }
 
 // checkAllReported checks that a server has reported the sessions of all requests that it has answered, even if their connections have ended.
-func (k *checker) checkAllReported(s *server) {
+func (ch *checker) checkAllReported(s *server) {
 	if !s.serving() {
 		return
 	}
 	for _, a := range s.answered {
 		if s.touchedAt[a.session] < a.sent {
-			k.w.fail("server %d has not reported the request that session %x sent at %.6f s (report-every-request)",
+			ch.w.fail("server %d has not reported the request that session %x sent at %.6f s (report-every-request)",
 				s.id, a.session, float64(a.sent)/1e6)
 		}
 	}
@@ -77,31 +77,31 @@ type exchange struct{ sent, answered int64 }
 // noteExchange checks what an answer tells a client about its session.
 //
 // No answer may come to a request that was sent well after the session had expired. And the answer to a sync must prove what
-// lock holders take it for (decision 22): that the leader has heard of the requests that were answered a quarter of the timeout
+// lock holders rely on (decision 22): that the leader has heard of the requests that were answered a quarter of the timeout
 // before the sync was sent. A later leader gives the session a full timeout anyway.
 func (c *client) noteExchange(q *call) {
-	k, quarter := c.w.check, int64(c.timeoutMs)*1000/4
-	if at, expired := k.expiredAt[uint64(c.session)]; expired && q.at > at+quarter && !c.conn.excusedByStall(q.at) {
+	ch, quarter := c.w.check, int64(c.timeoutMs)*1000/4
+	if at, expired := ch.expiredAt[uint64(c.session)]; expired && q.sentAt > at+quarter && !c.conn.excusedByStall(q.sentAt) {
 		c.w.fail("server %d answers a %s that client %d sent %.3f s after its session had expired (answer-only-with-a-loop-token)",
-			c.conn.s.id, q.kind, c.n, float64(q.at-at)/1e6)
+			c.conn.s.id, q.kind, c.n, float64(q.sentAt-at)/1e6)
 	}
 	if s := c.conn.s; c.conn.task.alive() && !tree.IsLocalSession(uint64(c.session)) {
-		s.answered = append(s.answered, activity{uint64(c.session), q.at})
+		s.answered = append(s.answered, activity{uint64(c.session), q.sentAt})
 	}
-	if k.w.sched.now-c.keptAlive.sent < c.timeoutUs() {
-		c.keptAlive = exchange{q.at, k.w.sched.now}
+	if ch.w.sched.now-c.keptAlive.sent < c.timeoutUs() {
+		c.keptAlive = exchange{q.sentAt, ch.w.sched.now}
 	}
-	for len(c.exchanges) > 1 && c.exchanges[1].answered <= q.at-quarter {
+	for len(c.exchanges) > 1 && c.exchanges[1].answered <= q.sentAt-quarter {
 		c.exchanges = c.exchanges[1:]
 	}
-	c.exchanges = append(c.exchanges, exchange{q.at, c.w.sched.now})
+	c.exchanges = append(c.exchanges, exchange{q.sentAt, c.w.sched.now})
 
 	proven := c.exchanges[0]
-	heardAt, global := k.heardAt[uint64(c.session)]
-	if q.kind != "sync" || !global || proven.answered > q.at-quarter {
+	reportedAt, global := ch.reportedAt[uint64(c.session)]
+	if q.kind != "sync" || !global || proven.answered > q.sentAt-quarter {
 		return
 	}
-	if max(heardAt, k.establishedAt) < proven.sent {
+	if max(reportedAt, ch.establishedAt) < proven.sent {
 		c.w.fail("client %d has the answer to a sync, but the leader has not heard of its request of %.6f s (report-again-after-a-break)",
 			c.n, float64(proven.sent)/1e6)
 	}
@@ -116,11 +116,11 @@ func (c *client) timeoutUs() int64 {
 	return int64(float64(c.timeoutMs) * 1000 / fastest)
 }
 
-// expiresInTime checks an expiry that a leader proposes. Unless something is broken, a session lasts for its timeout after the
+// checkNoEarlyExpiry checks an expiry that a leader proposes. Unless something is broken, a session lasts for its timeout after the
 // client's last answered request.
-func (w *World) expiresInTime(leader *server, session uint64) {
+func (w *World) checkNoEarlyExpiry(leader *server, session uint64) {
 	for _, c := range slices.Concat(w.clients, w.others) {
-		if !c.welcomed || uint64(c.session) != session || !c.conn.s.reliable() || !leader.reliable() {
+		if !c.hasSession || uint64(c.session) != session || !c.conn.s.mustAnswer() || !leader.mustAnswer() {
 			continue
 		}
 		if ago := w.sched.now - c.keptAlive.sent; ago < c.timeoutUs() && c.keptAlive.sent > w.faultFreeSince {
@@ -130,10 +130,10 @@ func (w *World) expiresInTime(leader *server, session uint64) {
 	}
 }
 
-// silentSessions checks that a leader which has been undisturbed for long enough has expired the sessions of silent clients.
-func (k *checker) silentSessions() {
-	w := k.w
-	if w.healedAt == 0 || w.steady || w.clientsIdle { // the record that ends a session may have to wait
+// checkSilentSessionsExpire checks that a leader which has been undisturbed for long enough has expired the sessions of silent clients.
+func (ch *checker) checkSilentSessionsExpire() {
+	w := ch.w
+	if w.healedAt == 0 || w.mustStayConnected || w.clientsIdle { // the record that ends a session may have to wait
 		return
 	}
 	allowance := int64(1_500_000)
@@ -145,7 +145,7 @@ func (k *checker) silentSessions() {
 			return
 		}
 		for session := range s.state.Current().Tree.SessionsAfter(0) {
-			silence := w.sched.now - max(k.heardAt[session.ID], s.leadsSince, w.healedAt)
+			silence := w.sched.now - max(ch.reportedAt[session.ID], s.leadsSince, w.healedAt)
 			if float64(silence-allowance) > 1.06*1000*float64(session.TimeoutMs) {
 				w.fail("leader %d keeps session %x, which has been silent for %.3f s (silent-sessions-expire)",
 					s.id, session.ID, float64(silence)/1e6)
@@ -154,11 +154,11 @@ func (k *checker) silentSessions() {
 	})
 }
 
-// attachIsAwaited checks a transaction that a leader proposes. It must not continue the session of a client that had left before
+// checkAttach checks a transaction that a leader proposes. It must not continue the session of a client that had left before
 // its server read the request.
-func (k *checker) attachIsAwaited(txn *tree.Transaction) {
-	if txn.Op == tree.OpAttachSession && k.abandoned[request{txn.Origin, tree.RequestConnection(txn.Request)}] {
-		k.w.fail("server %d attaches session %x to a connection that its client had given up (no-attach-for-a-client-that-left)",
+func (ch *checker) checkAttach(txn *tree.Transaction) {
+	if txn.Op == tree.OpAttachSession && ch.abandoned[request{txn.Origin, tree.RequestConnection(txn.Request)}] {
+		ch.w.fail("server %d attaches session %x to a connection that its client had given up (no-attach-for-a-client-that-left)",
 			txn.Origin, txn.Session)
 	}
 }

@@ -19,7 +19,7 @@ func Shrink(seed uint64, o Options, report func(runs int, o Options)) (Options, 
 		}
 	}
 	if s.best.Seconds == 0 {
-		s.best.Seconds = float64(s.world(seed, o).params.us) / 1e6
+		s.best.Seconds = float64(s.world(seed, o).params.faultyUs) / 1e6
 	}
 	if shorter := first.FailedAt; shorter < s.best.Seconds {
 		s.try(func(o *Options) { o.Seconds = shorter + 0.001 })

@@ -132,11 +132,11 @@ func TestSeedsThatFailed(t *testing.T) {
 // leads, and writes continue.
 func TestFullDisks(t *testing.T) {
 	w := newWorld(1, Options{Clients: 3})
-	w.params.servers, w.params.spares, w.params.moves, w.params.edits, w.params.counterLimit = 3, 0, false, false, 1<<31
+	w.params.servers, w.params.spares, w.params.migrates, w.params.editsTables, w.params.counterLimit = 3, 0, false, false, 1<<31
 	w.build()
 	count := func() (answered, elections int) {
 		for _, c := range w.clients {
-			answered += c.done
+			answered += c.answeredCalls
 		}
 		for _, s := range w.servers {
 			elections += int(s.engine.Counters.Elections.Load())

@@ -2,9 +2,9 @@ package sim
 
 import "math/rand/v2"
 
-// A pause stops a whole process, but a goroutine can also stand still while the others run: it waits for a lock, a disk or a page.
+// A pause stops a whole process, but a goroutine can also stall while the others run: it waits for a lock, a disk or a page.
 
-// stalls are the workers of one server that stand still.
+// stalls are the workers of one server that are stalled.
 type stalls struct {
 	until map[string]int64 // by the name of the worker
 	steps []func()         // that continue when a stall ends
@@ -25,10 +25,10 @@ func (w *World) stallWorker(s *server, r *rand.Rand) {
 		return
 	}
 	if len(s.sockets) > 0 && s.up {
-		k := s.sockets[r.IntN(len(s.sockets))]
-		w.trace("the connection of client %d to server %d stalls", k.c.n, s.id)
-		k.task.stalledUntil = w.sched.now + us
-		k.stallEnds = k.task.stalledUntil
+		sock := s.sockets[r.IntN(len(s.sockets))]
+		w.trace("the connection of client %d to server %d stalls", sock.c.n, s.id)
+		sock.task.stalledUntil = w.sched.now + us
+		sock.stallEnds = sock.task.stalledUntil
 		w.sched.after(us, s.continueSteps)
 	}
 }
@@ -37,9 +37,9 @@ func (w *World) stallWorker(s *server, r *rand.Rand) {
 // waited, and to notice that the report is not confirmed.
 const stallGraceUs = 500_000
 
-// excusedByStall reports whether the connection's worker stands still at this time, or did a moment before.
-func (k *socket) excusedByStall(at int64) bool {
-	return k.stallEnds != 0 && at <= k.stallEnds+stallGraceUs
+// excusedByStall reports whether the connection's worker is stalled at this time, or was a moment before.
+func (sock *socket) excusedByStall(at int64) bool {
+	return sock.stallEnds != 0 && at <= sock.stallEnds+stallGraceUs
 }
 
 // stallLoop stops the event loop of the leader or of another server, while its connections go on.
@@ -62,9 +62,9 @@ func (s *server) stall(name string, us int64) {
 // endStalls lets all workers of the server run again.
 func (s *server) endStalls() {
 	clear(s.stalls.until)
-	for _, k := range s.sockets {
-		k.task.stalledUntil = 0
-		k.stallEnds = min(k.stallEnds, s.w.sched.now)
+	for _, sock := range s.sockets {
+		sock.task.stalledUntil = 0
+		sock.stallEnds = min(sock.stallEnds, s.w.sched.now)
 	}
 	s.continueSteps()
 }
@@ -81,7 +81,7 @@ func (s *server) continueSteps() {
 	}
 }
 
-// isStalled reports whether the process, or a worker of one of these names, stands still.
+// isStalled reports whether the process, or a worker of one of these names, is stalled.
 func (s *server) isStalled(names ...string) bool {
 	for _, name := range names {
 		if s.stalls.until[name] > s.w.sched.now {

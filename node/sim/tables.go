@@ -28,13 +28,13 @@ func (t table) row(id zxid.ServerID) *zab.Member { return (&zab.Configuration{Me
 // tableOf returns the table of these servers, with their usual addresses.
 func (w *World) tableOf(servers []*server) (t table) {
 	for _, s := range servers {
-		t = append(t, zab.Member{ID: s.id, Voter: true, Vote: w.vote(s.id), Address: s.home().String()})
+		t = append(t, zab.Member{ID: s.id, Voter: true, Vote: w.vote(s.id), Address: s.defaultRow().String()})
 	}
 	return t
 }
 
-// home is the server's line in the list of members, unless it has moved.
-func (s *server) home() *wire.EnsembleServer {
+// defaultRow is the server's line in the list of members, unless it has moved.
+func (s *server) defaultRow() *wire.EnsembleServer {
 	host := fmt.Sprintf("s%d", s.id)
 	if s.outsider != 0 {
 		host = fmt.Sprint(outsiderHost, s.outsider)
@@ -49,14 +49,14 @@ func (s *server) row() *wire.EnsembleServer {
 			return &at
 		}
 	}
-	return s.home()
+	return s.defaultRow()
 }
 
-// place returns a row of a table as package node passes it to the engine.
-func (w *World) place(m zab.Member) engine.Member {
+// engineMember returns a row of a table as package node passes it to the engine.
+func (w *World) engineMember(m zab.Member) engine.Member {
 	at, err := wire.ParseEnsembleServer(m.Line())
 	if err != nil {
-		at = *w.servers[m.ID-1].home()
+		at = *w.servers[m.ID-1].defaultRow()
 	}
 	return engine.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, ServerAddress: at.ElectionAddress(),
 		LeaderAddress: at.QuorumAddress(), Row: m.Address}
@@ -80,17 +80,17 @@ func (w *World) editedTable(cfg *zab.Configuration, r *rand.Rand) (t table) {
 		if m == nil && r.IntN(2) == 0 || m != nil && len(cfg.Members) > 1 && r.IntN(6) == 0 {
 			continue
 		}
-		at := s.home()
+		line := s.defaultRow()
 		if m != nil && m.Address != "" {
-			*at, _ = wire.ParseEnsembleServer(m.Line())
+			*line, _ = wire.ParseEnsembleServer(m.Line())
 		}
 		if r.IntN(8) == 0 {
-			at.Host = fmt.Sprintf("s%d-%d", s.id, r.IntN(100))
+			line.Host = fmt.Sprintf("s%d-%d", s.id, r.IntN(100))
 		}
 		if r.IntN(8) == 0 {
-			at.Observer = !at.Observer
+			line.Observer = !line.Observer
 		}
-		t = append(t, zab.Member{ID: s.id, Voter: !at.Observer, Vote: w.vote(s.id), Address: at.String()})
+		t = append(t, zab.Member{ID: s.id, Voter: !line.Observer, Vote: w.vote(s.id), Address: line.String()})
 	}
 	if len((&zab.Configuration{Members: t}).Voters()) == 0 {
 		return w.tableOf(w.servers)
@@ -143,9 +143,9 @@ func (w *World) restartWith(s *server, t table, r *rand.Rand) {
 	}
 }
 
-// rewriteTable updates the file with the node table as package serve does with a dynamicConfigFile.
+// rewriteTable updates the file with the node table as package server does with a dynamicConfigFile.
 func (s *server) rewriteTable() {
-	if !s.w.params.rewrites || !s.up || s.tableHash() == 0 || len(s.table) == 1 || s.core().TableRequest() != nil {
+	if !s.w.params.rewritesTables || !s.up || s.tableHash() == 0 || len(s.table) == 1 || s.core().TableRequest() != nil {
 		return
 	}
 	cfg := s.core().Configuration()
@@ -204,21 +204,21 @@ func sameMembers(a, b []zab.Member) bool {
 	})
 }
 
-// changesMembers checks a configuration that a leader has just ordered. Only operators change members, and tables with
+// checkMemberChange checks a configuration that a leader has just ordered. Only operators change members, and tables with
 // which a quorum was started (rules quorum-of-tables, tables-ask-once).
-func (k *checker) changesMembers(s *server, r record.Record) {
+func (ch *checker) checkMemberChange(s *server, r record.Record) {
 	next, err := zab.DecodeConfiguration(r.Body())
-	force := s.core().InForce()
-	if err != nil || len(force) != 2 || next.Origin != 0 && next.Table == force[0].Table {
+	inForce := s.core().InForce()
+	if err != nil || len(inForce) != 2 || next.Origin != 0 && next.Table == inForce[0].Table {
 		return
 	}
-	prev := force[0]
+	prev := inForce[0]
 	switch {
 	case next.Table != prev.Table:
-		if !isQuorum(prev, func(m *zab.Member) bool { return k.runsWith(s, m, next.Table) }) {
-			k.w.fail("leader %d follows a table with which no quorum was started (quorum-of-tables)", s.id)
+		if !isQuorum(prev, func(m *zab.Member) bool { return ch.runsWith(s, m, next.Table) }) {
+			ch.w.fail("leader %d follows a table with which no quorum was started (quorum-of-tables)", s.id)
 		}
 	case !sameMembers(prev.Members, next.Members) && cmp.Or(prev.Members[0].Address, "none") != "none":
-		k.w.fail("leader %d changes the members, although no one has asked for it (tables-ask-once)", s.id)
+		ch.w.fail("leader %d changes the members, although no one has asked for it (tables-ask-once)", s.id)
 	}
 }

@@ -16,11 +16,11 @@ import (
 // transport connects a server to the others. It replaces package peer and follows the same rules for
 // which servers to accept.
 type transport struct {
-	s     *server
-	peers []peer.Peer
-	hears map[zxid.ServerID]greetedPeer // the servers that are connected to this one's server_port
-	dials map[zxid.ServerID]bool
-	tries map[zxid.ServerID]int // failed connections, which choose the next of a server's addresses
+	s         *server
+	peers     []peer.Peer
+	connected map[zxid.ServerID]greetedPeer // the servers that are connected to this one's server_port
+	dials     map[zxid.ServerID]bool
+	tries     map[zxid.ServerID]int // failed connections, which choose the next of a server's addresses
 }
 
 var errBroken = errors.New("the connection broke")
@@ -29,7 +29,7 @@ func (t *transport) Peers() []peer.Peer { return t.peers }
 
 func (t *transport) SetPeers(peers []peer.Peer) {
 	for _, p := range peers {
-		if !slices.Equal(t.places(p.ID), p.Places) {
+		if !slices.Equal(t.addresses(p.ID), p.Places) {
 			delete(t.tries, p.ID)
 		}
 	}
@@ -37,11 +37,11 @@ func (t *transport) SetPeers(peers []peer.Peer) {
 }
 
 func (t *transport) Hears(id zxid.ServerID) bool {
-	_, ok := t.hears[id]
+	_, ok := t.connected[id]
 	return ok
 }
 
-func (t *transport) places(id zxid.ServerID) []peer.Place {
+func (t *transport) addresses(id zxid.ServerID) []peer.Place {
 	for _, p := range t.peers {
 		if p.ID == id {
 			return p.Places
@@ -50,15 +50,15 @@ func (t *transport) places(id zxid.ServerID) []peer.Place {
 	return nil
 }
 
-func (t *transport) knows(id zxid.ServerID) bool { return len(t.places(id)) > 0 }
+func (t *transport) knows(id zxid.ServerID) bool { return len(t.addresses(id)) > 0 }
 
 // route returns the address that this server dials for another one, and the machine there; nil for none.
 func (t *transport) route(id zxid.ServerID) (string, *server) {
-	places := t.places(id)
-	if len(places) == 0 {
+	addresses := t.addresses(id)
+	if len(addresses) == 0 {
 		return "", nil
 	}
-	address := places[t.tries[id]%len(places)].ServerAddress
+	address := addresses[t.tries[id]%len(addresses)].ServerAddress
 	return address, t.s.machineAt(id, address)
 }
 
@@ -77,20 +77,20 @@ type greetedPeer struct {
 	machine     *server
 	run         uint64
 	incarnation zab.Incarnation
-	address     string // that it has dialled
+	address     string // the address that it has dialled
 }
 
-// visit is how another server connects to this one.
-type visit int
+// connectionKind says which of two servers has connected to the other, and on which port.
+type connectionKind int
 
 const (
-	dialled visit = iota // this server connected to the other one
-	calls                // the other one connected to server_port
-	follows              // the other one connected to leader_port
+	dialled      connectionKind = iota // this server connected to the other one
+	onServerPort                       // the other one connected to server_port
+	onLeaderPort                       // the other one connected to leader_port
 )
 
 // hello returns how a server introduces itself.
-func hello(o *server, how visit) peer.Hello {
+func hello(o *server, how connectionKind) peer.Hello {
 	votesAsOf := o.engine.VotesAsOf()
 	if t := o.w.network.twins; t != nil && t.former == o && t.oldRelease {
 		votesAsOf = 0
@@ -99,46 +99,46 @@ func hello(o *server, how visit) peer.Hello {
 		TableHash: o.tableHash(),
 		Progress:  o.engine.Progress(),
 		Boot:      roster.RunNumber(o.disk.Boot(), 0),
-		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == follows, Proof: string(o.proof())}
+		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == onLeaderPort, Proof: string(o.proof())}
 }
 
 // handshake lets two engines accept or refuse each other, as package peer does. address is that of a server_port, or empty.
-func (t *transport) handshake(caller *server, how visit, present zab.Incarnation, address string) bool {
+func (t *transport) handshake(caller *server, how connectionKind, present zab.Incarnation, address string) bool {
 	call, answer := hello(caller, how), hello(t.s, dialled)
 	call.Present, answer.ServerAddress = present, address
-	answer.Present = caller.transport.hears[t.s.id].incarnation
-	if answer.Refused = t.greets(caller, call); answer.Refused != nil {
+	answer.Present = caller.transport.connected[t.s.id].incarnation
+	if answer.Refused = t.greet(caller, call); answer.Refused != nil {
 		caller.engine.PeerHello(answer)
 		return false
 	}
-	return caller.transport.greets(t.s, answer) == nil
+	return caller.transport.greet(t.s, answer) == nil
 }
 
-func (t *transport) greets(o *server, h peer.Hello) error {
+func (t *transport) greet(o *server, h peer.Hello) error {
 	_, h.Refused = t.s.engine.Greet(&h)
 	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
-		delete(o.transport.hears, t.s.id) // this server must repeat its handshake with that one
+		delete(o.transport.connected, t.s.id) // this server must repeat its handshake with that one
 	}
 	t.s.engine.PeerHello(h)
 	return h.Refused
 }
 
-// hearsFrom reports whether messages from another server are accepted. If there was no handshake yet,
+// acceptsFrom reports whether messages from another server are accepted. If there was no handshake yet,
 // it does one.
-func (t *transport) hearsFrom(from *server, address string) bool {
-	have, now := t.hears[from.id], greetedPeer{from, from.run, zab.Incarnation(from.identity()), address}
+func (t *transport) acceptsFrom(from *server, address string) bool {
+	have, now := t.connected[from.id], greetedPeer{from, from.run, zab.Incarnation(from.identity()), address}
 	if have == now {
 		return true
 	}
-	if !t.handshake(from, calls, have.incarnation, address) {
+	if !t.handshake(from, onServerPort, have.incarnation, address) {
 		from.transport.tryNext(t.s.id, address)
 		return false
 	}
-	if t.hears == nil {
-		t.hears = make(map[zxid.ServerID]greetedPeer)
+	if t.connected == nil {
+		t.connected = make(map[zxid.ServerID]greetedPeer)
 	}
-	t.hears[from.id] = now
-	if dials, reached := t.route(from.id); reached != nil && reached != from { // it talks to the machine that it hears
+	t.connected[from.id] = now
+	if dials, reached := t.route(from.id); reached != nil && reached != from { // it sends to the machine from which it receives
 		reached.transport.forget(t.s)
 		t.tryNext(from.id, dials)
 	}
@@ -147,39 +147,39 @@ func (t *transport) hearsFrom(from *server, address string) bool {
 
 // forget ends the connection from a machine to this one's server_port. t is nil if this one has never started.
 func (t *transport) forget(from *server) {
-	if t != nil && t.hears[from.id].machine == from {
-		delete(t.hears, from.id)
+	if t != nil && t.connected[from.id].machine == from {
+		delete(t.connected, from.id)
 	}
 }
 
 func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	s, n, m := t.s, t.s.w.network, *sent
 	silent := n.dead[electionPort] // the oracle replaces the election, but servers still greet each other
-	if !t.knows(to) || n.cut[electionPort][direction{s.id, to}] || n.w.net.IntN(100) < n.lossPct {
+	if !t.knows(to) || n.cut[electionPort][direction{s.id, to}] || n.w.netRand.IntN(100) < n.lossPct {
 		return
 	}
-	address, p := t.route(to)
-	if p == nil {
+	address, target := t.route(to)
+	if target == nil {
 		t.tryNext(to, address)
 		return
 	}
-	if !p.up {
+	if !target.up {
 		t.tryNext(to, address)
 		if !n.isCut(electionPort, to, s.id) {
-			s.later(n.delay(s, p)+n.w.conditions.oneWayUs[direction{to, s.id}], func() { s.engine.Refused(to) })
+			s.later(n.delay(s, target)+n.w.conditions.oneWayUs[direction{to, s.id}], func() { s.engine.Refused(to) })
 		}
 		return
 	}
 	copies := 1
-	if n.w.net.IntN(100) < n.lossPct {
+	if n.w.netRand.IntN(100) < n.lossPct {
 		copies = 2
 	}
 	run := s.run
 	for range copies {
-		p.later(n.delay(s, p), func() {
-			if s.up && s.run == run && !n.twins.areSeparated(s, p) && p.transport.hearsFrom(s, address) && !silent {
-				p.hearsProgress(s, m.Last)
-				p.engine.ElectionMessage(&m)
+		target.later(n.delay(s, target), func() {
+			if s.up && s.run == run && !n.twins.areSeparated(s, target) && target.transport.acceptsFrom(s, address) && !silent {
+				target.noteProgress(s, m.Last)
+				target.engine.ElectionMessage(&m)
 			}
 		})
 	}
@@ -198,7 +198,7 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 				continue
 			}
 		}
-		n.deliver(t.s, id, n.orderOf(&m), weight(&m), func(to *server, l *simLink) {
+		n.deliver(t.s, id, n.orderOf(&m), simulatedSize(&m), func(to *server, l *simLink) {
 			n.w.check.noteSessionReport(&m)
 			if m.Kind == zab.Acknowledge || m.Kind == zab.AckEpoch { // both say how far the log is durable
 				l.acknowledged(to, m.Zxid)
@@ -217,15 +217,15 @@ func (t *transport) Dial(to zxid.ServerID) {
 		t.dials = make(map[zxid.ServerID]bool)
 	}
 	t.dials[to] = true
-	_, p := t.route(to)
-	if p == nil {
+	_, target := t.route(to)
+	if target == nil {
 		s.later(1_000, func() {
 			delete(t.dials, to)
 			s.engine.DialFailed(to, false)
 		})
 		return
 	}
-	took := n.delay(s, p) + n.delay(p, s)
+	took := n.delay(s, target) + n.delay(target, s)
 	cut := n.isCut(leaderPort, s.id, to) || n.isCut(leaderPort, to, s.id)
 	if cut {
 		took = 1_000_000
@@ -233,16 +233,16 @@ func (t *transport) Dial(to zxid.ServerID) {
 	s.later(took, func() {
 		delete(t.dials, to)
 		switch {
-		case cut || !t.knows(to) || n.twins.areSeparated(s, p):
+		case cut || !t.knows(to) || n.twins.areSeparated(s, target):
 			s.engine.DialFailed(to, false)
-		case !p.up:
+		case !target.up:
 			s.engine.DialFailed(to, true)
-		case p.paused() || !p.transport.handshake(s, follows, n.accepted(s, p), ""):
+		case target.paused() || !target.transport.handshake(s, onLeaderPort, n.accepted(s, target), ""):
 			s.engine.DialFailed(to, false)
 		default:
 			t.dials[to] = true // until the answer to its hello arrives
 			s.later(2*n.w.conditions.oneWayUs[direction{s.id, to}], func() { delete(t.dials, to) })
-			n.connect(s, p)
+			n.connect(s, target)
 		}
 	})
 }
@@ -297,10 +297,10 @@ func (s *server) takeSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
 // accepted returns the data directory with the number of a that is connected to b's leader_port, or else to its server_port; zero
 // for none.
 func (n *network) accepted(a, b *server) zab.Incarnation {
-	inc := b.transport.hears[a.id].incarnation
+	inc := b.transport.connected[a.id].incarnation
 	for _, id := range n.order {
 		if l := n.links[id]; l != nil && l.a.id == a.id && l.b == b && l.bRun == b.run {
-			inc = l.incarnation
+			inc = l.aIncarnation
 		}
 	}
 	return inc
@@ -310,7 +310,7 @@ func (n *network) accepted(a, b *server) zab.Incarnation {
 func (n *network) connect(a, b *server) {
 	n.w.check.checkFollow(a, b)
 	n.nextLink++
-	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, incarnation: zab.Incarnation(a.identity()),
+	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, aIncarnation: zab.Incarnation(a.identity()),
 		bIncarnation: zab.Incarnation(b.identity())}
 	n.links[l.id] = l
 	n.order = append(n.order, l.id)
@@ -324,6 +324,6 @@ func (n *network) open(l *simLink, s *server) {
 	introduced := introduction{link: l, from: s, run: s.run, tables: s.tables()}
 	n.deliver(s, l.id, opening, 0, func(to *server, _ *simLink) {
 		n.w.check.introduced(to, introduced)
-		to.engine.LinkUp(l.id, s.id, l.directoryOpposite(to))
+		to.engine.LinkUp(l.id, s.id, l.peerIncarnation(to))
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// Among random faults, hardly anything can be demanded of a server's answers. So at the end of a run, the healed cluster must endure
-// one trial, in which a single thing goes wrong and everything else must work (docs/develop/guarantees.md).
+// During random faults, hardly anything can be required of a server's answers. So at the end of a run, the healed cluster
+// must pass one trial, in which a single thing goes wrong and everything else must work (docs/develop/guarantees.md).
 
 // runTrial chooses a trial and runs it.
 func (w *World) runTrial(p *probe, r *rand.Rand) {
@@ -20,7 +20,7 @@ func (w *World) runTrial(p *probe, r *rand.Rand) {
 	w.run(500_000) // clients return to a server that was stopped
 	trials := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood, w.nearlyTimeOut}
 	w.atLeader(func(leader *server) { trials[r.IntN(len(trials))](leader, p, r) })
-	w.faultFree, w.steady, w.clientsIdle = false, false, false
+	w.faultFree, w.mustStayConnected, w.clientsIdle = false, false, false
 	w.heal()
 	w.healedAt = w.sched.now
 	if w.err == nil {
@@ -28,7 +28,7 @@ func (w *World) runTrial(p *probe, r *rand.Rand) {
 	}
 }
 
-// failoverUsMax is how long writes may wait when the leader is lost without a word. The followers wait for up to 0.85 s.
+// failoverUsMax is how long writes may wait when the leader is lost without warning. The followers wait for up to 0.85 s.
 const failoverUsMax = 1_500_000
 
 // loseLeader kills, isolates, freezes or stalls the leader. The clients of the other servers must not notice, and writes must go on.
@@ -42,7 +42,7 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 		return
 	}
 	if p.c.conn != nil && !slices.Contains(p.c.candidates, p.c.conn.s) {
-		p.c.leave()
+		p.c.disconnect()
 	}
 	w.awaitWrite(p, 2*failoverUsMax)
 
@@ -83,7 +83,7 @@ func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
 	for _, s := range w.servers {
 		s.frozen = s != leader
 	}
-	w.steady = true
+	w.mustStayConnected = true
 	w.run(3_500_000)
 }
 
@@ -109,19 +109,19 @@ func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
 func (w *World) nearlyTimeOut(_ *server, _ *probe, r *rand.Rand) {
 	w.trace("clients doze")
 	w.faultFree, w.faultFreeSince = true, w.sched.now
-	var dozing []*client
+	var silent []*client
 	for range 8 {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 		c.user, c.candidates, c.pingsManually = lateUser{c}, w.servers, true
 		c.timeoutMs = minSessionMs + r.Int32N(250)
-		dozing = append(dozing, c)
+		silent = append(silent, c)
 		w.others = append(w.others, c)
 	}
 	w.run(5_500_000)
-	for _, c := range dozing {
+	for _, c := range silent {
 		c.stopped = true
 		if c.conn != nil {
-			c.leave()
+			c.disconnect()
 		}
 	}
 }
@@ -132,13 +132,13 @@ type lateUser struct{ c *client }
 // lateMarginUs is enough for a request and its report to arrive.
 const lateMarginUs = 60_000
 
-func (d lateUser) begin() {
-	c := d.c
-	k := c.conn
+func (u lateUser) begin() {
+	c := u.c
+	sock := c.conn
 	c.create(fmt.Sprintf("/dozer-%d", c.n), wire.FlagEphemeral, &call{kind: "ephemeral"}) // which makes a local session global
 	var wake func()
 	wake = func() {
-		if c.conn == k {
+		if c.conn == sock {
 			c.send(&call{xid: wire.XidPing, kind: "ping"}, wire.OpPing, nil)
 			c.w.sched.after(c.timeoutUs()-lateMarginUs, wake)
 		}
@@ -165,7 +165,7 @@ func (w *World) startProbe(healthy []*server) *probe {
 func (p *probe) begin() {}
 
 func (p *probe) next() {
-	for c := p.c; c.welcomed && len(c.calls) < p.inFlight; {
+	for c := p.c; c.hasSession && len(c.calls) < p.inFlight; {
 		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", answer: p.written})
 	}
 }

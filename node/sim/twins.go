@@ -25,7 +25,7 @@ type twins struct {
 // view is what one server sees of the twins.
 type view struct {
 	dialsFormer bool // its dials reach the former machine
-	hearsBoth   bool // the other one can still connect to it
+	acceptsBoth bool // the twin that it does not dial can still connect to it
 }
 
 // newMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own directory.
@@ -68,7 +68,7 @@ func (w *World) retireFormer() {
 	t.former.gone = true
 	t.former.stop()
 	w.network.crashed(t.former)
-	w.check.lost(t.former)
+	w.check.archiveLog(t.former)
 	w.network.twins = nil
 }
 
@@ -83,8 +83,9 @@ func (t *twins) keepRerouting() {
 	w.sched.after(t.r.Int64N(2_000_000), t.keepRerouting)
 }
 
-// notice aims at the moments in which a vote moves or a twin tries to lead: often the address then leads to the other one.
-func (t *twins) notice(s *server, e *zab.Event) {
+// maybeReroute targets the moments in which a vote moves or a twin tries to lead: it often makes the address lead to the
+// other twin then.
+func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	if t == nil || t.views == nil {
 		return
 	}
@@ -118,7 +119,7 @@ func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
 		if o.id == chosen.id {
 			continue
 		}
-		t.views[o.id] = view{dialsFormer: chosen == t.former, hearsBoth: t.r.IntN(4) == 0}
+		t.views[o.id] = view{dialsFormer: chosen == t.former, acceptsBoth: t.r.IntN(4) == 0}
 		for _, twin := range []*server{t.former, t.replacement} {
 			if t.areSeparated(o, twin) {
 				w.network.disconnect(o, twin)
@@ -139,7 +140,7 @@ func (t *twins) areSeparated(a, b *server) bool {
 		a, b = b, a
 	}
 	v := t.views[a.id]
-	if b.id != t.former.id || b.outsider != 0 || v.hearsBoth {
+	if b.id != t.former.id || b.outsider != 0 || v.acceptsBoth {
 		return false
 	}
 	return v.dialsFormer != (b == t.former)

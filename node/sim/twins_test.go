@@ -10,9 +10,9 @@ import (
 func threeServers(seed uint64) *World {
 	w := newWorld(seed, Options{Clients: 1})
 	w.params.servers, w.params.spares, w.params.oldServers = 3, 0, 0
-	w.params.moves, w.params.edits, w.params.rewrites = false, false, false
+	w.params.migrates, w.params.editsTables, w.params.rewritesTables = false, false, false
 	w.build()
-	w.awaitServing(w.servers, w.split(8))
+	w.awaitServing(w.servers, w.randomStream(8))
 	return w
 }
 
@@ -21,7 +21,7 @@ func TestLostMachineReturns(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(8) {
 		w := threeServers(seed)
-		w.replaceMachine(w.split(54))
+		w.replaceMachine(w.randomStream(54))
 		report(t, Result{Err: w.err, Trace: w.lines})
 	}
 }
@@ -42,7 +42,7 @@ func TestFormerDirectoryGetsItsVoteBack(t *testing.T) {
 		w.network.crashed(s)
 	}
 	end(original)
-	both := w.newMachine(original, w.split(55))
+	both := w.newMachine(original, w.randomStream(55))
 	both.replacement.start()
 	w.await(t, "the empty directory gets the vote", servesWithVote(both.replacement))
 

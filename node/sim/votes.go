@@ -11,7 +11,7 @@ func (w *World) vote(id zxid.ServerID) quorum.Vote {
 	if w.seed%7 != 3 {
 		return quorum.Vote{}
 	}
-	r := w.split(1<<40 | uint64(id))
+	r := w.randomStream(1<<40 | uint64(id))
 	return quorum.Vote{Weight: uint16(1 + r.IntN(3)), Group: uint16(1 + (id-1)%3)}
 }
 

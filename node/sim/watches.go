@@ -19,14 +19,14 @@ type watch struct {
 	since    zxid.Zxid // of the reply to the read that set it
 }
 
-// watched is what a watch is about.
-type watched struct {
+// watchTarget is what a watch observes.
+type watchTarget struct {
 	path     string
 	children bool
 }
 
 // changes lists the records that have changed the data or the children of each znode, in order.
-type changes map[watched][]zxid.Zxid
+type changes map[watchTarget][]zxid.Zxid
 
 // note records a successful transaction that a server has applied as record z.
 func (c changes) note(z zxid.Zxid, txn *tree.Transaction) {
@@ -34,23 +34,23 @@ func (c changes) note(z zxid.Zxid, txn *tree.Transaction) {
 		path := string(step.Path)
 		switch step.Op {
 		case wire.OpSetData:
-			c.add(watched{path: path}, z)
+			c.add(watchTarget{path: path}, z)
 		case wire.OpCreate, wire.OpDelete:
-			c.add(watched{path: wire.Parent(path), children: true}, z)
+			c.add(watchTarget{path: wire.Parent(path), children: true}, z)
 		default:
 		}
 	}
 }
 
-func (c changes) add(what watched, z zxid.Zxid) {
-	if i, known := slices.BinarySearch(c[what], z); !known {
+func (c changes) add(what watchTarget, z zxid.Zxid) {
+	if i, found := slices.BinarySearch(c[what], z); !found {
 		c[what] = slices.Insert(c[what], i, z)
 	}
 }
 
 // firstTrigger returns the first change that fires a watch, or 0 if there is none yet.
 func (c changes) firstTrigger(w watch) zxid.Zxid {
-	list := c[watched{w.path, w.children}]
+	list := c[watchTarget{w.path, w.children}]
 	i, _ := slices.BinarySearch(list, w.since+1)
 	if i == len(list) {
 		return 0
@@ -100,14 +100,14 @@ func (c *client) renewWatches() {
 		}
 		c.send(&call{kind: renewal, answer: c.expect()}, wire.OpSetWatches, packet.Append(nil))
 	}
-	if c.follows.set {
+	if c.counterWatch.set {
 		packet := wire.SetWatches{RelativeZxid: seen, Persistent: wire.NewStrings("/shared")}
 		c.send(&call{kind: renewal, answer: c.expect()}, wire.OpSetWatches2, packet.AppendPersistent(nil))
 	}
 }
 
-// hasEventsThrough checks the zxid of the reply to q against the watches that have not fired.
-func (c *client) hasEventsThrough(z zxid.Zxid, q *call) {
+// checkEventsThrough checks the zxid of the reply to q against the watches that have not fired.
+func (c *client) checkEventsThrough(z zxid.Zxid, q *call) {
 	for _, w := range c.watches {
 		if change := c.w.changes.firstTrigger(w); change != 0 && change <= z {
 			c.w.fail("client %d gets the reply to a %s as of %s, but has no event for the change of %s in %s (events-before-zxids)",
@@ -120,8 +120,8 @@ func (c *client) event(r *wire.Reader) {
 	var ev wire.WatcherEvent
 	ev.Decode(r)
 	path := string(ev.Path)
-	if c.follows.set && path == "/shared" {
-		c.follows.version++
+	if c.counterWatch.set && path == "/shared" {
+		c.counterWatch.version++
 		return
 	}
 	i := c.findWatch(path)

@@ -14,48 +14,48 @@ import (
 
 // World is one simulated cluster.
 type World struct {
-	seed     uint64
-	mode     Mode
-	params   parameters
-	planned  []Fault
-	sched    schedule
-	network  *network
-	servers  []*server
-	clients  []*client
-	others   []*client // that do not check their answers
-	holder   *client   // the one of those with the shortest session; may be nil
-	tables   []table   // that operators have made
-	migrator *migrator // nil unless the run begins with a migration
-	check    *checker
-	changes  changes
-	live     liveEvents
-	pauses   pauses
-	err      error
-	lines    []string
-	hash     uint64
+	seed          uint64
+	mode          Mode
+	params        parameters
+	planned       []Fault
+	sched         schedule
+	network       *network
+	servers       []*server
+	clients       []*client
+	others        []*client // clients with other users, which do not use clientModel
+	sessionHolder *client   // the one of those that only holds a short session; may be nil
+	tables        []table   // the node tables that operators have written
+	migrator      *migrator // nil unless the run begins with a migration
+	check         *checker
+	changes       changes
+	live          liveEvents
+	pauses        pauses
+	err           error
+	lines         []string
+	hash          uint64
 
 	outsiders        []*server // of another cluster
 	outsidersStarted int
 
 	conditions conditions
-	proofs     map[signed][]byte
+	proofs     map[proofKey][]byte
 
 	// One random stream for each purpose, so that a change in one does not shift the others.
-	net, disks, proc, cli, steps *rand.Rand
+	netRand, diskRand, operatorRand, clientRand, stepRand *rand.Rand
 
 	reconfiguresUntil int64  // a request for other members may be on its way to the logs until then
 	lostAddress       string // the server_port of a machine that was replaced, where nothing answers any more
 
-	faulty         bool  // faults may happen now
-	faultFree      bool  // everything has healed, so no request may fail any more
-	faultFreeSince int64 // a request that was held through earlier faults gets its time from then on
-	steady         bool  // requests may wait, but no server may close a connection
-	clientsIdle    bool  // the clients that check their answers send only pings
-	healedAt       int64 // when the faults, or the last trial, ended; 0 before that
-	events         int
-	crashed        int
-	faults         map[string]int
-	slowness       []int64 // additional delay of each server's steps in µs, in Priority mode
+	faulty            bool  // faults may happen now
+	faultFree         bool  // everything has healed, so no request may fail any more
+	faultFreeSince    int64 // a request that was held through earlier faults gets its time from then on
+	mustStayConnected bool  // requests may wait, but no server may close a connection
+	clientsIdle       bool  // the clients that check their answers send only pings
+	healedAt          int64 // when the faults, or the last trial, ended; 0 before that
+	events            int
+	crashed           int
+	faults            map[string]int
+	slowness          []int64 // additional delay of each server's steps in µs, in Priority mode
 }
 
 // Result is the result of a run.
@@ -75,20 +75,22 @@ type Result struct {
 	Installed   int // snapshots received
 	Clients     int
 	Faults      map[string]int
-	Reach       deviation.Tally // how often leaders met the rare situations of the protocol
+	Reach       deviation.Tally // how often leaders were in each rare situation of the protocol
 
 	pauses pauses
 }
 
-func (w *World) split(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.seed, stream)) }
+// randomStream returns the random generator with this number for the run's seed.
+func (w *World) randomStream(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.seed, stream)) }
 
 // newWorld returns a cluster that does not exist yet.
 func newWorld(seed uint64, o Options) *World {
-	w := &World{seed: seed, mode: o.Mode, faults: make(map[string]int), proofs: make(map[signed][]byte), changes: changes{}}
+	w := &World{seed: seed, mode: o.Mode, faults: make(map[string]int), proofs: make(map[proofKey][]byte), changes: changes{}}
 	if w.mode == "" {
 		w.mode = Safety
 	}
-	w.net, w.disks, w.proc, w.cli, w.steps = w.split(1), w.split(2), w.split(6), w.split(4), w.split(9)
+	w.netRand, w.diskRand, w.operatorRand, w.clientRand, w.stepRand = w.randomStream(1), w.randomStream(2), w.randomStream(6),
+		w.randomStream(4), w.randomStream(9)
 	w.params = w.randomParameters(o)
 	return w
 }
@@ -98,7 +100,7 @@ func Run(seed uint64, o Options) Result {
 	w := newWorld(seed, o)
 	w.params.timing = w.randomTiming()
 	w.params.throttle = w.randomThrottle()
-	w.params.longBytes = []int{0, 48}[w.split(62).IntN(2)]
+	w.params.longBytes = []int{0, 48}[w.randomStream(62).IntN(2)]
 	w.params.replays = w.randomReplays()
 	w.build()
 	if w.params.replays.historyBytes > 0 {
@@ -110,11 +112,11 @@ func Run(seed uint64, o Options) Result {
 	w.faulty = true
 	w.schedulePlan(o.Keep)
 	w.startMode()
-	w.run(w.params.us)
+	w.run(w.params.faultyUs)
 	w.finish()
 	res := Result{Seed: seed, Mode: w.mode, Err: w.err, Trace: w.lines, TraceHash: w.hash, Plan: w.planned,
 		Seconds: float64(w.sched.now) / 1e6,
-		Events:  w.events, Writes: w.check.writes, Established: w.check.established, Crashes: w.crashed,
+		Events:  w.events, Writes: w.check.answers, Established: w.check.established, Crashes: w.crashed,
 		Installed: w.check.snapshots,
 		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses}
 	if w.err != nil {
@@ -126,18 +128,18 @@ func Run(seed uint64, o Options) Result {
 // build creates the servers and clients and starts them.
 func (w *World) build() {
 	w.network, w.check = newNetwork(w), newChecker(w)
-	clocks := w.split(7)
+	clocks := w.randomStream(7)
 	for i := range w.params.servers + w.params.spares {
-		s := &server{w: w, id: zxid.ServerID(i + 1), fs: vfs.NewMemory(), secrets: w.split(uint64(100 + i)),
+		s := &server{w: w, id: zxid.ServerID(i + 1), fs: vfs.NewMemory(), secrets: w.randomStream(uint64(100 + i)),
 			clockBase: clocks.Int64N(1_000_000), clockRate: 1 + w.params.driftMax*(2*clocks.Float64()-1)}
 		w.servers = append(w.servers, s)
 		w.slowness = append(w.slowness, 0)
 	}
 	if w.mode == Lasting {
-		w.chooseConditions(w.split(14))
+		w.chooseConditions(w.randomStream(14))
 	}
 	founders := w.tableOf(w.servers[:w.params.servers])
-	if w.params.edits && len(founders) == 1 {
+	if w.params.editsTables && len(founders) == 1 {
 		founders[0].Address = "" // a standalone server
 	}
 	for i, s := range w.servers {
@@ -149,7 +151,7 @@ func (w *World) build() {
 	for i := range w.params.clients {
 		w.clients = append(w.clients, w.newConnectingClient(i, clientAddress))
 	}
-	if w.params.moves {
+	if w.params.migrates {
 		w.startMigration()
 	}
 	w.sched.after(1_000_000, w.everySecond)
@@ -159,8 +161,8 @@ func (w *World) build() {
 func (w *World) newConnectingClient(n int, address string) *client {
 	c := &client{w: w, n: n, address: address, timeoutMs: w.params.sessionMs, waitsForever: n%2 == 1}
 	c.user = c
-	if w.mode != Lasting && !w.params.moves {
-		c.timeoutMs = []int32{minSessionMs, sessionTimeoutMs, sessionTimeoutMs, 18_000}[w.cli.IntN(4)]
+	if w.mode != Lasting && !w.params.migrates {
+		c.timeoutMs = []int32{minSessionMs, sessionTimeoutMs, sessionTimeoutMs, 18_000}[w.clientRand.IntN(4)]
 	}
 	w.sched.after(int64(n)*1000, c.act)
 	w.sched.after(int64(n)*1000, c.ping)
@@ -174,7 +176,7 @@ func (w *World) startMode() {
 		w.network.dead[electionPort] = true
 		w.sched.after(100_000, w.advise)
 	case Priority:
-		w.reorder()
+		w.shuffleSpeeds()
 	case Safety, Liveness, Lasting:
 	}
 }
@@ -186,11 +188,11 @@ func (w *World) everySecond() {
 		s.rewriteTable()
 		w.checkHealed(s)
 	}
-	w.check.wholeStates()
+	w.check.checkEphemerals()
 	w.check.checkConnections()
-	w.check.pausesEnd()
-	w.check.silentSessions()
-	w.check.olderCopies()
+	w.check.checkPausesEnd()
+	w.check.checkSilentSessionsExpire()
+	w.check.checkOlderCopiesRefused()
 	w.sched.after(1_000_000, w.everySecond)
 }
 
@@ -200,28 +202,28 @@ func (w *World) advise() {
 	if !w.faulty {
 		return
 	}
-	w.sched.after(w.params.adviceUs+w.proc.Int64N(10*w.params.adviceUs), w.advise)
-	s := w.servers[w.proc.IntN(len(w.servers))]
-	to := w.servers[w.proc.IntN(len(w.servers))]
+	w.sched.after(w.params.adviceUs+w.operatorRand.Int64N(10*w.params.adviceUs), w.advise)
+	s := w.servers[w.operatorRand.IntN(len(w.servers))]
+	to := w.servers[w.operatorRand.IntN(len(w.servers))]
 	for _, o := range w.servers {
-		if o.up && o.core().IsLeader() && w.proc.IntN(2) == 0 {
+		if o.up && o.core().IsLeader() && w.operatorRand.IntN(2) == 0 {
 			to = o
 		}
 	}
-	lead := w.proc.IntN(3) == 0
+	lead := w.operatorRand.IntN(3) == 0
 	s.takeAdvice(lead, to.id)
 }
 
-// reorder changes the speeds of the servers a few times in a run.
-func (w *World) reorder() {
+// shuffleSpeeds changes the speeds of the servers a few times in a run.
+func (w *World) shuffleSpeeds() {
 	if !w.faulty {
 		clear(w.slowness)
 		return
 	}
-	for i, rank := range w.proc.Perm(len(w.servers)) {
-		w.slowness[i] = int64(rank*rank) * w.proc.Int64N(2_000)
+	for i, rank := range w.operatorRand.Perm(len(w.servers)) {
+		w.slowness[i] = int64(rank*rank) * w.operatorRand.Int64N(2_000)
 	}
-	w.sched.after(w.params.us/8+w.proc.Int64N(w.params.us/2), w.reorder)
+	w.sched.after(w.params.faultyUs/8+w.operatorRand.Int64N(w.params.faultyUs/2), w.shuffleSpeeds)
 }
 
 func (w *World) failed() bool { return w.err != nil }

@@ -117,9 +117,9 @@ func TestSessionsAreShared(t *testing.T) {
 	if n := len(p.clients.open); n != 1 {
 		t.Errorf("%d sessions for one browser", n)
 	}
-	for i := range hostMax + 2 {
+	for i := range sessionsPerHostMax + 2 {
 		login := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("u", i+1) + ":pw"))
-		if w := p.ask(t, "GET", "/api/node?path=/", "digest "+login, ""); (w.Code == http.StatusOK) != (i+1 < hostMax) {
+		if w := p.ask(t, "GET", "/api/node?path=/", "digest "+login, ""); (w.Code == http.StatusOK) != (i+1 < sessionsPerHostMax) {
 			t.Errorf("login %d of one address: %d", i+2, w.Code)
 		}
 	}
@@ -143,7 +143,7 @@ func TestSessionsEndWhenIdle(t *testing.T) {
 		p := New(Options{Admit: browser(func() (net.Conn, error) { return server.Dial(t.Context(), "", "") }).admit})
 		for range 3 { // a browser in use keeps its session
 			p.ask(t, "GET", "/api/node?path=/", "", "")
-			if time.Sleep(idleTime - time.Second); server.Sessions() != 1 {
+			if time.Sleep(idleTimeout - time.Second); server.Sessions() != 1 {
 				t.Errorf("a browser has %d sessions", server.Sessions())
 			}
 		}

@@ -46,7 +46,7 @@ type listing struct {
 	Lock     *lock   `json:"lock,omitempty"`
 }
 
-// listChildren returns a listing. The kinds take a request for each child, so the browser asks for them only when it meets new ones.
+// listChildren returns a listing. The kinds take a request for each child, so the browser asks for them only when it sees new ones.
 func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	dir := r.FormValue("path")
 	page, err := c.ListPage(ctx, dir,
@@ -55,10 +55,10 @@ func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, 
 		return nil, err
 	}
 	list := listing{Children: []child{}, More: page.More, Count: page.Stat.NumChildren}
-	for _, one := range page.Children {
-		entry := childOf(one)
-		if r.Form.Has("kinds") && one.HasStat && one.Stat.EphemeralOwner == 0 {
-			if entry.kind, err = kindOf(ctx, c, path.Join(dir, one.Name)); err != nil {
+	for _, listed := range page.Children {
+		entry := childOf(listed)
+		if r.Form.Has("kinds") && listed.HasStat && listed.Stat.EphemeralOwner == 0 {
+			if entry.kind, err = kindOf(ctx, c, path.Join(dir, listed.Name)); err != nil {
 				return nil, err
 			}
 		}
@@ -70,10 +70,10 @@ func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, 
 	return list, err
 }
 
-func childOf(one client.Child) child {
-	entry := child{Name: one.Name}
-	if one.HasStat {
-		entry.Stat = new(describe(&one.Stat))
+func childOf(listed client.Child) child {
+	entry := child{Name: listed.Name}
+	if listed.HasStat {
+		entry.Stat = new(describe(&listed.Stat))
 	}
 	return entry
 }

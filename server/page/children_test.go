@@ -27,7 +27,7 @@ func newFixture(t *testing.T) fixture {
 	address := embedded.Start(t)
 	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit})
 	t.Cleanup(p.Close)
-	p.actionTime = time.Minute // for a busy machine
+	p.actionTimeout = time.Minute // for a busy machine
 	return fixture{t, p, processes.Connect(t, client.Options{Servers: []string{address}})}
 }
 

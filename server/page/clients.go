@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	requestTime = 5 * time.Second
-	idleTime    = time.Minute // without requests, after which a browser's session ends
-	clientsMax  = 100
-	hostMax     = 10 // sessions per address
+	requestTimeout     = 5 * time.Second
+	idleTimeout        = time.Minute // without requests, after which a browser's session ends
+	clientsMax         = 100
+	sessionsPerHostMax = 10 // sessions per address
 )
 
 var (
@@ -47,19 +47,19 @@ func (c *clients) get(ctx context.Context, b Browser, authorization string) (*cl
 	c.mu.Lock()
 	e := c.open[key]
 	if e == nil {
-		if len(c.open) >= clientsMax || c.countOf(host) >= hostMax {
+		if len(c.open) >= clientsMax || c.countOf(host) >= sessionsPerHostMax {
 			c.mu.Unlock()
 			return nil, errTooMany
 		}
 		e = &entry{ready: make(chan struct{})}
-		e.idle = time.AfterFunc(idleTime, func() { c.drop(key, e) })
+		e.idle = time.AfterFunc(idleTimeout, func() { c.drop(key, e) })
 		c.open[key] = e
 		go func() {
 			e.client, e.err = connect(b, authorization)
 			close(e.ready)
 		}()
 	}
-	e.idle.Reset(idleTime)
+	e.idle.Reset(idleTimeout)
 	c.mu.Unlock()
 	select {
 	case <-e.ready:
@@ -72,13 +72,13 @@ func (c *clients) get(ctx context.Context, b Browser, authorization string) (*cl
 	return e.client, e.err
 }
 
-// try returns an error unless the server answers a browser's requests.
-func (c *clients) try(ctx context.Context, b Browser, authorization string) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+// check returns an error unless the server answers a browser's requests.
+func (c *clients) check(ctx context.Context, b Browser, authorization string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	k, err := c.get(ctx, b, authorization)
+	session, err := c.get(ctx, b, authorization)
 	if err == nil {
-		_, _, err = k.Exists(ctx, "/")
+		_, _, err = session.Exists(ctx, "/")
 	}
 	if errors.Is(err, client.ErrNoAuth) { // only the access list of the root refuses it
 		return nil
@@ -106,7 +106,7 @@ func ended(c *client.Client) bool {
 }
 
 func connect(b Browser, authorization string) (*client.Client, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTime)
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	dial := func(context.Context, string, string) (net.Conn, error) { return b.Connect() }
 	o := client.Options{Servers: []string{"this server"}, Dialer: dial, OnState: func(client.StateChange) {}}
@@ -118,14 +118,14 @@ func connect(b Browser, authorization string) (*client.Client, error) {
 		user, password, _ := strings.Cut(login, ":")
 		o.SASL = &client.SASL{User: user, Password: password}
 	}
-	z, err := client.Dial(ctx, o)
+	session, err := client.Dial(ctx, o)
 	if err == nil && scheme == "digest" {
-		if err = z.AddAuth(ctx, scheme, []byte(login)); err != nil {
-			_ = z.Close(ctx) // err is more useful
+		if err = session.AddAuth(ctx, scheme, []byte(login)); err != nil {
+			_ = session.Close(ctx) // err is more useful
 			return nil, err
 		}
 	}
-	return z, err
+	return session, err
 }
 
 // parseLogin returns the scheme and user:password of an Authorization header; "" if there is none.
@@ -160,7 +160,7 @@ func (e *entry) end() {
 	go func() {
 		<-e.ready
 		if e.client != nil {
-			ctx, cancel := context.WithTimeout(context.Background(), requestTime)
+			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 			defer cancel()
 			_ = e.client.Close(ctx) // if this fails, the session expires
 		}

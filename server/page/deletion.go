@@ -99,15 +99,15 @@ func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion
 	}
 	sum := sha256.New()
 	for i := 0; i < len(d.all); i++ {
-		one := d.all[i]
-		if err := d.addChildren(ctx, c, one); err != nil {
+		znode := d.all[i]
+		if err := d.addChildren(ctx, c, znode); err != nil {
 			return nil, err
 		}
 		changed := int64(0)
-		if one.stat != nil {
-			changed = one.stat.Mzxid
+		if znode.stat != nil {
+			changed = znode.stat.Mzxid
 		}
-		_, _ = fmt.Fprintf(sum, "%q %d\n", one.path, changed) // to memory
+		_, _ = fmt.Fprintf(sum, "%q %d\n", znode.path, changed) // to memory
 	}
 	d.Digest = hex.EncodeToString(sum.Sum(nil))
 	return d, nil
@@ -118,7 +118,7 @@ func describeDeletion(ctx context.Context, c *client.Client, r *http.Request) (a
 }
 
 // deleteSubtree deletes exactly the znodes whose digest the browser sends, or none. Each is named in the transaction, so it
-// fails if another client adds a child at the last moment, which a recursive delete would take along.
+// fails if another client adds a child at the last moment, which a recursive delete would delete too.
 func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	d, err := planDeletion(ctx, c, r.FormValue("path"))
 	if err != nil {
@@ -128,12 +128,12 @@ func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		return nil, errStaleDeletion
 	}
 	var ops client.Ops
-	for _, one := range slices.Backward(d.all) {
+	for _, znode := range slices.Backward(d.all) {
 		version := client.AnyVersion
-		if one.stat != nil {
-			version = one.stat.Version
+		if znode.stat != nil {
+			version = znode.stat.Version
 		}
-		ops.Delete(one.path, version)
+		ops.Delete(znode.path, version)
 	}
 	_, err = c.Multi(ctx, &ops)
 	if errors.Is(err, client.ErrNotEmpty) && d.Unreadable > 0 {

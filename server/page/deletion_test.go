@@ -19,7 +19,7 @@ func TestDeletion(t *testing.T) {
 	address := embedded.Start(t)
 	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Write: true})
 	t.Cleanup(p.Close)
-	p.actionTime = time.Minute // for thousands of znodes, with the race detector, on a busy machine
+	p.actionTimeout = time.Minute // for thousands of znodes, with the race detector, on a busy machine
 	c := processes.Connect(t, client.Options{Servers: []string{address}})
 	must := func(_ any, err error) {
 		t.Helper()

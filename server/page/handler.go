@@ -44,13 +44,13 @@ type Page struct {
 	opt     Options
 	mux     *http.ServeMux
 	clients clients
-	// actionTime is how long an action may take. Tests lengthen it.
-	actionTime time.Duration
+	// actionTimeout is how long an action may take. Tests lengthen it.
+	actionTimeout time.Duration
 }
 
 // New returns a page.
 func New(o Options) *Page {
-	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}, actionTime: requestTime}
+	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}, actionTimeout: requestTimeout}
 	static, err := fs.Sub(files, "page")
 	if err != nil { // cannot happen: the directory is embedded
 		static = files
@@ -68,12 +68,12 @@ func New(o Options) *Page {
 	p.mux.HandleFunc("GET /api/search", p.asUser(searchNames))
 	p.mux.HandleFunc("GET /api/subtree", p.asUser(exportSubtree))
 	// Forms on other sites can send POST requests, but not PUT or DELETE.
-	p.mux.HandleFunc("PUT /api/node", p.asUser(p.changes(writeNode)))
-	p.mux.HandleFunc("DELETE /api/node", p.asUser(p.changes(deleteNode)))
-	p.mux.HandleFunc("PUT /api/subtree", p.asUser(p.changes(importSubtree)))
-	p.mux.HandleFunc("GET /api/deletion", p.asUser(p.changes(describeDeletion)))
-	p.mux.HandleFunc("DELETE /api/subtree", p.asUser(p.changes(deleteSubtree)))
-	p.mux.HandleFunc("PUT /api/acl", p.asUser(p.changes(writeACL)))
+	p.mux.HandleFunc("PUT /api/node", p.asUser(p.ifWritable(writeNode)))
+	p.mux.HandleFunc("DELETE /api/node", p.asUser(p.ifWritable(deleteNode)))
+	p.mux.HandleFunc("PUT /api/subtree", p.asUser(p.ifWritable(importSubtree)))
+	p.mux.HandleFunc("GET /api/deletion", p.asUser(p.ifWritable(describeDeletion)))
+	p.mux.HandleFunc("DELETE /api/subtree", p.asUser(p.ifWritable(deleteSubtree)))
+	p.mux.HandleFunc("PUT /api/acl", p.asUser(p.ifWritable(writeACL)))
 	return p
 }
 
@@ -98,7 +98,7 @@ type action func(ctx context.Context, c *client.Client, r *http.Request) (any, e
 // asUser runs an action as the user who logged in.
 func (p *Page) asUser(do action) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), p.actionTime)
+		ctx, cancel := context.WithTimeout(r.Context(), p.actionTimeout)
 		defer cancel()
 		var c *client.Client
 		var result any
@@ -123,7 +123,7 @@ func (p *Page) Guard(admit func(*http.Request) (Browser, error), logIn bool, nex
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := admit(r)
 		if err == nil && logIn {
-			err = p.clients.try(r.Context(), b, r.Header.Get("Authorization"))
+			err = p.clients.check(r.Context(), b, r.Header.Get("Authorization"))
 		}
 		if err != nil {
 			refuse(w, err)
@@ -146,7 +146,8 @@ func withPlainLogin(r *http.Request) *http.Request {
 
 var errReadOnly = errors.New("this page is read-only; set admin.write = true to change nodes here")
 
-func (p *Page) changes(do action) action {
+// ifWritable wraps an action that changes znodes, so that it is refused unless Options.Write is set.
+func (p *Page) ifWritable(do action) action {
 	return func(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 		if !p.opt.Write {
 			return nil, errReadOnly
@@ -163,7 +164,7 @@ func answer(w http.ResponseWriter, v any) {
 // refuse answers with an error message and the closest HTTP status.
 func refuse(w http.ResponseWriter, err error) {
 	status := http.StatusServiceUnavailable
-	for _, known := range []struct {
+	for _, mapping := range []struct {
 		err    error
 		status int
 	}{
@@ -191,8 +192,8 @@ func refuse(w http.ResponseWriter, err error) {
 		{errImport, http.StatusRequestEntityTooLarge},
 		{client.ErrTooLarge, http.StatusRequestEntityTooLarge},
 	} {
-		if errors.Is(err, known.err) {
-			status = known.status
+		if errors.Is(err, mapping.err) {
+			status = mapping.status
 		}
 	}
 	if errors.As(err, new(*auth.RefusalError)) {

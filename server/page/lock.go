@@ -19,21 +19,21 @@ const queueMax = 10_000
 const holdersMax = 10
 
 // contenderName matches the znodes in the queue of a lock or an election of package recipes, kazoo, Curator and go-zookeeper. The
-// parts are an ID, a mark, and a sequence number.
+// parts are an ID, a marker for the kind of lock, and a sequence number.
 var contenderName = regexp.MustCompile(`^(.*?)(-lease__lock__|__r?lock__|lock-|latch-|__WRIT__|__READ__)(\d{10}|a\d{19})$`)
 
 // contender is a znode in the queue of a lock.
 type contender struct {
 	name   string
 	id     string
-	mark   string
+	marker string
 	number string // sorts like its value
 }
 
 // sharesWith reports whether two contenders can hold a lock together: as readers, or as leases of a semaphore.
 func (c contender) sharesWith(other contender) bool {
-	reads := func(mark string) bool { return mark == "__rlock__" || mark == "__READ__" }
-	return reads(c.mark) && reads(other.mark) || c.mark == "-lease__lock__" && other.mark == c.mark
+	reads := func(marker string) bool { return marker == "__rlock__" || marker == "__READ__" }
+	return reads(c.marker) && reads(other.marker) || c.marker == "-lease__lock__" && other.marker == c.marker
 }
 
 // lock describes the queue below a znode.
@@ -43,7 +43,7 @@ type lock struct {
 	Waiting int     `json:"waiting"`
 }
 
-// describeLock finds the holders of the lock at dir, and gives the listed children their places in its queue. It returns nil if
+// describeLock finds the holders of the lock at dir, and gives the listed children their positions in its queue. It returns nil if
 // none of these is in a queue.
 func describeLock(ctx context.Context, c *client.Client, dir string, listed []child) (*lock, error) {
 	if !slices.ContainsFunc(listed, isContender) {
@@ -56,16 +56,16 @@ func describeLock(ctx context.Context, c *client.Client, dir string, listed []ch
 	queue := queueOf(names)
 	l := &lock{Holding: countHolders(queue), Holders: []child{}}
 	l.Waiting = len(queue) - l.Holding
-	places := map[string]int{}
-	for i, one := range queue {
-		places[one.name] = i + 1
+	positions := map[string]int{}
+	for i, entry := range queue {
+		positions[entry.name] = i + 1
 	}
 	for i := range listed {
-		listed[i].Place = places[listed[i].Name]
+		listed[i].Place = positions[listed[i].Name]
 	}
-	for i, one := range queue[:min(l.Holding, holdersMax)] {
-		holder := child{Name: one.name, Place: i + 1}
-		s, found, err := c.Exists(ctx, path.Join(dir, one.name))
+	for i, entry := range queue[:min(l.Holding, holdersMax)] {
+		holder := child{Name: entry.name, Place: i + 1}
+		s, found, err := c.Exists(ctx, path.Join(dir, entry.name))
 		if err != nil && !errors.Is(err, client.ErrNoAuth) {
 			return nil, err
 		}
@@ -87,7 +87,7 @@ func queueOf(names []string) []contender {
 	var queue []contender
 	for _, name := range names {
 		if parts := contenderName.FindStringSubmatch(name); parts != nil {
-			queue = append(queue, contender{name: name, id: parts[1], mark: parts[2], number: parts[3]})
+			queue = append(queue, contender{name: name, id: parts[1], marker: parts[2], number: parts[3]})
 		}
 	}
 	slices.SortFunc(queue, func(a, b contender) int { return cmp.Compare(a.number, b.number) })
@@ -100,8 +100,8 @@ func isRecipeID(id string) bool {
 }
 
 func countHolders(queue []contender) int {
-	for i, one := range queue {
-		if i > 0 && !one.sharesWith(queue[0]) {
+	for i, entry := range queue {
+		if i > 0 && !entry.sharesWith(queue[0]) {
 			return i
 		}
 	}

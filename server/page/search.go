@@ -23,17 +23,17 @@ type search struct {
 	// Stopped is set if the search has reached one of its limits.
 	Stopped bool `json:"stopped"`
 
-	start   string
-	text    string // in lower case
-	until   time.Time
-	pending []string // znodes with children, relative to start
+	start    string
+	text     string // in lower case
+	deadline time.Time
+	pending  []string // znodes with children, relative to start
 }
 
 // searchNames searches a subtree, without regard to case. It skips what the client may not read.
 func searchNames(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	s := &search{Matches: []child{}, start: r.FormValue("path"), text: strings.ToLower(r.FormValue("name"))}
 	deadline, _ := ctx.Deadline() // every action has one
-	s.until = time.Now().Add(time.Until(deadline) / 2)
+	s.deadline = time.Now().Add(time.Until(deadline) / 2)
 	if err := s.visit(ctx, c, ""); err != nil {
 		return nil, err
 	}
@@ -55,13 +55,13 @@ func (s *search) visit(ctx context.Context, c *client.Client, dir string) error 
 		if err != nil {
 			return err
 		}
-		for _, one := range page.Children {
-			if s.Visited == searchMax || len(s.Matches) == pageLength || time.Now().After(s.until) {
+		for _, entry := range page.Children {
+			if s.Visited == searchMax || len(s.Matches) == pageLength || time.Now().After(s.deadline) {
 				s.Stopped = true
 				return nil
 			}
-			s.look(dir, one)
-			o.After = one.Name
+			s.addChild(dir, entry)
+			o.After = entry.Name
 		}
 		if !page.More {
 			return nil
@@ -69,14 +69,14 @@ func (s *search) visit(ctx context.Context, c *client.Client, dir string) error 
 	}
 }
 
-func (s *search) look(dir string, one client.Child) {
+func (s *search) addChild(dir string, entry client.Child) {
 	s.Visited++
-	name := one.Name
-	one.Name = path.Join(dir, name)
+	name := entry.Name
+	entry.Name = path.Join(dir, name)
 	if strings.Contains(strings.ToLower(name), s.text) {
-		s.Matches = append(s.Matches, childOf(one))
+		s.Matches = append(s.Matches, childOf(entry))
 	}
-	if one.Stat.NumChildren > 0 {
-		s.pending = append(s.pending, one.Name)
+	if entry.Stat.NumChildren > 0 {
+		s.pending = append(s.pending, entry.Name)
 	}
 }

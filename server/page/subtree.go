@@ -60,11 +60,11 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if err != nil {
 		return nil, err
 	}
-	shown, err := json.Marshal(changes)
+	encoded, err := json.Marshal(changes)
 	if err != nil {
 		return nil, fmt.Errorf("describe the changes: %w", err)
 	}
-	sum := sha256.Sum256(shown)
+	sum := sha256.Sum256(encoded)
 	digest := hex.EncodeToString(sum[:])
 	if !query.Has("apply") {
 		return map[string]any{"changes": changes, "digest": digest}, nil
@@ -75,9 +75,9 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if _, err = c.Multi(ctx, &ops); err != nil {
 		return nil, err
 	}
-	var low error
-	if err := counters.Raise(ctx, c, func(err error) { low = fmt.Errorf("the nodes were imported, but %w", err) }); err != nil {
+	var raiseErr error
+	if err := counters.Raise(ctx, c, func(err error) { raiseErr = fmt.Errorf("the nodes were imported, but %w", err) }); err != nil {
 		return nil, err
 	}
-	return nil, low
+	return nil, raiseErr
 }

@@ -13,7 +13,7 @@ import (
 // tokenHeader carries the token from 'zabkeeper top --page-token'.
 const tokenHeader = "Zabkeeper-Token"
 
-var errClosed = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-token', or log in as the super user that super_digest defines",
+var errNeedsToken = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-token', or log in as the super user that super_digest defines",
 	top.ErrNotOperator)
 
 // topReport answers with the report that zabkeeper top shows.
@@ -35,7 +35,7 @@ func (p *Page) owner(w http.ResponseWriter, r *http.Request) {
 func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *top.Answer {
 	a, err := p.sendTop(r, q)
 	if errors.Is(err, top.ErrNotOperator) && r.Header.Get(tokenHeader) == "" {
-		err = errClosed // the server's reason is about commands: a browser looks like any other user's
+		err = errNeedsToken // the server's own reason gives advice for commands, which does not help in a browser
 	}
 	if err != nil {
 		refuse(w, err)
@@ -59,7 +59,7 @@ func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 	if err := q.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", errRequest, err)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestTime+q.Timeout())
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout+q.Timeout())
 	defer cancel()
 	nc, err := p.connectForTop(ctx, b, q.Token)
 	if err != nil {

@@ -21,8 +21,8 @@ var (
 	errHungUp  = errors.New("it closes the connection without an answer, as a server at its limit of connections does")
 )
 
-// srvr asks the one question that every server answers. A port for TLS is as silent as a frozen server then, because it waits for a
-// fifth byte. So halfway through the wait, srvr looks for evidence of TLS.
+// srvr sends the one four-letter word that every server answers. A port for TLS then seems as silent as a frozen server,
+// because it waits for a fifth byte. So halfway through the timeout, srvr checks whether the port wants TLS.
 func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -66,8 +66,8 @@ func (a Asker) acceptsOnlyTLS(ctx context.Context, address string) bool {
 	return speaks
 }
 
-// SpeaksTLS reports whether the other end of a connection answers a TLS handshake. It returns an error if the other end does nothing
-// at all, which shows neither.
+// SpeaksTLS reports whether the other end of a connection answers a TLS handshake. It returns an error if the other end does
+// not react at all, because then that is unknown.
 func SpeaksTLS(ctx context.Context, nc net.Conn) (bool, error) {
 	err := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
 	if err == nil || isAlert(err) {
@@ -93,7 +93,7 @@ func refusesTLS(err error) bool {
 	return untrusted || notTLS || isAlert(err)
 }
 
-// failureOf says what an error shows about a server, and no more.
+// failureOf returns what an error proves about a server, without guessing any further.
 func failureOf(err error) diagnosis.Finding {
 	_, noAddress := errors.AsType[*net.DNSError](err)
 	switch {

@@ -9,13 +9,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/names"
 )
 
-// AskTime is how long a near server may take to accept a connection, and then to answer a question.
+// AskTime is how long a nearby server may take to accept a connection, and then to answer a question.
 const AskTime = 3 * time.Second
 
 // Asker asks servers questions that need no session.
 type Asker struct {
 	Dial    client.Dialer // nil for client.DefaultDialer
-	Timeout time.Duration // far servers get more
+	Timeout time.Duration // distant servers get more time; see connect
 }
 
 // connect connects to a server, and returns a dialer for that connection, with a context that limits the answer. Looking up the name
@@ -24,11 +24,11 @@ type Asker struct {
 func (a Asker) connect(ctx context.Context, address string) (context.Context, context.CancelFunc, client.Dialer) {
 	names.Await(ctx, address)
 	began := time.Now()
-	dialing, stopDialing := context.WithTimeout(ctx, a.Timeout)
-	defer stopDialing()
-	nc, err := a.dialer()(dialing, "tcp", address)
-	answering, cancel := context.WithTimeout(ctx, a.Timeout+3*time.Since(began))
-	return answering, cancel, func(context.Context, string, string) (net.Conn, error) { return nc, err }
+	dialCtx, cancelDial := context.WithTimeout(ctx, a.Timeout)
+	defer cancelDial()
+	nc, err := a.dialer()(dialCtx, "tcp", address)
+	answerCtx, cancel := context.WithTimeout(ctx, a.Timeout+3*time.Since(began))
+	return answerCtx, cancel, func(context.Context, string, string) (net.Conn, error) { return nc, err }
 }
 
 func (a Asker) dialer() client.Dialer {
@@ -44,7 +44,7 @@ func (a Asker) word(ctx context.Context, address, word string) (string, error) {
 	return client.Ask(ctx, dial, address, word)
 }
 
-// Word sends a four-letter word to a server. Far servers get more time than timeout.
+// Word sends a four-letter word to a server. Distant servers get more time than timeout.
 func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
 	return Asker{Timeout: timeout}.word(ctx, address, word)
 }

@@ -53,10 +53,10 @@ func Mute(err error) bool {
 }
 
 // Close ends a session, and does not wait long for that.
-func Close(k *client.Client) {
+func Close(c *client.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	_ = k.Close(ctx) // if this fails, the session expires
+	_ = c.Close(ctx) // if this fails, the session expires
 }
 
 // OperatorFrameBytesMax is high, so that only the servers limit the length of requests.

@@ -78,7 +78,8 @@ func parseSrvr(answer string, s *diagnosis.Server) {
 	}
 }
 
-// Servers asks servers side by side, and returns them with their answers. A number or a member's line that the caller knows stays.
+// Servers asks servers concurrently, and returns them with their answers. It keeps a number or a member's line that the
+// caller has already filled in.
 func (a Asker) Servers(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
 	asked := slices.Clone(servers)
 	var all sync.WaitGroup

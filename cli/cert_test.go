@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
-// TestCertRenews all certificates with all their names, and never creates a second authority next to one.
+// TestCertRenews: cert renews all certificates with all their names, and never creates a second authority in a directory.
 func TestCertRenews(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tls")
 	nodes := filepath.Join(t.TempDir(), "nodes.txt")

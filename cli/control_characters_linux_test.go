@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// terminal returns both ends of a new terminal.
-func terminal(t *testing.T) (user, program *os.File) {
+// openTerminal returns both ends of a new terminal.
+func openTerminal(t *testing.T) (user, program *os.File) {
 	t.Helper()
 	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
@@ -54,7 +54,7 @@ func TestDataCannotControlTheTerminal(t *testing.T) {
 		t.Errorf("piped: got %q, want it unchanged", stdout)
 	}
 	const want = "first\r\n\tsecond\uFFFD]0;title\uFFFD\uFFFD2J\r\n"
-	user, program := terminal(t)
+	user, program := openTerminal(t)
 	var errs bytes.Buffer
 	if status := Execute([]string{"cli", addr, "get", "/x"}, strings.NewReader(""), program, &errs); status != 0 {
 		t.Fatal(errs.String())
@@ -66,8 +66,8 @@ func TestDataCannotControlTheTerminal(t *testing.T) {
 	}
 }
 
-// TestNamesStayInTheirLine: a participant of an election must not be able to add another one to the list, nor
-// an access list a difference.
+// TestNamesStayInTheirLine: a participant of an election must not be able to add a line to the output of 'elect --list',
+// and an ACL must not add one to that of diff.
 func TestNamesStayInTheirLine(t *testing.T) {
 	_, addr := newServer(t)
 	_, other := newServer(t)

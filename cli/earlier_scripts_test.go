@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
-// TestScriptsTellNoDataFromEmptyData: by the field text of an export, and by the exit status of diff.
+// TestScriptsTellNoDataFromEmptyData: scripts can distinguish null data from empty data by the field text of an export, and
+// by the exit status of diff.
 func TestScriptsTellNoDataFromEmptyData(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("create -p /none/a\ncreate -p /empty/a ''\n", "cli")

@@ -73,8 +73,8 @@ func TestImportIntoAServerThatHangsUp(t *testing.T) {
 	}
 }
 
-// TestImportMakesManyNodesAtOnce, but stops exactly at the node that cannot be created. A node that comes twice
-// ends up with the last data.
+// TestImportMakesManyNodesAtOnce: import creates many nodes in one transaction, but stops exactly at the node that cannot
+// be created. A node that comes twice ends up with the last data.
 func TestImportMakesManyNodesAtOnce(t *testing.T) {
 	s, addr := newServer(t)
 	var writes atomic.Int32
@@ -102,7 +102,7 @@ func TestImportMakesManyNodesAtOnce(t *testing.T) {
 	}
 }
 
-// TestDryRunRefusesTheSame as the import itself, and changes nothing.
+// TestDryRunRefusesTheSame: --dry-run refuses what the import itself would refuse, and changes nothing.
 func TestDryRunRefusesTheSame(t *testing.T) {
 	addr := embedded.Start(t)
 	run("create /closed\nsetAcl /closed world:anyone:r\ncreate /open\n", "cli", addr)

@@ -29,7 +29,8 @@ func run(input string, args ...string) (status int, stdout, stderr string) {
 	return status, out.String(), errs.String()
 }
 
-// withShortTimeout tests a --timeout that must end one step, and not those before it. A busy machine needs a longer one for that.
+// withShortTimeout calls try with growing values for --timeout, until it reports success. It is for tests in which the
+// timeout must end one step but not the earlier ones, which take longer on a busy machine.
 func withShortTimeout(t *testing.T, try func(timeout string) (ok bool, got string)) {
 	t.Helper()
 	for timeout := 100 * time.Millisecond; ; timeout *= 4 {

@@ -8,23 +8,23 @@ func newHelpCommand() *cobra.Command {
 		Use:   "help [COMMAND]",
 		Short: "Explain a command",
 		RunE: func(c *cobra.Command, args []string) error {
-			about, rest, err := c.Root().Find(args)
+			topic, rest, err := c.Root().Find(args)
 			if err != nil {
 				return err
 			}
 			if len(rest) > 0 {
-				return unknownCommand(about, rest)
+				return unknownCommand(topic, rest)
 			}
-			about.InitDefaultHelpFlag()
-			about.InitDefaultVersionFlag()
-			return about.Help()
+			topic.InitDefaultHelpFlag()
+			topic.InitDefaultVersionFlag()
+			return topic.Help()
 		},
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
-			about, _, err := c.Root().Find(args)
+			topic, _, err := c.Root().Find(args)
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			for _, sub := range documented(about) {
+			for _, sub := range documented(topic) {
 				names = append(names, sub.Name()+"\t"+sub.Short)
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp

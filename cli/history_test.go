@@ -52,12 +52,12 @@ func TestHistory(t *testing.T) {
 	multi := append(wire.AppendMultiOp(nil, wire.OpCheck), remove...)
 	multi = append(wire.AppendMultiOp(multi, wire.OpSetData), set...)
 	multi = wire.AppendMultiEnd(multi)
-	of := func(op tree.Op, body []byte) tree.Transaction {
+	transaction := func(op tree.Op, body []byte) tree.Transaction {
 		return tree.Transaction{Op: op, Origin: 2, Request: 1, Session: 255, TimeMs: 7, Body: body}
 	}
-	data := writeLog(t, of(tree.OpCreate2, create), of(tree.OpSetData, set), of(tree.OpDelete, remove),
-		of(tree.OpMulti, multi), of(tree.OpDeleteRecursive, recursive), of(tree.OpCloseSession, nil),
-		of(tree.OpSetData, []byte("cut")))
+	data := writeLog(t, transaction(tree.OpCreate2, create), transaction(tree.OpSetData, set), transaction(tree.OpDelete, remove),
+		transaction(tree.OpMulti, multi), transaction(tree.OpDeleteRecursive, recursive), transaction(tree.OpCloseSession, nil),
+		transaction(tree.OpSetData, []byte("cut")))
 	const at = " at=1970-01-01T00:00:00.007Z"
 	for _, c := range []struct {
 		flag string
@@ -100,11 +100,11 @@ func TestHistory(t *testing.T) {
 
 // incidentLog returns a log in which alice holds a lock until her session expires, another client fails to delete /app/config, and then
 // deletes all of /app, until an operator ends its session. One transaction is ordered each second from 2026-01-31 12:00:00 on.
-func incidentLog(t *testing.T, outsider string) string {
+func incidentLog(t *testing.T, otherUser string) string {
 	client := func(address string, more ...tree.Identity) tree.Identities {
 		return tree.NewIdentities(append([]tree.Identity{{Scheme: "ip", ID: address}}, more...))
 	}
-	alice, other := client("10.0.0.7", tree.Identity{Scheme: "digest", ID: "alice:HASH"}), client("10.0.1.8", tree.Identity{Scheme: "digest", ID: outsider + ":HASH"})
+	alice, other := client("10.0.0.7", tree.Identity{Scheme: "digest", ID: "alice:HASH"}), client("10.0.1.8", tree.Identity{Scheme: "digest", ID: otherUser + ":HASH"})
 	create := func(path string, flags wire.CreateFlags) []byte {
 		return (&wire.CreateRequest{Path: []byte(path), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: flags}).Append(nil)
 	}

@@ -17,7 +17,7 @@ func TestLockDoesNotRepeatItsCaller(t *testing.T) {
 		os.Exit(Execute(flag.Args(), os.Stdin, os.Stdout, os.Stderr))
 	}
 	_, addr := newServer(t)
-	_, tty := terminal(t)
+	_, tty := openTerminal(t)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "lock", "--server", addr, "/l", "echo", "held")
 	cmd.Stdin = tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

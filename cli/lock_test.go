@@ -113,7 +113,7 @@ func runWithFile(t *testing.T, args ...string) (status int, stdout, stderr strin
 	defer errs.Close()
 	var out bytes.Buffer
 	status = Execute(args, strings.NewReader(""), &out, errs)
-	return status, out.String(), content(t, errs.Name())
+	return status, out.String(), readFile(t, errs.Name())
 }
 
 // expireWhen changes to a new directory, and expires all sessions once the command has created a file there.

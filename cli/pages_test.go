@@ -8,19 +8,19 @@ import (
 	"testing"
 )
 
-// mentioned matches a command within a sentence or a table.
-var mentioned = regexp.MustCompile("`zabkeeper ([^`]+)`")
+// commandInText matches a command within a sentence or a table.
+var commandInText = regexp.MustCompile("`zabkeeper ([^`]+)`")
 
 // passesArguments matches commands that pass all arguments on.
 var passesArguments = regexp.MustCompile(`^(cli|container) `)
 
-// commented matches a command with a comment after it.
-var commented = regexp.MustCompile(`(?m)^(    |\$ )?(\. |\./|make |zabkeeper |bin/|export |sudo ).* # .*`)
+// commandWithComment matches a command with a comment after it.
+var commandWithComment = regexp.MustCompile(`(?m)^(    |\$ )?(\. |\./|make |zabkeeper |bin/|export |sudo ).* # .*`)
 
 // TestFirstPagesCanBePastedIntoZsh matters because an interactive zsh passes # and the words after it to the command.
 func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
 	for _, page := range []string{"../README.md", "../docs/internals/walkthrough.md", "../docs/internals/break-it.md"} {
-		for _, line := range commented.FindAllString(content(t, page), -1) {
+		for _, line := range commandWithComment.FindAllString(readFile(t, page), -1) {
 			t.Errorf("%s: move the comment into the text: %s", page, line)
 		}
 	}
@@ -44,7 +44,7 @@ func TestPagesMentionCommandsThatExist(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range mentioned.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range commandInText.FindAllStringSubmatch(string(text), -1) {
 			command, _, _ := strings.Cut(strings.ReplaceAll(m[1], "'", ""), " -- ")
 			if passesArguments.MatchString(command) {
 				continue

@@ -36,7 +36,8 @@ var groups = []struct {
 	{"Measure and test:", measure.Commands},
 }
 
-// mutatingCommands are the commands that change a cluster. Those of the shell know that themselves.
+// mutatingCommands are the commands that change a cluster. The commands of package shell are not listed, because they
+// handle that themselves.
 var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
 	"top end", "top slow", "top release", "chat", "bench", "fault"}
 
@@ -50,10 +51,10 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRootCommand(env)
 	root.SetArgs(shell.Arguments(root, shell.ZooKeeperFlags(args)))
 	ran, err := root.ExecuteContextC(context.Background())
-	if lost := output.Lost(); lost != nil {
-		err = withLostOutput(err, lost)
+	if writeErr := output.Lost(); writeErr != nil {
+		err = withLostOutput(err, writeErr)
 	}
-	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) { // cobra checks no arguments beside --help and --version
+	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) { // cobra does not check the arguments if --help or --version is given
 		if rest := ran.Flags().Args(); len(rest) > 0 && !hasCommand(ran, rest[0]) {
 			err = unknownCommand(ran, rest)
 		}
@@ -64,8 +65,8 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return 0
 	case !errors.As(err, &failed):
 		var unknown *pflag.NotExistError
-		if all := shell.Recursive(args); all != "" && strings.HasPrefix(err.Error(), "unknown flag") {
-			err = fmt.Errorf("%w; did you mean 'zabkeeper %s'?", err, all)
+		if equivalent := shell.Recursive(args); equivalent != "" && strings.HasPrefix(err.Error(), "unknown flag") {
+			err = fmt.Errorf("%w; did you mean 'zabkeeper %s'?", err, equivalent)
 		} else if errors.As(err, &unknown) { // cobra reports flags before the command like this
 			err = fmt.Errorf("%w; put the flags of a command after its name", console.FlagMistake(err, ran.Flags()))
 		}
@@ -89,13 +90,13 @@ func hasCommand(c *cobra.Command, name string) bool {
 }
 
 // withLostOutput returns the result of a command that ended with err after a write to its output had failed.
-func withLostOutput(err, lost error) error {
+func withLostOutput(err, writeErr error) error {
 	failed, ok := errors.AsType[*console.ExitError](err)
 	if !ok || failed.Status == 0 {
 		failed = &console.ExitError{Status: console.StatusFailed}
 	}
-	cause := fmt.Errorf("the output is incomplete: %w", lost)
-	if failed.Cause != nil && !errors.Is(failed.Cause, lost) {
+	cause := fmt.Errorf("the output is incomplete: %w", writeErr)
+	if failed.Cause != nil && !errors.Is(failed.Cause, writeErr) {
 		cause = fmt.Errorf("%w; %w", failed.Cause, cause)
 	}
 	return &console.ExitError{Status: failed.Status, Cause: cause}
@@ -144,7 +145,7 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 
 // refuseUnknownCommands keeps cobra from answering a mistyped subcommand with the help text and status 0.
 func refuseUnknownCommands(c *cobra.Command) {
-	if c.HasSubCommands() && (!c.Runnable() || !c.HasParent()) { // without one of them, it prints its help
+	if c.HasSubCommands() && (!c.Runnable() || !c.HasParent()) { // without a subcommand, it prints its help
 		c.Args = unknownCommand
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
@@ -153,7 +154,7 @@ func refuseUnknownCommands(c *cobra.Command) {
 	}
 }
 
-// unknownCommand returns an error with a suggestion if there is an argument, as it is no subcommand.
+// unknownCommand returns an error with a suggestion if there is an argument, because that is not a subcommand.
 func unknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

@@ -11,10 +11,10 @@ import (
 
 // TestSavedFiles: scripts and exports work as editors on Windows save them.
 func TestSavedFiles(t *testing.T) {
-	wide := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	utf16 := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
 	for name, save := range map[string]func(string) (string, error){
 		"Notepad":    func(s string) (string, error) { return "\ufeff" + s, nil },
-		"PowerShell": wide.String,
+		"PowerShell": utf16.String,
 		"old Mac":    func(s string) (string, error) { return strings.ReplaceAll(s, "\r\n", "\r"), nil },
 	} {
 		t.Run(name, func(t *testing.T) {

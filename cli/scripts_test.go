@@ -20,16 +20,16 @@ func TestScripts(t *testing.T) {
 	for _, in := range inputs {
 		name := strings.TrimSuffix(filepath.Base(in), ".txt")
 		t.Run(name, func(t *testing.T) {
-			status, stdout, stderr := run(content(t, in), "cli", cleanAddress(t))
+			status, stdout, stderr := run(readFile(t, in), "cli", cleanAddress(t))
 			got := fmt.Sprintf("%s-- errors:\n%s-- exit status %d\n", stdout, stderr, status)
-			if want := content(t, filepath.Join(scripts, "expected", name+".txt")); got != want {
+			if want := readFile(t, filepath.Join(scripts, "expected", name+".txt")); got != want {
 				t.Errorf("got\n%s\nwant\n%s", got, want)
 			}
 		})
 	}
 }
 
-func content(t *testing.T, path string) string {
+func readFile(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestTheLogSaysWhyAServerStopped, in JSON if it is in JSON.
+// TestTheLogSaysWhyAServerStopped: the reason is in the log, as JSON if the log has that format.
 func TestTheLogSaysWhyAServerStopped(t *testing.T) {
 	taken := embedded.Start(t)
 	status, stdout, stderr := run("", "serve", "--client-address", taken, "--data", filepath.Join(t.TempDir(), "data"))
@@ -57,7 +57,7 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 		return write(text, data+logs+fmt.Sprint(len(servers))+".cfg")
 	}
 	const (
-		nowhere = "--client-address=192.0.2.1:1" // a server that starts after all ends there
+		nowhere = "--client-address=192.0.2.1:1" // if the server starts although it should not, it fails at this address
 		three   = "server.1=localhost:9601:9602\nserver.2=h2:1:2\nserver.3=h3:1:2\n"
 		damaged = "the file is too short"
 		advice  = "ZooKeeper's data, and clients would find an empty tree"

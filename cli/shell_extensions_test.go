@@ -112,7 +112,7 @@ func TestExtensionCommandsAgainstAServerWithoutThem(t *testing.T) {
 	})
 }
 
-// TestPagesContinueAfterALostConnection between two of them, without printing one twice.
+// TestPagesContinueAfterALostConnection: ls continues after a connection is lost between two pages, and prints no child twice.
 func TestPagesContinueAfterALostConnection(t *testing.T) {
 	s, addr := newServer(t)
 	run("create p\ncreate p/1\ncreate p/2\ncreate p/3\n", "cli", addr)
@@ -134,21 +134,21 @@ func TestMoreChildrenThanAReplyHolds(t *testing.T) {
 	const children, nameBytes = 19, 900_000 // together above 16 MiB
 	// With the race detector on a busy machine, such a list takes longer than the default.
 	const longTimeout = "--timeout=3m"
-	k, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
+	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = k.Close(t.Context()) }()
+	defer func() { _ = zk.Close(t.Context()) }()
 	for i := range children + 1 {
 		path := "/wide/" + strings.Repeat(string(rune('a'+i)), nameBytes)
 		if i == children {
 			path = "/wide/b/leaf"
 		}
-		if _, err = k.Create(t.Context(), path, nil, client.CreateOptions{Parents: true}); err != nil {
+		if _, err = zk.Create(t.Context(), path, nil, client.CreateOptions{Parents: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err = k.Children(t.Context(), "/wide"); !errors.Is(err, client.ErrReplyTooLarge) {
+	if _, err = zk.Children(t.Context(), "/wide"); !errors.Is(err, client.ErrReplyTooLarge) {
 		t.Errorf("the whole list in one reply: %v", err)
 	}
 	for line, want := range map[string]int{"ls /wide": 1, "du /wide": children + 3} { // find, tree and ls -R walk like du

@@ -56,7 +56,7 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestStatusShowsEachServerOnce, although the cluster knows it by its name.
+// TestStatusShowsEachServerOnce: that also holds if the user names a server by its address, and the cluster knows it by its name.
 func TestStatusShowsEachServerOnce(t *testing.T) {
 	s, a := newServer(t)
 	s.Word("srvr", answerSrvr("1", "leader"))
@@ -86,7 +86,7 @@ func TestStatusOfANodeTable(t *testing.T) {
 	}
 }
 
-// TestServersAreFoundWithoutAnAddress, from the environment.
+// TestServersAreFoundWithoutAnAddress: they come from $ZABKEEPER_SERVERS.
 func TestServersAreFoundWithoutAnAddress(t *testing.T) {
 	_, addr := newServer(t)
 	t.Setenv("ZABKEEPER_SERVERS", addr)
@@ -98,7 +98,7 @@ func TestServersAreFoundWithoutAnAddress(t *testing.T) {
 	}
 }
 
-// TestTextFromServersIsEscaped in status and word, which print what a server has got from its clients.
+// TestTextFromServersIsEscaped: status and word print text that a server has received from its clients.
 func TestTextFromServersIsEscaped(t *testing.T) {
 	const escape = "\x1b[2J"
 	s, address := newServer(t)

@@ -31,14 +31,14 @@ func TestTexts(t *testing.T) {
 	hold(t, addr, "/taken")
 
 	const file = "testdata/texts.txt"
-	text := content(t, file)
-	places := strings.NewReplacer("SERVER", addr, "DEAD", "127.0.0.1:9", "server.toml", settings)
+	text := readFile(t, file)
+	placeholders := strings.NewReplacer("SERVER", addr, "DEAD", "127.0.0.1:9", "server.toml", settings)
 	var b strings.Builder
 	title, _, _ := strings.Cut(text, "\n")
 	b.WriteString(title + "\n")
 	for line := range strings.Lines(text) {
 		if command, ok := strings.CutPrefix(line, "$ zabkeeper "); ok {
-			status, stdout, stderr := run("", strings.Fields(places.Replace(command))...)
+			status, stdout, stderr := run("", strings.Fields(placeholders.Replace(command))...)
 			fmt.Fprintf(&b, "\n%s%s%s", line, stdout, stderr)
 			if status != 0 {
 				fmt.Fprintf(&b, "[exit status %d]\n", status)

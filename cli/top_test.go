@@ -13,16 +13,16 @@ import (
 
 func TestTopShowsWhatClientsWroteAsText(t *testing.T) {
 	server := embedded.Start(t)
-	k, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
+	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = k.Close(t.Context()) })
+	t.Cleanup(func() { _ = zk.Close(t.Context()) })
 	const name, path = "eve\x1b[2J\n\t\u009b\u202e", "/lock\u202e\u200f"
-	if err := k.AddAuth(t.Context(), "digest", []byte(name+":secret")); err != nil {
+	if err := zk.AddAuth(t.Context(), "digest", []byte(name+":secret")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Create(t.Context(), path, nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	if _, err := zk.Create(t.Context(), path, nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
 	ask := func(args ...string) string {

@@ -32,7 +32,7 @@ func TestWords(t *testing.T) {
 		{"set /app/web --file " + file, "", 0, "", ""},
 		{"set /app/web", "", 2, "", "set /app/web: too few arguments: give DATA, or --file FILE\n"},
 		{"get /app/web", "", 0, "from a file\n", ""},
-		{"get app/web/", "", 0, "from a file\n", ""}, // as the keyboard completes it
+		{"get app/web/", "", 0, "from a file\n", ""}, // as tab completion writes it
 		{"find web", "", 1, "", "find web: node does not exist; did you mean find / web?\n"},
 		{"get /app/wbe", "", 1, "", "get /app/wbe: node does not exist; did you mean /app/web?\n"},
 		{"create /none/x", "", 1, "", "create /none/x: parent /none does not exist; add -p to create it too\n"},
@@ -106,7 +106,7 @@ func TestQuotedLines(t *testing.T) {
 	}
 }
 
-// TestUnreadableNodesAreNamed, and the others are listed.
+// TestUnreadableNodesAreNamed: ls -R reports the nodes that it may not read, and lists the others.
 func TestUnreadableNodesAreNamed(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("create /a\ncreate /a/private x digest:a:b:cdrwa\ncreate /b\n", "cli")
@@ -159,7 +159,7 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// TestAScriptEndsWithoutServers instead of waiting for each line.
+// TestAScriptEndsWithoutServers: the script ends, instead of waiting for a timeout at each line.
 func TestAScriptEndsWithoutServers(t *testing.T) {
 	withShortTimeout(t, func(timeout string) (bool, string) {
 		s, addr := newServer(t)
@@ -186,8 +186,8 @@ func TestAScriptEndsWithoutServers(t *testing.T) {
 	})
 }
 
-// TestMessagesKeepTheirWords: what a user typed may look like the name of a package.
-func TestMessagesKeepTheirWords(t *testing.T) {
+// TestErrorMessagesKeepWhatTheUserTyped: what a user typed may look like the name of a package.
+func TestErrorMessagesKeepWhatTheUserTyped(t *testing.T) {
 	if _, _, stderr := run("", "wal: x"); stderr != "zabkeeper: unknown command \"wal: x\"\nTry 'zabkeeper --help'.\n" {
 		t.Errorf("got %q", stderr)
 	}

@@ -46,7 +46,8 @@ func ParseACL(text string) ([]ACL, error) {
 	}
 }
 
-// nextEntry shows that the permissions before it are wrong or missing, rather than that the id continues.
+// nextEntry matches the start of an entry. After a comma, it shows that the previous entry has ended, even if that entry's
+// permissions are wrong or missing.
 var nextEntry = regexp.MustCompile(`^\s*(world|auth|digest|ip|x509|sasl|super):`)
 
 // entryEnd returns the length of the first entry in text.
@@ -122,9 +123,9 @@ func (c *Client) AddAuth(ctx context.Context, scheme string, auth []byte) error 
 	}
 	a := credential{scheme, slices.Clone(auth)}
 	req := c.newAuthRequest(a)
-	req.then = func(_ []byte, err error) {
+	req.onFinish = func(_ []byte, err error) {
 		if err == nil {
-			c.auths = append(c.auths, a)
+			c.credentials = append(c.credentials, a)
 		}
 	}
 	if _, err := c.do(ctx, req); err != nil {

@@ -37,7 +37,7 @@ func TestReplyOutOfOrderBreaksTheConnection(t *testing.T) {
 	}
 }
 
-// TestOnlyWatchesThatTheServerHasAreRegistered: any other would wait forever.
+// TestOnlyWatchesThatTheServerHasAreRegistered: a watch that the server does not have would never fire.
 func TestOnlyWatchesThatTheServerHasAreRegistered(t *testing.T) {
 	for _, c := range []struct {
 		kind watchKind
@@ -48,10 +48,10 @@ func TestOnlyWatchesThatTheServerHasAreRegistered(t *testing.T) {
 		{watchExist, nil, int(watchData)}, {watchExist, ErrNoNode, int(watchExist)},
 		{watchExist, ErrConnectionLoss, -1},
 	} {
-		var g registry
-		g.init(1)
-		g.register(&watchIntent{kind: c.kind, path: "/a", sink: newSink("/a", 1)}, c.err)
-		got := slices.IndexFunc(g.tables[:], func(table map[string][]*sink) bool { return len(table) > 0 })
+		var watches registry
+		watches.init(1)
+		watches.register(&watchIntent{kind: c.kind, path: "/a", sink: newSink("/a", 1)}, c.err)
+		got := slices.IndexFunc(watches.tables[:], func(table map[string][]*sink) bool { return len(table) > 0 })
 		if got != c.want {
 			t.Errorf("kind %d, %v: in table %d, want %d", c.kind, c.err, got, c.want)
 		}
@@ -65,9 +65,9 @@ func TestSessionIsResumedOnTheNextServer(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			hellos := make(chan wire.ConnectRequest, 100)
 			dialer := func(context.Context, string, string) (net.Conn, error) {
-				near, far := net.Pipe()
-				go answerOnce(far, readOnly, hellos)
-				return near, nil
+				clientEnd, serverEnd := net.Pipe()
+				go answerOnce(serverEnd, readOnly, hellos)
+				return clientEnd, nil
 			}
 			c, err := Dial(t.Context(), Options{Servers: []string{"a:1"}, ReadOnly: true, Dialer: dialer})
 			if err != nil {
@@ -111,8 +111,8 @@ func answerOnce(nc net.Conn, readOnly bool, hellos chan<- wire.ConnectRequest) {
 		return
 	}
 	hellos <- hello
-	welcome := wire.ConnectResponse{TimeoutMs: 9000, SessionID: 7, HasReadOnly: true, ReadOnly: readOnly}
-	_, _ = nc.Write(wire.EndFrame(welcome.Append(wire.BeginFrame(nil)), 0))
+	response := wire.ConnectResponse{TimeoutMs: 9000, SessionID: 7, HasReadOnly: true, ReadOnly: readOnly}
+	_, _ = nc.Write(wire.EndFrame(response.Append(wire.BeginFrame(nil)), 0))
 	for request := frame(); len(request) >= wire.RequestHeaderBytes; request = frame() {
 		xid, op := int32(binary.BigEndian.Uint32(request)), wire.OpCode(binary.BigEndian.Uint32(request[4:]))
 		_, _ = nc.Write(wire.EndFrame(wire.ReplyHeader{Xid: xid, Zxid: 9,

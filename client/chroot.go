@@ -14,16 +14,17 @@ func (m missingChrootError) Error() string {
 
 func (missingChrootError) Unwrap() error { return ErrNoNode }
 
-// explainMissingChroot names the chroot in an ErrNoNode if it is missing. That takes a request, until the client has seen the chroot once.
+// explainMissingChroot replaces an ErrNoNode with an error that names the chroot, if the chroot itself is missing. The
+// check costs one request, so the client stops checking once it has seen the chroot.
 func (c *Client) explainMissingChroot(ctx context.Context, path string, err error) error {
 	if c.opt.Chroot == "" || path == "/" || !errors.Is(err, ErrNoNode) || c.chrootSeen.Load() {
 		return err
 	}
-	_, exists, failed := c.Exists(ctx, "/")
-	if failed == nil && !exists {
+	_, exists, checkErr := c.Exists(ctx, "/")
+	if checkErr == nil && !exists {
 		return missingChrootError(c.opt.Chroot)
 	}
-	if exists || errors.Is(failed, ErrNoAuth) {
+	if exists || errors.Is(checkErr, ErrNoAuth) {
 		c.chrootSeen.Store(true)
 	}
 	return err

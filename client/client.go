@@ -23,50 +23,50 @@ type Client struct {
 	stop context.CancelFunc
 	done chan struct{} // closed when they have stopped
 
-	first     chan struct{} // closed when the first connection is established
-	slots     chan struct{} // a semaphore: one token for each outstanding request
-	wake      chan struct{} // tells the writer that the queue is not empty
-	watchGate chan struct{} // a mutex for changes of persistent watches
-	onState   func(StateChange)
-	watched   bool     // the program has set OnState
-	servers   []string // in the order they are tried
+	connected  chan struct{}     // closed when the first connection is established
+	slots      chan struct{}     // a semaphore: one token for each outstanding request
+	wake       chan struct{}     // tells the writer that the queue is not empty
+	watchGate  chan struct{}     // a mutex for changes of persistent watches
+	onState    func(StateChange) // Options.OnState
+	hasOnState bool              // the program has set OnState
+	servers    []string          // in the order they are tried
 
 	requests   sync.Pool   // finished requests, for reuse
 	chrootSeen atomic.Bool // the chroot has existed
 
-	mu        sync.Mutex
-	state     State
-	conn      *connection // nil between connections
-	server    string
-	lastErr   error // of the last attempt to connect
-	final     error // why the client ended; set once and never cleared
-	closing   bool
-	queue     []*request // not sent yet
-	prime     []*request // sent before queue on a new connection
-	sent      fifo       // in flight, in the order in which they will be answered
-	authSent  fifo       // the same for authentication, which is answered out of order
-	auths     []credential
-	logins    []SASL
-	watches   registry
-	xid       int32
-	batchSent time.Time // when the writer took the last batch
+	mu          sync.Mutex
+	state       State
+	conn        *connection // nil between connections
+	server      string
+	lastErr     error        // of the last attempt to connect
+	final       error        // why the client ended; set once and never cleared
+	closing     bool         // Close was called
+	queue       []*request   // not sent yet
+	urgent      []*request   // the client's own requests, such as setWatches; sent before those in queue
+	sent        fifo         // in flight, in the order in which they will be answered
+	authSent    fifo         // the same for authentication, which is answered out of order
+	credentials []credential // from Options.Digest and AddAuth; sent again on every connection
+	logins      []SASL       // from Options.SASL and AddAuth; repeated on every connection
+	watches     registry
+	xid         int32     // of the last request that was sent
+	batchSent   time.Time // when the writer took the last batch
 
-	answered        bool // a request of the program, on this connection; only run's goroutine uses it
-	limited         bool // send nothing until the server knows the limit on replies
-	extensionsAsked bool // on this connection
+	gotReply        bool // the server has answered a caller's request on this connection; only run's goroutine uses it
+	hasReplyLimit   bool // Options.ReplyBytesMax is set, so callers' requests wait until the server knows the limit
+	extensionsAsked bool // the client has asked for the list of extensions on this connection
 	extensionsKnown bool // the server of this connection has listed its extensions
 	extensions      Extensions
 
-	writableServer string // a server with a leader, found while connected to one without
-	guest          bool   // the session exists on one read-only server only
-	sessionID      int64
-	password       [wire.PasswordBytes]byte
-	timeout        time.Duration
-	lastZxid       int64
-	session        int // counts the sessions from 1
-	lease          lease
-	pings          int       // unanswered ones on this connection
-	pingSent       time.Time // of the last one
+	writableServer  string // a server with a leader, found while connected to one without
+	readOnlySession bool   // the session was opened on a read-only server, and no other server knows it
+	sessionID       int64
+	password        [wire.PasswordBytes]byte
+	timeout         time.Duration
+	lastZxid        int64
+	sessionNumber   int // counts the sessions from 1
+	lease           lease
+	pendingPings    int       // pings on this connection that are not answered yet
+	pingSent        time.Time // when the last ping was sent
 }
 
 type credential struct {
@@ -79,29 +79,29 @@ type credential struct {
 // Whenever no server can be reached for two seconds, now or later, the client logs the reason with slog, unless
 // Options.OnState is set.
 func Dial(ctx context.Context, o Options) (*Client, error) {
-	limited, watched := o.ReplyBytesMax > 0, o.OnState != nil
-	o, err := o.complete()
+	hasReplyLimit, hasOnState := o.ReplyBytesMax > 0, o.OnState != nil
+	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	c := &Client{
-		opt: o, onState: o.OnState, servers: slices.Clone(o.Servers), timeout: o.SessionTimeout, limited: limited,
-		watched: watched, session: 1,
-		done: make(chan struct{}), first: make(chan struct{}), wake: make(chan struct{}, 1),
+		opt: o, onState: o.OnState, servers: slices.Clone(o.Servers), timeout: o.SessionTimeout, hasReplyLimit: hasReplyLimit,
+		hasOnState: hasOnState, sessionNumber: 1,
+		done: make(chan struct{}), connected: make(chan struct{}), wake: make(chan struct{}, 1),
 		slots: make(chan struct{}, outstandingMax), watchGate: make(chan struct{}, 1),
 	}
 	if o.SASL != nil {
 		c.logins = []SASL{*o.SASL}
 	}
 	if o.Digest != nil {
-		c.auths = []credential{{"digest", []byte(o.Digest.User + ":" + o.Digest.Password)}}
+		c.credentials = []credential{{"digest", []byte(o.Digest.User + ":" + o.Digest.Password)}}
 	}
 	c.watches.init(o.WatchEventsMax)
 	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	go c.run()
 	select {
-	case <-c.first:
+	case <-c.connected:
 		return c, nil
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -132,9 +132,9 @@ func (c *Client) Close(ctx context.Context) error {
 		}
 	}
 	c.closing = true
-	timeout, between := c.timeout, c.sessionID == 0
+	timeout, betweenSessions := c.timeout, c.sessionID == 0
 	c.mu.Unlock()
-	if between { // two sessions: there is none to end
+	if betweenSessions { // the old session has expired, and there is no new one to end
 		c.stop()
 		<-c.done
 		return nil
@@ -145,7 +145,7 @@ func (c *Client) Close(ctx context.Context) error {
 	err := ErrConnectionLoss.Err()
 	for errors.Is(err, ErrConnectionLoss) {
 		req := c.newRequest(wire.OpCloseSession)
-		req.then = func(_ []byte, err error) {
+		req.onFinish = func(_ []byte, err error) {
 			if err == nil {
 				c.final = ErrClosed
 			}
@@ -154,7 +154,7 @@ func (c *Client) Close(ctx context.Context) error {
 	}
 	c.stop()
 	<-c.done
-	// expired: an earlier attempt succeeded but its answer was lost
+	// ErrSessionExpired means that an earlier attempt succeeded, but its answer was lost.
 	if err != nil && !errors.Is(err, ErrSessionExpired) {
 		return &OpError{Op: "close", Err: fmt.Errorf(
 			"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), timeout, err)}

@@ -21,30 +21,30 @@ import (
 const replyBytesMax = 64 << 20
 
 type connection struct {
-	nc       net.Conn
-	in       *bufio.Reader
-	server   string
-	timeout  time.Duration // of the session, as granted
-	readOnly bool          // the server has no leader
-	release  func() bool   // detaches nc from the client's context
-	withdraw func()        // stops vouching for nc
+	nc           net.Conn
+	in           *bufio.Reader
+	server       string
+	timeout      time.Duration // of the session, as granted
+	readOnly     bool          // the server has no leader
+	detach       func() bool   // stops the client's context from closing nc
+	stopVouching func()        // withdraws the proof that a local program has opened nc; see package vouch
 
 	opened    time.Time
-	readLimit time.Duration // also limits a write
+	ioTimeout time.Duration // how long one read or write may take
 	lastRead  atomic.Int64  // when the last read began, as the time since opened
 }
 
 func (conn *connection) close() {
-	conn.release()
-	conn.withdraw()
+	conn.detach()
+	conn.stopVouching()
 	_ = conn.nc.Close()
 }
 
-// Read reads from the socket, and fails if no byte arrives within readLimit.
+// Read reads from the socket, and fails if no byte arrives within ioTimeout.
 func (conn *connection) Read(p []byte) (int, error) {
 	now := time.Now()
 	conn.lastRead.Store(int64(now.Sub(conn.opened)))
-	if err := conn.nc.SetReadDeadline(now.Add(conn.readLimit)); err != nil {
+	if err := conn.nc.SetReadDeadline(now.Add(conn.ioTimeout)); err != nil {
 		return 0, err
 	}
 	return conn.nc.Read(p)
@@ -60,38 +60,38 @@ func (conn *connection) silence() time.Duration {
 // session expires.
 func silenceMax(timeout time.Duration) time.Duration { return timeout * 2 / 3 }
 
-// hello returns the connect request. The caller holds c.mu.
-func (c *Client) hello() wire.ConnectRequest {
-	hello := wire.ConnectRequest{
+// connectRequest returns the connect request. The caller holds c.mu.
+func (c *Client) connectRequest() wire.ConnectRequest {
+	connectRequest := wire.ConnectRequest{
 		LastZxidSeen: c.lastZxid, TimeoutMs: int32(c.opt.SessionTimeout.Milliseconds()),
 		SessionID: c.sessionID, Password: bytes.Clone(c.password[:]), HasReadOnly: true, ReadOnly: c.opt.ReadOnly,
 		Operator: c.opt.Operator,
 	}
-	if c.guest {
+	if c.readOnlySession {
 		// No other server knows this session, and it owns nothing.
-		hello.SessionID, hello.Password = 0, make([]byte, wire.PasswordBytes)
+		connectRequest.SessionID, connectRequest.Password = 0, make([]byte, wire.PasswordBytes)
 	}
-	return hello
+	return connectRequest
 }
 
 // connect opens or resumes the session on a server, and logs in.
-func (c *Client) connect(server string, limit time.Duration) (*connection, error) {
+func (c *Client) connect(server string, timeout time.Duration) (*connection, error) {
 	c.mu.Lock()
-	hello := c.hello()
+	connectRequest := c.connectRequest()
 	c.mu.Unlock()
-	conn, answer, err := c.open(server, &hello, limit)
+	conn, answer, err := c.open(server, &connectRequest, timeout)
 	if err != nil {
 		return nil, err
 	}
 	conn.readOnly, conn.timeout = answer.ReadOnly, time.Duration(answer.TimeoutMs)*time.Millisecond
-	conn.readLimit = silenceMax(conn.timeout)
+	conn.ioTimeout = silenceMax(conn.timeout)
 	conn.in.Reset(conn)
 	c.mu.Lock()
-	c.sessionID, c.password, c.timeout, c.guest = answer.SessionID, answer.Password, conn.timeout, answer.ReadOnly
-	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pings = false, false, 0, 0
-	c.answered = false
-	if hello.SessionID == 0 {
-		c.watches.through = 0 // a new session gets no events from before its time
+	c.sessionID, c.password, c.timeout, c.readOnlySession = answer.SessionID, answer.Password, conn.timeout, answer.ReadOnly
+	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pendingPings = false, false, 0, 0
+	c.gotReply = false
+	if connectRequest.SessionID == 0 {
+		c.watches.completeThrough = 0 // the server cannot replay events to a new session
 	}
 	c.lease.begin(conn.opened, conn.timeout)
 	c.mu.Unlock()
@@ -102,18 +102,18 @@ func (c *Client) connect(server string, limit time.Duration) (*connection, error
 	return conn, nil
 }
 
-// open connects to a server and exchanges the connect records. Each of the two steps may take as long as limit.
-func (c *Client) open(server string, hello *wire.ConnectRequest, limit time.Duration) (*connection, *wire.ConnectResponse, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, limit)
+// open connects to a server and exchanges the connect records. Each of the two steps may take as long as timeout.
+func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeout time.Duration) (*connection, *wire.ConnectResponse, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	nc, err := c.opt.Dialer(ctx, "tcp", server)
 	if err != nil {
 		return nil, nil, err
 	}
-	conn := &connection{nc: nc, server: server, opened: time.Now(), readLimit: limit,
-		release: context.AfterFunc(c.ctx, func() { _ = nc.Close() }), withdraw: vouch.For(nc)}
+	conn := &connection{nc: nc, server: server, opened: time.Now(), ioTimeout: timeout,
+		detach: context.AfterFunc(c.ctx, func() { _ = nc.Close() }), stopVouching: vouch.For(nc)}
 	conn.in = bufio.NewReaderSize(conn, 64<<10)
-	answer, err := c.greet(conn, hello)
+	answer, err := c.handshake(conn, connectRequest)
 	if err != nil {
 		conn.close()
 		return nil, nil, fmt.Errorf("%s: %w", server, err)
@@ -121,8 +121,8 @@ func (c *Client) open(server string, hello *wire.ConnectRequest, limit time.Dura
 	return conn, answer, nil
 }
 
-func (c *Client) greet(conn *connection, hello *wire.ConnectRequest) (*wire.ConnectResponse, error) {
-	if err := conn.send(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err != nil {
+func (c *Client) handshake(conn *connection, connectRequest *wire.ConnectRequest) (*wire.ConnectResponse, error) {
+	if err := conn.send(wire.EndFrame(connectRequest.Append(wire.BeginFrame(nil)), 0)); err != nil {
 		return nil, err
 	}
 	body, err := readFrame(conn.in, c.opt.ReplyBytesMax)
@@ -139,14 +139,14 @@ func (c *Client) greet(conn *connection, hello *wire.ConnectRequest) (*wire.Conn
 		return nil, fmt.Errorf("%w: malformed connect response of %d bytes", ErrProtocol, len(body))
 	case answer.SessionID != 0 && answer.TimeoutMs > 0:
 		return &answer, nil
-	case hello.SessionID == 0:
+	case connectRequest.SessionID == 0:
 		return nil, fmt.Errorf("%w: the server refused a new session", ErrProtocol)
 	}
 	return nil, ErrSessionExpired
 }
 
 func (conn *connection) send(b []byte) error {
-	err := conn.nc.SetWriteDeadline(time.Now().Add(conn.readLimit))
+	err := conn.nc.SetWriteDeadline(time.Now().Add(conn.ioTimeout))
 	if err == nil {
 		_, err = conn.nc.Write(b)
 	}
@@ -157,7 +157,7 @@ func (conn *connection) send(b []byte) error {
 // flight then fail with ErrConnectionLoss, because their outcome is unknown.
 func (c *Client) serve(conn *connection) error {
 	c.mu.Lock()
-	c.prime, c.conn = c.initialRequests(), conn
+	c.urgent, c.conn = c.initialRequests(), conn
 	c.mu.Unlock()
 	state := StateConnected
 	if conn.readOnly {
@@ -165,31 +165,31 @@ func (c *Client) serve(conn *connection) error {
 	}
 	c.setState(state, conn.server, nil)
 	select {
-	case <-c.first:
+	case <-c.connected:
 	default:
-		close(c.first)
+		close(c.connected)
 	}
 	broken := make(chan struct{})
-	var helpers sync.WaitGroup
-	helpers.Go(func() { c.write(conn, broken) })
+	var goroutines sync.WaitGroup
+	goroutines.Go(func() { c.write(conn, broken) })
 	if conn.readOnly {
-		helpers.Go(func() { c.seekWriter(conn, broken) })
+		goroutines.Go(func() { c.findWritableServer(conn, broken) })
 	}
 	err := c.read(conn)
 	conn.close()
 	close(broken)
-	helpers.Wait()
+	goroutines.Wait()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.prime, c.conn = nil, nil
+	c.urgent, c.conn = nil, nil
 	c.failSent(&c.sent, ErrConnectionLoss)
 	c.failSent(&c.authSent, ErrConnectionLoss)
 	return err
 }
 
 func (c *Client) write(conn *connection, broken <-chan struct{}) {
-	idle := conn.timeout / 6 // twice as often as other clients, so that Confirm finds a recent request that was reported
+	idle := conn.timeout / 6 // twice as often as other clients ping, to keep the lease fresh; see Confirm
 	ping := time.NewTimer(idle)
 	defer ping.Stop()
 	var out []byte
@@ -204,7 +204,7 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 				out = wire.RequestHeader{Xid: wire.XidPing, Op: wire.OpPing}.Append(wire.BeginFrame(out))
 				out = wire.EndFrame(out, 0)
 				c.mu.Lock()
-				c.pings, c.pingSent = c.pings+1, time.Now()
+				c.pendingPings, c.pingSent = c.pendingPings+1, time.Now()
 				c.mu.Unlock()
 			}
 		}
@@ -264,8 +264,8 @@ func (c *Client) receive(body []byte) error {
 	switch h.Xid {
 	case wire.XidPing:
 		c.watches.noteReply(h.Zxid)
-		if c.pings--; c.pings == 0 {
-			c.lease.note(c.pingSent, c.timeout)
+		if c.pendingPings--; c.pendingPings == 0 {
+			c.lease.record(c.pingSent, c.timeout)
 		}
 		return nil
 	case wire.XidEvent:
@@ -296,9 +296,9 @@ func (c *Client) receive(body []byte) error {
 	// setWatches sent after the first of them must still deliver the others.
 	c.lastZxid = max(c.lastZxid, h.Zxid)
 	c.watches.noteReply(h.Zxid)
-	c.lease.note(req.sent, c.timeout)
+	c.lease.record(req.sent, c.timeout)
 	if req.phase != phaseNew {
-		c.answered = true
+		c.gotReply = true
 	}
 	c.finish(req, r.Rest(), h.Err.Err())
 	return c.final

@@ -35,7 +35,7 @@ func (c *Client) DeleteRecursive(ctx context.Context, path string, version int32
 	return int(res.Value), err
 }
 
-// operationBytes is more than an operation of a Multi takes without its path and data.
+// operationBytes is an upper bound on the size of one operation in a Multi, without its path and data.
 const operationBytes = 32
 
 // Deleted says what DeleteAll did.
@@ -95,7 +95,7 @@ func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted
 // are deleted while it reads.
 func (c *Client) Subtree(ctx context.Context, path string) ([]string, error) {
 	paths := []string{path}
-	leaf := []bool{false} // by path: it had no children when its parent was read
+	leaf := []bool{false} // parallel to paths: the znode had no children when its parent was read
 	for i := 0; i < len(paths); i++ {
 		if leaf[i] {
 			continue

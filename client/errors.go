@@ -41,8 +41,8 @@ const (
 	ErrDoneReplyTooLarge = wire.ErrDoneReplyTooLarge // a write that succeeded, but its reply is too large
 	ErrLimitExceeded     = wire.ErrLimitExceeded     // more znodes than the limit; nothing was done
 	ErrNodeReplaced      = wire.ErrNodeReplaced      // the znode was deleted and created again
-	// ErrMirrorBehind means that the copy has not caught up with the cluster that it copies, or
-	// that its epoch is not above the original's yet.
+	// ErrMirrorBehind means that a mirror has not caught up with its source cluster, or that its epoch is not yet higher
+	// than the source's.
 	ErrMirrorBehind = wire.ErrMirrorBehind
 )
 

@@ -99,9 +99,9 @@ func ExampleOps_CheckCzxid() {
 		fmt.Println(err)
 	}
 
-	take := new(client.Ops).CheckCzxid("/owner", owner.Czxid, client.AnyVersion).CheckNotExists("/closed").
+	ops := new(client.Ops).CheckCzxid("/owner", owner.Czxid, client.AnyVersion).CheckNotExists("/closed").
 		Create("/taken", nil, client.CreateOptions{})
-	_, err = c.Multi(ctx, take)
+	_, err = c.Multi(ctx, ops)
 	fmt.Println(err)
 	_, err = c.Multi(ctx, new(client.Ops).CheckNotExists("/taken"))
 	fmt.Println(err)

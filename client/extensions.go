@@ -74,7 +74,7 @@ func (c *Client) askExtensions(dst []byte) []byte {
 	}
 	c.extensionsAsked = true
 	req := c.newProbe()
-	req.then = func(body []byte, err error) {
+	req.onFinish = func(body []byte, err error) {
 		if errors.Is(err, ErrConnectionLoss) {
 			return
 		}
@@ -90,15 +90,15 @@ func (c *Client) askExtensions(dst []byte) []byte {
 		if c.extensions.Has(ExtReplyLimit) {
 			limit := c.newRequest(wire.OpSetReplyLimit)
 			limit.frame = (&wire.ReplyLimit{Bytes: int32(c.opt.ReplyBytesMax)}).Append(limit.frame)
-			c.prime = append(c.prime, c.framed(limit))
+			c.urgent = append(c.urgent, c.finishFrame(limit))
 		}
 		c.wakeWriter()
 	}
-	return c.send(dst, c.framed(req))
+	return c.send(dst, c.finishFrame(req))
 }
 
-// failUntilLogin fails the queued requests that no login precedes, because the next connection would refuse them, too. The caller
-// holds c.mu.
+// failUntilLogin fails the queued requests up to the first login, because the next connection would refuse them, too. The
+// caller holds c.mu.
 func (c *Client) failUntilLogin(err error) {
 	n := 0
 	for n < len(c.queue) && !allowedBeforeAuth(c.queue[n].op) {

@@ -18,30 +18,30 @@ import (
 // changingServer has extensions on its first connection only, as if the client moved to
 // another kind of server. It answers every request with success.
 type changingServer struct {
-	t       *testing.T
-	mu      sync.Mutex
-	dialled int
-	seen    []wire.OpCode
-	first   net.Conn
-	served  sync.WaitGroup
+	t      *testing.T
+	mu     sync.Mutex
+	dials  int
+	seen   []wire.OpCode
+	first  net.Conn
+	served sync.WaitGroup
 }
 
 func (s *changingServer) Dial(context.Context, string, string) (net.Conn, error) {
-	near, far := net.Pipe()
+	clientEnd, serverEnd := net.Pipe()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dialled++
-	if s.dialled == 1 {
-		s.first = far
+	s.dials++
+	if s.dials == 1 {
+		s.first = serverEnd
 	}
-	has := s.dialled == 1
-	s.served.Go(func() { s.serve(far, has) })
-	return near, nil
+	hasExtensions := s.dials == 1
+	s.served.Go(func() { s.serve(serverEnd, hasExtensions) })
+	return clientEnd, nil
 }
 
-func (s *changingServer) serve(nc net.Conn, has bool) {
+func (s *changingServer) serve(nc net.Conn, hasExtensions bool) {
 	defer nc.Close()
-	greeted := false
+	handshakeDone := false
 	for {
 		var head [4]byte
 		if _, err := io.ReadFull(nc, head[:]); err != nil {
@@ -52,11 +52,11 @@ func (s *changingServer) serve(nc net.Conn, has bool) {
 			return
 		}
 		var answer []byte
-		if !greeted {
+		if !handshakeDone {
 			answer = (&wire.ConnectResponse{TimeoutMs: 10_000, SessionID: 7}).Append(wire.BeginFrame(nil))
-			greeted = true
+			handshakeDone = true
 		} else {
-			answer = s.answer(body, has)
+			answer = s.answer(body, hasExtensions)
 		}
 		if _, err := nc.Write(wire.EndFrame(answer, 0)); err != nil {
 			return
@@ -64,7 +64,7 @@ func (s *changingServer) serve(nc net.Conn, has bool) {
 	}
 }
 
-func (s *changingServer) answer(body []byte, has bool) []byte {
+func (s *changingServer) answer(body []byte, hasExtensions bool) []byte {
 	var h wire.RequestHeader
 	r := wire.NewReader(body)
 	h.Decode(&r)
@@ -73,9 +73,9 @@ func (s *changingServer) answer(body []byte, has bool) []byte {
 	s.mu.Unlock()
 	reply := wire.ReplyHeader{Xid: h.Xid, Zxid: 1}
 	switch {
-	case h.Op >= wire.OpLinearizable && !has:
+	case h.Op >= wire.OpLinearizable && !hasExtensions:
 		s.t.Errorf("%v was sent to a server that does not have it", h.Op)
-	case h.Op == wire.OpGetData && !has:
+	case h.Op == wire.OpGetData && !hasExtensions:
 		reply.Err = wire.ErrNoNode
 	case h.Op == wire.OpGetData:
 		data := wire.DataResponse{Data: wire.AppendExtensions(nil)}

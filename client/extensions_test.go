@@ -48,7 +48,7 @@ func dialNode(t *testing.T, o client.Options) *client.Client {
 }
 
 // refuseExtensions fails the test if an extension's operation reaches the server.
-func refuseExtensions(w *world) {
+func refuseExtensions(w *fixture) {
 	w.server.Decide(func(r clienttest.Request) clienttest.Action {
 		if r.Op >= wire.OpLinearizable {
 			w.Errorf("%v was sent to a server that does not have it", r.Op)
@@ -58,7 +58,7 @@ func refuseExtensions(w *world) {
 }
 
 func TestServerWithoutExtensions(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		refuseExtensions(w)
 		ctx, c := w.Context(), w.client
 		if set, err := c.Extensions(ctx); set != 0 || err != nil {
@@ -105,7 +105,7 @@ func TestServerWithoutExtensions(t *testing.T) {
 // TestForgedListOfExtensionsIsIgnored: in ZooKeeper any client can create that znode, but
 // not with czxid 0.
 func TestForgedListOfExtensionsIsIgnored(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		refuseExtensions(w)
 		w.server.ForgeExtensions(wire.AppendExtensions(nil))
 		w.server.Drop()
@@ -122,7 +122,7 @@ func TestForgedListOfExtensionsIsIgnored(t *testing.T) {
 // TestExtensionsWaitForTheProbe sends requests while the client is disconnected: they must
 // wait until the next server has listed its extensions.
 func TestExtensionsWaitForTheProbe(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		refuseExtensions(w)
 		w.server.Refuse(true)
 		w.server.Drop()
@@ -186,10 +186,10 @@ func TestExtensionsWithAChroot(t *testing.T) {
 		t.Errorf("got %+v, %v", done, err)
 	}
 	for _, err := range []error{
-		second(app.DeleteRecursive(ctx, "/c", -1, -1)), second(app.DeleteRecursive(ctx, "/c", -1,
-			wire.DeleteLimitAsked+1)), second(app.ListPage(ctx, "/", client.PageOptions{Limit: -1})),
-		second(app.DeleteAll(ctx, "/", 0)), second(app.DeleteAll(ctx, "/c", -1)),
-		second(app.Multi(ctx, new(client.Ops).DeleteRecursive("/c", -1, -1))),
+		errorOf(app.DeleteRecursive(ctx, "/c", -1, -1)), errorOf(app.DeleteRecursive(ctx, "/c", -1,
+			wire.DeleteLimitAsked+1)), errorOf(app.ListPage(ctx, "/", client.PageOptions{Limit: -1})),
+		errorOf(app.DeleteAll(ctx, "/", 0)), errorOf(app.DeleteAll(ctx, "/c", -1)),
+		errorOf(app.Multi(ctx, new(client.Ops).DeleteRecursive("/c", -1, -1))),
 	} {
 		if !errors.Is(err, client.ErrBadArguments) {
 			t.Errorf("got %v, want %v", err, client.ErrBadArguments)
@@ -197,7 +197,7 @@ func TestExtensionsWithAChroot(t *testing.T) {
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOf[T any](_ T, err error) error { return err }
 
 func TestManyChildrenInPages(t *testing.T) {
 	c, ctx := dialNode(t, client.Options{}), t.Context()

@@ -11,9 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
-// world is a server and its client in a bubble of fake time. The bubble fails the test
+// fixture is a server and its client in a synctest bubble, which has fake time. The bubble fails the test
 // if either leaks a goroutine.
-type world struct {
+type fixture struct {
 	*testing.T
 	server *clienttest.Server
 	client *client.Client
@@ -21,10 +21,10 @@ type world struct {
 	states []client.StateChange
 }
 
-func inWorld(t *testing.T, o client.Options, body func(w *world)) {
+func withFixture(t *testing.T, o client.Options, body func(w *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, server: clienttest.New()}
+		w := &fixture{T: t, server: clienttest.New()}
 		o.Dialer = w.server.Dial
 		o.OnState = func(s client.StateChange) {
 			w.mu.Lock()
@@ -43,34 +43,34 @@ func inWorld(t *testing.T, o client.Options, body func(w *world)) {
 	})
 }
 
-func (w *world) dial(o client.Options) *client.Client {
+func (w *fixture) dial(o client.Options) *client.Client {
 	w.Helper()
 	c, err := client.Dial(w.Context(), o)
 	w.must(err)
 	return c
 }
 
-func (w *world) must(err error) {
+func (w *fixture) must(err error) {
 	w.Helper()
 	if err != nil {
 		w.Fatal(err)
 	}
 }
 
-func (w *world) create(path, data string) {
+func (w *fixture) create(path, data string) {
 	w.Helper()
 	_, err := w.client.Create(w.Context(), path, []byte(data), client.CreateOptions{})
 	w.must(err)
 }
 
-func (w *world) changes() []client.StateChange {
+func (w *fixture) changes() []client.StateChange {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.states
 }
 
 // next returns the next event. It fails the test if none arrives.
-func (w *world) next(events <-chan client.Event) client.Event {
+func (w *fixture) next(events <-chan client.Event) client.Event {
 	w.Helper()
 	select {
 	case e, ok := <-events:
@@ -84,14 +84,14 @@ func (w *world) next(events <-chan client.Event) client.Event {
 	return client.Event{}
 }
 
-func (w *world) expect(events <-chan client.Event, t client.EventType, path string) {
+func (w *fixture) expect(events <-chan client.Event, t client.EventType, path string) {
 	w.Helper()
 	if e := w.next(events); e.Type != t || e.Path != path {
 		w.Errorf("got event %d on %s (%v), want %d on %s", e.Type, e.Path, e.Err, t, path)
 	}
 }
 
-func (w *world) expectEnd(events <-chan client.Event) {
+func (w *fixture) expectEnd(events <-chan client.Event) {
 	w.Helper()
 	synctest.Wait()
 	select {

@@ -36,8 +36,8 @@ func FuzzServerBytes(f *testing.F) {
 				}
 			}
 		})
-		if got, most := allocated, uint64(128<<10+200*len(sent)); got > most {
-			t.Errorf("got %d bytes allocated for %d received, want at most %d", got, len(sent), most)
+		if got, limit := allocated, uint64(128<<10+200*len(sent)); got > limit {
+			t.Errorf("got %d bytes allocated for %d received, want at most %d", got, len(sent), limit)
 		}
 	})
 }

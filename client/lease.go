@@ -9,44 +9,47 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// lease tracks how long the session is sure to live (decision 22). Client.mu guards it.
+// lease tracks how long the session is guaranteed not to expire (decision 22). Client.mu guards it.
 //
-// The leader expires a session one timeout after it last heard of it. But a follower answers reads and pings by itself, and
-// reports them later. So a request only counts once the leader has answered another one that followed the report.
+// The leader expires a session one timeout after it last learned of activity in it. But a follower answers reads and pings
+// by itself, and reports that activity to the leader later. So a request extends the lease only when the leader has
+// answered another request, which was sent after that report.
 type lease struct {
-	until time.Time
-	heard []exchange // on this connection, oldest first
+	until     time.Time
+	exchanges []exchange // on this connection, oldest first
 }
 
 // exchange is a request that the server has answered.
 type exchange struct{ sent, answered time.Time }
 
-// exchangesPerTimeout is how many exchanges a lease notes in one session timeout. It keeps those of two timeouts.
+// exchangesPerTimeout is the most exchanges that a lease records in one session timeout. It keeps twice as many.
 const exchangesPerTimeout = 32
 
-// reportDelay is the longest time for which a follower keeps a client's activity to itself. ZooKeeper reports twice a tick, and
-// its shortest session has two ticks. zabkeeper reports at least four times in its shortest session.
+// reportDelay is the longest time that a follower takes to report a client's activity to the leader. ZooKeeper reports
+// twice a tick, and its shortest session has two ticks. zabkeeper reports at least four times in its shortest session.
 func reportDelay(timeout time.Duration) time.Duration { return timeout / 4 }
 
 // begin starts the lease of a new connection. The leader itself handles a connect request, so that needs no report.
 func (l *lease) begin(sent time.Time, timeout time.Duration) {
-	l.until, l.heard = sent.Add(timeout), append(l.heard[:0], exchange{sent: sent})
+	l.until, l.exchanges = sent.Add(timeout), append(l.exchanges[:0], exchange{sent: sent})
 }
 
-func (l *lease) note(sent time.Time, timeout time.Duration) {
-	if len(l.heard) == 0 || sent.Sub(l.heard[len(l.heard)-1].sent) < timeout/exchangesPerTimeout {
+// record remembers that the server has just answered a request. It skips requests that closely follow the last recorded one.
+func (l *lease) record(sent time.Time, timeout time.Duration) {
+	if len(l.exchanges) == 0 || sent.Sub(l.exchanges[len(l.exchanges)-1].sent) < timeout/exchangesPerTimeout {
 		return
 	}
-	if len(l.heard) == 2*exchangesPerTimeout {
-		l.heard = slices.Delete(l.heard, 0, 1)
+	if len(l.exchanges) == 2*exchangesPerTimeout {
+		l.exchanges = slices.Delete(l.exchanges, 0, 1)
 	}
-	l.heard = append(l.heard, exchange{sent, time.Now()})
+	l.exchanges = append(l.exchanges, exchange{sent, time.Now()})
 }
 
-// provenLifetime returns how long the session lives if the leader has answered a request that was sent at asked.
-func (l *lease) provenLifetime(asked time.Time, timeout time.Duration) time.Time {
-	for _, e := range slices.Backward(l.heard) {
-		if !e.answered.After(asked.Add(-reportDelay(timeout))) {
+// provenLifetime returns until when the session is guaranteed to live, given that the leader has answered a request that
+// was sent at this time.
+func (l *lease) provenLifetime(sent time.Time, timeout time.Duration) time.Time {
+	for _, e := range slices.Backward(l.exchanges) {
+		if !e.answered.After(sent.Add(-reportDelay(timeout))) {
 			return e.sent.Add(timeout)
 		}
 	}
@@ -68,22 +71,23 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	}
 	defer c.leaveIfSilent()()
 	c.mu.Lock()
-	before := c.lease.until
+	leaseEnd := c.lease.until
 	c.mu.Unlock()
-	// A read does not wait for an expiry that the leader has proposed, so it only proves a session that cannot have expired yet.
-	if time.Now().Before(before) {
+	// A read can succeed although the leader has already proposed to expire the session. So a read is only proof while the
+	// lease has not run out. After that, it takes a transaction.
+	if time.Now().Before(leaseEnd) {
 		req := c.newLinearizable(wire.OpExists)
 		req.frame = watchRecord(nil)([]byte(full), req.frame)
 		until, err = c.confirmBy(req, func() error { return c.call(ctx, "confirm", path, req, nil) })
-		if !errors.Is(err, ErrUnsupported) && (err != nil || time.Now().Before(before)) {
-			return c.extend(until, err)
+		if !errors.Is(err, ErrUnsupported) && (err != nil || time.Now().Before(leaseEnd)) {
+			return c.extendLease(until, err)
 		}
 	}
 	req := c.newRequest(wire.OpMulti)
 	if err := c.appendOp(req, &op{code: wire.OpCheck, path: path, version: AnyVersion}); err != nil {
 		return time.Time{}, &OpError{"confirm", path, err}
 	}
-	return c.extend(c.confirmBy(req, func() error {
+	return c.extendLease(c.confirmBy(req, func() error {
 		results, err := c.multi(ctx, "confirm", req, 1)
 		if err == nil && results[0].Err != nil {
 			return &OpError{"confirm", path, results[0].Err}
@@ -92,17 +96,17 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	}))
 }
 
-// confirmBy calls do, which sends req to the leader, and returns what the answer proves.
+// confirmBy calls do, which sends req to the leader, and returns until when the answer proves the session to be alive.
 func (c *Client) confirmBy(req *request, do func() error) (time.Time, error) {
 	var until time.Time
-	req.then = func([]byte, error) { until = c.lease.provenLifetime(req.sent, c.timeout) }
+	req.onFinish = func([]byte, error) { until = c.lease.provenLifetime(req.sent, c.timeout) }
 	if err := do(); err != nil {
 		return time.Time{}, err
 	}
 	return until, nil
 }
 
-func (c *Client) extend(until time.Time, err error) (time.Time, error) {
+func (c *Client) extendLease(until time.Time, err error) (time.Time, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if until.After(c.lease.until) {
@@ -112,7 +116,7 @@ func (c *Client) extend(until time.Time, err error) (time.Time, error) {
 }
 
 // leaveIfSilent closes the connection if no byte arrives on it for a quarter of the session timeout, until stop is called. The
-// usual limit, silenceMax, saves the session, but is too late for a lock.
+// usual limit, silenceMax, is short enough to save the session, but too long to save a lock.
 func (c *Client) leaveIfSilent() (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 // The methods return the receiver, so that calls can be chained.
 type Ops struct{ list []op }
 
+// op is one operation of Ops or Reads. Only the fields that its code needs are set.
 type op struct {
 	code    wire.OpCode // 0 for a create: its options determine the code
 	path    string

@@ -147,7 +147,8 @@ func (o *Options) splitServers() error {
 	return nil
 }
 
-func (o Options) complete() (Options, error) {
+// withDefaults validates the options, and returns a copy with the defaults filled in.
+func (o Options) withDefaults() (Options, error) {
 	var err error
 	if len(o.Servers) == 0 {
 		return o, fmt.Errorf("%w: no servers", ErrOptions)

@@ -50,11 +50,11 @@ func TestTLSVerifiesTheServer(t *testing.T) {
 	defer server.Close()
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := server.Dial(ctx, network, address)
-		near, far := net.Pipe()
-		secured := tls.Server(far, &tls.Config{Certificates: web.TLS.Certificates})
+		clientEnd, serverEnd := net.Pipe()
+		secured := tls.Server(serverEnd, &tls.Config{Certificates: web.TLS.Certificates})
 		go func() { _, _ = io.Copy(plain, secured); _ = plain.Close() }()
-		go func() { _, _ = io.Copy(secured, plain); _ = far.Close() }()
-		return near, err
+		go func() { _, _ = io.Copy(secured, plain); _ = serverEnd.Close() }()
+		return clientEnd, err
 	}
 	for host, valid := range map[string]bool{"example.com": true, "other.test": false} {
 		ctx, giveUp := context.WithCancelCause(t.Context())
@@ -75,7 +75,7 @@ func TestTLSVerifiesTheServer(t *testing.T) {
 }
 
 func TestDigestLogsInOnEveryConnection(t *testing.T) {
-	inWorld(t, client.Options{Digest: &client.Digest{User: "app", Password: "secret"}}, func(w *world) {
+	withFixture(t, client.Options{Digest: &client.Digest{User: "app", Password: "secret"}}, func(w *fixture) {
 		for range 2 {
 			ids, err := w.client.WhoAmI(w.Context())
 			for errors.Is(err, client.ErrConnectionLoss) {
@@ -90,7 +90,7 @@ func TestDigestLogsInOnEveryConnection(t *testing.T) {
 }
 
 func TestMissingChrootIsNamed(t *testing.T) {
-	inWorld(t, client.Options{Chroot: "/app"}, func(w *world) {
+	withFixture(t, client.Options{Chroot: "/app"}, func(w *fixture) {
 		failures := func() []error {
 			_, _, get := w.client.Get(w.Context(), "/a")
 			_, create := w.client.Create(w.Context(), "/a/b", nil, client.CreateOptions{})

@@ -43,7 +43,7 @@ func (c *Client) ListPage(ctx context.Context, path string, o PageOptions) (Page
 	req.needs = wire.ExtensionsOf(wire.OpListPage)
 	page, err := c.listPage(ctx, path, o, req)
 	if errors.Is(err, ErrUnsupported) {
-		return c.cutPage(ctx, path, o)
+		return c.pageFromFullList(ctx, path, o)
 	}
 	return page, err
 }
@@ -76,8 +76,8 @@ func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *
 	return page, nil
 }
 
-// cutPage reads the whole list and cuts the page out of it.
-func (c *Client) cutPage(ctx context.Context, path string, o PageOptions) (Page, error) {
+// pageFromFullList reads the whole list and cuts the page out of it.
+func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOptions) (Page, error) {
 	names, stat, err := c.Children2(ctx, path)
 	if err != nil {
 		return Page{}, err

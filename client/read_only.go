@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
+// The pause between two searches for a server with a leader doubles from the first of these values to the second.
 const (
-	seekMin = 100 * time.Millisecond
-	seekMax = 10 * time.Second
+	searchPauseMin = 100 * time.Millisecond
+	searchPauseMax = 10 * time.Second
 )
 
-// seekWriter runs while the client is connected to a read-only server. It looks for
+// findWritableServer runs while the client is connected to a read-only server. It looks for
 // a server that has a leader, and closes the connection once it has found one, so
 // that the client moves there.
-func (c *Client) seekWriter(conn *connection, broken <-chan struct{}) {
-	for pause := seekMin; ; pause = min(2*pause, seekMax) {
+func (c *Client) findWritableServer(conn *connection, broken <-chan struct{}) {
+	for pause := searchPauseMin; ; pause = min(2*pause, searchPauseMax) {
 		select {
 		case <-time.After(pause):
 		case <-broken:
@@ -34,14 +35,14 @@ func (c *Client) seekWriter(conn *connection, broken <-chan struct{}) {
 }
 
 // isWritable asks a server with the four-letter word isro whether it takes writes.
-func (c *Client) isWritable(server string, limit time.Duration) bool {
-	ctx, cancel := context.WithTimeout(c.ctx, limit)
+func (c *Client) isWritable(server string, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	answer, err := Ask(ctx, c.opt.Dialer, server, "isro")
 	return err == nil && strings.HasPrefix(answer, "rw")
 }
 
-// nextServer returns the server to try next: the one that seekWriter found, or else
+// nextServer returns the server to try next: the one that findWritableServer found, or else
 // the next of the list.
 func (c *Client) nextServer(attempt int) string {
 	c.mu.Lock()

@@ -12,8 +12,8 @@ const (
 	connectTimeoutMax = 20 * time.Second
 	backoffMin        = 50 * time.Millisecond
 	backoffMax        = time.Second
-	// stableTime is how long a connection must last to count as a success. Without it, a
-	// request at which servers hang up would be retried in a tight loop.
+	// stableTime is how long a connection must last to count as a success. Without it, a request that makes servers close
+	// the connection would be retried in a tight loop.
 	stableTime = time.Second
 )
 
@@ -21,28 +21,28 @@ const (
 func (c *Client) run() {
 	defer close(c.done)
 	defer c.stop()
-	away, stopReport := outage{since: time.Now()}, c.report()
-	defer func() { stopReport() }()
+	disconnected, stopLogging := outage{since: time.Now()}, c.logOutage()
+	defer func() { stopLogging() }()
 	var connectTimeouts connectTimeouts
 	for attempt, failures := 0, 0; ; attempt++ {
 		server := c.nextServer(attempt)
 		started, limit := time.Now(), connectTimeouts.limit(c.SessionTimeout(), len(c.servers))
 		conn, err := c.connect(server, limit)
-		connectTimeouts.learn(time.Since(started), limit, err, len(c.servers))
+		connectTimeouts.record(time.Since(started), limit, err, len(c.servers))
 		if err == nil {
-			stopReport()
+			stopLogging()
 			err = c.serve(conn)
-			away, stopReport = outage{since: time.Now()}, c.report()
+			disconnected, stopLogging = outage{since: time.Now()}, c.logOutage()
 			switch {
 			case time.Since(started) >= stableTime:
 				failures = -1
-			case c.answered:
-				failures %= len(c.servers) // the shortest pause follows each round
+			case c.gotReply:
+				failures %= len(c.servers) // the connection was brief but useful, so the backoff starts over
 			}
-		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&away, server, limit) {
+		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&disconnected, server, limit) {
 			err = fmt.Errorf("%s has older data than the session has seen: %w", server, ErrSessionExpired)
 		}
-		if renewed := errors.Is(err, ErrSessionExpired) && c.renew(server); !renewed && c.ended(server, err) {
+		if renewed := errors.Is(err, ErrSessionExpired) && c.renew(server); !renewed && c.endIfFinal(server, err) {
 			return
 		}
 		c.setState(StateConnecting, server, err)
@@ -56,28 +56,28 @@ func (c *Client) run() {
 // connectTimeouts determines how long an attempt to connect may take. The first round is short, so that the client tries every server before its
 // session expires. Later rounds get longer if servers are slow.
 type connectTimeouts struct {
-	least    time.Duration
-	timedOut bool // an attempt of this round
-	attempts int  // in this round
+	minimum  time.Duration // the lower bound that earlier attempts have shown to be necessary
+	timedOut bool          // an attempt of this round has timed out
+	attempts int           // in this round
 }
 
-func (p *connectTimeouts) limit(timeout time.Duration, servers int) time.Duration {
-	return max(connectTimeoutMin, silenceMax(timeout)/time.Duration(servers), min(p.least, connectTimeoutMax))
+func (t *connectTimeouts) limit(timeout time.Duration, servers int) time.Duration {
+	return max(connectTimeoutMin, silenceMax(timeout)/time.Duration(servers), min(t.minimum, connectTimeoutMax))
 }
 
-func (p *connectTimeouts) learn(took, limit time.Duration, err error, servers int) {
+func (t *connectTimeouts) record(took, limit time.Duration, err error, servers int) {
 	if err == nil {
-		*p = connectTimeouts{least: 2 * took}
+		*t = connectTimeouts{minimum: 2 * took}
 		return
 	}
-	p.timedOut = p.timedOut || took >= limit
-	if p.attempts++; p.attempts < servers {
+	t.timedOut = t.timedOut || took >= limit
+	if t.attempts++; t.attempts < servers {
 		return
 	}
-	if p.timedOut {
-		p.least = 2 * limit
+	if t.timedOut {
+		t.minimum = 2 * limit
 	}
-	p.timedOut, p.attempts = false, 0
+	t.timedOut, t.attempts = false, 0
 }
 
 // pause backs off, longer after each round in which every server failed, with
@@ -91,9 +91,9 @@ func (c *Client) pause(round int) {
 	}
 }
 
-// ended reports whether the session is over. If so, it fails all queued requests
+// endIfFinal reports whether the session is over. If so, it fails all queued requests
 // and ends all watches.
-func (c *Client) ended(server string, err error) bool {
+func (c *Client) endIfFinal(server string, err error) bool {
 	c.mu.Lock()
 	if c.final == nil {
 		switch {

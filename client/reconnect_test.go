@@ -20,7 +20,7 @@ import (
 const errNotDone = wire.ErrRuntimeInconsistency
 
 func TestSessionSurvivesLostConnections(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		id := w.client.SessionID()
 		for i := range 5 {
 			w.server.Drop()
@@ -33,14 +33,14 @@ func TestSessionSurvivesLostConnections(t *testing.T) {
 	})
 }
 
-func TestOutcomeUnknown(t *testing.T) {
+func TestLostConnectionLeavesTheOutcomeUnknown(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		action clienttest.Action
 		done   bool
 	}{{"dropped before", clienttest.DropBefore, false}, {"dropped after", clienttest.DropAfter, true}} {
 		t.Run(tt.name, func(t *testing.T) {
-			inWorld(t, client.Options{}, func(w *world) {
+			withFixture(t, client.Options{}, func(w *fixture) {
 				w.server.Decide(func(r clienttest.Request) clienttest.Action {
 					if r.Op == wire.OpCreate2 {
 						return tt.action
@@ -60,7 +60,7 @@ func TestOutcomeUnknown(t *testing.T) {
 }
 
 func TestExpiryIsFinal(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		w.create("/a", "")
 		_, _, changed, err := c.GetW(ctx, "/a")
@@ -88,7 +88,7 @@ func TestExpiryIsFinal(t *testing.T) {
 }
 
 func TestClientLeavesASilentServer(t *testing.T) {
-	inWorld(t, client.Options{SessionTimeout: 9 * time.Second}, func(w *world) {
+	withFixture(t, client.Options{SessionTimeout: 9 * time.Second}, func(w *fixture) {
 		silent := true
 		w.server.Decide(func(clienttest.Request) clienttest.Action {
 			if silent {
@@ -109,7 +109,7 @@ func TestClientLeavesASilentServer(t *testing.T) {
 }
 
 func TestPingsKeepAnIdleSession(t *testing.T) {
-	inWorld(t, client.Options{SessionTimeout: 3 * time.Second}, func(w *world) {
+	withFixture(t, client.Options{SessionTimeout: 3 * time.Second}, func(w *fixture) {
 		pings := 0
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op == wire.OpPing {
@@ -127,7 +127,7 @@ func TestPingsKeepAnIdleSession(t *testing.T) {
 }
 
 func TestContextEndsARequest(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		w.server.Refuse(true)
 		w.server.Drop()
 		synctest.Wait()
@@ -159,7 +159,7 @@ func TestContextEndsARequest(t *testing.T) {
 }
 
 func TestBackoffGrows(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		time.Sleep(2 * time.Second) // a good connection
 		w.server.Refuse(true)
 		before := len(w.changes())
@@ -176,7 +176,7 @@ func TestBackoffGrows(t *testing.T) {
 // however short it was. Otherwise clients would wait ever longer for a cluster whose leaders
 // die one after the other.
 func TestShortConnectionWithAReplyResetsBackoff(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		w.create("/a", "")
 		started := time.Now()
 		for range 40 {
@@ -210,7 +210,7 @@ func TestCloseWithoutAServer(t *testing.T) {
 }
 
 func TestCloseWhoseAnswerIsLost(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op == wire.OpCloseSession {
 				return clienttest.DropAfter
@@ -249,28 +249,28 @@ func TestHostileServer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var lost []error
+				var stateErrs []error
 				dialer := func(context.Context, string, string) (net.Conn, error) {
-					near, far := net.Pipe()
+					clientEnd, serverEnd := net.Pipe()
 					go func() {
-						defer far.Close()
-						far.Read(make([]byte, 100))
+						defer serverEnd.Close()
+						serverEnd.Read(make([]byte, 100))
 						hello := wire.ConnectResponse{TimeoutMs: 4000, SessionID: 1, HasReadOnly: true}
-						far.Write(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0))
-						far.Write(bytes)
-						far.Read(make([]byte, 1)) // until the client hangs up
+						serverEnd.Write(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0))
+						serverEnd.Write(bytes)
+						serverEnd.Read(make([]byte, 1)) // until the client hangs up
 					}()
-					return near, nil
+					return clientEnd, nil
 				}
 				c, err := client.Dial(t.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dialer,
-					OnState: func(s client.StateChange) { lost = append(lost, s.Err) }})
+					OnState: func(s client.StateChange) { stateErrs = append(stateErrs, s.Err) }})
 				if err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(10 * time.Millisecond)
 				synctest.Wait()
-				if len(lost) < 2 || !errors.Is(lost[1], client.ErrProtocol) {
-					t.Errorf("got %v, want %v", lost, client.ErrProtocol)
+				if len(stateErrs) < 2 || !errors.Is(stateErrs[1], client.ErrProtocol) {
+					t.Errorf("got %v, want %v", stateErrs, client.ErrProtocol)
 				}
 				c.Close(withTimeout(t.Context(), time.Second))
 			})
@@ -305,12 +305,12 @@ func TestDialSaysWhyItWaits(t *testing.T) {
 	before := slog.Default()
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
 	defer slog.SetDefault(before)
-	for _, watched := range []bool{false, true} {
+	for _, hasOnState := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			o := client.Options{Servers: []string{"zk1:2181"}, Dialer: func(context.Context, string, string) (net.Conn, error) {
 				return nil, errors.New("connection refused")
 			}}
-			if watched {
+			if hasOnState {
 				o.OnState = func(client.StateChange) {}
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -325,17 +325,17 @@ func TestDialSaysWhyItWaits(t *testing.T) {
 	}
 }
 
-// TestHangUpsAreNotRetriedAtOnce: the server answers other requests, but always hangs up at one.
+// TestHangUpsAreNotRetriedAtOnce: the server answers other requests, but always closes the connection when it gets a delete.
 func TestHangUpsAreNotRetriedAtOnce(t *testing.T) {
 	for _, answered := range []bool{false, true} {
-		inWorld(t, client.Options{}, func(w *world) {
+		withFixture(t, client.Options{}, func(w *fixture) {
 			w.server.Decide(func(r clienttest.Request) clienttest.Action {
 				if r.Op == wire.OpDelete {
 					return clienttest.DropBefore
 				}
 				return clienttest.Answer
 			})
-			began := time.Now() // of the test's own clock
+			began := time.Now() // fake time
 			for range 100 {
 				if answered {
 					w.must(w.client.Sync(w.Context(), "/"))

@@ -15,18 +15,18 @@ import (
 // fields belong to the caller until the request is queued, and again once done is
 // signalled.
 type request struct {
-	op      wire.OpCode
-	xid     int32
-	frame   []byte // length, header and body; send fills in the xid
-	phase   phase
-	session int // the only session in which it may be sent; 0 for any
-	sent    time.Time
-	watch   *watchIntent                 // the reader registers it before it reads the next frame
-	needs   wire.Extensions              // the server must have these
-	then    func(body []byte, err error) // called when the request finishes, with Client.mu held
-	done    chan struct{}                // receives one token when the request finishes
-	body    []byte
-	err     error
+	op       wire.OpCode
+	xid      int32
+	frame    []byte // length, header and body; send fills in the xid
+	phase    phase
+	session  int // the Client.sessionNumber of the only session in which it may be sent; 0 for any
+	sent     time.Time
+	watch    *watchIntent                 // the reader registers it before it reads the next frame
+	needs    wire.Extensions              // the server must have these
+	onFinish func(body []byte, err error) // called when the request finishes, with Client.mu held
+	done     chan struct{}                // receives one token when the request finishes
+	body     []byte
+	err      error
 }
 
 type phase uint8
@@ -69,7 +69,7 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 	case <-c.done:
 		return nil, c.finalError()
 	}
-	req.session = c.pinOf(ctx)
+	req.session = c.pinnedSession(ctx)
 	if err := c.enqueue(req); err != nil {
 		<-c.slots
 		return nil, err
@@ -99,7 +99,7 @@ func (c *Client) enqueue(req *request) error {
 		return c.final
 	case c.closing && req.op != wire.OpCloseSession:
 		return ErrClosed
-	case req.session != 0 && req.session != c.session:
+	case req.session != 0 && req.session != c.sessionNumber:
 		return ErrSessionExpired
 	}
 	req.phase = phaseQueued
@@ -137,8 +137,8 @@ func (c *Client) abandon(req *request) phase {
 
 // finish hands the reply to the goroutine that waits for it. The caller holds c.mu.
 func (c *Client) finish(req *request, body []byte, err error) {
-	if req.then != nil {
-		req.then(body, err)
+	if req.onFinish != nil {
+		req.onFinish(body, err)
 	}
 	abandoned := req.phase == phaseAbandoned
 	switch {
@@ -170,11 +170,11 @@ func (c *Client) failSent(sent *fifo, err error) {
 func (c *Client) takeBatch(dst []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.prime)+len(c.queue) > 0 {
+	if len(c.urgent)+len(c.queue) > 0 {
 		c.batchSent = time.Now()
 	}
-	dst = c.take(dst, &c.prime)
-	if len(c.prime) == 0 {
+	dst = c.take(dst, &c.urgent)
+	if len(c.urgent) == 0 {
 		dst = c.take(dst, &c.queue)
 	}
 	return dst
@@ -182,13 +182,14 @@ func (c *Client) takeBatch(dst []byte) []byte {
 
 const batchBytes = 128 << 10
 
+// take moves requests from the front of a queue to dst. It stops at a request that must wait for the list of extensions.
 func (c *Client) take(dst []byte, from *[]*request) []byte {
 	n := 0
 	for ; n < len(*from) && len(dst) < batchBytes; n++ {
 		req := (*from)[n]
 		if req.phase == phaseQueued && !allowedBeforeAuth(req.op) {
 			dst = c.askExtensions(dst)
-			if !c.extensionsKnown && (req.needs != 0 || c.limited) {
+			if !c.extensionsKnown && (req.needs != 0 || c.hasReplyLimit) {
 				break // the reply to the probe wakes the writer
 			}
 			if !c.extensions.Has(req.needs) {

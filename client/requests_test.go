@@ -12,7 +12,7 @@ import (
 )
 
 func TestZnodes(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		c, ctx := w.client, w.Context()
 		w.create("/a", "one")
 		if _, err := c.Create(ctx, "/a", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNodeExists) {
@@ -72,7 +72,7 @@ func TestCreateModes(t *testing.T) {
 		{"/e", client.CreateOptions{Mode: client.ModeEphemeral}, nil},
 		{"/e/below", client.CreateOptions{}, client.ErrNoChildrenForEphemerals},
 	}
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		for _, tt := range tests {
 			_, err := w.client.Create(w.Context(), tt.path, nil, tt.options)
 			if !errors.Is(err, tt.want) {
@@ -87,7 +87,7 @@ func TestCreateModes(t *testing.T) {
 }
 
 func TestMulti(t *testing.T) {
-	inWorld(t, client.Options{Chroot: "/app"}, func(w *world) {
+	withFixture(t, client.Options{Chroot: "/app"}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		root := w.dial(client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 		defer root.Close(ctx)
@@ -126,7 +126,7 @@ func TestMulti(t *testing.T) {
 }
 
 func TestACLAndAuth(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		w.create("/a", "")
 		acl := []client.ACL{{Perms: client.PermRead, ID: client.ID{Scheme: "ip", ID: "10.0.0.0/8"}}}
@@ -155,7 +155,7 @@ func TestACLAndAuth(t *testing.T) {
 }
 
 func TestManyGoroutinesShareAConnection(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		w.create("/n", "")
 		var all sync.WaitGroup
 		for i := range 50 {
@@ -174,7 +174,7 @@ func TestManyGoroutinesShareAConnection(t *testing.T) {
 }
 
 func TestTooLargeRequestIsNotSent(t *testing.T) {
-	inWorld(t, client.Options{FrameBytesMax: 1000}, func(w *world) {
+	withFixture(t, client.Options{FrameBytesMax: 1000}, func(w *fixture) {
 		_, err := w.client.Create(w.Context(), "/a", make([]byte, 1000), client.CreateOptions{})
 		if !errors.Is(err, client.ErrTooLarge) {
 			t.Errorf("got %v, want %v", err, client.ErrTooLarge)
@@ -183,7 +183,7 @@ func TestTooLargeRequestIsNotSent(t *testing.T) {
 }
 
 func TestChroot(t *testing.T) {
-	inWorld(t, client.Options{Chroot: "/app"}, func(w *world) {
+	withFixture(t, client.Options{Chroot: "/app"}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		if _, err := c.Create(ctx, "/x", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNoNode) {
 			t.Errorf("create below a missing chroot: got %v, want %v", err, client.ErrNoNode)

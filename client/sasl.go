@@ -24,9 +24,9 @@ func parseSASL(auth []byte) (SASL, error) {
 	return SASL{user, password}, nil
 }
 
-// refusesLogin reports whether a login failed for good: the server refused it, or
+// isLoginRefused reports whether a login failed for good: the server refused it, or
 // could not prove its own identity. Any other error is a broken connection.
-func refusesLogin(err error) bool {
+func isLoginRefused(err error) bool {
 	return errors.Is(err, ErrAuthFailed) || errors.Is(err, ErrAuthRequired) || errors.Is(err, sasl.ErrServer)
 }
 
@@ -78,7 +78,7 @@ func (c *Client) logInAgain(conn *connection) error {
 		if err == nil {
 			continue
 		}
-		if refusesLogin(err) {
+		if isLoginRefused(err) {
 			c.mu.Lock()
 			c.final = ErrAuthFailed
 			c.mu.Unlock()

@@ -70,7 +70,7 @@ func TestLoginFromTheStart(t *testing.T) {
 }
 
 func TestLoginLater(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		w.server.Users(bob)
 		if err := w.client.AddAuth(w.Context(), "sasl", []byte("bob")); !errors.Is(err, client.ErrOptions) {
 			t.Errorf("no password: %v", err)
@@ -87,7 +87,7 @@ func TestLoginLater(t *testing.T) {
 }
 
 func TestLoginRefusedLater(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		if err := w.client.AddAuth(w.Context(), "sasl", []byte("bob:pw")); !errors.Is(err, client.ErrAuthFailed) {
 			t.Errorf("got %v", err)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// pin is the key of a context's value: the number of the session to which PinSession has tied the context.
-type pin struct{ c *Client }
+// pinKey is the context key for the number of the session to which PinSession has tied the context.
+type pinKey struct{ c *Client }
 
 // PinSession returns a context whose requests are only sent in the current session. After that session they fail with
 // ErrSessionExpired, even with Options.RenewSession. Use it for requests that rely on an ephemeral znode.
@@ -19,20 +19,20 @@ type pin struct{ c *Client }
 // renews reports whether ctx itself can be used in a later session. It is false without Options.RenewSession, and if ctx is
 // pinned already.
 func (c *Client) PinSession(ctx context.Context) (pinned context.Context, renews bool) {
-	if !c.opt.RenewSession || c.pinOf(ctx) != 0 {
+	if !c.opt.RenewSession || c.pinnedSession(ctx) != 0 {
 		return ctx, false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return context.WithValue(ctx, pin{c}, c.session), true
+	return context.WithValue(ctx, pinKey{c}, c.sessionNumber), true
 }
 
-// pinOf returns the number of the session to which ctx is pinned, or 0.
-func (c *Client) pinOf(ctx context.Context) int {
+// pinnedSession returns the number of the session to which ctx is pinned, or 0.
+func (c *Client) pinnedSession(ctx context.Context) int {
 	if !c.opt.RenewSession {
 		return 0
 	}
-	session, _ := ctx.Value(pin{c}).(int)
+	session, _ := ctx.Value(pinKey{c}).(int)
 	return session
 }
 
@@ -44,8 +44,8 @@ func (c *Client) renew(server string) bool {
 		return false
 	}
 	expired := c.sessionID
-	c.session++
-	// The server that opens a session has caught up. The zxid may be of a history that was replaced.
+	c.sessionNumber++
+	// Forget the last zxid: it may belong to a history that was replaced, and a server that can open a session is up to date.
 	c.sessionID, c.password, c.lastZxid, c.lease = 0, [wire.PasswordBytes]byte{}, 0, lease{}
 	c.queue = slices.DeleteFunc(c.queue, func(req *request) bool {
 		pinned := req.session != 0
@@ -63,49 +63,50 @@ func (c *Client) renew(server string) bool {
 
 // outage is a time without a connection. It belongs to run's goroutine.
 type outage struct {
-	since  time.Time
-	behind time.Time // since when servers know the session, but not the last transaction that it has seen
+	since       time.Time
+	behindSince time.Time // since when servers have known the session, but not the last transaction that the client has seen
 }
 
 // sessionIsGone finds out whether a server has hung up because its data was replaced by older data: by a restore, or by the
-// restart of a server without a disk. Servers turn a client away in silence if it has seen a later transaction than they have, just
-// as they do without a leader. So the client asks again without naming its transaction.
+// restart of a server without a disk. A server closes the connection without an answer if the client has seen a later
+// transaction than the server has, and also if the server has no leader. So the client asks again without sending its last
+// zxid.
 //
 // Time alone proves nothing, because sessions survive an outage of any length.
-func (c *Client) sessionIsGone(o *outage, server string, limit time.Duration) bool {
+func (c *Client) sessionIsGone(o *outage, server string, connectTimeout time.Duration) bool {
 	c.mu.Lock()
-	hello, timeout := c.hello(), c.timeout
-	due := time.Since(o.since) >= timeout && hello.LastZxidSeen != 0
-	if due && c.guest { // it gets a new session anyway
-		c.lastZxid, due = 0, false
+	hello, timeout := c.connectRequest(), c.timeout
+	shouldCheck := time.Since(o.since) >= timeout && hello.LastZxidSeen != 0
+	if shouldCheck && c.readOnlySession { // it gets a new session anyway
+		c.lastZxid, shouldCheck = 0, false
 	}
 	c.mu.Unlock()
-	if !due {
+	if !shouldCheck {
 		return false
 	}
 	hello.LastZxidSeen, hello.ReadOnly, hello.Operator = 0, false, false
-	conn, _, err := c.open(server, &hello, limit)
+	conn, _, err := c.open(server, &hello, connectTimeout)
 	if err != nil {
 		return errors.Is(err, ErrSessionExpired)
 	}
 	conn.close()
-	if o.behind.IsZero() || time.Since(o.behind) > 2*timeout { // the server may just have found a leader, or lag
-		o.behind = time.Now()
+	if o.behindSince.IsZero() || time.Since(o.behindSince) > 2*timeout { // the server may just have found a leader, or lag
+		o.behindSince = time.Now()
 	}
-	return time.Since(o.behind) >= timeout
+	return time.Since(o.behindSince) >= timeout
 }
 
-// noticeAfter is how long the client tries before it logs why there is no connection, and noticeEvery how often it repeats that.
+// logOutageAfter is how long the client tries before it logs why there is no connection, and logOutageEvery how often it repeats that.
 const (
-	noticeAfter = 2 * time.Second
-	noticeEvery = 30 * time.Second
+	logOutageAfter = 2 * time.Second
+	logOutageEvery = 30 * time.Second
 )
 
-// report logs why there is no connection, until stop is called.
-func (c *Client) report() (stop func()) {
+// logOutage logs why there is no connection, until stop is called.
+func (c *Client) logOutage() (stop func()) {
 	stopped := make(chan struct{})
 	go func() {
-		for wait := noticeAfter; ; wait = noticeEvery {
+		for wait := logOutageAfter; ; wait = logOutageEvery {
 			select {
 			case <-stopped:
 				return
@@ -125,7 +126,7 @@ func (c *Client) report() (stop func()) {
 
 // warn logs what a program without Options.OnState would not learn otherwise.
 func (c *Client) warn(text string, args ...any) {
-	if !c.watched {
+	if !c.hasOnState {
 		slog.Warn(text, append([]any{"servers", c.opt.Servers}, args...)...)
 	}
 }

@@ -20,11 +20,11 @@ import (
 )
 
 func TestRenewedSession(t *testing.T) {
-	inWorld(t, client.Options{RenewSession: true}, func(w *world) {
+	withFixture(t, client.Options{RenewSession: true}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		w.must(c.AddAuth(ctx, "digest", []byte("anna:secret")))
 		w.create("/a", "")
-		_, _, once, err := c.GetW(ctx, "/a")
+		_, _, oneShot, err := c.GetW(ctx, "/a")
 		w.must(err)
 		persistent, err := c.AddWatch(ctx, "/", client.Recursive)
 		w.must(err)
@@ -40,7 +40,7 @@ func TestRenewedSession(t *testing.T) {
 		go func() { _, err := c.Create(pinned, "/old", nil, client.CreateOptions{}); results <- err }()
 		synctest.Wait()
 		w.server.Refuse(false)
-		for _, err := range []error{<-results, w.next(once).Err, c.Sync(pinned, "/")} {
+		for _, err := range []error{<-results, w.next(oneShot).Err, c.Sync(pinned, "/")} {
 			if !errors.Is(err, client.ErrSessionExpired) {
 				t.Errorf("got %v, want ErrSessionExpired for all that belongs to the old session", err)
 			}
@@ -66,10 +66,10 @@ func TestRenewedSession(t *testing.T) {
 	})
 }
 
-// hangsUp turns a client away like a server that has not reached the client's last transaction.
-type hangsUp struct{ net.Conn }
+// laggingServerConn rejects a client, like a server that has not reached the client's last transaction.
+type laggingServerConn struct{ net.Conn }
 
-func (c hangsUp) Write(b []byte) (int, error) {
+func (c laggingServerConn) Write(b []byte) (int, error) {
 	var hello wire.ConnectRequest
 	r := wire.NewReader(b[wire.FrameHeaderBytes:])
 	if hello.Decode(&r); hello.LastZxidSeen != 0 {
@@ -88,7 +88,7 @@ func TestServersWithOlderData(t *testing.T) {
 				Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
 					nc, err := s.Dial(ctx, network, address)
 					if err == nil && restored.Load() {
-						nc = hangsUp{nc}
+						nc = laggingServerConn{nc}
 					}
 					return nc, err
 				}})
@@ -117,7 +117,7 @@ func TestLongOutageIsLoggedAndSurvived(t *testing.T) {
 	before := slog.Default()
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
 	defer slog.SetDefault(before)
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		c := w.dial(client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 		w.server.Refuse(true)
 		w.server.Drop()
@@ -157,9 +157,10 @@ func TestSlowServersAreReached(t *testing.T) {
 	})
 }
 
-// TestConfirmCountsOnlyReportedRequests: a follower may keep the requests of the last quarter of a timeout to itself.
+// TestConfirmCountsOnlyReportedRequests: a follower may not yet have reported the requests of the last quarter of a timeout
+// to the leader.
 func TestConfirmCountsOnlyReportedRequests(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		timeout := w.client.SessionTimeout()
 		for range 50 {
 			time.Sleep(timeout / 7)
@@ -179,7 +180,7 @@ func TestConfirmCountsOnlyReportedRequests(t *testing.T) {
 }
 
 func TestStopWatch(t *testing.T) {
-	inWorld(t, client.Options{Chroot: "/zookeeper"}, func(w *world) {
+	withFixture(t, client.Options{Chroot: "/zookeeper"}, func(w *fixture) {
 		var removals atomic.Int32
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op == wire.OpRemoveWatches {

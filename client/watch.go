@@ -83,15 +83,15 @@ func (c *Client) StopWatch(path string, events <-chan Event) {
 }
 
 // removeIfUnused removes the server's watches on a path, unless this client has one there or is about to get one. The
-// removal overtakes the queue, so it cannot undo a watch that waits there. The caller holds c.mu.
+// removal is sent before the queued requests, so it cannot undo a watch that one of them sets. The caller holds c.mu.
 func (c *Client) removeIfUnused(path string) {
-	sets := func(req *request) bool { return req.watch != nil && req.watch.path == path }
-	if c.conn == nil || c.countLocked(path) > 0 || slices.ContainsFunc(c.sent.items[c.sent.head:], sets) {
+	setsWatch := func(req *request) bool { return req.watch != nil && req.watch.path == path }
+	if c.conn == nil || c.watchCount(path) > 0 || slices.ContainsFunc(c.sent.items[c.sent.head:], setsWatch) {
 		return
 	}
 	req := c.newRequest(wire.OpRemoveWatches)
 	req.frame = (&wire.PathModeRequest{Path: []byte(path), Mode: int32(WatcherAny)}).Append(req.frame)
-	c.prime = append(c.prime, c.framed(req))
+	c.urgent = append(c.urgent, c.finishFrame(req))
 	c.wakeWriter()
 }
 
@@ -110,8 +110,8 @@ func (c *Client) AddWatch(ctx context.Context, path string, mode WatchMode) (*Wa
 // WatchOptions are the options of AddWatchWith.
 type WatchOptions struct {
 	// Replay asks for the events that the watch misses while the client reconnects. The watch then delivers every event
-	// exactly once and in order, or else EventResync. That still follows a reconnect if the session has expired, if the
-	// server does not remember the time of the break, as ZooKeeper never does, if it has access rules, or if the paths of all
+	// exactly once and in order, or else EventResync. EventResync still follows a reconnect if the session has expired, if the
+	// server no longer has the missed events (ZooKeeper never has them), if it has access rules, or if the paths of all
 	// the client's watches take more than 128 KiB. Up to 32 MiB of replayed events wait for the program, in addition to
 	// Options.WatchEventsMax.
 	Replay bool
@@ -155,29 +155,29 @@ func (c *Client) enterWatchGate(ctx context.Context) error {
 // Close ends the watch and closes its channel, whatever the server answers. The watch
 // is removed on the server if it was the last one of its kind on the path.
 func (w *Watch) Close(ctx context.Context) error {
-	c, i := w.c, &w.intent
-	ctx = context.WithValue(ctx, pin{c}, 0) // the watch has moved on to the current session
+	c, intent := w.c, &w.intent
+	ctx = context.WithValue(ctx, pinKey{c}, 0) // the watch has moved on to the current session
 	if err := c.enterWatchGate(ctx); err != nil {
-		return &OpError{"removeWatches", i.sink.path, err}
+		return &OpError{"removeWatches", intent.sink.path, err}
 	}
 	defer func() { <-c.watchGate }()
 	c.mu.Lock()
-	ended := i.sink.ended
-	others := c.watches.drop(i.kind, i.path, i.sink)
-	alone := c.countLocked(i.path) == 0
+	ended := intent.sink.ended
+	others := c.watches.drop(intent.kind, intent.path, intent.sink)
+	noWatchesLeft := c.watchCount(intent.path) == 0
 	c.mu.Unlock()
 	if ended || others {
 		return nil
 	}
-	t := WatcherPersistent
-	if i.kind == watchRecursive {
-		t = WatcherRecursive
+	watcherType := WatcherPersistent
+	if intent.kind == watchRecursive {
+		watcherType = WatcherRecursive
 	}
-	err := c.removeOnServer(ctx, i.path, t)
+	err := c.removeOnServer(ctx, intent.path, watcherType)
 	if errors.Is(err, ErrMarshalling) { // ZooKeeper 3.8 can only remove all watches on a path
 		err = nil
-		if alone {
-			err = c.removeOnServer(ctx, i.path, WatcherAny)
+		if noWatchesLeft {
+			err = c.removeOnServer(ctx, intent.path, WatcherAny)
 		}
 	}
 	switch {
@@ -185,10 +185,11 @@ func (w *Watch) Close(ctx context.Context) error {
 		errors.Is(err, ErrSessionExpired):
 		return nil // the server dropped the watch together with the connection
 	}
-	return &OpError{"removeWatches", i.sink.path, err}
+	return &OpError{"removeWatches", intent.sink.path, err}
 }
 
-func (c *Client) countLocked(path string) (n int) {
+// watchCount returns how many watches of any kind the client has on path. The caller holds c.mu.
+func (c *Client) watchCount(path string) (n int) {
 	for k := range c.watches.tables {
 		n += len(c.watches.tables[k][path])
 	}

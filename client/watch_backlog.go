@@ -6,7 +6,7 @@ import "sync"
 // behind them until the program has caught up.
 
 const (
-	// backlogBytesMax is enough for the whole history of a server with the default settings, and for as many events again.
+	// backlogBytesMax is enough for twice the event history that a server keeps by default.
 	backlogBytesMax = 32 << 20
 	// backlogEventBytes is the memory of an event without its path.
 	backlogEventBytes = 48
@@ -31,7 +31,7 @@ func (s *sink) sendOrQueue(e Event, replayed bool) {
 	if s.backlog != nil && s.backlog.empty() && len(s.events) <= cap(s.events)/2 {
 		s.endBacklog()
 	}
-	if room := cap(s.events) - len(s.events); s.backlog == nil && replayed && room <= 1 {
+	if free := cap(s.events) - len(s.events); s.backlog == nil && replayed && free <= 1 {
 		s.backlog = &backlog{to: s.events, stop: make(chan struct{})}
 	}
 	if s.backlog == nil {

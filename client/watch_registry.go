@@ -59,7 +59,7 @@ type watchIntent struct {
 // sink delivers events to one channel. It never blocks, so that a slow program does
 // not stop the reader of the connection.
 type sink struct {
-	events chan Event // the last place is reserved for EventResync
+	events chan Event // the last slot is reserved for EventResync
 	path   string     // as the program knows it
 	ended  bool
 
@@ -72,12 +72,12 @@ func newSink(path string, eventsMax int) *sink {
 	return &sink{path: path, events: make(chan Event, eventsMax+1)}
 }
 
-// send drops e if the channel is full. It puts EventResync into the last place, so
+// send drops e if the channel is full. It puts EventResync into the last slot, so
 // that the program always learns of an overflow, after the events before it.
 func (s *sink) send(e Event) {
-	switch room := cap(s.events) - len(s.events); {
-	case s.ended || room == 0:
-	case room == 1:
+	switch free := cap(s.events) - len(s.events); {
+	case s.ended || free == 0:
+	case free == 1:
 		s.events <- s.resync()
 	default:
 		s.events <- e
@@ -86,6 +86,7 @@ func (s *sink) send(e Event) {
 
 func (s *sink) resync() Event { return Event{Type: EventResync, Path: s.path, Zxid: -1} }
 
+// end closes the channel. It first sends e, unless that is nil or the channel is full.
 func (s *sink) end(e *Event) {
 	if s.ended {
 		return
@@ -105,23 +106,23 @@ type registry struct {
 	position
 }
 
-func (g *registry) init(eventsMax int) {
-	g.eventsMax = eventsMax
-	for k := range g.tables {
-		g.tables[k] = map[string][]*sink{}
+func (r *registry) init(eventsMax int) {
+	r.eventsMax = eventsMax
+	for k := range r.tables {
+		r.tables[k] = map[string][]*sink{}
 	}
 }
 
 // register adds a watch if the server did: on success and, for exists, also if the
 // znode does not exist.
-func (g *registry) register(w *watchIntent, err error) {
+func (r *registry) register(w *watchIntent, err error) {
 	kind := w.kind
 	missing := kind == watchExist && errors.Is(err, ErrNoNode)
 	if kind == watchExist && err == nil {
 		kind = watchData
 	}
 	if err == nil || missing {
-		g.tables[kind][w.path] = append(g.tables[kind][w.path], w.sink)
+		r.tables[kind][w.path] = append(r.tables[kind][w.path], w.sink)
 	}
 }
 
@@ -140,55 +141,55 @@ func kindsOf(t EventType) []watchKind {
 }
 
 // fire delivers an event. serverPath is its path as the server knows it.
-func (g *registry) fire(e Event, serverPath string) {
+func (r *registry) fire(e Event, serverPath string) {
 	for _, k := range kindsOf(e.Type) {
-		for _, s := range g.tables[k][serverPath] {
+		for _, s := range r.tables[k][serverPath] {
 			s.end(&e)
 		}
-		delete(g.tables[k], serverPath)
+		delete(r.tables[k], serverPath)
 	}
-	g.noteEvent(e.Zxid)
-	for _, s := range g.tables[watchPersistent][serverPath] {
-		g.deliver(s, e)
+	r.noteEvent(e.Zxid)
+	for _, s := range r.tables[watchPersistent][serverPath] {
+		r.deliver(s, e)
 	}
-	if e.Type == EventChildrenChanged || len(g.tables[watchRecursive]) == 0 {
+	if e.Type == EventChildrenChanged || len(r.tables[watchRecursive]) == 0 {
 		return
 	}
 	for p := serverPath; p != ""; p = wire.Parent(p) {
-		for _, s := range g.tables[watchRecursive][p] {
-			g.deliver(s, e)
+		for _, s := range r.tables[watchRecursive][p] {
+			r.deliver(s, e)
 		}
 	}
 }
 
 // end ends every watch of these kinds, because the session ended with err.
-func (g *registry) end(err error, kinds ...watchKind) {
+func (r *registry) end(err error, kinds ...watchKind) {
 	for _, k := range kinds {
-		for path := range g.tables[k] {
-			g.remove(k, path, &Event{Type: EventEnded, Zxid: -1, Err: err})
+		for path := range r.tables[k] {
+			r.remove(k, path, &Event{Type: EventEnded, Zxid: -1, Err: err})
 		}
 	}
 }
 
 // remove ends all watches of one kind on one path.
-func (g *registry) remove(kind watchKind, path string, last *Event) {
-	for _, s := range g.tables[kind][path] {
+func (r *registry) remove(kind watchKind, path string, last *Event) {
+	for _, s := range r.tables[kind][path] {
 		e := *last
 		e.Path = s.path
 		s.end(&e)
 	}
-	delete(g.tables[kind], path)
+	delete(r.tables[kind], path)
 }
 
 // drop removes one sink and reports whether others of its kind remain on the path.
-func (g *registry) drop(kind watchKind, path string, s *sink) (others bool) {
+func (r *registry) drop(kind watchKind, path string, s *sink) (others bool) {
 	s.end(nil)
-	rest := slices.DeleteFunc(g.tables[kind][path], func(o *sink) bool { return o == s })
+	rest := slices.DeleteFunc(r.tables[kind][path], func(o *sink) bool { return o == s })
 	if len(rest) == 0 {
-		delete(g.tables[kind], path)
+		delete(r.tables[kind], path)
 		return false
 	}
-	g.tables[kind][path] = rest
+	r.tables[kind][path] = rest
 	return true
 }
 
@@ -196,7 +197,7 @@ func (g *registry) drop(kind watchKind, path string, s *sink) (others bool) {
 const setWatchesBytesMax = 128 << 10
 
 // batches returns all watched paths as setWatches records of bounded size.
-func (g *registry) batches(relativeZxid int64) []wire.SetWatches {
+func (r *registry) batches(relativeZxid int64) []wire.SetWatches {
 	var out []wire.SetWatches
 	var lists [watchKinds][]string
 	size := 0
@@ -211,7 +212,7 @@ func (g *registry) batches(relativeZxid int64) []wire.SetWatches {
 		}
 		lists, size = [watchKinds][]string{}, 0
 	}
-	for k, table := range g.tables {
+	for k, table := range r.tables {
 		for _, path := range slices.Sorted(maps.Keys(table)) {
 			if size+len(path)+4 > setWatchesBytesMax {
 				flush()
@@ -227,15 +228,15 @@ func (g *registry) batches(relativeZxid int64) []wire.SetWatches {
 // initialRequests returns the requests that start every new connection: credentials, then watches.
 // The caller holds c.mu.
 func (c *Client) initialRequests() []*request {
-	var prime []*request
-	for _, a := range c.auths {
+	var requests []*request
+	for _, a := range c.credentials {
 		req := c.newAuthRequest(a)
-		req.then = func(_ []byte, err error) {
+		req.onFinish = func(_ []byte, err error) {
 			if errors.Is(err, ErrAuthFailed) && c.final == nil {
 				c.final = ErrAuthFailed
 			}
 		}
-		prime = append(prime, c.framed(req))
+		requests = append(requests, c.finishFrame(req))
 	}
 	persistent := len(c.watches.tables[watchPersistent])+len(c.watches.tables[watchRecursive]) > 0
 	batches := c.watches.batches(c.lastZxid)
@@ -253,18 +254,19 @@ func (c *Client) initialRequests() []*request {
 		}
 		req.frame = append(req.frame, suffix...)
 		if last := i == len(batches)-1; last && persistent {
-			req.then = func(reply []byte, err error) {
+			req.onFinish = func(reply []byte, err error) {
 				if err == nil {
 					c.watches.endRenewal(reply)
 				}
 			}
 		}
-		prime = append(prime, c.framed(req))
+		requests = append(requests, c.finishFrame(req))
 	}
-	return prime
+	return requests
 }
 
-func (c *Client) framed(req *request) *request {
+// finishFrame fills in the length of req's frame. Only requests that do not go through do need it.
+func (c *Client) finishFrame(req *request) *request {
 	req.frame = wire.EndFrame(req.frame, 0)
 	return req
 }

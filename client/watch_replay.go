@@ -4,10 +4,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/catchup"
 )
 
-// position says how far the watches with WatchOptions.Replay have got. Client.mu guards it.
+// position records up to which transaction the watches with WatchOptions.Replay have received all events. Client.mu guards it.
 type position struct {
-	// through is a zxid up to which all events have arrived. It is 0 if only EventResync can bring the watches up to date.
-	through int64
+	// completeThrough is a zxid up to which all events have arrived. It is 0 if only EventResync can bring the watches up to date.
+	completeThrough int64
 	// renewing is set until the server has answered the renewal of the watches on a new connection.
 	renewing bool
 	// replaying is set if that renewal has asked for the missed events.
@@ -17,26 +17,26 @@ type position struct {
 // noteReply advances the position, because a server sends the events of a transaction before any reply that shows it.
 func (p *position) noteReply(zxid int64) {
 	if !p.renewing {
-		p.through = max(p.through, zxid)
+		p.completeThrough = max(p.completeThrough, zxid)
 	}
 }
 
 // noteEvent advances the position to the previous transaction, because this one may have more events.
 func (p *position) noteEvent(zxid int64) {
 	if !p.renewing || p.replaying {
-		p.through = max(p.through, zxid-1)
+		p.completeThrough = max(p.completeThrough, zxid-1)
 	}
 }
 
-// repeats recognizes the events that a watch already has. A connection can break between the events of one transaction, and the next
-// connection then brings all of them.
+// repeats filters out duplicate events. If a connection breaks between the events of one transaction, the next connection
+// replays all of them, including those that the watch already has.
 type repeats struct {
 	zxid      int64
 	delivered int // events of zxid
 	expected  int // how many of them are yet to come again
 }
 
-// isRepeat counts the next event.
+// isRepeat counts the next event, and reports whether the watch already has it.
 func (r *repeats) isRepeat(zxid int64) bool {
 	if zxid != r.zxid || zxid <= 0 {
 		*r = repeats{zxid: zxid}
@@ -50,47 +50,47 @@ func (r *repeats) isRepeat(zxid int64) bool {
 }
 
 // deliver passes an event to a persistent or recursive watch.
-func (g *registry) deliver(s *sink, e Event) {
-	replayed := g.replaying && e.Zxid > 0
+func (r *registry) deliver(s *sink, e Event) {
+	replayed := r.replaying && e.Zxid > 0
 	switch {
 	case !s.replays:
 		if !replayed { // another watch has asked for it; this one gets EventResync
 			s.send(e)
 		}
-	case g.renewing && !replayed: // it is meant for a one-shot watch, or EventResync follows
+	case r.renewing && !replayed: // it is meant for a one-shot watch, or EventResync follows
 	case !s.repeats.isRepeat(e.Zxid):
 		s.sendOrQueue(e, replayed)
 	}
 }
 
 // beginRenewal notes that a new connection renews the watches with this many packets. It returns what to append to each of them.
-func (g *registry) beginRenewal(packets int) (suffix []byte) {
+func (r *registry) beginRenewal(packets int) (suffix []byte) {
 	wanted := false
-	g.renewing = false
-	for s := range g.persistentSinks {
+	r.renewing = false
+	for s := range r.persistentSinks {
 		s.repeats.expected = s.repeats.delivered
 		wanted = wanted || s.replays
-		g.renewing = true
+		r.renewing = true
 	}
 	if packets > 1 || !wanted { // a server orders the events only within a packet
-		g.through = 0
+		r.completeThrough = 0
 	}
-	g.replaying = g.through > 0
+	r.replaying = r.completeThrough > 0
 	if !wanted {
 		return nil
 	}
-	return catchup.Append(nil, g.through)
+	return catchup.Append(nil, r.completeThrough)
 }
 
 // endRenewal handles the reply to the last packet. It sends EventResync to every watch that may lack events.
-func (g *registry) endRenewal(reply []byte) {
-	complete := g.replaying && string(reply) == catchup.Complete
-	g.renewing = false
-	g.replaying = false
+func (r *registry) endRenewal(reply []byte) {
+	complete := r.replaying && string(reply) == catchup.Complete
+	r.renewing = false
+	r.replaying = false
 	if !complete {
-		g.through = 0
+		r.completeThrough = 0
 	}
-	for s := range g.persistentSinks {
+	for s := range r.persistentSinks {
 		if !complete || !s.replays {
 			s.repeats = repeats{}
 			s.sendOrQueue(s.resync(), false)
@@ -99,9 +99,9 @@ func (g *registry) endRenewal(reply []byte) {
 }
 
 // persistentSinks yields the persistent and recursive watches.
-func (g *registry) persistentSinks(yield func(*sink) bool) {
+func (r *registry) persistentSinks(yield func(*sink) bool) {
 	for _, kind := range []watchKind{watchPersistent, watchRecursive} {
-		for _, sinks := range g.tables[kind] {
+		for _, sinks := range r.tables[kind] {
 			for _, s := range sinks {
 				if !yield(s) {
 					return

@@ -13,14 +13,14 @@ import (
 // watchedRoot is a registry with two recursive watches, of which one asks for replays.
 type watchedRoot struct {
 	registry
-	exact, plain *sink
+	replayed, plain *sink
 }
 
 func newWatchedRoot(eventsMax int) *watchedRoot {
-	w := &watchedRoot{exact: newSink("/", eventsMax), plain: newSink("/", eventsMax)}
-	w.exact.replays = true
+	w := &watchedRoot{replayed: newSink("/", eventsMax), plain: newSink("/", eventsMax)}
+	w.replayed.replays = true
 	w.init(eventsMax)
-	w.tables[watchRecursive]["/"] = []*sink{w.exact, w.plain}
+	w.tables[watchRecursive]["/"] = []*sink{w.replayed, w.plain}
 	w.noteReply(10)
 	return w
 }
@@ -31,8 +31,8 @@ func (w *watchedRoot) created(zxid int64, paths ...string) {
 	}
 }
 
-// asksSince begins a renewal, and returns the zxid that it asks for.
-func (w *watchedRoot) asksSince(packets int) int64 {
+// reconnect begins to renew the watches, and returns the zxid after which the client asks for the events.
+func (w *watchedRoot) reconnect(packets int) int64 {
 	since, _ := catchup.Decode(w.beginRenewal(packets))
 	return since
 }
@@ -56,19 +56,19 @@ func expectEvents(t *testing.T, s *sink, want string) {
 	}
 }
 
-func TestBreaksInsideATransactionRepeatNothing(t *testing.T) {
+func TestReconnectInsideATransactionDuplicatesNoEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchedRoot(100)
 		w.created(12, "/a", "/b")
 		for _, replay := range [][]string{{"/a"}, {"/a", "/b", "/c"}, {"/a", "/b", "/c", "/d"}} {
-			if since := w.asksSince(1); since != 11 {
+			if since := w.reconnect(1); since != 11 {
 				t.Fatalf("the client asks for the events after %d, want 11", since)
 			}
 			w.created(12, replay...)
 		}
 		w.endRenewal([]byte(catchup.Complete))
 		w.created(13, "/e")
-		expectEvents(t, w.exact, "/a /b /c /d /e")
+		expectEvents(t, w.replayed, "/a /b /c /d /e")
 		expectEvents(t, w.plain, "/a /b resync /e")
 	})
 }
@@ -76,34 +76,34 @@ func TestBreaksInsideATransactionRepeatNothing(t *testing.T) {
 func TestEventsOfOneShotWatchesAreNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchedRoot(100)
-		w.asksSince(1)
+		w.reconnect(1)
 		w.created(-1, "/a")
 		w.created(11, "/a")
 		w.endRenewal([]byte(catchup.Complete))
-		expectEvents(t, w.exact, "/a")
+		expectEvents(t, w.replayed, "/a")
 		expectEvents(t, w.plain, "/a resync")
 	})
 }
 
-func TestGapLastsUntilResync(t *testing.T) {
+func TestNoReplayIsRequestedUntilResync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchedRoot(100)
-		if since := w.asksSince(2); since != 0 {
+		if since := w.reconnect(2); since != 0 {
 			t.Errorf("with two packets, the client asks for the events after %d", since)
 		}
 		w.noteReply(20)
 		w.created(21, "/a")
-		if since := w.asksSince(1); since != 0 {
+		if since := w.reconnect(1); since != 0 {
 			t.Errorf("after a break between the packets, the client asks for the events after %d", since)
 		}
 		w.endRenewal(nil)
 		w.created(-1, "/b", "/b") // ZooKeeper 3.8 sends no zxids
 		w.noteReply(30)
-		if since := w.asksSince(1); since != 30 {
+		if since := w.reconnect(1); since != 30 {
 			t.Errorf("after EventResync, the client asks for the events after %d, want 30", since)
 		}
 		w.endRenewal(nil) // a server without the extension
-		expectEvents(t, w.exact, "resync /b /b resync")
+		expectEvents(t, w.replayed, "resync /b /b resync")
 	})
 }
 
@@ -111,15 +111,15 @@ func TestLongReplayWaitsForTheProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchedRoot(4)
 		replay := strings.Fields("/a /b /c /d /e /f /g /h /i")
-		w.asksSince(1)
+		w.reconnect(1)
 		w.created(11, replay...)
 		w.endRenewal([]byte(catchup.Complete))
 		synctest.Wait()
 		w.created(12, "/live")
-		expectEvents(t, w.exact, strings.Join(replay, " ")+" /live")
+		expectEvents(t, w.replayed, strings.Join(replay, " ")+" /live")
 
 		w.created(13, replay...)
-		expectEvents(t, w.exact, "/a /b /c /d resync") // the usual limit applies again
+		expectEvents(t, w.replayed, "/a /b /c /d resync") // the usual limit applies again
 	})
 }
 
@@ -127,9 +127,9 @@ func TestBacklogIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchedRoot(4)
 		replay := slices.Repeat([]string{"/" + strings.Repeat("x", backlogBytesMax/16)}, 40)
-		w.asksSince(1)
+		w.reconnect(1)
 		w.created(11, replay...)
-		if got := received(w.exact); len(got) > 25 || got[len(got)-1] != "resync" {
+		if got := received(w.replayed); len(got) > 25 || got[len(got)-1] != "resync" {
 			t.Errorf("got %d events, want about 20 and EventResync", len(got))
 		}
 		w.created(12, replay...)

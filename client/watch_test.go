@@ -17,7 +17,7 @@ import (
 )
 
 func TestOneShotWatches(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		_, found, created, err := c.ExistsW(ctx, "/a")
 		if found || err != nil {
@@ -42,7 +42,7 @@ func TestOneShotWatches(t *testing.T) {
 }
 
 func TestWatchesAreRegisteredAgain(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		other := w.dial(client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 		defer other.Close(ctx)
@@ -95,7 +95,7 @@ func TestWatchesAreRegisteredAgain(t *testing.T) {
 }
 
 func TestManyWatchesNeedSeveralFrames(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		long := strings.Repeat("x", 1000)
 		for i := range 400 {
 			if _, _, _, err := w.client.ExistsW(w.Context(), fmt.Sprintf("/%d%s", i, long)); err != nil {
@@ -140,7 +140,7 @@ func (c refusedRenewals) Write(b []byte) (int, error) {
 }
 
 func TestClientReconnectsIfItsWatchesAreRefused(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		var refused atomic.Bool
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			nc, err := w.server.Dial(ctx, network, address)
@@ -162,7 +162,7 @@ func TestClientReconnectsIfItsWatchesAreRefused(t *testing.T) {
 }
 
 func TestPersistentWatches(t *testing.T) {
-	inWorld(t, client.Options{}, func(w *world) {
+	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		recursive, err := c.AddWatch(ctx, "/", client.Recursive)
 		w.must(err)
@@ -196,7 +196,7 @@ func TestPersistentWatches(t *testing.T) {
 }
 
 func TestSlowReaderGetsAResync(t *testing.T) {
-	inWorld(t, client.Options{WatchEventsMax: 3}, func(w *world) {
+	withFixture(t, client.Options{WatchEventsMax: 3}, func(w *fixture) {
 		watch, err := w.client.AddWatch(w.Context(), "/", client.Recursive)
 		w.must(err)
 		for i := range 10 {

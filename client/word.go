@@ -60,7 +60,7 @@ func Operate(ctx context.Context, addr, command string) (string, error) {
 	return ask(ctx, DefaultDialer, addr, command, "oper "+command+"\n")
 }
 
-func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, error) {
+func ask(ctx context.Context, dial Dialer, addr, command, text string) (string, error) {
 	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return "", err
@@ -71,7 +71,7 @@ func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, err
 		defer vouch.For(nc)()
 	}
 	if _, err = io.WriteString(nc, text); err != nil {
-		return "", fmt.Errorf("%s to %s: %w", word, addr, err)
+		return "", fmt.Errorf("%s to %s: %w", command, addr, err)
 	}
 	answer, err := io.ReadAll(io.LimitReader(nc, wordAnswerBytesMax))
 	switch {
@@ -81,7 +81,7 @@ func ask(ctx context.Context, dial Dialer, addr, word, text string) (string, err
 		err = nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s to %s: %w", word, addr, err)
+		return "", fmt.Errorf("%s to %s: %w", command, addr, err)
 	}
 	return string(answer), nil
 }

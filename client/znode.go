@@ -108,7 +108,7 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 			err = ErrProtocol
 		}
 	}
-	if err != nil && name != "exists" { // which has no error for a missing znode
+	if err != nil && name != "exists" { // a missing znode is not an error for Exists
 		err = c.explainMissingChroot(ctx, path, err)
 	}
 	if err != nil {

@@ -16,7 +16,8 @@ const (
 	OperatorFrameBytesMax = remote.OperatorFrameBytesMax
 )
 
-// Functions that commands share with servers.
+// Functions that commands share with servers. Word sends a four-letter word, and Mute reports whether an error means that a
+// server accepted the connection but did not answer.
 var (
 	Word          = remote.Word
 	AskSelf       = remote.AskSelf

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// atDistance makes every server take one time to accept a connection, and another one to answer.
-func atDistance(t *testing.T, connect, answer time.Duration) {
+// simulateLatency makes every server take these times to accept a connection and to answer.
+func simulateLatency(t *testing.T, connect, answer time.Duration) {
 	before := client.DefaultDialer
 	t.Cleanup(func() { client.DefaultDialer = before })
 	client.DefaultDialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -21,15 +21,15 @@ func atDistance(t *testing.T, connect, answer time.Duration) {
 		case <-ctx.Done():
 			return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
 		}
-		ours, theirs := net.Pipe()
+		clientEnd, serverEnd := net.Pipe()
 		go func() {
-			defer func() { _ = theirs.Close() }()
-			_ = theirs.SetDeadline(time.Now().Add(answer))
-			_, _ = io.Copy(io.Discard, theirs) // until the deadline, or until the client gives up
-			_ = theirs.SetDeadline(time.Time{})
-			_, _ = io.WriteString(theirs, "Mode: leader\n")
+			defer func() { _ = serverEnd.Close() }()
+			_ = serverEnd.SetDeadline(time.Now().Add(answer))
+			_, _ = io.Copy(io.Discard, serverEnd) // until the deadline, or until the client gives up
+			_ = serverEnd.SetDeadline(time.Time{})
+			_, _ = io.WriteString(serverEnd, "Mode: leader\n")
 		}()
-		return ours, nil
+		return clientEnd, nil
 	}
 }
 
@@ -45,7 +45,7 @@ func TestFarServersGetMoreTime(t *testing.T) {
 		{time.Hour, 0, RoleDown, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			atDistance(t, c.connect, c.answer)
+			simulateLatency(t, c.connect, c.answer)
 			servers, began := []ServerStatus{{Address: "192.0.2.1:2181"}}, time.Now()
 			AskServers(t.Context(), servers, time.Second)
 			if took := time.Since(began); servers[0].Role != c.role || c.role == RoleDown && took > 1010*time.Millisecond {

@@ -121,7 +121,7 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// TestDialGivesUp if no server listens, before its context ends, and reports the reason.
+// TestDialGivesUp: if no server listens, Dial gives up before its context ends, and reports the reason.
 func TestDialGivesUp(t *testing.T) {
 	configure(t, clusters, 0o600)
 	for line, want := range map[string]string{
@@ -168,7 +168,7 @@ func TestAnotherPortIsNotALeaderlessServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		wait := time.Minute
-		if answer != "" { // all of it passes
+		if answer != "" { // Dial waits for all of this time
 			wait = 5 * time.Second
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), wait)
@@ -199,16 +199,16 @@ func TestDialLogsIn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k, err := c.Dial(t.Context(), client.Options{})
+		zk, err := c.Dial(t.Context(), client.Options{})
 		if err != nil {
 			t.Errorf("%s: %v", auth, err)
 			continue
 		}
-		ids, err := k.WhoAmI(t.Context())
+		ids, err := zk.WhoAmI(t.Context())
 		if !slices.ContainsFunc(ids, func(id client.ID) bool { return strings.HasPrefix(id.ID, want) }) {
 			t.Errorf("%s: got %v, %v", auth, ids, err)
 		}
-		_ = k.Close(t.Context())
+		_ = zk.Close(t.Context())
 	}
 	c, err := find(t, addr+" --auth sasl:bob:wrong")
 	if err != nil {

@@ -57,28 +57,28 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 // DialOperator returns a function that connects to a zabkeeper cluster, for operators' commands.
 func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 	return func(ctx context.Context) (*client.Client, error) {
-		k, err := c.Connect(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
+		zk, err := c.Connect(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
 		if err != nil {
 			return nil, err
 		}
-		switch _, err := k.Mirror(ctx, &wire.MirrorRequest{Step: wire.MirrorStatus}); {
+		switch _, err := zk.Mirror(ctx, &wire.MirrorRequest{Step: wire.MirrorStatus}); {
 		case errors.Is(err, client.ErrNoAuth):
-			Close(k)
+			Close(zk)
 			return nil, NotOperator(err)
 		case errors.Is(err, client.ErrAuthRequired):
-			Close(k)
+			Close(zk)
 			return nil, fmt.Errorf("%w: the server only serves authenticated clients; log in with --auth, or with --ca and --cert",
 				client.ErrAuthRequired)
 		}
-		return k, nil // the copier repeats requests that failed for other reasons
+		return zk, nil // the copier repeats requests that failed for other reasons
 	}
 }
 
 // AsOperator prefers servers on this machine, because they accept this user as an operator. With a
 // login any server will do.
 func AsOperator(ctx context.Context, c *Cluster, servers []string) *Cluster {
-	if here := onThisHost(ctx, servers); !c.LogsIn() && len(here) > 0 {
-		servers = here
+	if local := onThisHost(ctx, servers); !c.LogsIn() && len(local) > 0 {
+		servers = local
 	}
 	return c.At(servers)
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// refusalTime is how long servers may refuse connections before a command gives up. A server
+// refusalGrace is how long servers may refuse connections before a command gives up. A server
 // that was started just before the command has this time to come up.
-const refusalTime = 500 * time.Millisecond
+const refusalGrace = 500 * time.Millisecond
 
 // Cluster has the addresses of a command's servers and the credentials to log in with.
 type Cluster struct {
@@ -39,7 +39,8 @@ type Cluster struct {
 	table               *config.Table
 }
 
-// Old returns a ZooKeeper ensemble, which a command reads. The flags that name a cluster and a user belong to the new one.
+// Old returns the ZooKeeper ensemble that a migration reads from. It ignores the flags that name a cluster and a user,
+// because those apply to the new cluster.
 func Old(ctx context.Context, address string) (*Cluster, error) {
 	servers, chroot, err := parse(address)
 	if err != nil {
@@ -122,35 +123,35 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 	}
 	dialing, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	a := &connectAttempts{servers: len(o.Servers), keepTrying: c.Patient, began: time.Now(),
+	attempts := &connectAttempts{servers: len(o.Servers), keepTrying: c.Patient, began: time.Now(),
 		last: map[string]error{}, giveUp: giveUp}
 	onState := o.OnState
 	o.OnState = func(s client.StateChange) {
-		a.note(dialing, s)
+		attempts.record(dialing, s)
 		if onState != nil {
 			onState(s)
 		}
 	}
-	k, err := client.Dial(dialing, o)
+	zk, err := client.Dial(dialing, o)
 	switch {
 	case errors.Is(err, client.ErrAuthFailed):
 		user, _, _ := strings.Cut(c.credentials, ":")
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("the servers refused the login of %q; check user and password", user))
 	case err != nil && dialing.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
-		return nil, &UnreachableError{o.Servers, a.reasons(o.Servers), c.guessed}
+		return nil, &UnreachableError{o.Servers, attempts.reasons(o.Servers), c.guessed}
 	case err != nil:
 		return nil, err
 	}
 	if c.scheme != "" && o.SASL == nil {
-		if err := k.AddAuth(ctx, c.scheme, []byte(c.credentials)); err != nil {
-			_ = k.Close(ctx) // err says more
+		if err := zk.AddAuth(ctx, c.scheme, []byte(c.credentials)); err != nil {
+			_ = zk.Close(ctx) // the login's error is more useful
 			if c.scheme != "digest" {
 				err = fmt.Errorf("%w; the servers may not know the scheme %s, for a password write digest:USER:PASSWORD", err, c.scheme)
 			}
 			return nil, console.Exit(console.StatusFailed, fmt.Errorf("log in with --auth: %w", err))
 		}
 	}
-	return k, nil
+	return zk, nil
 }
 
 // connectAttempts records why the first connection has not been made yet, and gives up if it is hopeless.
@@ -164,7 +165,7 @@ type connectAttempts struct {
 	last map[string]error // by server
 }
 
-func (a *connectAttempts) note(ctx context.Context, s client.StateChange) {
+func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 	if s.State != client.StateConnecting || s.Err == nil {
 		return
 	}
@@ -175,26 +176,26 @@ func (a *connectAttempts) note(ctx context.Context, s client.StateChange) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last[s.Server] = err
-	if a.keepTrying || len(a.last) < a.servers || time.Since(a.began) < refusalTime {
+	if a.keepTrying || len(a.last) < a.servers || time.Since(a.began) < refusalGrace {
 		return
 	}
 	for _, err := range a.last {
-		if !refused(err) {
+		if !isHopeless(err) {
 			return
 		}
 	}
 	a.giveUp() // this has no effect after the first connection
 }
 
-// errOtherPort means that a port is not for clients. Only four-letter words tell it from that of a server
-// without a leader, or with too many clients: all of them close connections.
+// errOtherPort means that a port is not for clients. The client port of a server without a leader, or with too many
+// clients, also closes connections. Only a four-letter word can tell these cases apart.
 var errOtherPort = errors.New("this port serves no clients, or needs --tls")
 
-// answerTime is how long a near port for clients may need to answer a word.
-const answerTime = time.Second
+// wordTimeout is how long a nearby client port may take to answer a four-letter word.
+const wordTimeout = time.Second
 
 func ignoresWords(ctx context.Context, server string) bool {
-	_, err := Word(ctx, server, "ruok", answerTime) // servers that do not allow the word say so
+	_, err := Word(ctx, server, "ruok", wordTimeout) // servers that do not allow the word say so
 	return Mute(err) && ctx.Err() == nil
 }
 
@@ -211,8 +212,8 @@ func (a *connectAttempts) reasons(servers []string) map[string]string {
 	return reasons
 }
 
-// refused reports whether no server listens for clients at an address, or TLS with it is impossible.
-func refused(err error) bool {
+// isHopeless reports whether no server listens for clients at an address, or TLS with it is impossible.
+func isHopeless(err error) bool {
 	var dns *net.DNSError
 	var untrusted *tls.CertificateVerificationError
 	if op, isOp := errors.AsType[*net.OpError](err); errors.As(err, &untrusted) || isOp && op.Op == "remote error" {

@@ -12,7 +12,7 @@ import (
 // Environment is what all commands share: their streams, and where their servers are.
 type Environment struct {
 	console.Streams
-	Cluster *Flags // of commands that are clients
+	Cluster *Flags // the connection flags, for commands that are clients
 }
 
 // SayTime prints a message with the time of day to standard error.

@@ -33,7 +33,7 @@ func Help() string {
 	return help + c.Flags().FlagUsages()
 }
 
-// connectionFlagAnnotation is the annotation of the flags of this package, by which help texts know them.
+// connectionFlagAnnotation is the annotation of the flags of this package, by which help texts recognize them.
 const connectionFlagAnnotation = "connects"
 
 // addTemplateFunction runs once because cobra keeps template functions for the whole process.
@@ -125,33 +125,33 @@ func (f *Flags) AddTo(c *cobra.Command) {
 
 // AddCertificates adds the flags that name certificates to c.
 func (f *Flags) AddCertificates(c *cobra.Command) {
-	s := c.Flags()
-	s.StringVar(&f.ca, "ca", "",
+	flags := c.Flags()
+	flags.StringVar(&f.ca, "ca", "",
 		"certificate authorities to trust: a PEM, PKCS12 or JKS file (default $ZABKEEPER_CA, or the system's)")
-	s.StringVar(&f.cert, "cert", "", "certificate to log in with, and its key (default $ZABKEEPER_CERT)")
-	s.StringVar(&f.key, "key", "", "key in PEM, if it is not in --cert (default $ZABKEEPER_KEY)")
-	annotate(s, "ca", "cert", "key")
+	flags.StringVar(&f.cert, "cert", "", "certificate to log in with, and its key (default $ZABKEEPER_CERT)")
+	flags.StringVar(&f.key, "key", "", "key in PEM, if it is not in --cert (default $ZABKEEPER_KEY)")
+	annotate(flags, "ca", "cert", "key")
 }
 
-func annotate(s *pflag.FlagSet, names ...string) {
+func annotate(flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
-		_ = s.SetAnnotation(name, connectionFlagAnnotation, []string{"true"}) // the flag exists
+		_ = flags.SetAnnotation(name, connectionFlagAnnotation, []string{"true"}) // the flag exists
 	}
 }
 
 // AddNames adds only the flags that name a cluster and a user to c.
 func (f *Flags) AddNames(c *cobra.Command) {
-	s := c.Flags()
+	flags := c.Flags()
 	short := "c"
-	if s.ShorthandLookup(short) != nil {
+	if flags.ShorthandLookup(short) != nil {
 		short = ""
 	}
-	s.StringVar(&f.server, "server", "",
+	flags.StringVar(&f.server, "server", "",
 		"HOST:PORT[,HOST:PORT...][/CHROOT] (default $ZABKEEPER_SERVERS, or this machine's server)")
-	s.StringVarP(&f.name, "cluster", short, "", "name of a cluster in clusters.toml")
-	s.StringVar(&f.auth, "auth", "",
+	flags.StringVarP(&f.name, "cluster", short, "", "name of a cluster in clusters.toml")
+	flags.StringVar(&f.auth, "auth", "",
 		"SCHEME:CREDENTIALS to log in with, such as digest:anna:secret or sasl:anna:secret (default $ZABKEEPER_AUTH)")
-	annotate(s, "server", "cluster", "auth")
+	annotate(flags, "server", "cluster", "auth")
 	complete := func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return profileNames(), cobra.ShellCompDirectiveNoFileComp
 	}
@@ -170,11 +170,11 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	below := ""
+	subPath := ""
 	if strings.HasPrefix(address, "/") { // below the root of the cluster that the flags name
-		below, address = strings.TrimSuffix(address, "/"), ""
+		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
-	given := cmp.Or(address, f.server, p.Servers, variable("ZABKEEPER_SERVERS"))
+	given := cmp.Or(address, f.server, p.Servers, getenv("ZABKEEPER_SERVERS"))
 	c := &Cluster{guessed: given == ""}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
@@ -186,18 +186,18 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		}
 	}
 	var err error
-	if c.Servers, c.Chroot, err = parse(given + below); err != nil {
+	if c.Servers, c.Chroot, err = parse(given + subPath); err != nil {
 		return nil, err
 	}
 	c.name = shortName(c)
-	f.guess.note(c)
+	f.guess.record(c)
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
 	if f.plain {
 		return c, nil
 	}
-	auth := cmp.Or(f.auth, p.Auth, variable("ZABKEEPER_AUTH"), f.Defaults.Auth)
+	auth := cmp.Or(f.auth, p.Auth, getenv("ZABKEEPER_AUTH"), f.Defaults.Auth)
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return nil, err
 	}
@@ -256,18 +256,19 @@ func parse(address string) (servers []string, chroot string, err error) {
 	if _, err := strconv.Atoi(hosts); err == nil {
 		return nil, "", fmt.Errorf("%s is a port without a host; did you mean localhost:%s?", hosts, hosts)
 	}
-	servers, chroot, err = client.ParseConnectString(plainList(hosts) + address[len(hosts):])
+	servers, chroot, err = client.ParseConnectString(normalizeHostList(hosts) + address[len(hosts):])
 	if err != nil {
 		err = errors.New(strings.TrimPrefix(err.Error(), client.ErrOptions.Error()+": "))
 	}
 	return servers, chroot, err
 }
 
-// variable returns a variable of the environment. One from a file of Windows ends with a carriage return.
-func variable(name string) string { return strings.TrimRight(os.Getenv(name), "\r\n") }
+// getenv returns an environment variable without a trailing line end. A value that comes from a file written on Windows
+// ends with a carriage return.
+func getenv(name string) string { return strings.TrimRight(os.Getenv(name), "\r\n") }
 
-// plainList separates hosts with commas, as people may have written something else into a variable or file.
-func plainList(hosts string) string {
+// normalizeHostList separates hosts with commas. People also write spaces, semicolons or quotes into variables and files.
+func normalizeHostList(hosts string) string {
 	return strings.Join(strings.FieldsFunc(hosts, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,;"'`, r) }), ",")
 }
 
@@ -286,10 +287,10 @@ func splitAuth(auth string) (scheme, credentials string, err error) {
 // encrypt makes every connection of this process encrypted if the user asked for it.
 func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	o := certificates.Options{
-		Trusted:     cmp.Or(f.ca, p.CA, variable("ZABKEEPER_CA")),
-		Certificate: cmp.Or(f.cert, p.Cert, variable("ZABKEEPER_CERT")),
-		Key:         cmp.Or(f.key, p.Key, variable("ZABKEEPER_KEY")),
-		Password:    variable("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: variable("ZABKEEPER_CA_PASSWORD"),
+		Trusted:     cmp.Or(f.ca, p.CA, getenv("ZABKEEPER_CA")),
+		Certificate: cmp.Or(f.cert, p.Cert, getenv("ZABKEEPER_CERT")),
+		Key:         cmp.Or(f.key, p.Key, getenv("ZABKEEPER_KEY")),
+		Password:    getenv("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: getenv("ZABKEEPER_CA_PASSWORD"),
 	}
 	named := o.Trusted != "" || o.Certificate != ""
 	if !named && byDefault != nil {
@@ -297,9 +298,9 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	} else if !named && !f.tls && !p.TLS {
 		return nil
 	}
-	k, err := certificates.New(o)
+	keeper, err := certificates.New(o)
 	if err == nil {
-		client.DefaultDialer, f.encrypted = k.Dial, true
+		client.DefaultDialer, f.encrypted = keeper.Dial, true
 	}
 	return err
 }

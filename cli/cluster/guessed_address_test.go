@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOnlyAGuessIsNamed(t *testing.T) {
+func TestOnlyAGuessedAddressIsPrinted(t *testing.T) {
 	for _, test := range []struct {
 		address string
 		guessed bool
@@ -17,7 +17,7 @@ func TestOnlyAGuessIsNamed(t *testing.T) {
 			if early {
 				f.NameGuess(&out)
 			}
-			f.guess.note(&Cluster{Servers: []string{test.address}, guessed: test.guessed})
+			f.guess.record(&Cluster{Servers: []string{test.address}, guessed: test.guessed})
 			f.NameGuess(&out)
 			if strings.Count(out.String(), test.address) != test.want {
 				t.Errorf("%+v: got %q", test, &out)

@@ -10,17 +10,17 @@ import (
 )
 
 // onThisHost returns the servers that run on this machine.
-func onThisHost(ctx context.Context, servers []string) (here []string) {
+func onThisHost(ctx context.Context, servers []string) (local []string) {
 	own := ThisHost()
 	names.Await(ctx, servers...)
 	for _, s := range servers {
 		host, _, _ := net.SplitHostPort(s)
 		found, _ := names.Lookup(ctx, host) // a name without an address is not this machine's
 		if slices.ContainsFunc(found, func(a netip.Addr) bool { return a.IsLoopback() || slices.Contains(own, a.String()) }) {
-			here = append(here, s)
+			local = append(local, s)
 		}
 	}
-	return here
+	return local
 }
 
 // IsHere reports whether a server runs on this machine.

@@ -43,13 +43,13 @@ func findOwnServer() ownServer {
 	return awaitOwnServer(installedSettings, listening, func() bool { return acceptsSoon(defaultAddress) })
 }
 
-// awaitOwnServer is chooseOwnServer, but it tries localhost before it turns to another address. A script may have started a server
+// awaitOwnServer is chooseOwnServer, but it tries localhost before it chooses another address. A script may have started a server
 // there a moment ago, and its writes must not go to the machine's real cluster. Also, the kernel's list lacks ports that a firewall
 // rule forwards, and only Linux has that list.
 func awaitOwnServer(settings string, listening func() []netip.Addr, localhostAccepts func() bool) ownServer {
-	now := listening()
-	own := chooseOwnServer(settings, now)
-	if own.address == defaultAddress || slices.ContainsFunc(now, servesLocalhost) {
+	addresses := listening()
+	own := chooseOwnServer(settings, addresses)
+	if own.address == defaultAddress || slices.ContainsFunc(addresses, servesLocalhost) {
 		return own
 	}
 	if !localhostAccepts() {
@@ -58,9 +58,9 @@ func awaitOwnServer(settings string, listening func() []netip.Addr, localhostAcc
 	return chooseOwnServer(settings, append(listening(), netip.IPv6Loopback()))
 }
 
-// acceptsSoon reports whether a program accepts a connection within refusalTime. It sends nothing.
+// acceptsSoon reports whether a program accepts a connection within refusalGrace. It sends nothing.
 func acceptsSoon(address string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), refusalTime)
+	ctx, cancel := context.WithTimeout(context.Background(), refusalGrace)
 	defer cancel()
 	for {
 		nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)

@@ -8,16 +8,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// outageShown is how long a command is without a server before it says so, and outageRepeated how often it repeats that.
+// outageReportAfter is how long a command is without a server before it says so, and outageReportEvery how often it repeats that.
 const (
-	outageShown    = 2 * time.Second
-	outageRepeated = 30 * time.Second
+	outageReportAfter = 2 * time.Second
+	outageReportEvery = 30 * time.Second
 )
 
-// ReportOutages returns an Options.OnState for a command that outlasts outages. It writes why a lost connection is not back.
+// ReportOutages returns an Options.OnState for a command that outlasts outages. While the client cannot reconnect, it
+// writes the reason to w.
 func ReportOutages(w io.Writer) func(client.StateChange) {
 	var connected, reported bool
-	var due time.Time
+	var nextReport time.Time
 	return func(s client.StateChange) {
 		switch {
 		case s.State == client.StateConnected || s.State == client.StateConnectedReadOnly:
@@ -27,10 +28,10 @@ func ReportOutages(w io.Writer) func(client.StateChange) {
 			connected, reported = true, false
 		case s.State != client.StateConnecting || s.Err == nil:
 		case connected:
-			connected, due = false, time.Now().Add(outageShown)
-		case !due.IsZero() && time.Now().After(due):
+			connected, nextReport = false, time.Now().Add(outageReportAfter)
+		case !nextReport.IsZero() && time.Now().After(nextReport):
 			_, _ = fmt.Fprintf(w, "zabkeeper: not connected to any server (%s: %s); still trying\n", s.Server, Reason(s.Err))
-			reported, due = true, time.Now().Add(outageRepeated)
+			reported, nextReport = true, time.Now().Add(outageReportEvery)
 		}
 	}
 }

@@ -69,8 +69,8 @@ func loadProfile(name string) (profile, error) {
 	p, found := profiles[name]
 	switch {
 	case !found:
-		known := slices.Sorted(maps.Keys(profiles))
-		return p, fmt.Errorf("no cluster %q in %s%s", name, file, console.DidYouMean(name, known))
+		names := slices.Sorted(maps.Keys(profiles))
+		return p, fmt.Errorf("no cluster %q in %s%s", name, file, console.DidYouMean(name, names))
 	case p.Servers == "":
 		return p, fmt.Errorf("%s: %s has no servers", file, name)
 	case p.Auth != "":
@@ -86,8 +86,8 @@ func loadFile(file string) (map[string]profile, error) {
 		return nil, err
 	}
 	metadata, err := toml.Decode(string(text), &profiles)
-	if wrong, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), wrong.Position.Line) { // it may quote the password
-		return nil, fmt.Errorf(`%s:%d: this line is not valid TOML; write auth = "SCHEME:CREDENTIALS"`, file, wrong.Position.Line)
+	if parseErr, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), parseErr.Position.Line) { // it may quote the password
+		return nil, fmt.Errorf(`%s:%d: this line is not valid TOML; write auth = "SCHEME:CREDENTIALS"`, file, parseErr.Position.Line)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)

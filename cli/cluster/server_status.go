@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// ServerStatus is what a server, also a ZooKeeper, tells about itself.
+// ServerStatus is what a server reports about itself. The server may be a ZooKeeper.
 type ServerStatus struct {
 	Number      uint32 `json:"number,omitempty"`
 	Address     string `json:"address"`
@@ -72,8 +72,8 @@ func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Durati
 	}
 }
 
-// probeTime is less than the time that container engines allow for a health check.
-const probeTime = 5 * time.Second
+// probeTimeout is less than the time that container engines allow for a health check.
+const probeTimeout = 5 * time.Second
 
 // Probe returns an error unless the server at an address serves clients. A wildcard address
 // stands for loopback.
@@ -83,10 +83,10 @@ func Probe(ctx context.Context, address string, env *Environment) error {
 			address = net.JoinHostPort("localhost", port)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	servers := []ServerStatus{{Address: address}}
-	AskServers(ctx, servers, probeTime)
+	AskServers(ctx, servers, probeTimeout)
 	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) { // a server whose tree is being replaced must not be restarted
 		return console.Exit(console.StatusFailed, errors.New(printable.Line(s.Role+": "+s.Problem)))
 	}

@@ -17,7 +17,7 @@ import (
 // Top sends a request about clients to the first server that accepts this user as an operator. So a server that
 // hangs causes little delay, and only one carries the request out.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
-	if c.scheme != "" && c.scheme != "sasl" { // which needs a session
+	if c.scheme != "" && c.scheme != "sasl" { // a SASL login needs a session
 		r.Login = &top.Login{Scheme: c.scheme, Credentials: c.credentials}
 	}
 	server, err := c.topServer(ctx, r)
@@ -49,16 +49,16 @@ func askTop(ctx context.Context, server string, r top.Request, timeout time.Dura
 // hedgeDelay is how long a server may take before the next one is asked, too.
 const hedgeDelay = 250 * time.Millisecond
 
-// checked is a server's answer to top.OpCheck.
-type checked struct {
+// checkResult is a server's answer to top.OpCheck.
+type checkResult struct {
 	server string
 	err    error
 }
 
 // checkInTurn sends a check to one server after the other, until one accepts. It never interrupts a check, because servers before
-// 0.5.0 warn of a TLS handshake that a client leaves.
-func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout time.Duration) <-chan checked {
-	results := make(chan checked, len(c.Servers))
+// 0.5.0 log a warning if a client abandons a TLS handshake.
+func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout time.Duration) <-chan checkResult {
+	results := make(chan checkResult, len(c.Servers))
 	accepted := make(chan struct{}, len(c.Servers))
 	go func() {
 		for _, server := range c.Servers {
@@ -70,7 +70,7 @@ func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout ti
 				} else {
 					close(failed)
 				}
-				results <- checked{server, err}
+				results <- checkResult{server, err}
 			}()
 			select {
 			case <-accepted:
@@ -87,7 +87,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	// It is usual that all servers but the local one refuse, so they do not log it.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
-	reasons, refusing, earlier := map[string]string{}, "", false
+	reasons, refusing, tooOld := map[string]string{}, "", false
 	for range c.Servers {
 		got := <-results
 		switch {
@@ -96,7 +96,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 		case errors.Is(got.err, top.ErrNotOperator):
 			refusing = got.server
 		case errors.Is(got.err, top.ErrUnsupported):
-			earlier = true
+			tooOld = true
 		}
 		reasons[got.server] = printable.Line(Reason(got.err))
 	}
@@ -104,14 +104,14 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	switch {
 	case refusing != "":
 		if check.Quiet = r.Quiet; !r.Quiet {
-			_, _ = askTop(ctx, refusing, check, AskTime) // for its log
+			_, _ = askTop(ctx, refusing, check, AskTime) // ask again without Quiet, so that the server logs the refusal
 		}
 		err := NotOperator(errors.New(reasons[refusing]))
 		if c.scheme == "sasl" {
 			err = fmt.Errorf("%w; this command cannot log in with SASL, only with a digest or a certificate", err)
 		}
 		return "", console.Failed(err)
-	case earlier:
+	case tooOld:
 		return "", console.Failed(errors.New(strings.Replace(unreachable.Error(), "cannot reach", "cannot ask", 1)))
 	}
 	return "", console.Exit(console.StatusNoServers, unreachable)

@@ -8,8 +8,8 @@ import (
 // Output is a standard output that remembers its first failed write, so that no command can lose output and
 // still report success.
 type Output struct {
-	w    io.Writer
-	lost atomic.Pointer[error]
+	w        io.Writer
+	firstErr atomic.Pointer[error]
 }
 
 // NewOutput returns an Output that writes to w.
@@ -19,14 +19,14 @@ func (o *Output) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	if err != nil {
 		first := err
-		o.lost.CompareAndSwap(nil, &first)
+		o.firstErr.CompareAndSwap(nil, &first)
 	}
 	return n, err
 }
 
 // Lost returns the error of the first write that failed, or nil.
 func (o *Output) Lost() error {
-	if err := o.lost.Load(); err != nil {
+	if err := o.firstErr.Load(); err != nil {
 		return *err
 	}
 	return nil

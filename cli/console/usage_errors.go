@@ -35,7 +35,7 @@ var (
 	exclusive     = regexp.MustCompile(`\[(\S+) ([^\s\]]+)[^\]]*\] were all set$`)
 	required      = regexp.MustCompile(`^required flag\(s\) "([^"]+)"`)
 	extraArgument = regexp.MustCompile(`^unknown command ("[^"]*") for `)
-	count         = regexp.MustCompile(`^(accepts|requires) .*arg\(s\), (only )?received (\d+)$`)
+	wrongCount    = regexp.MustCompile(`^(accepts|requires) .*arg\(s\), (only )?received (\d+)$`)
 )
 
 // UsageMistake rewords an error of cobra about the command line of c.
@@ -49,7 +49,7 @@ func UsageMistake(c *cobra.Command, err error) error {
 	if extra := extraArgument.FindStringSubmatch(err.Error()); extra != nil {
 		return fmt.Errorf("unexpected argument %s", extra[1])
 	}
-	if wrong := count.FindStringSubmatch(err.Error()); wrong != nil {
+	if wrong := wrongCount.FindStringSubmatch(err.Error()); wrong != nil {
 		given, _ := strconv.Atoi(wrong[3])
 		what := "too many arguments"
 		if c.Args != nil && c.Args(c, make([]string, given+1)) == nil || given == 0 {

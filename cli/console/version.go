@@ -9,7 +9,7 @@ import (
 // number is the version of this source. The Makefile reads it from this line.
 const number = "0.6.0"
 
-// release is another version for a package or a preview, which the linker sets.
+// release overrides number in a package or a preview build. The linker sets it.
 var release string
 
 // Version is the version of this program.

@@ -44,9 +44,9 @@ command line, 3 if no server could be reached.`,
 				return err
 			}
 			dial := func(ctx context.Context, onState func(client.StateChange)) (*client.Client, error) {
-				k, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState})
+				zk, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState})
 				c.Patient = true // when it reconnects
-				return k, err
+				return zk, err
 			}
 			err = room.Visit(cmd.Context(), env.Streams, roomName, name, dial)
 			switch {

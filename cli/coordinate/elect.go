@@ -64,10 +64,10 @@ reached, 126 if the command cannot be run, 127 if it was not found.`,
 // whileElected runs the command whenever this participant leads, until the
 // command ends by itself.
 func (l *lockedCommand) whileElected(ctx context.Context) error {
-	l.elects = true
+	l.isElection = true
 	if l.holder.IsSuccessor() {
 		l.cluster.Patient = true
-		l.warned = true
+		l.graceWarned = true
 	}
 	defer l.catchSignals()()
 	for {
@@ -87,13 +87,13 @@ func (l *lockedCommand) whileElected(ctx context.Context) error {
 			return console.Exit(status, err)
 		}
 		if l.holder != nil {
-			return l.handOver()
+			return l.requestSuccessor()
 		}
 	}
 }
 
-// handOver ends a holder whose term is over. Its successor stands for election, unless a signal has come in the meantime.
-func (l *lockedCommand) handOver() error {
+// requestSuccessor ends a holder whose term is over. Its successor stands for election, unless a signal has come in the meantime.
+func (l *lockedCommand) requestSuccessor() error {
 	select {
 	case l.stopSignal = <-l.signals:
 		return l.withExitStatus(nil)

@@ -26,9 +26,9 @@ import (
 // The exit statuses of lock and elect, in addition to the command's own. All but the
 // first mean the same as in timeout(1) and env(1).
 const (
-	statusLost    = 123 // the lock was lost, and the command was stopped
-	statusTaken   = 124 // --try or --timeout
-	statusLocking = 125 // the lock could not be requested
+	statusLost      = 123 // the lock was lost, and the command was stopped
+	statusTaken     = 124 // --try or --timeout
+	statusLockError = 125 // the lock could not be requested
 )
 
 // lockFlags has the flags that lock and elect share, and those of lock alone.
@@ -116,7 +116,7 @@ Exit status: the command's own (128+N if signal N ended it), or
 	cmd.Flags().IntVarP(&f.leases, "leases", "n", 1, "let this many hold it at a time, as a semaphore")
 	cmd.MarkFlagsMutuallyExclusive("try", "timeout")
 	cmd.MarkFlagsMutuallyExclusive("curator", "leases")
-	cmd.Flags().Bool("write", true, "be the only holder, which is the default") // of an earlier version
+	cmd.Flags().Bool("write", true, "be the only holder, which is the default") // kept for scripts written for earlier versions
 	_ = cmd.Flags().MarkHidden("write")                                         // the flag exists
 	cmd.MarkFlagsMutuallyExclusive("read", "write", "leases")
 	return cmd
@@ -143,7 +143,7 @@ func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args 
 	if h == nil && process.MayStartAgain && holder.IsNeeded() {
 		status, err := holder.RunFront()
 		if err != nil {
-			status = statusLocking
+			status = statusLockError
 		}
 		return console.Exit(status, err)
 	}
@@ -172,16 +172,16 @@ func newLockedCommand(env *cluster.Environment, f *lockFlags, args []string) (*l
 }
 
 type lockedCommand struct {
-	env        *cluster.Environment
-	flags      *lockFlags
-	cluster    *cluster.Cluster
-	path       string
-	args       []string
-	holder     *holder.Holder // nil unless this process is one
-	signals    chan os.Signal
-	elects     bool
-	warned     bool      // that --grace does not fit
-	stopSignal os.Signal // the last signal that asked this process to end
+	env         *cluster.Environment
+	flags       *lockFlags
+	cluster     *cluster.Cluster
+	path        string
+	args        []string
+	holder      *holder.Holder // nil unless this process is one
+	signals     chan os.Signal
+	isElection  bool      // the command is elect, not lock
+	graceWarned bool      // checkGrace has warned that --grace does not fit the session timeout
+	stopSignal  os.Signal // the last signal that asked this process to end
 }
 
 func (l *lockedCommand) runOnce(ctx context.Context) error {
@@ -201,7 +201,7 @@ func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
 	holder.Catch(l.signals, holder.EndSignals...)
 	l.holder.Relay(l.signals)
-	brokenPipes := make(chan os.Signal, 1) // a message that has no reader must not end the holder
+	brokenPipes := make(chan os.Signal, 1) // writing a message to a closed pipe must not kill the holder
 	holder.Catch(brokenPipes, syscall.SIGPIPE)
 	return func() {
 		signal.Stop(l.signals)
@@ -251,14 +251,14 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 		default:
 			return nil, nil, err
 		}
-		if !wait.For(queuePause, ctx.Done()) {
+		if !wait.For(requeuePause, ctx.Done()) {
 			return nil, nil, ctx.Err()
 		}
 	}
 }
 
-// queuePause is the time before a participant queues again.
-const queuePause = 100 * time.Millisecond
+// requeuePause is the time before a participant queues again.
+const requeuePause = 100 * time.Millisecond
 
 func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
@@ -273,24 +273,24 @@ func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
 	o := recipes.LockOptions{Identifier: l.flags.name, Curator: l.flags.curator,
 		Waiting: func(ahead int) { l.notify("waiting for %s, %d ahead", l.path, ahead) }}
-	if l.elects {
+	if l.isElection {
 		return recipes.NewElection(c, l.path, o).Campaign(ctx)
 	}
 	lock := recipes.NewRWLock(c, l.path, o)
-	var get interface {
+	var acquirer interface {
 		Acquire(context.Context) (*recipes.Held, error)
 		TryAcquire(context.Context) (*recipes.Held, error)
 	} = lock.Write()
 	switch {
 	case l.flags.read:
-		get = lock.Read()
+		acquirer = lock.Read()
 	case l.flags.semaphore:
-		get = recipes.NewSemaphore(c, l.path, l.flags.leases, o)
+		acquirer = recipes.NewSemaphore(c, l.path, l.flags.leases, o)
 	}
 	if l.flags.try {
-		return get.TryAcquire(ctx)
+		return acquirer.TryAcquire(ctx)
 	}
-	return get.Acquire(ctx)
+	return acquirer.Acquire(ctx)
 }
 
 // withExitStatus adds the exit status to an error from acquire.
@@ -300,15 +300,15 @@ func (l *lockedCommand) withExitStatus(err error) error {
 	case l.stopSignal != nil:
 		return console.Exit(128+int(holder.Number(l.stopSignal)), nil)
 	case errors.As(err, &unreachable):
-		return console.Exit(statusLocking, err)
+		return console.Exit(statusLockError, err)
 	case errors.Is(err, client.ErrInvalidACL):
-		return console.Exit(statusLocking, fmt.Errorf("%w; check --acl, and log in if it has the scheme auth", err))
+		return console.Exit(statusLockError, fmt.Errorf("%w; check --acl, and log in if it has the scheme auth", err))
 	case errors.Is(err, recipes.ErrTaken):
 		return console.Exit(statusTaken, fmt.Errorf("%s is taken", l.path))
 	case errors.Is(err, context.DeadlineExceeded):
 		return console.Exit(statusTaken, fmt.Errorf("could not get %s within %v", l.path, l.flags.timeout))
 	}
-	return console.Exit(statusLocking, err)
+	return console.Exit(statusLockError, err)
 }
 
 func (l *lockedCommand) notify(format string, args ...any) {

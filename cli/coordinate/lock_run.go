@@ -23,18 +23,18 @@ import (
 const fencingVariable = "ZABKEEPER_FENCING_TOKEN"
 
 const (
-	// killDivisor is the part of the session timeout by which KILL comes before the lock's deadline. With the quarter from Held.Lost to the
-	// deadline, it leaves the command the part graceDivisor.
-	killDivisor  = 20
-	graceDivisor = 5
+	// KILL comes 1/killMarginDivisor of the session timeout before the lock's deadline. Held.Lost comes a quarter before
+	// it, so the command has 1/graceDivisor of the session timeout between TERM and KILL.
+	killMarginDivisor = 20
+	graceDivisor      = 5
 	// pollInterval is how often a job that must end is checked.
 	pollInterval = 20 * time.Millisecond
 )
 
 // checkGrace warns if an outage would not leave the command the time that the user has asked for.
 func (l *lockedCommand) checkGrace(timeout time.Duration) {
-	if grace := l.flags.grace; l.flags.graceGiven() && grace > timeout/graceDivisor && !l.warned {
-		l.warned = true
+	if grace := l.flags.grace; l.flags.graceGiven() && grace > timeout/graceDivisor && !l.graceWarned {
+		l.graceWarned = true
 		l.notify("--grace %v does not fit a session timeout of %v: if no server answers, KILL follows TERM after %v; "+
 			"it needs --session-timeout %v, and servers that grant it", grace, timeout, timeout/graceDivisor, grace*graceDivisor)
 	}
@@ -122,15 +122,15 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 // first. It reports whether they have ended.
 func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, why string) (ended bool) {
 	j.Signal(syscall.SIGTERM)
-	if isProtected(held) {
+	if isStillExclusive(held) {
 		holder.Resume(j)
 	}
 	var reporter sync.WaitGroup
 	defer reporter.Wait()
 	reporter.Go(func() { l.notify("%s", why) }) // a full pipe must not delay KILL
-	termed := time.Now()
+	termSentAt := time.Now()
 	for ; j.Running(); time.Sleep(pollInterval) {
-		if time.Since(termed) >= l.flags.grace || time.Until(held.Deadline()) <= timeout/killDivisor {
+		if time.Since(termSentAt) >= l.flags.grace || time.Until(held.Deadline()) <= timeout/killMarginDivisor {
 			break
 		}
 	}
@@ -144,8 +144,8 @@ func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duratio
 	return true
 }
 
-// isProtected reports whether no other holder can have started yet.
-func isProtected(held *recipes.Held) bool {
+// isStillExclusive reports whether it is certain that no other client holds the lock yet.
+func isStillExclusive(held *recipes.Held) bool {
 	err := held.Err()
 	return (err == nil || errors.Is(err, recipes.ErrSilence)) && time.Now().Before(held.Deadline())
 }
@@ -169,7 +169,7 @@ func commandStatus(cmd *exec.Cmd, err error) (int, error) {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 		return 0, nil
 	case !errors.As(err, &failed):
-		return statusLocking, err
+		return statusLockError, err
 	}
 	if ws, ok := failed.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
 		return 128 + int(ws.Signal()), nil

@@ -96,7 +96,7 @@ func runBench(ctx context.Context, env *cluster.Environment, o load.Options, for
 	memory.RelaxCollector()
 	done := func() {}
 	if line := console.NewProgressLine(env.Stderr); line != nil {
-		o.Progress, done = func(g load.Progress) { line.Show(benchProgress(g)) }, line.Clear
+		o.Progress, done = func(progress load.Progress) { line.Show(benchProgress(progress)) }, line.Clear
 	}
 	res, err := load.Run(ctx, o)
 	done()

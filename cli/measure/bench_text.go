@@ -123,14 +123,14 @@ func withCommas(n int64) string {
 // barCells is the length of the progress bar in characters.
 const barCells = 20
 
-func benchProgress(g load.Progress) string {
-	full := int(min(max(g.Done, 0), 1) * barCells)
-	text := fmt.Sprintf("[%s%s] %s", strings.Repeat("#", full), strings.Repeat(".", barCells-full), g.Step)
-	if g.Operations > 0 {
-		text += ", " + withCommas(g.Operations) + " done"
+func benchProgress(progress load.Progress) string {
+	full := int(min(max(progress.Done, 0), 1) * barCells)
+	text := fmt.Sprintf("[%s%s] %s", strings.Repeat("#", full), strings.Repeat(".", barCells-full), progress.Step)
+	if progress.Operations > 0 {
+		text += ", " + withCommas(progress.Operations) + " done"
 	}
-	if g.PerSecond > 0 {
-		text += ", " + withCommas(int64(g.PerSecond)) + " per second"
+	if progress.PerSecond > 0 {
+		text += ", " + withCommas(int64(progress.PerSecond)) + " per second"
 	}
 	return text
 }

@@ -97,10 +97,10 @@ func (s *simulation) parseModes() ([]sim.Mode, error) {
 	return out, nil
 }
 
-// replay runs one seed again. If only is set, just the faults in --keep happen.
-func (s *simulation) replay(env *cluster.Environment, mode sim.Mode, only bool) error {
+// replay runs one seed again. If keepOnly is set, just the faults in --keep happen.
+func (s *simulation) replay(env *cluster.Environment, mode sim.Mode, keepOnly bool) error {
 	o := sim.Options{Mode: mode, Clients: s.clients, Seconds: s.seconds}
-	if only {
+	if keepOnly {
 		o.Keep = append([]int{}, s.keep...)
 	}
 	r := sim.Run(s.seed, o)
@@ -178,7 +178,7 @@ func (t *tally) progress() string {
 // search runs seeds until one fails, or until --seeds or --minutes is reached.
 func (s *simulation) search(env *cluster.Environment, modes []sim.Mode) error {
 	t := &tally{started: time.Now(), faults: map[string]int{}}
-	hide := console.ShowProgress(env.Stderr, t.progress)
+	stopProgress := console.ShowProgress(env.Stderr, t.progress)
 	next := make(chan int)
 	var workers sync.WaitGroup
 	for range max(1, s.jobs) {
@@ -198,7 +198,7 @@ func (s *simulation) search(env *cluster.Environment, modes []sim.Mode) error {
 	}
 	close(next)
 	workers.Wait()
-	hide()
+	stopProgress()
 	return t.report(env, s.from, modes)
 }
 
@@ -219,7 +219,8 @@ func (s *simulation) run(seed uint64, mode sim.Mode) sim.Result {
 	return r
 }
 
-// reachRunsMin is the number of runs from which it says something that a rare situation was not met.
+// reachRunsMin is the number of runs from which the report lists the rare situations. With fewer, it means nothing that one
+// of them was not reached.
 const reachRunsMin = 1000
 
 func (t *tally) report(env *cluster.Environment, from uint64, modes []sim.Mode) error {

@@ -41,18 +41,18 @@ func (f *quorumFlags) addCertificates(c *cobra.Command) {
 	s.StringVar(&f.key, "quorum-key", "", "the key in PEM, if it is not in --quorum-cert")
 }
 
-// secure sets up l with the login and the certificates from the flags.
-func (f *quorumFlags) secure(l *learner.Learner) error {
+// secure sets up observer with the login and the certificates from the flags.
+func (f *quorumFlags) secure(observer *learner.Learner) error {
 	if auth := cmp.Or(f.auth, os.Getenv("ZABKEEPER_QUORUM_AUTH")); auth != "" {
 		user, password, found := strings.Cut(auth, ":")
 		if !found || user == "" {
 			return errors.New("--quorum-auth must be USER:PASSWORD, from the section QuorumLearner of the JAAS file")
 		}
-		l.User, l.Password = user, password
+		observer.User, observer.Password = user, password
 	}
-	k, err := f.keeper()
-	if err == nil && k != nil {
-		l.Dialer = k.Dial
+	keeper, err := f.keeper()
+	if err == nil && keeper != nil {
+		observer.Dialer = keeper.Dial
 	}
 	return err
 }
@@ -70,9 +70,9 @@ func (f *quorumFlags) keeper() (*certificates.Keeper, error) {
 // ensemble asks a ZooKeeper ensemble for the ports where its servers accept followers.
 func (f *quorumFlags) ensemble(ctx context.Context, address string) (*learner.Learner, error) {
 	if f.leaders != "" {
-		l := &learner.Learner{Leaders: strings.Split(f.leaders, ",")}
-		migration.Complete(l, nil)
-		return l, f.secure(l)
+		observer := &learner.Learner{Leaders: strings.Split(f.leaders, ",")}
+		migration.Complete(observer, nil)
+		return observer, f.secure(observer)
 	}
 	old, err := cluster.Old(ctx, address)
 	if err != nil {
@@ -80,14 +80,14 @@ func (f *quorumFlags) ensemble(ctx context.Context, address string) (*learner.Le
 	}
 	ctx, cancel := old.Connecting(ctx)
 	defer cancel()
-	k, err := old.Dial(ctx, client.Options{})
+	zk, err := old.Dial(ctx, client.Options{})
 	if err != nil {
 		return nil, console.Exit(console.StatusNoServers, fmt.Errorf("the old ensemble: %w", err))
 	}
-	defer cluster.Close(k)
-	l, err := migration.FindLeaders(ctx, k, old.Servers)
+	defer cluster.Close(zk)
+	observer, err := migration.FindLeaders(ctx, zk, old.Servers)
 	if err != nil {
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
 	}
-	return l, f.secure(l)
+	return observer, f.secure(observer)
 }

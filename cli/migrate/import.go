@@ -20,7 +20,7 @@ import (
 )
 
 type importer struct {
-	k                      *client.Client
+	zk                     *client.Client
 	replace, dryRun        bool
 	rehearsal              subtree.Rehearsal
 	out                    io.Writer
@@ -64,15 +64,15 @@ znodes. If an import is interrupted, run it again to continue.`,
 			if _, err := nodes.Peek(1); errors.Is(err, io.EOF) {
 				return console.Failed(nothingToImport(args))
 			}
-			if im.k, err = cluster.Dial(c.Context(), env, args); err != nil {
+			if im.zk, err = cluster.Dial(c.Context(), env, args); err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
-			defer cluster.Close(im.k)
-			err = counters.CompareBatches(c.Context(), im.k, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
+			defer cluster.Close(im.zk)
+			err = counters.CompareBatches(c.Context(), im.zk, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
 				return im.apply(c.Context(), changes)
 			})
-			if !im.dryRun { // also for what was imported before a mistake
-				err = cmp.Or(err, raiseCounters(c.Context(), im.k, &counters, func(err error) {
+			if !im.dryRun { // also for what was imported before an error
+				err = cmp.Or(err, raiseCounters(c.Context(), im.zk, &counters, func(err error) {
 					_, _ = fmt.Fprintln(env.Stderr, "warning:", printable.Line(err.Error()))
 				}))
 			}
@@ -99,15 +99,15 @@ znodes. If an import is interrupted, run it again to continue.`,
 // default, but better than a queue out of order.
 const extraCounterSteps = 10_000_000
 
-func raiseCounters(ctx context.Context, k *client.Client, counters *subtree.Counters, warn func(error)) error {
+func raiseCounters(ctx context.Context, zk *client.Client, counters *subtree.Counters, warn func(error)) error {
 	if counters.StepsMax == 0 {
-		left := false
-		if err := counters.Raise(ctx, k, func(error) { left = true }); err != nil || !left {
+		incomplete := false
+		if err := counters.Raise(ctx, zk, func(error) { incomplete = true }); err != nil || !incomplete {
 			return err
 		}
 		counters.StepsMax = extraCounterSteps
 	}
-	return counters.Raise(ctx, k, warn)
+	return counters.Raise(ctx, zk, warn)
 }
 
 // openExport returns the export that the arguments name, or else standard input, and the other arguments.
@@ -122,8 +122,8 @@ func openExport(env *cluster.Environment, args []string) (io.ReadCloser, []strin
 	return io.NopCloser(env.Stdin), args, nil
 }
 
-// nothingToImport explains an empty input. An export has at least one node, so it has failed, or the argument that was taken
-// for the target is a mistyped file.
+// nothingToImport explains an empty input. An export has at least one node, so either the export has failed, or the
+// argument that was taken for the target is a mistyped file.
 func nothingToImport(target []string) error {
 	if len(target) > 0 && !cluster.NamesServer(target[0]) {
 		return fmt.Errorf("nothing to import: there is no file or directory %s, and the input is empty", target[0])
@@ -131,7 +131,7 @@ func nothingToImport(target []string) error {
 	return errors.New("nothing to import: the input is empty")
 }
 
-// apply prints changes, and makes those that it may.
+// apply prints the changes, and makes those that the flags allow.
 func (im *importer) apply(ctx context.Context, changes []*subtree.Change) error {
 	var wanted []*subtree.Change
 	for _, c := range changes {
@@ -159,9 +159,9 @@ func (im *importer) apply(ctx context.Context, changes []*subtree.Change) error 
 	switch {
 	case done == 0:
 	case im.dryRun:
-		done, err = im.rehearsal.Apply(ctx, im.k, wanted)
+		done, err = im.rehearsal.Apply(ctx, im.zk, wanted)
 	default:
-		done, err = subtree.Apply(ctx, im.k, wanted)
+		done, err = subtree.Apply(ctx, im.zk, wanted)
 	}
 	for _, c := range wanted[:done] {
 		if c.Create {

@@ -45,7 +45,7 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 		}
 		return console.Exit(console.StatusFailed, fmt.Errorf("%s does not exist", from.data))
 	}
-	owner, err := cluster.WholeCluster(env, args)
+	target, err := cluster.WholeCluster(env, args)
 	if err != nil {
 		return err
 	}
@@ -61,28 +61,28 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 	if errors.Is(err, files.ErrMissing) {
 		err = fmt.Errorf("%w; if dataLogDir is another directory, name it with --logs; if the log is lost, use --incomplete", err)
 	}
-	if lost := found.CheckACLs(); err == nil && lost != nil && !from.incomplete {
-		err = fmt.Errorf("%w; with --incomplete, only the super user can use them", lost)
+	if aclErr := found.CheckACLs(); err == nil && aclErr != nil && !from.incomplete {
+		err = fmt.Errorf("%w; with --incomplete, only the super user can use them", aclErr)
 	}
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	to := migration.NewCopier(ctx, cluster.DialOperator(owner))
-	defer to.Close()
+	copier := migration.NewCopier(ctx, cluster.DialOperator(target))
+	defer copier.Close()
 	if from.dryRun {
-		if _, err := to.CheckEmpty(); err != nil {
+		if _, err := copier.CheckEmpty(); err != nil {
 			return console.Exit(console.StatusFailed, err)
 		}
 		_, _ = fmt.Fprintf(out, "ready: import will copy everything up to transaction 0x%x, with %s\n", found.Zxid,
 			console.Plural(found.Sessions, "session"))
 		return nil
 	}
-	shown := console.ShowProgress(out, func() string { return console.Copied(to.Progress().Counts()) })
-	err = to.Load(dir, &found)
-	if shown(); err != nil {
+	stopProgress := console.ShowProgress(out, func() string { return console.Copied(copier.Progress().Counts()) })
+	err = copier.Load(dir, &found)
+	if stopProgress(); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
 	_, _ = fmt.Fprintf(out, "%s and %s, up to transaction 0x%x\nThe cluster now serves clients, and they keep their sessions.\n",
-		console.Plural(int(to.Progress().Nodes), "node"), console.Plural(found.Sessions, "session"), found.Zxid)
+		console.Plural(int(copier.Progress().Nodes), "node"), console.Plural(found.Sessions, "session"), found.Zxid)
 	return nil
 }

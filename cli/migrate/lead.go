@@ -62,8 +62,8 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return err
 			}
-			l := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
-			stop, err := lead(ctx, env, join, source, l, guard, own.QuorumAddress(), own.ElectionAddress())
+			leader := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
+			stop, err := lead(ctx, env, join, source, leader, guard, own.QuorumAddress(), own.ElectionAddress())
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
@@ -75,7 +75,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			}
 			// After the first interrupt, the cluster serves again if it has stopped. The second one kills this process.
 			context.AfterFunc(ctx, cancel)
-			return handOver(ctx, env, source, l)
+			return handOver(ctx, env, source, leader)
 		},
 	}
 	c.Flags().StringVar(&at, "at", "",
@@ -94,14 +94,14 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	return c
 }
 
-// handOver lets the ZooKeeper servers that follow l take over from the cluster, and waits until they serve clients.
-func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, l *learner.Leader) error {
+// handOver lets the ZooKeeper servers that follow leader take over from the cluster, and waits until they serve clients.
+func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, leader *learner.Leader) error {
 	copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(from))
 	defer copier.Close()
-	move := migration.HandOver{From: copier, To: l, Log: env.SayTime}
+	move := migration.HandOver{From: copier, To: leader, Log: env.SayTime}
 	err := move.Run(ctx)
 	if err == nil {
-		err = awaitEnsemble(context.WithoutCancel(ctx), env, l.Ensemble)
+		err = awaitEnsemble(context.WithoutCancel(ctx), env, leader.Ensemble)
 	}
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
@@ -151,35 +151,35 @@ func observerLines(at string, ensemble []wire.EnsembleServer) string {
 // this cluster's transactions.
 var errFollower = errors.New("this cluster is itself a copy of another one; let it take over with 'zabkeeper migrate' first")
 
-// lead starts a server in this process that joins the cluster. l sends its transactions to ZooKeeper servers,
-// and accepts these at addresses.
-func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, l *learner.Leader,
+// lead starts a server in this process that joins the cluster. leader accepts ZooKeeper servers at addresses, and sends
+// them that server's transactions.
+func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, leader *learner.Leader,
 	guard func(net.Listener) net.Listener, addresses ...string) (stop func(), err error) {
 	data, err := os.MkdirTemp("", "zabkeeper-lead")
 	if err != nil {
 		return nil, err
 	}
 	clean := func() { _ = os.RemoveAll(data) }
-	n, err := join.Follow(ctx, env, from, data)
+	observer, err := join.Follow(ctx, env, from, data)
 	if err != nil {
 		clean()
 		return nil, err
 	}
-	n.Locked(func(s *replica.State) {
-		l.Begin(int64(s.Zxid))
+	observer.Locked(func(s *replica.State) {
+		leader.Begin(int64(s.Zxid))
 		if _, copies := s.Tree.Mirror().Original(); copies {
 			err = errFollower
 		}
 		if from, _, final := s.Tree.Mirror().Successor(); final {
-			l.Release(int64(from)) // an earlier run was interrupted
+			leader.Release(int64(from)) // an earlier run was interrupted
 		}
 		s.ZooKeeper = func(after *replica.State, entry []byte) {
 			end, _, _ := after.Tree.Mirror().Successor()
-			l.Broadcast(int64(after.Zxid), entry, int64(end))
+			leader.Broadcast(int64(after.Zxid), entry, int64(end))
 		}
 	})
-	l.Copy = func(to io.Writer, joined func(int64)) (err error) {
-		n.Locked(func(s *replica.State) {
+	leader.Copy = func(to io.Writer, joined func(int64)) (err error) {
+		observer.Locked(func(s *replica.State) {
 			err = backup.WriteTree(to, s)
 			joined(int64(s.Zxid))
 		})
@@ -190,7 +190,7 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 	stop = func() {
 		cancel()
 		all.Wait()
-		_ = n.Close() // the cluster has all its data
+		_ = observer.Close() // the cluster has all its data
 		clean()
 	}
 	for _, address := range addresses {
@@ -202,18 +202,18 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 			stop()
 			return nil, err
 		}
-		all.Go(func() { l.Serve(ctx, guard(listener)) })
+		all.Go(func() { leader.Serve(ctx, guard(listener)) })
 	}
 	return stop, nil
 }
 
-// ensembleTime is how long the ZooKeeper servers may need to elect a leader.
-const ensembleTime = time.Minute
+// electionTimeout is how long the ZooKeeper servers may need to elect a leader.
+const electionTimeout = time.Minute
 
 // awaitEnsemble waits until every ZooKeeper server serves clients.
 func awaitEnsemble(ctx context.Context, env *cluster.Environment, ensemble []wire.EnsembleServer) error {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, ensembleTime)
+	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	for i, s := range ensemble {
 		for {
@@ -223,7 +223,7 @@ func awaitEnsemble(ctx context.Context, env *cluster.Environment, ensemble []wir
 			}
 			if ctx.Err() != nil {
 				return fmt.Errorf("ZooKeeper server %d does not serve clients after %v; look at its log: %w",
-					s.Number, ensembleTime, errors.Join(err, ctx.Err()))
+					s.Number, electionTimeout, errors.Join(err, ctx.Err()))
 			}
 			time.Sleep(10 * time.Millisecond)
 		}

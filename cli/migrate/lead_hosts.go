@@ -14,30 +14,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// guardPorts returns what keeps unknown hosts from the ports for ZooKeeper servers: certificates if there are any, or else addresses.
+// guardPorts returns a wrapper for listeners that keeps unknown hosts away from the ports for ZooKeeper servers. It checks
+// certificates if there are any, and otherwise addresses.
 func (f *quorumFlags) guardPorts(env *cluster.Environment, ensemble []wire.EnsembleServer,
 	accepted []string) (func(net.Listener) net.Listener, error) {
-	k, err := f.keeper()
+	keeper, err := f.keeper()
 	if err != nil {
 		return nil, err
 	}
-	if k != nil {
-		return func(l net.Listener) net.Listener { return k.Listener(l, false) }, nil
+	if keeper != nil {
+		return func(l net.Listener) net.Listener { return keeper.Listener(l, false) }, nil
 	}
-	var also []netip.Prefix
+	var extra []netip.Prefix
 	for _, text := range accepted {
 		p, err := netip.ParsePrefix(text)
-		if a, notAddress := netip.ParseAddr(text); notAddress == nil {
+		if a, parseErr := netip.ParseAddr(text); parseErr == nil {
 			p, err = a.Unmap().Prefix(a.Unmap().BitLen())
 		}
 		if err != nil {
 			return nil, console.Exit(console.StatusUsage, fmt.Errorf("--accept %s: must be an address or a network, such as 10.0.0.0/24", text))
 		}
-		also = append(also, p)
+		extra = append(extra, p)
 	}
 	env.SayTime("warning: without --quorum-cert, every program on the ensemble's machines can get the whole tree, and it is not encrypted")
 	return func(l net.Listener) net.Listener {
-		return &ensembleOnly{Listener: l, ensemble: ensemble, also: also, log: env.SayTime}
+		return &ensembleOnly{Listener: l, ensemble: ensemble, extra: extra, log: env.SayTime}
 	}, nil
 }
 
@@ -45,10 +46,10 @@ func (f *quorumFlags) guardPorts(env *cluster.Environment, ensemble []wire.Ensem
 // servers from other hosts, and all that connect get the whole tree.
 type ensembleOnly struct {
 	net.Listener
-	ensemble []wire.EnsembleServer
-	also     []netip.Prefix
-	log      func(format string, args ...any)
-	logged   time.Time
+	ensemble    []wire.EnsembleServer
+	extra       []netip.Prefix // from --accept
+	log         func(format string, args ...any)
+	lastWarning time.Time
 }
 
 func (l *ensembleOnly) Accept() (net.Conn, error) {
@@ -58,18 +59,18 @@ func (l *ensembleOnly) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		from := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
-		if l.knows(from) {
+		if l.isAllowed(from) {
 			return nc, nil
 		}
-		if _ = nc.Close(); time.Since(l.logged) > time.Minute {
-			l.logged = time.Now()
+		if _ = nc.Close(); time.Since(l.lastWarning) > time.Minute {
+			l.lastWarning = time.Now()
 			l.log("%s was refused, because it is not the address of a server in the ensemble's file; if it is one, add --accept %[1]s", from)
 		}
 	}
 }
 
-func (l *ensembleOnly) knows(from netip.Addr) bool {
-	if slices.ContainsFunc(l.also, func(p netip.Prefix) bool { return p.Contains(from) }) {
+func (l *ensembleOnly) isAllowed(from netip.Addr) bool {
+	if slices.ContainsFunc(l.extra, func(p netip.Prefix) bool { return p.Contains(from) }) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.AskTime) // a server that is refused tries again

@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func TestLeadKnowsItsEnsemble(t *testing.T) {
+func TestLeadAcceptsOnlyItsEnsemble(t *testing.T) {
 	const far, near = "server.1=203.0.113.1:2888:3888;2181", "server.1=127.0.0.2:2888:3888;2181"
 	for _, c := range []struct {
 		ensemble, from string
@@ -20,8 +20,8 @@ func TestLeadKnowsItsEnsemble(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := ensembleOnly{ensemble: ensemble, also: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
-		if got := l.knows(netip.MustParseAddr(c.from)); got != c.want {
+		l := ensembleOnly{ensemble: ensemble, extra: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
+		if got := l.isAllowed(netip.MustParseAddr(c.from)); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

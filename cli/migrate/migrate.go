@@ -48,7 +48,7 @@ line, with its path, data, version, time and session.`,
 			}
 			ctx, cancel := untilInterrupted(c.Context())
 			defer cancel()
-			l, err := quorum.ensemble(ctx, args[0])
+			observer, err := quorum.ensemble(ctx, args[0])
 			if err != nil {
 				return err
 			}
@@ -56,7 +56,7 @@ line, with its path, data, version, time and session.`,
 				_, _ = fmt.Fprintf(env.Stderr, "disconnected from the ensemble, retrying: %v\n", err)
 			}
 			if feed {
-				if err := migration.NewFeed(env.Stdout).Follow(ctx, l, reportDisconnect); !errors.Is(err, context.Canceled) {
+				if err := migration.NewFeed(env.Stdout).Follow(ctx, observer, reportDisconnect); !errors.Is(err, context.Canceled) {
 					return console.Exit(console.StatusFailed, err)
 				}
 				return nil
@@ -66,10 +66,10 @@ line, with its path, data, version, time and session.`,
 				copier.Forward, _, _ = client.ParseConnectString(args[0]) // quorum.ensemble has checked it
 			}
 			defer copier.Close()
-			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(l, copier) })
-			err = copier.Follow(l, reportDisconnect)
+			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })
+			err = copier.Follow(observer, reportDisconnect)
 			endProgress()
-			_, _ = fmt.Fprintln(env.Stderr, copyProgress(l, copier))
+			_, _ = fmt.Fprintln(env.Stderr, copyProgress(observer, copier))
 			switch {
 			case errors.Is(err, context.Canceled):
 				return nil
@@ -89,12 +89,12 @@ line, with its path, data, version, time and session.`,
 }
 
 // copyProgress describes how far the copy has come.
-func copyProgress(l *learner.Learner, c *migration.Copier) string {
+func copyProgress(observer *learner.Learner, c *migration.Copier) string {
 	p := c.Progress()
 	if p.Zxid == 0 {
 		return "copying: " + console.Copied(p.Counts())
 	}
-	return fmt.Sprintf("the copy is at transaction 0x%x, the ensemble at 0x%x", p.Zxid, max(p.Zxid, l.Proposed()))
+	return fmt.Sprintf("the copy is at transaction 0x%x, the ensemble at 0x%x", p.Zxid, max(p.Zxid, observer.Proposed()))
 }
 
 func newMigrateCommand(env *cluster.Environment) *cobra.Command {
@@ -129,21 +129,21 @@ transactions from the data directory of an old server.`,
 			if err := checkMigration(ctx, env, args[0], to); err != nil {
 				return err
 			}
-			l, err := quorum.ensemble(ctx, args[0])
+			observer, err := quorum.ensemble(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			if dryRun {
-				return rehearse(ctx, env, l)
+				return rehearse(ctx, env, observer)
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
 			copier.Forward, _, _ = client.ParseConnectString(args[0]) // quorum.ensemble has checked it
 			context.AfterFunc(ctx, cancel)                            // the second interrupt kills this process
 			env.SayTime("copying; clients stay on the old ensemble")
-			move := migration.Move{From: l, To: copier, Addresses: to.Servers, Log: env.SayTime}
+			move := migration.Move{From: observer, To: copier, Addresses: to.Servers, Log: env.SayTime}
 			move.Show = func(c *migration.Copier) (done func()) {
-				return console.ShowProgress(env.Stderr, func() string { return copyProgress(l, c) })
+				return console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, c) })
 			}
 			last, paused, err := move.Run(ctx)
 			if err != nil {
@@ -162,7 +162,7 @@ transactions from the data directory of an old server.`,
 }
 
 // untilInterrupted returns a context that ends if a person interrupts the command or closes its terminal. The command
-// must not die then, or when it can no longer write messages: it still has to leave both clusters in order.
+// must not die then, or when it can no longer write messages: it still has to leave both clusters in a consistent state.
 func untilInterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGPIPE)
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
@@ -199,21 +199,21 @@ func checkMigration(ctx context.Context, env *cluster.Environment, old string, t
 }
 
 // rehearse reads a complete copy of the ensemble, and prints what a migration will do.
-func rehearse(ctx context.Context, env *cluster.Environment, l *learner.Learner) error {
-	var r migration.Rehearsal
+func rehearse(ctx context.Context, env *cluster.Environment, observer *learner.Learner) error {
+	var rehearsal migration.Rehearsal
 	began := time.Now()
-	endProgress := console.ShowProgress(env.Stderr, func() string { return "reading: " + console.Copied(r.Progress().Counts()) })
-	err := r.Run(ctx, l)
+	endProgress := console.ShowProgress(env.Stderr, func() string { return "reading: " + console.Copied(rehearsal.Progress().Counts()) })
+	err := rehearsal.Run(ctx, observer)
 	endProgress()
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	_, _ = fmt.Fprintf(env.Stderr, "the leader sent a complete copy, of %s, in %v", console.Copied(r.Progress().Counts()),
+	_, _ = fmt.Fprintf(env.Stderr, "the leader sent a complete copy, of %s, in %v", console.Copied(rehearsal.Progress().Counts()),
 		time.Since(began).Round(time.Millisecond))
-	if r.ShortestTimeout > 0 {
-		_, _ = fmt.Fprintf(env.Stderr, "; the shortest session timeout is %v", r.ShortestTimeout)
+	if rehearsal.ShortestTimeout > 0 {
+		_, _ = fmt.Fprintf(env.Stderr, "; the shortest session timeout is %v", rehearsal.ShortestTimeout)
 	}
-	for _, w := range r.Warnings {
+	for _, w := range rehearsal.Warnings {
 		_, _ = fmt.Fprintf(env.Stderr, "\nwarning: %v; the switch will fail if the leader crashes at that moment", w)
 	}
 	_, _ = fmt.Fprintf(env.Stderr, "\nready: migrate will copy everything, give clients %v to notice the new servers, and then "+

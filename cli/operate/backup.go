@@ -60,31 +60,31 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 				return console.Exit(console.StatusFailed, err)
 			}
 			defer folder.Close() //nolint:errcheck // only lists
-			asked := time.Now()
+			listedAt := time.Now()
 			list, err := folder.List(c.Context())
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
 			rows := []string{"BACKUP\tMADE\tSIZE\tLAST ZXID\tCURRENT AS OF"}
-			for _, k := range list {
+			for _, entry := range list {
 				current := "unknown"
-				if !k.Current.IsZero() {
-					current = backup.FormatTime(k.Current)
+				if !entry.Current.IsZero() {
+					current = backup.FormatTime(entry.Current)
 				}
-				rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s\t%s", k.Address, backup.FormatTime(k.Made), console.ByteText(k.Bytes), k.Zxid, current))
+				rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s\t%s", entry.Address, backup.FormatTime(entry.Made), console.ByteText(entry.Bytes), entry.Zxid, current))
 			}
 			if _, err := fmt.Fprintln(env.Stdout, strings.Join(console.Table(rows), "\n")); err != nil {
 				return err
 			}
-			for _, k := range list {
-				if k.IsAhead(time.Now()) {
-					backupPrinter(env)(fmt.Sprintf("warning: %s is dated in the future; check the clocks of the servers and of the machine that made it", k.Address))
+			for _, entry := range list {
+				if entry.IsAhead(time.Now()) {
+					backupPrinter(env)(fmt.Sprintf("warning: %s is dated in the future; check the clocks of the servers and of the machine that made it", entry.Address))
 				}
 			}
 			if ageMax == 0 {
 				return nil
 			}
-			if err := checkAge(list, asked, ageMax); err != nil {
+			if err := checkAge(list, listedAt, ageMax); err != nil {
 				return console.Failed(fmt.Errorf("%s: %w", args[0], err))
 			}
 			return nil
@@ -96,8 +96,8 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 
 // checkAge returns an error unless a backup was current enough when the listing began, or is now. The time that a slow store or a slow
 // reader of the output has taken must not count as the backup's age, because the backup went on after it was listed.
-func checkAge(list []backup.Kept, asked time.Time, ageMax time.Duration) error {
-	if backup.CheckAge(list, asked, ageMax) == nil {
+func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) error {
+	if backup.CheckAge(list, listedAt, ageMax) == nil {
 		return nil
 	}
 	return backup.CheckAge(list, time.Now(), ageMax)
@@ -109,25 +109,25 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Read a backup, or a data directory, to its end",
 		Args:  argumentsCheck(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := backup.Read(c.Context(), args[0], time.Time{}, backupPrinter(env))
+			state, err := backup.Read(c.Context(), args[0], time.Time{}, backupPrinter(env))
 			if err == nil {
-				err = s.Missing
+				err = state.Missing
 			}
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
 			_, err = fmt.Fprintf(env.Stdout, "OK: %d nodes and %d sessions, up to %s of %s, digest %016x\n",
-				s.Tree.NodeCount(), s.Tree.SessionCount(), s.Zxid, backup.FormatTime(s.At), s.Tree.Digest())
+				state.Tree.NodeCount(), state.Tree.SessionCount(), state.Zxid, backup.FormatTime(state.At), state.Tree.Digest())
 			return err
 		},
 	}
 }
 
-// readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best that there is.
+// readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best state available.
 func readBackup(ctx context.Context, env *cluster.Environment, address string, until time.Time) (backup.Loaded, error) {
 	state, err := backup.Read(ctx, address, until, backupPrinter(env))
 	if err != nil && until.IsZero() {
-		return readWholeData(env, address, err)
+		return salvageIfComplete(env, address, err)
 	}
 	if state.Missing != nil {
 		backupPrinter(env)("warning: " + state.Missing.Error())
@@ -135,9 +135,9 @@ func readBackup(ctx context.Context, env *cluster.Environment, address string, u
 	return state, err
 }
 
-// readWholeData returns the state of a data directory whose reading has failed, if only the server's identity or promises are lost: the
-// tree does not need them. Otherwise it returns the failure.
-func readWholeData(env *cluster.Environment, dir string, failure error) (backup.Loaded, error) {
+// salvageIfComplete returns the state of a data directory that could not be read normally, provided that it has only lost
+// the server's identity or its promised epochs. The tree does not need those. Otherwise it returns failure.
+func salvageIfComplete(env *cluster.Environment, dir string, failure error) (backup.Loaded, error) {
 	if !errors.Is(failure, datadir.ErrIdentityLost) && !errors.Is(failure, datadir.ErrMetaLost) {
 		return backup.Loaded{}, failure
 	}
@@ -149,8 +149,8 @@ func readWholeData(env *cluster.Environment, dir string, failure error) (backup.
 	return state, nil
 }
 
-// shownNode is a znode of a snapshot with all its numbers.
-type shownNode struct {
+// nodeJSON is a znode of a snapshot with all its numbers.
+type nodeJSON struct {
 	Path     string   `json:"path"`
 	Kind     string   `json:"kind"`
 	Owner    string   `json:"owner,omitempty"` // session of an ephemeral node
@@ -178,15 +178,15 @@ directory of a server it is the state as of the last transaction in its log; the
 may be running. 'zabkeeper history' prints the transactions themselves.`,
 		Args: argumentsCheck(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := readBackup(c.Context(), env, args[0], time.Time{})
+			state, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
 			out := bufio.NewWriter(env.Stdout)
 			enc := json.NewEncoder(out)
 			hex := func(n int64) string { return fmt.Sprintf("0x%x", n) }
-			for n := range s.Tree.MirrorNodes {
-				node := shownNode{Path: string(n.Path), Kind: kindNames[n.Kind], Data: n.Data, Czxid: hex(n.Czxid), Mzxid: hex(n.Mzxid), Pzxid: hex(n.Pzxid),
+			for n := range state.Tree.MirrorNodes {
+				node := nodeJSON{Path: string(n.Path), Kind: kindNames[n.Kind], Data: n.Data, Czxid: hex(n.Czxid), Mzxid: hex(n.Mzxid), Pzxid: hex(n.Pzxid),
 					Ctime: n.Ctime, Mtime: n.Mtime, Version: n.Version, Aversion: n.Aversion, Created: n.Created}
 				switch n.Kind {
 				case wire.NodeEphemeral:
@@ -216,9 +216,9 @@ the cluster's clients, make a backup, copy the directory to each server of an en
 as its dataDir, add the file myid, and start the ensemble.`,
 		Args: argumentsCheck(backupArgument, directoryArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := readBackup(c.Context(), env, args[0], time.Time{})
+			state, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err == nil {
-				err = backup.ZooKeeper(args[1], s.State)
+				err = backup.ZooKeeper(args[1], state.State)
 			}
 			return console.Failed(err)
 		},

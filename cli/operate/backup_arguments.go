@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
-// argument is what a command about backups expects at a place of its command line. One that was forgotten, or is in
-// the wrong place, must not become the name of another cluster or folder.
+// argument is what a command about backups expects at one position of its command line. A missing or misplaced argument
+// must not be taken for the name of another cluster or folder.
 type argument uint8
 
 const (
@@ -28,22 +28,22 @@ func (a argument) String() string {
 // argumentsCheck returns a check of a command's arguments.
 func argumentsCheck(want ...argument) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
-		for i, w := range want {
+		for i, kind := range want {
 			if i >= len(args) {
-				if w == serversArgument {
+				if kind == serversArgument {
 					return nil
 				}
-				return fmt.Errorf("name %s: %s", w, c.UseLine())
+				return fmt.Errorf("name %s: %s", kind, c.UseLine())
 			}
 			switch given := args[i]; {
 			case given == "":
-				return fmt.Errorf("an argument is empty; name %s", w)
-			case w == serversArgument && !cluster.NamesServer(given) && namesFolder(given):
+				return fmt.Errorf("an argument is empty; name %s", kind)
+			case kind == serversArgument && !cluster.NamesServer(given) && namesFolder(given):
 				return fmt.Errorf("%s is a folder, not a server: %s", given, c.UseLine())
-			case w == folderArgument && backup.IsState(given):
+			case kind == folderArgument && backup.IsState(given):
 				return fmt.Errorf("%s is a backup or the data directory of a server; name a folder for backups: %s", given, c.UseLine())
-			case w != serversArgument && cluster.NamesServer(given):
-				return fmt.Errorf("%s is a server; name %s first: %s (write ./%s if a folder has that name)", given, w, c.UseLine(), given)
+			case kind != serversArgument && cluster.NamesServer(given):
+				return fmt.Errorf("%s is a server; name %s first: %s (write ./%s if a folder has that name)", given, kind, c.UseLine(), given)
 			}
 		}
 		if len(args) > len(want) {

@@ -20,43 +20,44 @@ import (
 type archiver struct {
 	*backupMaker
 	follower  *serve.Follower
-	data      string // directory of the follower
+	dataDir   string // directory of the follower
 	freshness freshness
 
 	current *archive
-	next    *archive   // takes the place of current when the folder has it
-	adding  chan added // nil unless the next backup is being written
+	next    *archive       // replaces current once the folder has its snapshot
+	adding  chan addResult // nil unless the next backup is being written
 	pruning sync.WaitGroup
-	pruned  sync.Mutex
-	// pruneAt is how far current must have got before older backups are deleted, so that it has the newest state; 0 if that is done.
+	pruneMu sync.Mutex // held while old backups are being deleted
+	// pruneAt is the zxid that current must have sent to the folder before older backups are deleted, so that the newest
+	// state is never lost. It is 0 if no deletion is pending.
 	pruneAt    zxid.Zxid
-	dueNow     bool      // the next backup does not wait until it is due
+	dueNow     bool      // the next backup has been scheduled early, after a failure
 	reportedAt time.Time // when the last local problem was printed
 }
 
 type archive struct {
 	*backup.Archive
-	nodes   int
-	end     zxid.Zxid // the last transaction that the folder can get of it
-	printed bool
-	broken  bool      // it cannot go on, and a new backup must take its place
-	failing time.Time // since when transactions cannot be added; zero while they can
+	nodes        int       // in its snapshot
+	end          zxid.Zxid // the last transaction that can still reach the folder in this archive
+	printed      bool      // the command has printed this backup
+	abandoned    bool      // it cannot continue, and a new backup must replace it
+	failingSince time.Time // since when transactions cannot be added; zero while they can
 }
 
-type added struct {
+type addResult struct {
 	*archive
 	err error
 }
 
 const (
-	// lastTime is for the last transactions, when the command is told to end.
-	lastTime = 10 * time.Second
-	// waitingMax is how much may wait on this machine for a store that fails, in bytes.
-	waitingMax = 1 << 30
+	// shutdownGrace is how long the command may take to archive the last transactions after it is told to end.
+	shutdownGrace = 10 * time.Second
+	// pendingBytesMax limits the transactions that wait on this machine while the store fails.
+	pendingBytesMax = 1 << 30
 	// addRetryDelay is the pause after the next backup could not be added.
 	addRetryDelay = time.Minute
-	// failingMax is how long an archive may fail on this machine before a new backup takes its place.
-	failingMax = time.Minute
+	// failingTimeMax is how long an archive may fail on this machine before a new backup takes its place.
+	failingTimeMax = time.Minute
 )
 
 // archive follows the cluster until ctx or the follower ends.
@@ -66,32 +67,32 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 		return err
 	}
 	defer remove()
-	a := archiver{backupMaker: m, data: filepath.Join(part, "follower")}
-	if a.follower, err = m.join.Follow(ctx, m.env, m.source, a.data); err != nil {
+	a := archiver{backupMaker: m, dataDir: filepath.Join(part, "follower")}
+	if a.follower, err = m.joinFlags.Follow(ctx, m.env, m.source, a.dataDir); err != nil {
 		return err
 	}
 	defer func() {
 		m.learnMembers(a.follower)
 		err = errors.Join(err, a.follower.Close())
 	}()
-	// After ctx has ended, there is some time for what is not in the folder yet.
-	last, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	// graceCtx ends shutdownGrace later than ctx, which leaves time to send what is not in the folder yet.
+	graceCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer a.pruning.Wait()
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastTime, cancel) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(shutdownGrace, cancel) })()
 
-	first := a.add(ctx, last)
+	first := a.add(ctx, graceCtx)
 	if first.err != nil {
 		return first.err
 	}
 	a.current = first.archive
 	a.pruneAt = first.Zxid
 	a.current.Explain()
-	a.freshness.note(backup.Proof{Zxid: first.Zxid, At: first.Current})
+	a.freshness.record(backup.Proof{Zxid: first.Zxid, At: first.Current})
 	running, stop := context.WithCancel(ctx)
 	var confirming sync.WaitGroup
-	confirming.Go(func() { a.follower.KeepConfirming(running, a.freshness.note) })
-	err = a.run(running, last)
+	confirming.Go(func() { a.follower.KeepConfirming(running, a.freshness.record) })
+	err = a.run(running, graceCtx)
 	stop()
 	confirming.Wait()
 	if a.adding != nil {
@@ -99,27 +100,27 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 			a.next = late.archive
 		}
 	}
-	if finished := a.finish(ctx, last); !errors.Is(err, backup.ErrRefused) { // otherwise it says the same
+	if finished := a.finish(ctx, graceCtx); !errors.Is(err, backup.ErrRefused) { // otherwise both errors are the same
 		err = errors.Join(err, finished)
 	}
 	return err
 }
 
 // run archives until ctx ends.
-func (a *archiver) run(ctx, last context.Context) error {
-	second, due := time.NewTicker(time.Second), time.NewTimer(a.every)
-	defer second.Stop()
+func (a *archiver) run(ctx, graceCtx context.Context) error {
+	everySecond, due := time.NewTicker(time.Second), time.NewTimer(a.every)
+	defer everySecond.Stop()
 	defer due.Stop()
 	for {
-		if err := a.follow(last); err != nil {
+		if err := a.follow(graceCtx); err != nil {
 			return err
 		}
-		if a.current.broken && !a.dueNow && a.adding == nil && a.next == nil {
+		if a.current.abandoned && !a.dueNow && a.adding == nil && a.next == nil {
 			a.dueNow = true
 			due.Reset(0)
 		}
 		select {
-		case <-second.C:
+		case <-everySecond.C:
 			if err := a.checkFreshness(ctx); err != nil {
 				return err
 			}
@@ -128,12 +129,12 @@ func (a *archiver) run(ctx, last context.Context) error {
 				due.Reset(addRetryDelay) // the folder has not taken the last one yet
 				break
 			}
-			a.adding = make(chan added, 1)
-			go func(done chan<- added) { done <- a.add(ctx, last) }(a.adding)
+			a.adding = make(chan addResult, 1)
+			go func(done chan<- addResult) { done <- a.add(ctx, graceCtx) }(a.adding)
 		case next := <-a.adding:
 			a.adding, a.next, a.dueNow = nil, next.archive, false
 			due.Reset(a.every)
-			if a.current.broken && errors.Is(next.err, backup.ErrRefused) {
+			if a.current.abandoned && errors.Is(next.err, backup.ErrRefused) {
 				return next.err
 			}
 			if next.err != nil {
@@ -151,41 +152,41 @@ func (a *archiver) run(ctx, last context.Context) error {
 
 // add writes a backup to which transactions can be added, as soon as a quorum has confirmed that the follower is current. The folder
 // must work, because otherwise two archives would have to send everything that is written in the meantime.
-func (a *archiver) add(ctx, last context.Context) added {
+func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	list, err := a.list(ctx)
 	if err != nil {
-		return added{err: err}
+		return addResult{err: err}
 	}
 	proof, err := a.follower.Confirm(ctx)
 	if err != nil {
-		return added{err: err}
+		return addResult{err: err}
 	}
-	state, err := serve.LoadRunning(ctx, a.data, proof.Zxid)
+	state, err := serve.LoadRunning(ctx, a.dataDir, proof.Zxid)
 	if err != nil {
-		return added{err: err}
+		return addResult{err: err}
 	}
 	state.Confirmed = proof.At
 	if err := a.admit(ctx, &state, list); err != nil {
-		return added{err: err}
+		return addResult{err: err}
 	}
-	begun, err := a.folder.Begin(last, state)
+	begun, err := a.folder.Begin(graceCtx, state)
 	if err != nil {
-		return added{err: err}
+		return addResult{err: err}
 	}
-	return added{archive: &archive{Archive: begun, nodes: state.Tree.NodeCount(), end: math.MaxInt64}}
+	return addResult{archive: &archive{Archive: begun, nodes: state.Tree.NodeCount(), end: math.MaxInt64}}
 }
 
 // follow archives what is new, and goes on with the next backup if it can. It returns an error if no backup can go on.
-func (a *archiver) follow(last context.Context) error {
-	for _, to := range []*archive{a.current, a.next} {
-		if to == nil || to.broken {
+func (a *archiver) follow(graceCtx context.Context) error {
+	for _, target := range []*archive{a.current, a.next} {
+		if target == nil || target.abandoned {
 			continue
 		}
-		if err := a.extend(to); err != nil {
+		if err := a.extend(target); err != nil {
 			return err
 		}
 	}
-	if a.next != nil && a.next.broken {
+	if a.next != nil && a.next.abandoned {
 		_ = a.next.Leave() // there will be another one
 		a.next = nil
 	}
@@ -201,9 +202,9 @@ func (a *archiver) follow(last context.Context) error {
 		a.pruneAt = 0
 		made := a.current.Kept
 		a.pruning.Go(func() {
-			if a.pruned.TryLock() { // otherwise, the store is slow, and the next backup tries it again
-				defer a.pruned.Unlock()
-				a.prune(last, made)
+			if a.pruneMu.TryLock() { // otherwise, the store is slow, and the next backup tries it again
+				defer a.pruneMu.Unlock()
+				a.prune(graceCtx, made)
 			}
 		})
 	}
@@ -211,77 +212,77 @@ func (a *archiver) follow(last context.Context) error {
 }
 
 // extend adds the new transactions to an archive, or gives it up. It returns an error if a new one would not help.
-func (a *archiver) extend(to *archive) error {
-	err := to.Follow(a.follower, waitingMax)
+func (a *archiver) extend(target *archive) error {
+	err := target.Follow(a.follower, pendingBytesMax)
 	if err == nil {
-		err = to.Confirm(a.freshness.latest().Proof)
+		err = target.Confirm(a.freshness.latest().Proof)
 	}
-	if !to.printed && to.Sent() != 0 {
-		to.printed = true
-		a.printBackup(to.Kept, to.nodes)
+	if !target.printed && target.Sent() != 0 {
+		target.printed = true
+		a.printBackup(target.Kept, target.nodes)
 	}
-	if err == nil || errors.Is(err, backup.ErrFull) { // the latter passes when the store works again
-		to.failing = time.Time{}
-	} else if to.failing.IsZero() {
-		to.failing = time.Now()
+	if err == nil || errors.Is(err, backup.ErrFull) { // ErrFull ends by itself when the store works again
+		target.failingSince = time.Time{}
+	} else if target.failingSince.IsZero() {
+		target.failingSince = time.Now()
 	}
 	switch {
 	case errors.Is(err, backup.ErrRefused):
 		return err
 	case errors.Is(err, wal.ErrTrimmed):
-		a.giveUp(to, to.Last(), fmt.Errorf("the folder or the cluster was out of reach for so long that transactions after %s are not archived", to.Last()))
-	case errors.Is(err, backup.ErrDeleted), !to.failing.IsZero() && time.Since(to.failing) > failingMax:
-		a.giveUp(to, 0, err)
+		a.abandon(target, target.Last(), fmt.Errorf("the folder or the cluster was out of reach for so long that transactions after %s are not archived", target.Last()))
+	case errors.Is(err, backup.ErrDeleted), !target.failingSince.IsZero() && time.Since(target.failingSince) > failingTimeMax:
+		a.abandon(target, 0, err)
 	default:
-		a.report(to, err)
+		a.report(target, err)
 	}
 	return nil
 }
 
-// giveUp lets a new backup take the place of an archive, once the folder has that up to end.
-func (a *archiver) giveUp(to *archive, end zxid.Zxid, why error) {
-	to.broken = true
-	to.end = end
+// abandon lets a new backup replace an archive, once the folder has the archive's transactions up to end.
+func (a *archiver) abandon(target *archive, end zxid.Zxid, why error) {
+	target.abandoned = true
+	target.end = end
 	backupPrinter(a.env)(fmt.Sprintf("%v; a new backup begins", why))
 }
 
 // report says once in a while that transactions cannot be archived on this machine, and when they are again.
-func (a *archiver) report(to *archive, err error) {
+func (a *archiver) report(target *archive, err error) {
 	switch {
 	case err != nil && time.Since(a.reportedAt) > time.Minute:
 		a.reportedAt = time.Now()
 		backupPrinter(a.env)(fmt.Sprintf("new transactions are not archived, but the follower keeps some time of them: %v; trying again", err))
-	case err == nil && to == a.current && !a.reportedAt.IsZero():
+	case err == nil && target == a.current && !a.reportedAt.IsZero():
 		a.reportedAt = time.Time{}
 		backupPrinter(a.env)("transactions are archived again")
 	}
 }
 
 // finish archives everything that the cluster had acknowledged before ctx ended.
-func (a *archiver) finish(ctx, last context.Context) error {
-	last, cancel := context.WithTimeout(last, lastTime)
+func (a *archiver) finish(ctx, graceCtx context.Context) error {
+	graceCtx, cancel := context.WithTimeout(graceCtx, shutdownGrace)
 	defer cancel()
 	var err error
 	if ctx.Err() != nil {
 		var proof backup.Proof
-		if proof, err = a.follower.Confirm(last); err == nil {
-			a.freshness.note(proof)
+		if proof, err = a.follower.Confirm(graceCtx); err == nil {
+			a.freshness.record(proof)
 		}
-		err = errors.Join(err, a.follow(last))
+		err = errors.Join(err, a.follow(graceCtx))
 		for err == nil && a.current.Last() < proof.Zxid {
 			time.Sleep(time.Millisecond) // the follower's disk may not have them yet
-			err = errors.Join(a.follow(last), last.Err())
+			err = errors.Join(a.follow(graceCtx), graceCtx.Err())
 		}
 	}
-	err = errors.Join(err, a.current.Close(last))
+	err = errors.Join(err, a.current.Close(graceCtx))
 	if a.next != nil {
 		if a.next.Sent() == 0 {
 			err = errors.Join(err, a.next.Leave())
 		} else {
-			err = errors.Join(err, a.next.Close(last))
+			err = errors.Join(err, a.next.Close(graceCtx))
 		}
 	}
-	if err != nil { // as text: an ended context would look as if nothing were wrong
+	if err != nil { // not wrapped, because the caller takes a canceled context for a normal end
 		return errors.New("the last transactions may be missing: " + err.Error())
 	}
 	return nil

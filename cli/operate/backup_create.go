@@ -20,14 +20,14 @@ import (
 )
 
 type backupMaker struct {
-	data   string           // directory of a server on this machine, or empty
-	given  *cluster.Cluster // as the user has named it
-	source *cluster.Cluster // the same, with the addresses of all members that are known
-	join   serve.Flags      // with which this command joins the cluster to copy its tree
-	env    *cluster.Environment
-	folder *backup.Folder
-	every  time.Duration
-	keep   int
+	dataDir   string           // directory of a server on this machine, or empty
+	given     *cluster.Cluster // as the user has named it
+	source    *cluster.Cluster // the same, with the addresses of all members that are known
+	joinFlags serve.Flags      // with which this command joins the cluster to copy its tree
+	env       *cluster.Environment
+	folder    *backup.Folder
+	every     time.Duration // between two backups; 0 for a single one
+	keep      int           // how many backups to keep; 0 for all
 
 	continuous bool
 }
@@ -35,8 +35,8 @@ type backupMaker struct {
 // How long backups wait.
 const (
 	continuousEvery = 24 * time.Hour   // between snapshots, unless --every says otherwise
-	firstRetry      = 10 * time.Second // after a backup failed
-	longestRetry    = 5 * time.Minute  // after many failures, because each attempt may copy the whole tree
+	retryDelayMin   = 10 * time.Second // after a backup failed
+	retryDelayMax   = 5 * time.Minute  // after many failures, because each attempt may copy the whole tree
 )
 
 func newBackupCreateCommand(env *cluster.Environment) *cobra.Command {
@@ -62,7 +62,7 @@ other machine can follow it. For a server that does not run, name its data direc
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, cancel := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer cancel()
-			if m.data != "" && len(args) > 1 {
+			if m.dataDir != "" && len(args) > 1 {
 				return fmt.Errorf("--data and %s name two sources; omit one", args[1])
 			}
 			if m.every < 0 || m.keep < 0 {
@@ -74,7 +74,7 @@ other machine can follow it. For a server that does not run, name its data direc
 			}
 			m.given = m.source
 			if zooCfg != "" || settings != "" {
-				if err := m.join.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
+				if err := m.joinFlags.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
 					return console.Failed(err)
 				}
 			}
@@ -91,15 +91,15 @@ other machine can follow it. For a server that does not run, name its data direc
 			if m.every == 0 {
 				m.every = continuousEvery
 			}
-			return m.repeat(ctx, firstRetry, m.archive)
+			return m.repeat(ctx, retryDelayMin, m.archive)
 		},
 	}
-	c.Flags().StringVar(&m.data, "data", "", "take it from this data directory, and not from a cluster")
-	c.Flags().StringVar(&m.join.TLS, "tls", "", "the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, for a cluster whose servers encrypt")
+	c.Flags().StringVar(&m.dataDir, "data", "", "take it from this data directory, and not from a cluster")
+	c.Flags().StringVar(&m.joinFlags.TLS, "tls", "", "the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, for a cluster whose servers encrypt")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "encrypt with the key stores in the zoo.cfg of this machine's server")
 	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in the TOML settings of this machine's server")
 	c.MarkFlagsMutuallyExclusive("tls", "zoocfg", "config")
-	c.Flags().StringVar(&m.join.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
+	c.Flags().StringVar(&m.joinFlags.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
 	c.Flags().DurationVar(&m.every, "every", 0, "keep running, and add a backup this often (default with --continuous: 24h)")
 	c.Flags().IntVar(&m.keep, "keep", 0, "delete all but this many of the cluster's newest backups (default: keep all)")
 	c.Flags().BoolVar(&m.continuous, "continuous", false, "keep running, and also archive every transaction")
@@ -120,7 +120,7 @@ func (m *backupMaker) createOnce(ctx context.Context) error {
 
 // repeat runs work until ctx ends. It waits for period after a success, and at most that long after a failure.
 func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work func(context.Context) error) error {
-	for retry := firstRetry; ; {
+	for retry := retryDelayMin; ; {
 		err := work(ctx)
 		pause := period
 		switch {
@@ -128,14 +128,14 @@ func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work fun
 			return nil
 		case err != nil && ctx.Err() != nil:
 			return console.Exit(console.StatusFailed, err)
-		case m.continuous && errors.Is(err, backup.ErrRefused): // a service manager shows that, and a restart reads new credentials
+		case m.continuous && errors.Is(err, backup.ErrRefused): // exit, so that a service manager shows the failure, and a restart reads new credentials
 			return console.Exit(console.StatusFailed, err)
 		case err != nil:
 			pause = min(retry, period)
-			retry = min(2*retry, longestRetry)
+			retry = min(2*retry, retryDelayMax)
 			backupPrinter(m.env)(fmt.Sprintf("backup failed, next try in %s: %v", pause, err))
 		default:
-			retry = firstRetry
+			retry = retryDelayMin
 		}
 		if !wait.For(pause, ctx.Done()) {
 			return nil
@@ -156,8 +156,8 @@ func (m *backupMaker) create(ctx context.Context) error {
 		return err
 	}
 	// No quorum confirms that a data directory is current. If its server is dead, copies of one state would displace the other backups.
-	if i := slices.IndexFunc(list, func(k backup.Kept) bool { return k.Has(state) }); i >= 0 && m.data != "" {
-		backupPrinter(m.env)(fmt.Sprintf("%s has not changed since %s, and the folder has that state; nothing is added", m.data, backup.FormatTime(state.At)))
+	if i := slices.IndexFunc(list, func(entry backup.Kept) bool { return entry.Has(state) }); i >= 0 && m.dataDir != "" {
+		backupPrinter(m.env)(fmt.Sprintf("%s has not changed since %s, and the folder has that state; nothing is added", m.dataDir, backup.FormatTime(state.At)))
 		m.printBackup(list[i], state.Tree.NodeCount())
 		return nil
 	}
@@ -171,8 +171,8 @@ func (m *backupMaker) create(ctx context.Context) error {
 }
 
 // printBackup prints a new backup.
-func (m *backupMaker) printBackup(k backup.Kept, nodes int) {
-	_, _ = fmt.Fprintf(m.env.Stdout, "%s  %d nodes, %s, up to %s\n", k.Address, nodes, console.ByteText(k.Bytes), k.Zxid)
+func (m *backupMaker) printBackup(entry backup.Kept, nodes int) {
+	_, _ = fmt.Fprintf(m.env.Stdout, "%s  %d nodes, %s, up to %s\n", entry.Address, nodes, console.ByteText(entry.Bytes), entry.Zxid)
 }
 
 // prune deletes the oldest backups. Those who may write backups are often not allowed to delete them, so a failure is

@@ -21,16 +21,16 @@ type backupMetrics struct {
 	address string        // of the folder
 	every   time.Duration // between two backups; 0 for a continuous one
 
-	mu      sync.Mutex
-	listed  time.Time
-	current time.Time // of the most current backup; zero for none
+	mu       sync.Mutex
+	listedAt time.Time
+	current  time.Time // of the most current backup; zero for none
 }
 
 const (
 	// listEvery limits the requests to a store, however often Prometheus asks.
 	listEvery = time.Minute
-	// listTime is below the time for which Prometheus waits by default.
-	listTime = 8 * time.Second
+	// listTimeout is below the time for which Prometheus waits by default.
+	listTimeout = 8 * time.Second
 	// usualLag is by how much a backup may be overdue before older ones are looked at. The alert allows more than this and listEvery.
 	usualLag = 2 * time.Minute
 )
@@ -65,7 +65,7 @@ func (m *backupMetrics) serve(ctx context.Context, address string) (stop func(),
 	}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET /metrics", m.answer)
-	server := &http.Server{Handler: routes, ReadTimeout: listTime, WriteTimeout: 2 * listTime}
+	server := &http.Server{Handler: routes, ReadTimeout: listTimeout, WriteTimeout: 2 * listTimeout}
 	go func() { _ = server.Serve(listener) }() // if it fails, Prometheus reports that
 	return func() { _ = server.Close() }, nil
 }
@@ -90,10 +90,10 @@ backup_interval_seconds %.0f
 func (m *backupMetrics) currentUntil(ctx context.Context) (time.Time, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.current.IsZero() && time.Since(m.listed) < listEvery {
+	if !m.current.IsZero() && time.Since(m.listedAt) < listEvery {
 		return m.current, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, listTime)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	folder, err := backup.Open(m.address, backupPrinter(m.env))
 	if err != nil {
@@ -104,7 +104,7 @@ func (m *backupMetrics) currentUntil(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	m.listed = time.Now()
+	m.listedAt = time.Now()
 	m.current = current
 	return current, nil
 }

@@ -21,7 +21,7 @@ type restorer struct {
 	env               *cluster.Environment
 	target            *cluster.Cluster
 	at, path          string
-	dry, salvage      bool
+	dryRun, salvage   bool
 	sessions, replace bool
 	above             int64
 	wait              time.Duration
@@ -81,7 +81,7 @@ the damage, and says what is lost. It does not change the directory.`,
 	f := c.Flags()
 	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
 	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
-	f.BoolVar(&r.dry, "dry-run", false, "print what would be done, but do nothing")
+	f.BoolVar(&r.dryRun, "dry-run", false, "print what would be done, but do nothing")
 	f.BoolVar(&r.salvage, "salvage", false, "restore what a damaged data directory has before the damage")
 	f.BoolVar(&r.sessions, "sessions", false, "keep the backup's sessions and ephemeral znodes; only safe if clients have done nothing since")
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
@@ -133,23 +133,23 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	if err := checkCapacity(ctx, r.target, state.Tree.Bytes()); err != nil {
 		return err
 	}
-	to := migration.NewCopier(ctx, cluster.DialOperator(r.target))
-	to.Replace = r.replace
-	defer to.Close()
-	how := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: max(r.above, int64(state.Highest)), Wait: r.wait, Say: backupPrinter(r.env)}
-	how.Fill = func(into zookeeper.Receiver) error {
-		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(to.Progress().Counts()) })()
+	copier := migration.NewCopier(ctx, cluster.DialOperator(r.target))
+	copier.Replace = r.replace
+	defer copier.Close()
+	restoration := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: max(r.above, int64(state.Highest)), Wait: r.wait, Say: backupPrinter(r.env)}
+	restoration.Fill = func(into zookeeper.Receiver) error {
+		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
 		return backup.Fill(state.Tree, r.sessions, into)
 	}
 	if !r.sessions {
-		how.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
+		restoration.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
 	}
 	var status wire.MirrorResponse
 	var err error
-	if r.dry {
-		status, err = to.CheckEmpty()
+	if r.dryRun {
+		status, err = copier.CheckEmpty()
 	} else {
-		err = to.Restore(&how)
+		err = copier.Restore(&restoration)
 	}
 	if errors.Is(err, migration.ErrInUse) {
 		return errors.New("the cluster is not empty; --replace deletes what it has")
@@ -157,15 +157,15 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	if err != nil {
 		return err
 	}
-	if r.dry {
+	if r.dryRun {
 		_, err = fmt.Fprintf(r.env.Stdout, "would end the cluster's sessions, and replace its %s by the state as of %s, which has %d\n",
 			console.Plural(int(status.Nodes), "node"), backup.FormatTime(state.At), state.Tree.NodeCount())
 		return err
 	}
 	if r.sessions {
-		how.Say(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
+		restoration.Say(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
 			backup.FormatTime(state.At)))
 	}
-	_, err = fmt.Fprintf(r.env.Stdout, "%s, as of %s\n", console.Copied(to.Progress().Counts()), backup.FormatTime(state.At))
+	_, err = fmt.Fprintf(r.env.Stdout, "%s, as of %s\n", console.Copied(copier.Progress().Counts()), backup.FormatTime(state.At))
 	return err
 }

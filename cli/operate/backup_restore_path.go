@@ -22,41 +22,41 @@ func (r *restorer) restoreSubtree(ctx context.Context, state backup.Loaded) erro
 	if err != nil {
 		return fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", asOf, err)
 	}
-	k, err := cluster.DialOperator(r.target)(ctx)
+	zk, err := cluster.DialOperator(r.target)(ctx)
 	if err != nil {
 		return err
 	}
-	defer cluster.Close(k)
-	if err := k.AddAuth(ctx, wire.SchemeOperator, nil); errors.Is(err, client.ErrAuthFailed) {
+	defer cluster.Close(zk)
+	if err := zk.AddAuth(ctx, wire.SchemeOperator, nil); errors.Is(err, client.ErrAuthFailed) {
 		return fmt.Errorf("--path needs servers of version 0.4.0 or later: %w", err)
 	} else if err != nil {
 		return err
 	}
 	report := backupPrinter(r.env)
 	out, count := bufio.NewWriter(r.env.Stdout), map[subtree.Action]int{}
-	err = saved.Restore(ctx, k, r.dry, func(a subtree.Action, path string) {
-		count[a]++
+	err = saved.Restore(ctx, zk, r.dryRun, func(action subtree.Action, path string) {
+		count[action]++
 		switch {
-		case a == subtree.CounterLow:
+		case action == subtree.CounterLow:
 			report(fmt.Sprintf("warning: the counter of %s was too high to restore; its next sequential children get numbers that were used before",
 				printable.Line(path)))
-		case a == subtree.KindKept:
+		case action == subtree.KindKept:
 			report(fmt.Sprintf("warning: %s is now another kind of znode, and cannot be replaced while clients use it", printable.Line(path)))
-		case a == subtree.KindUnknown && count[a] == 1:
+		case action == subtree.KindUnknown && count[action] == 1:
 			report(fmt.Sprintf("warning: %s, and perhaps others, were created again since then, and these servers do not tell of which kind; "+
 				"they delete containers once these are empty", printable.Line(path)))
-		case a == subtree.KindUnknown:
-		case r.dry || a != subtree.Created: // the usual case is only counted
-			_, _ = fmt.Fprintln(out, a, printable.Line(path))
+		case action == subtree.KindUnknown:
+		case r.dryRun || action != subtree.Created: // the usual case is only counted
+			_, _ = fmt.Fprintln(out, action, printable.Line(path))
 		}
 	})
 	summary := "%s as of %s: %d created, %d set, %s set, %d deleted, %d in use and kept\n"
-	if r.dry {
+	if r.dryRun {
 		summary = "%s as of %s: would create %d, set %d, set %s, delete %d, and keep %d that are in use\n"
 	}
 	_, _ = fmt.Fprintf(out, summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
 		count[subtree.Deleted], count[subtree.Kept])
-	if err != nil && !r.dry {
+	if err != nil && !r.dryRun {
 		advice := "run this again to do the rest"
 		if errors.Is(err, client.ErrQuotaExceeded) {
 			advice = "delete znodes, or raise the quota or tree_bytes_max, and " + advice

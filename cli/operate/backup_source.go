@@ -15,35 +15,35 @@ import (
 )
 
 // load returns the newest state of the cluster, or of the data directory.
-func (m *backupMaker) load(ctx context.Context) (l backup.Loaded, err error) {
+func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error) {
 	memory.TightenCollector() // the command may share a container's memory with a server
-	if m.data != "" {
-		if l, err = backup.Load(m.data, time.Time{}); err != nil {
-			return readWholeData(m.env, m.data, err)
+	if m.dataDir != "" {
+		if state, err = backup.Load(m.dataDir, time.Time{}); err != nil {
+			return salvageIfComplete(m.env, m.dataDir, err)
 		}
-		return l, nil
+		return state, nil
 	}
-	part, remove, err := m.folder.Unfinished()
+	tempDir, remove, err := m.folder.Unfinished()
 	if err != nil {
-		return l, err
+		return state, err
 	}
 	defer remove()
-	data := filepath.Join(part, "follower")
-	f, err := m.join.Follow(ctx, m.env, m.source, data)
+	data := filepath.Join(tempDir, "follower")
+	follower, err := m.joinFlags.Follow(ctx, m.env, m.source, data)
 	if err != nil {
-		return l, err
+		return state, err
 	}
-	proof, err := f.Confirm(ctx)
-	m.learnMembers(f)
-	if err = errors.Join(err, f.Close()); err != nil { // first, so that there is only one tree in memory
-		return l, err
+	proof, err := follower.Confirm(ctx)
+	m.learnMembers(follower)
+	if err = errors.Join(err, follower.Close()); err != nil { // first, so that there is only one tree in memory
+		return state, err
 	}
-	debug.FreeOSMemory() // or the follower's tree would stay until the next one is almost complete
-	if l, err = backup.LoadCommitted(data); err == nil && l.Zxid < proof.Zxid {
-		err = fmt.Errorf("the follower's files end at %s, before %s; try again", l.Zxid, proof.Zxid)
+	debug.FreeOSMemory() // otherwise the follower's tree would stay in memory until the next one is almost complete
+	if state, err = backup.LoadCommitted(data); err == nil && state.Zxid < proof.Zxid {
+		err = fmt.Errorf("the follower's files end at %s, before %s; try again", state.Zxid, proof.Zxid)
 	}
-	l.Confirmed = proof.At
-	return l, err
+	state.Confirmed = proof.At
+	return state, err
 }
 
 // list returns the folder's backups, none if it does not exist yet.
@@ -70,8 +70,8 @@ func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []ba
 }
 
 // learnMembers lets later attempts use every member, so that the backup does not depend on the server that it was given.
-func (m *backupMaker) learnMembers(f *serve.Follower) {
-	if known := f.Addresses(m.given.Servers); len(known) > len(m.given.Servers) {
+func (m *backupMaker) learnMembers(follower *serve.Follower) {
+	if known := follower.Addresses(m.given.Servers); len(known) > len(m.given.Servers) {
 		m.source = m.given.At(known)
 	}
 }

@@ -36,9 +36,9 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time; write it as '2026-01-31 12:34:56Z', in UTC", text)
 }
 
-// chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but for
-// d9e6512 they were local, and scripts may rely on that. A time in the future is not possible. If both are, the user has
-// to say which: a restore of another moment would go unnoticed.
+// chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but in
+// release d9e6512 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out. If
+// both remain possible, the user has to say which: a restore of another moment would go unnoticed.
 func chooseZone(utc, local, latest time.Time) (time.Time, error) {
 	switch {
 	case local.Equal(utc) || local.After(latest):

@@ -83,7 +83,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
-	if env.Cluster.Encrypted() && requireTLS(ctx, o.Servers) {
+	if env.Cluster.Encrypted() && serversRequireTLS(ctx, o.Servers) {
 		return console.Exit(console.StatusUsage, errors.New("the servers require TLS, and balance relays only clients without it; "+
 			"give clients the servers' own addresses, or use a load balancer that passes TCP connections on"))
 	}
@@ -97,9 +97,9 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 		return console.Exit(console.StatusUsage, err)
 	}
 	o.Log = log
-	if most := machine.FitClients(o.ClientsMax, 2); most != o.ClientsMax { // each has a connection to a server, too
-		o.ClientsMax = most
-		log.Info().Int("clients", most).Int("descriptors", machine.Descriptors()).
+	if limit := machine.FitClients(o.ClientsMax, 2); limit != o.ClientsMax { // each has a connection to a server, too
+		o.ClientsMax = limit
+		log.Info().Int("clients", limit).Int("descriptors", machine.Descriptors()).
 			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
 	}
 	b, err := balancer.New(o)
@@ -137,9 +137,9 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	}
 }
 
-// requireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
+// serversRequireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
 // client can be relayed.
-func requireTLS(ctx context.Context, backends []balancer.Server) bool {
+func serversRequireTLS(ctx context.Context, backends []balancer.Server) bool {
 	var servers []diagnosis.Server
 	for _, b := range backends {
 		servers = append(servers, diagnosis.Server{Number: b.ID, Address: b.Address})

@@ -40,7 +40,7 @@ The server may be running. The directory of a continuous backup will do, too. Th
 starts where the server's log starts. If that is not the first transaction, a line on
 standard error says so.`
 
-// history prints the transactions of a log.
+// history is the command that prints the transactions of a log.
 type history struct {
 	env          *cluster.Environment
 	format       console.Format
@@ -66,9 +66,9 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 				return console.Exit(console.StatusUsage, fmt.Errorf("%s is neither the data directory of a server nor a continuous backup: "+
 					"it has no folder log", args[0]))
 			}
-			h.long = h.long || h.filter.any()
+			h.long = h.long || h.filter.isSet()
 			if !c.Flags().Changed("replay") {
-				h.replay = h.filter.any()
+				h.replay = h.filter.isSet()
 			}
 			return console.Failed(h.print(args[0]))
 		},
@@ -94,14 +94,14 @@ func (h *history) print(dir string) error {
 	if h.replay {
 		outcome, reader.clients = backup.NewOutcomes(dir).Next, map[uint64]tree.Client{}
 	}
-	var unknown zxid.Zxid // the last transaction whose result the replay did not find
+	var lastUnknown zxid.Zxid // the last transaction whose result the replay did not find
 	base, err := backup.Records(dir, func(r record.Record) error {
 		e := reader.entry(r, outcome(r))
 		if h.replay && e.Session != "" && e.Result == "" {
-			unknown = r.Zxid
+			lastUnknown = r.Zxid
 		}
 		switch {
-		case !h.filter.keeps(e):
+		case !h.filter.matches(e):
 			return nil
 		case h.format != console.Text:
 			return h.format.Write(out, e)
@@ -113,8 +113,8 @@ func (h *history) print(dir string) error {
 	if base != 0 {
 		_, _ = fmt.Fprintf(h.env.Stderr, "the log starts after %s; earlier transactions are only in snapshots\n", base)
 	}
-	if unknown != 0 {
-		_, _ = fmt.Fprintf(h.env.Stderr, "results and ephemeral znodes are unknown up to %s, because no readable snapshot is older\n", unknown)
+	if lastUnknown != 0 {
+		_, _ = fmt.Fprintf(h.env.Stderr, "results and ephemeral znodes are unknown up to %s, because no readable snapshot is older\n", lastUnknown)
 	}
 	return err
 }

@@ -136,8 +136,8 @@ func resultText(res *tree.Result) string {
 	return code.Name()
 }
 
-// pathsShown limits the paths in a line.
-const pathsShown = 10
+// pathsShownMax limits the paths in a line.
+const pathsShownMax = 10
 
 // line returns the entry as text. Of many paths, it shows those that the filter has asked for.
 func (e *historyEntry) line(long bool, f *historyFilter) string {
@@ -163,7 +163,7 @@ func (e *historyEntry) line(long bool, f *historyFilter) string {
 	add(" created=%q", e.Created)
 	shown := 0
 	for op, d := range e.parts {
-		if f.touches(d) && shown < pathsShown {
+		if f.touches(d) && shown < pathsShownMax {
 			shown++
 			add(" "+op+"=%q", d.name())
 		}

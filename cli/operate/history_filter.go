@@ -24,7 +24,7 @@ type historyFilter struct {
 func (given *historyFlags) filter(now time.Time) (*historyFilter, error) {
 	f := &historyFilter{path: given.path}
 	var problems []error
-	note := func(flag string, err error) {
+	addProblem := func(flag string, err error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("--%s: %w", flag, err))
 		}
@@ -33,25 +33,25 @@ func (given *historyFlags) filter(now time.Time) (*historyFilter, error) {
 		f.path = strings.TrimSuffix(f.path, "/")
 	}
 	if f.path != "" && wire.CheckPath([]byte(f.path)) != wire.OK {
-		note("path", fmt.Errorf("%q is not the path of a znode, such as /app/config", given.path))
+		addProblem("path", fmt.Errorf("%q is not the path of a znode, such as /app/config", given.path))
 	}
 	if given.session != "" {
 		id, err := top.ParseSession(given.session)
-		note("session", err)
+		addProblem("session", err)
 		f.clients = append(f.clients, top.Target{Session: id})
 	}
 	if given.client != "" {
 		t, err := top.ParseTarget(given.client)
-		note("client", err)
+		addProblem("client", err)
 		f.clients = append(f.clients, t)
 	}
 	var err error
 	f.since, err = parseMoment(given.since, now)
-	note("since", err)
+	addProblem("since", err)
 	f.until, err = parseMoment(given.until, now)
-	note("until", err)
+	addProblem("until", err)
 	if !f.until.IsZero() && f.since.After(f.until) {
-		note("since", errors.New("the time is after that of --until"))
+		addProblem("since", errors.New("the time is after that of --until"))
 	}
 	return f, errors.Join(problems...)
 }
@@ -68,13 +68,13 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	return t, err
 }
 
-// any reports whether the filter has a condition.
-func (f *historyFilter) any() bool {
+// isSet reports whether the filter has a condition.
+func (f *historyFilter) isSet() bool {
 	return f.path != "" || len(f.clients) > 0 || !f.since.IsZero() || !f.until.IsZero()
 }
 
-func (f *historyFilter) keeps(e *historyEntry) bool {
-	if !f.any() {
+func (f *historyFilter) matches(e *historyEntry) bool {
+	if !f.isSet() {
 		return true
 	}
 	at := time.UnixMilli(e.TimeMs)

@@ -72,7 +72,8 @@ func joinAddresses(ctx context.Context, servers []string) (addresses []string) {
 	return addresses
 }
 
-// addressFromOutside returns a server's client address as a member. If that is no more reachable, it returns the one at which it has answered.
+// addressFromOutside returns a server's client address as a member. If that is missing or also on loopback, it returns the
+// address at which the server has answered.
 func addressFromOutside(self *cluster.ServerSelf) string {
 	for _, member := range self.Ensemble() {
 		address := member.ClientAddress()

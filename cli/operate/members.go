@@ -44,7 +44,7 @@ On a server's machine, root and the server's user may do this, and the super use
 anywhere. Others need WRITE permission on /zookeeper/config, or an address in the
 setting operators.`,
 	}
-	change := func(c *cobra.Command) {
+	addTimeoutFlag := func(c *cobra.Command) {
 		c.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait")
 		console.RefuseNegative(c.Flag("timeout"))
 	}
@@ -58,7 +58,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		RunE:    func(cmd *cobra.Command, args []string) error { return f.add(cmd.Context(), env, args) },
 	}
 	add.Flags().BoolVar(&f.observer, "observer", false, "add them as observers, which have no vote")
-	change(add)
+	addTimeoutFlag(add)
 	remove := &cobra.Command{
 		Use:     "remove [flags] (NUMBER | HOST:PORT)...",
 		Short:   "Remove servers from the cluster",
@@ -66,9 +66,9 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		Args:    cobra.MinimumNArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return f.remove(cmd.Context(), env, args) },
 	}
-	change(remove)
+	addTimeoutFlag(remove)
 	replace := f.newReplaceCommand(env)
-	change(replace)
+	addTimeoutFlag(replace)
 	list := &cobra.Command{
 		Use:   "list [flags]",
 		Short: "List the members, and joined servers that are not members yet",
@@ -91,27 +91,27 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		return err
 	}
 	var joining []string
-	var cluster []wire.EnsembleServer
+	var ensemble []wire.EnsembleServer
 	for _, address := range addresses {
 		self, err := f.awaitUpToDate(ctx, env, address, 0)
 		if err != nil {
 			return console.Exit(console.StatusFailed, err)
 		}
-		at, err := lineOf(self)
+		line, err := memberLine(self)
 		if err != nil {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
 		}
 		if self.Member && self.Voter != f.observer {
 			return console.Exit(console.StatusFailed, fmt.Errorf("server %d at %s is already a member", self.Number, address))
 		}
-		at.Observer = f.observer
-		joining = append(joining, at.Line())
-		cluster = self.Ensemble()
+		line.Observer = f.observer
+		joining = append(joining, line.Line())
+		ensemble = self.Ensemble()
 	}
-	text, err := f.reconfigure(ctx, env, cluster, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
-		func(now []wire.EnsembleServer) bool {
+	text, err := f.reconfigure(ctx, env, ensemble, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
+		func(current []wire.EnsembleServer) bool {
 			for _, line := range joining {
-				if !slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
+				if !slices.ContainsFunc(current, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
 					return false
 				}
 			}
@@ -126,24 +126,24 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 // A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,
 // if it answers at once.
 const (
-	pollEvery   = 200 * time.Millisecond
-	reportFirst = 10
-	reportEvery = 150
-	// restartPolls is how many polls in a row may fail once a server has answered. One that learns its own address from the
+	pollEvery       = 200 * time.Millisecond
+	firstReportPoll = 10
+	pollsPerReport  = 150
+	// failedPollsMax is how many polls in a row may fail once a server has answered. One that learns its own address from the
 	// others closes its ports for a moment.
-	restartPolls = 25
+	failedPollsMax = 25
 )
 
 // awaitUpToDate waits until the server at address has joined and caught up. number is 0 unless it has answered before.
 func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string, number uint32) (*cluster.ServerSelf, error) {
-	says := ""
+	reason := ""
 	announced := false
 	failures := 0
 	for polls := 0; ; polls++ {
 		self, err := cluster.AskSelf(ctx, address)
 		switch {
 		case number != 0 && errors.Is(err, context.DeadlineExceeded): // it is busy with a snapshot, or its link is full
-		case number != 0 && err != nil && failures < restartPolls:
+		case number != 0 && err != nil && failures < failedPollsMax:
 			failures++
 		case err != nil:
 			return nil, fmt.Errorf("the new server does not answer; start it with 'zabkeeper serve --join': %w", err)
@@ -160,14 +160,14 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 			}
 		}
 		if err == nil && self.Why != "" {
-			says = "; it says: " + self.Why
+			reason = "; it says: " + self.Why
 		}
-		if polls%reportEvery == reportFirst {
-			_, _ = fmt.Fprintf(env.Stderr, "still waiting for server %d%s\n", number, says)
+		if polls%pollsPerReport == firstReportPoll {
+			_, _ = fmt.Fprintf(env.Stderr, "still waiting for server %d%s\n", number, reason)
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("server %d at %s is still not up to date%s", number, address, says)
+			return nil, fmt.Errorf("server %d at %s is still not up to date%s", number, address, reason)
 		case <-time.After(pollEvery):
 		}
 	}
@@ -183,22 +183,22 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	if self.Leader == 0 && !self.Serving {
 		_, _ = fmt.Fprintln(env.Stderr, "waiting for a leader: more than half of the present voters must agree to a change")
 	}
-	cluster := self.Ensemble()
+	ensemble := self.Ensemble()
 	for i, name := range numbers {
-		at := slices.IndexFunc(cluster,
+		index := slices.IndexFunc(ensemble,
 			func(s wire.EnsembleServer) bool { return fmt.Sprint(s.Number) == name || s.ClientAddress() == name })
-		if at < 0 {
+		if index < 0 {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s is not a member; 'zabkeeper node list' shows them", name))
 		}
-		numbers[i] = fmt.Sprint(cluster[at].Number)
+		numbers[i] = fmt.Sprint(ensemble[index].Number)
 	}
 	slices.Sort(numbers)
-	if numbers = slices.Compact(numbers); len(numbers) == len(cluster) {
+	if numbers = slices.Compact(numbers); len(numbers) == len(ensemble) {
 		return console.Exit(console.StatusFailed, errors.New("the last member cannot be removed; stop it instead"))
 	}
-	text, err := f.reconfigure(ctx, env, cluster, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
-		func(now []wire.EnsembleServer) bool {
-			return !slices.ContainsFunc(now,
+	text, err := f.reconfigure(ctx, env, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
+		func(current []wire.EnsembleServer) bool {
+			return !slices.ContainsFunc(current,
 				func(s wire.EnsembleServer) bool { return slices.Contains(numbers, fmt.Sprint(s.Number)) })
 		})
 	if err != nil {
@@ -247,25 +247,25 @@ func (f *memberFlags) addressesOf(ctx context.Context, env *cluster.Environment,
 	return addresses, nil
 }
 
-// lineOf returns the line with which a server becomes a member. If it has 0.0.0.0 for itself, as in many containers, the line gets
-// the host at which it has answered.
-func lineOf(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
-	at, err := wire.ParseEnsembleServer(self.Row)
-	if err != nil || !at.Addresses()[0].Anywhere() {
-		return at, err
+// memberLine returns the line with which a server becomes a member. If the server's own address is 0.0.0.0, as in many
+// containers, the line gets the host at which it has answered.
+func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
+	line, err := wire.ParseEnsembleServer(self.Row)
+	if err != nil || !line.Addresses()[0].Anywhere() {
+		return line, err
 	}
 	local := func(host string) bool {
 		return host == "localhost" || net.ParseIP(host).IsLoopback() || net.ParseIP(host).IsUnspecified()
 	}
 	host, _, _ := net.SplitHostPort(self.Address)
 	if local(host) && slices.ContainsFunc(self.Ensemble(), func(m wire.EnsembleServer) bool { return !local(m.Host) }) {
-		return at, fmt.Errorf("server %d has the address %s in its own settings; name it by an address at which the others reach it", at.Number, at.Host)
+		return line, fmt.Errorf("server %d has the address %s in its own settings; name it by an address at which the others reach it", line.Number, line.Host)
 	}
-	if at.ClientHost == at.Host {
-		at.ClientHost = host
+	if line.ClientHost == line.Host {
+		line.ClientHost = host
 	}
-	at.Host = host
-	return at, nil
+	line.Host = host
+	return line, nil
 }
 
 // quorumTimeout is how long servers may take to find a newly elected leader. Until then the leader counts
@@ -282,21 +282,21 @@ func (f *memberFlags) reconfigure(ctx context.Context, env *cluster.Environment,
 			servers = append(servers, a)
 		}
 	}
-	at, err := env.Cluster.Find("")
+	target, err := env.Cluster.Find("")
 	if err != nil {
 		return "", err
 	}
 	if len(servers) == 0 {
-		servers = at.Servers
+		servers = target.Servers
 	}
-	c, err := cluster.AsOperator(ctx, at, servers).Dial(ctx, client.Options{Operator: true})
+	zk, err := cluster.AsOperator(ctx, target, servers).Dial(ctx, client.Options{Operator: true})
 	if err != nil {
 		return "", err
 	}
-	defer cluster.Close(c)
+	defer cluster.Close(zk)
 	deadline := time.Now().Add(quorumTimeout)
 	for {
-		text, _, err := c.Reconfig(ctx, change)
+		text, _, err := zk.Reconfig(ctx, change)
 		switch {
 		case err == nil:
 			return text, nil
@@ -310,8 +310,8 @@ func (f *memberFlags) reconfigure(ctx context.Context, env *cluster.Environment,
 		default:
 			return "", err
 		}
-		data, _, err := c.Get(ctx, "/zookeeper/config")
-		if now, e := wire.ParseEnsemble(string(data)); err == nil && e == nil && done(now) {
+		data, _, err := zk.Get(ctx, "/zookeeper/config")
+		if current, e := wire.ParseEnsemble(string(data)); err == nil && e == nil && done(current) {
 			return string(data), nil
 		}
 		select {
@@ -377,17 +377,17 @@ func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]
 		}
 		rows = append(rows, r)
 	}
-	for _, g := range leader.Followers {
-		if g.Member {
+	for _, follower := range leader.Followers {
+		if follower.Member {
 			continue
 		}
-		r := memberRow{Number: g.Number, Member: "no", Role: "catching up", Zxid: g.Zxid}
-		if g.Number >= replica.HelperNumbers {
+		r := memberRow{Number: follower.Number, Member: "no", Role: "catching up", Zxid: follower.Zxid}
+		if follower.Number >= replica.HelperNumbers {
 			r.Role = "backup or other command"
-		} else if g.UpToDate {
+		} else if follower.UpToDate {
 			r.Role = "waits to be added"
 		}
-		if at, err := wire.ParseEnsembleServer(g.Row); err == nil {
+		if at, err := wire.ParseEnsembleServer(follower.Row); err == nil {
 			r.Clients = at.ClientAddress()
 		}
 		rows = append(rows, r)

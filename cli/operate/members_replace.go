@@ -45,7 +45,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	if len(members) == 0 {
 		return fmt.Errorf("%s does not know the members; name a running member with --server", running.Address)
 	}
-	// The leader is asked first. If it counts the member's vote, a server that is still empty afterwards is another one.
+	// Ask the leader first. If it counts the member's vote, and the server at address is still empty after that, then the
+	// old server must still be running.
 	leader := askLeader(ctx, running)
 	successor, err := cluster.AskSelf(ctx, address)
 	if err != nil {
@@ -63,19 +64,19 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	if successor.Cluster == "" && inService(leader, member) {
 		return stillRuns(member)
 	}
-	at, err := lineOf(successor)
+	line, err := memberLine(successor)
 	if err != nil {
 		return fmt.Errorf("%s: %w", address, err)
 	}
-	at.Observer = member.Observer
-	if !isAt(ctx, member, &at, successor) {
+	line.Observer = member.Observer
+	if !addressLeadsTo(ctx, member, &line, successor) {
 		if runsElsewhere(ctx, member, successor) {
 			return stillRuns(member)
 		}
-		change := client.Reconfig{Joining: []string{at.Line()}, IfConfig: client.AnyConfig}
+		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
 		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
 		_, err := f.reconfigure(ctx, env, others, change, func(now []wire.EnsembleServer) bool {
-			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == at.Line() })
+			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
 		if err != nil {
 			return err
@@ -94,25 +95,25 @@ func stillRuns(member *wire.EnsembleServer) error {
 
 // runsElsewhere reports whether a member answers at its own address, and is another server than its successor.
 func runsElsewhere(ctx context.Context, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
-	there, err := cluster.AskSelf(ctx, member.ClientAddress())
-	return err == nil && there.Number == member.Number && there.Row != successor.Row
+	answer, err := cluster.AskSelf(ctx, member.ClientAddress())
+	return err == nil && answer.Number == member.Number && answer.Row != successor.Row
 }
 
-// isAt reports whether a member's address already leads to its successor, whose own line is at. The two may name one host in
+// addressLeadsTo reports whether a member's address already leads to its successor, whose own line is given. The two may name one host in
 // different ways.
-func isAt(ctx context.Context, member, at *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
-	if member.ElectionPort != at.ElectionPort || member.QuorumPort != at.QuorumPort || member.ClientPort != at.ClientPort {
+func addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
 	}
-	if member.Host == at.Host {
+	if member.Host == line.Host {
 		return true
 	}
 	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort}
-	there, err := cluster.AskSelf(ctx, byMemberHost.ClientAddress())
-	return err == nil && there.Row == successor.Row && there.Cluster == successor.Cluster
+	answer, err := cluster.AskSelf(ctx, byMemberHost.ClientAddress())
+	return err == nil && answer.Row == successor.Row && answer.Cluster == successor.Cluster
 }
 
-// awaitService waits until the server at address is up to date, and the leader counts on it.
+// awaitService waits until the server at address is up to date, and the leader counts it as healthy.
 func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment, address string, member *wire.EnsembleServer) error {
 	for {
 		self, err := f.awaitUpToDate(ctx, env, address, member.Number)

@@ -126,7 +126,8 @@ type tableAsker struct {
 	asker remote.Asker
 }
 
-// servers gives up inherited TLS once servers answer only without it. While none answers at all, it keeps trying both.
+// servers asks the servers. It stops using TLS settings from the environment once servers answer only without TLS. While
+// none answers at all, it keeps trying both.
 func (a tableAsker) servers(ctx context.Context, named []diagnosis.Server) []diagnosis.Server {
 	asked := a.asker.Servers(ctx, named)
 	if anyAnswered(asked) || !a.flags.InheritsTLS() {
@@ -195,8 +196,8 @@ func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 	return 0
 }
 
-// lagNoticed is the lag, in milliseconds, from which --local warns.
-const lagNoticed = 1000
+// lagWarningMs is the lag, in milliseconds, from which --local warns.
+const lagWarningMs = 1000
 
 // checkLocal returns an error unless one server is ready, in the sense of /readyz.
 func checkLocal(ctx context.Context, env *cluster.Environment, address string, timeout time.Duration) error {
@@ -211,11 +212,11 @@ func checkLocal(ctx context.Context, env *cluster.Environment, address string, t
 		return nil //nolint:nilerr // ZooKeeper does not know this word
 	}
 	var warnings strings.Builder
-	if self.LagMs >= lagNoticed {
+	if self.LagMs >= lagWarningMs {
 		fmt.Fprintf(&warnings, "Warning: this server is %dms behind its leader\n", self.LagMs)
 	}
 	for _, f := range self.Followers {
-		if f.LagMs >= lagNoticed {
+		if f.LagMs >= lagWarningMs {
 			fmt.Fprintf(&warnings, "Warning: server %d lags by %dms\n", f.Number, f.LagMs)
 		}
 	}
@@ -282,7 +283,7 @@ func serversOf(table *config.Table) (servers []diagnosis.Server) {
 func withOthers(ctx context.Context, asker remote.Asker, servers []diagnosis.Server, table *config.Table) []diagnosis.Server {
 	own := &servers[0]
 	knowsMembers := own.Self != nil && len(own.Self.Members) > 0
-	hasLeader := own.Role.Leads() || own.Role.Follows() // without members, it then is another server than the table's
+	hasLeader := own.Role.Leads() || own.Role.Follows() // with a leader but no members, it is not the server that the table means
 	if table != nil && len(table.Rows) > 1 && !knowsMembers && !hasLeader {
 		var others []diagnosis.Server
 		for _, row := range serversOf(table) {

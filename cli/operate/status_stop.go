@@ -19,10 +19,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// rollCallTime is how long a leader waits for its voters before it answers the word roll.
-const rollCallTime = 2 * time.Second
+// rollCallTimeout is how long a leader waits for its voters to store a test record before it answers the four-letter word roll.
+const rollCallTimeout = 2 * time.Second
 
-// stopCheck is status --may-stop.
+// stopCheck implements status --may-stop.
 type stopCheck struct {
 	env     *cluster.Environment
 	server  string // a number or an address
@@ -36,8 +36,8 @@ func checkStopFlag(values []string) error {
 		return errors.New("--may-stop takes one server: stop it, then ask about the next")
 	}
 	for _, server := range values {
-		_, notNumber := strconv.ParseUint(server, 10, 32)
-		if _, _, notAddress := net.SplitHostPort(server); notNumber != nil && notAddress != nil {
+		_, numberErr := strconv.ParseUint(server, 10, 32)
+		if _, _, addressErr := net.SplitHostPort(server); numberErr != nil && addressErr != nil {
 			return fmt.Errorf("--may-stop takes one server's number or HOST:PORT, not %q", server)
 		}
 	}
@@ -45,39 +45,39 @@ func checkStopFlag(values []string) error {
 }
 
 // answer prints the leader's verdict, and returns nil only for a yes.
-func (q *stopCheck) answer(ctx context.Context, output console.Format) error {
-	v, err := q.ask(ctx)
+func (check *stopCheck) answer(ctx context.Context, output console.Format) error {
+	verdict, err := check.ask(ctx)
 	if err != nil {
 		return err
 	}
 	if output != console.Text {
-		err = output.Write(q.env.Stdout, v)
-	} else if v.MayStop {
-		_, err = fmt.Fprintf(q.env.Stdout, "server %d may stop: %s\n", v.Number, printable.Line(v.Why))
+		err = output.Write(check.env.Stdout, verdict)
+	} else if verdict.MayStop {
+		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", verdict.Number, printable.Line(verdict.Why))
 	}
-	if err == nil && !v.MayStop {
-		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", v.Number, printable.Line(v.Why)))
+	if err == nil && !verdict.MayStop {
+		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", verdict.Number, printable.Line(verdict.Why)))
 	}
 	return err
 }
 
-func (q *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
-	leader := diagnosis.Leader(q.servers)
+func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
+	leader := diagnosis.Leader(check.servers)
 	if leader == nil {
-		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, statusFailure(q.servers)))
+		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, statusFailure(check.servers)))
 	}
-	self, err := q.askForMargin(ctx, leader)
+	self, err := check.askForMargin(ctx, leader)
 	if err != nil {
-		return nil, console.Exit(console.StatusFailed, fmt.Errorf("cannot tell whether server %s may stop: %w", q.server, err))
+		return nil, console.Exit(console.StatusFailed, fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, err))
 	}
-	if v := self.Margin.Of(q.number(ctx, self.Cluster)); v != nil {
-		return v, nil
+	if verdict := self.Margin.Of(check.number(ctx, self.Cluster)); verdict != nil {
+		return verdict, nil
 	}
-	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", q.server)
+	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
 }
 
 // askForMargin returns the leader's answer, which has a margin.
-func (q *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Server) (*wire.ServerStatus, error) {
+func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Server) (*wire.ServerStatus, error) {
 	if leader.IsZooKeeper() {
 		return nil, fmt.Errorf("the leader %s is a ZooKeeper; check in 'zabkeeper status' that all other servers follow it", leader.Address)
 	}
@@ -86,17 +86,17 @@ func (q *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Server) 
 		return nil, fmt.Errorf("the leader %s does not answer", leader.Address)
 	}
 	noLongerLeads := fmt.Errorf("%s no longer leads; ask again", leader.Address)
-	if before.Margin == nil { // only leaders that tell a margin know the word roll
+	if before.Margin == nil { // only leaders that report a margin know the word roll
 		if before.Serving && before.Leader == before.Number {
-			return q.askEarlierForMargin(ctx, leader.Address)
+			return check.askOldLeaderForMargin(ctx, leader.Address)
 		}
 		return nil, noLongerLeads
 	}
-	written, err := q.writeWithLogin(ctx, leader)
+	written, err := check.writeWithLogin(ctx, leader)
 	if err != nil {
 		return nil, err
 	}
-	text, err := cluster.Word(ctx, leader.Address, "roll", q.timeout+rollCallTime)
+	text, err := cluster.Word(ctx, leader.Address, "roll", check.timeout+rollCallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -105,41 +105,41 @@ func (q *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Server) 
 		return nil, noLongerLeads
 	}
 	if self.Untested && !written {
-		_, _ = fmt.Fprintln(q.env.Stderr, "Warning: no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
+		_, _ = fmt.Fprintln(check.env.Stderr, "Warning: no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
 	}
 	return &self.ServerStatus, nil
 }
 
 // writeWithLogin makes the test write itself if the leader demands a login, which the word roll cannot carry. It returns false if
 // that is not necessary, or if the user has given no login.
-func (q *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) (bool, error) {
-	named, err := q.env.Cluster.Find(leader.Address)
+func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) (bool, error) {
+	named, err := check.env.Cluster.Find(leader.Address)
 	if err != nil {
 		return false, err
 	}
 	if len(leader.Self.Clients.Logins) == 0 || !named.LogsIn() {
 		return false, nil
 	}
-	if _, _, err := q.writeRecord(ctx, leader.Address); err != nil {
-		_, _ = fmt.Fprintf(q.env.Stderr, "Warning: the test write has failed: %s\n", printable.Line(err.Error()))
+	if _, _, err := check.writeRecord(ctx, leader.Address); err != nil {
+		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: the test write has failed: %s\n", printable.Line(err.Error()))
 		return false, nil
 	}
 	return true, nil
 }
 
 // number returns the number of the server in question; 0 if it does not belong to the cluster with this id.
-func (q *stopCheck) number(ctx context.Context, id string) uint32 {
-	if n, err := strconv.ParseUint(q.server, 10, 32); err == nil {
+func (check *stopCheck) number(ctx context.Context, id string) uint32 {
+	if n, err := strconv.ParseUint(check.server, 10, 32); err == nil {
 		return cmp.Or(uint32(n), wire.NumberOfZero)
 	}
-	if self, err := cluster.AskSelfWithin(ctx, q.server, q.timeout); err == nil && self.Cluster != "" {
+	if self, err := cluster.AskSelfWithin(ctx, check.server, check.timeout); err == nil && self.Cluster != "" {
 		if self.Cluster != id {
 			return 0
 		}
 		return self.Number
 	}
-	if i := slices.IndexFunc(q.servers, func(s diagnosis.Server) bool { return remote.SameAddress(ctx, s.Address, q.server) }); i >= 0 {
-		return q.servers[i].Number
+	if i := slices.IndexFunc(check.servers, func(s diagnosis.Server) bool { return remote.SameAddress(ctx, s.Address, check.server) }); i >= 0 {
+		return check.servers[i].Number
 	}
 	return 0
 }

@@ -14,20 +14,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 )
 
-// A leader before 0.4.0 computes no margin, so the command calls the roll itself (decision 30).
+// A leader before 0.4.0 computes no margin, so the command itself checks which voters store a new record (decision 30).
 
 // rollCallPause is the time between two questions about what the followers have stored.
 const rollCallPause = 50 * time.Millisecond
 
-// askEarlierForMargin causes a record, and returns the leader's status with a margin that counts the voters which store it in time.
-func (q *stopCheck) askEarlierForMargin(ctx context.Context, leader string) (*wire.ServerStatus, error) {
-	votes, record, err := q.writeRecord(ctx, leader)
+// askOldLeaderForMargin makes the leader write a record, and returns the leader's status with a margin that counts the voters
+// which store it in time.
+func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string) (*wire.ServerStatus, error) {
+	votes, record, err := check.writeRecord(ctx, leader)
 	if err != nil {
 		return nil, fmt.Errorf("the leader %s runs a version before 0.4.0, so this command needs a session there: %w", leader, err)
 	}
-	deadline := time.Now().Add(rollCallTime)
+	deadline := time.Now().Add(rollCallTimeout)
 	for {
-		self, err := cluster.AskSelfWithin(ctx, leader, q.timeout)
+		self, err := cluster.AskSelfWithin(ctx, leader, check.timeout)
 		if err != nil {
 			return nil, err
 		}
@@ -36,21 +37,22 @@ func (q *stopCheck) askEarlierForMargin(ctx context.Context, leader string) (*wi
 		}
 		missing := missingVoters(&self.ServerStatus, record)
 		if len(missing) == 0 || time.Now().After(deadline) {
-			self.Margin = marginForEarlier(&self.ServerStatus, votes, missing)
+			self.Margin = marginForOldLeader(&self.ServerStatus, votes, missing)
 			return &self.ServerStatus, nil
 		}
 		time.Sleep(rollCallPause)
 	}
 }
 
-// writeRecord opens a session, which every version records. It returns the voters' weights and groups, and a zxid not below that record's.
-func (q *stopCheck) writeRecord(ctx context.Context, leader string) (votes map[uint32]quorum.Vote, record int64, err error) {
-	named, err := q.env.Cluster.Find(leader)
+// writeRecord opens a session, which every version records. It returns the voters' weights and groups, and a zxid that is
+// at least that record's.
+func (check *stopCheck) writeRecord(ctx context.Context, leader string) (votes map[uint32]quorum.Vote, record int64, err error) {
+	named, err := check.env.Cluster.Find(leader)
 	if err != nil {
 		return nil, 0, err
 	}
 	named.Chroot = ""
-	ctx, cancel := context.WithTimeout(ctx, q.timeout+rollCallTime)
+	ctx, cancel := context.WithTimeout(ctx, check.timeout+rollCallTimeout)
 	defer cancel()
 	c, err := named.Dial(ctx, client.Options{})
 	if err != nil {
@@ -120,18 +122,18 @@ func missingVoters(leader *wire.ServerStatus, record int64) (missing []uint32) {
 	return missing
 }
 
-// marginForEarlier lets a server stop only if all other voters follow, because such a leader does not say enough for a finer answer.
-func marginForEarlier(leader *wire.ServerStatus, votes map[uint32]quorum.Vote, missing []uint32) *wire.Margin {
+// marginForOldLeader lets a server stop only if all other voters follow, because such a leader does not say enough for a finer answer.
+func marginForOldLeader(leader *wire.ServerStatus, votes map[uint32]quorum.Vote, missing []uint32) *wire.Margin {
 	members := leader.Ensemble()
 	if len(members) == 0 {
 		return &wire.Margin{Servers: []wire.StopVerdict{{Number: leader.Number, Why: "it is the only server"}}}
 	}
 	margin := new(wire.Margin)
 	for _, m := range members {
-		var rest quorum.Count
+		var remaining quorum.Count
 		for _, other := range members {
 			if !other.Observer {
-				rest.Add(votes[other.Number], other.Number != m.Number)
+				remaining.Add(votes[other.Number], other.Number != m.Number)
 			}
 		}
 		v := wire.StopVerdict{Number: m.Number}
@@ -139,7 +141,7 @@ func marginForEarlier(leader *wire.ServerStatus, votes map[uint32]quorum.Vote, m
 		switch {
 		case i >= 0:
 			v.Why = fmt.Sprintf("server %d is not in sync, and under a leader before 0.4.0 all other voters must be", missing[i])
-		case !rest.Quorum():
+		case !remaining.Quorum():
 			v.Why = "the other voters are no majority"
 		default:
 			v.MayStop = true

@@ -19,7 +19,7 @@ func TestMarginForEarlierCountsVotes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, v := range marginForEarlier(leader, votes, nil).Servers {
+		for i, v := range marginForOldLeader(leader, votes, nil).Servers {
 			if v.MayStop != want[i] {
 				t.Errorf("%q: got %+v", config, v)
 			}

@@ -18,11 +18,11 @@ import (
 
 // The size of the output of status if no terminal says otherwise.
 const (
-	usualWidth  = 80
-	usualHeight = 24
+	defaultWidth  = 80
+	defaultHeight = 24
 )
 
-// statusScreen is where status prints. Only a terminal loses columns or gets evidence in several lines, because scripts
+// statusScreen is where status prints. Columns are dropped and evidence is wrapped only on a terminal, because scripts
 // count the columns and search for the words.
 type statusScreen struct {
 	width    int
@@ -32,12 +32,12 @@ type statusScreen struct {
 }
 
 func statusScreenOf(out io.Writer) statusScreen {
-	screen := statusScreen{width: usualWidth, height: usualHeight, colours: console.ColoursFor(out)}
+	screen := statusScreen{width: defaultWidth, height: defaultHeight, colours: console.ColoursFor(out)}
 	if tty, is := console.Terminal(out); is {
 		screen.terminal = true
 		if width, height, err := term.GetSize(int(tty.Fd())); err == nil && width > 0 {
 			screen.width = width
-			screen.height = cmp.Or(height, usualHeight)
+			screen.height = cmp.Or(height, defaultHeight)
 		}
 	}
 	return screen
@@ -121,17 +121,17 @@ func withoutColumn(rows [][]string, heading string) [][]string {
 // fit aligns a table. If it is too wide for a terminal, the columns move closer together, and then those that matter least are left
 // out. Scripts always get two spaces between columns, because a cell such as "not serving" can contain one.
 func (screen statusScreen) fit(rows [][]string) []string {
-	spare := []string{"EPOCH", "RTT", "VERSION", "CONNS"}
+	droppable := []string{"EPOCH", "RTT", "VERSION", "CONNS"}
 	for {
 		if lines, width := align(rows, 2); width <= screen.width || !screen.terminal {
 			return lines
 		}
 		lines, width := align(rows, 1)
-		if width <= screen.width || len(spare) == 0 {
+		if width <= screen.width || len(droppable) == 0 {
 			return lines
 		}
-		rows = withoutColumn(rows, spare[0])
-		spare = spare[1:]
+		rows = withoutColumn(rows, droppable[0])
+		droppable = droppable[1:]
 	}
 }
 

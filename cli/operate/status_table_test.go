@@ -43,7 +43,7 @@ func TestStatusFitsEightyColumns(t *testing.T) {
 		for _, e := range diagnosis.Catalogue {
 			servers[1].Self.Observations = append(servers[1].Self.Observations, diagnosis.Observation{Code: e.Code, Evidence: c.evidence})
 		}
-		for _, line := range (statusScreen{width: usualWidth, terminal: c.terminal}).lines(servers, diagnosis.Diagnose(servers)) {
+		for _, line := range (statusScreen{width: defaultWidth, terminal: c.terminal}).lines(servers, diagnosis.Diagnose(servers)) {
 			if utf8.RuneCountInString(line) > 80 {
 				t.Errorf("too wide: %s", line)
 			}
@@ -53,7 +53,7 @@ func TestStatusFitsEightyColumns(t *testing.T) {
 
 func TestScriptsGetEveryColumnOfStatus(t *testing.T) {
 	servers := busyPair(strings.Repeat("long.", 10))
-	row := statusScreen{width: usualWidth}.lines(servers, diagnosis.Diagnose(servers))[2]
+	row := statusScreen{width: defaultWidth}.lines(servers, diagnosis.Diagnose(servers))[2]
 	cells := regexp.MustCompile("  +").Split(row, -1)
 	if got := strings.Join(cells[1:], "|"); got != "follower|291|0x12300045678|12345|0.5.0|12.3ms|45ms" {
 		t.Errorf("got %s", got)
@@ -63,7 +63,7 @@ func TestScriptsGetEveryColumnOfStatus(t *testing.T) {
 func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
 	var out bytes.Buffer
 	w := &statusWatch{env: &cluster.Environment{Streams: console.Streams{Stdout: &out}}, output: console.JSON, servers: busyPair("n"),
-		places: map[string]position{}, reported: map[string][]diagnosis.Code{}}
+		positions: map[string]position{}, reported: map[string][]diagnosis.Code{}}
 	for _, observations := range [][]diagnosis.Observation{nil, nil, {{Code: diagnosis.DiskFull, Evidence: "full"}}, nil} {
 		w.servers[1].Self.Observations = observations
 		w.verdict = diagnosis.Diagnose(w.servers)
@@ -115,7 +115,7 @@ func TestPipeGetsTheFindings(t *testing.T) {
 	}
 }
 
-func TestOnlyAServiceIsSentToTheJournal(t *testing.T) {
+func TestJournalAdviceIsOnlyForTheInstalledService(t *testing.T) {
 	servers := []diagnosis.Server{{Address: "n1:2181", Role: diagnosis.Down, Failure: new(diagnosis.Find(diagnosis.ServerDown, "refused"))}}
 	if next := diagnosis.Diagnose(servers).Findings[0].Next; strings.Contains(next, "journalctl") {
 		t.Errorf("any server: %s", next)

@@ -33,13 +33,13 @@ type statusWatch struct {
 	interval time.Duration
 	output   console.Format
 
-	servers  []diagnosis.Server // with their last answers
-	verdict  diagnosis.Verdict
-	departed []diagnosis.Server          // in the last round
-	places   map[string]position         // by address
-	reported map[string][]diagnosis.Code // by address: the problems that were reported, and whose end was not
-	changes  []string
-	leader   string // the last result of describeLeader
+	servers   []diagnosis.Server // with their last answers
+	verdict   diagnosis.Verdict
+	departed  []diagnosis.Server          // the members that have left since the last round
+	positions map[string]position         // by address
+	reported  map[string][]diagnosis.Code // by address: the problems that were reported, and are not reported as over yet
+	changes   []string                    // the most recent changes, for the terminal
+	leader    string                      // the last result of describeLeader
 }
 
 // position is where a server stands in its cluster. A change of it is reported.
@@ -53,9 +53,9 @@ func (w *statusWatch) run(ctx context.Context) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	if w.drawsTable() {
-		defer endByKey(w.env.Stdin, cancel)()
+		defer cancelOnKey(w.env.Stdin, cancel)()
 	}
-	w.places = map[string]position{}
+	w.positions = map[string]position{}
 	w.reported = map[string][]diagnosis.Code{}
 	for ctx.Err() == nil {
 		w.verdict = diagnosis.Diagnose(w.servers)
@@ -129,8 +129,8 @@ func (w *statusWatch) show(changes []string) error {
 	return w.output.Write(w.env.Stdout, document)
 }
 
-// endByKey calls end when q is pressed, or Ctrl-C, until the function it returns is called.
-func endByKey(stdin io.Reader, end func()) (stop func()) {
+// cancelOnKey calls end when q is pressed, or Ctrl-C, until the function it returns is called.
+func cancelOnKey(stdin io.Reader, end func()) (stop func()) {
 	tty, is := console.Terminal(stdin)
 	if !is {
 		return func() {}
@@ -147,7 +147,7 @@ func endByKey(stdin io.Reader, end func()) (stop func()) {
 			}
 		}
 	}()
-	return func() { _ = term.Restore(int(tty.Fd()), cooked) } // there is no remedy
+	return func() { _ = term.Restore(int(tty.Fd()), cooked) } // nothing can be done if this fails
 }
 
 // findChanges returns a line for each change since the last round.
@@ -161,14 +161,14 @@ func (w *statusWatch) findChanges() (lines []string) {
 		lines = append(lines, printable.Line(at+" "+name+": "+text))
 	}
 	for _, s := range w.departed {
-		delete(w.places, s.Address)
+		delete(w.positions, s.Address)
 		delete(w.reported, s.Address)
 		add(&s, "no longer a member at "+s.Address)
 	}
 	for i := range w.servers {
 		s := &w.servers[i]
-		if now := positionOf(s); now != w.places[s.Address] {
-			w.places[s.Address] = now
+		if now := positionOf(s); now != w.positions[s.Address] {
+			w.positions[s.Address] = now
 			add(s, describeRole(s))
 		}
 	}

@@ -24,10 +24,10 @@ func (w *statusWatch) frame(screen statusScreen) []string {
 	lines = append(lines, w.leadership(screen.width)...)
 
 	const footer = 2 // the hint, and the cursor's line
-	left := screen.height - footer - len(lines)
-	findings := screen.findingsWithin(causes(w.verdict.Findings), left-1-min(len(w.changes), changesShownMin))
+	linesLeft := screen.height - footer - len(lines)
+	findings := screen.findingsWithin(rootCauses(w.verdict.Findings), linesLeft-1-min(len(w.changes), changesShownMin))
 	lines = append(lines, findings...)
-	if shown := min(len(w.changes), left-len(findings)-1); shown > 0 {
+	if shown := min(len(w.changes), linesLeft-len(findings)-1); shown > 0 {
 		lines = append(lines, "")
 		for _, change := range w.changes[len(w.changes)-shown:] {
 			lines = append(lines, clip(change, screen.width))
@@ -63,14 +63,14 @@ func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.V
 		} else if s.Role.Leads() && s.Number != 0 {
 			leader = strconv.Itoa(int(s.Number))
 		}
-		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), printable.Line(why(s)))
+		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), printable.Line(roleReason(s)))
 	}
 	lines, _ := align(rows, 2)
-	for _, spare := range []string{"RTT", "VERSION", "CONNS", "LAG", "LAST ZXID"} {
+	for _, droppable := range []string{"RTT", "VERSION", "CONNS", "LAG", "LAST ZXID"} {
 		if strings.Index(lines[0], "WHY")+whyWidthMin <= screen.width {
 			break
 		}
-		rows = withoutColumn(rows, spare)
+		rows = withoutColumn(rows, droppable)
 		lines, _ = align(rows, 2)
 	}
 	for i := range lines {
@@ -80,7 +80,7 @@ func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.V
 	return lines
 }
 
-func why(s *diagnosis.Server) string {
+func roleReason(s *diagnosis.Server) string {
 	switch {
 	case s.Failure != nil:
 		return s.Failure.Evidence
@@ -90,8 +90,8 @@ func why(s *diagnosis.Server) string {
 	return s.Problem
 }
 
-// causes omits the finding that servers do not serve clients if a missing leader explains it.
-func causes(all []diagnosis.Finding) []diagnosis.Finding {
+// rootCauses omits the finding that servers do not serve clients if a missing leader explains it.
+func rootCauses(all []diagnosis.Finding) []diagnosis.Finding {
 	if !slices.ContainsFunc(all, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoLeader }) {
 		return all
 	}
@@ -101,11 +101,11 @@ func causes(all []diagnosis.Finding) []diagnosis.Finding {
 // findingsWithin returns at most height lines: the paragraphs of the most urgent findings, and one line that names the others.
 func (screen statusScreen) findingsWithin(all []diagnosis.Finding, height int) []string {
 	groups := byCode(all)
-	for whole := len(groups); whole >= 0; whole-- {
-		lines := screen.findings(slices.Concat(groups[:whole]...))
-		if whole < len(groups) {
+	for detailed := len(groups); detailed >= 0; detailed-- {
+		lines := screen.findings(slices.Concat(groups[:detailed]...))
+		if detailed < len(groups) {
 			var codes []string
-			for _, group := range groups[whole:] {
+			for _, group := range groups[detailed:] {
 				codes = append(codes, string(group[0].Code))
 			}
 			rest := fmt.Sprintf("Run 'zabkeeper status' for: %s", strings.Join(codes, ", "))

@@ -78,26 +78,26 @@ func newTopCommand(env *cluster.Environment) *cobra.Command {
 			if len(args) > 0 && cluster.IsPath(args[0]) {
 				return fmt.Errorf("to see a subtree, write --path %s", args[0])
 			}
-			at, err := t.find(args)
+			target, err := t.find(args)
 			if err != nil {
 				return err
 			}
 			switch {
 			case token:
-				return t.printToken(c.Context(), at)
+				return t.printToken(c.Context(), target)
 			case !once && t.hasScreen():
 				if !c.Flags().Changed("limit") {
 					t.request.Query.Limit = screenRows
 				}
-				return t.show(c.Context(), at, interval)
+				return t.show(c.Context(), target, interval)
 			case watch:
-				return t.watch(c.Context(), at, interval)
+				return t.watch(c.Context(), target, interval)
 			}
-			a, err := at.Top(c.Context(), t.request)
+			answer, err := target.Top(c.Context(), t.request)
 			if err != nil {
 				return err
 			}
-			return t.print(a.Report)
+			return t.print(answer.Report)
 		},
 	}
 	f, q := c.Flags(), &t.request.Query
@@ -127,7 +127,7 @@ func (t *topCommand) hasScreen() bool {
 }
 
 // show fills the terminal until a key or a signal ends it.
-func (t *topCommand) show(ctx context.Context, at *cluster.Cluster, interval time.Duration) error {
+func (t *topCommand) show(ctx context.Context, target *cluster.Cluster, interval time.Duration) error {
 	o := topscreen.Options{Colours: bool(console.ColoursFor(t.env.Stdout)), Query: t.request.Query, Interval: interval}
 	o.Out, _ = console.Terminal(t.env.Stdout)
 	if keyboard, is := console.Terminal(t.env.Stdin); is {
@@ -136,11 +136,11 @@ func (t *topCommand) show(ctx context.Context, at *cluster.Cluster, interval tim
 	o.Ask = func(ctx context.Context, q top.Query) (*top.Report, error) {
 		request := t.request
 		request.Query = q
-		a, err := at.Top(ctx, request)
+		answer, err := target.Top(ctx, request)
 		if err != nil {
 			return nil, err
 		}
-		return a.Report, nil
+		return answer.Report, nil
 	}
 	return topscreen.Run(ctx, o)
 }
@@ -159,12 +159,12 @@ func (t *topCommand) print(r *top.Report) error {
 	return err
 }
 
-// watch prints reports until a signal ends it. After the first, it outlasts every failure.
-func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval time.Duration) error {
+// watch prints reports until a signal ends it. After the first report, it prints errors and continues.
+func (t *topCommand) watch(ctx context.Context, target *cluster.Cluster, interval time.Duration) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	for first := true; ; first = false {
-		a, err := at.Top(ctx, t.request)
+		answer, err := target.Top(ctx, t.request)
 		pause := interval
 		switch {
 		case ctx.Err() != nil:
@@ -174,10 +174,10 @@ func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval ti
 		case err != nil:
 			t.env.SayTime("%v", err)
 		default:
-			if err := t.print(a.Report); err != nil {
+			if err := t.print(answer.Report); err != nil {
 				return err
 			}
-			pause = max(pause, time.Duration(a.Report.PauseMs)*time.Millisecond)
+			pause = max(pause, time.Duration(answer.Report.PauseMs)*time.Millisecond)
 		}
 		select {
 		case <-ctx.Done():
@@ -188,21 +188,21 @@ func (t *topCommand) watch(ctx context.Context, at *cluster.Cluster, interval ti
 }
 
 // printToken creates a token for the web page. It succeeds even if some servers are down, which is when it is needed.
-func (t *topCommand) printToken(ctx context.Context, at *cluster.Cluster) error {
-	a, err := at.Top(ctx, top.Request{Op: top.OpToken, TimeoutMs: t.request.TimeoutMs})
+func (t *topCommand) printToken(ctx context.Context, target *cluster.Cluster) error {
+	answer, err := target.Top(ctx, top.Request{Op: top.OpToken, TimeoutMs: t.request.TimeoutMs})
 	if err != nil {
 		return err
 	}
 	if t.format != console.Text {
-		return t.format.Write(t.env.Stdout, map[string]any{"token": a.Token, "valid_ms": top.TokenTime.Milliseconds(), "servers": a.Servers})
+		return t.format.Write(t.env.Stdout, map[string]any{"token": answer.Token, "valid_ms": top.TokenTime.Milliseconds(), "servers": answer.Servers})
 	}
 	notes := "Paste this token into Top on the web page. It is valid for an hour.\n"
-	for _, s := range a.Servers {
+	for _, s := range answer.Servers {
 		if s.Problem != "" {
 			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.Number, printable.Line(s.Problem))
 		}
 	}
 	_, _ = fmt.Fprint(t.env.Stderr, notes)
-	_, err = fmt.Fprintln(t.env.Stdout, printable.Line(a.Token))
+	_, err = fmt.Fprintln(t.env.Stdout, printable.Line(answer.Token))
 	return err
 }

@@ -13,28 +13,28 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// complete makes c send the request for the target in its first argument. text describes the answer.
-func (t *topCommand) complete(c *cobra.Command, text func(*top.Answer) string) *cobra.Command {
+// configure makes c send the request for the target in its first argument. text describes the answer.
+func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) *cobra.Command {
 	c.Args = cobra.RangeArgs(1, 2)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		t.request.Target = args[0]
-		at, err := t.find(args[1:])
+		target, err := t.find(args[1:])
 		if err != nil {
 			return err
 		}
-		a, err := at.Top(c.Context(), t.request)
+		answer, err := target.Top(c.Context(), t.request)
 		switch {
 		case err != nil:
 			return err
 		case t.format == console.Text:
-			_, err = fmt.Fprintln(t.env.Stdout, printable.Text(text(a)))
-		case a.Owner != nil:
-			err = t.format.Write(t.env.Stdout, a.Owner)
+			_, err = fmt.Fprintln(t.env.Stdout, printable.Text(text(answer)))
+		case answer.Owner != nil:
+			err = t.format.Write(t.env.Stdout, answer.Owner)
 		default:
-			err = t.format.Write(t.env.Stdout, map[string]any{"count": a.Count, "servers": a.Servers})
+			err = t.format.Write(t.env.Stdout, map[string]any{"count": answer.Count, "servers": answer.Servers})
 		}
-		for _, s := range a.Servers {
-			if s.Problem != "" && a.Owner == nil {
+		for _, s := range answer.Servers {
+			if s.Problem != "" && answer.Owner == nil {
 				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.Number, printable.Line(s.Problem)))
 			}
 		}
@@ -46,13 +46,13 @@ func (t *topCommand) complete(c *cobra.Command, text func(*top.Answer) string) *
 
 func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpOwner}}
-	return t.complete(&cobra.Command{
+	return t.configure(&cobra.Command{
 		Use:     "owner PATH|SESSION [HOST:PORT]",
 		Short:   "Show the client that owns an ephemeral znode or a session",
 		Long:    "Show the address and the identities of the client that owns an ephemeral znode or a\nsession, whichever server it is connected to.",
 		Example: "  zabkeeper top owner /locks/job/lock-0000000007\n  zabkeeper top owner 0x100000004",
-	}, func(a *top.Answer) string {
-		o := a.Owner
+	}, func(answer *top.Answer) string {
+		o := answer.Owner
 		return fmt.Sprintf("session %s: %s\nIts timeout is %v, and it has %s.", o.Session, cluster.OwnerText(o),
 			time.Duration(o.TimeoutMs)*time.Millisecond, console.Plural(o.Ephemerals, "ephemeral znode"))
 	})
@@ -60,7 +60,7 @@ func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 
 func newEndCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpEnd}}
-	return t.complete(&cobra.Command{
+	return t.configure(&cobra.Command{
 		Use:   "end SESSION|ADDRESS|IDENTITY [HOST:PORT]",
 		Short: "End a session, or all sessions of an address or identity",
 		Long: `End a session, or all sessions of an address, a network or an identity. Their watches and
@@ -71,13 +71,13 @@ a new session; 'zabkeeper top slow' holds those back.
 
 Exit status: 0 if all have ended, 1 if none matches or a server has not confirmed its part.`,
 		Example: "  zabkeeper top end 0x100000004\n  zabkeeper top end 10.0.0.7\n  zabkeeper top end digest:alice",
-	}, func(a *top.Answer) string { return "Ended " + console.Plural(a.Count, "session") + "." })
+	}, func(answer *top.Answer) string { return "Ended " + console.Plural(answer.Count, "session") + "." })
 }
 
 func newSlowCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpSlow}}
 	var duration time.Duration
-	c := t.complete(&cobra.Command{
+	c := t.configure(&cobra.Command{
 		Use:   "slow ADDRESS|IDENTITY [HOST:PORT]",
 		Short: "Slow the clients of an address or identity for a time",
 		Long: `Make the requests and new sessions of an address, a network or an identity wait. At each
@@ -91,9 +91,9 @@ others.
 Exit status: 0 if it is in force at all servers, 1 if not.`,
 		Example: "  zabkeeper top slow 10.0.0.7\n  zabkeeper top slow sasl:batch --rate 100 --for 1h",
 		PreRun:  func(*cobra.Command, []string) { t.request.ForMs = duration.Milliseconds() },
-	}, func(a *top.Answer) string {
+	}, func(answer *top.Answer) string {
 		confirmed := 0
-		for _, s := range a.Servers {
+		for _, s := range answer.Servers {
 			if s.Problem == "" {
 				confirmed++
 			}
@@ -103,7 +103,7 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 			rate = "1 request"
 		}
 		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), rate,
-			duration, console.Plural(confirmed, "server"), console.Plural(a.Count, "connection"))
+			duration, console.Plural(confirmed, "server"), console.Plural(answer.Count, "connection"))
 	})
 	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")
 	c.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
@@ -112,12 +112,12 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 
 func newReleaseCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpRelease}}
-	return t.complete(&cobra.Command{
+	return t.configure(&cobra.Command{
 		Use:     "release ADDRESS|IDENTITY [HOST:PORT]",
 		Short:   "Stop slowing an address or identity",
 		Long:    "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
 		Example: "  zabkeeper top release 10.0.0.7",
-	}, func(a *top.Answer) string {
-		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), console.Plural(a.Count, "server"))
+	}, func(answer *top.Answer) string {
+		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), console.Plural(answer.Count, "server"))
 	})
 }

@@ -32,8 +32,8 @@ func byteCell(v float64) string {
 	return console.ByteText(int64(v))
 }
 
-// reportLines returns the tables of a report for scripts, which rely on their columns. What clients wrote is in the last column, where it
-// cannot pass for another.
+// reportLines returns the tables of a report for scripts, which rely on their columns. What clients wrote is in the last
+// column, where it cannot be mistaken for another column.
 func reportLines(r *top.Report) (lines []string) {
 	add := func(heading string, rows []top.Row, cells func(*top.Row) string) {
 		table := []string{heading}

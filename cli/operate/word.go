@@ -34,13 +34,13 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 			if !slices.Contains(Words, word) {
 				return fmt.Errorf("unknown word %q; use one of %s", args[0], strings.Join(Words, ", "))
 			}
-			at, err := env.Cluster.Find(cluster.Address(args[1:]))
+			target, err := env.Cluster.Find(cluster.Address(args[1:]))
 			if err != nil {
 				return err
 			}
 			var failed []error
-			for _, server := range at.Servers {
-				if len(at.Servers) > 1 {
+			for _, server := range target.Servers {
+				if len(target.Servers) > 1 {
 					_, _ = fmt.Fprintf(env.Stdout, "== %s\n", server)
 				}
 				answer, err := ask(c, server, word)

@@ -61,7 +61,7 @@ servers, because its holder can create certificates.`,
 }
 
 func (r *certRequest) run(env *cluster.Environment) error {
-	founds, err := certificates.Founds(r.dir)
+	newAuthority, err := certificates.NeedsNewAuthority(r.dir)
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
@@ -69,7 +69,7 @@ func (r *certRequest) run(env *cluster.Environment) error {
 	if err != nil {
 		return err
 	}
-	if founds {
+	if newAuthority {
 		_, _ = fmt.Fprintf(env.Stderr, "creating a new certificate authority (CA) in %s; give each server ca.pem and its own "+
 			"certificate, because servers refuse certificates of another CA, and keep ca-key.pem away from them\n", r.dir)
 	}
@@ -89,8 +89,8 @@ func (r *certRequest) run(env *cluster.Environment) error {
 func (r *certRequest) requests() ([]certificates.Request, error) {
 	issued := certificates.Issued(r.dir)
 	var all []certificates.Request
-	renews := slices.ContainsFunc(issued, func(i certificates.Request) bool { return strings.HasPrefix(i.File, "server-") })
-	if r.nodes != "" || !renews {
+	hasServerCerts := slices.ContainsFunc(issued, func(i certificates.Request) bool { return strings.HasPrefix(i.File, "server-") })
+	if r.nodes != "" || !hasServerCerts {
 		t := config.Standalone(1)
 		if r.nodes != "" {
 			var err error

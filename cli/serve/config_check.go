@@ -39,16 +39,16 @@ its session, 2 if not.
 			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
-			t, found, warnings, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
+			table, summary, warnings, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
 			if running != "" && err == nil {
-				self, unknown := askRunning(cmd.Context(), env, running)
-				if unknown != nil {
-					return console.Exit(console.StatusFailed, unknown)
+				self, askErr := askRunning(cmd.Context(), env, running)
+				if askErr != nil {
+					return console.Exit(console.StatusFailed, askErr)
 				}
-				warnings = append(warnings, t.Changes(self.Ensemble())...)
+				warnings = append(warnings, table.Changes(self.Ensemble())...)
 			}
 			if output != console.Text {
-				return printChecked(env, output, t, warnings, err)
+				return printChecked(env, output, table, warnings, err)
 			}
 			for _, w := range warnings {
 				_, _ = fmt.Fprintln(env.Stderr, "warning:", w)
@@ -61,7 +61,7 @@ its session, 2 if not.
 			if err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}
-			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", console.Plural(len(t.Rows), "server"), found)
+			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", console.Plural(len(table.Rows), "server"), summary)
 			return err
 		},
 	}
@@ -83,9 +83,9 @@ its session, 2 if not.
 // askRunning asks the server of --server. It uses the certificates in the environment only if the port needs them, because they may be
 // meant for another cluster.
 func askRunning(ctx context.Context, env *cluster.Environment, address string) (*cluster.ServerSelf, error) {
-	self, silence := cluster.AskSelf(ctx, address)
-	if !cluster.Mute(silence) {
-		return self, silence
+	self, askErr := cluster.AskSelf(ctx, address)
+	if !cluster.Mute(askErr) {
+		return self, askErr
 	}
 	if _, err := env.Cluster.Find(address); err != nil {
 		return nil, err
@@ -102,8 +102,8 @@ func printChecked(env *cluster.Environment, output console.Format, t *config.Tab
 	if err == nil {
 		checked["servers"] = len(t.Rows)
 	}
-	if failed := output.Write(env.Stdout, checked); failed != nil || err == nil {
-		return failed
+	if writeErr := output.Write(env.Stdout, checked); writeErr != nil || err == nil {
+		return writeErr
 	}
 	return console.Exit(console.StatusUsage, nil)
 }

@@ -13,27 +13,28 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// checkedLaunch returns how the server of a zoo.cfg would be started: by the link zkServer.sh if $ZOOBINDIR names its directory, or if
-// it is in ../bin, and otherwise by 'serve'. That one runs no shell files, so it is a mistake if they require more than it finds.
+// checkedLaunch returns how the server of a zoo.cfg would be started: by the link zkServer.sh if $ZOOBINDIR names its
+// directory, or if it is in ../bin, and otherwise by 'serve'. 'serve' runs no shell files, so it is an error if those files
+// require a login or a certificate that 'serve' would not.
 func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
-	zoocfg, _ = filepath.Abs(zoocfg) // so that it is no name in the installation's directory
+	zoocfg, _ = filepath.Abs(zoocfg) // otherwise it would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
 	byLink := bin != ""
-	guarded := !byLink || os.Geteuid() == 0 // any other user shows trust in an installation by naming it
+	guarded := !byLink || os.Geteuid() == 0 // a user other than root who names an installation is taken to trust it
 	if !byLink {
 		bin = filepath.Join(filepath.Dir(zoocfg), "..", "bin")
 		byLink = zkscripts.Installation{Bin: bin}.HasLink()
 	}
-	i := &invocation{installation: zkscripts.Installation{Bin: bin}, command: "start", dir: os.Getenv("ZOOCFGDIR"), file: zoocfg,
+	inv := &invocation{installation: zkscripts.Installation{Bin: bin}, command: "start", dir: os.Getenv("ZOOCFGDIR"), file: zoocfg,
 		guarded: guarded, stderr: stderr}
-	if !byLink && i.installation.ZkEnv() == "" {
+	if !byLink && inv.installation.ZkEnv() == "" {
 		return launch, nil, nil
 	}
-	s, err := i.guardedStartup(ctx)
+	s, err := inv.guardedStartup(ctx)
 	if errors.Is(err, zkscripts.ErrOtherUser) {
 		warnings = config.Problems{{What: fmt.Sprintf("%v, so the shell files were only read, and zkServer.sh may find other settings", err),
 			Fix: "check again as the owner of the files, or as the server's user with ZOOBINDIR set to the directory of the link"}}
-		s, err = (&reading{invocation: i}).find()
+		s, err = (&reading{invocation: inv}).find()
 	}
 	if byLink {
 		for _, w := range s.warnings {
@@ -42,35 +43,35 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 		return s.launch, warnings, err
 	}
 	served := startup{zoocfg: zoocfg}
-	if _, wrong := served.requiredLogins(); err != nil || wrong != nil {
+	if _, loginErr := served.requiredLogins(); err != nil || loginErr != nil {
 		return launch, warnings, nil //nolint:nilerr // 'serve' does not run the files, and the check reports its own mistakes
 	}
 	if err := checkProtectionKept(s, served); err != nil {
-		return launch, warnings, config.Problems{{File: i.installation.ZkEnv(), What: err.Error() + ", and 'zabkeeper serve' does not run this file",
+		return launch, warnings, config.Problems{{File: inv.installation.ZkEnv(), What: err.Error() + ", and 'zabkeeper serve' does not run this file",
 			Fix: "move the option to java.env, or start the server with the link zkServer.sh and set ZOOBINDIR for this check"}}
 	}
 	return launch, warnings, nil
 }
 
 // guardedStartup is startup for a check. If the data belongs to another user, so may the programs that the shell files call.
-func (i *invocation) guardedStartup(ctx context.Context) (startup, error) {
-	if dir, err := config.DataDirectory(i.file); err == nil && i.installation.HasShellFiles(i.dir, filepath.Dir(i.file)) {
-		if err := (&zkscripts.Sourcing{Guarded: i.guarded}).CheckOwner(dir); err != nil {
+func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
+	if dir, err := config.DataDirectory(inv.file); err == nil && inv.installation.HasShellFiles(inv.dir, filepath.Dir(inv.file)) {
+		if err := (&zkscripts.Sourcing{Guarded: inv.guarded}).CheckOwner(dir); err != nil {
 			return startup{}, err
 		}
 	}
-	return i.startup(ctx)
+	return inv.startup(ctx)
 }
 
 // checkServer is server.Check for a server that may be started by the link.
 func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (*config.Table, string, config.Problems, error) {
-	var first config.Problems
+	var launchWarnings config.Problems
 	if f.ZooCfg != "" && !textOnly { // the files of another machine are not run here
 		var err error
-		if f.Launch, first, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
-			return nil, "", first, err
+		if f.Launch, launchWarnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
+			return nil, "", launchWarnings, err
 		}
 	}
-	t, found, warnings, err := server.Check(ctx, f.complete(), textOnly, clientsKnowAll)
-	return t, found, append(first, warnings...), err
+	t, summary, warnings, err := server.Check(ctx, f.complete(), textOnly, clientsKnowAll)
+	return t, summary, append(launchWarnings, warnings...), err
 }

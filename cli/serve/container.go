@@ -44,15 +44,15 @@ func runContainer(c *cobra.Command, command string, env *cluster.Environment) er
 	if command == "-h" || command == "--help" {
 		return c.Help()
 	}
-	asked, err := chooseContainer()
+	container, err := chooseContainer()
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
 	switch command {
 	case "", "zkServer.sh start-foreground", "start-foreground", "/opt/bitnami/scripts/zookeeper/run.sh", "/etc/confluent/docker/run":
-		return serveContainer(c.Context(), asked, env)
+		return serveContainer(c.Context(), container, env)
 	case "status", "zkServer.sh status":
-		return probeConfigured(c.Context(), containerStartup(asked), env)
+		return probeConfigured(c.Context(), containerStartup(container), env)
 	default:
 		return fmt.Errorf("%q is not a command of this image; for others, set the entry point to zabkeeper", command)
 	}
@@ -79,7 +79,7 @@ func serveContainer(ctx context.Context, c *config.Container, env *cluster.Envir
 // becomes that user. Elsewhere they may belong to other programs, so it only becomes a user who owns them already.
 func prepareVolumes(c *config.Container) error {
 	isRoot := os.Getuid() == 0
-	usersOwn := true
+	ownedByUser := true
 	for _, dir := range []string{c.Data, c.Log} {
 		if dir == "" {
 			continue
@@ -91,9 +91,9 @@ func prepareVolumes(c *config.Container) error {
 		if err != nil {
 			return fmt.Errorf("volume: %w", err)
 		}
-		usersOwn = usersOwn && belongsTo(dir, c.User)
+		ownedByUser = ownedByUser && belongsTo(dir, c.User)
 	}
-	if !isRoot || !usersOwn && !zkscripts.InOwnImage() {
+	if !isRoot || !ownedByUser && !zkscripts.InOwnImage() {
 		return nil
 	}
 	if err := becomeUser(c.User); err != nil {
@@ -111,8 +111,8 @@ func changeOwner(dir string, user int) error {
 	})
 }
 
-// containerStartup returns the start with the operator's own zoo.cfg, if it exists, or else with one that is written from the
-// environment. The directory of the operator's file may also have a java.env.
+// containerStartup returns the startup with the operator's own zoo.cfg, if it exists, or else with one that is written from
+// the environment. The directory of the operator's file may also have a java.env.
 func containerStartup(c *config.Container) startup {
 	if exists(c.Own) {
 		return startup{zoocfg: c.Own}
@@ -126,9 +126,9 @@ func containerStartup(c *config.Container) startup {
 
 // writeContainerConfig writes myid, and the zoo.cfg unless that is the operator's own.
 func writeContainerConfig(c *config.Container, zoocfg string) error {
-	number := filepath.Join(c.Data, "myid")
-	if _, err := os.Stat(number); errors.Is(err, fs.ErrNotExist) && c.Number != "" {
-		if err := os.WriteFile(number, []byte(c.Number+"\n"), 0o644); err != nil {
+	myidFile := filepath.Join(c.Data, "myid")
+	if _, err := os.Stat(myidFile); errors.Is(err, fs.ErrNotExist) && c.Number != "" {
+		if err := os.WriteFile(myidFile, []byte(c.Number+"\n"), 0o644); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func mounted(dir string) bool {
 // hostVariables are variables of ZooKeeper's scripts, which also exist outside of containers.
 var hostVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG_FILE", "ZOO_LOG4J_PROP", "ZOO_NOEXEC", "ZOO_DATADIR_AUTOCREATE_DISABLE"}
 
-// containerSigns returns the variables that look like those of ZooKeeper's images. They prove nothing.
+// containerSigns returns the variables that look like those of ZooKeeper's images. They are only a hint.
 func containerSigns() (names []string) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -50,7 +50,7 @@ func containerSigns() (names []string) {
 func hasContainerSigns() bool { return os.Getpid() == 1 || len(containerSigns()) > 0 }
 
 // linkRunsContainer decides whether zkServer.sh without a file or directory is the entry point of an image. A zoo.cfg has
-// precedence, unless an earlier version, which went by the variables, has kept its data in the directories of an image.
+// precedence, unless an earlier version, which followed the variables, has kept its data in the directories of an image.
 func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
 	found, err := (&reading{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
 	zoocfg := found.zoocfg
@@ -60,12 +60,12 @@ func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
 	case !hasContainerSigns():
 		return false, nil
 	}
-	guessed, invalid := config.FromEnvironment(os.Environ(), mounted("/bitnami") || mounted("/bitnami/zookeeper"), textfile.Read)
-	if invalid != nil {
+	guessed, envErr := config.FromEnvironment(os.Environ(), mounted("/bitnami") || mounted("/bitnami/zookeeper"), textfile.Read)
+	if envErr != nil {
 		return err == nil && !exists(zoocfg), nil
 	}
-	own, _, _ := server.HoldsData(guessed.Data)
-	ranThere := own && (exists(filepath.Join(guessed.Data, guessed.File)) || exists(guessed.Own))
+	hasData, _, _ := server.HoldsData(guessed.Data)
+	ranThere := hasData && (exists(filepath.Join(guessed.Data, guessed.File)) || exists(guessed.Own))
 	if err == nil && !exists(zoocfg) {
 		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil // some variable has an effect
 	}

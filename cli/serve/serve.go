@@ -25,9 +25,9 @@ type Flags server.Flags
 // complete adds what a server needs to know of this program.
 func (f Flags) complete() server.Flags {
 	f.Version, f.Built = console.Version, console.Built()
-	named := new(cluster.Flags)
-	f.Find = func(addresses string) (remote.Cluster, error) { return named.Find(addresses) }
-	f.Encrypted = named.Encrypted
+	connection := new(cluster.Flags)
+	f.Find = func(addresses string) (remote.Cluster, error) { return connection.Find(addresses) }
+	f.Encrypted = connection.Encrypted
 	return server.Flags(f)
 }
 
@@ -39,8 +39,8 @@ func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *clust
 }
 
 // UseKeysOf makes a follower encrypt like the server with these settings, one of which is empty.
-func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, to *cluster.Cluster) error {
-	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, to.Servers, env.Cluster.Encrypted())
+func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, target *cluster.Cluster) error {
+	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, target.Servers, env.Cluster.Encrypted())
 }
 
 func newServeCommand(env *cluster.Environment) *cobra.Command {
@@ -163,7 +163,7 @@ func serveEphemeral(ctx context.Context, env *cluster.Environment, address strin
 		return console.Exit(console.StatusFailed, err)
 	}
 	if err := json.NewEncoder(env.Stdout).Encode(map[string]string{"address": s.Address()}); err != nil {
-		_ = s.Close() // err says more
+		_ = s.Close() // the write's error is more useful
 		return console.Exit(console.StatusFailed, err)
 	}
 	<-ctx.Done()

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// find returns the start with the zoo.cfg that ZooKeeper's script would use.
+// find returns the startup with the zoo.cfg that ZooKeeper's script would use.
 func (r *reading) find() (startup, error) {
 	named := r.file != "" && filepath.Base(r.file) != r.file
 	switch {
@@ -23,22 +23,22 @@ func (r *reading) find() (startup, error) {
 	case r.dir != "":
 		return r.fileIn(r.dir, true)
 	}
-	if beside := r.installation.Settings(); beside != "" && r.hasSettings(beside) {
-		return r.fileIn(beside, false)
+	if installDir := r.installation.Settings(); installDir != "" && r.hasSettings(installDir) {
+		return r.fileIn(installDir, false)
 	}
-	here := filepath.Join("conf", cmp.Or(r.file, "zoo.cfg")) // only earlier versions of this program looked there
+	inWorkingDir := filepath.Join("conf", cmp.Or(r.file, "zoo.cfg")) // only earlier versions of this program looked there
 	for _, dir := range zkscripts.SystemDirectories {
 		if !r.hasSettings(dir) {
 			continue
 		}
 		s, err := r.fileIn(dir, false)
-		if err == nil && exists(here) && !sameFile("conf", dir) {
-			err = fmt.Errorf("both %s and %s exist; name the directory with --config", here, s.zoocfg)
+		if err == nil && exists(inWorkingDir) && !sameFile("conf", dir) {
+			err = fmt.Errorf("both %s and %s exist; name the directory with --config", inWorkingDir, s.zoocfg)
 		}
 		return s, err
 	}
-	if exists(here) {
-		return r.readingFilesIn(startup{zoocfg: here}, "conf"), nil
+	if exists(inWorkingDir) {
+		return r.readingFilesIn(startup{zoocfg: inWorkingDir}, "conf"), nil
 	}
 	return r.fileIn("/etc/zookeeper", false)
 }
@@ -55,16 +55,16 @@ func (r *reading) hasSettings(dir string) bool {
 // checkWorkingDirectory returns an error if a server would start without its data, because an earlier version has preferred conf in
 // the working directory to zoocfg. A directory with a link of its own is another installation.
 func checkWorkingDirectory(zoocfg, file string) error {
-	here := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
+	inWorkingDir := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
 	if file != "" && filepath.Base(file) != file {
 		return nil
 	}
-	if !exists(here) || sameFile("conf", filepath.Dir(zoocfg)) || exists(filepath.Join("bin", "zkServer.sh")) {
+	if !exists(inWorkingDir) || sameFile("conf", filepath.Dir(zoocfg)) || exists(filepath.Join("bin", "zkServer.sh")) {
 		return nil
 	}
-	if hasOwnData(here) && !hasOwnData(zoocfg) {
+	if hasOwnData(inWorkingDir) && !hasOwnData(zoocfg) {
 		return fmt.Errorf("this link belongs to %s, but it is %s in the working directory whose server has data; name the directory with --config",
-			zoocfg, here)
+			zoocfg, inWorkingDir)
 	}
 	return nil
 }
@@ -79,15 +79,15 @@ func hasOwnData(zoocfg string) bool {
 	return own
 }
 
-// fileIn returns the start with the settings in a directory: in the file that the command line names, in $ZOOCFG, or in zoo.cfg. Unless
-// the directory is imposed, zkEnv.sh may choose another one.
-func (r *reading) fileIn(dir string, imposed bool) (startup, error) {
-	s, err := r.withFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, imposed)
+// fileIn returns the startup with the settings in a directory: in the file that the command line names, in $ZOOCFG, or in
+// zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another one.
+func (r *reading) fileIn(dir string, dirIsFixed bool) (startup, error) {
+	s, err := r.withFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
 	if err != nil {
 		return s, err
 	}
 	if chosen := s.launch.Variables["ZOOCFGDIR"]; chosen != "" && !sameFile(chosen, dir) {
-		if !exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !exists(s.launch.Variables["ZOOCFG"]) && !imposed {
+		if !exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !exists(s.launch.Variables["ZOOCFG"]) && !dirIsFixed {
 			return r.fileIn(dir, true)
 		}
 		dir = chosen
@@ -103,37 +103,39 @@ func (r *reading) fileIn(dir string, imposed bool) (startup, error) {
 	return r.followZooCfg(s, dir, named)
 }
 
-// followZooCfg replaces the zoo.cfg of a start by the file that ZOOCFG names, unless the server would lose sight of its data.
+// followZooCfg replaces the zoo.cfg of a startup with the file that ZOOCFG names, unless the server would then no longer find its data.
 func (r *reading) followZooCfg(s startup, dir, named string) (startup, error) {
-	usual := s.zoocfg
+	defaultFile := s.zoocfg
 	if !filepath.IsAbs(named) && !sameFile(filepath.Dir(named), dir) {
 		named = filepath.Join(dir, named)
 	} else if !sameFile(filepath.Dir(named), dir) {
-		return s.warn("ZOOCFG names %s, which is not in %s; using %s", named, dir, usual), nil
+		return s.warn("ZOOCFG names %s, which is not in %s; using %s", named, dir, defaultFile), nil
 	}
-	if sameFile(named, usual) {
+	if sameFile(named, defaultFile) {
 		return s, nil
 	}
-	if !leavesDataBehind(named, usual) {
+	if !leavesDataBehind(named, defaultFile) {
 		s.zoocfg = named
 		return s, nil
 	}
 	if os.Getenv("ZOOCFG") == "" {
 		return s.warn("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
-			named, usual), nil
+			named, defaultFile), nil
 	}
-	// A variable in the environment is the usual way to a second server, which begins without data beside a running one.
+	// A variable in the environment is the usual way to run a second server, which begins without data beside a running one.
 	s.zoocfg = named
-	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; versions up to 0.4.0 ignored ZOOCFG", named, usual)
-	if data, _ := config.DataDirectory(usual); r.starts() && running(filepath.Join(data, "lock")) == nil {
+	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; versions up to 0.4.0 ignored ZOOCFG", named, defaultFile)
+	if data, _ := config.DataDirectory(defaultFile); r.starts() && runningServer(filepath.Join(data, "lock")) == nil {
 		return s, fmt.Errorf("%s, so unset it; to start a second server while the first is stopped, write 'zkServer.sh %s %s'",
 			ambiguity, r.command, filepath.Base(named))
 	}
 	return s.warn("%s, so unset it unless this is a second server", ambiguity), nil
 }
 
-// leavesDataBehind reports whether a server would lose sight of its data if it used the file named instead of usual.
-func leavesDataBehind(named, usual string) bool { return hasOwnData(usual) && !hasOwnData(named) }
+// leavesDataBehind reports whether a server would no longer find its data if it used the file named instead of defaultFile.
+func leavesDataBehind(named, defaultFile string) bool {
+	return hasOwnData(defaultFile) && !hasOwnData(named)
+}
 
 // samePath is sameFile for files that need not exist.
 func samePath(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) || sameFile(a, b) }

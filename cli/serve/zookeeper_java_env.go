@@ -12,77 +12,78 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// namedFile returns the start for the path of a zoo.cfg. ZooKeeper reads the java.env of the link's installation then. Earlier versions
-// read the one beside that zoo.cfg, so that one still counts if it has settings.
+// namedFile returns the startup for a zoo.cfg that is given by its path. In that case ZooKeeper reads the java.env of the
+// link's installation. Earlier versions of zabkeeper read the one next to the zoo.cfg, so that one still applies if it has
+// settings.
 func (r *reading) namedFile(zoocfg string) (startup, error) {
 	dir := filepath.Dir(zoocfg)
-	own := r.readingFilesIn(startup{zoocfg: zoocfg}, dir)
-	beside := r.installation.Settings()
-	if beside == "" {
-		isSystems := slices.ContainsFunc(zkscripts.SystemDirectories, func(system string) bool { return sameFile(system, dir) })
-		if !isSystems && r.installation.ZkEnv() == "" {
-			return own, nil
+	local := r.readingFilesIn(startup{zoocfg: zoocfg}, dir)
+	installDir := r.installation.Settings()
+	if installDir == "" {
+		isSystemDir := slices.ContainsFunc(zkscripts.SystemDirectories, func(system string) bool { return sameFile(system, dir) })
+		if !isSystemDir && r.installation.ZkEnv() == "" {
+			return local, nil
 		}
-		return r.withFilesIn(own, dir, false)
+		return r.withFilesIn(local, dir, false)
 	}
-	installed, err := r.withFilesIn(own, beside, false)
-	if sameFile(beside, dir) {
+	installed, err := r.withFilesIn(local, installDir, false)
+	if sameFile(installDir, dir) {
 		return installed, err
 	}
-	var theirs map[string]string
+	var installedSettings map[string]string
 	if err == nil {
-		theirs, err = installed.settings()
+		installedSettings, err = installed.settings()
 	}
-	if err != nil && isUnusable(err) && server.EarlierReading(zoocfg) == server.Reading04 {
-		own.launch.Kept = server.Reading04
-		return own.warn("%v; starting without the files in %s, as version 0.4.0 did", err, beside), nil
+	if err != nil && isShellFileError(err) && server.EarlierReading(zoocfg) == server.Reading04 {
+		local.launch.Kept = server.Reading04
+		return local.warn("%v; starting without the files in %s, as version 0.4.0 did", err, installDir), nil
 	}
 	if err != nil {
 		return installed, err
 	}
-	return chooseFiles(installed, own, theirs, beside)
+	return chooseFiles(installed, local, installedSettings, installDir)
 }
 
-// chooseFiles chooses between the shell files of the installation, which have the settings theirs, and those beside the zoo.cfg.
-func chooseFiles(installed, own startup, theirs map[string]string, beside string) (startup, error) {
-	ours, err := own.settings()
+// chooseFiles chooses between the shell files of the installation in installDir, and the local ones next to the zoo.cfg.
+func chooseFiles(installed, local startup, installedSettings map[string]string, installDir string) (startup, error) {
+	localSettings, err := local.settings()
 	if err != nil { // the file may ask for a login
-		return own, err
+		return local, err
 	}
-	without := environmentSettings(own.zoocfg)
-	if maps.Equal(ours, without) || maps.Equal(ours, theirs) {
+	envSettings := environmentSettings(local.zoocfg)
+	if maps.Equal(localSettings, envSettings) || maps.Equal(localSettings, installedSettings) {
 		return installed, nil
 	}
-	if maps.Equal(theirs, without) {
-		return own, nil
+	if maps.Equal(installedSettings, envSettings) {
+		return local, nil
 	}
-	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", beside, filepath.Dir(own.zoocfg))
-	if err := checkProtectionKept(installed, own); err != nil {
-		return own, fmt.Errorf("%s, so name the directory with --config; in the first, %w", conflict, err)
+	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", installDir, filepath.Dir(local.zoocfg))
+	if err := checkProtectionKept(installed, local); err != nil {
+		return local, fmt.Errorf("%s, so name the directory with --config; in the first, %w", conflict, err)
 	}
-	return own.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
+	return local.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
 }
 
 // checkProtectionKept returns an error if a server that is started with other accepts a kind of client that strict refuses.
 func checkProtectionKept(strict, other startup) error {
-	theirs, _ := strict.settings() // a start reports what is wrong
-	ours, _ := other.settings()
-	if waivesCertificates(ours, theirs) {
+	strictSettings, _ := strict.settings() // the server reports the error when it starts
+	otherSettings, _ := other.settings()
+	if waivesCertificates(otherSettings, strictSettings) {
 		return errRequiresCertificate
 	}
-	if !mentionsLogins(theirs) {
+	if !mentionsLogins(strictSettings) {
 		return nil
 	}
 	required, err := strict.requiredLogins()
 	if err != nil || len(required) == 0 {
 		return err
 	}
-	kept, err := other.requiredLogins()
+	otherRequired, err := other.requiredLogins()
 	if err != nil {
 		return err
 	}
 	isAdded := func(scheme string) bool { return !slices.Contains(required, scheme) }
-	if len(kept) == 0 || slices.ContainsFunc(kept, isAdded) {
+	if len(otherRequired) == 0 || slices.ContainsFunc(otherRequired, isAdded) {
 		return fmt.Errorf("an option requires a login with %s", strings.Join(required, " or "))
 	}
 	return nil
@@ -90,17 +91,18 @@ func checkProtectionKept(strict, other startup) error {
 
 var errRequiresCertificate = errors.New("an option requires a certificate")
 
-// waivesCertificates reports whether only theirs require a certificate of clients or of other servers. Without an option, it is required.
-func waivesCertificates(ours, theirs map[string]string) bool {
+// waivesCertificates reports whether strict requires a certificate of clients or of other servers, and other does not. A
+// certificate is required by default.
+func waivesCertificates(other, strict map[string]string) bool {
 	for _, key := range []string{"-Dzookeeper.ssl.clientAuth", "-Dzookeeper.ssl.quorum.clientAuth"} {
-		if strings.EqualFold(theirs[key], "need") && ours[key] != "" && !strings.EqualFold(ours[key], "need") {
+		if strings.EqualFold(strict[key], "need") && other[key] != "" && !strings.EqualFold(other[key], "need") {
 			return true
 		}
 	}
 	return false
 }
 
-// mentionsLogins reports whether Java's options have a say in which logins are mandatory.
+// mentionsLogins reports whether Java's options affect which logins are mandatory.
 func mentionsLogins(options map[string]string) bool {
 	for key := range options {
 		if key == "-Dzookeeper.sessionRequireClientSASLAuth" || strings.HasPrefix(key, "-Dzookeeper.enforce.auth.") {

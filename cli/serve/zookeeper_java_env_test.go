@@ -52,8 +52,8 @@ func TestScriptsForANamedFile(t *testing.T) {
 			}
 		}
 		t.Setenv("ZOOCFGDIR", "")
-		i := &invocation{installation: zkscripts.Installation{Bin: filepath.Join(dir, "bin")}, file: filepath.Join(dir, "own/zoo.cfg")}
-		s, err := (&reading{invocation: i}).find()
+		inv := &invocation{installation: zkscripts.Installation{Bin: filepath.Join(dir, "bin")}, file: filepath.Join(dir, "own/zoo.cfg")}
+		s, err := (&reading{invocation: inv}).find()
 		warning := strings.Join(s.warnings, "\n")
 		if (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
 			t.Errorf("%+v: got %v", test, err)

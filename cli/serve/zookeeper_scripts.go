@@ -62,26 +62,26 @@ func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environme
 			return runContainer(c, command, env)
 		}
 	}
-	i := &invocation{installation: zkscripts.OfLink(), command: command, dir: dir, file: cluster.Address(args[min(1, len(args)):]),
+	inv := &invocation{installation: zkscripts.OfLink(), command: command, dir: dir, file: cluster.Address(args[min(1, len(args)):]),
 		stderr: env.Stderr}
-	return runServerScript(c.Context(), i, env)
+	return runServerScript(c.Context(), inv, env)
 }
 
 // runServerScript does what zkServer.sh does. Wrong settings keep it from starting a server, but not from stopping one.
-func runServerScript(ctx context.Context, i *invocation, env *cluster.Environment) error {
-	s, err := i.startup(ctx)
+func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environment) error {
+	s, err := inv.startup(ctx)
 	for _, w := range s.warnings {
 		_, _ = fmt.Fprintln(env.Stderr, "warning:", w)
 	}
-	if err == nil && i.dir == "" && i.starts() {
-		err = checkWorkingDirectory(s.zoocfg, i.file)
+	if err == nil && inv.dir == "" && inv.starts() {
+		err = checkWorkingDirectory(s.zoocfg, inv.file)
 	}
-	if err != nil && i.command != "stop" && i.command != "version" {
+	if err != nil && inv.command != "stop" && inv.command != "version" {
 		return console.Exit(console.StatusUsage, err)
 	} else if err != nil {
 		_, _ = fmt.Fprintln(env.Stderr, "warning:", err)
 	}
-	return (&serverScript{env: env, invocation: i, startup: s}).run(ctx, i.command)
+	return (&serverScript{env: env, invocation: inv, startup: s}).run(ctx, inv.command)
 }
 
 // serverScript runs the commands of zkServer.sh.
@@ -127,14 +127,14 @@ func (s *serverScript) resolve() (*server.Plan, error) {
 	return p, nil
 }
 
-// pidFile returns the file with the server's process number. Of the settings, it needs at most dataDir.
+// pidFile returns the file with the server's process ID. Of the settings, it needs at most dataDir.
 func (s *serverScript) pidFile() (string, error) {
 	file := os.Getenv("ZOOPIDFILE")
 	data, err := config.DataDirectory(s.zoocfg)
 	if err == nil {
 		file = cmp.Or(file, filepath.Join(data, "zookeeper_server.pid"))
 	}
-	if running(file) == nil { // up to 0.3.0, start did not read the files
+	if runningServer(file) == nil { // up to 0.3.0, start did not read the files
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
 	if file == "" {
@@ -143,8 +143,9 @@ func (s *serverScript) pidFile() (string, error) {
 	return file, nil
 }
 
-// logDirectory returns where start puts the server's output. Every zkEnv.sh has a default for it, but releases did not run that file,
-// and their users look in dataDir. So bash only decides if the operator's own files cannot be understood without it.
+// logDirectory returns where start puts the server's output. Every zkEnv.sh has a default for it, but earlier releases did
+// not run that file, and their users look in dataDir. So bash only decides if the operator's own files cannot be understood
+// without it.
 func (s *serverScript) logDirectory(data string) string {
 	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, it has the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")
@@ -201,8 +202,8 @@ func receiveLaunch(f *Flags) error {
 	return nil
 }
 
-// startTime is how long start waits to see whether the server ends at once.
-const startTime = time.Second
+// startupWait is how long start waits to see whether the server ends at once.
+const startupWait = time.Second
 
 // The results of start and stop follow these words, on standard output. Scripts wait for ZooKeeper's lines.
 const (
@@ -223,7 +224,7 @@ func (s *serverScript) start() error {
 		return err
 	}
 	logs := s.logDirectory(plan.Config.Data)
-	if p := running(file); p != nil {
+	if p := runningServer(file); p != nil {
 		_, _ = fmt.Fprintf(s.env.Stdout, starting+"already running as process %d.\n", p.Pid)
 		return console.Exit(console.StatusFailed, nil)
 	}
@@ -241,7 +242,7 @@ func (s *serverScript) start() error {
 		return console.Exit(console.StatusFailed, err)
 	}
 	child := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
-	launch, _ := json.Marshal(s.launch) // it has only texts and switches
+	launch, _ := json.Marshal(s.launch) // it has only strings and booleans
 	child.Env = append(os.Environ(), launchVariable+"="+string(launch))
 	child.Args[0] = "zabkeeper" // not the name of a script
 	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detached()
@@ -254,7 +255,7 @@ func (s *serverScript) start() error {
 	case err := <-ended:
 		_, _ = fmt.Fprintln(s.env.Stdout, starting+"FAILED TO START")
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server did not start: %w; see %s", err, name))
-	case <-time.After(startTime):
+	case <-time.After(startupWait):
 	}
 	if err := os.WriteFile(file, []byte(strconv.Itoa(child.Process.Pid)), 0o644); err != nil {
 		return console.Exit(console.StatusFailed, err)
@@ -269,7 +270,7 @@ func (s *serverScript) stop() error {
 	if err != nil {
 		return err
 	}
-	p := running(file)
+	p := runningServer(file)
 	if p == nil {
 		_, err := fmt.Fprintf(s.env.Stdout, stopping+"no zookeeper to stop (%s names none)\n", file)
 		return err
@@ -277,7 +278,7 @@ func (s *serverScript) stop() error {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	for running(file) != nil {
+	for runningServer(file) != nil {
 		time.Sleep(stopPoll)
 	}
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -289,9 +290,8 @@ func (s *serverScript) stop() error {
 
 const stopPoll = 50 * time.Millisecond
 
-// running returns the server whose number is in a file, or nil if it has ended. Its number may belong to another
-// program then.
-func running(file string) *os.Process {
+// runningServer returns the server whose process ID is in a file, or nil if it has ended. The ID may have been reused by another program.
+func runningServer(file string) *os.Process {
 	text, _ := textfile.Read(file) // without a file, none runs
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || pid <= 0 {
@@ -307,7 +307,7 @@ func running(file string) *os.Process {
 	return p
 }
 
-// isOtherProgram reports whether a process is known to be no server.
+// isOtherProgram reports whether a process is known not to be a server.
 func isOtherProgram(pid int) bool {
 	// After an upgrade, the link may lead to a file with another name, such as one with the version.
 	arguments, _ := textfile.Read(fmt.Sprintf("/proc/%d/cmdline", pid)) // without them, the name decides

@@ -33,14 +33,15 @@ func (s startup) warn(format string, args ...any) startup {
 // flags returns the flags of 'serve --zoocfg'.
 func (s startup) flags() Flags { return Flags{ZooCfg: s.zoocfg, Launch: s.launch, OneByOne: true} }
 
-// settings returns the options that have an effect. Those that cannot be found out are left to the server, if a shell has had its say.
+// settings returns the Java options that have an effect. If bash has run the shell files, it skips options that it cannot
+// evaluate, and leaves it to the server to report them.
 func (s startup) settings() (map[string]string, error) {
 	l := s.launch
 	l.Lenient = l.Sourced
 	return l.JavaSettings(s.zoocfg)
 }
 
-// requiredLogins returns the schemes of which a client needs one.
+// requiredLogins returns the schemes with one of which a client must log in.
 func (s startup) requiredLogins() ([]string, error) {
 	p, err := server.Resolve(server.Flags(s.flags()))
 	if err != nil {
@@ -69,33 +70,35 @@ type invocation struct {
 	stderr       io.Writer // for what the shell files print
 }
 
-func (i *invocation) starts() bool { return strings.Contains(i.command, "start") }
+func (inv *invocation) starts() bool { return strings.Contains(inv.command, "start") }
 
-func (i *invocation) hasConfigFlag() bool { return i.dir != "" && i.dir != os.Getenv("ZOOCFGDIR") }
+func (inv *invocation) hasConfigFlag() bool {
+	return inv.dir != "" && inv.dir != os.Getenv("ZOOCFGDIR")
+}
 
 // reading is one way to find out what the shell files of an invocation set.
 type reading struct {
 	*invocation
 	// source runs them, as zkscripts.Sourcing.Run does. If it is nil, package config reads them instead.
-	source func(s *zkscripts.Sourcing, dir string, imposed bool) (map[string]string, error)
+	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
-// readingFilesIn makes a start read the shell files in dir. It is for files that ZooKeeper's script would not run, and that may
+// readingFilesIn makes a startup read the shell files in dir. It is for files that ZooKeeper's script would not run, and that may
 // belong to anyone, such as those beside /tmp/zoo.cfg.
-func (i *invocation) readingFilesIn(s startup, dir string) startup {
-	s.launch = config.Launch{Variables: i.installation.Variables()}
+func (inv *invocation) readingFilesIn(s startup, dir string) startup {
+	s.launch = config.Launch{Variables: inv.installation.Variables()}
 	s.launch.Variables["ZOOCFGDIR"] = dir
 	return s
 }
 
-// withFilesIn gives a start the variables of zkEnv.sh and of the shell files in dir.
-func (r *reading) withFilesIn(s startup, dir string, imposed bool) (startup, error) {
+// withFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir.
+func (r *reading) withFilesIn(s startup, dir string, dirIsFixed bool) (startup, error) {
 	s = r.readingFilesIn(s, dir)
 	if r.source == nil {
 		return s, nil
 	}
-	how := &zkscripts.Sourcing{Bin: r.installation.Bin, Command: r.command, Config: r.hasConfigFlag(), Guarded: r.guarded, Stderr: r.stderr}
-	variables, err := r.source(how, dir, imposed)
+	sourcing := &zkscripts.Sourcing{Bin: r.installation.Bin, Command: r.command, Config: r.hasConfigFlag(), Guarded: r.guarded, Stderr: r.stderr}
+	variables, err := r.source(sourcing, dir, dirIsFixed)
 	if errors.Is(err, zkscripts.ErrNotRun) {
 		return s, nil
 	}
@@ -105,16 +108,16 @@ func (r *reading) withFilesIn(s startup, dir string, imposed bool) (startup, err
 	return s, err
 }
 
-// isUnusable reports whether an error is about the shell files, and not about who has asked.
-func isUnusable(err error) bool { return !errors.Is(err, zkscripts.ErrOtherUser) }
+// isShellFileError reports whether an error is about the shell files, and not about their owner.
+func isShellFileError(err error) bool { return !errors.Is(err, zkscripts.ErrOtherUser) }
 
-// startup returns the start for an invocation. With an error, it still has the most likely zoo.cfg.
-func (i *invocation) startup(ctx context.Context) (startup, error) {
-	read, readErr := (&reading{invocation: i}).find()
-	source := func(s *zkscripts.Sourcing, dir string, imposed bool) (map[string]string, error) {
-		return s.Run(ctx, dir, imposed)
+// startup returns the startup for an invocation. With an error, it still has the most likely zoo.cfg.
+func (inv *invocation) startup(ctx context.Context) (startup, error) {
+	read, readErr := (&reading{invocation: inv}).find()
+	source := func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error) {
+		return s.Run(ctx, dir, dirIsFixed)
 	}
-	sourced, err := (&reading{i, source}).find()
+	sourced, err := (&reading{inv, source}).find()
 	if readErr == nil {
 		_, readErr = read.requiredLogins()
 	}
@@ -163,7 +166,7 @@ func chooseReading(read, sourced startup, earlier string) (startup, error) {
 		"remove %s once the server has started, and restart it", list, filepath.Join(dir, server.ReadingFile)), nil
 }
 
-// differences names what differs in b from a, which can start. It shows no values, because they may be passwords.
+// differences names the settings in which b differs from a. a must be valid. It shows no values, because they may be passwords.
 func differences(a, b startup) (names []string) {
 	if !sameFile(a.zoocfg, b.zoocfg) {
 		names = append(names, "using "+b.zoocfg)
@@ -171,17 +174,17 @@ func differences(a, b startup) (names []string) {
 	if _, err := b.requiredLogins(); err != nil {
 		names = append(names, "an option that cannot be used")
 	}
-	pidFile, _ := a.launch.Variable(a.zoocfg, "ZOOPIDFILE") // a start reports what is wrong
+	pidFile, _ := a.launch.Variable(a.zoocfg, "ZOOPIDFILE") // the server reports the error when it starts
 	if other, _ := b.launch.Variable(b.zoocfg, "ZOOPIDFILE"); !samePath(pidFile, other) {
 		names = append(names, "ZOOPIDFILE")
 	}
-	ours, _ := a.settings()
-	theirs, _ := b.settings()
+	settingsA, _ := a.settings()
+	settingsB, _ := b.settings()
 	all := map[string]string{}
-	maps.Copy(all, ours)
-	maps.Copy(all, theirs)
+	maps.Copy(all, settingsA)
+	maps.Copy(all, settingsB)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if ours[key] != theirs[key] && !sameFile(ours[key], theirs[key]) {
+		if settingsA[key] != settingsB[key] && !sameFile(settingsA[key], settingsB[key]) {
 			names = append(names, key)
 		}
 	}

@@ -56,7 +56,7 @@ func linkIn(home, command string) *invocation {
 	return &invocation{installation: zkscripts.Installation{Bin: home + "/bin"}, command: command, stderr: io.Discard}
 }
 
-// describe returns what matters of a start.
+// describe returns a short summary of how a server would start with these flags.
 func describe(f Flags, err error) string {
 	var p *server.Plan
 	if err == nil {
@@ -125,17 +125,17 @@ func TestStartsOfAnInstallation(t *testing.T) {
 	}
 }
 
-// TestPlaceOfTheOutput: zookeeper.out stays where releases have put it, although zkEnv.sh has another default.
-func TestPlaceOfTheOutput(t *testing.T) {
+// TestLogDirectory: zookeeper.out stays where releases have put it, although zkEnv.sh has another default.
+func TestLogDirectory(t *testing.T) {
 	t.Setenv("ZOO_LOG_DIR", "")
 	for own, want := range map[string]string{"": "data", "ZOO_LOG_DIR=HOME/named": "named", "ZOO_LOG_DIR=$(echo HOME/computed)": "computed"} {
 		home := install(t, "0.5.0", map[string]string{"conf/java.env": own, "bin/zkEnv.sh": usualZkEnv + "ZOO_LOG_DIR=${ZOO_LOG_DIR:-HOME/logs}"})
-		i := linkIn(home, "start")
-		s, err := i.startup(t.Context())
+		inv := linkIn(home, "start")
+		s, err := inv.startup(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		script := &serverScript{env: &cluster.Environment{}, invocation: i, startup: s}
+		script := &serverScript{env: &cluster.Environment{}, invocation: inv, startup: s}
 		if got := script.logDirectory(home + "/data"); got != filepath.Join(home, want) {
 			t.Errorf("%q: got %s, want %s", own, got, want)
 		}
@@ -153,9 +153,9 @@ func TestConfigFlagNamesTheDirectory(t *testing.T) {
 		files["second/zoo.cfg"] = "clientPort=2182\ndataDir=HOME/other\n"
 		files["second/java.env"] = "JVMFLAGS=-Dzookeeper.enforceQuota=true"
 		home := install(t, "", files)
-		i := linkIn(home, "start")
-		i.dir = home + "/second"
-		s, err := i.startup(t.Context())
+		inv := linkIn(home, "start")
+		inv.dir = home + "/second"
+		s, err := inv.startup(t.Context())
 		if got := describe(s.flags(), err); got != "quota" || !sameFile(s.zoocfg, home+"/second/zoo.cfg") {
 			t.Errorf("%s: the link is %s with %s: %v", name, got, s.zoocfg, err)
 		}
@@ -177,12 +177,12 @@ func TestEarlierServerKeepsItsPidFile(t *testing.T) {
 func TestSecondServerByZooCfg(t *testing.T) {
 	home := install(t, "0.4.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/second.cfg": "clientPort=2182\ndataDir=HOME/other\n"})
 	t.Setenv("ZOOCFG", "second.cfg")
-	i := linkIn(home, "start")
-	if _, err := i.startup(t.Context()); err == nil || !strings.Contains(err.Error(), "zkServer.sh start second.cfg") {
+	inv := linkIn(home, "start")
+	if _, err := inv.startup(t.Context()); err == nil || !strings.Contains(err.Error(), "zkServer.sh start second.cfg") {
 		t.Errorf("while the first server is stopped: got %v, want a refusal", err)
 	}
-	i.file = "second.cfg"
-	if s, err := i.startup(t.Context()); describe(s.flags(), err) != "open in other" {
+	inv.file = "second.cfg"
+	if s, err := inv.startup(t.Context()); describe(s.flags(), err) != "open in other" {
 		t.Errorf("with the file on the command line: got %s, %v", s.zoocfg, err)
 	}
 	if err := os.WriteFile(home+"/data/lock", []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
@@ -203,9 +203,9 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 	t.Cleanup(func() { zkscripts.SystemDirectories = system })
 	elsewhere := t.TempDir()
 	for _, test := range []struct{ link, file string }{{home, "conf/zoo.cfg"}, {elsewhere, "conf/zoo.cfg"}, {elsewhere, ""}} {
-		i := linkIn(test.link, "status")
-		i.file = test.file
-		s, err := i.startup(t.Context())
+		inv := linkIn(test.link, "status")
+		inv.file = test.file
+		s, err := inv.startup(t.Context())
 		if got := describe(s.flags(), err); got != "quota" || exists(home+"/ran") {
 			t.Fatalf("%+v: the link is %s, and has run the file: %t; %v", test, got, exists(home+"/ran"), err)
 		}

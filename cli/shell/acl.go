@@ -17,7 +17,7 @@ func aclCommands() []*command {
 		{name: "getAcl", args: "PATH", short: "Print a znode's ACL: who may do what",
 			minArgs: 1, maxArgs: 1, paths: 1, flags: statFlag, run: runGetACL},
 		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a znode's ACL: who may do what",
-			minArgs: 2, maxArgs: 2, paths: 1, changes: true, run: runSetACL,
+			minArgs: 2, maxArgs: 2, paths: 1, mutates: true, run: runSetACL,
 			long: "PERMS are letters from cdrwa: create and delete children, read, write, administer.",
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -25,7 +25,7 @@ func aclCommands() []*command {
 				f.BoolP("recursive", "R", false, "also set it on everything below the znode")
 			}},
 		{name: "addauth", args: "SCHEME AUTH", short: "Log in: digest USER:PASSWORD, or sasl USER:PASSWORD",
-			minArgs: 1, maxArgs: 2, changes: true, run: runAddAuth},
+			minArgs: 1, maxArgs: 2, mutates: true, run: runAddAuth},
 		{name: "whoami", short: "Print the identities of this connection", run: runWhoAmI},
 	}
 }

@@ -27,22 +27,22 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 			return result{}, client.ErrBadVersion
 		}
 		want := append(bytes.Clone(data), text...)
-		o := outcomeRepeat
-		for lost := false; o == outcomeRepeat; {
+		status := outcomeRepeat
+		for connectionLost := false; status == outcomeRepeat; {
 			_, err = sh.client.Set(ctx, path, want, stat.Version)
-			lost = lost || errors.Is(err, client.ErrConnectionLoss)
+			connectionLost = connectionLost || errors.Is(err, client.ErrConnectionLoss)
 			switch {
 			case err == nil:
 				return result{}, nil
-			case lost:
-				o, err = sh.appended(ctx, path, want, stat)
+			case connectionLost:
+				status, err = sh.checkAppend(ctx, path, want, stat)
 				if errors.Is(err, client.ErrNotSent) { // the read was not sent, but the write was
 					err = client.ErrConnectionLoss
 				}
 			case errors.Is(err, client.ErrBadVersion):
-				o, err = outcomeNotDone, nil
+				status, err = outcomeNotDone, nil
 			}
-			if err != nil || o == outcomeDone {
+			if err != nil || status == outcomeDone {
 				return result{}, err
 			}
 		}
@@ -58,8 +58,8 @@ const (
 	outcomeNotDone                // the write has failed, or will
 )
 
-// appended compares a znode with its state before the write and with the data that was written.
-func (sh *shell) appended(ctx context.Context, path string, want []byte, before client.Stat) (outcome, error) {
+// checkAppend compares a znode with its state before the write and with the data that was written.
+func (sh *shell) checkAppend(ctx context.Context, path string, want []byte, before client.Stat) (outcome, error) {
 	data, stat, err := sh.read(ctx, path)
 	switch {
 	case errors.Is(err, client.ErrNoNode), err == nil && stat.Czxid != before.Czxid:

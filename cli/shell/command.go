@@ -25,7 +25,7 @@ type command struct {
 	paths            int  // how many arguments, from the first, are paths
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
-	changes          bool // writes, so it must not be repeated if its outcome is unknown
+	mutates          bool // writes, so it must not be repeated if its outcome is unknown
 	noTimeout        bool // --timeout does not limit the whole command
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
@@ -141,7 +141,7 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 			return in, c.withUsage(errors.New("a path is empty; is a variable not set?"))
 		}
 		in.args[i] = absolute(in.args[i])
-		if !slices.Contains([]string{"create", "cp", "mv"}, c.name) { // where it has a meaning
+		if !slices.Contains([]string{"create", "cp", "mv"}, c.name) { // for these commands, a trailing slash is significant
 			in.args[i] = "/" + strings.Trim(in.args[i], "/")
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// completionTime bounds how long a key press waits for the server.
-const completionTime = 500 * time.Millisecond
+// completionTimeout bounds how long a key press waits for the server.
+const completionTimeout = 500 * time.Millisecond
 
 // completionsMax is how many names completion reads at most.
 const completionsMax = 500
@@ -60,10 +60,10 @@ func (sh *shell) completePath(ctx context.Context, word string) []string {
 	}
 	slash := strings.LastIndexByte(word, '/') + 1
 	dir, prefix := word[:slash], word[slash:]
-	above := absolute(strings.TrimSuffix(dir, "/"))
-	ctx, cancel := context.WithTimeout(ctx, completionTime)
+	parentPath := absolute(strings.TrimSuffix(dir, "/"))
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	page, err := sh.client.ListPage(ctx, above, client.PageOptions{Prefix: prefix, Limit: completionsMax})
+	page, err := sh.client.ListPage(ctx, parentPath, client.PageOptions{Prefix: prefix, Limit: completionsMax})
 	if err != nil {
 		return nil
 	}

@@ -21,14 +21,14 @@ const (
 
 func copyCommand() *command {
 	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
-		minArgs: 2, maxArgs: 2, paths: 2, changes: true, noTimeout: true, topLevel: true, run: runCopy,
+		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runCopy,
 		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.",
 		flags: func(f *pflag.FlagSet) { f.BoolP("recursive", "r", false, "also copy everything below it") }}
 }
 
 func moveCommand() *command {
 	return &command{name: "mv", args: "FROM TO", short: "Move a znode and everything below it in one transaction",
-		minArgs: 2, maxArgs: 2, paths: 2, changes: true, noTimeout: true, topLevel: true, run: runMove,
+		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runMove,
 		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved."}
 }
 
@@ -44,7 +44,7 @@ func (c *copiedNode) size(to string) int {
 	return max(len(c.data), int(c.stat.DataLength)) + 2*len(c.path) + len(to) + 100*len(c.acl) + 100
 }
 
-// list returns the node at path and, if recursive, everything below it, without data and access lists.
+// list returns the node at path and, if recursive, everything below it, without data and ACLs.
 func (sh *shell) list(ctx context.Context, path string, recursive bool) (all []copiedNode, err error) {
 	err = sh.walk(ctx, path, func(n *node) error {
 		if n.denied {
@@ -59,7 +59,7 @@ func (sh *shell) list(ctx context.Context, path string, recursive bool) (all []c
 	return all, err
 }
 
-// load reads the data and access lists.
+// load reads the data and ACLs.
 func (sh *shell) load(ctx context.Context, all []copiedNode) error {
 	return parallel.UntilError(len(all), parallelMax, func(i int) error {
 		c := &all[i]
@@ -73,8 +73,8 @@ func (sh *shell) load(ctx context.Context, all []copiedNode) error {
 	})
 }
 
-// target returns the new path of the node at path.
-func target(path, from, to string) string { return to + strings.TrimPrefix(path, from) }
+// movedPath returns the new path of the node at path.
+func movedPath(path, from, to string) string { return to + strings.TrimPrefix(path, from) }
 
 func checkPaths(from, to string) error {
 	switch {
@@ -104,7 +104,7 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 		if c.stat.EphemeralOwner != 0 && i > 0 {
 			continue
 		}
-		path := target(c.path, from, to)
+		path := movedPath(c.path, from, to)
 		if size += c.size(path); ops.Len() > 0 && (size > copyBytesMax || ops.Len() == copyNodesMax) {
 			if err := sh.commit(ctx, ops); err != nil {
 				return result{}, fmt.Errorf("%s copied, then: %w", console.Plural(done, "node"), err)
@@ -141,7 +141,7 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 		if all[i].stat.EphemeralOwner != 0 {
 			return result{}, fmt.Errorf("%s is ephemeral: it belongs to its session and cannot be moved", all[i].path)
 		}
-		size += all[i].size(target(all[i].path, from, to))
+		size += all[i].size(movedPath(all[i].path, from, to))
 	}
 	if size > copyBytesMax {
 		return result{}, fmt.Errorf("%s with about %d KiB do %s", console.Plural(len(all), "node"), size>>10, advice)
@@ -151,7 +151,7 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	ops := &client.Ops{}
 	for i := range all {
-		ops.Create(target(all[i].path, from, to), all[i].data, client.CreateOptions{ACL: all[i].acl})
+		ops.Create(movedPath(all[i].path, from, to), all[i].data, client.CreateOptions{ACL: all[i].acl})
 	}
 	for i := len(all) - 1; i >= 0; i-- {
 		ops.Delete(all[i].path, all[i].stat.Version)

@@ -13,7 +13,7 @@ import (
 
 func deleteAllCommand() *command {
 	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
-		minArgs: 1, maxArgs: 1, paths: 1, changes: true, noTimeout: true, topLevel: true, run: runDeleteAll,
+		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
 		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes.",
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
@@ -41,7 +41,7 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, err
 	}
 	text := ""
-	if sh.mode != script && !sh.link.is { // ZooKeeper's shell prints nothing
+	if sh.mode != script && !sh.link.active { // ZooKeeper's shell prints nothing
 		text = fmt.Sprintf("Deleted %s, one after another\n", console.Plural(done.Nodes, "node"))
 		if done.Atomic {
 			text = fmt.Sprintf("Deleted %s in one transaction\n", console.Plural(done.Nodes, "node"))

@@ -21,7 +21,7 @@ import (
 
 func editCommand() *command {
 	return &command{name: "edit", args: "PATH", short: "Edit a znode's data in $VISUAL or $EDITOR",
-		minArgs: 1, maxArgs: 1, paths: 1, changes: true, noTimeout: true, topLevel: true, run: runEdit,
+		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runEdit,
 		long: `If another client changes the znode in the meantime, its data stays. You see the difference,
 and your text is kept in a file.`}
 }
@@ -53,7 +53,7 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	if !bytes.HasSuffix(before, []byte("\n")) { // the newline is the editor's
+	if !bytes.HasSuffix(before, []byte("\n")) { // the editor has added the newline
 		after = bytes.TrimSuffix(after, []byte("\n"))
 	}
 	if bytes.Equal(before, after) {
@@ -61,10 +61,10 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	writing, cancel := sh.withTimeout(ctx)
 	defer cancel()
-	now, err := sh.client.Set(writing, path, after, stat.Version)
+	newStat, err := sh.client.Set(writing, path, after, stat.Version)
 	if err == nil {
-		value := map[string]any{"path": path, "version": now.Version}
-		return result{fmt.Sprintf("Version %d is stored\n", now.Version), value}, nil
+		value := map[string]any{"path": path, "version": newStat.Version}
+		return result{fmt.Sprintf("Version %d is stored\n", newStat.Version), value}, nil
 	}
 	keep = true
 	if errors.Is(err, client.ErrBadVersion) {
@@ -103,5 +103,5 @@ func (sh *shell) conflict(ctx context.Context, path string, ours []byte) error {
 	return fmt.Errorf("another client changed the node in the meantime:\n%s", strings.TrimRight(unified, "\n"))
 }
 
-// endLine keeps a diff from remarking on a missing newline, which the data of most znodes lacks.
+// endLine appends a newline. The data of most znodes has none, and the diff would point that out.
 func endLine(text []byte) []byte { return slices.Concat(text, []byte("\n")) }

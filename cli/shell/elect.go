@@ -38,16 +38,16 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{}, errors.Join(problems...)
 }
 
-// electPoll is how often elect looks for the new leader.
-const electPoll = 20 * time.Millisecond
+// electPollInterval is how often elect looks for the new leader.
+const electPollInterval = 20 * time.Millisecond
 
 // elect calls an election through a server, or hands the leadership to the server with the number to. It returns who leads.
-func elect(ctx context.Context, at *cluster.ServerSelf, to uint32) (string, error) {
+func elect(ctx context.Context, server *cluster.ServerSelf, to uint32) (string, error) {
 	if to == 0 {
-		return requestElection(ctx, at, "elect")
+		return requestElection(ctx, server, "elect")
 	}
 	var voters []string
-	for _, m := range at.Ensemble() {
+	for _, m := range server.Ensemble() {
 		if !m.Observer {
 			voters = append(voters, strconv.Itoa(int(m.Number)))
 		}
@@ -55,11 +55,11 @@ func elect(ctx context.Context, at *cluster.ServerSelf, to uint32) (string, erro
 	if len(voters) > 0 && !slices.Contains(voters, strconv.Itoa(int(to))) {
 		return "", fmt.Errorf("server %d is not a voter; the voters are %s", to, strings.Join(voters, ", "))
 	}
-	at, err := awaitLeader(ctx, at, 0)
-	if err != nil || leaderOf(at) == to {
-		return describeLeader(at), err
+	server, err := awaitLeader(ctx, server, 0)
+	if err != nil || leaderOf(server) == to {
+		return describeLeader(server), err
 	}
-	text, err := requestElection(ctx, at, fmt.Sprintf("handover %d", to))
+	text, err := requestElection(ctx, server, fmt.Sprintf("handover %d", to))
 	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", to)) {
 		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, to)
 	}
@@ -67,29 +67,29 @@ func elect(ctx context.Context, at *cluster.ServerSelf, to uint32) (string, erro
 }
 
 // requestElection sends an operator's command that makes the leader step down, and waits for the next one.
-func requestElection(ctx context.Context, at *cluster.ServerSelf, command string) (string, error) {
-	answer, err := client.Operate(ctx, at.Address, command)
+func requestElection(ctx context.Context, server *cluster.ServerSelf, command string) (string, error) {
+	answer, err := client.Operate(ctx, server.Address, command)
 	if err != nil {
 		return "", err
 	}
 	if refusal, refused := strings.CutPrefix(strings.TrimSpace(answer), "refused: "); refused || answer == "" {
 		return "", errors.New(refusal)
 	}
-	at, err = awaitLeader(ctx, at, at.Epoch)
-	return describeLeader(at), err
+	server, err = awaitLeader(ctx, server, server.Epoch)
+	return describeLeader(server), err
 }
 
 // awaitLeader waits until a server serves clients in an epoch after this one.
-func awaitLeader(ctx context.Context, at *cluster.ServerSelf, epoch uint32) (*cluster.ServerSelf, error) {
+func awaitLeader(ctx context.Context, server *cluster.ServerSelf, epoch uint32) (*cluster.ServerSelf, error) {
 	for {
-		now, err := cluster.AskSelf(ctx, at.Address)
-		if err == nil && now.Serving && now.Epoch > epoch {
-			return now, nil
+		current, err := cluster.AskSelf(ctx, server.Address)
+		if err == nil && current.Serving && current.Epoch > epoch {
+			return current, nil
 		}
 		select {
 		case <-ctx.Done():
-			return at, errors.New("no server leads yet; see 'zabkeeper status'")
-		case <-time.After(electPoll):
+			return server, errors.New("no server leads yet; see 'zabkeeper status'")
+		case <-time.After(electPollInterval):
 		}
 	}
 }

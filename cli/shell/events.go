@@ -14,12 +14,12 @@ func watchCommands() []*command {
 	return []*command{
 		watchCommand(),
 		{name: "addWatch", args: "PATH", short: "Print changes from now on, while you run other commands",
-			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runAddWatch,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runAddWatch,
 			flags: func(f *pflag.FlagSet) {
 				f.StringP("mode", "m", "PERSISTENT_RECURSIVE", "PERSISTENT for only the znode, or PERSISTENT_RECURSIVE")
 			}},
 		{name: "removewatches", args: "PATH", short: "Remove the watches on a znode",
-			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runRemoveWatches,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runRemoveWatches,
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("children", "c", false, "only watches on its children")
 				f.BoolP("data", "d", false, "only watches on its data")

@@ -50,7 +50,7 @@ var zooKeeperMessages = map[error]string{
 
 // errorLine returns what the shell prints when a command fails.
 func (sh *shell) errorLine(label string, err error) string {
-	if explained, ok := errors.AsType[*explainedError](err); ok && sh.link.is && explained.path != "" {
+	if explained, ok := errors.AsType[*explainedError](err); ok && sh.link.active && explained.path != "" {
 		for cause, message := range zooKeeperMessages {
 			if errors.Is(err, cause) {
 				return message + explained.path
@@ -64,13 +64,13 @@ func describe(c *command, in *input, err error, timeout time.Duration) string {
 	switch {
 	case errors.Is(err, client.ErrNotSent):
 		return client.ErrNotSent.Error()
-	case errors.Is(err, context.DeadlineExceeded) && c.changes:
+	case errors.Is(err, context.DeadlineExceeded) && c.mutates:
 		return fmt.Sprintf("no answer within %v; the outcome is unknown", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("no answer within %v", timeout)
 	}
 	var op *client.OpError
-	if !errors.As(err, &op) || err.Error() != op.Error() { // the command has worded it
+	if !errors.As(err, &op) || err.Error() != op.Error() { // the command has written its own message
 		return client.Describe(err)
 	}
 	if c.paths > 0 && strings.HasPrefix(op.Path, "/") && op.Path != in.args[0] {
@@ -103,29 +103,29 @@ func (sh *shell) hint(ctx context.Context, c *command, in *input, err error) str
 	return ""
 }
 
-// similarMin is the shortest name for which another one is similar.
+// similarMin is the shortest name for which similarPath makes a suggestion.
 const similarMin = 3
 
 // similarPath suggests a sibling of a missing node with a similar name.
 func (sh *shell) similarPath(ctx context.Context, path string) string {
-	above := parent(path)
-	name := strings.TrimPrefix(path[len(above):], "/")
+	parentPath := parent(path)
+	name := strings.TrimPrefix(path[len(parentPath):], "/")
 	if len(name) < similarMin || sh.client == nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, completionTime)
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	page, err := sh.client.ListPage(ctx, above, client.PageOptions{Limit: completionsMax})
+	page, err := sh.client.ListPage(ctx, parentPath, client.PageOptions{Limit: completionsMax})
 	if err != nil {
 		return ""
 	}
 	siblings := make([]string, len(page.Children))
 	for i, c := range page.Children {
-		siblings[i] = below(above, c.Name)
+		siblings[i] = childPath(parentPath, c.Name)
 	}
 	return console.DidYouMean(path, siblings)
 }
 
 func parent(path string) string { return path[:max(1, strings.LastIndexByte(path, '/'))] }
 
-func below(path, name string) string { return strings.TrimSuffix(path, "/") + "/" + name }
+func childPath(path, name string) string { return strings.TrimSuffix(path, "/") + "/" + name }

@@ -30,15 +30,15 @@ copy a tree from one cluster to another:
   zabkeeper export old:2181/app | zabkeeper import new:2181/app`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			k, err := cluster.Dial(c.Context(), env, args)
+			zk, err := cluster.Dial(c.Context(), env, args)
 			if err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
-			defer cluster.Close(k)
+			defer cluster.Close(zk)
 			nodes, denied := 0, 0
 			enc := json.NewEncoder(newScreen(env.Stdout))
 			enc.SetEscapeHTML(false)
-			err = subtree.Export(c.Context(), k, "/", func(n *subtree.Node) error {
+			err = subtree.Export(c.Context(), zk, "/", func(n *subtree.Node) error {
 				nodes++
 				return enc.Encode(n)
 			}, func(path string) {

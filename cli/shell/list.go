@@ -37,20 +37,20 @@ func (in *input) paged() bool {
 }
 
 func runList(ctx context.Context, sh *shell, in *input) (result, error) {
-	if sh.link.is && in.bool("recursive") && in.bool("watch") {
+	if sh.link.active && in.bool("recursive") && in.bool("watch") {
 		return watchSubtree(ctx, sh, in)
 	}
-	ways := 0
+	modes := 0
 	for _, set := range []bool{in.bool("recursive"), in.bool("watch"), in.bool("linearizable") || in.paged()} {
 		if set {
-			ways++
+			modes++
 		}
 	}
-	if ways > 1 {
+	if modes > 1 {
 		return result{}, &usageError{"-R and -w can only be combined with -s"}
 	}
 	if in.bool("values") {
-		if ways > 0 && !in.bool("recursive") {
+		if modes > 0 && !in.bool("recursive") {
 			return result{}, &usageError{"--values can only be combined with -R"}
 		}
 		return listValues(ctx, sh, in)
@@ -96,30 +96,30 @@ type nodeWithValue struct {
 
 // listValues prints the children of a node, or everything below it, with their data.
 func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
-	top := in.args[0]
+	root := in.args[0]
 	paths := []string{}
 	var err error
 	if in.bool("recursive") {
-		err = sh.walk(ctx, top, func(n *node) error {
+		err = sh.walk(ctx, root, func(n *node) error {
 			paths = append(paths, n.path)
 			return nil
 		})
 	} else {
 		var names []string
 		err = sh.retry(ctx, func(ctx context.Context) (err error) {
-			names, _, err = sh.client.ListAll(ctx, top)
+			names, _, err = sh.client.ListAll(ctx, root)
 			return err
 		})
 		for _, name := range names {
-			paths = append(paths, below(top, name))
+			paths = append(paths, childPath(root, name))
 		}
 	}
 	var text strings.Builder
 	values := []nodeWithValue{}
-	for some := range slices.Chunk(paths, parallelMax) {
-		data, errs := make([][]byte, len(some)), make([]error, len(some))
-		parallel.For(len(some), parallelMax, func(i int) { data[i], _, errs[i] = sh.read(ctx, some[i]) })
-		for i, path := range some {
+	for batch := range slices.Chunk(paths, parallelMax) {
+		data, errs := make([][]byte, len(batch)), make([]error, len(batch))
+		parallel.For(len(batch), parallelMax, func(i int) { data[i], _, errs[i] = sh.read(ctx, batch[i]) })
+		for i, path := range batch {
 			switch {
 			case errors.Is(errs[i], client.ErrNoNode): // it was deleted in the meantime
 				continue
@@ -128,7 +128,7 @@ func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
 			case errs[i] != nil:
 				return result{}, errs[i]
 			}
-			text.WriteString(path + afterPath(data[i]) + "\n")
+			text.WriteString(path + dataSuffix(data[i]) + "\n")
 			values = append(values, nodeWithValue{path, dataValue(data[i])})
 		}
 	}
@@ -171,8 +171,8 @@ func listText(names []string) string { return "[" + strings.Join(names, ", ") + 
 func listPages(ctx context.Context, sh *shell, in *input) (result, error) {
 	o := client.PageOptions{Prefix: in.string("prefix"), After: in.string("after"),
 		Limit: in.int("limit"), Stats: in.bool("long")}
-	one, size := o.Limit > 0, in.int("page")
-	if o.Limit < 0 || size < 0 || one && size > 0 {
+	singlePage, size := o.Limit > 0, in.int("page")
+	if o.Limit < 0 || size < 0 || singlePage && size > 0 {
 		return result{}, &usageError{"give either --limit or --page, above 0"}
 	}
 	o.Limit = max(o.Limit, size)
@@ -202,7 +202,7 @@ func listPages(ctx context.Context, sh *shell, in *input) (result, error) {
 		if _, err = io.WriteString(sh.out, text.String()); err != nil {
 			return result{}, err
 		}
-		if page.More && !one {
+		if page.More && !singlePage {
 			continue
 		}
 		if page.More && sh.format == console.Text {

@@ -22,7 +22,7 @@ func membershipCommands() []*command {
 			f.BoolP("connect-string", "c", false, "print only its version and the addresses for clients")
 		}},
 		{name: "reconfig", short: "Change the ensemble's members",
-			changes: true, run: runReconfig, singleDash: []string{"file", "members", "add", "remove"},
+			mutates: true, run: runReconfig, singleDash: []string{"file", "members", "add", "remove"},
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
 				f.StringP("version", "v", "", "only if the configuration has this version, in `HEX`")
@@ -32,7 +32,7 @@ func membershipCommands() []*command {
 				f.String("remove", "", "`NUMBERS` of the members to remove")
 			}},
 		{name: "elect-leader", short: "Make the leader step down and hold a new election",
-			offline: true, changes: true, run: runElect, flags: func(f *pflag.FlagSet) {
+			offline: true, mutates: true, run: runElect, flags: func(f *pflag.FlagSet) {
 				f.Int("to", 0, "`NUMBER` of the server that takes over, without an election")
 			},
 			long: "Scripts can also call it start."},
@@ -118,8 +118,8 @@ func runReconfig(ctx context.Context, sh *shell, in *input) (result, error) {
 	if all, changes := len(r.Members) > 0, len(r.Joining)+len(r.Leaving) > 0; all == changes {
 		return result{}, &usageError{"give all members (-file, -members), or only the changes (-add, -remove)"}
 	}
-	now, st, err := sh.client.Reconfig(ctx, r)
-	return withStat(in, "Committed new configuration:\n"+now+"\n", map[string]any{"config": now}, st), err
+	config, stat, err := sh.client.Reconfig(ctx, r)
+	return withStat(in, "Committed new configuration:\n"+config+"\n", map[string]any{"config": config}, stat), err
 }
 
 func runExtensions(ctx context.Context, sh *shell, _ *input) (result, error) {

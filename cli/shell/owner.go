@@ -7,10 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// ownerTime is how long stat waits for each server that could know the owner.
-const ownerTime = 500 * time.Millisecond
+// ownerTimeout is how long stat waits for each server that could know the owner.
+const ownerTimeout = 500 * time.Millisecond
 
-// ownerOf returns the client of a session, or nil if it is not known or the user is no operator. Scripts of the shell get
+// ownerOf returns the client of a session, or nil if it is not known or the user is not an operator. Scripts of the shell get
 // none, because programs compare their output with ZooKeeper's.
 func (sh *shell) ownerOf(ctx context.Context, session int64) *top.Owner {
 	if session == 0 || sh.mode == script {
@@ -19,9 +19,9 @@ func (sh *shell) ownerOf(ctx context.Context, session int64) *top.Owner {
 	if extensions, err := sh.client.Extensions(ctx); err != nil || extensions == 0 { // ZooKeeper would log an error
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 4*ownerTime)
+	ctx, cancel := context.WithTimeout(ctx, 4*ownerTimeout)
 	defer cancel()
-	a, err := sh.cluster.Top(ctx, top.Request{Op: top.OpOwner, Target: hex(session), Quiet: true, TimeoutMs: ownerTime.Milliseconds()})
+	a, err := sh.cluster.Top(ctx, top.Request{Op: top.OpOwner, Target: hex(session), Quiet: true, TimeoutMs: ownerTimeout.Milliseconds()})
 	if err != nil {
 		return nil // 'zabkeeper top owner' says why
 	}

@@ -39,8 +39,7 @@ func Command(name string) string {
 	return otherToolsNames[name]
 }
 
-// Recursive returns the command that deletes a node and everything below it if a command line names the one that
-// does not, with the flag that other programs have; otherwise "".
+// Recursive returns "deleteall" if a command line has delete, or a synonym, with a flag such as -r. Otherwise it returns "".
 func Recursive(args []string) string {
 	flag := slices.ContainsFunc(args, func(a string) bool { return slices.Contains([]string{"-r", "-R", "-rf", "-fr", "--recursive"}, a) })
 	if flag && slices.ContainsFunc(args, func(a string) bool { return Command(a) == "delete" }) {
@@ -170,7 +169,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: strings.TrimSpace(c.name + " " + c.args), Short: c.short, Long: strings.TrimSpace(c.short + ".\n\n" + c.long),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := c.withoutServer(args); err != nil {
+			if err := c.checkNoServerArgument(args); err != nil {
 				return err
 			}
 			in, err := c.newInput(args, cmd.Flags())
@@ -199,9 +198,9 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 	return cmd
 }
 
-// withoutServer returns an error if there are too many arguments because one of them is a server, which is what other
-// commands expect. An argument that has its place is never one: a node may have the name host:port.
-func (c *command) withoutServer(args []string) error {
+// checkNoServerArgument returns an error if there are too many arguments because one of them is a server, which is what other
+// commands expect. An argument within the expected number is never taken for a server, because a node may have the name host:port.
+func (c *command) checkNoServerArgument(args []string) error {
 	if c.maxArgs < 0 || len(args) <= c.maxArgs {
 		return nil
 	}
@@ -217,7 +216,7 @@ func (sh *shell) pathsFor(ctx context.Context, word string) []string {
 	if sh.cluster, err = sh.flags.Find(""); err != nil {
 		return nil
 	}
-	sh.timeout = 2 * completionTime
+	sh.timeout = 2 * completionTimeout
 	defer sh.disconnect()
 	if err := sh.interruptible(ctx, sh.timeout, sh.connect); err != nil {
 		return nil

@@ -23,10 +23,10 @@ const (
 	quotaUsage  = "/zookeeper_stats"
 )
 
-// limit is a flag of setquota, with its key in the limits node.
-type limit struct{ flag, letter, key, usage string }
+// quotaLimit is a flag of setquota, with its key in the limits node.
+type quotaLimit struct{ flag, letter, key, usage string }
 
-var limits = []limit{
+var limitFlags = []quotaLimit{
 	{"count", "n", "count", "warn above this many znodes"},
 	{"bytes", "b", "bytes", "warn above this many bytes of data"},
 	{"count-hard", "N", "countHardLimit", "refuse more znodes than this, if the servers enforce quotas"},
@@ -36,9 +36,9 @@ var limits = []limit{
 func quotaCommands() []*command {
 	return []*command{
 		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
-			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runSetQuota,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runSetQuota,
 			flags: func(f *pflag.FlagSet) {
-				for _, l := range limits {
+				for _, l := range limitFlags {
 					f.IntP(l.flag, l.letter, -1, l.usage)
 					f.Lookup(l.flag).DefValue = "none"
 				}
@@ -46,9 +46,9 @@ func quotaCommands() []*command {
 		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
 			minArgs: 1, maxArgs: 1, paths: 1, run: runListQuota},
 		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
-			minArgs: 1, maxArgs: 1, paths: 1, changes: true, run: runDeleteQuota,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runDeleteQuota,
 			flags: func(f *pflag.FlagSet) {
-				for _, l := range limits {
+				for _, l := range limitFlags {
 					f.BoolP(l.flag, l.letter, false, "only the limit of setquota -"+l.letter)
 				}
 			}},
@@ -80,7 +80,7 @@ func (sh *shell) limitsOf(ctx context.Context, dir string) (map[string]string, e
 // limitsText writes limits in ZooKeeper's format.
 func limitsText(values map[string]string) string {
 	text := ""
-	for i, l := range limits {
+	for i, l := range limitFlags {
 		text += []string{"", ",", "=;", ";"}[i] + l.key + "=" + cmp.Or(values[l.key], "-1")
 	}
 	return text
@@ -91,14 +91,14 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	if !slices.ContainsFunc(limits, func(l limit) bool { return in.int(l.flag) >= 0 }) {
+	if !slices.ContainsFunc(limitFlags, func(l quotaLimit) bool { return in.int(l.flag) >= 0 }) {
 		return result{}, &usageError{"give a limit: -n, -b, -N or -B"}
 	}
 	values, err := sh.limitsOf(ctx, dir) // other limits stay
 	if err != nil && !errors.Is(err, client.ErrNoNode) {
 		return result{}, err
 	}
-	for _, l := range limits {
+	for _, l := range limitFlags {
 		if n := in.int(l.flag); n >= 0 {
 			values[l.key] = strconv.Itoa(n)
 		}
@@ -107,7 +107,7 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if _, err := sh.client.Children(ctx, in.args[0]); err != nil {
 		return result{}, err
 	}
-	if err := sh.ensure(ctx, dir+quotaUsage); err != nil {
+	if err := sh.ensurePath(ctx, dir+quotaUsage); err != nil {
 		return result{}, err
 	}
 	_, err = sh.client.Create(ctx, dir+quotaLimits, []byte(text), client.CreateOptions{})
@@ -153,12 +153,12 @@ func runDeleteQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	if slices.ContainsFunc(limits, func(l limit) bool { return in.bool(l.flag) }) {
+	if slices.ContainsFunc(limitFlags, func(l quotaLimit) bool { return in.bool(l.flag) }) {
 		values, err := sh.limitsOf(ctx, dir)
 		if err != nil {
 			return result{}, noQuota(err)
 		}
-		for _, l := range limits {
+		for _, l := range limitFlags {
 			if in.bool(l.flag) {
 				delete(values, l.key)
 			}

@@ -60,7 +60,7 @@ func readFlags(f *pflag.FlagSet) {
 	linearizableFlag(f)
 }
 
-// checkRead returns an error if a linearizable read is to leave a watch.
+// checkRead returns an error if the flags ask for both a linearizable read and a watch.
 func checkRead(in *input) error {
 	if in.bool("watch") && in.bool("linearizable") {
 		return &usageError{"-w cannot be combined with --linearizable"}

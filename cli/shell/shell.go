@@ -43,7 +43,7 @@ type shell struct {
 	readOnly       bool
 	strict         bool
 	format         console.Format
-	link           link
+	link           link // what applies only under the name zkCli.sh
 	mode           mode
 	bare           bool // JSON and YAML have the result alone, without the command's name and success
 
@@ -54,7 +54,7 @@ type shell struct {
 	printWatches  bool
 	history       history
 	eventPrinters sync.WaitGroup
-	failed        bool
+	failed        bool // a command has failed
 	quit          bool
 }
 
@@ -202,7 +202,7 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 		sh.history.Add(line)
 	}
 	name, rest := cutWord(line)
-	if sh.link.is && name != "quit" && name != "exit" {
+	if sh.link.active && name != "quit" && name != "exit" {
 		sh.failed = false // ZooKeeper's shell ends with the status of its last command
 	}
 	c := commandNamed(name)
@@ -223,7 +223,7 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 // do parses the words after a command, and runs it like execute.
 func (sh *shell) do(ctx context.Context, c *command, words []string) error {
 	parse := (*command).parse
-	if sh.link.is {
+	if sh.link.active {
 		parse = sh.parseAsZooKeeper
 	}
 	in, err := parse(c, words)
@@ -245,7 +245,7 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	if err != nil {
 		return sh.fail(label, err)
 	}
-	if c.changes && sh.mode != interactive { // a prompt names the server
+	if c.mutates && sh.mode != interactive { // a prompt names the server
 		sh.flags.NameGuess(sh.Stderr)
 	}
 	limit := sh.timeout
@@ -256,7 +256,7 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	err = sh.interruptible(ctx, limit, func(ctx context.Context) error {
 		for {
 			res, err = c.run(ctx, sh, in)
-			if c.changes || !errors.Is(err, client.ErrConnectionLoss) {
+			if c.mutates || !errors.Is(err, client.ErrConnectionLoss) {
 				return err
 			} // reads can be repeated
 		}

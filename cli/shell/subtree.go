@@ -25,7 +25,7 @@ func treeCommand() *command {
 
 func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
-	var left []string // the lines to the left of a node, by depth
+	var prefixes []string // the lines to the left of a node, by depth
 	err := sh.walk(ctx, in.args[0], func(n *node) error {
 		name, branch, trunk := path.Base(n.path), "├── ", "│   "
 		if n.last {
@@ -40,8 +40,8 @@ func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 		if sh.format != console.Text {
 			return found.add("", map[string]any{"path": n.path, "stat": statValueOf(n.stat)})
 		}
-		left = append(left[:n.depth], trunk)
-		line := strings.Join(left[:n.depth], "") + branch + name
+		prefixes = append(prefixes[:n.depth], trunk)
+		line := strings.Join(prefixes[:n.depth], "") + branch + name
 		if n.stat.EphemeralOwner != 0 {
 			line += " (ephemeral)"
 		}
@@ -60,16 +60,16 @@ func findCommand() *command {
 }
 
 func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
-	pattern, limited := in.arg(1)
+	pattern, hasPattern := in.arg(1)
 	if _, err := path.Match(pattern, ""); err != nil {
 		return result{}, &usageError{fmt.Sprintf("pattern %q: a ] is missing", pattern)}
 	}
 	found, text := sh.newLines(), in.string("data")
 	var paths []string // whose data must be read
 	err := sh.walk(ctx, in.args[0], func(n *node) error {
-		fits, _ := path.Match(pattern, path.Base(n.path))
+		matches, _ := path.Match(pattern, path.Base(n.path))
 		switch {
-		case !fits && limited:
+		case !matches && hasPattern:
 			return nil
 		case text == "":
 			return found.add(n.path, n.path)
@@ -88,21 +88,21 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 }
 
 // addWithData adds those of the paths whose data contains text.
-func (sh *shell) addWithData(ctx context.Context, found *lines, paths []string, text string) error {
-	fit := make([]bool, len(paths))
+func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []string, text string) error {
+	matches := make([]bool, len(paths))
 	err := parallel.UntilError(len(paths), parallelMax, func(i int) error {
 		err := sh.retry(ctx, func(ctx context.Context) error {
 			data, _, err := sh.client.Get(ctx, paths[i])
-			fit[i] = bytes.Contains(data, []byte(text))
+			matches[i] = bytes.Contains(data, []byte(text))
 			return err
 		})
-		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) { // walk has reported the first
+		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) { // walk has already reported missing permissions
 			return nil
 		}
 		return err
 	})
 	for i, path := range paths {
-		if fit[i] && err == nil {
+		if matches[i] && err == nil {
 			err = found.add(path, path)
 		}
 	}
@@ -114,37 +114,37 @@ func sizeCommand() *command {
 		maxArgs: 1, paths: 1, topLevel: true, noTimeout: true, run: runSize}
 }
 
-// share is the size of a child with everything below it.
-type share struct {
+// subtreeSize is the size of a child with everything below it.
+type subtreeSize struct {
 	Path  string `json:"path"`
 	Bytes int64  `json:"bytes"`
 	Nodes int    `json:"nodes"`
 }
 
 func runSize(ctx context.Context, sh *shell, in *input) (result, error) {
-	total := share{Path: in.args[0]}
-	shares := []share{}
+	total := subtreeSize{Path: in.args[0]}
+	sizes := []subtreeSize{}
 	err := sh.walk(ctx, in.args[0], func(n *node) error {
 		if n.depth == 1 {
-			shares = append(shares, share{Path: n.path})
+			sizes = append(sizes, subtreeSize{Path: n.path})
 		}
 		if n.depth > 0 {
-			shares[len(shares)-1].add(n)
+			sizes[len(sizes)-1].add(n)
 		}
 		total.add(n)
 		return nil
 	})
-	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(b.Bytes, a.Bytes) })
-	shares = append(shares, total)
+	slices.SortStableFunc(sizes, func(a, b subtreeSize) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	sizes = append(sizes, total)
 	var text strings.Builder // there can be a million children
 	_, _ = fmt.Fprintf(&text, "%12s %10s\n", "BYTES", "NODES")
-	for _, s := range shares {
+	for _, s := range sizes {
 		_, _ = fmt.Fprintf(&text, "%12d %10d  %s\n", s.Bytes, s.Nodes, s.Path)
 	}
-	return result{text.String(), shares}, err
+	return result{text.String(), sizes}, err
 }
 
-func (s *share) add(n *node) {
+func (s *subtreeSize) add(n *node) {
 	s.Bytes += int64(n.stat.DataLength)
 	s.Nodes++
 }

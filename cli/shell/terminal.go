@@ -50,7 +50,7 @@ func (sh *shell) runTerminal(ctx context.Context, tty *os.File) error {
 			if err != nil {
 				return fmt.Errorf("terminal: %w", err)
 			}
-			defer term.Restore(fd, cooked) //nolint:errcheck // there is no remedy
+			defer term.Restore(fd, cooked) //nolint:errcheck // nothing can be done if this fails
 			return read()
 		},
 		resize: func(t *term.Terminal) {

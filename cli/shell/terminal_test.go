@@ -29,7 +29,7 @@ func newServer(t *testing.T) (*clienttest.Server, string) {
 	return s, addr
 }
 
-// newInteractive returns a shell with a prompt for (*shell).typed, and its screen.
+// newInteractive returns a shell with a prompt for (*shell).typeKeys, and its screen.
 func newInteractive(t *testing.T, addr string) (*shell, *bytes.Buffer) {
 	t.Helper()
 	screen := &bytes.Buffer{}
@@ -42,8 +42,8 @@ func newInteractive(t *testing.T, addr string) (*shell, *bytes.Buffer) {
 	return sh, screen
 }
 
-// typed types keys at the prompt and ends the shell.
-func (sh *shell) typed(t *testing.T, keys string) {
+// typeKeys types keys at the prompt and ends the shell.
+func (sh *shell) typeKeys(t *testing.T, keys string) {
 	t.Helper()
 	defer sh.disconnect()
 	p := &prompt{raw: func(read func() error) error { return read() }, resize: func(*term.Terminal) {}}
@@ -57,7 +57,7 @@ func (sh *shell) typed(t *testing.T, keys string) {
 func typeInto(t *testing.T, addr, keys string) string {
 	t.Helper()
 	sh, screen := newInteractive(t, addr)
-	sh.typed(t, keys)
+	sh.typeKeys(t, keys)
 	return screen.String()
 }
 
@@ -131,7 +131,7 @@ func TestMultiLineValue(t *testing.T) {
 	}
 }
 
-// TestCtrlCDiscardsTheWholeLine, including what is right of the cursor.
+// TestCtrlCDiscardsTheWholeLine: that includes the text to the right of the cursor.
 func TestCtrlCDiscardsTheWholeLine(t *testing.T) {
 	_, addr := newServer(t)
 	if screen := typeInto(t, addr, "delete /x\x1b[D\x1b[D\x03create /ok\r"); !strings.Contains(screen, "Created /ok\r\n") {
@@ -139,20 +139,20 @@ func TestCtrlCDiscardsTheWholeLine(t *testing.T) {
 	}
 }
 
-// TestHistoryIsKept for the next shell, without passwords, and Ctrl-R searches it.
+// TestHistoryIsKept: the next shell gets the history, without passwords, and Ctrl-R searches it.
 func TestHistoryIsKept(t *testing.T) {
 	s, addr := newServer(t)
 	file := filepath.Join(t.TempDir(), "state", "history")
 	first, _ := newInteractive(t, addr)
 	first.history.open(file)
-	first.typed(t, "create /older 1\rcreate /newer 1\raddauth digest anna:secret\r")
+	first.typeKeys(t, "create /older 1\rcreate /newer 1\raddauth digest anna:secret\r")
 	text, err := os.ReadFile(file)
 	if want := "create /older 1\ncreate /newer 1\n"; err != nil || string(text) != want {
 		t.Errorf("got %q, %v, want %q", text, err, want)
 	}
 	second, screen := newInteractive(t, addr)
 	second.history.open(file)
-	second.typed(t, "create\x12\x12/again\r") // the older one, with more at its end
+	second.typeKeys(t, "create\x12\x12/again\r") // the older one, with more at its end
 	data, _ := s.Data("/older")
 	if data != "1" || !strings.Contains(screen.String(), "create /older 1/again") {
 		t.Errorf("got screen %q", screen)

@@ -24,18 +24,18 @@ type node struct {
 	denied   bool // the client may not read the children
 }
 
-// lines is a long result with one line for each node.
-type lines struct {
+// lineResult is a long result with one line for each node.
+type lineResult struct {
 	sh     *shell
 	text   strings.Builder
 	values []any
 }
 
-func (sh *shell) newLines() *lines { return &lines{sh: sh, values: []any{}} }
+func (sh *shell) newLines() *lineResult { return &lineResult{sh: sh, values: []any{}} }
 
-// add prints a line as soon as it is known. Only at the prompt, which shows long results in pages, and for JSON and YAML
-// it is kept for the result.
-func (l *lines) add(text string, value any) error {
+// add prints a line as soon as it is known. It keeps the line for the result only for JSON and YAML, and at the prompt,
+// which shows long results in a pager.
+func (l *lineResult) add(text string, value any) error {
 	switch {
 	case l.sh.format != console.Text:
 		l.values = append(l.values, value)
@@ -48,7 +48,7 @@ func (l *lines) add(text string, value any) error {
 	return nil
 }
 
-func (l *lines) result() result { return result{l.text.String(), l.values} }
+func (l *lineResult) result() result { return result{l.text.String(), l.values} }
 
 // walk calls visit for path and everything below it: a node before its children, and children
 // in the order of their names. It reports nodes whose children it may not read, and leaves out
@@ -71,7 +71,7 @@ func (sh *shell) descend(ctx context.Context, n *node, visit func(*node) error) 
 	for names := range slices.Chunk(n.children, parallelMax) {
 		found := make([]*node, len(names))
 		err := parallel.UntilError(len(names), parallelMax, func(i int) (err error) {
-			found[i], err = sh.readNode(ctx, below(n.path, names[i]))
+			found[i], err = sh.readNode(ctx, childPath(n.path, names[i]))
 			if errors.Is(err, client.ErrNoNode) {
 				return nil
 			}

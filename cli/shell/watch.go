@@ -46,7 +46,8 @@ type change struct {
 	data        []byte
 }
 
-type shownNode struct {
+// nodeState is the state of a node as the watcher has last reported it.
+type nodeState struct {
 	czxid, mzxid int64
 	version      int32
 	listed       bool // catchUp found it, so events about the same state may still arrive
@@ -57,13 +58,13 @@ type watcher struct {
 	sh        *shell
 	path      string
 	recursive bool
-	nodes     map[string]shownNode
+	nodes     map[string]nodeState
 	report    func(change) error // prints a change, or runs the command for it
 	quiet     bool               // while reading the state at the start, unless --initial
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
-	w := &watcher{sh: sh, path: in.args[0], recursive: in.bool("recursive"), nodes: map[string]shownNode{},
+	w := &watcher{sh: sh, path: in.args[0], recursive: in.bool("recursive"), nodes: map[string]nodeState{},
 		report: sh.printChange, quiet: !in.bool("initial")}
 	if command := in.args[1:]; len(command) > 0 {
 		w.report = func(c change) error { return sh.runCommandFor(ctx, command, c) }
@@ -145,19 +146,19 @@ func (w *watcher) get(ctx context.Context, path string) (data []byte, stat clien
 
 // event shows one change, unless catchUp has shown it.
 func (w *watcher) event(ctx context.Context, e client.Event) error {
-	was, known := w.nodes[e.Path]
+	previous, known := w.nodes[e.Path]
 	switch e.Type {
 	case client.EventResync:
 		return w.catchUp(ctx)
 	case client.EventDeleted:
-		if !known || e.Zxid > 0 && (was.czxid > e.Zxid || was.czxid == e.Zxid && was.listed) {
+		if !known || e.Zxid > 0 && (previous.czxid > e.Zxid || previous.czxid == e.Zxid && previous.listed) {
 			return nil
 		}
 		delete(w.nodes, e.Path)
 		return w.show(change{Change: "deleted", Path: e.Path, Zxid: zxidText(e.Zxid)})
 	case client.EventCreated, client.EventDataChanged:
 		created := e.Type == client.EventCreated
-		if known && (created && e.Zxid <= was.czxid || !created && e.Zxid > 0 && e.Zxid <= was.mzxid) {
+		if known && (created && e.Zxid <= previous.czxid || !created && e.Zxid > 0 && e.Zxid <= previous.mzxid) {
 			return nil
 		}
 		if !known && !created { // deleted before catchUp could read it
@@ -176,26 +177,26 @@ func (w *watcher) showWrite(ctx context.Context, e client.Event, created bool) e
 	if err != nil && !gone {
 		return err
 	}
-	if e.Zxid <= 0 { // ZooKeeper before 3.9 sends no zxid, so compare the node's
+	if e.Zxid <= 0 { // ZooKeeper before 3.9 sends no zxid, so use the node's mzxid
 		if gone || !created && w.nodes[e.Path].mzxid == stat.Mzxid {
 			return nil
 		}
 		e.Zxid = stat.Mzxid
 	}
-	now := w.nodes[e.Path]
-	now.mzxid, now.version = e.Zxid, now.version+1
+	state := w.nodes[e.Path]
+	state.mzxid, state.version = e.Zxid, state.version+1
 	c := change{Change: "changed", Path: e.Path, Zxid: zxidText(e.Zxid)}
 	if created {
-		now = shownNode{czxid: e.Zxid, mzxid: e.Zxid}
+		state = nodeState{czxid: e.Zxid, mzxid: e.Zxid}
 		c.Change = "created"
 	}
 	if gone || stat.Mzxid > e.Zxid {
 		c.Overwritten = true
 	} else {
-		now.version = stat.Version
+		state.version = stat.Version
 		c.Version, c.Data, c.data = &stat.Version, dataValue(data), data
 	}
-	w.nodes[e.Path] = now
+	w.nodes[e.Path] = state
 	return w.show(c)
 }
 
@@ -244,8 +245,8 @@ func (w *watcher) catchUp(ctx context.Context) error {
 
 // compare shows how a node has changed since it was shown.
 func (w *watcher) compare(ctx context.Context, n *node) error {
-	was, known := w.nodes[n.path]
-	if known && was.mzxid == n.stat.Mzxid && was.czxid == n.stat.Czxid { // a restore can set a node back
+	previous, known := w.nodes[n.path]
+	if known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid { // a restore can set a node back
 		return nil
 	}
 	data, stat, err := w.get(ctx, n.path)
@@ -256,7 +257,7 @@ func (w *watcher) compare(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	recreated := known && was.czxid != stat.Czxid
+	recreated := known && previous.czxid != stat.Czxid
 	if recreated {
 		delete(w.nodes, n.path)
 		if err := w.show(change{Change: "deleted", Path: n.path}); err != nil {
@@ -266,13 +267,13 @@ func (w *watcher) compare(ctx context.Context, n *node) error {
 	if deleted { // events tell what happened to the node that was found
 		return nil
 	}
-	w.nodes[n.path] = shownNode{stat.Czxid, stat.Mzxid, stat.Version, true}
+	w.nodes[n.path] = nodeState{stat.Czxid, stat.Mzxid, stat.Version, true}
 	c := change{Change: "changed", Path: n.path, Zxid: zxidText(stat.Mzxid), Version: &stat.Version}
 	c.Data, c.data = dataValue(data), data
 	if !known || recreated {
 		c.Change = "created"
 	} else {
-		c.Missed = max(0, stat.Version-was.version-1)
+		c.Missed = max(0, stat.Version-previous.version-1)
 	}
 	return w.show(c)
 }
@@ -295,14 +296,14 @@ func (sh *shell) printChange(c change) error {
 	if c.Overwritten {
 		text += " (and changed again since)"
 	} else {
-		text += afterPath(c.data)
+		text += dataSuffix(c.data)
 	}
 	_, err := fmt.Fprintln(sh.out, text)
 	return err
 }
 
-// afterPath formats data for a line that begins with the node's path.
-func afterPath(data []byte) string {
+// dataSuffix formats data for a line that begins with the node's path.
+func dataSuffix(data []byte) string {
 	switch lines := strings.TrimSuffix(string(data), "\n"); {
 	case !utf8.ValidString(lines):
 		return fmt.Sprintf(" (%s of binary data)", console.Plural(len(data), "byte"))

@@ -22,17 +22,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// gate is the network between watch and the server. The test can cut it.
-type gate struct {
+// flakyNetwork is the network between watch and the server. The test can cut it.
+type flakyNetwork struct {
 	mu    sync.Mutex
-	shut  bool
+	cut   bool
 	conns []net.Conn
 }
 
-func (g *gate) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (g *flakyNetwork) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.shut {
+	if g.cut {
 		return nil, syscall.ECONNREFUSED
 	}
 	c, err := new(net.Dialer).DialContext(ctx, network, address)
@@ -42,16 +42,16 @@ func (g *gate) dial(ctx context.Context, network, address string) (net.Conn, err
 	return c, err
 }
 
-func (g *gate) used() bool {
+func (g *flakyNetwork) hasConnections() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return len(g.conns) > 0
 }
 
-func (g *gate) set(shut bool) {
+func (g *flakyNetwork) setCut(cut bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.shut = shut
+	g.cut = cut
 	for _, c := range g.conns {
 		_ = c.Close()
 	}
@@ -123,7 +123,7 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 	before := client.DefaultDialer
 	defer func() { client.DefaultDialer = before }()
 	for seed := range uint64(3) {
-		network := &gate{}
+		network := &flakyNetwork{}
 		client.DefaultDialer = network.dial
 		s, addr := newServer(t)
 		w := &writer{t: t, addr: addr, random: rand.New(rand.NewPCG(seed, 1))}
@@ -133,19 +133,19 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		shown, ended := startWatch(ctx, t, addr)
-		nodes, times := map[string]state{}, map[string]int64{}
-		replay(t, shown, nodes, times, "/w")
+		nodes, lastZxids := map[string]state{}, map[string]int64{}
+		replay(t, shown, nodes, lastZxids, "/w")
 		for round := range 12 {
 			w.steps(8)
 			if round%3 > 0 { // changes without events, then changes that catchUp and events both see
-				network.set(true)
+				network.setCut(true)
 				w.steps(8)
 				if round == 7 {
 					s.Expire()
 					w.dial()
 				}
-				network.set(false)
-				for !network.used() {
+				network.setCut(false)
+				for !network.hasConnections() {
 					w.steps(1)
 				}
 			}
@@ -154,7 +154,7 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 			if _, err := w.c.Create(t.Context(), mark, nil, client.CreateOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			replay(t, shown, nodes, times, mark)
+			replay(t, shown, nodes, lastZxids, mark)
 			w.compare(fmt.Sprintf("seed %d, round %d", seed, round), nodes)
 		}
 		cancel()
@@ -171,7 +171,7 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 func TestWatchShowsEveryDeletion(t *testing.T) {
 	before := client.DefaultDialer
 	defer func() { client.DefaultDialer = before }()
-	network := &gate{}
+	network := &flakyNetwork{}
 	client.DefaultDialer = network.dial
 	s, addr := newServer(t)
 	w := &writer{t: t, addr: addr}
@@ -190,10 +190,10 @@ func TestWatchShowsEveryDeletion(t *testing.T) {
 	create("/w/0")
 	ctx, cancel := context.WithCancel(t.Context())
 	shown, ended := startWatch(ctx, t, addr)
-	nodes, times := map[string]state{}, map[string]int64{}
-	replay(t, shown, nodes, times, "/w/0")
+	nodes, lastZxids := map[string]state{}, map[string]int64{}
+	replay(t, shown, nodes, lastZxids, "/w/0")
 
-	network.set(true)
+	network.setCut(true)
 	remove("/w/0")
 	var list, read sync.Once
 	s.Decide(func(r clienttest.Request) clienttest.Action {
@@ -208,8 +208,8 @@ func TestWatchShowsEveryDeletion(t *testing.T) {
 		}
 		return clienttest.Answer
 	})
-	network.set(false)
-	replay(t, shown, nodes, times, "/w/mark")
+	network.setCut(false)
+	replay(t, shown, nodes, lastZxids, "/w/mark")
 	w.compare("after the connection was lost", nodes)
 	cancel()
 	if err := <-ended; err != nil {
@@ -243,7 +243,7 @@ func startWatch(ctx context.Context, t *testing.T, addr string) (*bufio.Reader, 
 
 // replay applies the changes that watch shows, up to the creation of the node last. It checks that each
 // change of a node is shown once, in the order of the zxids.
-func replay(t *testing.T, shown *bufio.Reader, nodes map[string]state, times map[string]int64, last string) {
+func replay(t *testing.T, shown *bufio.Reader, nodes map[string]state, lastZxids map[string]int64, last string) {
 	t.Helper()
 	for {
 		line, err := shown.ReadBytes('\n')
@@ -256,10 +256,10 @@ func replay(t *testing.T, shown *bufio.Reader, nodes map[string]state, times map
 		}
 		was, exists := nodes[c.Path]
 		if zxid, err := strconv.ParseInt(c.Zxid, 0, 64); err == nil {
-			if zxid <= times[c.Path] {
-				t.Errorf("shown after 0x%x: %s", times[c.Path], line)
+			if zxid <= lastZxids[c.Path] {
+				t.Errorf("shown after 0x%x: %s", lastZxids[c.Path], line)
 			}
-			times[c.Path] = zxid
+			lastZxids[c.Path] = zxid
 		}
 		switch c.Change {
 		case "deleted":

@@ -30,16 +30,16 @@ func splitWords(line string, limit int) (words []string, rest string, err error)
 			return words, line, nil
 		}
 		var word strings.Builder
-		i, data := 0, !strings.ContainsAny(line[:1], `'"/-`)
+		i, isData := 0, !strings.ContainsAny(line[:1], `'"/-`)
 		for i < len(line) && line[i] != ' ' && line[i] != '\t' {
 			text, length := quoted(line[i:])
 			switch {
-			case length == 0 && !data && (line[i] == '\'' || line[i] == '"'):
+			case length == 0 && !isData && (line[i] == '\'' || line[i] == '"'):
 				return words, line, errOpenQuote
-			case length == 0: // also that of it's
+			case length == 0: // an ordinary character, or a lone quotation mark as in it's
 				length = 1
 				word.WriteByte(line[i])
-			case data:
+			case isData:
 				word.WriteString(line[i : i+length])
 			default:
 				word.WriteString(text)

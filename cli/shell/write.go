@@ -23,7 +23,7 @@ const dataHelp = "If DATA is -, it is read from standard input, except in script
 func writeCommands() []*command {
 	return []*command{
 		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
-			minArgs: 1, maxArgs: 3, paths: 1, changes: true, topLevel: true, run: runCreate,
+			minArgs: 1, maxArgs: 3, paths: 1, mutates: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
@@ -34,7 +34,7 @@ func writeCommands() []*command {
 				fileFlag(f)
 			}},
 		{name: "set", args: "PATH [DATA]", short: "Replace a znode's data",
-			minArgs: 1, maxArgs: 2, paths: 1, changes: true, topLevel: true, run: runSet,
+			minArgs: 1, maxArgs: 2, paths: 1, mutates: true, topLevel: true, run: runSet,
 			long: dataHelp,
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -42,12 +42,12 @@ func writeCommands() []*command {
 				fileFlag(f)
 			}},
 		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a znode's data",
-			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, changes: true, run: runAppend},
+			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, run: runAppend},
 		editCommand(),
 		copyCommand(),
 		moveCommand(),
 		{name: "delete", args: "PATH", short: "Delete a znode without children",
-			minArgs: 1, maxArgs: 1, paths: 1, changes: true, topLevel: true, run: runDelete,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, topLevel: true, run: runDelete,
 			flags: func(f *pflag.FlagSet) { versionFlag(f, "znode") }},
 		deleteAllCommand(),
 	}
@@ -119,11 +119,11 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	case sequential:
 		o.Mode = client.ModePersistentSequential
 	}
-	acl := 2
+	aclIndex := 2
 	if in.string("file") != "" {
-		acl = 1
+		aclIndex = 1
 	}
-	if text, ok := in.arg(acl); ok {
+	if text, ok := in.arg(aclIndex); ok {
 		var err error
 		if o.ACL, err = client.ParseACL(text); err != nil {
 			return result{}, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}
@@ -137,7 +137,7 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	path, err := sh.client.Create(ctx, in.args[0], data, o)
 	if errors.Is(err, client.ErrUnsupported) { // ZooKeeper's servers need a request for each parent
 		o.Parents = false
-		if err = sh.ensure(ctx, parent(in.args[0])); err == nil {
+		if err = sh.ensurePath(ctx, parent(in.args[0])); err == nil {
 			path, err = sh.client.Create(ctx, in.args[0], data, o)
 		}
 	}
@@ -155,7 +155,7 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{"Created " + path + "\n", map[string]any{"path": path}}, err
 }
 
-func (sh *shell) ensure(ctx context.Context, path string) error {
+func (sh *shell) ensurePath(ctx context.Context, path string) error {
 	_, err := sh.client.Create(ctx, path, nil, client.CreateOptions{})
 	switch {
 	case path == "/" || errors.Is(err, client.ErrNodeExists):
@@ -163,10 +163,10 @@ func (sh *shell) ensure(ctx context.Context, path string) error {
 	case !errors.Is(err, client.ErrNoNode):
 		return err
 	}
-	if err := sh.ensure(ctx, parent(path)); err != nil {
+	if err := sh.ensurePath(ctx, parent(path)); err != nil {
 		return err
 	}
-	return sh.ensure(ctx, path)
+	return sh.ensurePath(ctx, path)
 }
 
 func (sh *shell) noParent(path string) error {

@@ -20,7 +20,7 @@ import (
 
 // link has what applies only under the name zkCli.sh, where scripts expect ZooKeeper's behaviour.
 type link struct {
-	is        bool
+	active    bool   // the program was started as zkCli.sh
 	dir, file string // of --config and -client-configuration
 	// frameBytesMax is jute.maxbuffer; 0 for the default.
 	frameBytesMax int
@@ -34,7 +34,7 @@ const (
 )
 
 func (l *link) addFlags(f *pflag.FlagSet) {
-	f.BoolVar(&l.is, linkFlag, false, "behave as zkCli.sh")
+	f.BoolVar(&l.active, linkFlag, false, "behave as zkCli.sh")
 	f.StringVar(&l.dir, linkDirFlag, "", "directory with zookeeper-env.sh and java.env")
 	f.StringVar(&l.file, linkFileFlag, "", "file with the properties of ZooKeeper's client")
 	for _, name := range []string{linkFlag, linkDirFlag, linkFileFlag} {
@@ -61,7 +61,7 @@ func (l *link) settingsDirectory() string {
 
 // useZooKeepersSettings makes the shell log in and encrypt as ZooKeeper's would, unless zabkeeper's own flags say otherwise.
 func (sh *shell) useZooKeepersSettings() error {
-	if !sh.link.is && sh.link.file == "" {
+	if !sh.link.active && sh.link.file == "" {
 		return nil
 	}
 	zkscripts.SetVariables()
@@ -95,16 +95,16 @@ func (sh *shell) useZooKeepersSettings() error {
 	return nil
 }
 
-// printsAsZooKeeper reports whether results have the words and the streams of ZooKeeper's shell.
-func (sh *shell) printsAsZooKeeper() bool { return sh.link.is && sh.format == console.Text }
+// printsAsZooKeeper reports whether results have the same wording, and go to the same streams, as in ZooKeeper's shell.
+func (sh *shell) printsAsZooKeeper() bool { return sh.link.active && sh.format == console.Text }
 
 // zooKeeperFrameBytes is the default of jute.maxbuffer.
 const zooKeeperFrameBytes = 1 << 20
 
-// checkSlashes refuses what a path becomes if a variable in it is empty, as ZooKeeper's shell does. Without the slash, the command
-// would change another node.
+// checkSlashes refuses a path with an empty name, as ZooKeeper's shell does. Such a path usually comes from an unset
+// variable, and if the extra slash were ignored, the command would change another node.
 func checkSlashes(c *command, in *input) error {
-	if !c.changes || slices.Contains([]string{"create", "cp", "mv", "addWatch", "removewatches"}, c.name) {
+	if !c.mutates || slices.Contains([]string{"create", "cp", "mv", "addWatch", "removewatches"}, c.name) {
 		return nil
 	}
 	if in.typed != "/" && (strings.HasSuffix(in.typed, "/") || strings.Contains(in.typed, "//")) {
@@ -125,7 +125,7 @@ func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
 	return in, checkSlashes(c, in)
 }
 
-// olderForm removes the additional argument of an older form from in. It returns tooMany if this is none.
+// olderForm removes the additional argument of an older form from in. It returns tooMany if the arguments are not in an older form.
 func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 	last := in.args[c.maxArgs]
 	switch c.name {
@@ -138,7 +138,7 @@ func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 		if !slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last)) {
 			return tooMany
 		}
-		if sh.mode != oneCommand { // there, ZooKeeper's shell ends before any event
+		if sh.mode != oneCommand { // with one command, ZooKeeper's shell ends before any event
 			_ = in.flags.Set("watch", "true") // ZooKeeper's shell watches with any word
 		}
 	default:

@@ -18,26 +18,26 @@ func (c *conn) handle(body []byte) bool {
 	s.mu.Lock()
 	decide := s.decide
 	s.mu.Unlock()
-	seen := Request{Op: h.Op, Body: r.Rest()}
+	request := Request{Op: h.Op, Body: r.Rest()}
 	if h.Op != wire.OpMulti && h.Op != wire.OpMultiRead && h.Op != wire.OpAuth && h.Op != wire.OpSetWatches &&
 		h.Op != wire.OpSetWatches2 {
 		path := wire.NewReader(r.Rest())
-		seen.Path = string(path.Buffer())
+		request.Path = string(path.Buffer())
 	}
 	action := Answer
-	if seen.Path != wire.PathExtensions { // the client asks this by itself, not the program under test
-		action = decide(seen)
+	if request.Path != wire.PathExtensions { // the client asks this by itself, not the program under test
+		action = decide(request)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if action == DropBefore {
 		return false
 	}
-	c.silent = c.silent || action == Ignore // answer nothing more on this connection
-	if c.silent {
+	c.ignoring = c.ignoring || action == Ignore // answer nothing more on this connection
+	if c.ignoring {
 		return true
 	}
-	answer, code := c.do(&seen)
+	answer, code := c.do(&request)
 	if action == DropAfter {
 		// The reply is lost, so nothing may follow it, not even a watch event.
 		c.out = nil
@@ -56,13 +56,13 @@ func (c *conn) handle(body []byte) bool {
 	return h.Op != wire.OpCloseSession && code != wire.ErrAuthFailed
 }
 
-func (c *conn) do(q *Request) ([]byte, wire.ErrorCode) {
-	r := wire.NewReader(q.Body)
-	switch q.Op {
+func (c *conn) do(request *Request) ([]byte, wire.ErrorCode) {
+	r := wire.NewReader(request.Body)
+	switch request.Op {
 	case wire.OpPing:
 		return nil, wire.OK
 	case wire.OpSync:
-		return wire.AppendString(nil, q.Path), wire.OK
+		return wire.AppendString(nil, request.Path), wire.OK
 	case wire.OpAuth:
 		return c.auth(&r)
 	case wire.OpSASL:
@@ -70,30 +70,30 @@ func (c *conn) do(q *Request) ([]byte, wire.ErrorCode) {
 	case wire.OpWhoAmI:
 		return (&wire.WhoAmIResponse{Clients: c.ids}).Append(nil), wire.OK
 	}
-	if q.Op >= wire.OpLinearizable {
+	if request.Op >= wire.OpLinearizable {
 		return nil, wire.ErrUnimplemented
 	}
-	if q.Path == wire.PathExtensions {
-		if c.s.forged == nil {
+	if request.Path == wire.PathExtensions {
+		if c.s.forgedExtensions == nil {
 			return nil, wire.ErrNoNode
 		}
-		return (&wire.DataResponse{Data: c.s.forged, Stat: wire.Stat{Czxid: 1}}).Append(nil), wire.OK
+		return (&wire.DataResponse{Data: c.s.forgedExtensions, Stat: wire.Stat{Czxid: 1}}).Append(nil), wire.OK
 	}
-	if q.Op.Class() == wire.ClassWatch {
-		return c.s.tree.WatchRequest(c.s.watches, c.id, q.Op, q.Body, c.s, nil)
+	if request.Op.Class() == wire.ClassWatch {
+		return c.s.tree.WatchRequest(c.s.watches, c.id, request.Op, request.Body, c.s, nil)
 	}
-	op, isWrite := tree.OpFor(q.Op)
+	op, isWrite := tree.OpFor(request.Op)
 	if !isWrite {
-		answer, res := c.s.tree.Read(q.Op, q.Body, &c.reader, nil)
+		answer, res := c.s.tree.Read(request.Op, request.Body, &c.reader, nil)
 		c.s.watches.Add(c.id, res.Watch, res.Path)
 		return answer, res.Err
 	}
-	if code := tree.CheckForm(q.Op, q.Body, c.reader.Identities, settings); code != wire.OK {
+	if code := tree.CheckForm(request.Op, request.Body, c.reader.Identities, settings); code != wire.OK {
 		return nil, code
 	}
 	res := c.s.apply(&tree.Transaction{Op: op, Request: tree.RequestNumber(uint64(c.id), 0), Session: c.reader.Session,
-		Identities: c.reader.Identities, Body: q.Body})
-	return res.AppendReply(nil, q.Op), res.Err
+		Identities: c.reader.Identities, Body: request.Body})
+	return res.AppendReply(nil, request.Op), res.Err
 }
 
 func (c *conn) auth(r *wire.Reader) ([]byte, wire.ErrorCode) {

@@ -36,18 +36,18 @@ type Request struct {
 
 // Server is an in-memory server. New creates one.
 type Server struct {
-	mu       sync.Mutex
-	tree     *tree.Tree
-	watches  *tree.WatchRegistry
-	conns    map[tree.WatcherID]*conn
-	refusing bool
-	decide   func(Request) Action
-	words    map[string]string
-	users    *sasl.DigestMD5
-	open     sync.WaitGroup
-	lastID   tree.WatcherID
-	forged   []byte
-	granted  int32 // session timeout in ms; 0 for the requested one
+	mu               sync.Mutex
+	tree             *tree.Tree
+	watches          *tree.WatchRegistry
+	conns            map[tree.WatcherID]*conn
+	refusing         bool
+	decide           func(Request) Action
+	wordAnswers      map[string]string
+	users            *sasl.DigestMD5
+	goroutines       sync.WaitGroup
+	lastID           tree.WatcherID
+	forgedExtensions []byte
+	grantedTimeoutMs int32 // the session timeout to grant; 0 for the requested one
 }
 
 // settings apply to all transactions: they disable ACL checks, and let ACLs name the clients of any server.
@@ -56,7 +56,7 @@ const settings = tree.SettingSkipACL | tree.SettingX509 | tree.SettingExtendedTy
 // New returns a server with an empty tree.
 func New() *Server {
 	return &Server{tree: tree.New(), watches: tree.NewWatchRegistry(), conns: map[tree.WatcherID]*conn{},
-		decide: func(Request) Action { return Answer }, words: map[string]string{}, users: sasl.NewDigestMD5(nil)}
+		decide: func(Request) Action { return Answer }, wordAnswers: map[string]string{}, users: sasl.NewDigestMD5(nil)}
 }
 
 // Dial connects to the server. It ignores the address.
@@ -66,16 +66,16 @@ func (s *Server) Dial(_ context.Context, _, _ string) (net.Conn, error) {
 	if s.refusing {
 		return nil, errors.New("connection refused")
 	}
-	near, far := net.Pipe()
-	s.start(far)
-	return near, nil
+	clientEnd, serverEnd := net.Pipe()
+	s.start(serverEnd)
+	return clientEnd, nil
 }
 
 // GrantTimeout makes the server grant this session timeout instead of the requested one.
 func (s *Server) GrantTimeout(ms int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.granted = ms
+	s.grantedTimeoutMs = ms
 }
 
 // Listen serves a free port of the loopback interface until stop is called. It
@@ -85,7 +85,7 @@ func (s *Server) Listen() (addr string, stop func(), err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	s.open.Go(func() {
+	s.goroutines.Go(func() {
 		for {
 			nc, err := l.Accept()
 			if err != nil {
@@ -110,7 +110,7 @@ func (s *Server) Listen() (addr string, stop func(), err error) {
 func (s *Server) Close() {
 	s.Refuse(true)
 	s.Drop()
-	s.open.Wait()
+	s.goroutines.Wait()
 }
 
 // Refuse makes the server refuse new connections, or accept them again.
@@ -159,14 +159,14 @@ func (s *Server) Decide(f func(Request) Action) {
 func (s *Server) ForgeExtensions(list []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forged = list
+	s.forgedExtensions = list
 }
 
 // Word sets the answer to a four-letter word.
 func (s *Server) Word(word, answer string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.words[word] = answer
+	s.wordAnswers[word] = answer
 }
 
 // Users sets the passwords of the users who can log in with SASL.
@@ -218,16 +218,16 @@ func (s *Server) forget(c *conn) {
 
 // conn is one connection. Server.mu guards all fields after nc.
 type conn struct {
-	s       *Server
-	id      tree.WatcherID
-	nc      net.Conn
-	reader  tree.Reader
-	ids     []wire.ID
-	out     [][]byte
-	wake    chan struct{}
-	closing bool // once out has been written
-	silent  bool
-	login   sasl.Conversation
+	s        *Server
+	id       tree.WatcherID
+	nc       net.Conn
+	reader   tree.Reader
+	ids      []wire.ID
+	out      [][]byte
+	wake     chan struct{}
+	closing  bool // close the connection once out has been written
+	ignoring bool // answer no more requests; see Ignore
+	login    sasl.Conversation
 }
 
 func (s *Server) start(nc net.Conn) {
@@ -236,8 +236,8 @@ func (s *Server) start(nc net.Conn) {
 	c.identify(wire.ID{Scheme: "ip", ID: "127.0.0.1"})
 	s.conns[c.id] = c
 	ended := make(chan struct{})
-	s.open.Go(func() { c.write(ended) })
-	s.open.Go(func() {
+	s.goroutines.Go(func() { c.write(ended) })
+	s.goroutines.Go(func() {
 		c.read()
 		s.mu.Lock()
 		c.closing = true
@@ -313,7 +313,7 @@ func (c *conn) read() {
 func (c *conn) word(word string) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
-	answer, ok := c.s.words[word]
+	answer, ok := c.s.wordAnswers[word]
 	if !ok {
 		answer = word + " is not executed because it is not in the whitelist.\n"
 	}
@@ -329,7 +329,7 @@ func (c *conn) connect(body []byte) bool {
 	s := c.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hello.TimeoutMs = cmp.Or(s.granted, hello.TimeoutMs)
+	hello.TimeoutMs = cmp.Or(s.grantedTimeoutMs, hello.TimeoutMs)
 	txn := tree.Transaction{Op: tree.OpAttachSession, Session: uint64(hello.SessionID)}
 	if hello.SessionID == 0 {
 		txn.Op = tree.OpCreateSession

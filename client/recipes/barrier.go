@@ -40,24 +40,24 @@ const readyName = "ready"
 // participants that were in at the same time have left or lost their sessions. The
 // barrier can then be used again.
 type DoubleBarrier struct {
-	c     *client.Client
-	path  string
-	count int
-	o     LockOptions
-	own   string
+	c       *client.Client
+	path    string
+	count   int
+	options LockOptions
+	ownName string // of this participant's znode
 }
 
 // NewDoubleBarrier returns the barrier at path for count participants. It only uses
 // the option Identifier.
 func NewDoubleBarrier(c *client.Client, path string, count int, o LockOptions) *DoubleBarrier {
-	return &DoubleBarrier{c: c, path: path, count: count, o: o}
+	return &DoubleBarrier{c: c, path: path, count: count, options: o}
 }
 
 // Enter waits until all participants have entered. If ctx ends first, this
 // participant withdraws.
 func (b *DoubleBarrier) Enter(ctx context.Context) error {
 	return inSessions(ctx, b.c, func(ctx context.Context) error {
-		b.own = newID()
+		b.ownName = newID()
 		err := b.enter(ctx)
 		if err != nil {
 			b.withdraw(ctx)
@@ -67,7 +67,7 @@ func (b *DoubleBarrier) Enter(ctx context.Context) error {
 }
 
 func (b *DoubleBarrier) enter(ctx context.Context) error {
-	own := create{dir: b.path, names: []string{b.own}, data: b.o.Identifier}
+	own := createRequest{dir: b.path, names: []string{b.ownName}, data: b.options.Identifier}
 	if err := own.createUnique(ctx, b.c); err != nil {
 		return err
 	}
@@ -122,7 +122,8 @@ func (b *DoubleBarrier) barrierState(ctx context.Context) (open bool, inside []s
 	return true, inside, err
 }
 
-// closeIfAbandoned closes a barrier that is open although all who passed it are gone. It would let the next round begin early.
+// closeIfAbandoned closes a barrier that is open although all participants that passed it are gone. Otherwise it would let
+// the next round begin early.
 func (b *DoubleBarrier) closeIfAbandoned(ctx context.Context) error {
 	open, inside, err := b.barrierState(ctx)
 	if err != nil || !open || len(inside) > 0 {
@@ -132,7 +133,7 @@ func (b *DoubleBarrier) closeIfAbandoned(ctx context.Context) error {
 }
 
 func (b *DoubleBarrier) withdraw(ctx context.Context) {
-	own := child(b.path, b.own)
+	own := child(b.path, b.ownName)
 	cleanUp(ctx, b.c, func(ctx context.Context) error {
 		if err := remove(ctx, b.c, own); err != nil {
 			return err
@@ -158,12 +159,12 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(members, b.own) { // its session has expired, so others may be waiting for the next round
+	if !slices.Contains(members, b.ownName) { // its session has expired, so others may be waiting for the next round
 		if _, members, err = b.barrierState(ctx); err != nil {
 			return err
 		}
 	}
-	if err := remove(ctx, b.c, child(b.path, b.own)); err != nil {
+	if err := remove(ctx, b.c, child(b.path, b.ownName)); err != nil {
 		return err
 	}
 	for _, name := range members {

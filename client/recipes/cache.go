@@ -47,49 +47,49 @@ func NewCache(c *client.Client, path string) *Cache {
 }
 
 // Ready returns a channel that is closed when Run has read the whole subtree for the first time.
-func (k *Cache) Ready() <-chan struct{} { return k.ready }
+func (cache *Cache) Ready() <-chan struct{} { return cache.ready }
 
 // Get returns a znode and whether it exists.
-func (k *Cache) Get(path string) (Node, bool) {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	n, ok := k.nodes[path]
+func (cache *Cache) Get(path string) (Node, bool) {
+	cache.mu.RLock()
+	defer cache.mu.RUnlock()
+	n, ok := cache.nodes[path]
 	return n, ok
 }
 
 // Children returns the children of a znode, sorted by path.
-func (k *Cache) Children(path string) []Node {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
+func (cache *Cache) Children(path string) []Node {
+	cache.mu.RLock()
+	defer cache.mu.RUnlock()
 	var nodes []Node
-	for _, p := range slices.Sorted(maps.Keys(k.children[path])) {
-		nodes = append(nodes, k.nodes[p])
+	for _, p := range slices.Sorted(maps.Keys(cache.children[path])) {
+		nodes = append(nodes, cache.nodes[p])
 	}
 	return nodes
 }
 
-// Run fills the cache and keeps it up to date. After every change, including the creation of all that it finds at first, it calls
+// Run fills the cache and keeps it up to date. After every change, and for every znode that it finds at the start, it calls
 // changed, which may be nil. Run returns when ctx or the client ends, with the reason. Only one Run may be in progress.
-func (k *Cache) Run(ctx context.Context, changed func(Change)) error {
+func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 	if changed == nil {
 		changed = func(Change) {}
 	}
-	return inSessions(ctx, k.c, func(ctx context.Context) error {
+	return inSessions(ctx, cache.c, func(ctx context.Context) error {
 		var w *client.Watch
 		err := retryWhileUnknown(func() (err error) {
-			w, err = k.c.AddWatchWith(ctx, k.path, client.Recursive, client.WatchOptions{Replay: true})
+			w, err = cache.c.AddWatchWith(ctx, cache.path, client.Recursive, client.WatchOptions{Replay: true})
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		defer func() { cleanUp(ctx, k.c, w.Close).awaitBriefly() }()
+		defer func() { cleanUp(ctx, cache.c, w.Close).awaitBriefly() }()
 		for {
-			if err := k.reload(ctx, changed); err != nil {
+			if err := cache.reload(ctx, changed); err != nil {
 				return err
 			}
-			k.once.Do(func() { close(k.ready) })
-			if err := k.follow(ctx, w.Events(), changed); err != nil {
+			cache.once.Do(func() { close(cache.ready) })
+			if err := cache.follow(ctx, w.Events(), changed); err != nil {
 				return err
 			}
 		}
@@ -97,7 +97,7 @@ func (k *Cache) Run(ctx context.Context, changed func(Change)) error {
 }
 
 // follow reads the znodes that events name. It returns nil if events are missing.
-func (k *Cache) follow(ctx context.Context, events <-chan client.Event, changed func(Change)) error {
+func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, changed func(Change)) error {
 	for {
 		var paths []string
 		for len(paths) == 0 || len(paths) < readBatch && len(events) > 0 {
@@ -109,93 +109,94 @@ func (k *Cache) follow(ctx context.Context, events <-chan client.Event, changed 
 				case e.Err != nil:
 					return e.Err
 				case !open || e.Type == client.EventRemoved:
-					return &client.OpError{Op: "cache", Path: k.path, Err: errors.New("the watch has ended")}
+					return &client.OpError{Op: "cache", Path: cache.path, Err: errors.New("the watch has ended")}
 				case e.Type == client.EventResync:
 					return nil
 				}
-				if !slices.Contains(paths, e.Path) { // of two concurrent reads, the later one in the list could be the older
+				if !slices.Contains(paths, e.Path) { // read each path once, because concurrent reads may finish in any order
 					paths = append(paths, e.Path)
 				}
 			}
 		}
-		if _, err := k.refresh(ctx, paths, false, changed); err != nil {
+		if _, err := cache.refresh(ctx, paths, false, changed); err != nil {
 			return err
 		}
 	}
 }
 
 // reload reads the whole subtree, level by level, and drops the znodes that are no longer in it.
-func (k *Cache) reload(ctx context.Context, changed func(Change)) error {
+func (cache *Cache) reload(ctx context.Context, changed func(Change)) error {
 	found := map[string]bool{}
-	for todo := []string{k.path}; len(todo) > 0; {
+	for todo := []string{cache.path}; len(todo) > 0; {
 		batch := todo[:min(len(todo), readBatch)]
-		below, err := k.refresh(ctx, batch, true, changed)
+		childPaths, err := cache.refresh(ctx, batch, true, changed)
 		if err != nil {
 			return err
 		}
 		for _, path := range batch {
 			found[path] = true
 		}
-		todo = append(todo[len(batch):], below...)
+		todo = append(todo[len(batch):], childPaths...)
 	}
-	for _, path := range slices.Backward(slices.Sorted(maps.Keys(k.nodes))) { // children before their parents
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(cache.nodes))) { // children before their parents
 		if !found[path] {
-			k.update(Node{Path: path}, false, changed)
+			cache.update(Node{Path: path}, false, changed)
 		}
 	}
 	return nil
 }
 
-// refresh reads different znodes concurrently, and updates the cache in their order. With list, it returns the paths of their children.
-func (k *Cache) refresh(ctx context.Context, paths []string, list bool, changed func(Change)) (below []string, err error) {
+// refresh reads different znodes concurrently, and updates the cache in their order. With listChildren, it returns the
+// paths of their children.
+func (cache *Cache) refresh(ctx context.Context, paths []string, listChildren bool, changed func(Change)) (childPaths []string, err error) {
 	nodes, names, errs := make([]Node, len(paths)), make([][]string, len(paths)), make([]error, len(paths))
 	var all sync.WaitGroup
 	for i, path := range paths {
 		all.Go(func() {
 			n := &nodes[i]
 			n.Path = path
-			if n.Data, n.Stat, errs[i] = read(ctx, k.c, path); errs[i] == nil && list && n.Stat.NumChildren > 0 {
-				names[i], errs[i] = children(ctx, k.c, path)
+			if n.Data, n.Stat, errs[i] = read(ctx, cache.c, path); errs[i] == nil && listChildren && n.Stat.NumChildren > 0 {
+				names[i], errs[i] = children(ctx, cache.c, path)
 			}
 		})
 	}
 	all.Wait()
 	for i, err := range errs {
-		if err != nil && !errors.Is(err, client.ErrNoNode) && (!errors.Is(err, client.ErrNoAuth) || paths[i] == k.path) {
+		if err != nil && !errors.Is(err, client.ErrNoNode) && (!errors.Is(err, client.ErrNoAuth) || paths[i] == cache.path) {
 			return nil, err
 		}
-		k.update(nodes[i], err == nil, changed)
+		cache.update(nodes[i], err == nil, changed)
 		for _, name := range names[i] {
-			below = append(below, child(paths[i], name))
+			childPaths = append(childPaths, child(paths[i], name))
 		}
 	}
-	return below, nil
+	return childPaths, nil
 }
 
 // update stores what a read has found, and reports the difference. Only Run's goroutine changes the maps.
-func (k *Cache) update(n Node, exists bool, changed func(Change)) {
-	old, known := k.nodes[n.Path]
+func (cache *Cache) update(n Node, exists bool, changed func(Change)) {
+	old, cached := cache.nodes[n.Path]
 	parent := wire.Parent(n.Path)
-	if known && (!exists || n.Stat.Czxid != old.Stat.Czxid) {
-		k.mu.Lock()
-		delete(k.nodes, n.Path)
-		if delete(k.children[parent], n.Path); len(k.children[parent]) == 0 {
-			delete(k.children, parent)
+	if cached && (!exists || n.Stat.Czxid != old.Stat.Czxid) {
+		cache.mu.Lock()
+		delete(cache.nodes, n.Path)
+		if delete(cache.children[parent], n.Path); len(cache.children[parent]) == 0 {
+			delete(cache.children, parent)
 		}
-		k.mu.Unlock()
+		cache.mu.Unlock()
 		changed(Change{client.EventDeleted, old})
-		known = false
+		cached = false
 	}
-	if !exists || known && n.Stat.Mzxid == old.Stat.Mzxid && bytes.Equal(n.Data, old.Data) {
+	if !exists || cached && n.Stat.Mzxid == old.Stat.Mzxid && bytes.Equal(n.Data, old.Data) {
 		return
 	}
-	k.mu.Lock()
-	if k.children[parent] == nil {
-		k.children[parent] = map[string]bool{}
+	cache.mu.Lock()
+	if cache.children[parent] == nil {
+		cache.children[parent] = map[string]bool{}
 	}
-	k.nodes[n.Path], k.children[parent][n.Path] = n, true
-	k.mu.Unlock()
-	if known {
+	cache.nodes[n.Path], cache.children[parent][n.Path] = n, true
+	cache.mu.Unlock()
+	if cached {
 		changed(Change{client.EventDataChanged, n})
 	} else {
 		changed(Change{client.EventCreated, n})

@@ -31,13 +31,13 @@ func TestCacheNeverGoesBack(t *testing.T) {
 			}
 		})
 	}
-	seen, changes := map[string]int32{}, 0
+	versions, changes := map[string]int32{}, 0
 	const enough = 3000
 	err := recipes.NewCache(dialRenewing(t, o), "/app").Run(ctx, func(c recipes.Change) {
-		if c.Stat.Version < seen[c.Path] {
-			t.Errorf("%s went from version %d back to %d", c.Path, seen[c.Path], c.Stat.Version)
+		if c.Stat.Version < versions[c.Path] {
+			t.Errorf("%s went from version %d back to %d", c.Path, versions[c.Path], c.Stat.Version)
 		}
-		seen[c.Path] = c.Stat.Version
+		versions[c.Path] = c.Stat.Version
 		changes++
 		if changes == enough {
 			stop()

@@ -21,12 +21,12 @@ type contender struct {
 	*Lock
 	id             string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
 	name           string // of its znode; empty before the znode exists
-	outcomeUnknown bool   // the answer to a create was lost, so there may be a znode that name does not tell
-	extendedParent string // the znode below which it has created the lock's path, or ""
+	outcomeUnknown bool   // the answer to a create was lost, so it may have a znode other than name
+	pathCreatedIn  string // the existing znode below which it has created the lock's path; "" if the path existed
 
 	// Only for a lease of a semaphore:
 	head    string // the participant's znode in the semaphore's own queue, which must exist
-	dirData []byte // of a new path
+	dirData []byte // the data of the lock's path, if the contender has to create it
 }
 
 // contend enters the queue and waits for the front. If that fails, it leaves again.
@@ -46,16 +46,16 @@ func (q *contender) contend(ctx context.Context, wait func(*contender, context.C
 
 // enter puts the contender into the queue exactly once, even if answers are lost.
 func (q *contender) enter(ctx context.Context) error {
-	r := create{dir: q.path, data: q.o.Identifier, mode: client.ModeEphemeralSequential, guard: q.head, dirData: q.dirData}
-	for _, mark := range q.marks {
-		r.names = append(r.names, q.id+mark)
+	request := createRequest{dir: q.path, data: q.options.Identifier, mode: client.ModeEphemeralSequential, guard: q.head, dirData: q.dirData}
+	for _, infix := range q.infixes {
+		request.names = append(request.names, q.id+infix)
 	}
 	for {
-		path, err := r.do(ctx, q.c)
+		path, err := request.do(ctx, q.c)
 		if err == nil {
 			q.name = wire.Base(path)
-			q.extendedParent = r.extendedParent
-			deleteIdlePaths(ctx, q.c, q.extendedParent) // also now, because the end of a session releases without leave
+			q.pathCreatedIn = request.pathCreatedIn
+			deleteIdlePaths(ctx, q.c, q.pathCreatedIn) // not only in leave, which does not run if the session ends
 			return nil
 		}
 		q.outcomeUnknown = q.outcomeUnknown || mayHaveHappened(err)
@@ -79,7 +79,7 @@ func (q *contender) ownNodes(ctx context.Context) ([]string, error) {
 	}
 	names, err := children(ctx, q.c, q.path)
 	var mine []string
-	for _, m := range queueOf(names, q.marks...) {
+	for _, m := range queueOf(names, q.infixes...) {
 		if m.id == q.id {
 			mine = append(mine, m.name)
 		}
@@ -89,13 +89,13 @@ func (q *contender) ownNodes(ctx context.Context) ([]string, error) {
 
 // leave deletes all znodes that the contender may have.
 func (q *contender) leave(ctx context.Context) error {
-	defer deleteIdlePaths(ctx, q.c, q.extendedParent)
+	defer deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
 	if q.name != "" {
 		if err := remove(ctx, q.c, child(q.path, q.name)); err != nil {
 			return err
 		}
 	}
-	if !q.outcomeUnknown && (q.name == "" || len(q.marks) == 1) {
+	if !q.outcomeUnknown && (q.name == "" || len(q.infixes) == 1) {
 		return nil
 	}
 	mine, err := q.ownNodes(ctx)
@@ -107,8 +107,8 @@ func (q *contender) leave(ctx context.Context) error {
 	return err
 }
 
-// first returns ErrTaken unless nothing ahead blocks the contender.
-func (q *contender) first(ctx context.Context) error {
+// failIfBlocked returns ErrTaken unless nothing ahead blocks the contender.
+func (q *contender) failIfBlocked(ctx context.Context) error {
 	ahead, err := q.blockers(ctx)
 	if err == nil && len(ahead) > 0 {
 		return ErrTaken
@@ -131,8 +131,8 @@ func (q *contender) blockers(ctx context.Context) ([]member, error) {
 	if q.head != "" { // the semaphore has counted the other leases
 		return slices.DeleteFunc(queue[:before], member.isLease), nil
 	}
-	plain, err := plainLeases(ctx, q.c, q.path, names)
-	return append(plain, queue[:before]...), err
+	leases, err := plainLeases(ctx, q.c, q.path, names)
+	return append(leases, queue[:before]...), err
 }
 
 // waitForTurn waits until nothing ahead blocks the contender. It only watches its nearest
@@ -148,7 +148,7 @@ func (q *contender) waitForTurn(ctx context.Context) error {
 			continue
 		}
 		if err == nil {
-			err = q.awaitTurn(ctx, gone, len(ahead))
+			err = q.awaitPredecessor(ctx, gone, len(ahead))
 		}
 		if err != nil {
 			return err
@@ -156,16 +156,16 @@ func (q *contender) waitForTurn(ctx context.Context) error {
 	}
 }
 
-// awaitTurn waits for the end of the nearest predecessor, and reports the position in the queue until then.
-func (q *contender) awaitTurn(ctx context.Context, gone watch, ahead int) error {
-	if q.o.Waiting == nil {
+// awaitPredecessor waits for the end of the nearest predecessor, and reports the position in the queue until then.
+func (q *contender) awaitPredecessor(ctx context.Context, gone watch, ahead int) error {
+	if q.options.Waiting == nil {
 		_, err := gone.await(ctx)
 		return err
 	}
 	defer gone.stop()
 	tick := time.NewTicker(positionInterval)
 	defer tick.Stop()
-	q.o.Waiting(ahead)
+	q.options.Waiting(ahead)
 	for {
 		select {
 		case e := <-gone.events:
@@ -179,7 +179,7 @@ func (q *contender) awaitTurn(ctx context.Context, gone watch, ahead int) error 
 			}
 			if len(now) != ahead && len(now) > 0 {
 				ahead = len(now)
-				q.o.Waiting(ahead)
+				q.options.Waiting(ahead)
 			}
 		}
 	}

@@ -10,22 +10,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// create creates ephemeral znodes below dir, all or none, and returns the path of the first. It creates missing parents in the
-// same transaction, so that they are never idle before their first use (see deleteIdlePaths).
-// dirData is the data of a new dir, and guard a znode that must exist, or "".
-type create struct {
+// createRequest creates ephemeral znodes below dir, all or none. It creates missing parents in the same transaction, so
+// that they are never idle before their first use (see deleteIdlePaths).
+type createRequest struct {
 	dir     string
 	names   []string
 	data    string
 	mode    client.CreateMode
-	dirData []byte
-	guard   string
+	dirData []byte // the data of dir, if it has to be created
+	guard   string // a znode that must exist, or ""
 
-	extendedParent string // after do: the znode below which it has created a new path, or ""
+	pathCreatedIn string // set by do: the existing znode below which it has created parents, or ""
 }
 
-// do sends the create. It does not repeat a request whose outcome is unknown.
-func (r *create) do(ctx context.Context, c *client.Client) (path string, err error) {
+// do sends the create and returns the path of the first znode. It does not repeat a request whose outcome is unknown.
+func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, err error) {
 	var missing []string // the outermost first
 	for {
 		ops := new(client.Ops)
@@ -41,7 +40,7 @@ func (r *create) do(ctx context.Context, c *client.Client) (path string, err err
 			if len(data) > 0 {
 				o.ACL = markedACL(c.DefaultACL(), markWithData)
 			}
-			if parent == "/" { // the chroot is the program's
+			if parent == "/" { // the chroot belongs to the program, so it is not marked for deletion
 				o.ACL = nil
 			}
 			ops.Create(parent, data, o)
@@ -64,7 +63,7 @@ func (r *create) do(ctx context.Context, c *client.Client) (path string, err err
 		switch {
 		case err == nil:
 			if len(missing) > 0 {
-				r.extendedParent = next
+				r.pathCreatedIn = next
 			}
 			return path, nil
 		case failed == 0 && r.guard != "":
@@ -80,7 +79,7 @@ func (r *create) do(ctx context.Context, c *client.Client) (path string, err err
 }
 
 // createUnique carries out the create of one znode with a unique name, even if answers are lost.
-func (r *create) createUnique(ctx context.Context, c *client.Client) error {
+func (r *createRequest) createUnique(ctx context.Context, c *client.Client) error {
 	r.mode = client.ModeEphemeral
 	err := retryWhileUnknown(func() error {
 		_, err := r.do(ctx, c)
@@ -89,6 +88,6 @@ func (r *create) createUnique(ctx context.Context, c *client.Client) error {
 	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its answer was lost
 		return nil
 	}
-	deleteIdlePaths(ctx, c, r.extendedParent)
+	deleteIdlePaths(ctx, c, r.pathCreatedIn)
 	return err
 }

@@ -14,7 +14,7 @@ type Election struct{ lock *Lock }
 
 // NewElection returns the election at path.
 func NewElection(c *client.Client, path string, o LockOptions) *Election {
-	return &Election{newLock(c, path, o, allMarks, markLock, markCuratorLock, markCuratorLatch)}
+	return &Election{newLock(c, path, o, allInfixes, infixLock, infixCuratorLock, infixCuratorLatch)}
 }
 
 // Run waits until this participant is the leader, calls lead, and resigns when lead
@@ -61,7 +61,7 @@ func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
 	c, path := e.lock.c, e.lock.path
 	for {
 		names, joined, err := childrenW(ctx, c, path)
-		queue := queueOf(names, allMarks...)
+		queue := queueOf(names, allInfixes...)
 		if err != nil || len(queue) == 0 {
 			return Leader{}, joined, err
 		}

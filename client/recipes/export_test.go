@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// KeepNumbersFor changes leaseCountKept until the test ends.
-func KeepNumbersFor(t *testing.T, d time.Duration) {
-	before := leaseCountKept
-	leaseCountKept = d
-	t.Cleanup(func() { leaseCountKept = before })
+// SetLeaseCountRetention changes leaseCountRetention until the test ends.
+func SetLeaseCountRetention(t *testing.T, d time.Duration) {
+	before := leaseCountRetention
+	leaseCountRetention = d
+	t.Cleanup(func() { leaseCountRetention = before })
 }
 
 // DeleteIfIdle lets tests act between the inspection of a path and its deletion.
 var DeleteIfIdle = deleteIfIdle
 
-// Stall leaves a lock as a process finds it after a pause of a session timeout, before any of its goroutines has run.
+// Stall simulates a process that has just resumed after a pause of one session timeout, before any of its goroutines has run.
 func (h *Held) Stall() {
 	timeout := h.c.SessionTimeout()
 	h.mu.Lock()

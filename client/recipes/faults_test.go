@@ -29,21 +29,21 @@ var (
 type fault string
 
 const (
-	cancelCall fault = "cancel"
-	disconnect fault = "disconnect" // after a request, this loses its reply
-	overtake   fault = "overtake"   // the client reconnects while its request is on the way
-	expire     fault = "expire"
-	noMajority fault = "no majority"
+	cancelCall  fault = "cancel"
+	disconnect  fault = "disconnect" // after a request, this loses its reply
+	lateRequest fault = "overtake"   // the client reconnects while its request is on the way
+	expire      fault = "expire"
+	noMajority  fault = "no majority"
 )
 
-// victimTimeout is short, so that an outage soon takes the victim's locks.
+// victimTimeout is short, so that an outage soon costs the victim its locks.
 const victimTimeout = 2 * time.Second
 
 // TestFaults injects faults into every recipe before and after its requests, on real servers. The scenarios check their recipe's
 // guarantee, and that it works afterwards. Then no ephemeral znode and no watch may be left, although the sessions live on.
 func TestFaults(t *testing.T) {
 	var cluster *embedded.Cluster
-	servers, faults := strings.Split(*otherServers, ","), []fault{cancelCall, disconnect, overtake}
+	servers, faults := strings.Split(*otherServers, ","), []fault{cancelCall, disconnect, lateRequest}
 	if *otherServers == "" {
 		cluster = embedded.StartCluster(t, 3)
 		servers, faults = cluster.Addresses(), append(faults, expire, noMajority)
@@ -54,8 +54,8 @@ func TestFaults(t *testing.T) {
 			cases := 0
 			random := rand.New(rand.NewPCG(*faultSeed, uint64(n)))
 			try := func(f fault, at int32, after bool) (requests int32) {
-				r := &trial{t: t, cluster: cluster, servers: servers, rival: rival, fault: f, at: at, after: after,
-					long: random.IntN(2) == 0, path: fmt.Sprintf("/faults/%s/%x", scenario.name, random.Uint64())}
+				r := &trial{t: t, cluster: cluster, servers: servers, rival: rival, fault: f, requestNumber: at, afterRequest: after,
+					longOutage: random.IntN(2) == 0, path: fmt.Sprintf("/faults/%s/%x", scenario.name, random.Uint64())}
 				if r.run(scenario.play); t.Failed() {
 					t.Fatalf("%s: %q at request %d, after it: %v, -seed %d", scenario.name, f, at, after, *faultSeed)
 				}
@@ -105,47 +105,47 @@ func eventually(t *testing.T, what string, done func() bool) {
 
 // trial is one scenario with one fault.
 type trial struct {
-	t       *testing.T
-	cluster *embedded.Cluster
-	servers []string
-	path    string
-	fault   fault
-	at      int32 // the number of the victim's request
-	after   bool
-	long    bool // an outage lasts until locks are lost
+	t             *testing.T
+	cluster       *embedded.Cluster
+	servers       []string
+	path          string
+	fault         fault
+	requestNumber int32 // the victim's request at which the fault is injected, counted from 1
+	afterRequest  bool  // inject the fault at the reply, and not at the request
+	longOutage    bool  // an outage lasts until locks are lost
 
-	victim, rival *client.Client
-	noFaults      context.Context // for calls that must succeed
-	risky         context.Context // for the victim's calls that the fault may end
+	victim, rival *client.Client  // faults hit the victim; the rival competes with it
+	safeCtx       context.Context // for calls that must succeed
+	faultCtx      context.Context // for the victim's calls that the fault may end
 	cancel        func()
-	armed         atomic.Bool
+	armed         atomic.Bool // faults are being injected
 	requests      atomic.Int32
-	expired       atomic.Bool
-	striking      sync.Mutex
+	expired       atomic.Bool // the fault has expired the victim's session
+	injectMu      sync.Mutex
 }
 
 func (r *trial) run(scenario func(*trial)) {
 	var stop func()
-	r.noFaults, stop = context.WithTimeout(r.t.Context(), waitTimeout)
+	r.safeCtx, stop = context.WithTimeout(r.t.Context(), waitTimeout)
 	defer stop()
-	r.risky, r.cancel = context.WithCancel(r.noFaults)
+	r.faultCtx, r.cancel = context.WithCancel(r.safeCtx)
 	r.victim = dialRenewing(r.t, client.Options{Servers: r.servers, SessionTimeout: victimTimeout, Dialer: r.dial})
-	defer r.victim.Close(r.noFaults)
+	defer r.victim.Close(r.safeCtx)
 	r.armed.Store(true)
 	scenario(r)
 	r.heal()
 	eventually(r.t, "no ephemeral znode is left", func() bool {
 		return !slices.ContainsFunc([]*client.Client{r.victim, r.rival}, func(c *client.Client) bool {
-			if c.Sync(r.noFaults, "/") != nil {
+			if c.Sync(r.safeCtx, "/") != nil {
 				return true
 			}
-			left, err := c.GetEphemerals(r.noFaults, "")
+			left, err := c.GetEphemerals(r.safeCtx, "")
 			return err != nil || len(left) > 0
 		})
 	})
 	eventually(r.t, "no watch is left", func() bool {
 		return !slices.ContainsFunc(r.servers, func(server string) bool {
-			answer, _ := client.FourLetterWord(r.noFaults, server, "mntr")
+			answer, _ := client.FourLetterWord(r.safeCtx, server, "mntr")
 			return client.Line(answer, "zk_watch_count") != "0"
 		})
 	})
@@ -153,15 +153,15 @@ func (r *trial) run(scenario func(*trial)) {
 
 // heal ends the faults.
 func (r *trial) heal() {
-	r.striking.Lock()
-	defer r.striking.Unlock()
+	r.injectMu.Lock()
+	defer r.injectMu.Unlock()
 	r.armed.Store(false)
 }
 
 // injectFault injects the fault, and reports whether the connection survives.
 func (r *trial) injectFault() bool {
-	r.striking.Lock()
-	defer r.striking.Unlock()
+	r.injectMu.Lock()
+	defer r.injectMu.Unlock()
 	if !r.armed.Load() {
 		return true
 	}
@@ -176,7 +176,7 @@ func (r *trial) injectFault() bool {
 		first := r.cluster.Leader()
 		r.cluster.Stop(first)
 		r.cluster.Stop((first + 1) % 3)
-		if r.long {
+		if r.longOutage {
 			r.cancel()
 			time.Sleep(victimTimeout)
 		}
@@ -188,33 +188,33 @@ func (r *trial) injectFault() bool {
 	return true
 }
 
-// dial connects the victim through a relay that strikes at the chosen request, or at its reply.
+// dial connects the victim through a relay that injects the fault at the chosen request, or at its reply.
 func (r *trial) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	server, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	near, far := net.Pipe()
-	var chosen atomic.Int64 // the xid
-	go relay(far, server, func(xid int32, frame []byte) bool {
-		own := xid < 0 || strings.Contains(string(frame), wire.PathExtensions) // not of a recipe
-		if own || !r.armed.Load() || r.requests.Add(1) != r.at {
+	clientEnd, relayEnd := net.Pipe()
+	var chosenXid atomic.Int64 // the xid
+	go relay(relayEnd, server, func(xid int32, frame []byte) bool {
+		internal := xid < 0 || strings.Contains(string(frame), wire.PathExtensions) // sent by the client itself, not by a recipe
+		if internal || !r.armed.Load() || r.requests.Add(1) != r.requestNumber {
 			return true
 		}
-		if r.after {
-			chosen.Store(int64(xid))
+		if r.afterRequest {
+			chosenXid.Store(int64(xid))
 			return true
 		}
 		alive := r.injectFault()
-		if !alive && r.fault == overtake {
-			_ = far.Close()
+		if !alive && r.fault == lateRequest {
+			_ = relayEnd.Close()
 			time.Sleep(rand.N(2 * time.Millisecond))
 			_, _ = server.Write(frame)
 		}
 		return alive
 	})
-	go relay(server, far, func(xid int32, _ []byte) bool { return xid <= 0 || int64(xid) != chosen.Load() || r.injectFault() })
-	return near, nil
+	go relay(server, relayEnd, func(xid int32, _ []byte) bool { return xid <= 0 || int64(xid) != chosenXid.Load() || r.injectFault() })
+	return clientEnd, nil
 }
 
 // relay copies frames until pass refuses one. The first frame is the handshake.

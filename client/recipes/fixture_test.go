@@ -10,51 +10,51 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
-// world is an in-memory server in a bubble of fake time.
-type world struct {
+// fixture is an in-memory server in a synctest bubble, which has fake time.
+type fixture struct {
 	*testing.T
 	server *clienttest.Server
 }
 
-func inWorld(t *testing.T, body func(w *world)) {
+func withFixture(t *testing.T, body func(w *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t, clienttest.New()}
+		w := &fixture{t, clienttest.New()}
 		body(w)
 		w.server.Close()
 	})
 }
 
 // dial opens a session. Tests end it with close.
-func (w *world) dial() *client.Client {
+func (w *fixture) dial() *client.Client {
 	w.Helper()
 	c, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 	w.must(err)
 	return c
 }
 
-func (w *world) close(clients ...*client.Client) {
+func (w *fixture) close(clients ...*client.Client) {
 	for _, c := range clients {
 		_ = c.Close(w.Context())
 	}
 }
 
-func (w *world) must(err error) {
+func (w *fixture) must(err error) {
 	w.Helper()
 	if err != nil {
 		w.Fatal(err)
 	}
 }
 
-func (w *world) names(c *client.Client, path string) []string {
+func (w *fixture) names(c *client.Client, path string) []string {
 	w.Helper()
 	names, err := c.Children(w.Context(), path)
 	w.must(err)
 	return names
 }
 
-// within returns a context with a timeout.
-func (w *world) within(d time.Duration) context.Context {
+// timeout returns a context with a timeout.
+func (w *fixture) timeout(d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(w.Context(), d)
 	context.AfterFunc(ctx, cancel)
 	return ctx

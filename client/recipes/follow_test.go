@@ -11,7 +11,7 @@ import (
 
 // TestFollow changes settings step by step, including a missing znode and invalid data.
 func TestFollow(t *testing.T) {
-	inWorld(t, func(w *world) { testFollow(w.T, w.dial()) })
+	withFixture(t, func(w *fixture) { testFollow(w.T, w.dial()) })
 }
 
 func testFollow(t *testing.T, c *client.Client) {
@@ -62,7 +62,7 @@ func testFollow(t *testing.T, c *client.Client) {
 
 // TestWorkEndsWithTheLock: Do cancels the context of its work when the session expires.
 func TestWorkEndsWithTheLock(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).
 			Do(w.Context(), func(ctx context.Context, token int64) error {

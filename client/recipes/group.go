@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-const markParty = "__party__"
+const infixParty = "__party__"
 
 // Member is a participant of a Group.
 type Member struct {
@@ -24,29 +24,28 @@ type Member struct {
 // Guarantees: a member is listed from Join until Leave or until its session ends. After a
 // crash, that takes up to one session timeout. Register keeps a znode through expiries.
 type Group struct {
-	c          *client.Client
-	path       string
-	identifier string
-	own        string
-	known      map[string]string // identifiers by znode name; they never change
-	changed    watch
+	c            *client.Client
+	path         string
+	identifier   string
+	ownName      string
+	identifiers  map[string]string // identifiers by znode name; they never change
+	membersWatch watch
 
 	mu      sync.Mutex // Leave may be called while Join is in progress
 	joined  bool
-	leaving *cleanup // the last one; nil before the first
+	leaving *cleanup // the cleanup that the last Leave started; nil before the first
 }
 
 // NewGroup returns the group at path. identifier is what other members see of this
 // participant after Join.
 func NewGroup(c *client.Client, path, identifier string) *Group {
-	return &Group{c: c, path: path, identifier: identifier, own: newID() + markParty, known: map[string]string{}}
+	return &Group{c: c, path: path, identifier: identifier, ownName: newID() + infixParty, identifiers: map[string]string{}}
 }
 
 // ID returns this participant's Member.ID.
-func (g *Group) ID() string { return g.own }
+func (g *Group) ID() string { return g.ownName }
 
-// Join enters the group. Joining again has no effect. After an error the participant is no
-// member, unless it was one before.
+// Join enters the group. Joining again has no effect. After an error the participant is not a member, unless it was one before.
 func (g *Group) Join(ctx context.Context) error {
 	g.mu.Lock()
 	leaving, joined := g.leaving, g.joined
@@ -60,7 +59,7 @@ func (g *Group) Join(ctx context.Context) error {
 	g.joined = true
 	g.mu.Unlock()
 	err := inSessions(ctx, g.c, func(ctx context.Context) error {
-		own := create{dir: g.path, names: []string{g.own}, data: g.identifier}
+		own := createRequest{dir: g.path, names: []string{g.ownName}, data: g.identifier}
 		return own.createUnique(ctx, g.c)
 	})
 	if err != nil && !joined {
@@ -80,7 +79,7 @@ func (g *Group) leave(ctx context.Context) *cleanup {
 		if earlier != nil { // Join only waits for the last one
 			<-earlier.done
 		}
-		return remove(ctx, g.c, child(g.path, g.own))
+		return remove(ctx, g.c, child(g.path, g.ownName))
 	})
 	return g.leaving
 }
@@ -103,7 +102,7 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 		names, err = children(ctx, g.c, g.path)
 	}
 	if err == nil && !g.watching() { // asked again, because the event comes before a reply that shows the change
-		names, g.changed, err = childrenW(ctx, g.c, g.path)
+		names, g.membersWatch, err = childrenW(ctx, g.c, g.path)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -112,16 +111,16 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 	if err != nil {
 		return nil, nil, err
 	}
-	return members, g.changed.events, nil
+	return members, g.membersWatch.events, nil
 }
 
 // watching reports whether the watch of an earlier call is still waiting for a change.
 func (g *Group) watching() bool {
-	if g.changed.events == nil || len(g.changed.events) > 0 {
+	if g.membersWatch.events == nil || len(g.membersWatch.events) > 0 {
 		return false
 	}
 	select {
-	case <-g.changed.events:
+	case <-g.membersWatch.events:
 		return false
 	default:
 		return true
@@ -131,10 +130,10 @@ func (g *Group) watching() bool {
 func (g *Group) describe(ctx context.Context, names []string) ([]Member, error) {
 	var members []Member
 	for _, name := range names {
-		if !strings.Contains(name, markParty) {
+		if !strings.Contains(name, infixParty) {
 			continue
 		}
-		identifier, seen := g.known[name]
+		identifier, seen := g.identifiers[name]
 		if !seen {
 			data, _, err := read(ctx, g.c, child(g.path, name))
 			if errors.Is(err, client.ErrNoNode) {
@@ -144,10 +143,10 @@ func (g *Group) describe(ctx context.Context, names []string) ([]Member, error) 
 				return nil, err
 			}
 			identifier = string(data)
-			g.known[name] = identifier
+			g.identifiers[name] = identifier
 		}
 		members = append(members, Member{name, identifier})
 	}
-	maps.DeleteFunc(g.known, func(name, _ string) bool { return !slices.Contains(names, name) })
+	maps.DeleteFunc(g.identifiers, func(name, _ string) bool { return !slices.Contains(names, name) })
 	return members, nil
 }

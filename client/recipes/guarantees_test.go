@@ -15,7 +15,7 @@ import (
 
 // TestOneReleaseWakesOneContender: waking all of a thousand contenders would be a thundering herd.
 func TestOneReleaseWakesOneContender(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		var clients []*client.Client
 		held, err := recipes.NewLock(w.dialInto(&clients), "/lock", recipes.LockOptions{}).Acquire(w.Context())
 		w.must(err)
@@ -54,7 +54,7 @@ func TestOneReleaseWakesOneContender(t *testing.T) {
 // TestReleaseRemovesALateZnode: a create whose answer was lost may be carried out after its
 // retry. The second znode would block the queue until the session ends.
 func TestReleaseRemovesALateZnode(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c, other := w.dial(), w.dial()
 		_, err := c.Create(w.Context(), "/lock", nil, client.CreateOptions{})
 		w.must(err)
@@ -81,7 +81,7 @@ func TestReleaseRemovesALateZnode(t *testing.T) {
 
 // TestAcquireChecksItsZnodeLast: the znode may be deleted while its owner reaches the front.
 func TestAcquireChecksItsZnodeLast(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c, other := w.dial(), w.dial()
 		deleted := false
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
@@ -104,7 +104,7 @@ func TestAcquireChecksItsZnodeLast(t *testing.T) {
 // TestSessionTimeoutCountsFromTheRequest: the server counts the session timeout from the request.
 // A slow answer must not make the holder believe that it has more time.
 func TestSessionTimeoutCountsFromTheRequest(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
 		w.must(err)

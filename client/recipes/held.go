@@ -22,7 +22,7 @@ var (
 	ErrSilence = errors.New("the servers have not confirmed the session in time")
 )
 
-// The times of a Held, as parts of the session timeout (decision 22).
+// The intervals of a Held are the session timeout divided by these numbers (decision 22).
 const (
 	confirmDivisor = 8 // between two confirmations
 	warningDivisor = 4 // from Lost to the deadline
@@ -30,19 +30,20 @@ const (
 
 // Held is an acquired lock, or a lease of a semaphore, until it is released or lost.
 type Held struct {
-	c       *client.Client
-	path    string // of the znode
-	token   int64
-	release func() *cleanup // starts the cleanup once
-	guarded atomic.Bool     // until the release
-	lost    chan struct{}
+	c         *client.Client
+	path      string // of the znode
+	token     int64
+	release   func() *cleanup // starts the cleanup once
+	monitored atomic.Bool     // true until the release
+	lost      chan struct{}
 
-	mu       sync.Mutex
-	why      error
-	deadline time.Time
+	mu         sync.Mutex
+	lossReason error
+	deadline   time.Time
 }
 
-// hold asks the leader to confirm the znode with which a participant has reached the front, and starts to guard it.
+// hold asks the leader to confirm the znode of a participant that has reached the front of the queue. It then monitors the
+// znode and the session in the background.
 func hold(ctx context.Context, c *client.Client, path string, leave func(context.Context) error) (*Held, error) {
 	h := &Held{c: c, path: path, lost: make(chan struct{})}
 	_, stat, changed, err := getW(ctx, c, path)
@@ -55,22 +56,23 @@ func hold(ctx context.Context, c *client.Client, path string, leave func(context
 	if err != nil {
 		return nil, err // the deletion of the znode ends the watch
 	}
-	guarding, stop := context.WithCancel(context.WithoutCancel(ctx))
-	h.guarded.Store(true)
+	monitoring, stop := context.WithCancel(context.WithoutCancel(ctx))
+	h.monitored.Store(true)
 	h.release = sync.OnceValue(func() *cleanup {
-		h.guarded.Store(false)
+		h.monitored.Store(false)
 		stop()
 		return cleanUp(ctx, c, leave)
 	})
 	go func() {
-		if err := h.keepConfirming(guarding, changed); guarding.Err() == nil {
-			h.lose(err)
+		if err := h.keepConfirming(monitoring, changed); monitoring.Err() == nil {
+			h.markLost(err)
 		}
 	}()
 	return h, nil
 }
 
-// awaitConfirmation waits until the session is sure to live long enough to begin. After a stall, that takes more than one confirmation.
+// awaitConfirmation waits until the session is guaranteed to live long enough for the work to begin. After a stall, that
+// takes more than one confirmation.
 func (h *Held) awaitConfirmation(ctx context.Context) error {
 	timeout := h.c.SessionTimeout()
 	for range 2 * confirmDivisor {
@@ -131,12 +133,12 @@ func (h *Held) Deadline() time.Time {
 
 // Err returns why the lock was lost, or nil if it was not. It consults the clock, so it is right even just after this process has stalled.
 func (h *Held) Err() error {
-	if h.guarded.Load() && time.Now().After(h.lostAt()) {
-		h.lose(ErrSilence)
+	if h.monitored.Load() && time.Now().After(h.lostAt()) {
+		h.markLost(ErrSilence)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.why
+	return h.lossReason
 }
 
 // Context returns a context for work that is done under the lock. It is canceled when ctx ends,
@@ -174,10 +176,10 @@ func (h *Held) keepConfirming(ctx context.Context, changed watch) error {
 			}
 		case <-time.After(min(interval, max(time.Until(h.lostAt())/3, interval/8))): // sooner if time is short
 		}
-		limit, cancel := context.WithDeadline(ctx, h.lostAt())
-		err := retryWhileUnknown(func() error { return h.confirm(limit) })
+		untilLost, cancel := context.WithDeadline(ctx, h.lostAt())
+		err := retryWhileUnknown(func() error { return h.confirm(untilLost) })
 		if err == nil && changed.events == nil {
-			_, _, changed, err = getW(limit, h.c, h.path)
+			_, _, changed, err = getW(untilLost, h.c, h.path)
 		}
 		cancel()
 		switch {
@@ -191,11 +193,11 @@ func (h *Held) keepConfirming(ctx context.Context, changed watch) error {
 	}
 }
 
-func (h *Held) lose(why error) {
+func (h *Held) markLost(why error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.why == nil {
-		h.why = why
+	if h.lossReason == nil {
+		h.lossReason = why
 		close(h.lost)
 	}
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// Recipes create missing paths as persistent znodes, because programs store data and ACLs in them, and the servers would delete a
-// container with both. So that ever new paths leave no pile, recipes delete the idle ones themselves (docs/develop/locks-and-recipes.md).
+// Recipes create missing paths as persistent znodes. They cannot use containers, because programs store data and ACLs in
+// these paths, which would be lost when the servers delete the container. To keep unused paths from piling up, recipes
+// delete the idle ones themselves (docs/develop/locks-and-recipes.md).
 const (
 	// idleMax is how many idle paths a parent may have. Beyond that, all but the idleKept most recently used ones are deleted.
 	idleMax  = 8
@@ -21,26 +22,27 @@ const (
 	idleNodesMax = 16
 )
 
-// The permissions of the entry that marks the ACL of a znode which recipes have created as a parent.
+// Recipes mark the parents that they create with an extra ACL entry. These are the permissions of that entry.
 const (
 	markEmpty    = client.PermRead
 	markWithData = client.PermRead | client.PermWrite // the data is the recipe's own, such as the number of a semaphore
 )
 
-// markedACL returns an ACL with a further entry that adds no permission: it repeats a part of an earlier one. An ACL in which no entry
-// has enough permissions for that gets no mark, so its paths stay.
+// markedACL returns acl with an extra entry as a mark. The entry grants nothing new, because it repeats some permissions of
+// an earlier one. If no entry has enough permissions for that, the ACL gets no mark, and paths with it are never deleted.
 func markedACL(acl []client.ACL, mark client.Perms) []client.ACL {
-	i := slices.IndexFunc(acl, func(entry client.ACL) bool { return covers(entry.Perms, mark) })
+	i := slices.IndexFunc(acl, func(entry client.ACL) bool { return isStrictSuperset(entry.Perms, mark) })
 	if i < 0 {
 		return acl
 	}
 	return append(acl, client.ACL{Perms: mark, ID: acl[i].ID})
 }
 
-func covers(perms, mark client.Perms) bool { return perms != mark && perms&mark == mark }
+func isStrictSuperset(perms, mark client.Perms) bool { return perms != mark && perms&mark == mark }
 
-// hasOnlyMark reports whether a znode is marked, and has no data of a program. The version cannot tell that, because a copy begins at 0.
-func hasOnlyMark(c *client.Client, acl []client.ACL, stat client.Stat) bool {
+// isMarkedAndUnchanged reports whether a znode has the mark, and no data that a program has stored. The version does not
+// show that, because it starts at 0 again in a znode that was copied.
+func isMarkedAndUnchanged(c *client.Client, acl []client.ACL, stat client.Stat) bool {
 	mark := markEmpty
 	if stat.DataLength > 0 {
 		mark = markWithData
@@ -53,13 +55,13 @@ func hasOnlyMark(c *client.Client, acl []client.ACL, stat client.Stat) bool {
 	}
 	// The client's own ACL cannot be compared, because servers replace the scheme "auth" by its identities.
 	last := acl[len(acl)-1]
-	return last.Perms == mark && slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID == last.ID && covers(entry.Perms, mark) })
+	return last.Perms == mark && slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID == last.ID && isStrictSuperset(entry.Perms, mark) })
 }
 
 // idlePath is a subtree that recipes have created, that no participant uses, and in which no program has stored anything.
 type idlePath struct {
 	nodes    []Node // children before their parents
-	lastUsed int64  // a zxid
+	lastUsed int64  // the zxid of the last creation or deletion of a child
 }
 
 func (p *idlePath) root() string { return p.nodes[len(p.nodes)-1].Path }
@@ -82,7 +84,7 @@ func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
 	}).awaitBriefly()
 }
 
-// sweep goes through the children of parent, and deletes the idle paths that are too many.
+// sweep goes through the children of parent, and deletes the idle paths beyond the limit.
 func sweep(ctx context.Context, c *client.Client, parent string) {
 	var idle []*idlePath
 	for o := (client.PageOptions{Limit: readBatch, Stats: true}); ; {
@@ -117,7 +119,7 @@ func idleAmong(ctx context.Context, c *client.Client, parent string, children []
 		}
 		all.Go(func() {
 			p := new(idlePath)
-			if p.add(ctx, c, child(parent, entry.Name), 1) {
+			if p.addIfIdle(ctx, c, child(parent, entry.Name), 1) {
 				found[i] = p
 			}
 		})
@@ -131,17 +133,17 @@ func usedOnlyByRecipes(stat client.Stat) bool {
 	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
 		return false
 	}
-	if stat.Cversion == 0 { // recipes create a parent with its first child, so a program has copied the mark
+	if stat.Cversion == 0 { // recipes create a parent together with its first child, so this is a copy of one
 		return false
 	}
-	// Recipes delete an idle path as a whole. If a child above the participants was deleted, a program may count on the sequence numbers.
+	// Recipes delete an idle path as a whole. If a child above the participants was deleted, a program may rely on the sequence numbers.
 	return stat.NumChildren == 0 || stat.Cversion == stat.NumChildren
 }
 
-// add adds a znode and all below it, and reports whether they are idle.
-func (p *idlePath) add(ctx context.Context, c *client.Client, path string, depth int) bool {
+// addIfIdle adds a znode and all below it, and reports whether they are idle.
+func (p *idlePath) addIfIdle(ctx context.Context, c *client.Client, path string, depth int) bool {
 	acl, stat, err := c.GetACL(ctx, path)
-	if err != nil || !usedOnlyByRecipes(stat) || !hasOnlyMark(c, acl, stat) {
+	if err != nil || !usedOnlyByRecipes(stat) || !isMarkedAndUnchanged(c, acl, stat) {
 		return false
 	}
 	if len(p.nodes)+depth+int(stat.NumChildren) > idleNodesMax {
@@ -153,7 +155,7 @@ func (p *idlePath) add(ctx context.Context, c *client.Client, path string, depth
 			return false
 		}
 		for _, name := range names {
-			if !p.add(ctx, c, child(path, name), depth+1) {
+			if !p.addIfIdle(ctx, c, child(path, name), depth+1) {
 				return false
 			}
 		}
@@ -167,7 +169,7 @@ func (p *idlePath) add(ctx context.Context, c *client.Client, path string, depth
 // the ACL, so that is read again just before.
 func deleteIfIdle(ctx context.Context, c *client.Client, path string) (deleted bool) {
 	var p idlePath
-	if c.Sync(ctx, path) != nil || !p.add(ctx, c, path, 1) {
+	if c.Sync(ctx, path) != nil || !p.addIfIdle(ctx, c, path, 1) {
 		return false
 	}
 	var checked, plain client.Ops

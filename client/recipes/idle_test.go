@@ -16,19 +16,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// users take part in a recipe at a path, and return how to leave it.
-var users = map[string]func(w *world, c *client.Client, path string) (leave func(context.Context) error){
-	"lock": func(w *world, c *client.Client, path string) func(context.Context) error {
+// joinRecipe has a function for each recipe that takes part in it at a path, and returns the function that leaves it.
+var joinRecipe = map[string]func(w *fixture, c *client.Client, path string) (leave func(context.Context) error){
+	"lock": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		held, err := recipes.NewLock(c, path, recipes.LockOptions{}).Acquire(w.Context())
 		w.must(err)
 		return held.Release
 	},
-	"semaphore": func(w *world, c *client.Client, path string) func(context.Context) error {
+	"semaphore": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		held, err := recipes.NewSemaphore(c, path, 2, recipes.LockOptions{}).Acquire(w.Context())
 		w.must(err)
 		return held.Release
 	},
-	"group": func(w *world, c *client.Client, path string) func(context.Context) error {
+	"group": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		g := recipes.NewGroup(c, path, "")
 		w.must(g.Join(w.Context()))
 		return g.Leave
@@ -36,13 +36,13 @@ var users = map[string]func(w *world, c *client.Client, path string) (leave func
 }
 
 func TestIdlePathsDoNotAccumulate(t *testing.T) {
-	for name, use := range users {
+	for name, join := range joinRecipe {
 		for _, form := range []string{"/top/%d", "/top/%d/deep/lock"} {
 			for _, crash := range []bool{false, true} {
-				inWorld(t, func(w *world) {
+				withFixture(t, func(w *fixture) {
 					for i := range 300 {
 						c := w.dial()
-						leave := use(w, c, fmt.Sprintf(form, i))
+						leave := join(w, c, fmt.Sprintf(form, i))
 						if !crash {
 							w.must(leave(w.Context()))
 						}
@@ -60,12 +60,12 @@ func TestIdlePathsDoNotAccumulate(t *testing.T) {
 }
 
 func TestBurstOfLocksLeavesNoIdlePaths(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		defer w.close(c)
 		var leaves []func(context.Context) error
 		for i := range 500 {
-			leaves = append(leaves, users["lock"](w, c, fmt.Sprint("/top/", i)))
+			leaves = append(leaves, joinRecipe["lock"](w, c, fmt.Sprint("/top/", i)))
 		}
 		if held := w.names(c, "/top"); len(held) != len(leaves) {
 			w.Fatalf("%d of %d held locks exist", len(held), len(leaves))
@@ -79,10 +79,10 @@ func TestBurstOfLocksLeavesNoIdlePaths(t *testing.T) {
 	})
 }
 
-// TestRecipesDeleteNothingOfAProgram runs on a real server, which would also delete containers.
-func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
+// TestRecipesKeepZnodesThatAProgramUses runs on a real server, which would also delete containers.
+func TestRecipesKeepZnodesThatAProgramUses(t *testing.T) {
 	servers := embedded.StartCluster(t, 1).Addresses()
-	w, ctx := &world{T: t}, t.Context()
+	w, ctx := &fixture{T: t}, t.Context()
 	c := dialRenewing(t, client.Options{Servers: servers})
 	create := func(path string, mode client.CreateMode) error {
 		_, err := c.Create(ctx, path, nil, client.CreateOptions{Mode: mode})
@@ -101,11 +101,11 @@ func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
 	}
 	var kept []string
 	w.must(create("/top", client.ModePersistent))
-	for name, use := range users {
+	for name, join := range joinRecipe {
 		for what, store := range stores {
 			for i, where := range []string{"", "/lock"} {
 				top := fmt.Sprintf("/top/%s-%s-%d", name, what, i)
-				leave := use(w, c, top+"/lock")
+				leave := join(w, c, top+"/lock")
 				w.must(store(top + where))
 				w.must(leave(ctx))
 				kept = append(kept, top+where)
@@ -113,18 +113,18 @@ func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
 		}
 		own, chroot := "/top/own-"+name, "/top/chroot-"+name
 		w.must(create(own, client.ModePersistent))
-		w.must(use(w, c, own)(ctx))
-		w.must(use(w, dialRenewing(t, client.Options{Servers: servers, Chroot: chroot}), "/lock")(ctx))
+		w.must(join(w, c, own)(ctx))
+		w.must(join(w, dialRenewing(t, client.Options{Servers: servers, Chroot: chroot}), "/lock")(ctx))
 		kept = append(kept, own, chroot)
 	}
 	w.must(create("/container", client.ModeContainer))
 	w.must(create("/container/child", client.ModePersistent))
 	w.must(c.Delete(ctx, "/container/child", 0))
-	w.must(users["lock"](w, c, "/top/idle")(ctx))
+	w.must(joinRecipe["lock"](w, c, "/top/idle")(ctx))
 	next := 0
 	eventually(t, "the container and the idle path are deleted", func() bool {
 		next++
-		w.must(users["lock"](w, c, fmt.Sprint("/top/new-", next))(ctx))
+		w.must(joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", next))(ctx))
 		return !slices.Contains(w.names(c, "/"), "container") && !slices.Contains(w.names(c, "/top"), "idle")
 	})
 	for _, path := range kept {
@@ -136,10 +136,10 @@ func TestRecipesDeleteNothingOfAProgram(t *testing.T) {
 
 // TestCopiesOfTheMarkStay: cp, mv and import create znodes with their ACL and version 0, and some programs copy the parent's ACL.
 func TestCopiesOfTheMarkStay(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c, ctx := w.dial(), w.Context()
 		defer w.close(c)
-		w.must(users["lock"](w, c, "/top/idle")(ctx))
+		w.must(joinRecipe["lock"](w, c, "/top/idle")(ctx))
 		mark, _, err := c.GetACL(ctx, "/top")
 		w.must(err)
 		copies := map[string]string{"empty": "", "counter": "4711", "locked": "4711"}
@@ -147,10 +147,10 @@ func TestCopiesOfTheMarkStay(t *testing.T) {
 			_, err := c.Create(ctx, "/top/"+name, []byte(data), client.CreateOptions{ACL: mark})
 			w.must(err)
 		}
-		w.must(users["lock"](w, c, "/top/counter/lock")(ctx))
-		w.must(users["lock"](w, c, "/top/locked")(ctx))
+		w.must(joinRecipe["lock"](w, c, "/top/counter/lock")(ctx))
+		w.must(joinRecipe["lock"](w, c, "/top/locked")(ctx))
 		for i := range 30 {
-			w.must(users["lock"](w, c, fmt.Sprint("/top/new-", i))(ctx))
+			w.must(joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", i))(ctx))
 		}
 		left := w.names(c, "/top")
 		if slices.Contains(left, "idle") {
@@ -164,17 +164,17 @@ func TestCopiesOfTheMarkStay(t *testing.T) {
 	})
 }
 
-func TestUnusedSemaphoreTakesAnotherNumber(t *testing.T) {
-	w := &world{T: t}
+func TestUnusedSemaphoreAcceptsAnotherLeaseCount(t *testing.T) {
+	w := &fixture{T: t}
 	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})
 	three := recipes.NewSemaphore(c, "/s", 3, recipes.LockOptions{})
-	recipes.KeepNumbersFor(t, time.Hour)
-	w.must(users["semaphore"](w, c, "/s")(t.Context()))
+	recipes.SetLeaseCountRetention(t, time.Hour)
+	w.must(joinRecipe["semaphore"](w, c, "/s")(t.Context()))
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("a new semaphore: got %v", err)
 	}
-	recipes.KeepNumbersFor(t, 0)
-	leave := users["semaphore"](w, c, "/s")
+	recipes.SetLeaseCountRetention(t, 0)
+	leave := joinRecipe["semaphore"](w, c, "/s")
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("beside a holder: got %v", err)
 	}
@@ -199,10 +199,10 @@ func (c beforeMulti) Write(b []byte) (int, error) {
 }
 
 func TestDataThatArrivesDuringTheDeletionStays(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		program := w.dial()
 		defer w.close(program)
-		w.must(users["lock"](w, program, "/l")(w.Context()))
+		w.must(joinRecipe["lock"](w, program, "/l")(w.Context()))
 		store := func() {
 			if _, err := program.Set(w.Context(), "/l", []byte("mine"), 0); err != nil {
 				w.Error(err)
@@ -212,11 +212,11 @@ func TestDataThatArrivesDuringTheDeletionStays(t *testing.T) {
 			conn, err := w.server.Dial(ctx, network, address)
 			return beforeMulti{conn, store}, err
 		}
-		tidier, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dial})
+		cleaner, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dial})
 		w.must(err)
-		defer w.close(tidier)
+		defer w.close(cleaner)
 
-		deleted := recipes.DeleteIfIdle(w.Context(), tidier, "/l")
+		deleted := recipes.DeleteIfIdle(w.Context(), cleaner, "/l")
 		if data, _, err := program.Get(w.Context(), "/l"); deleted || string(data) != "mine" {
 			w.Errorf("deleted: %t; the znode has %q, %v", deleted, data, err)
 		}

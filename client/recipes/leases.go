@@ -10,20 +10,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// markLease ends like markLock, so a semaphore's lease is also a place in the queue of a lock at the same path. The locks of all
+// infixLease ends like infixLock, so a semaphore's lease is also an entry in the queue of a lock at the same path. The locks of all
 // versions and of kazoo therefore wait for it (decision 57).
-const markLease = "-lease" + markLock
+const infixLease = "-lease" + infixLock
 
 // isLease reports whether a member of a lock's queue is a lease.
-func (m member) isLease() bool { return strings.Contains(m.name, markLease) }
+func (m member) isLease() bool { return strings.Contains(m.name, infixLease) }
 
 // isPlainID reports whether a name is only an ID, like that of a lease of kazoo.
 func isPlainID(name string) bool {
 	return len(name) == idLength && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// plainLeases returns the leases among the children of path that have no place in the queue: those of kazoo, and of versions up to
-// 0.5.0. A double barrier has such names too, but no number of leases.
+// plainLeases returns the leases among the children of path that are not entries of the queue: those of kazoo, and of versions up to
+// 0.5.0. A double barrier has such names too, but its path does not hold a number of leases.
 func plainLeases(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
 	if !slices.ContainsFunc(names, isPlainID) {
 		return nil, nil
@@ -32,7 +32,7 @@ func plainLeases(ctx context.Context, c *client.Client, path string, names []str
 	if err != nil && !errors.Is(err, client.ErrNoNode) {
 		return nil, err
 	}
-	if _, isSemaphore := leaseNumber(data); !isSemaphore {
+	if _, isSemaphore := parseLeaseCount(data); !isSemaphore {
 		return nil, nil
 	}
 	return ephemeralIDs(ctx, c, path, names)
@@ -59,8 +59,8 @@ func ephemeralIDs(ctx context.Context, c *client.Client, path string, names []st
 	return leases, nil
 }
 
-// leaseNumber reads the data of a semaphore's path.
-func leaseNumber(data []byte) (n int, ok bool) {
+// parseLeaseCount parses the data of a semaphore's path, which is the number of leases.
+func parseLeaseCount(data []byte) (n int, ok bool) {
 	n, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	return n, err == nil
 }
@@ -68,7 +68,7 @@ func leaseNumber(data []byte) (n int, ok bool) {
 // participants returns the holders of plain leases, and then the queue at path.
 func participants(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
 	plain, err := plainLeases(ctx, c, path, names)
-	return append(plain, contendersOf(names, allMarks...)...), err
+	return append(plain, contendersOf(names, allInfixes...)...), err
 }
 
 // countLeases returns how many participants at the front hold a lease, and whether a lock's participant is among the others.

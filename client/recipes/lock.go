@@ -36,21 +36,21 @@ type LockOptions struct {
 type Lock struct {
 	c         *client.Client
 	path      string
-	marks     []string // of a participant's znodes; all but the first are for Curator
-	blockedBy []string // marks of the znodes that a participant waits for
-	o         LockOptions
+	infixes   []string // one for each znode of a participant; all but the first are for Curator
+	blockedBy []string // the infixes of the znodes that a participant waits for
+	options   LockOptions
 }
 
 // NewLock returns the lock at path.
 func NewLock(c *client.Client, path string, o LockOptions) *Lock {
-	return newLock(c, path, o, allMarks, markLock, markCuratorLock)
+	return newLock(c, path, o, allInfixes, infixLock, infixCuratorLock)
 }
 
-func newLock(c *client.Client, path string, o LockOptions, blockedBy []string, marks ...string) *Lock {
+func newLock(c *client.Client, path string, o LockOptions, blockedBy []string, infixes ...string) *Lock {
 	if !o.Curator {
-		marks = marks[:1]
+		infixes = infixes[:1]
 	}
-	return &Lock{c, path, marks, blockedBy, o}
+	return &Lock{c, path, infixes, blockedBy, o}
 }
 
 // Acquire waits for the lock until ctx ends.
@@ -77,9 +77,9 @@ func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int6
 // whileHeld acquires the lock, calls work with the context that Do describes, and releases the lock.
 func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) error) error {
 	var held *Held
-	var session context.Context
+	var pinnedCtx context.Context
 	err := inSessions(ctx, l.c, func(ctx context.Context) (err error) {
-		session = ctx
+		pinnedCtx = ctx
 		held, err = l.Acquire(ctx)
 		return err
 	})
@@ -87,7 +87,7 @@ func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) 
 		return err
 	}
 	defer func() { held.release().awaitBriefly() }()
-	working, end := held.Context(session)
+	working, end := held.Context(pinnedCtx)
 	defer end()
 	return work(working, held)
 }
@@ -106,7 +106,7 @@ func (l *Lock) withLoss(result, loss error) error {
 // TryAcquire acquires the lock if it is free and no participant waits for it.
 // Otherwise it returns ErrTaken.
 func (l *Lock) TryAcquire(ctx context.Context) (*Held, error) {
-	return l.acquire(ctx, (*contender).first)
+	return l.acquire(ctx, (*contender).failIfBlocked)
 }
 
 func (l *Lock) acquire(ctx context.Context, wait func(*contender, context.Context) error) (held *Held, err error) {
@@ -128,7 +128,7 @@ func (l *Lock) Contenders(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describeAll(ctx, l.c, l.path, namesOf(all))
+	return readAllData(ctx, l.c, l.path, namesOf(all))
 }
 
 // RWLock is a fair reader/writer lock: many readers or one writer can hold it. A writer
@@ -139,8 +139,8 @@ type RWLock struct{ read, write *Lock }
 // NewRWLock returns the lock at path.
 func NewRWLock(c *client.Client, path string, o LockOptions) *RWLock {
 	return &RWLock{
-		read:  newLock(c, path, o, writerMarks, markRead, markCuratorRead),
-		write: newLock(c, path, o, allMarks, markLock, markCuratorLock, markCuratorWrite),
+		read:  newLock(c, path, o, writerInfixes, infixRead, infixCuratorRead),
+		write: newLock(c, path, o, allInfixes, infixLock, infixCuratorLock, infixCuratorWrite),
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 func TestLockIsFairAndItsTokensGrow(t *testing.T) {
-	inWorld(t, func(w *world) {
-		const many = 5
+	withFixture(t, func(w *fixture) {
+		const participants = 5
 		var clients []*client.Client
 		var order []int
 		var tokens []int64
@@ -27,7 +27,7 @@ func TestLockIsFairAndItsTokensGrow(t *testing.T) {
 		first, err := recipes.NewLock(w.dialInto(&clients), "/a/lock", recipes.LockOptions{Identifier: "0"}).
 			Acquire(w.Context())
 		w.must(err)
-		for i := range many {
+		for i := range participants {
 			c := w.dialInto(&clients)
 			all.Go(func() {
 				held, err := recipes.NewLock(c, "/a/lock", recipes.LockOptions{}).Acquire(w.Context())
@@ -52,14 +52,14 @@ func TestLockIsFairAndItsTokensGrow(t *testing.T) {
 		if want := []int{0, 1, 2, 3, 4}; !slices.Equal(order, want) {
 			t.Errorf("got order %v, want %v", order, want)
 		}
-		if !slices.IsSorted(tokens) || tokens[0] <= first.Token() || len(slices.Compact(tokens)) != many {
+		if !slices.IsSorted(tokens) || tokens[0] <= first.Token() || len(slices.Compact(tokens)) != participants {
 			t.Errorf("got tokens %v after %d, want them to grow", tokens, first.Token())
 		}
 		w.close(clients...)
 	})
 }
 
-func (w *world) dialInto(clients *[]*client.Client) *client.Client {
+func (w *fixture) dialInto(clients *[]*client.Client) *client.Client {
 	w.Helper()
 	*clients = append(*clients, w.dial())
 	return (*clients)[len(*clients)-1]
@@ -67,7 +67,7 @@ func (w *world) dialInto(clients *[]*client.Client) *client.Client {
 
 // A read proves nothing: the leader may have ended the session already.
 func TestLockNeedsTheLeadersConfirmation(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		read := false
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
@@ -77,7 +77,7 @@ func TestLockNeedsTheLeadersConfirmation(t *testing.T) {
 			read = r.Op == wire.OpGetData && strings.Contains(r.Path, "__lock__")
 			return clienttest.Answer
 		})
-		if _, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.within(time.Second)); err == nil || !read {
+		if _, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.timeout(time.Second)); err == nil || !read {
 			t.Errorf("got %v, want an error after the znode was read (%v)", err, read)
 		}
 		w.server.Decide(nil)
@@ -88,7 +88,7 @@ func TestLockNeedsTheLeadersConfirmation(t *testing.T) {
 
 func TestLockAfterALostAnswer(t *testing.T) {
 	for _, action := range []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter} {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			c := w.dial()
 			_, err := c.Create(w.Context(), "/lock", nil, client.CreateOptions{})
 			w.must(err)
@@ -107,7 +107,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 				}
 				return clienttest.Answer
 			})
-			held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.within(time.Minute))
+			held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.timeout(time.Minute))
 			w.must(err)
 			if names := w.names(c, "/lock"); len(names) != 1 || !strings.HasSuffix(held.Path(), names[0]) {
 				t.Errorf("action %d: got znodes %v, want only %s", action, names, held.Path())
@@ -129,7 +129,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 }
 
 func TestTryAndTimeout(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		a, b := w.dial(), w.dial()
 		held, err := recipes.NewLock(a, "/lock", recipes.LockOptions{}).TryAcquire(w.Context())
 		w.must(err)
@@ -140,7 +140,7 @@ func TestTryAndTimeout(t *testing.T) {
 		if _, err := other.TryAcquire(w.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v, want ErrTaken", err)
 		}
-		if _, err := other.Acquire(w.within(3 * time.Second)); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := other.Acquire(w.timeout(3 * time.Second)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want DeadlineExceeded", err)
 		}
 		if !slices.Equal(positions, []int{1}) {
@@ -157,21 +157,21 @@ func TestTryAndTimeout(t *testing.T) {
 func TestLostLock(t *testing.T) {
 	tests := []struct {
 		name        string
-		injectFault func(w *world, c *client.Client, h *recipes.Held)
+		injectFault func(w *fixture, c *client.Client, h *recipes.Held)
 		want        error
 	}{
-		{"deleted", func(w *world, c *client.Client, h *recipes.Held) {
+		{"deleted", func(w *fixture, c *client.Client, h *recipes.Held) {
 			w.must(c.Delete(w.Context(), h.Path(), client.AnyVersion))
 		}, recipes.ErrLost},
-		{"expired", func(w *world, _ *client.Client, _ *recipes.Held) { w.server.Expire() }, client.ErrSessionExpired},
-		{"silent", func(w *world, _ *client.Client, _ *recipes.Held) {
+		{"expired", func(w *fixture, _ *client.Client, _ *recipes.Held) { w.server.Expire() }, client.ErrSessionExpired},
+		{"silent", func(w *fixture, _ *client.Client, _ *recipes.Held) {
 			w.server.Refuse(true)
 			w.server.Drop()
 		}, recipes.ErrSilence},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			inWorld(t, func(w *world) {
+			withFixture(t, func(w *fixture) {
 				c := w.dial()
 				held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
 				w.must(err)
@@ -199,7 +199,7 @@ func TestLostLock(t *testing.T) {
 }
 
 func TestReadersAndWriters(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		lock := recipes.NewRWLock(c, "/rw", recipes.LockOptions{})
 		r1, err := lock.Read().TryAcquire(w.Context())
@@ -240,7 +240,7 @@ func TestReadersAndWriters(t *testing.T) {
 }
 
 func TestSemaphore(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		semaphore := recipes.NewSemaphore(c, "/s", 2, recipes.LockOptions{Identifier: "x"})
 		a, err := semaphore.Acquire(w.Context())
@@ -281,7 +281,7 @@ func TestSemaphore(t *testing.T) {
 }
 
 func TestElection(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		a, b := w.dial(), w.dial()
 		leading := make(chan string)
 		end := make(chan struct{})
@@ -330,7 +330,7 @@ func TestElection(t *testing.T) {
 
 // TestStalledHolderKnowsAtOnce: a holder that asks before it begins its work must not depend on which goroutine wakes first.
 func TestStalledHolderKnowsAtOnce(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		defer w.close(c)
 		lock := recipes.NewLock(c, "/lock", recipes.LockOptions{})

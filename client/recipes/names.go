@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// The marks between a contender's ID and its sequence number. Ours are kazoo's.
+// An infix is the part of a znode's name between the contender's ID and the sequence number. We use the same ones as kazoo.
 const (
-	markLock = "__lock__"
-	markRead = "__rlock__"
+	infixLock = "__lock__"
+	infixRead = "__rlock__"
 
-	markCuratorLock  = "lock-" // InterProcessMutex and LeaderSelector; also go-zookeeper's Lock
-	markCuratorLatch = "latch-"
-	markCuratorWrite = "__WRIT__"
-	markCuratorRead  = "__READ__"
+	infixCuratorLock  = "lock-" // InterProcessMutex and LeaderSelector; also go-zookeeper's Lock
+	infixCuratorLatch = "latch-"
+	infixCuratorWrite = "__WRIT__"
+	infixCuratorRead  = "__READ__"
 )
 
 var (
-	writerMarks = []string{markLock, markCuratorLock, markCuratorLatch, markCuratorWrite}
-	allMarks    = append([]string{markRead, markCuratorRead}, writerMarks...)
+	writerInfixes = []string{infixLock, infixCuratorLock, infixCuratorLatch, infixCuratorWrite}
+	allInfixes    = append([]string{infixRead, infixCuratorRead}, writerInfixes...)
 )
 
 // Servers append ten digits to the name of a sequential znode. After 9999999999 zabkeeper
@@ -48,27 +48,28 @@ func sequence(name string) (prefix string, number int64, ok bool) {
 	return name[:cut], number, err == nil
 }
 
+// member is a sequential znode in a queue.
 type member struct {
 	name   string
 	number int64
-	id     string // the name without mark and number
+	id     string // the name without infix and number
 }
 
-// queueOf returns the children that have one of the marks before their number, in the order
+// queueOf returns the children that have one of the infixes before their number, in the order
 // of their numbers.
-func queueOf(names []string, marks ...string) []member {
+func queueOf(names []string, infixes ...string) []member {
 	var queue []member
 	for _, name := range names {
 		prefix, number, ok := sequence(name)
-		if i := slices.IndexFunc(marks, func(m string) bool { return strings.HasSuffix(prefix, m) }); ok && i >= 0 {
-			queue = append(queue, member{name, number, strings.TrimSuffix(prefix, marks[i])})
+		if i := slices.IndexFunc(infixes, func(m string) bool { return strings.HasSuffix(prefix, m) }); ok && i >= 0 {
+			queue = append(queue, member{name, number, strings.TrimSuffix(prefix, infixes[i])})
 		}
 	}
 	slices.SortFunc(queue, func(a, b member) int { return cmp.Compare(a.number, b.number) })
 	return queue
 }
 
-// contendersOf is queueOf without the further znodes of contenders with LockOptions.Curator.
-func contendersOf(names []string, marks ...string) []member {
-	return slices.CompactFunc(queueOf(names, marks...), func(a, b member) bool { return a.id == b.id && len(a.id) == idLength })
+// contendersOf is queueOf without the extra znodes of contenders with LockOptions.Curator.
+func contendersOf(names []string, infixes ...string) []member {
+	return slices.CompactFunc(queueOf(names, infixes...), func(a, b member) bool { return a.id == b.id && len(a.id) == idLength })
 }

@@ -53,22 +53,23 @@ func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
 		case failedWith(marker, client.ErrNoNode), withDir && failedWith(0, client.ErrNodeExists):
 			withDir = !withDir
 		case outcomeUnknown && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
-			return o.resolveOutcome(ctx, sentBefore(err, true))
+			return o.resolveOutcome(ctx, clearNotSent(err, true))
 		default:
 			return err
 		}
 	}
 }
 
-// refusedAsWhole reports whether a multi has failed without a look at its steps. A server that refuses it at a limit blames a step,
-// although an earlier one might have failed.
+// refusedAsWhole reports whether the server refused a multi without evaluating its operations. At a limit, the server
+// reports ErrMarshalling for one operation, although an earlier one might have failed, too.
 func refusedAsWhole(results []client.Result, err error) bool {
 	return results == nil || errors.Is(err, client.ErrMarshalling)
 }
 
-// resolveOutcome finds out whether a write that was sent has happened, although ctx may have ended: a caller that
-// gives up must not lose the entry that it has just taken from a queue. It returns nil if so, and otherwise why.
-func (o *once) resolveOutcome(ctx context.Context, why error) error {
+// resolveOutcome finds out whether a write that was sent has happened, although ctx may have ended: a caller that gives up
+// must not lose the entry that it has just taken from a queue. It returns nil if the write has happened, and otherwise an
+// error with cause.
+func (o *once) resolveOutcome(ctx context.Context, cause error) error {
 	defer o.removeMarker(ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.c.SessionTimeout()/2)
 	defer cancel()
@@ -80,12 +81,13 @@ func (o *once) resolveOutcome(ctx context.Context, why error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, client.ErrNoNode):
-		return why
+		return cause
 	}
-	return fmt.Errorf("%w: %w", ErrUnknown, why)
+	return fmt.Errorf("%w: %w", ErrUnknown, cause)
 }
 
-// removeMarker is safe although answers were lost: servers refuse the requests of a connection that the session has left.
+// removeMarker deletes the marker. No earlier attempt can be carried out after that, because servers refuse requests from a
+// connection that the session has left.
 func (o *once) removeMarker(ctx context.Context) {
 	cleanUp(ctx, o.c, func(ctx context.Context) error { return remove(ctx, o.c, o.marker) }).awaitBriefly()
 }

@@ -18,28 +18,28 @@ import (
 )
 
 // loseAnswers makes the server hang up on some writes, before or after it carries them out.
-func loseAnswers(w *world, seed uint64) {
-	r := rand.New(rand.NewPCG(seed, 0))
+func loseAnswers(w *fixture, seed uint64) {
+	random := rand.New(rand.NewPCG(seed, 0))
 	var mu sync.Mutex
-	w.server.Decide(func(q clienttest.Request) clienttest.Action {
+	w.server.Decide(func(request clienttest.Request) clienttest.Action {
 		mu.Lock()
 		defer mu.Unlock()
-		if q.Op != wire.OpMulti || r.IntN(3) > 0 {
+		if request.Op != wire.OpMulti || random.IntN(3) > 0 {
 			return clienttest.Answer
 		}
-		return []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter}[r.IntN(2)]
+		return []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter}[random.IntN(2)]
 	})
 }
 
 func TestQueueDeliversEveryEntryOnce(t *testing.T) {
 	for seed := range uint64(5) {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			a, b := w.dial(), w.dial()
 			loseAnswers(w, seed)
-			const many = 30
+			const entries = 30
 			var all sync.WaitGroup
 			all.Go(func() {
-				for i := range many {
+				for i := range entries {
 					if err := recipes.NewQueue(a, "/q").Put(w.Context(), fmt.Append(nil, i),
 						recipes.DefaultPriority); err != nil {
 						w.Error(err)
@@ -51,7 +51,7 @@ func TestQueueDeliversEveryEntryOnce(t *testing.T) {
 			for range 2 {
 				all.Go(func() {
 					for {
-						data, err := recipes.NewQueue(b, "/q").Take(w.within(time.Hour))
+						data, err := recipes.NewQueue(b, "/q").Take(w.timeout(time.Hour))
 						if errors.Is(err, context.DeadlineExceeded) {
 							return
 						}
@@ -68,8 +68,8 @@ func TestQueueDeliversEveryEntryOnce(t *testing.T) {
 			all.Wait()
 			w.server.Decide(nil)
 			slices.Sort(got)
-			if len(got) != many || len(slices.Compact(got)) != many {
-				t.Errorf("seed %d: got %d entries %v, want each of %d once", seed, len(got), got, many)
+			if len(got) != entries || len(slices.Compact(got)) != entries {
+				t.Errorf("seed %d: got %d entries %v, want each of %d once", seed, len(got), got, entries)
 			}
 			w.close(a, b)
 		})
@@ -77,7 +77,7 @@ func TestQueueDeliversEveryEntryOnce(t *testing.T) {
 }
 
 func TestQueuePriority(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		q := recipes.NewQueue(c, "/q")
 		for _, e := range []struct {
@@ -103,7 +103,7 @@ func TestQueuePriority(t *testing.T) {
 
 func TestCounterCountsOnce(t *testing.T) {
 	for seed := range uint64(5) {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			a, b := w.dial(), w.dial()
 			loseAnswers(w, seed)
 			var all sync.WaitGroup
@@ -136,12 +136,12 @@ func TestCounterCountsOnce(t *testing.T) {
 }
 
 func TestBarrier(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		b := recipes.NewBarrier(c, "/up/barrier")
 		w.must(b.Wait(w.Context()))
 		w.must(b.Raise(w.Context()))
-		if err := b.Wait(w.within(time.Minute)); !errors.Is(err, context.DeadlineExceeded) {
+		if err := b.Wait(w.timeout(time.Minute)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v while the barrier is up", err)
 		}
 		done := make(chan error)
@@ -156,7 +156,7 @@ func TestBarrier(t *testing.T) {
 // TestDoubleBarrier uses one barrier repeatedly with members of different speed: no member
 // may start or finish a round before the others.
 func TestDoubleBarrier(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		const members, rounds = 3, 6
 		var mu sync.Mutex
@@ -171,7 +171,7 @@ func TestDoubleBarrier(t *testing.T) {
 					mu.Lock()
 					entered[round]++
 					mu.Unlock()
-					if err := b.Enter(w.within(time.Hour)); err != nil {
+					if err := b.Enter(w.timeout(time.Hour)); err != nil {
 						w.Errorf("round %d: enter: %v", round, err)
 						return
 					}
@@ -184,7 +184,7 @@ func TestDoubleBarrier(t *testing.T) {
 					mu.Lock()
 					left[round]++
 					mu.Unlock()
-					if err := b.Leave(w.within(time.Hour)); err != nil {
+					if err := b.Leave(w.timeout(time.Hour)); err != nil {
 						w.Errorf("round %d: leave: %v", round, err)
 						return
 					}
@@ -202,7 +202,7 @@ func TestDoubleBarrier(t *testing.T) {
 }
 
 func TestGroup(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		a, b := w.dial(), w.dial()
 		anna, bert := recipes.NewGroup(a, "/g", "anna"), recipes.NewGroup(b, "/g", "bert")
 		w.must(anna.Join(w.Context()))

@@ -40,7 +40,7 @@ func ensurePath(ctx context.Context, c *client.Client, path string) error {
 	return ensurePath(ctx, c, path)
 }
 
-// withPath calls f, which needs path to exist. If path is missing, below creates it and tries
+// withPath calls f, which needs path to exist. If path is missing, withPath creates it and tries
 // again.
 func withPath(ctx context.Context, c *client.Client, path string, f func() error) error {
 	for {
@@ -91,8 +91,8 @@ func read(ctx context.Context, c *client.Client, path string) (data []byte, stat
 	return data, stat, err
 }
 
-// describeAll returns the data of the given children. It skips those that no longer exist.
-func describeAll(ctx context.Context, c *client.Client, path string, names []string) ([]string, error) {
+// readAllData returns the data of the given children. It skips those that no longer exist.
+func readAllData(ctx context.Context, c *client.Client, path string, names []string) ([]string, error) {
 	texts := make([]string, 0, len(names))
 	for _, name := range names {
 		data, _, err := read(ctx, c, child(path, name))

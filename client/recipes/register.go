@@ -23,7 +23,7 @@ func Register(ctx context.Context, c *client.Client, path string, data []byte) e
 			cleanUp(ctx, c, func(ctx context.Context) error { return removeOwn(ctx, c, path) }).awaitBriefly()
 		}()
 		for {
-			own := create{dir: wire.Parent(path), names: []string{wire.Base(path)}, data: string(data)}
+			own := createRequest{dir: wire.Parent(path), names: []string{wire.Base(path)}, data: string(data)}
 			if err := own.createUnique(ctx, c); err != nil {
 				return err
 			}

@@ -22,16 +22,16 @@ func mayHaveHappened(err error) bool {
 
 // retryWhileUnknown retries f while its outcome is unknown. f must be idempotent.
 func retryWhileUnknown(f func() error) error {
-	for lost := false; ; lost = true {
+	for retried := false; ; retried = true {
 		err := f()
 		if !isConnectionError(err) {
-			return sentBefore(err, lost)
+			return clearNotSent(err, retried)
 		}
 	}
 }
 
-// sentBefore removes ErrNotSent from err if an earlier attempt was sent.
-func sentBefore(err error, sent bool) error {
+// clearNotSent removes ErrNotSent from err if an earlier attempt was sent.
+func clearNotSent(err error, sent bool) error {
 	switch {
 	case !sent || !errors.Is(err, client.ErrNotSent):
 		return err
@@ -55,8 +55,8 @@ func inSessions(ctx context.Context, c *client.Client, f func(context.Context) e
 const (
 	// cleanupWait is how long a call waits for its cleanup, which then goes on in the background.
 	cleanupWait = time.Second
-	// busyPause is the time between two attempts on a server that is overloaded.
-	busyPause = 250 * time.Millisecond
+	// overloadPause is the time between two attempts on a server that is overloaded.
+	overloadPause = 250 * time.Millisecond
 )
 
 func overloaded(err error) bool {
@@ -76,7 +76,7 @@ func cleanUp(ctx context.Context, c *client.Client, f func(context.Context) erro
 	u := &cleanup{c: c, done: make(chan struct{})}
 	go func() {
 		defer close(u.done)
-		for ctx := context.WithoutCancel(ctx); ; time.Sleep(busyPause) {
+		for ctx := context.WithoutCancel(ctx); ; time.Sleep(overloadPause) {
 			if u.err = f(ctx); !overloaded(u.err) {
 				return
 			}

@@ -29,7 +29,7 @@ const roomsPath = "/chat"
 // retryInterval is how long a room waits before it connects again.
 const retryInterval = time.Second
 
-// Message is a message in a room. Number gives its place: messages are numbered in the
+// Message is a message in a room. Number is its position: messages are numbered in the
 // order of their zxids.
 type Message struct {
 	Number int64
@@ -65,12 +65,12 @@ type RoomEvents struct {
 // if an ID appears twice, all participants drop the later copy. When the session expires,
 // the Room continues with a new one.
 type Room struct {
-	path   string
-	self   string
-	dial   func(context.Context) (*client.Client, error)
-	events RoomEvents
-	cancel context.CancelFunc
-	done   chan struct{}
+	path     string
+	userName string
+	dial     func(context.Context) (*client.Client, error)
+	events   RoomEvents
+	cancel   context.CancelFunc
+	done     chan struct{}
 
 	mu      sync.Mutex
 	current *client.Client
@@ -90,7 +90,7 @@ func JoinRoom(room, self string, dial func(context.Context) (*client.Client, err
 			ErrRoomName, room)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Room{path: roomsPath + "/" + room, self: self, dial: dial, events: events, cancel: cancel,
+	r := &Room{path: roomsPath + "/" + room, userName: self, dial: dial, events: events, cancel: cancel,
 		done: make(chan struct{}), ready: make(chan struct{}), last: -1, seen: map[string]bool{}}
 	go r.run(ctx)
 	return r, nil
@@ -107,7 +107,7 @@ func (r *Room) Send(ctx context.Context, text string) (number int64, err error) 
 	if len(text) == 0 || len(text) > TextBytesMax {
 		return 0, fmt.Errorf("%w: %d bytes, must be 1 to %d", ErrTextLength, len(text), TextBytesMax)
 	}
-	data, err := json.Marshal(content{r.self, text, time.Now().UnixMilli()})
+	data, err := json.Marshal(content{r.userName, text, time.Now().UnixMilli()})
 	if err != nil {
 		return 0, err
 	}
@@ -211,7 +211,7 @@ func (r *Room) run(ctx context.Context) {
 // follow delivers messages and changes of the membership until the session ends.
 func (r *Room) follow(ctx context.Context, c *client.Client) error {
 	dir := r.path + "/messages"
-	shareRooms(ctx, c)
+	createRoomsParent(ctx, c)
 	if err := ensurePath(ctx, c, dir); err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func (r *Room) follow(ctx context.Context, c *client.Client) error {
 	if err = syncPath(ctx, c, dir); err == nil {
 		err = r.catchUp(ctx, c)
 	}
-	group := NewGroup(c, r.path+"/members", r.self)
+	group := NewGroup(c, r.path+"/members", r.userName)
 	if err == nil {
 		err = group.Join(ctx)
 	}
@@ -240,9 +240,9 @@ func (r *Room) follow(ctx context.Context, c *client.Client) error {
 	return r.listen(ctx, c, watch, group)
 }
 
-// shareRooms creates the parent of all rooms with the open ACL. With its default ACL, the first client would keep all others from
+// createRoomsParent creates the parent of all rooms with the open ACL. With its default ACL, the first client would keep all others from
 // creating a room.
-func shareRooms(ctx context.Context, c *client.Client) {
+func createRoomsParent(ctx context.Context, c *client.Client) {
 	if slices.Equal(c.DefaultACL(), client.OpenACL()) {
 		return
 	}
@@ -253,7 +253,7 @@ func shareRooms(ctx context.Context, c *client.Client) {
 }
 
 func (r *Room) listen(ctx context.Context, c *client.Client, watch *client.Watch, group *Group) error {
-	changed, err := r.showMembers(ctx, group)
+	changed, err := r.reportMembers(ctx, group)
 	for err == nil {
 		select {
 		case <-ctx.Done():
@@ -265,18 +265,18 @@ func (r *Room) listen(ctx context.Context, c *client.Client, watch *client.Watch
 			case e.Type == client.EventResync:
 				err = r.catchUp(ctx, c)
 			case e.Type == client.EventCreated:
-				err = r.show(ctx, c, []string{e.Path[strings.LastIndexByte(e.Path, '/')+1:]})
+				err = r.deliver(ctx, c, []string{e.Path[strings.LastIndexByte(e.Path, '/')+1:]})
 			}
 		case e := <-changed:
 			if err = e.Err; err == nil {
-				changed, err = r.showMembers(ctx, group)
+				changed, err = r.reportMembers(ctx, group)
 			}
 		}
 	}
 	return err
 }
 
-func (r *Room) showMembers(ctx context.Context, group *Group) (<-chan client.Event, error) {
+func (r *Room) reportMembers(ctx context.Context, group *Group) (<-chan client.Event, error) {
 	members, changed, err := group.Members(ctx)
 	if err != nil {
 		return nil, err
@@ -296,14 +296,14 @@ func (r *Room) catchUp(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	var fresh []string
+	var undelivered []string
 	for _, m := range queueOf(names, "-") {
 		if m.number > r.last {
-			fresh = append(fresh, m.name)
+			undelivered = append(undelivered, m.name)
 		}
 	}
-	for batch := range slices.Chunk(fresh, readBatch) {
-		if err := r.show(ctx, c, batch); err != nil {
+	for batch := range slices.Chunk(undelivered, readBatch) {
+		if err := r.deliver(ctx, c, batch); err != nil {
 			return err
 		}
 	}
@@ -313,8 +313,8 @@ func (r *Room) catchUp(ctx context.Context, c *client.Client) error {
 // readBatch is how many messages are read concurrently.
 const readBatch = 64
 
-// show reads the given messages, which must be the next ones in order, and delivers them.
-func (r *Room) show(ctx context.Context, c *client.Client, names []string) error {
+// deliver reads the given messages, which must be the next ones in order, and delivers them.
+func (r *Room) deliver(ctx context.Context, c *client.Client, names []string) error {
 	texts, errs := make([][]byte, len(names)), make([]error, len(names))
 	var all sync.WaitGroup
 	for i, name := range names {

@@ -20,55 +20,55 @@ import (
 
 // chatUser is a participant in a room and what it received.
 type chatUser struct {
-	room    *recipes.Room
-	mu      sync.Mutex
-	heard   []string
-	present []string
+	room     *recipes.Room
+	mu       sync.Mutex
+	received []string
+	present  []string
 }
 
-func (w *world) chatUser(name string) *chatUser {
+func (w *fixture) chatUser(name string) *chatUser {
 	w.Helper()
-	v := &chatUser{}
+	user := &chatUser{}
 	dial := func(ctx context.Context) (*client.Client, error) {
 		return client.Dial(ctx, client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 	}
 	room, err := recipes.JoinRoom("küche", name, dial, recipes.RoomEvents{
 		Message: func(m recipes.Message) {
-			v.mu.Lock()
-			defer v.mu.Unlock()
-			v.heard = append(v.heard, m.From+": "+m.Text)
+			user.mu.Lock()
+			defer user.mu.Unlock()
+			user.received = append(user.received, m.From+": "+m.Text)
 		},
 		Present: func(names []string) {
-			v.mu.Lock()
-			defer v.mu.Unlock()
-			v.present = names
+			user.mu.Lock()
+			defer user.mu.Unlock()
+			user.present = names
 		},
 		Notice: func(string) {},
 	})
 	w.must(err)
-	v.room = room
-	return v
+	user.room = room
+	return user
 }
 
-func (w *world) send(v *chatUser, text string) {
+func (w *fixture) send(user *chatUser, text string) {
 	w.Helper()
-	_, err := v.room.Send(w.Context(), text)
+	_, err := user.room.Send(w.Context(), text)
 	w.must(err)
 }
 
 func TestRoom(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		anna, bert := w.chatUser("anna"), w.chatUser("bert")
 		w.send(anna, "grüße 👋")
 		w.send(bert, "hi")
 		carl := w.chatUser("carl")
 		synctest.Wait()
-		for _, v := range []*chatUser{anna, bert, carl} {
-			if want := []string{"anna: grüße 👋", "bert: hi"}; !slices.Equal(v.heard, want) {
-				t.Errorf("got %q, want %q", v.heard, want)
+		for _, user := range []*chatUser{anna, bert, carl} {
+			if want := []string{"anna: grüße 👋", "bert: hi"}; !slices.Equal(user.received, want) {
+				t.Errorf("got %q, want %q", user.received, want)
 			}
-			if want := []string{"anna", "bert", "carl"}; !slices.Equal(v.present, want) {
-				t.Errorf("got %q present, want %q", v.present, want)
+			if want := []string{"anna", "bert", "carl"}; !slices.Equal(user.present, want) {
+				t.Errorf("got %q present, want %q", user.present, want)
 			}
 		}
 		bert.room.Leave()
@@ -98,24 +98,24 @@ func TestRoomNames(t *testing.T) {
 // everyone must receive every message once, in the same order.
 func TestRoomUnderFaults(t *testing.T) {
 	for seed := range uint64(10) {
-		inWorld(t, func(w *world) {
-			r := rand.New(rand.NewPCG(seed, 2))
+		withFixture(t, func(w *fixture) {
+			random := rand.New(rand.NewPCG(seed, 2))
 			var mu sync.Mutex
-			w.server.Decide(func(q clienttest.Request) clienttest.Action {
+			w.server.Decide(func(request clienttest.Request) clienttest.Action {
 				mu.Lock()
 				defer mu.Unlock()
-				if q.Op == wire.OpPing || r.IntN(15) > 0 {
+				if request.Op == wire.OpPing || random.IntN(15) > 0 {
 					return clienttest.Answer
 				}
-				return []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter}[r.IntN(2)]
+				return []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter}[random.IntN(2)]
 			})
 			anna, bert := w.chatUser("anna"), w.chatUser("bert")
-			const many = 40
+			const messagesEach = 40
 			var all sync.WaitGroup
-			for _, v := range []*chatUser{anna, bert} {
+			for _, user := range []*chatUser{anna, bert} {
 				all.Go(func() {
-					for i := range many {
-						if _, err := v.room.Send(w.within(time.Hour), fmt.Sprint(i)); err != nil {
+					for i := range messagesEach {
+						if _, err := user.room.Send(w.timeout(time.Hour), fmt.Sprint(i)); err != nil {
 							w.Error(err)
 						}
 						time.Sleep(10 * time.Millisecond)
@@ -131,26 +131,26 @@ func TestRoomUnderFaults(t *testing.T) {
 			late := w.chatUser("late")
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if !slices.Equal(anna.heard, bert.heard) || !slices.Equal(anna.heard, late.heard) {
-				t.Errorf("seed %d: heard\n%q\n%q\n%q\nwant the same", seed, anna.heard, bert.heard, late.heard)
+			if !slices.Equal(anna.received, bert.received) || !slices.Equal(anna.received, late.received) {
+				t.Errorf("seed %d: heard\n%q\n%q\n%q\nwant the same", seed, anna.received, bert.received, late.received)
 			}
 			for _, name := range []string{"anna", "bert"} {
-				for i := range many {
+				for i := range messagesEach {
 					line := fmt.Sprintf("%s: %d", name, i)
-					if n := count(late.heard, line); n != 1 {
+					if n := count(late.received, line); n != 1 {
 						t.Errorf("seed %d: %q was heard %d times", seed, line, n)
 					}
 				}
 			}
-			for _, v := range []*chatUser{anna, bert, late} {
-				v.room.Leave()
+			for _, user := range []*chatUser{anna, bert, late} {
+				user.room.Leave()
 			}
 		})
 	}
 }
 
-func count(heard []string, line string) (n int) {
-	for _, h := range heard {
+func count(received []string, line string) (n int) {
+	for _, h := range received {
 		if h == line {
 			n++
 		}

@@ -15,7 +15,7 @@ import (
 
 type acquirer = func(context.Context) (*recipes.Held, error)
 
-// scenarios are what the victim of TestFaults does, and its rival.
+// scenarios say what the victim and its rival do in TestFaults.
 var scenarios = []struct {
 	name string
 	play func(*trial)
@@ -68,32 +68,32 @@ func (r *trial) retry(call func() error) {
 // clear deletes the persistent znodes of a scenario.
 func (r *trial) clear() {
 	r.retry(func() error {
-		if _, err := r.rival.DeleteAll(r.noFaults, r.path, 100); !errors.Is(err, client.ErrNoNode) {
+		if _, err := r.rival.DeleteAll(r.safeCtx, r.path, 100); !errors.Is(err, client.ErrNoNode) {
 			return err
 		}
 		return nil
 	})
 }
 
-// section checks that holders take turns.
-type section struct {
+// criticalSection checks that only one client holds the lock at a time, and that the tokens grow.
+type criticalSection struct {
 	r      *trial
 	mu     sync.Mutex
 	inside map[*recipes.Held]*client.Client
 	token  int64
 }
 
-func (s *section) enter(c *client.Client, h *recipes.Held) {
+func (s *criticalSection) enter(c *client.Client, h *recipes.Held) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	excused := func(c *client.Client, h *recipes.Held) bool { // a forced expiry comes without warning
+	mayHaveLost := func(c *client.Client, h *recipes.Held) bool { // a forced expiry comes without warning
 		return c == s.r.victim && s.r.expired.Load() || time.Now().After(h.Deadline())
 	}
-	if excused(c, h) {
+	if mayHaveLost(c, h) {
 		return
 	}
 	for other, owner := range s.inside {
-		if !excused(owner, other) {
+		if !mayHaveLost(owner, other) {
 			s.r.t.Errorf("two holders: %s and %s", other.Path(), h.Path())
 		}
 	}
@@ -103,62 +103,62 @@ func (s *section) enter(c *client.Client, h *recipes.Held) {
 	s.inside[h], s.token = c, h.Token()
 }
 
-func (s *section) leave(ctx context.Context, h *recipes.Held) {
+func (s *criticalSection) leave(ctx context.Context, h *recipes.Held) {
 	s.mu.Lock()
 	delete(s.inside, h)
 	s.mu.Unlock()
-	_ = h.Release(ctx) // the trial checks that the znode goes
+	_ = h.Release(ctx) // the trial checks that the znode is deleted
 }
 
 // lockScenario lets the victim take a lock, which is free or taken, while the rival queues after it.
 func lockScenario(taken bool, lock func(*trial, *client.Client, recipes.LockOptions) acquirer) func(*trial) {
 	return func(r *trial) {
-		s := &section{r: r, inside: map[*recipes.Held]*client.Client{}}
+		s := &criticalSection{r: r, inside: map[*recipes.Held]*client.Client{}}
 		take := func(c *client.Client, waiting func()) (held *recipes.Held) {
 			r.retry(func() (err error) {
-				if held, err = lock(r, c, recipes.LockOptions{Waiting: func(int) { waiting() }})(r.noFaults); err == nil {
+				if held, err = lock(r, c, recipes.LockOptions{Waiting: func(int) { waiting() }})(r.safeCtx); err == nil {
 					s.enter(c, held)
 				}
 				return err
 			})
 			return held
 		}
-		visit := func(c *client.Client, waiting func()) {
+		takeAndRelease := func(c *client.Client, waiting func()) {
 			if held := take(c, waiting); held != nil {
-				s.leave(r.noFaults, held)
+				s.leave(r.safeCtx, held)
 			}
 		}
 		var others sync.WaitGroup
-		free := func() {}
+		releaseFirst := func() {}
 		if taken {
 			if first := take(r.rival, func() {}); first != nil {
-				free = sync.OnceFunc(func() { others.Go(func() { s.leave(r.noFaults, first) }) })
+				releaseFirst = sync.OnceFunc(func() { others.Go(func() { s.leave(r.safeCtx, first) }) })
 			}
 		}
-		held, err := lock(r, r.victim, recipes.LockOptions{Waiting: func(int) { free() }})(r.risky)
-		if free(); err == nil {
+		held, err := lock(r, r.victim, recipes.LockOptions{Waiting: func(int) { releaseFirst() }})(r.faultCtx)
+		if releaseFirst(); err == nil {
 			s.enter(r.victim, held)
-			queued, signal := context.WithCancel(r.noFaults)
+			queued, signal := context.WithCancel(r.safeCtx)
 			others.Go(func() {
 				defer signal()
-				visit(r.rival, signal)
+				takeAndRelease(r.rival, signal)
 			})
 			<-queued.Done()
-			s.leave(r.risky, held)
+			s.leave(r.faultCtx, held)
 		}
 		others.Wait()
 		r.heal()
-		visit(r.rival, func() {})
-		visit(r.victim, func() {})
+		takeAndRelease(r.rival, func() {})
+		takeAndRelease(r.victim, func() {})
 	}
 }
 
-// tally counts writes that have happened for sure, and those that may have.
-type tally struct{ sure, unknown int }
+// writeCounts counts writes that have happened for sure, and those that may have.
+type writeCounts struct{ certain, unknown int }
 
-func (t *tally) add(err error) {
+func (t *writeCounts) add(err error) {
 	if err == nil {
-		t.sure++
+		t.certain++
 	} else if errors.Is(err, recipes.ErrUnknown) {
 		t.unknown++
 	}
@@ -167,49 +167,49 @@ func (t *tally) add(err error) {
 func queueScenario(r *trial) {
 	defer r.clear()
 	q, other := recipes.NewQueue(r.victim, r.path+"/q"), recipes.NewQueue(r.rival, r.path+"/q")
-	var put, taken tally
-	put.add(q.Put(r.risky, nil, 1))
-	r.must(other.Put(r.noFaults, nil, 2))
-	_, err := q.Take(r.risky)
+	var put, taken writeCounts
+	put.add(q.Put(r.faultCtx, nil, 1))
+	r.must(other.Put(r.safeCtx, nil, 2))
+	_, err := q.Take(r.faultCtx)
 	taken.add(err)
 	r.heal()
-	r.retry(func() error { return r.rival.Sync(r.noFaults, "/") })
-	left, err := other.Len(r.noFaults)
-	if want := 1 + put.sure - taken.sure; r.must(err) && (left < want-taken.unknown || left > want+put.unknown) {
+	r.retry(func() error { return r.rival.Sync(r.safeCtx, "/") })
+	left, err := other.Len(r.safeCtx)
+	if want := 1 + put.certain - taken.certain; r.must(err) && (left < want-taken.unknown || left > want+put.unknown) {
 		r.t.Errorf("%d entries are left; the rival put 1, the victim put %+v and took %+v", left, put, taken)
 	}
 }
 
 func counterScenario(r *trial) {
 	defer r.clear()
-	var added tally
+	var added writeCounts
 	for range 2 {
-		_, err := recipes.NewCounter(r.victim, r.path+"/n").Add(r.risky, 1)
+		_, err := recipes.NewCounter(r.victim, r.path+"/n").Add(r.faultCtx, 1)
 		added.add(err)
 	}
 	r.heal()
-	sum, err := recipes.NewCounter(r.rival, r.path+"/n").Add(r.noFaults, 0)
-	if r.must(err) && (int(sum) < added.sure || int(sum) > added.sure+added.unknown) {
+	sum, err := recipes.NewCounter(r.rival, r.path+"/n").Add(r.safeCtx, 0)
+	if r.must(err) && (int(sum) < added.certain || int(sum) > added.certain+added.unknown) {
 		r.t.Errorf("got %d after adding %+v", sum, added)
 	}
 }
 
 func groupScenario(r *trial) {
 	g := recipes.NewGroup(r.victim, r.path, "victim")
-	if g.Join(r.risky) == nil {
-		_, _ = g.List(r.risky)
-		_ = g.Leave(r.risky)
+	if g.Join(r.faultCtx) == nil {
+		_, _ = g.List(r.faultCtx)
+		_ = g.Leave(r.faultCtx)
 	}
 	r.heal()
-	if r.long { // a cleanup that is still in progress must not undo this
+	if r.longOutage { // a cleanup that is still in progress must not undo this
 		eventually(r.t, "the victim is a member again", func() bool {
-			if g.Join(r.noFaults) != nil {
+			if g.Join(r.safeCtx) != nil {
 				return false
 			}
-			members, err := g.List(r.noFaults)
+			members, err := g.List(r.safeCtx)
 			return err == nil && len(members) == 1
 		})
-		r.retry(func() error { return g.Leave(r.noFaults) })
+		r.retry(func() error { return g.Leave(r.safeCtx) })
 	}
 }
 
@@ -219,42 +219,42 @@ func barrierScenario(r *trial) {
 	var lifted atomic.Bool
 	var other sync.WaitGroup
 	defer other.Wait()
-	if b.Raise(r.risky) != nil {
-		r.retry(func() error { return r.victim.Sync(r.noFaults, "/") }) // it may be raised
+	if b.Raise(r.faultCtx) != nil {
+		r.retry(func() error { return r.victim.Sync(r.safeCtx, "/") }) // it may be raised
 		return
 	}
 	other.Go(func() {
 		time.Sleep(5 * time.Millisecond) // the victim usually waits by then; either order must work
 		lifted.Store(true)
-		r.must(recipes.NewBarrier(r.rival, r.path+"/b").Lift(r.noFaults))
+		r.must(recipes.NewBarrier(r.rival, r.path+"/b").Lift(r.safeCtx))
 	})
-	if b.Wait(r.risky) == nil && !lifted.Load() {
+	if b.Wait(r.faultCtx) == nil && !lifted.Load() {
 		r.t.Error("the victim passed a barrier that is up")
 	}
 }
 
 func doubleBarrierScenario(r *trial) {
 	var other sync.WaitGroup
-	waiting, giveUp := context.WithCancel(r.noFaults)
+	waiting, giveUp := context.WithCancel(r.safeCtx)
 	defer giveUp()
 	other.Go(func() {
 		b := recipes.NewDoubleBarrier(r.rival, r.path, 2, recipes.LockOptions{})
 		if b.Enter(waiting) != nil {
 			return
 		}
-		r.must(b.Leave(r.noFaults))
+		r.must(b.Leave(r.safeCtx))
 	})
 	b := recipes.NewDoubleBarrier(r.victim, r.path, 2, recipes.LockOptions{})
-	entering, stop := context.WithTimeout(r.risky, 2*victimTimeout) // the rival may have passed with the victim's old session
+	entering, stop := context.WithTimeout(r.faultCtx, 2*victimTimeout) // the rival may have passed with the victim's old session
 	defer stop()
 	if b.Enter(entering) == nil {
-		_ = b.Leave(r.risky)
+		_ = b.Leave(r.faultCtx)
 	}
 	giveUp()
 	other.Wait()
 	r.heal()
 	eventually(r.t, "the barrier is empty and closed", func() bool {
-		names, err := r.rival.Children(r.noFaults, r.path)
+		names, err := r.rival.Children(r.safeCtx, r.path)
 		return errors.Is(err, client.ErrNoNode) || err == nil && len(names) == 0
 	})
 }
@@ -281,32 +281,32 @@ func watchersScenario(r *trial) {
 	}
 	dir := r.path + "/keep"
 	cache := recipes.NewCache(r.victim, dir)
-	start(func() error { return recipes.Register(r.risky, r.victim, dir+"/victim", []byte("here")) })
+	start(func() error { return recipes.Register(r.faultCtx, r.victim, dir+"/victim", []byte("here")) })
 	start(func() error {
-		return cache.Run(r.risky, func(c recipes.Change) {
+		return cache.Run(r.faultCtx, func(c recipes.Change) {
 			n, _ := cache.Get(c.Path)
 			see("cache"+c.Path[len(dir):], string(n.Data))
 		})
 	})
 	start(func() error {
-		return recipes.Follow(r.risky, r.victim, dir+"/n", func(n int, _ error) { see("follow", n) })
+		return recipes.Follow(r.faultCtx, r.victim, dir+"/n", func(n int, _ error) { see("follow", n) })
 	})
 	start(func() error {
-		return recipes.NewElection(r.victim, r.path+"/e", recipes.LockOptions{}).Observe(r.risky, func(l recipes.Leader) { see("leader", l.Identifier) })
+		return recipes.NewElection(r.victim, r.path+"/e", recipes.LockOptions{}).Observe(r.faultCtx, func(l recipes.Leader) { see("leader", l.Identifier) })
 	})
-	held, err := recipes.NewElection(r.rival, r.path+"/e", recipes.LockOptions{Identifier: "rival"}).Campaign(r.noFaults)
+	held, err := recipes.NewElection(r.rival, r.path+"/e", recipes.LockOptions{Identifier: "rival"}).Campaign(r.safeCtx)
 	if !r.must(err) {
 		return
 	}
-	defer held.Release(r.noFaults)
-	_, err = recipes.NewCounter(r.rival, dir+"/n").Add(r.noFaults, 7)
+	defer held.Release(r.safeCtx)
+	_, err = recipes.NewCounter(r.rival, dir+"/n").Add(r.safeCtx, 7)
 	r.must(err)
 	want := map[string]string{"cache/victim": "here", "cache/n": "7", "follow": "7", "leader": "rival"}
 	eventually(r.t, fmt.Sprint("the victim sees ", want), func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		maps.DeleteFunc(seen, func(key, _ string) bool { return want[key] == "" })
-		return maps.Equal(seen, want) || r.risky.Err() != nil
+		return maps.Equal(seen, want) || r.faultCtx.Err() != nil
 	})
 	r.heal()
 }

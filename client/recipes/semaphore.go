@@ -15,8 +15,8 @@ import (
 // ErrLeases means that the participants do not agree on the number of leases.
 var ErrLeases = errors.New("the semaphore has a different number of leases")
 
-// leaseCountKept is how long a new semaphore keeps its number of leases while it is unused, so that short jobs notice if they disagree.
-var leaseCountKept = time.Minute
+// leaseCountRetention is how long a new semaphore keeps its number of leases while it is unused, so that short jobs notice if they disagree.
+var leaseCountRetention = time.Minute
 
 // Semaphore lets a limited number of participants in at a time, in the order in which they
 // arrived. It is compatible with kazoo's Semaphore: the leases are znodes below path, and
@@ -43,7 +43,7 @@ func (s *Semaphore) Acquire(ctx context.Context) (*Held, error) {
 	return s.acquire(ctx, false)
 }
 
-// TryAcquire acquires a lease if one is left for it after all who came earlier. Otherwise it
+// TryAcquire acquires a lease if one is left for it after all participants that came earlier. Otherwise it
 // returns ErrTaken. It waits only while those take theirs, and for a session timeout at most.
 func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 	return s.acquire(ctx, true)
@@ -57,23 +57,23 @@ func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err erro
 	}
 	wait := (*contender).waitForTurn
 	if try {
-		wait = func(q *contender, ctx context.Context) error { return s.waitWhileFree(ctx, q) }
+		wait = func(waiter *contender, ctx context.Context) error { return s.waitWhileFree(ctx, waiter) }
 	}
 	err = inSessions(ctx, s.c, func(ctx context.Context) error {
 		if err := s.checkLeaseCount(ctx); err != nil {
 			return err
 		}
-		q := &contender{Lock: NewLock(s.c, s.path+"-"+markLock, o), id: newID()}
-		defer func() { cleanUp(ctx, s.c, q.leave).awaitBriefly() }()
-		err := q.enter(ctx)
+		waiter := &contender{Lock: NewLock(s.c, s.path+"-"+infixLock, o), id: newID()}
+		defer func() { cleanUp(ctx, s.c, waiter.leave).awaitBriefly() }()
+		err := waiter.enter(ctx)
 		if err == nil {
-			err = wait(q, ctx)
+			err = wait(waiter, ctx)
 		}
 		if err == nil {
 			err = s.awaitFree(ctx, try)
 		}
 		if err == nil {
-			held, err = s.take(ctx, q, try)
+			held, err = s.take(ctx, waiter, try)
 		}
 		return err
 	})
@@ -91,7 +91,7 @@ func (s *Semaphore) checkLeaseCount(ctx context.Context) error {
 			return err
 		}
 		if strings.TrimSpace(string(data)) != "" {
-			if n, ok := leaseNumber(data); ok && n != s.leases { // ignore data that is not a number, as kazoo does
+			if n, ok := parseLeaseCount(data); ok && n != s.leases { // ignore data that is not a number, as kazoo does
 				if s.deleteIfUnused(ctx, stat) {
 					continue
 				}
@@ -100,7 +100,7 @@ func (s *Semaphore) checkLeaseCount(ctx context.Context) error {
 			}
 			return nil
 		}
-		_, err = s.c.Set(ctx, s.path, s.number(), stat.Version)
+		_, err = s.c.Set(ctx, s.path, s.encodedLeaseCount(), stat.Version)
 		if err != nil && !errors.Is(err, client.ErrBadVersion) && !isConnectionError(err) && !errors.Is(err, client.ErrNoNode) {
 			return err
 		}
@@ -112,27 +112,28 @@ func (s *Semaphore) deleteIfUnused(ctx context.Context, stat client.Stat) bool {
 	if stat.Ctime == 0 { // a server for tests has no clock
 		return false
 	}
-	if time.Since(time.UnixMilli(stat.Ctime)) < leaseCountKept {
+	if time.Since(time.UnixMilli(stat.Ctime)) < leaseCountRetention {
 		return false
 	}
 	return deleteIfIdle(ctx, s.c, s.path)
 }
 
-func (s *Semaphore) number() []byte { return strconv.AppendInt(nil, int64(s.leases), 10) }
+func (s *Semaphore) encodedLeaseCount() []byte { return strconv.AppendInt(nil, int64(s.leases), 10) }
 
-// waitWhileFree waits for the head of the queue, and returns ErrTaken as soon as no lease would be left by then.
-func (s *Semaphore) waitWhileFree(ctx context.Context, q *contender) error {
+// waitWhileFree waits until the participant is at the head of the queue, and returns ErrTaken as soon as no lease would be
+// left by then.
+func (s *Semaphore) waitWhileFree(ctx context.Context, waiter *contender) error {
 	for began := time.Now(); time.Since(began) < s.c.SessionTimeout(); {
-		ahead, err := q.blockers(ctx)
+		ahead, err := waiter.blockers(ctx)
 		if err != nil || len(ahead) == 0 {
 			return err
 		}
-		if err := s.checkLeft(ctx, ahead); err != nil {
+		if err := s.checkLeaseAvailable(ctx, ahead); err != nil {
 			return err
 		}
-		soon, cancel := context.WithTimeout(ctx, positionInterval) // the head may have begun to wait for a lock
-		err = untilGone(soon, s.c, child(q.path, ahead[len(ahead)-1].name))
-		timedOut := soon.Err() != nil && ctx.Err() == nil
+		briefly, cancel := context.WithTimeout(ctx, positionInterval) // the head may have begun to wait for a lock
+		err = untilGone(briefly, s.c, child(waiter.path, ahead[len(ahead)-1].name))
+		timedOut := briefly.Err() != nil && ctx.Err() == nil
 		cancel()
 		if err != nil && !timedOut {
 			return err
@@ -141,8 +142,8 @@ func (s *Semaphore) waitWhileFree(ctx context.Context, q *contender) error {
 	return ErrTaken
 }
 
-// checkLeft returns ErrTaken unless a lease is left when those ahead in the queue have theirs. Some of them may have it already.
-func (s *Semaphore) checkLeft(ctx context.Context, ahead []member) error {
+// checkLeaseAvailable returns ErrTaken unless a lease is left when those ahead in the queue have theirs. Some of them may have it already.
+func (s *Semaphore) checkLeaseAvailable(ctx context.Context, ahead []member) error {
 	all, err := s.participants(ctx)
 	if err != nil {
 		return err
@@ -195,25 +196,25 @@ func (s *Semaphore) awaitFree(ctx context.Context, try bool) error {
 	}
 }
 
-// hasFree reports whether the children of the semaphore's path leave a lease.
+// hasFree reports whether the children of the semaphore's path leave a lease free.
 func (s *Semaphore) hasFree(ctx context.Context, names []string) (bool, error) {
 	if slices.Contains(names, "leases") || slices.Contains(names, "locks") {
 		return false, fmt.Errorf("%s is a semaphore of Curator, which counts its leases differently; use another path", s.path)
 	}
 	plain, err := ephemeralIDs(ctx, s.c, s.path, names)
-	return len(plain)+len(queueOf(names, markLease)) < s.leases, err
+	return len(plain)+len(queueOf(names, infixLease)) < s.leases, err
 }
 
 // take creates a lease, provided that the participant is still the head of the queue, and waits for the locks that came before it.
 func (s *Semaphore) take(ctx context.Context, head *contender, try bool) (held *Held, err error) {
 	lease := &contender{
-		Lock:    &Lock{c: s.c, path: s.path, marks: []string{markLease}, blockedBy: allMarks, o: s.o},
+		Lock:    &Lock{c: s.c, path: s.path, infixes: []string{infixLease}, blockedBy: allInfixes, options: s.o},
 		id:      head.id,
 		head:    child(head.path, head.name),
-		dirData: s.number(),
+		dirData: s.encodedLeaseCount(),
 	}
 	if try {
-		return lease.contend(ctx, (*contender).first)
+		return lease.contend(ctx, (*contender).failIfBlocked)
 	}
 	return lease.contend(ctx, (*contender).waitForTurn)
 }
@@ -226,5 +227,5 @@ func (s *Semaphore) Holders(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	leases, _ := countLeases(all)
-	return describeAll(ctx, s.c, s.path, namesOf(all[:leases]))
+	return readAllData(ctx, s.c, s.path, namesOf(all[:leases]))
 }

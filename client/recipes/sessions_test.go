@@ -18,11 +18,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func (w *world) dialRenewing() *client.Client {
+func (w *fixture) dialRenewing() *client.Client {
 	return dialRenewing(w.T, client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 }
 
-func (w *world) create(c *client.Client, path, data string, mode client.CreateMode) string {
+func (w *fixture) create(c *client.Client, path, data string, mode client.CreateMode) string {
 	w.Helper()
 	path, err := c.Create(w.Context(), path, []byte(data), client.CreateOptions{Mode: mode})
 	w.must(err)
@@ -34,7 +34,7 @@ func TestContendersOfOtherLibraries(t *testing.T) {
 		"_c_0a1b-lock-": false, "_c_0a1b-latch-": false, "_c_0a1b-__WRIT__": false, "0a1b__lock__": false,
 		"_c_0a1b-__READ__": true, "0a1b__rlock__": true,
 	} {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			c := w.dial()
 			defer w.close(c)
 			w.create(c, "/l", "", client.ModePersistent)
@@ -55,7 +55,7 @@ func TestContendersOfOtherLibraries(t *testing.T) {
 
 // TestReleaseOutlastsAnOutage: the session survives, so the znode would block everyone.
 func TestReleaseOutlastsAnOutage(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dialRenewing()
 		defer w.close(c)
 		err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Do(w.Context(), func(ctx context.Context, _ int64) error {
@@ -69,14 +69,14 @@ func TestReleaseOutlastsAnOutage(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		w.server.Refuse(false)
-		_, err = recipes.NewLock(c, "/l", recipes.LockOptions{}).Acquire(w.within(time.Minute))
+		_, err = recipes.NewLock(c, "/l", recipes.LockOptions{}).Acquire(w.timeout(time.Minute))
 		w.must(err)
 	})
 }
 
 // TestHolderLeavesAFrozenServer: one dead machine must not cost the lock.
 func TestHolderLeavesAFrozenServer(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := dialRenewing(w.T, client.Options{Servers: []string{"a:1,b:1"}, Dialer: w.server.Dial})
 		defer w.close(c)
 		held, err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Acquire(w.Context())
@@ -105,9 +105,9 @@ func (f slowConn) Write(b []byte) (int, error) {
 	return f.Conn.Write(b)
 }
 
-func TestLockOnFarServers(t *testing.T) {
+func TestLockWithLongRoundTrips(t *testing.T) {
 	for roundTrip, want := range map[time.Duration]error{time.Second: nil, 3 * time.Second: recipes.ErrSilence} {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			c := dialRenewing(w.T, client.Options{Servers: []string{"a:1"}, Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
 				nc, err := w.server.Dial(ctx, "", "")
 				return slowConn{nc, roundTrip}, err
@@ -127,7 +127,7 @@ func TestLockOnFarServers(t *testing.T) {
 }
 
 func TestWorkStaysInItsSession(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dialRenewing()
 		defer w.close(c)
 		err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Do(w.Context(), func(ctx context.Context, _ int64) error {
@@ -143,7 +143,7 @@ func TestWorkStaysInItsSession(t *testing.T) {
 }
 
 func TestEndedCallsKeepNoMemory(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		defer w.close(c)
 		lock, group := recipes.NewLock(c, "/l", recipes.LockOptions{}), recipes.NewGroup(c, "/g", "")
@@ -153,10 +153,10 @@ func TestEndedCallsKeepNoMemory(t *testing.T) {
 		heapAfterRounds := func() int64 {
 			for range rounds {
 				_, _, _ = group.Members(w.Context())
-				_, _ = lock.Acquire(w.within(time.Millisecond))
-				_, _ = recipes.NewQueue(c, "/q").Take(w.within(time.Millisecond))
-				_ = recipes.NewBarrier(c, "/b").Wait(w.within(time.Millisecond))
-				_ = recipes.Follow(w.within(time.Millisecond), c, "/f", func(int, error) {})
+				_, _ = lock.Acquire(w.timeout(time.Millisecond))
+				_, _ = recipes.NewQueue(c, "/q").Take(w.timeout(time.Millisecond))
+				_ = recipes.NewBarrier(c, "/b").Wait(w.timeout(time.Millisecond))
+				_ = recipes.Follow(w.timeout(time.Millisecond), c, "/f", func(int, error) {})
 			}
 			var m runtime.MemStats
 			runtime.GC()
@@ -171,12 +171,12 @@ func TestEndedCallsKeepNoMemory(t *testing.T) {
 }
 
 func TestAbandonedDoubleBarrierIsClosed(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dialRenewing()
 		defer w.close(c)
 		w.must(recipes.NewDoubleBarrier(c, "/b", 1, recipes.LockOptions{}).Enter(w.Context()))
 		w.server.Expire()
-		err := recipes.NewDoubleBarrier(c, "/b", 2, recipes.LockOptions{}).Enter(w.within(time.Minute))
+		err := recipes.NewDoubleBarrier(c, "/b", 2, recipes.LockOptions{}).Enter(w.timeout(time.Minute))
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v for the first of two participants", err)
 		}
@@ -184,7 +184,7 @@ func TestAbandonedDoubleBarrierIsClosed(t *testing.T) {
 }
 
 func TestWriteWhoseSessionExpiresIsNotRepeated(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dialRenewing()
 		defer w.close(c)
 		n := recipes.NewCounter(c, "/n")
@@ -207,7 +207,7 @@ func TestWriteWhoseSessionExpiresIsNotRepeated(t *testing.T) {
 }
 
 func TestCacheReportsEveryDifference(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c, other := w.dialRenewing(), w.dialRenewing()
 		defer w.close(c, other)
 		cache := recipes.NewCache(c, "/c")
@@ -244,11 +244,11 @@ func TestCacheReportsEveryDifference(t *testing.T) {
 }
 
 func TestRegisterWaitsForAnEarlierRun(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c, earlier := w.dial(), w.dial()
 		defer w.close(c)
 		w.create(earlier, "/me", "old", client.ModeEphemeral)
-		if err := recipes.Register(w.within(time.Second), c, "/me", nil); !errors.Is(err, context.DeadlineExceeded) {
+		if err := recipes.Register(w.timeout(time.Second), c, "/me", nil); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
 		go recipes.Register(w.Context(), c, "/me", []byte("new"))

@@ -20,7 +20,7 @@ import (
 
 func TestTriesAtTheSameTimeGetExactlyTheFreeLeases(t *testing.T) {
 	for _, leases := range []int{3, 8, 20} {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			const tries = 8
 			var got atomic.Int32
 			var all sync.WaitGroup
@@ -45,14 +45,14 @@ func TestTriesAtTheSameTimeGetExactlyTheFreeLeases(t *testing.T) {
 }
 
 func TestIdlePathsAreNotLeases(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		defer w.close(c)
 		semaphore := recipes.NewSemaphore(c, "/s", 1, recipes.LockOptions{Identifier: "x"})
 		for _, name := range []string{"a", strings.Repeat("c", 32), "b"} {
 			held, err := semaphore.TryAcquire(w.Context())
 			w.must(err)
-			w.must(users["lock"](w, c, "/s/"+name)(w.Context()))
+			w.must(joinRecipe["lock"](w, c, "/s/"+name)(w.Context()))
 			listed, err := recipes.NewLock(c, "/s", recipes.LockOptions{}).Contenders(w.Context())
 			if err != nil || !slices.Equal(listed, []string{"x"}) {
 				w.Errorf("got the participants %q, %v", listed, err)
@@ -64,7 +64,7 @@ func TestIdlePathsAreNotLeases(t *testing.T) {
 
 func TestDoReportsTheLoss(t *testing.T) {
 	for _, result := range []error{nil, context.Canceled} {
-		inWorld(t, func(w *world) {
+		withFixture(t, func(w *fixture) {
 			c := w.dial()
 			defer w.close(c)
 			err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Do(w.Context(), func(ctx context.Context, _ int64) error {
@@ -81,7 +81,7 @@ func TestDoReportsTheLoss(t *testing.T) {
 
 // TestDoReturnsTheSameError: programs compare it with ==.
 func TestDoReturnsTheSameError(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		lock := recipes.NewLock(c, "/l", recipes.LockOptions{})
 		own := errors.New("nothing to do")
@@ -104,7 +104,7 @@ func TestDoReturnsTheSameError(t *testing.T) {
 
 // TestRunReturnsWhatTheLeaderReturns: programs stand for election again after nil, and give up after an error.
 func TestRunReturnsWhatTheLeaderReturns(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		defer w.close(c)
 		err := recipes.NewElection(c, "/e", recipes.LockOptions{}).Run(w.Context(), func(ctx context.Context, _ int64) error {
@@ -117,11 +117,11 @@ func TestRunReturnsWhatTheLeaderReturns(t *testing.T) {
 }
 
 func TestDefaultACLProtectsAllZnodesOfRecipes(t *testing.T) {
-	w := &world{T: t}
+	w := &fixture{T: t}
 	servers := []string{embedded.Start(t)}
 	c := dialRenewing(t, client.Options{Servers: servers, Digest: &client.Digest{User: "app", Password: "secret"}, DefaultACL: client.CreatorACL()})
-	for name, use := range users {
-		use(w, c, "/app/"+name)
+	for name, join := range joinRecipe {
+		join(w, c, "/app/"+name)
 	}
 	w.must(recipes.NewQueue(c, "/app/queue").Put(t.Context(), nil, 0))
 	_, err := recipes.NewCounter(c, "/app/counter").Add(t.Context(), 1)
@@ -135,7 +135,7 @@ func TestDefaultACLProtectsAllZnodesOfRecipes(t *testing.T) {
 		}
 	}
 	for i := range 100 {
-		w.must(users["lock"](w, c, fmt.Sprint("/many/", i))(t.Context()))
+		w.must(joinRecipe["lock"](w, c, fmt.Sprint("/many/", i))(t.Context()))
 	}
 	if left := w.names(c, "/many"); len(left) > 12 {
 		t.Errorf("%d protected paths are left", len(left))
@@ -155,7 +155,7 @@ func (c countedConn) Read(b []byte) (int, error) {
 }
 
 func TestTakeDoesNotListTheWholeQueue(t *testing.T) {
-	w := &world{T: t}
+	w := &fixture{T: t}
 	var received atomic.Int64
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := client.DefaultDialer(ctx, network, address)

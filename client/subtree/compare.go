@@ -26,38 +26,38 @@ type Change struct {
 
 // Compare reads exported nodes and calls fn for each one that is missing or has other
 // data. Access lists of existing nodes are not compared. fn may change the tree.
-func Compare(ctx context.Context, k *client.Client, root string, in io.Reader, fn func(*Change) error) error {
-	return CompareBatches(ctx, k, root, in, func(changes []*Change) error {
+func Compare(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func(*Change) error) error {
+	return CompareBatches(ctx, zk, root, in, func(changes []*Change) error {
 		for _, c := range changes {
 			if err := fn(c); err != nil {
-				return c.node.failed(err)
+				return c.node.wrapError(err)
 			}
 		}
 		return nil
 	})
 }
 
-// CompareBatches is like Compare, but calls fn with up to some hundred changes, for Apply.
-func CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return compareBatches(ctx, k, root, newReader(in), func(*input) {}, fn)
+// CompareBatches is like Compare, but calls fn with up to a few hundred changes, for Apply.
+func CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
+	return compareBatches(ctx, zk, root, newReader(in), func(*input) {}, fn)
 }
 
-// compareBatches also calls read for every node of the input.
-func compareBatches(ctx context.Context, k *client.Client, root string, r *reader, read func(*input), fn func([]*Change) error) error {
+// compareBatches is CompareBatches, and also calls onNode for every node of the input.
+func compareBatches(ctx context.Context, zk *client.Client, root string, r *reader, onNode func(*input), fn func([]*Change) error) error {
 	for {
-		batch, end := r.batch()
+		batch, stopErr := r.batch()
 		if len(batch) == 0 {
-			return end
+			return stopErr
 		}
-		found, failed := make([]*Change, len(batch)), make([]error, len(batch))
+		found, errs := make([]*Change, len(batch)), make([]error, len(batch))
 		for _, n := range batch {
-			read(n)
+			onNode(n)
 		}
-		parallel.For(len(batch), concurrencyMax, func(i int) { found[i], failed[i] = compare(ctx, k, root, batch[i]) })
+		parallel.For(len(batch), concurrencyMax, func(i int) { found[i], errs[i] = compare(ctx, zk, root, batch[i]) })
 		var changes []*Change
 		for i, c := range found {
-			if failed[i] != nil {
-				end = batch[i].failed(failed[i])
+			if errs[i] != nil {
+				stopErr = batch[i].wrapError(errs[i])
 				break
 			}
 			if c != nil {
@@ -69,18 +69,18 @@ func compareBatches(ctx context.Context, k *client.Client, root string, r *reade
 				return err
 			}
 		}
-		if end != nil {
-			return end
+		if stopErr != nil {
+			return stopErr
 		}
 	}
 }
 
-func compare(ctx context.Context, k *client.Client, root string, n *input) (*Change, error) {
+func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {
 	c := &Change{Path: join(root, n.Path), After: n.Bytes, node: n}
 	if n.Text != nil {
 		c.After = []byte(*n.Text)
 	}
-	before, stat, err := k.Get(ctx, c.Path)
+	before, stat, err := zk.Get(ctx, c.Path)
 	switch {
 	case errors.Is(err, client.ErrNoNode):
 		c.Create = true
@@ -100,14 +100,14 @@ func compare(ctx context.Context, k *client.Client, root string, n *input) (*Cha
 		return nil, err
 	case before == nil && len(c.After) == 0: // exports of versions up to 0.4.0 have empty data in place of none
 		return nil, nil
-	case n.Path == "/" && len(before) == 0 && len(c.After) == 0: // it is often a root, or was created only as a place for the import
+	case n.Path == "/" && len(before) == 0 && len(c.After) == 0: // the top znode is often the root, or was only created to receive the import
 		return nil, nil
 	}
 	c.Before, c.Version = before, stat.Version
 	return c, nil
 }
 
-// sameData keeps no data apart from empty data.
+// sameData compares data. Unlike bytes.Equal, it distinguishes nil from empty data.
 func sameData(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
 // AddTo adds the change to a transaction, which fails if the node has changed since.
@@ -120,25 +120,25 @@ func (c *Change) AddTo(o *client.Ops) {
 }
 
 // Apply makes the changes of a batch in one transaction. If that fails, perhaps because the server accepts only shorter
-// requests and hangs up, Apply makes one change after another. So all before a wrong one are made. It returns how many
-// it has made.
-func Apply(ctx context.Context, k *client.Client, changes []*Change) (int, error) {
+// requests and hangs up, Apply makes one change after another. So all changes before the first one that fails are made. It
+// returns how many it has made.
+func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, error) {
 	var ops client.Ops
 	for _, c := range changes {
 		c.AddTo(&ops)
 	}
-	_, err := k.Multi(ctx, &ops)
+	_, err := zk.Multi(ctx, &ops)
 	if err == nil {
 		return len(changes), nil
 	}
 	if len(changes) == 1 || ctx.Err() != nil {
-		return 0, changes[0].node.failed(err)
+		return 0, changes[0].node.wrapError(err)
 	}
-	lost := errors.Is(err, client.ErrConnectionLoss)
+	connectionLost := errors.Is(err, client.ErrConnectionLoss)
 	for i, c := range changes {
-		_, err = Apply(ctx, k, changes[i:i+1])
-		if lost && (errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)) {
-			if data, _, e := k.Get(ctx, c.Path); e == nil && sameData(data, c.After) {
+		_, err = Apply(ctx, zk, changes[i:i+1])
+		if connectionLost && (errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)) {
+			if data, _, e := zk.Get(ctx, c.Path); e == nil && sameData(data, c.After) {
 				err = nil // the transaction was carried out, and only its answer was lost
 			}
 		}

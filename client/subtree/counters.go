@@ -29,23 +29,23 @@ func counterOf(stat *client.Stat) int64 {
 	return int64((uint32(stat.Cversion) + uint32(stat.NumChildren)) / 2)
 }
 
-// filler is the name of the child that raiseCounter creates and deletes.
-const filler = ".counter"
+// fillerName is the name of the child that raiseCounter creates and deletes.
+const fillerName = ".counter"
 
 // raiseCounter makes a node's counter of sequential children at least next. No request sets it, but every create adds one, so it creates
 // and deletes a child in one transaction. Only watches notice that.
-func raiseCounter(ctx context.Context, k *client.Client, parent string, next int64) error {
+func raiseCounter(ctx context.Context, zk *client.Client, parent string, next int64) error {
 	const (
 		bytesOfPair = 80 // without the paths
 		inFlight    = 8  // transactions, so that one sync covers several
 	)
-	child := path.Join(parent, filler)
+	child := path.Join(parent, fillerName)
 	pairsMax := 1 + batchBytesMax/int64(bytesOfPair+2*len(child))
 	for {
 		var stat client.Stat
 		var found bool
 		err := retryOnConnectionLoss(func() (err error) {
-			stat, found, err = k.Exists(ctx, parent)
+			stat, found, err = zk.Exists(ctx, parent)
 			return err
 		})
 		left := next - counterOf(&stat)
@@ -56,12 +56,12 @@ func raiseCounter(ctx context.Context, k *client.Client, parent string, next int
 		for ; left > 0 && len(batches) < inFlight; left -= pairsMax {
 			batches = append(batches, min(left, pairsMax))
 		}
-		if err := each(batches, func(pairs int64) error { // one that is repeated only leaves a gap
+		if err := forEachWithRetry(batches, func(pairs int64) error { // a transaction that is repeated only leaves a gap in the numbers
 			var ops client.Ops
 			for range pairs {
 				ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
 			}
-			_, err := k.Multi(ctx, &ops)
+			_, err := zk.Multi(ctx, &ops)
 			if errors.Is(err, client.ErrNoNode) {
 				return nil // an empty container was deleted, which the next round sees
 			}
@@ -72,57 +72,59 @@ func raiseCounter(ctx context.Context, k *client.Client, parent string, next int
 	}
 }
 
-// lostMax is how often in a row a request may lose its connection. A server also hangs up on a request that is too long for it.
-const lostMax = 10
+// attemptsMax limits the attempts at one request. Without a limit, a request that is too long would be retried forever,
+// because the server closes the connection each time.
+const attemptsMax = 10
 
-// Counters makes sequential creates go on after imported nodes. Without it, a queue's next entry would get the name of an imported
-// one, and fail for ever. The zero value is ready to use.
+// Counters makes the numbers of new sequential nodes continue after those of imported ones. Without it, a queue's next
+// entry would get the name of an imported one, and fail for ever. The zero value is ready to use.
 type Counters struct {
 	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit is 1,000,000, and 100 more
 	// for each sequential node of the input.
 	StepsMax int64
 
-	next  map[string]int64 // by parent
-	nodes int64            // that look sequential
+	next            map[string]int64 // the required counter, by the parent's path
+	sequentialNodes int64            // how many nodes of the input look sequential
 }
 
 const (
-	// The usual limit of steps follows the size of the input, because a name may end with ten digits for another reason. Its fixed
-	// part, which takes seconds, is for busy queues: they have few entries with high numbers.
+	// A step is the creation and deletion of one child. The default limit on steps grows with the input, because a name may
+	// end with ten digits without being sequential. The fixed part, which takes seconds, is for busy queues: they have few
+	// entries with high numbers.
 	stepsFixed   = 1_000_000
 	stepsPerNode = 100
-	// timesFrom is where numbers in names are times in seconds.
-	timesFrom = 1_000_000_000
+	// timestampMin is the lowest number in a name that is taken for a Unix time rather than a sequence number.
+	timestampMin = 1_000_000_000
 )
 
-// CompareBatches is the function of that name. It also notes the sequential nodes of the input, whether or not they are new.
-func (c *Counters) CompareBatches(ctx context.Context, k *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return compareBatches(ctx, k, root, newReader(in), func(n *input) {
-		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timesFrom {
+// CompareBatches is like the function CompareBatches, and also records the sequential nodes of the input, whether or not they are new.
+func (c *Counters) CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
+	return compareBatches(ctx, zk, root, newReader(in), func(n *input) {
+		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timestampMin {
 			if c.next == nil {
 				c.next = map[string]int64{}
 			}
 			parent := join(root, path.Dir(n.Path))
 			c.next[parent] = max(c.next[parent], number+1)
-			c.nodes++
+			c.sequentialNodes++
 		}
 	}, fn)
 }
 
-// Raise raises the counters above the nodes that were noted, those that need the fewest steps first. If it cannot raise one, it calls
-// warn and goes on.
-func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)) error {
+// Raise raises the counters above the nodes that were recorded, those that need the fewest steps first. If it cannot raise
+// one, it calls warn and goes on.
+func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error)) error {
 	parents := slices.Sorted(maps.Keys(c.next))
 	steps := make(map[string]int64, len(parents))
 	for _, parent := range parents {
-		stat, _, err := k.Exists(ctx, parent)
+		stat, _, err := zk.Exists(ctx, parent)
 		if err != nil {
 			return err
 		}
 		steps[parent] = max(0, c.next[parent]-counterOf(&stat))
 	}
 	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
-	left := cmp.Or(c.StepsMax, stepsFixed+stepsPerNode*c.nodes)
+	left := cmp.Or(c.StepsMax, stepsFixed+stepsPerNode*c.sequentialNodes)
 	for _, parent := range parents {
 		var err error
 		if steps[parent] > left {
@@ -130,7 +132,7 @@ func (c *Counters) Raise(ctx context.Context, k *client.Client, warn func(error)
 				steps[parent], left)
 		} else if steps[parent] > 0 {
 			left -= steps[parent]
-			err = raiseCounter(ctx, k, parent, c.next[parent])
+			err = raiseCounter(ctx, zk, parent, c.next[parent])
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -14,17 +14,17 @@ func TestExportSkipsAZnodeThatIsDeletedWhileItIsRead(t *testing.T) {
 	server := clienttest.New()
 	defer server.Close()
 	dial := func() fixture {
-		k, err := client.Dial(t.Context(), client.Options{Servers: []string{"server:2181"}, Dialer: server.Dial})
+		zk, err := client.Dial(t.Context(), client.Options{Servers: []string{"server:2181"}, Dialer: server.Dial})
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = k.Close(t.Context()) })
-		return fixture{t, k}
+		t.Cleanup(func() { _ = zk.Close(t.Context()) })
+		return fixture{t, zk}
 	}
 	f := dial()
 	consumer := dial()
 	for _, path := range []string{"/jobs", "/jobs/taken", "/jobs/waiting"} {
-		if _, err := f.k.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
+		if _, err := f.zk.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -32,7 +32,7 @@ func TestExportSkipsAZnodeThatIsDeletedWhileItIsRead(t *testing.T) {
 		if r.Op != wire.OpGetACL || r.Path != "/jobs/taken" {
 			return clienttest.Answer
 		}
-		if err := consumer.k.Delete(t.Context(), r.Path, client.AnyVersion); err != nil {
+		if err := consumer.zk.Delete(t.Context(), r.Path, client.AnyVersion); err != nil {
 			t.Error(err)
 		}
 		return clienttest.Answer

@@ -14,24 +14,24 @@ const (
 	batchBytesMax = 64 << 10
 )
 
-// nodeBytesMax is more than a node with 15 MiB takes, the most that a server can be set to accept: JSON writes a
-// control character with six bytes.
+// nodeBytesMax bounds the JSON of one node. A server can be set to accept at most 15 MiB of data, and JSON needs six bytes
+// for a control character.
 const nodeBytesMax = 6 * 16 << 20
 
 var errTooLong = errors.New("it is longer than any server accepts")
 
-// limitedReader fails when a reader asks for more than it may have.
+// limitedReader fails with errTooLong once it has read up to the offset end.
 type limitedReader struct {
 	io.Reader
 	read, end int64
 }
 
-func (b *limitedReader) Read(p []byte) (int, error) {
-	if b.read == b.end {
+func (r *limitedReader) Read(p []byte) (int, error) {
+	if r.read == r.end {
 		return 0, errTooLong
 	}
-	n, err := b.Reader.Read(p[:min(int64(len(p)), b.end-b.read)])
-	b.read += int64(n)
+	n, err := r.Reader.Read(p[:min(int64(len(p)), r.end-r.read)])
+	r.read += int64(n)
 	return n, err
 }
 
@@ -41,7 +41,8 @@ type input struct {
 	number int // 1 for the first one
 }
 
-func (n *input) failed(err error) error {
+// wrapError adds the node's number and path to err.
+func (n *input) wrapError(err error) error {
 	return fmt.Errorf("node %d of the input, %s: %w", n.number, cmp.Or(n.Path, "unreadable"), err)
 }
 
@@ -83,7 +84,7 @@ func (r *reader) batch() ([]*input, error) {
 	return batch, nil
 }
 
-// node returns the next node, or nil at the end of the input and after a mistake.
+// node returns the next node, or nil at the end of the input and after an error.
 func (r *reader) node() (*input, error) {
 	r.count++
 	n := &input{number: r.count}
@@ -93,9 +94,9 @@ func (r *reader) node() (*input, error) {
 	case errors.Is(err, io.EOF):
 		return nil, nil
 	case errors.As(err, &kind):
-		return nil, n.failed(fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else", ErrInput, kind.Value))
+		return nil, n.wrapError(fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else", ErrInput, kind.Value))
 	case err != nil:
-		return nil, n.failed(fmt.Errorf("%w: %w", ErrInput, err))
+		return nil, n.wrapError(fmt.Errorf("%w: %w", ErrInput, err))
 	}
 	return n, nil
 }

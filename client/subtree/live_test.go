@@ -13,13 +13,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func ofKind(n wire.MirrorNode, kind wire.NodeKind, owner uint64) wire.MirrorNode {
+func ofKind(n wire.MirrorNode, kind wire.NodeKind, ownerOrTTL uint64) wire.MirrorNode {
 	n.Kind = kind
-	n.Owner = owner
+	n.Owner = ownerOrTTL
 	return n
 }
 
-// restoreWith restores /app, and calls did like Restore.
+// restoreWith restores /app, and passes onAction to Restore.
 func (f fixture) restoreWith(onAction func(subtree.Action, string), nodes ...wire.MirrorNode) error {
 	f.Helper()
 	saved, err := subtree.Save(func(yield func(*wire.MirrorNode) bool) {
@@ -31,19 +31,19 @@ func (f fixture) restoreWith(onAction func(subtree.Action, string), nodes ...wir
 	if err != nil {
 		f.Fatal(err)
 	}
-	return saved.Restore(f.Context(), f.k, false, onAction)
+	return saved.Restore(f.Context(), f.zk, false, onAction)
 }
 
 func (f fixture) remove(path string) {
 	f.Helper()
-	if _, err := f.k.DeleteAll(f.Context(), path, 100); err != nil {
+	if _, err := f.zk.DeleteAll(f.Context(), path, 100); err != nil {
 		f.Fatal(err)
 	}
 }
 
 func (f fixture) wantKind(path string, want client.CreateMode, wantTTL time.Duration) {
 	f.Helper()
-	if mode, ttl, err := f.k.Kind(f.Context(), path); err != nil || mode != want || ttl != wantTTL {
+	if mode, ttl, err := f.zk.Kind(f.Context(), path); err != nil || mode != want || ttl != wantTTL {
 		f.Errorf("%s is of kind %v with the TTL %v, want %v and %v: %v", path, mode, ttl, want, wantTTL, err)
 	}
 }
@@ -60,9 +60,9 @@ func TestNodeKindsAreRestored(t *testing.T) {
 	nodes := []wire.MirrorNode{node("/app", "", 0), node("/app/config", "good", 0), node("/app/config/a", "good", 0), node("/app/service", "good", 0),
 		ofKind(node("/app/lock", "", 0), wire.NodeContainer, 0), ofKind(node("/app/lease", "", 0), wire.NodeTTL, 3_600_000)}
 	var actions []string
-	note := func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }
+	record := func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }
 
-	if err := f.restoreWith(note, nodes...); err == nil || !strings.Contains(err.Error(), "/app/service") {
+	if err := f.restoreWith(record, nodes...); err == nil || !strings.Contains(err.Error(), "/app/service") {
 		t.Errorf("a znode that the server will delete: %v", err)
 	}
 	f.wantKind("/app/config", client.ModePersistent, 0)
@@ -72,13 +72,13 @@ func TestNodeKindsAreRestored(t *testing.T) {
 	if all := f.export("/app"); strings.Count(all, "good") != 3 {
 		t.Errorf("the tree has %s", all)
 	}
-	if _, _, err := f.k.Kind(t.Context(), "/app/l"); !errors.Is(err, client.ErrNoNode) {
+	if _, _, err := f.zk.Kind(t.Context(), "/app/l"); !errors.Is(err, client.ErrNoNode) {
 		t.Errorf("the kind of the beginning of a name: %v", err)
 	}
 
 	f.remove("/app/service/instance")
 	actions = nil
-	if err := f.restoreWith(note, nodes...); err != nil || !slices.Equal(actions, []string{"delete /app/service", "create /app/service"}) {
+	if err := f.restoreWith(record, nodes...); err != nil || !slices.Equal(actions, []string{"delete /app/service", "create /app/service"}) {
 		t.Errorf("the second run did %v, %v", actions, err)
 	}
 	f.wantKind("/app/service", client.ModePersistent, 0)
@@ -110,12 +110,12 @@ func TestQueueInAContainerSurvives(t *testing.T) {
 			reaped = true
 			if drained {
 				f.remove(path)
-			} else if err := f.k.Delete(t.Context(), path, client.AnyVersion); !errors.Is(err, client.ErrNotEmpty) {
+			} else if err := f.zk.Delete(t.Context(), path, client.AnyVersion); !errors.Is(err, client.ErrNotEmpty) {
 				t.Errorf("the container is empty while its counter is raised: %v", err)
 			}
 		}, node("/app", "", 0), ofKind(node("/app/queue", "", 5000), wire.NodeContainer, 0),
 			node("/app/queue/job-0000004998", "", 0), node("/app/queue/job-0000004999", "last", 0))
-		if data, _, _ := f.k.Get(t.Context(), "/app/queue/job-0000004999"); err != nil || string(data) != "last" {
+		if data, _, _ := f.zk.Get(t.Context(), "/app/queue/job-0000004999"); err != nil || string(data) != "last" {
 			t.Fatalf("the last entry has %q, %v", data, err)
 		}
 		f.wantKind("/app/queue", client.ModeContainer, 0)
@@ -128,11 +128,11 @@ func TestQueueInAContainerSurvives(t *testing.T) {
 // load imports an export, and returns the warnings.
 func (f fixture) load(root, export string, counters subtree.Counters) (warnings []error) {
 	f.Helper()
-	err := counters.CompareBatches(f.Context(), f.k, root, strings.NewReader(export), func(changes []*subtree.Change) error {
-		_, err := subtree.Apply(f.Context(), f.k, changes)
+	err := counters.CompareBatches(f.Context(), f.zk, root, strings.NewReader(export), func(changes []*subtree.Change) error {
+		_, err := subtree.Apply(f.Context(), f.zk, changes)
 		return err
 	})
-	if err = errors.Join(err, counters.Raise(f.Context(), f.k, func(err error) { warnings = append(warnings, err) })); err != nil {
+	if err = errors.Join(err, counters.Raise(f.Context(), f.zk, func(err error) { warnings = append(warnings, err) })); err != nil {
 		f.Fatal(err)
 	}
 	return warnings
@@ -157,7 +157,7 @@ func TestNoDataIsNotEmptyData(t *testing.T) {
 	}
 }
 
-func TestStepsOfAnImportAreLimitedInAll(t *testing.T) {
+func TestCounterStepsOfAnImportShareOneLimit(t *testing.T) {
 	f := start(t)
 	const export = `{"path":"/"} {"path":"/a"} {"path":"/a/n-0000000900"} {"path":"/b"} {"path":"/b/n-0000000800"}
 		{"path":"/ids"} {"path":"/ids/customer-0009500000"}`
@@ -169,7 +169,7 @@ func TestStepsOfAnImportAreLimitedInAll(t *testing.T) {
 	}
 }
 
-func TestShortQueueWithAHighCounterGoesOn(t *testing.T) {
+func TestImportRaisesTheHighCounterOfAShortQueue(t *testing.T) {
 	f := start(t)
 	warnings := f.load("/queue", `{"path":"/"} {"path":"/n-0000060000"}`, subtree.Counters{})
 	if next := f.create("/queue/n-", "", client.ModePersistentSequential); next != "/queue/n-0000060001" {

@@ -10,14 +10,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// Rehearsal finds out whether changes would succeed, and makes none of them.
+// Rehearsal is a dry run: it finds out whether changes would succeed, and makes none of them.
 type Rehearsal struct {
 	created map[string]*Change // the nodes that would exist by now, without their data
 }
 
 // Apply returns what the function Apply would return. The servers check everything, because the last operation of its
 // transaction fails on purpose.
-func (r *Rehearsal) Apply(ctx context.Context, k *client.Client, changes []*Change) (int, error) {
+func (r *Rehearsal) Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, error) {
 	var ops client.Ops
 	for _, c := range r.parents(changes) {
 		c.AddTo(&ops)
@@ -26,25 +26,25 @@ func (r *Rehearsal) Apply(ctx context.Context, k *client.Client, changes []*Chan
 		c.AddTo(&ops)
 	}
 	ops.Check("/", math.MaxInt32)
-	results, err := k.Multi(ctx, &ops)
+	results, err := zk.Multi(ctx, &ops)
 	if len(results) > 0 && errors.Is(results[len(results)-1].Err, client.ErrBadVersion) {
 		for _, c := range changes {
-			r.note(c)
+			r.recordCreate(c)
 		}
 		return len(changes), nil
 	}
 	if len(changes) == 1 || errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
-		return 0, changes[0].node.failed(err)
+		return 0, changes[0].node.wrapError(err)
 	}
 	for i := range changes {
-		if _, err = r.Apply(ctx, k, changes[i:i+1]); err != nil {
+		if _, err = r.Apply(ctx, zk, changes[i:i+1]); err != nil {
 			return i, err
 		}
 	}
 	return len(changes), nil
 }
 
-func (r *Rehearsal) note(c *Change) {
+func (r *Rehearsal) recordCreate(c *Change) {
 	if r.created == nil {
 		r.created = map[string]*Change{}
 	}
@@ -53,7 +53,7 @@ func (r *Rehearsal) note(c *Change) {
 	}
 }
 
-// parents returns the nodes above the changes that do not really exist, from the top.
+// parents returns the creates of those ancestors of the changes that exist only in this dry run, parents first.
 func (r *Rehearsal) parents(changes []*Change) (above []*Change) {
 	seen := map[string]bool{}
 	for _, c := range changes {

@@ -26,23 +26,23 @@ const (
 	ACLSet     Action = "setAcl"
 	Deleted    Action = "delete"
 	Kept       Action = "keep"    // an ephemeral node, or one above it, that the saved subtree does not have in this form
-	CounterLow Action = "counter" // its next sequential child gets a number that an earlier one had; see unneededMax
+	CounterLow Action = "counter" // its next sequential child gets a number that an earlier one had; see optionalRaiseMax
 
-	KindKept    Action = "kind"        // it keeps another kind than it had, because there are ephemeral nodes below it
-	KindUnknown Action = "unknownKind" // it was created again, and the server does not tell of which kind; see client.Client.Kind
+	KindKept    Action = "kind"        // its kind differs from the saved one, but it stays because there are ephemeral nodes below it
+	KindUnknown Action = "unknownKind" // it was created again, and the server cannot report its kind; see client.Client.Kind
 )
 
 // saved is a node of an earlier state.
 type saved struct {
-	path     string
-	data     []byte
-	create   client.CreateOptions
-	counter  int64
-	czxid    int64
-	ctime    int64
-	parent   *saved
-	children []*saved
-	above    bool // it is a parent of the subtree, and stays as it is if it exists
+	path       string
+	data       []byte
+	create     client.CreateOptions
+	counter    int64 // the number of its next sequential child
+	czxid      int64
+	ctime      int64
+	parent     *saved
+	children   []*saved
+	isAncestor bool // it is above the subtree, and stays as it is if it exists
 }
 
 // Saved is a subtree of an earlier state, with the nodes above it.
@@ -50,16 +50,16 @@ type Saved struct{ top *saved }
 
 // Save takes the subtree at root from all nodes of a tree, which come parents first. It leaves out ephemeral nodes and /zookeeper.
 func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
-	if within(root, system) {
+	if within(root, systemPath) {
 		return nil, fmt.Errorf("%s belongs to the servers", root)
 	}
 	byPath := map[string]*saved{}
 	for n := range nodes {
 		p := string(n.Path)
-		if !within(p, root) && !within(root, p) || within(p, system) || n.Kind == wire.NodeEphemeral {
+		if !within(p, root) && !within(root, p) || within(p, systemPath) || n.Kind == wire.NodeEphemeral {
 			continue
 		}
-		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, czxid: n.Czxid, ctime: n.Ctime, above: !within(p, root)}
+		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, czxid: n.Czxid, ctime: n.Ctime, isAncestor: !within(p, root)}
 		s.create.ACL = n.ACL.List()
 		switch n.Kind {
 		case wire.NodeContainer:
@@ -80,47 +80,48 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 	return &Saved{byPath["/"]}, nil
 }
 
-const system = "/zookeeper"
+const systemPath = "/zookeeper"
 
 // within reports whether p is root or below it.
 func within(p, root string) bool {
 	return p == root || strings.HasPrefix(p, strings.TrimSuffix(root, "/")+"/")
 }
 
-// Restore makes a subtree what it was, while other clients work: it deletes, changes and creates nodes with ordinary requests, in that
-// order, and calls did for each. That is not atomic. After an error, call it again to do the rest. With dry, it changes nothing.
+// Restore returns a subtree to the saved state, while other clients work: it deletes, changes and creates nodes with ordinary
+// requests, in that order, and calls onAction for each. That is not atomic. After an error, call it again to do the rest.
+// With dryRun, it changes nothing.
 //
-// Ephemeral nodes stay. Versions go on, or start at 0 in a node that is created again. Sequential children go on after the saved ones.
-// A node whose kind has changed is deleted and created again. If ephemeral nodes prevent that, and the servers would delete the node,
-// Restore does the rest and then returns an error.
-func (s *Saved) Restore(ctx context.Context, k *client.Client, dry bool, onAction func(Action, string)) error {
-	if err := k.Sync(ctx, "/"); err != nil {
+// Ephemeral nodes stay. Versions keep increasing, or start at 0 in a node that is created again. The numbers of new
+// sequential children continue after the saved ones. A node whose kind has changed is deleted and created again. If
+// ephemeral nodes prevent that, and the servers would delete the node, Restore does the rest and then returns an error.
+func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onAction func(Action, string)) error {
+	if err := zk.Sync(ctx, "/"); err != nil {
 		return err
 	}
-	all, err := survey(ctx, k, s.top)
+	all, err := diffTree(ctx, zk, s.top)
 	if err != nil {
 		return err
 	}
-	r := restoration{k: k, dry: dry, onAction: onAction, early: map[*saved]bool{}, recreated: map[*saved]bool{}}
-	for _, step := range []func(context.Context, []*visit) error{r.removeOtherKinds, r.removeExtra, r.shrink, r.rebuild, r.raiseRecreated} {
+	r := restoration{zk: zk, dryRun: dryRun, onAction: onAction, createdEarly: map[*saved]bool{}, recreated: map[*saved]bool{}}
+	for _, step := range []func(context.Context, []*nodeDiff) error{r.removeChangedKinds, r.removeExtra, r.shrink, r.rebuild, r.raiseRecreated} {
 		if err := step(ctx, all); err != nil {
 			return err
 		}
 	}
-	return r.unsafe
+	return r.reapableErr
 }
 
-// each calls do for all of a list, several at a time, and again if it loses its connection. It returns one of the errors.
-func each[T any](list []T, do func(T) error) error {
-	failed := make([]error, len(list))
+// forEachWithRetry calls do for all of a list, several at a time, and again if it loses its connection. It returns one of the errors.
+func forEachWithRetry[T any](list []T, do func(T) error) error {
+	errs := make([]error, len(list))
 	parallel.For(len(list), concurrencyMax, func(i int) {
-		failed[i] = retryOnConnectionLoss(func() error { return do(list[i]) })
+		errs[i] = retryOnConnectionLoss(func() error { return do(list[i]) })
 	})
-	return cmp.Or(failed...)
+	return cmp.Or(errs...)
 }
 
 func retryOnConnectionLoss(do func() error) (err error) {
-	for range lostMax {
+	for range attemptsMax {
 		if err = do(); !errors.Is(err, client.ErrConnectionLoss) {
 			break
 		}

@@ -9,47 +9,48 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// This file has the steps of Restore, in their order. Steps that free memory come first, because the mistake may have filled the tree.
+// This file has the steps of Restore, in their order. Steps that free memory come first, because the accident that the
+// restore undoes may have filled the tree.
 
-// removeOtherKinds deletes the nodes whose kind has changed, with all below them, because no request changes a kind. One that has an
+// removeChangedKinds deletes the nodes whose kind has changed, with all below them, because no request changes a kind. One that has an
 // ephemeral node below it must stay.
-func (r *restoration) removeOtherKinds(ctx context.Context, all []*visit) error {
-	for _, v := range all {
-		if !v.otherKind {
+func (r *restoration) removeChangedKinds(ctx context.Context, all []*nodeDiff) error {
+	for _, d := range all {
+		if !d.kindDiffers {
 			continue
 		}
-		below, err := expand(ctx, r.k, []string{v.path})
+		below, err := listSubtrees(ctx, r.zk, []string{d.path})
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(below, (*visit).isEphemeral) {
-			r.keepKind(v)
+		if slices.ContainsFunc(below, (*nodeDiff).isEphemeral) {
+			r.keepKind(d)
 			continue
 		}
 		if err := r.remove(ctx, below); err != nil {
 			return err
 		}
-		v.forget()
+		d.markDeleted()
 	}
 	return nil
 }
 
 // keepKind reports a node that keeps the wrong kind.
-func (r *restoration) keepKind(v *visit) {
-	r.onAction(KindKept, v.path)
-	if v.reapable && r.unsafe == nil {
-		r.unsafe = fmt.Errorf("%s is now a container or has a TTL, so the servers will delete it with its data once it is empty; "+
-			"stop the clients that have ephemeral znodes below it", v.path)
+func (r *restoration) keepKind(d *nodeDiff) {
+	r.onAction(KindKept, d.path)
+	if d.reapable && r.reapableErr == nil {
+		r.reapableErr = fmt.Errorf("%s is now a container or has a TTL, so the servers will delete it with its data once it is empty; "+
+			"stop the clients that have ephemeral znodes below it", d.path)
 	}
 }
 
 // removeExtra deletes the nodes that were not saved.
-func (r *restoration) removeExtra(ctx context.Context, all []*visit) error {
+func (r *restoration) removeExtra(ctx context.Context, all []*nodeDiff) error {
 	var paths []string
-	for _, v := range all {
-		paths = append(paths, v.unsavedChildren()...)
+	for _, d := range all {
+		paths = append(paths, d.unsavedChildren()...)
 	}
-	extra, err := expand(ctx, r.k, paths)
+	extra, err := listSubtrees(ctx, r.zk, paths)
 	if err != nil {
 		return err
 	}
@@ -57,16 +58,16 @@ func (r *restoration) removeExtra(ctx context.Context, all []*visit) error {
 }
 
 // remove deletes nodes, which are given parents first, except ephemeral ones and their parents.
-func (r *restoration) remove(ctx context.Context, nodes []*visit) error {
+func (r *restoration) remove(ctx context.Context, nodes []*nodeDiff) error {
 	inUse := map[string]bool{}
-	for _, v := range slices.Backward(nodes) {
+	for _, d := range slices.Backward(nodes) {
 		switch {
-		case v.missing:
-		case v.isEphemeral() || inUse[v.path]:
-			inUse[path.Dir(v.path)] = true
-			r.onAction(Kept, v.path)
+		case d.missing:
+		case d.isEphemeral() || inUse[d.path]:
+			inUse[path.Dir(d.path)] = true
+			r.onAction(Kept, d.path)
 		default:
-			if err := r.add(ctx, write{Deleted, v.saved}); err != nil {
+			if err := r.add(ctx, write{Deleted, d.saved}); err != nil {
 				return err
 			}
 		}
@@ -74,14 +75,14 @@ func (r *restoration) remove(ctx context.Context, nodes []*visit) error {
 	return nil
 }
 
-// shrink sets the data that gets shorter.
-func (r *restoration) shrink(ctx context.Context, all []*visit) error {
-	for _, v := range all {
-		if v.above || v.isEphemeral() || !v.otherData || len(v.data) >= int(v.stat.DataLength) {
+// shrink restores the data of those nodes whose saved data is shorter than the current data.
+func (r *restoration) shrink(ctx context.Context, all []*nodeDiff) error {
+	for _, d := range all {
+		if d.isAncestor || d.isEphemeral() || !d.dataDiffers || len(d.data) >= int(d.stat.DataLength) {
 			continue
 		}
-		v.otherData = false
-		if err := r.add(ctx, write{DataSet, v.saved}); err != nil {
+		d.dataDiffers = false
+		if err := r.add(ctx, write{DataSet, d.saved}); err != nil {
 			return err
 		}
 	}
@@ -89,19 +90,19 @@ func (r *restoration) shrink(ctx context.Context, all []*visit) error {
 }
 
 // rebuild makes all other changes, parents first.
-func (r *restoration) rebuild(ctx context.Context, all []*visit) error {
-	for _, v := range all {
-		if v.isEphemeral() {
-			r.onAction(Kept, v.path)
+func (r *restoration) rebuild(ctx context.Context, all []*nodeDiff) error {
+	for _, d := range all {
+		if d.isEphemeral() {
+			r.onAction(Kept, d.path)
 			continue
 		}
-		if v.unknownKind {
-			r.onAction(KindUnknown, v.path)
+		if d.unknownKind {
+			r.onAction(KindUnknown, d.path)
 		}
-		if err := r.restoreNode(ctx, v); err != nil {
+		if err := r.restoreNode(ctx, d); err != nil {
 			return err
 		}
-		if err := r.restoreCounter(ctx, v); err != nil {
+		if err := r.restoreCounter(ctx, d); err != nil {
 			return err
 		}
 	}
@@ -109,57 +110,57 @@ func (r *restoration) rebuild(ctx context.Context, all []*visit) error {
 }
 
 // restoreNode restores one node, without its children.
-func (r *restoration) restoreNode(ctx context.Context, v *visit) error {
+func (r *restoration) restoreNode(ctx context.Context, d *nodeDiff) error {
 	switch {
-	case r.early[v.saved]:
+	case r.createdEarly[d.saved]:
 		return nil
-	case v.missing:
-		return r.add(ctx, write{Created, v.saved})
-	case v.above:
+	case d.missing:
+		return r.add(ctx, write{Created, d.saved})
+	case d.isAncestor:
 		return nil
 	}
-	if v.otherData {
-		if err := r.add(ctx, write{DataSet, v.saved}); err != nil {
+	if d.dataDiffers {
+		if err := r.add(ctx, write{DataSet, d.saved}); err != nil {
 			return err
 		}
 	}
-	if v.newACL {
-		return r.setACL(ctx, v.saved)
+	if d.aclDiffers {
+		return r.setACL(ctx, d.saved)
 	}
 	return nil
 }
 
 // restoreCounter raises a node's counter, before its missing children are created.
-func (r *restoration) restoreCounter(ctx context.Context, v *visit) error {
-	plan := v.planCounter()
+func (r *restoration) restoreCounter(ctx context.Context, d *nodeDiff) error {
+	plan := d.planCounter()
 	if !plan.reached {
-		r.onAction(CounterLow, v.path)
+		r.onAction(CounterLow, d.path)
 	}
-	if r.dry || plan.before <= counterOf(&v.stat) {
+	if r.dryRun || plan.before <= counterOf(&d.stat) {
 		return nil
 	}
-	first := slices.IndexFunc(v.below, func(c *visit) bool { return c.missing })
-	if v.create.Mode != client.ModePersistent && first >= 0 { // servers delete it while it is empty, and raising takes long
-		r.early[v.below[first].saved] = true
+	first := slices.IndexFunc(d.childDiffs, func(c *nodeDiff) bool { return c.missing })
+	if d.create.Mode != client.ModePersistent && first >= 0 { // servers delete an empty container or TTL node, and raising takes long
+		r.createdEarly[d.childDiffs[first].saved] = true
 		plan.before++
-		if err := r.add(ctx, write{Created, v.below[first].saved}); err != nil {
+		if err := r.add(ctx, write{Created, d.childDiffs[first].saved}); err != nil {
 			return err
 		}
 	}
 	if err := r.flush(ctx); err != nil {
 		return err
 	}
-	return raiseCounter(ctx, r.k, v.path, plan.before)
+	return raiseCounter(ctx, r.zk, d.path, plan.before)
 }
 
 // raiseRecreated raises the counters of the nodes that were deleted during the restore, and created again.
-func (r *restoration) raiseRecreated(ctx context.Context, all []*visit) error {
-	for _, v := range all {
-		if !r.recreated[v.saved] {
+func (r *restoration) raiseRecreated(ctx context.Context, all []*nodeDiff) error {
+	for _, d := range all {
+		if !r.recreated[d.saved] {
 			continue
 		}
-		v.stat = client.Stat{}
-		if err := raiseCounter(ctx, r.k, v.path, v.planCounter().after); err != nil {
+		d.stat = client.Stat{}
+		if err := raiseCounter(ctx, r.zk, d.path, d.planCounter().after); err != nil {
 			return err
 		}
 	}

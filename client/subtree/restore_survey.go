@@ -10,138 +10,140 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// visit is a saved node, and what the tree has in its place.
-type visit struct {
+// nodeDiff is a saved node, and how the node at that path in the current tree differs from it.
+type nodeDiff struct {
 	*saved
-	missing     bool
-	otherData   bool
-	newACL      bool
-	otherKind   bool
-	unknownKind bool // the server does not tell
-	reapable    bool // the tree has a container or a node with a TTL, where the saved one is of another kind
-	stat        client.Stat
-	names       []string // of its children, sorted
-	below       []*visit // the saved children
+	missing     bool // the tree has no node at this path
+	dataDiffers bool
+	aclDiffers  bool
+	kindDiffers bool
+	unknownKind bool        // the server cannot report the kind
+	reapable    bool        // the tree has a container or a node with a TTL, where the saved one is of another kind
+	stat        client.Stat // of the current node
+	childNames  []string    // of the current node's children, sorted
+	childDiffs  []*nodeDiff // one for each saved child
 }
 
-// survey compares the saved nodes with the tree. It returns all visits, parents first.
-func survey(ctx context.Context, k *client.Client, top *saved) ([]*visit, error) {
-	all := []*visit{{saved: top}}
+// diffTree compares the saved nodes with the tree. It returns a nodeDiff for each, parents first.
+func diffTree(ctx context.Context, zk *client.Client, top *saved) ([]*nodeDiff, error) {
+	all := []*nodeDiff{{saved: top}}
 	for done := 0; done < len(all); {
 		batch := all[done:min(done+batchNodesMax, len(all))]
-		err := each(batch, func(v *visit) error {
-			if err := v.look(ctx, k); err != nil {
+		err := forEachWithRetry(batch, func(d *nodeDiff) error {
+			if err := d.compareNode(ctx, zk); err != nil {
 				return err
 			}
-			return v.lookAtKind(ctx, k)
+			return d.compareKind(ctx, zk)
 		})
 		if err != nil {
 			return nil, err
 		}
-		for _, v := range batch {
-			v.descend()
-			all = append(all, v.below...)
+		for _, d := range batch {
+			d.addChildDiffs()
+			all = append(all, d.childDiffs...)
 		}
 		done += len(batch)
 	}
 	return all, nil
 }
 
-func (v *visit) look(ctx context.Context, k *client.Client) error {
-	if v.missing {
+// compareNode reads the current node, and compares its data and ACL with the saved ones.
+func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client) error {
+	if d.missing {
 		return nil
 	}
 	var acl []client.ACL
-	data, stat, err := k.Get(ctx, v.path)
-	if err == nil && !v.above {
-		acl, _, err = k.GetACL(ctx, v.path)
+	data, stat, err := zk.Get(ctx, d.path)
+	if err == nil && !d.isAncestor {
+		acl, _, err = zk.GetACL(ctx, d.path)
 	}
-	if err == nil && !v.above && stat.NumChildren > 0 {
-		v.names, _, err = k.ListAll(ctx, v.path)
-		slices.Sort(v.names)
+	if err == nil && !d.isAncestor && stat.NumChildren > 0 {
+		d.childNames, _, err = zk.ListAll(ctx, d.path)
+		slices.Sort(d.childNames)
 	}
 	if errors.Is(err, client.ErrNoNode) {
-		*v = visit{saved: v.saved, missing: true}
+		*d = nodeDiff{saved: d.saved, missing: true}
 		return nil
 	}
-	v.stat = stat
-	v.otherData = !sameData(data, v.data)
-	v.newACL = !slices.Equal(acl, v.create.ACL)
+	d.stat = stat
+	d.dataDiffers = !sameData(data, d.data)
+	d.aclDiffers = !slices.Equal(acl, d.create.ACL)
 	return err
 }
 
-// lookAtKind asks for the kind of a node that was created again, as recipes do with the parents that they need.
-func (v *visit) lookAtKind(ctx context.Context, k *client.Client) error {
-	isSameNode := v.stat.Czxid == v.czxid && v.stat.Ctime == v.ctime
-	if v.missing || v.above || v.isEphemeral() || isSameNode {
+// compareKind compares the kind of a node that was created again since it was saved. That happens, for example, when a
+// recipe creates a missing parent.
+func (d *nodeDiff) compareKind(ctx context.Context, zk *client.Client) error {
+	isSameNode := d.stat.Czxid == d.czxid && d.stat.Ctime == d.ctime
+	if d.missing || d.isAncestor || d.isEphemeral() || isSameNode {
 		return nil
 	}
-	mode, ttl, err := k.Kind(ctx, v.path)
+	mode, ttl, err := zk.Kind(ctx, d.path)
 	switch {
 	case errors.Is(err, client.ErrUnsupported):
-		v.unknownKind = true
+		d.unknownKind = true
 	case errors.Is(err, client.ErrNoNode):
-		*v = visit{saved: v.saved, missing: true}
+		*d = nodeDiff{saved: d.saved, missing: true}
 	case err != nil:
 		return err
 	default:
-		v.otherKind = mode != v.create.Mode || ttl != v.create.TTL
-		v.reapable = v.otherKind && mode != client.ModePersistent
+		d.kindDiffers = mode != d.create.Mode || ttl != d.create.TTL
+		d.reapable = d.kindDiffers && mode != client.ModePersistent
 	}
 	return nil
 }
 
-func (v *visit) isEphemeral() bool { return v.stat.EphemeralOwner != 0 }
+func (d *nodeDiff) isEphemeral() bool { return d.stat.EphemeralOwner != 0 }
 
-// descend fills below.
-func (v *visit) descend() {
-	if v.isEphemeral() {
+// addChildDiffs fills childDiffs.
+func (d *nodeDiff) addChildDiffs() {
+	if d.isEphemeral() {
 		return
 	}
-	listed := v.missing || !v.above
-	for _, c := range v.children {
-		_, found := slices.BinarySearch(v.names, path.Base(c.path))
-		v.below = append(v.below, &visit{saved: c, missing: listed && !found})
+	listed := d.missing || !d.isAncestor
+	for _, c := range d.children {
+		_, found := slices.BinarySearch(d.childNames, path.Base(c.path))
+		d.childDiffs = append(d.childDiffs, &nodeDiff{saved: c, missing: listed && !found})
 	}
 }
 
-// forget notes that a node was deleted, with all below it.
-func (v *visit) forget() {
-	for todo := []*visit{v}; len(todo) > 0; todo = todo[1:] {
+// markDeleted notes that a node was deleted, with all below it.
+func (d *nodeDiff) markDeleted() {
+	for todo := []*nodeDiff{d}; len(todo) > 0; todo = todo[1:] {
 		next := todo[0]
-		*next = visit{saved: next.saved, below: next.below, missing: true}
-		todo = append(todo, next.below...)
+		*next = nodeDiff{saved: next.saved, childDiffs: next.childDiffs, missing: true}
+		todo = append(todo, next.childDiffs...)
 	}
 }
 
 // unsavedChildren returns the children that were not saved.
-func (v *visit) unsavedChildren() (paths []string) {
-	known := make(map[string]bool, len(v.children))
-	for _, c := range v.children {
-		known[c.path] = true
+func (d *nodeDiff) unsavedChildren() (paths []string) {
+	isSaved := make(map[string]bool, len(d.children))
+	for _, c := range d.children {
+		isSaved[c.path] = true
 	}
-	for _, name := range v.names {
-		if p := path.Join(v.path, name); !known[p] && p != system {
+	for _, name := range d.childNames {
+		if p := path.Join(d.path, name); !isSaved[p] && p != systemPath {
 			paths = append(paths, p)
 		}
 	}
 	return paths
 }
 
-// expand returns these nodes of the tree and all below them, parents first.
-func expand(ctx context.Context, k *client.Client, paths []string) ([]*visit, error) {
-	var all []*visit
+// listSubtrees returns these nodes of the tree and all below them, parents first.
+func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*nodeDiff, error) {
+	var all []*nodeDiff
 	for _, p := range paths {
-		all = append(all, &visit{saved: &saved{path: p}})
+		all = append(all, &nodeDiff{saved: &saved{path: p}})
 	}
 	for done := 0; done < len(all); {
 		batch := all[done:min(done+batchNodesMax, len(all))]
-		if err := each(batch, func(v *visit) error { return v.look(ctx, k) }); err != nil {
+		if err := forEachWithRetry(batch, func(d *nodeDiff) error { return d.compareNode(ctx, zk) }); err != nil {
 			return nil, err
 		}
-		for _, v := range batch {
-			for _, p := range v.unsavedChildren() {
-				all = append(all, &visit{saved: &saved{path: p}})
+		for _, d := range batch {
+			for _, p := range d.unsavedChildren() {
+				all = append(all, &nodeDiff{saved: &saved{path: p}})
 			}
 		}
 		done += len(batch)
@@ -149,31 +151,32 @@ func expand(ctx context.Context, k *client.Client, paths []string) ([]*visit, er
 	return all, nil
 }
 
-// unneededMax is how far a counter is raised if no child needs that. A lock's counter can be in the billions.
-const unneededMax = 1_000_000
+// optionalRaiseMax limits how far a counter is raised beyond what the names of the saved children require. A lock's counter
+// can be in the billions.
+const optionalRaiseMax = 1_000_000
 
-// counterPlan says how a node's counter of sequential children returns.
+// counterPlan says how to restore a node's counter of sequential children.
 type counterPlan struct {
 	before  int64 // what it must be before the missing children are created, each of which adds one
 	after   int64 // what it must be in the end
-	reached bool  // that is the saved counter
+	reached bool  // after equals the saved counter
 }
 
-func (v *visit) planCounter() counterPlan {
+func (d *nodeDiff) planCounter() counterPlan {
 	var needed, missing int64
-	for _, c := range v.below {
-		if number, ok := sequenceOf(path.Base(c.path)); ok && number < v.counter {
+	for _, c := range d.childDiffs {
+		if number, ok := sequenceOf(path.Base(c.path)); ok && number < d.counter {
 			needed = max(needed, number+1)
 		}
 		if c.missing {
 			missing++
 		}
 	}
-	if v.above && (!v.missing || needed == 0) {
+	if d.isAncestor && (!d.missing || needed == 0) {
 		return counterPlan{reached: true}
 	}
-	p := counterPlan{after: min(v.counter, math.MaxInt32)}
-	p.reached = p.after-max(needed, counterOf(&v.stat)+missing) <= unneededMax
+	p := counterPlan{after: min(d.counter, math.MaxInt32)}
+	p.reached = p.after-max(needed, counterOf(&d.stat)+missing) <= optionalRaiseMax
 	if !p.reached {
 		p.after = needed
 	}

@@ -17,38 +17,38 @@ import (
 
 type fixture struct {
 	*testing.T
-	k *client.Client
+	zk *client.Client
 }
 
 func start(t *testing.T) fixture {
-	k, err := client.Dial(t.Context(), client.Options{Servers: []string{embedded.Start(t)}})
+	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{embedded.Start(t)}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = k.Close(t.Context()) })
-	return fixture{t, k}
+	t.Cleanup(func() { _ = zk.Close(t.Context()) })
+	return fixture{t, zk}
 }
 
 func (f fixture) create(path, data string, mode client.CreateMode) string {
 	f.Helper()
-	made, err := f.k.Create(f.Context(), path, []byte(data), client.CreateOptions{Mode: mode, Parents: true})
+	created, err := f.zk.Create(f.Context(), path, []byte(data), client.CreateOptions{Mode: mode, Parents: true})
 	if err != nil {
 		f.Fatal(err)
 	}
-	return made
+	return created
 }
 
 func (f fixture) export(root string) string {
 	f.Helper()
 	var b bytes.Buffer
-	if err := subtree.Export(f.Context(), f.k, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}); err != nil {
+	if err := subtree.Export(f.Context(), f.zk, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}); err != nil {
 		f.Fatal(err)
 	}
 	return b.String()
 }
 
 // restore returns what was done, sorted.
-func (f fixture) restore(root string, dry bool, nodes ...wire.MirrorNode) string {
+func (f fixture) restore(root string, dryRun bool, nodes ...wire.MirrorNode) string {
 	f.Helper()
 	saved, err := subtree.Save(func(yield func(*wire.MirrorNode) bool) {
 		for _, n := range nodes {
@@ -62,7 +62,7 @@ func (f fixture) restore(root string, dry bool, nodes ...wire.MirrorNode) string
 		f.Fatal(err)
 	}
 	var actions []string
-	if err := saved.Restore(f.Context(), f.k, dry, func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }); err != nil {
+	if err := saved.Restore(f.Context(), f.zk, dryRun, func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }); err != nil {
 		f.Fatal(err)
 	}
 	slices.Sort(actions)
@@ -80,7 +80,7 @@ func TestRestore(t *testing.T) {
 	f.create("/app/new/deep", "", client.ModePersistent)
 	f.create("/app/lock/holder", "", client.ModeEphemeral)
 	f.create("/app/leader", "live", client.ModeEphemeral)
-	_, _, changed, err := f.k.GetW(t.Context(), "/app/config")
+	_, _, changed, err := f.zk.GetW(t.Context(), "/app/config")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,8 +129,8 @@ func TestRestoreCreatesParents(t *testing.T) {
 	}
 }
 
-// TestRestoreBesideOtherClients changes the tree between what Restore reads and what it writes.
-func TestRestoreBesideOtherClients(t *testing.T) {
+// TestRestoreWhileOtherClientsWrite changes the tree between what Restore reads and what it writes.
+func TestRestoreWhileOtherClientsWrite(t *testing.T) {
 	f := start(t)
 	f.create("/app/extra", "", client.ModePersistent)
 	f.create("/app/gone", "bad", client.ModePersistent)
@@ -146,10 +146,10 @@ func TestRestoreBesideOtherClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	actions := map[string]subtree.Action{}
-	err = saved.Restore(t.Context(), f.k, false, func(a subtree.Action, path string) {
+	err = saved.Restore(t.Context(), f.zk, false, func(a subtree.Action, path string) {
 		if actions[path] = a; path == "/app/z" { // the other writes still wait
 			f.create("/app/back", "bad", client.ModePersistent)
-			if err := f.k.Delete(t.Context(), "/app/gone", client.AnyVersion); err != nil {
+			if err := f.zk.Delete(t.Context(), "/app/gone", client.AnyVersion); err != nil {
 				t.Error(err)
 			}
 		}
@@ -160,20 +160,20 @@ func TestRestoreBesideOtherClients(t *testing.T) {
 	}
 }
 
-func TestImportedQueueGoesOn(t *testing.T) {
+func TestImportedQueueContinuesItsSequence(t *testing.T) {
 	f := start(t)
 	const export = `{"path":"/"} {"path":"/q"} {"path":"/q/job-0000000003"} {"path":"/q/job-0000000007"}
 		{"path":"/times"} {"path":"/times/at-1790000000"} {"path":"/ids"} {"path":"/ids/0500000000"}`
 	var counters subtree.Counters
-	err := counters.CompareBatches(t.Context(), f.k, "/app", strings.NewReader(export), func(changes []*subtree.Change) error {
-		_, err := subtree.Apply(t.Context(), f.k, changes)
+	err := counters.CompareBatches(t.Context(), f.zk, "/app", strings.NewReader(export), func(changes []*subtree.Change) error {
+		_, err := subtree.Apply(t.Context(), f.zk, changes)
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var warnings []error
-	if err := counters.Raise(t.Context(), f.k, func(err error) { warnings = append(warnings, err) }); err != nil {
+	if err := counters.Raise(t.Context(), f.zk, func(err error) { warnings = append(warnings, err) }); err != nil {
 		t.Fatal(err)
 	}
 	if len(warnings) != 1 || !strings.Contains(warnings[0].Error(), "/app/ids") {

@@ -9,16 +9,16 @@ import (
 
 // restoration makes the changes of Restore, in their order and many in one transaction.
 type restoration struct {
-	k        *client.Client
-	dry      bool
+	zk       *client.Client
+	dryRun   bool
 	onAction func(Action, string)
 
-	waiting []write
-	bytes   int
+	pending      []write
+	pendingBytes int
 
-	early     map[*saved]bool // were created before their turn, to keep their parents from being deleted
-	recreated map[*saved]bool // were deleted during the restore, usually by the servers, and created again
-	unsafe    error           // about the first node that the servers will delete
+	createdEarly map[*saved]bool // nodes created out of order, to keep their parents from being deleted
+	recreated    map[*saved]bool // were deleted during the restore, usually by the servers, and created again
+	reapableErr  error           // reports the first node that the servers will delete, because it keeps the wrong kind
 }
 
 // write creates, sets or deletes a node.
@@ -29,9 +29,9 @@ type write struct {
 
 func (r *restoration) setACL(ctx context.Context, s *saved) error {
 	err := r.flush(ctx)
-	if err == nil && !r.dry {
+	if err == nil && !r.dryRun {
 		err = retryOnConnectionLoss(func() error {
-			_, err := r.k.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
+			_, err := r.zk.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
 			return err
 		})
 	}
@@ -46,7 +46,7 @@ func (r *restoration) setACL(ctx context.Context, s *saved) error {
 }
 
 func (r *restoration) add(ctx context.Context, w write) error {
-	if r.dry {
+	if r.dryRun {
 		r.onAction(w.Action, w.path)
 		return nil
 	}
@@ -54,26 +54,27 @@ func (r *restoration) add(ctx context.Context, w write) error {
 	for _, a := range w.create.ACL {
 		size += len(a.String())
 	}
-	if len(r.waiting) == batchNodesMax || r.bytes+size > batchBytesMax {
+	if len(r.pending) == batchNodesMax || r.pendingBytes+size > batchBytesMax {
 		if err := r.flush(ctx); err != nil {
 			return err
 		}
 	}
-	r.waiting, r.bytes = append(r.waiting, w), r.bytes+size
+	r.pending, r.pendingBytes = append(r.pending, w), r.pendingBytes+size
 	return nil
 }
 
-// flush makes the waiting writes. If other clients have changed the nodes in the meantime, it makes one after another.
+// flush sends the pending writes in one transaction. If other clients have changed the nodes in the meantime, it sends them
+// one by one.
 func (r *restoration) flush(ctx context.Context) error {
-	writes := r.waiting
-	r.waiting = nil
-	r.bytes = 0
+	writes := r.pending
+	r.pending = nil
+	r.pendingBytes = 0
 	if len(writes) == 0 {
 		return nil
 	}
-	together := r.send(ctx, writes...) == nil
+	batchSucceeded := r.send(ctx, writes...) == nil
 	for _, w := range writes {
-		if !together {
+		if !batchSucceeded {
 			var err error
 			if w.Action, err = r.upsert(ctx, w); err != nil {
 				return err
@@ -105,10 +106,10 @@ func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
 
 // createWithParents creates a node whose parent was deleted in the meantime. It takes one transaction, so that no container is empty.
 func (r *restoration) createWithParents(ctx context.Context, s *saved) (err error) {
-	for range lostMax {
+	for range attemptsMax {
 		writes := []write{{Created, s}}
 		for p := s.parent; p != nil; p = p.parent {
-			_, found, err := r.k.Exists(ctx, p.path)
+			_, found, err := r.zk.Exists(ctx, p.path)
 			if err != nil {
 				return err
 			}
@@ -126,27 +127,27 @@ func (r *restoration) createWithParents(ctx context.Context, s *saved) (err erro
 	return err
 }
 
-// restoreExisting makes a node what it was, although it has appeared since the survey.
+// restoreExisting restores a node that has appeared since diffTree looked for it.
 func (r *restoration) restoreExisting(ctx context.Context, s *saved) (Action, error) {
-	v := visit{saved: s}
-	err := retryOnConnectionLoss(func() error { return errors.Join(v.look(ctx, r.k), v.lookAtKind(ctx, r.k)) })
+	d := nodeDiff{saved: s}
+	err := retryOnConnectionLoss(func() error { return errors.Join(d.compareNode(ctx, r.zk), d.compareKind(ctx, r.zk)) })
 	switch {
 	case err != nil:
 		return Created, err
-	case v.missing:
+	case d.missing:
 		return Created, r.createWithParents(ctx, s)
-	case v.above:
+	case d.isAncestor:
 		return Created, nil
-	case v.isEphemeral():
+	case d.isEphemeral():
 		return Kept, nil
-	case v.otherKind:
-		r.keepKind(&v)
+	case d.kindDiffers:
+		r.keepKind(&d)
 	}
-	if v.otherData {
+	if d.dataDiffers {
 		err = r.send(ctx, write{DataSet, s})
 	}
-	if v.newACL && err == nil {
-		_, err = r.k.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
+	if d.aclDiffers && err == nil {
+		_, err = r.zk.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
 	}
 	return Created, err
 }
@@ -163,6 +164,6 @@ func (r *restoration) send(ctx context.Context, writes ...write) error {
 			ops.Delete(w.path, client.AnyVersion)
 		}
 	}
-	_, err := r.k.Multi(ctx, &ops)
+	_, err := r.zk.Multi(ctx, &ops)
 	return err
 }

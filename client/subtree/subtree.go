@@ -1,6 +1,6 @@
 // Package subtree exports a subtree as a list of nodes, and compares such a list with a tree before
 // changing it. 'zabkeeper export', 'zabkeeper import' and the web page use it, with any ZooKeeper.
-// It also makes a subtree what it was in a backup; see Saved.
+// It also restores a subtree from a backup; see Saved.
 //
 // An export is not a snapshot: each node is read at a slightly different time. Ephemeral nodes and
 // /zookeeper are left out.
@@ -34,23 +34,23 @@ const concurrencyMax = 64
 
 // Export calls fn for each node of the subtree at root, parents first. It calls denied for nodes
 // that the client may not read, and leaves out what is below them.
-func Export(ctx context.Context, k *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
+func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
 	for level := []string{"/"}; len(level) > 0; {
 		var next []string
 		for batch := range slices.Chunk(level, concurrencyMax) {
 			nodes := make([]*Node, len(batch))
 			names := make([][]string, len(batch))
-			failed := make([]error, len(batch))
-			parallel.For(len(batch), concurrencyMax, func(i int) { nodes[i], names[i], failed[i] = read(ctx, k, root, batch[i]) })
+			errs := make([]error, len(batch))
+			parallel.For(len(batch), concurrencyMax, func(i int) { nodes[i], names[i], errs[i] = read(ctx, zk, root, batch[i]) })
 			for i, path := range batch {
 				switch {
-				case errors.Is(failed[i], client.ErrNoAuth) && path != "/":
+				case errors.Is(errs[i], client.ErrNoAuth) && path != "/":
 					denied(path)
 					continue
-				case errors.Is(failed[i], client.ErrNoNode) && path != "/": // it was deleted before or while it was read
+				case errors.Is(errs[i], client.ErrNoNode) && path != "/": // it was deleted before or while it was read
 					continue
-				case failed[i] != nil:
-					return failed[i]
+				case errs[i] != nil:
+					return errs[i]
 				case nodes[i] == nil:
 					continue
 				}
@@ -59,7 +59,7 @@ func Export(ctx context.Context, k *client.Client, root string, fn func(*Node) e
 				}
 				for _, name := range names[i] {
 					child := strings.TrimSuffix(path, "/") + "/" + name
-					if join(root, child) != system {
+					if join(root, child) != systemPath {
 						next = append(next, child)
 					}
 				}
@@ -79,9 +79,9 @@ func join(root, path string) string {
 }
 
 // read returns a node and the names of its children, or nil if it is ephemeral.
-func read(ctx context.Context, k *client.Client, root, path string) (*Node, []string, error) {
+func read(ctx context.Context, zk *client.Client, root, path string) (*Node, []string, error) {
 	n, full := &Node{Path: path}, join(root, path)
-	data, stat, err := k.Get(ctx, full)
+	data, stat, err := zk.Get(ctx, full)
 	if err != nil || stat.EphemeralOwner != 0 {
 		return nil, nil, err
 	}
@@ -92,7 +92,7 @@ func read(ctx context.Context, k *client.Client, root, path string) (*Node, []st
 	default:
 		n.Bytes = data
 	}
-	acl, _, err := k.GetACL(ctx, full)
+	acl, _, err := zk.GetACL(ctx, full)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,6 +104,6 @@ func read(ctx context.Context, k *client.Client, root, path string) (*Node, []st
 	if stat.NumChildren == 0 {
 		return n, nil, nil
 	}
-	names, _, err := k.ListAll(ctx, full)
+	names, _, err := zk.ListAll(ctx, full)
 	return n, names, err
 }

@@ -21,12 +21,12 @@ func (n Need) Writes() bool { return n >= Write }
 // Refusal says why a guard has refused something, or would have.
 type Refusal struct {
 	Rule   string // its path
-	Path   string // cut after pathBytesKept bytes
+	Path   string // cut after refusalPathBytesMax bytes
 	Writes bool   // the client would have to be among the rule's writers
 	Trial  bool   // the client was not refused, because the rule is on trial
 }
 
-const pathBytesKept = 1 << 10
+const refusalPathBytesMax = 1 << 10
 
 // Guard applies rules to one client, and keeps a refusal until the caller takes it. The nil value allows everything. A Guard is not
 // safe for concurrent use.
@@ -58,7 +58,7 @@ func (g *Guard) Allows(path []byte, need Need) bool { return g == nil || g.allow
 func (g *Guard) allows(path []byte, need Need) bool {
 	if enforced := &g.enforced; enforced.table != nil {
 		if rule := enforced.refuses(&g.client, path, need); rule != nil {
-			g.note(rule, path, need, false)
+			g.recordRefusal(rule, path, need, false)
 			return false
 		}
 	}
@@ -66,16 +66,16 @@ func (g *Guard) allows(path []byte, need Need) bool {
 		rule := trials.refuses(&g.client, path, need)
 		// Libraries try to create each parent of their subtree. They will be told that it exists, as they are now.
 		if rule != nil && (need != Create || !trials.leadsToOwnRule(&g.client, path)) {
-			g.note(rule, path, need, true)
+			g.recordRefusal(rule, path, need, true)
 		}
 	}
 	return true
 }
 
-// note keeps the first refusal, but prefers a real one to a trial's.
-func (g *Guard) note(rule *Rule, path []byte, need Need, trial bool) {
+// recordRefusal keeps the first refusal, but prefers a real one to a trial's.
+func (g *Guard) recordRefusal(rule *Rule, path []byte, need Need, trial bool) {
 	if g.refusal.Rule == "" || g.refusal.Trial && !trial {
-		g.refusal = Refusal{Rule: rule.Path, Path: string(path[:min(len(path), pathBytesKept)]), Writes: need.Writes(), Trial: trial}
+		g.refusal = Refusal{Rule: rule.Path, Path: string(path[:min(len(path), refusalPathBytesMax)]), Writes: need.Writes(), Trial: trial}
 	}
 }
 

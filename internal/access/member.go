@@ -64,13 +64,13 @@ func parseNetwork(text string) netip.Prefix {
 	return network
 }
 
-// client is who asks.
+// client holds the identities of the client that a Guard checks.
 type client struct {
 	names     []Identity
 	addresses []netip.Addr
 }
 
-// isAmong reports whether one of the members stands for the client.
+// isAmong reports whether the client matches one of the members.
 func (c *client) isAmong(members []Member) bool {
 	for i := range members {
 		if c.is(&members[i]) {

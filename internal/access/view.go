@@ -6,20 +6,20 @@ import "bytes"
 type view struct {
 	*table // nil for none
 
-	// Most clients stay in one subtree. home is the last one that has admitted this client, and has no other rule inside.
-	home         string // "" for none
-	writesAtHome bool
+	// Most clients stay in one subtree, so the view caches the last rule that admitted this client and has no other rule below it.
+	cachedPath     string // "" for none
+	cachedMayWrite bool
 }
 
-// isHome reports whether a path is below home.
-func (v *view) isHome(path []byte) bool {
-	n := len(v.home)
-	return n > 0 && len(path) > n && path[n] == '/' && string(path[:n]) == v.home
+// isBelowCached reports whether a path is below cachedPath.
+func (v *view) isBelowCached(path []byte) bool {
+	n := len(v.cachedPath)
+	return n > 0 && len(path) > n && path[n] == '/' && string(path[:n]) == v.cachedPath
 }
 
 // refuses returns the rule that keeps a client from doing something, or nil.
 func (v *view) refuses(c *client, path []byte, need Need) *Rule {
-	if v.isHome(path) && (v.writesAtHome || !need.Writes()) {
+	if v.isBelowCached(path) && (v.cachedMayWrite || !need.Writes()) {
 		return nil
 	}
 	governed := path
@@ -33,9 +33,9 @@ func (v *view) refuses(c *client, path []byte, need Need) *Rule {
 		}
 		return rule
 	}
-	if rule != nil && rule.Path != v.home && v.isLeaf(rule) {
-		v.home = rule.Path
-		v.writesAtHome = c.isAmong(rule.Write)
+	if rule != nil && rule.Path != v.cachedPath && v.isLeaf(rule) {
+		v.cachedPath = rule.Path
+		v.cachedMayWrite = c.isAmong(rule.Write)
 	}
 	var others []*Rule
 	switch need {

@@ -37,11 +37,11 @@ func newCertificates(t *testing.T) string {
 }
 
 // testHandshake connects client to server and returns whose certificate the client got.
-func testHandshake(t *testing.T, server, client *Keeper, plainToo bool) (*x509.Certificate, error) {
+func testHandshake(t *testing.T, server, client *Keeper, allowPlain bool) (*x509.Certificate, error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	l = server.Listener(l, plainToo)
+	l = server.Listener(l, allowPlain)
 	served := make(chan error, 1)
 	go func() {
 		nc, err := l.Accept()
@@ -70,9 +70,9 @@ func testHandshake(t *testing.T, server, client *Keeper, plainToo bool) (*x509.C
 	return nc.(*tls.Conn).ConnectionState().PeerCertificates[0], err
 }
 
-// stores converts the files in dir to Java's two formats, and returns the names of own and trusted
+// writeJavaStores converts the files in dir to Java's two formats, and returns the names of own and trusted
 // certificates in each format.
-func stores(t *testing.T, dir, password string) map[string][2]string {
+func writeJavaStores(t *testing.T, dir, password string) map[string][2]string {
 	t.Helper()
 	own, err := readStore(filepath.Join(dir, "own.pem"), "")
 	must(t, err)
@@ -103,7 +103,7 @@ func stores(t *testing.T, dir, password string) map[string][2]string {
 
 func TestFormats(t *testing.T) {
 	dir := newCertificates(t)
-	for name, files := range stores(t, dir, "changeit") {
+	for name, files := range writeJavaStores(t, dir, "changeit") {
 		o := Options{Certificate: filepath.Join(dir, files[0]), Password: "changeit", Trusted: filepath.Join(dir, files[1]), TrustedPassword: "changeit",
 			ClientAuth: tls.RequireAndVerifyClientCert}
 		k, err := New(o)
@@ -111,8 +111,8 @@ func TestFormats(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		for _, plainToo := range []bool{false, true} {
-			if seen, err := testHandshake(t, k, k, plainToo); err != nil || seen.Subject.CommonName != "own" {
+		for _, allowPlain := range []bool{false, true} {
+			if seen, err := testHandshake(t, k, k, allowPlain); err != nil || seen.Subject.CommonName != "own" {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -191,7 +191,7 @@ func TestTrustedEntriesOfPKCS12(t *testing.T) {
 // TestJavasOwnTrustStore: cacerts is a JKS file that is named without its password, or a PKCS12 file that has none.
 func TestJavasOwnTrustStore(t *testing.T) {
 	dir := newCertificates(t)
-	stores(t, dir, "changeit")
+	writeJavaStores(t, dir, "changeit")
 	s, err := readStore(filepath.Join(dir, "ca.jks"), "")
 	must(t, err)
 	b, err := pkcs12.Passwordless.EncodeTrustStore(s.certificates, "")
@@ -222,7 +222,7 @@ func TestChangedFilesAreUsed(t *testing.T) {
 		change()
 		at := time.Now().Add(time.Minute)
 		must(t, os.Chtimes(own, at, at)) // for file systems with a coarse clock
-		k.checked = time.Time{}
+		k.lastCheck = time.Time{}
 		seen, err := testHandshake(t, k, k, false)
 		must(t, err)
 		return seen
@@ -233,7 +233,7 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	if renewed.Equal(before) || len(changes) != 1 || changes[0] != nil {
 		t.Errorf("the new certificate is not in use: %v", changes)
 	}
-	k.o.Changed = func(err error) { changes = append(changes, err) }
+	k.options.Changed = func(err error) { changes = append(changes, err) }
 	kept := replace(func() { must(t, os.WriteFile(own, []byte("-----BEGIN nonsense"), 0o600)) })
 	if !kept.Equal(renewed) || len(changes) != 2 || changes[1] == nil {
 		t.Errorf("a damaged file replaced a good one: %v", changes)
@@ -310,8 +310,8 @@ func TestSecret(t *testing.T) {
 			t.Errorf("two secrets, and %s: %v", name, err)
 		}
 	}
-	must(t, os.WriteFile(both.o.Trusted, []byte(secret+"1"), 0o600))
-	both.checked = time.Time{}
+	must(t, os.WriteFile(both.options.Trusted, []byte(secret+"1"), 0o600))
+	both.lastCheck = time.Time{}
 	if _, err := testHandshake(t, both, keeper(secret+"1"), false); err != nil {
 		t.Errorf("a changed file: %v", err)
 	}
@@ -346,7 +346,7 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// TestExpiry: a certificate is due in the last quarter of its time, also if only its authority ends then.
+// TestExpiry: a certificate is due for renewal in the last quarter of its lifetime, or of its authority's if that ends first.
 func TestExpiry(t *testing.T) {
 	dir := newCertificates(t) // valid for an hour, and dated back by another one
 	open := func(file string) *Keeper {
@@ -354,12 +354,12 @@ func TestExpiry(t *testing.T) {
 		must(t, err)
 		return k
 	}
-	if x, ok := open("own.pem").Expiry(); !ok || x.Due || time.Until(x.At) > time.Hour {
-		t.Errorf("a new certificate: %+v, %t", x, ok)
+	if expiry, ok := open("own.pem").Expiry(); !ok || expiry.Due || time.Until(expiry.At) > time.Hour {
+		t.Errorf("a new certificate: %+v, %t", expiry, ok)
 	}
 	must(t, Make(dir, 10*time.Minute, []Request{{File: "late.pem", Name: "late"}}))
-	if x, ok := open("late.pem").Expiry(); !ok || !x.Due || !strings.Contains(x.String(), "late.pem expires on ") {
-		t.Errorf("ten minutes before the end: %+v, %t", x, ok)
+	if expiry, ok := open("late.pem").Expiry(); !ok || !expiry.Due || !strings.Contains(expiry.String(), "late.pem expires on ") {
+		t.Errorf("ten minutes before the end: %+v, %t", expiry, ok)
 	}
 	if _, ok := (&Keeper{}).Expiry(); ok {
 		t.Error("no certificate expires")
@@ -372,9 +372,9 @@ func TestSavedPEM(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "own.pem"))
 	must(t, err)
 	windows := strings.ReplaceAll("\ufeff"+string(text), "\n", "\r\n")
-	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(string(text))
+	utf16Text, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(string(text))
 	must(t, err)
-	for name, text := range map[string]string{"Notepad": windows, "PowerShell": wide} {
+	for name, text := range map[string]string{"Notepad": windows, "PowerShell": utf16Text} {
 		file := filepath.Join(dir, name+".pem")
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if _, err := New(Options{Certificate: file, Key: file}); err != nil {

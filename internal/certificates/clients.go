@@ -5,8 +5,8 @@ import (
 	"crypto/x509"
 )
 
-// current returns the configuration that the next client of a server would meet.
-func current(server *tls.Config) *tls.Config {
+// currentConfig returns the configuration that a server would use for its next client.
+func currentConfig(server *tls.Config) *tls.Config {
 	if server.GetConfigForClient != nil {
 		if c, _ := server.GetConfigForClient(&tls.ClientHelloInfo{}); c != nil { // a Keeper for clients never fails
 			return c
@@ -17,16 +17,16 @@ func current(server *tls.Config) *tls.Config {
 
 // NeedsCertificate reports whether a server refuses clients without a certificate.
 func NeedsCertificate(server *tls.Config) bool {
-	return current(server).ClientAuth == tls.RequireAndVerifyClientCert
+	return currentConfig(server).ClientAuth == tls.RequireAndVerifyClientCert
 }
 
-// AsSeenBy returns the state of a connection that another port has accepted, without the client's certificate if server would
-// refuse that: the other port may trust other CAs.
+// AsSeenBy returns the state of a connection that was accepted on another port, as server would see it. The two ports may
+// trust different CAs, so it removes the client's certificate if server would refuse it.
 func AsSeenBy(server *tls.Config, state *tls.ConnectionState) *tls.ConnectionState {
 	if server == nil || state == nil || len(state.PeerCertificates) == 0 {
 		return state
 	}
-	if server = current(server); server.ClientAuth == tls.NoClientCert {
+	if server = currentConfig(server); server.ClientAuth == tls.NoClientCert {
 		return state
 	}
 	o := x509.VerifyOptions{Roots: server.ClientCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}

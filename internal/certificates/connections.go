@@ -29,22 +29,22 @@ func (k *Keeper) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	host = cmp.Or(k.name, host)
-	t := tls.Client(nc, k.clientFor(host, func(c *x509.Certificate) error {
+	host = cmp.Or(k.sharedHost, host)
+	tlsConn := tls.Client(nc, k.clientFor(host, func(c *x509.Certificate) error {
 		err := ValidFor(c, host)
-		if err != nil && k.o.AlsoValid != nil && k.o.AlsoValid(c, host) {
+		if err != nil && k.options.AlsoValid != nil && k.options.AlsoValid(c, host) {
 			return nil
 		}
-		reached, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-		if err != nil && k.o.ByAddress && ValidAt(ctx, c, reached) {
+		remoteHost, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
+		if err != nil && k.options.ByAddress && ValidAt(ctx, c, remoteHost) {
 			return nil
 		}
 		return err
 	}))
-	if err := t.HandshakeContext(ctx); err != nil {
+	if err := tlsConn.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(explain(address, err), nc.Close())
 	}
-	return t, nil
+	return tlsConn, nil
 }
 
 // unknownAuthorityError is an x509.UnknownAuthorityError without the names of algorithms.
@@ -58,25 +58,25 @@ func (e unknownAuthorityError) Unwrap() error { return e.error }
 
 var errWeakSignature = errors.New("it or an authority's is signed with SHA-1 or MD5, which can be forged; sign it again with SHA-256")
 
-// isWeaklySigned reports whether a certificate was refused for its algorithm. Go calls that an unknown authority, and has the cause
-// only in the text.
+// isWeaklySigned reports whether a certificate was refused for its algorithm. Go reports that as an unknown authority, and
+// names the cause only in the error's text.
 func isWeaklySigned(err error) bool { return strings.Contains(err.Error(), "insecure algorithm") }
 
 // explain adds advice to the error of a failed handshake.
 func explain(address string, err error) error {
 	advice := "maybe the server does not use TLS on this port, or requires a client certificate"
-	var unknown *tls.CertificateVerificationError
+	var unverified *tls.CertificateVerificationError
 	var authority x509.UnknownAuthorityError
 	var header tls.RecordHeaderError
 	switch {
-	case errors.Is(err, context.DeadlineExceeded): // silence says nothing about the server's settings
+	case errors.Is(err, context.DeadlineExceeded): // a timeout says nothing about the server's settings
 		return fmt.Errorf("%s does not answer: %w", address, err)
 	case isWeaklySigned(err):
 		return fmt.Errorf("TLS with %s: the server's certificate is refused: %w", address, errWeakSignature)
 	case errors.As(err, &authority):
 		advice = "all programs must trust the authority that signed it; the ca.pem of 'zabkeeper cert' names that one"
 		err = unknownAuthorityError{err}
-	case errors.As(err, &unknown):
+	case errors.As(err, &unverified):
 		advice = "check the trusted certificates, and the host names and dates in the server's certificate"
 	case errors.As(err, &header):
 		advice = "the server does not use TLS on this port"
@@ -111,30 +111,30 @@ func (l *listener) Accept() (net.Conn, error) {
 // written.
 type sniffingConn struct {
 	net.Conn
-	config  *tls.Config
-	decided net.Conn
+	config *tls.Config
+	inner  net.Conn // the plain or TLS connection; nil until the first byte has been read
 }
 
-func (u *sniffingConn) Read(b []byte) (int, error) {
-	if u.decided == nil {
+func (c *sniffingConn) Read(b []byte) (int, error) {
+	if c.inner == nil {
 		var first [1]byte
-		if _, err := u.Conn.Read(first[:]); err != nil {
+		if _, err := c.Conn.Read(first[:]); err != nil {
 			return 0, err
 		}
-		u.decided = &prefixedConn{Conn: u.Conn, first: first[:]}
+		c.inner = &prefixedConn{Conn: c.Conn, first: first[:]}
 		if IsTLS(first[0]) {
-			u.decided = tls.Server(u.decided, u.config)
+			c.inner = tls.Server(c.inner, c.config)
 		}
 	}
-	return u.decided.Read(b)
+	return c.inner.Read(b)
 }
 
 // ClientState returns the state of TLS on a connection of a Keeper's Listener, or nil if it is not encrypted. The
 // connection must have been read.
-func ClientState(c net.Conn) *tls.ConnectionState {
-	t, ok := c.(*tls.Conn)
-	if u, either := c.(*sniffingConn); either {
-		t = u.Encrypted()
+func ClientState(conn net.Conn) *tls.ConnectionState {
+	t, ok := conn.(*tls.Conn)
+	if c, isSniffing := conn.(*sniffingConn); isSniffing {
+		t = c.Encrypted()
 		ok = t != nil
 	}
 	if !ok {
@@ -145,12 +145,12 @@ func ClientState(c net.Conn) *tls.ConnectionState {
 }
 
 // Encrypted returns the connection with TLS, or nil if it is plain or has not been read.
-func (u *sniffingConn) Encrypted() *tls.Conn {
-	t, _ := u.decided.(*tls.Conn)
+func (c *sniffingConn) Encrypted() *tls.Conn {
+	t, _ := c.inner.(*tls.Conn)
 	return t
 }
 
-func (u *sniffingConn) Write(b []byte) (int, error) { return u.decided.Write(b) }
+func (c *sniffingConn) Write(b []byte) (int, error) { return c.inner.Write(b) }
 
 // prefixedConn returns bytes that were already read before further ones.
 type prefixedConn struct {

@@ -39,8 +39,8 @@ var (
 	keyHashes = map[string]func() hash.Hash{"": sha1.New, "1.2.840.113549.2.7": sha1.New, "1.2.840.113549.2.9": sha256.New,
 		"1.2.840.113549.2.10": sha512.New384, "1.2.840.113549.2.11": sha512.New}
 	keyCiphers = map[string]struct {
-		keyBytes int
-		open     func([]byte) (cipher.Block, error)
+		keyBytes  int
+		newCipher func([]byte) (cipher.Block, error)
 	}{
 		"2.16.840.1.101.3.4.1.2":  {16, aes.NewCipher},
 		"2.16.840.1.101.3.4.1.22": {24, aes.NewCipher},
@@ -49,7 +49,7 @@ var (
 	}
 )
 
-// derivation has the parameters with which a password becomes a key.
+// derivation holds the parameters for deriving a key from a password.
 type derivation struct {
 	Salt       []byte
 	Iterations int
@@ -63,14 +63,14 @@ func parseDerivation(der []byte) (d derivation, ok bool) {
 }
 
 func decryptKey(der []byte, password string) (crypto.PrivateKey, error) {
-	var sealed struct {
+	var encrypted struct {
 		Scheme pkix.AlgorithmIdentifier
 		Data   []byte
 	}
-	if _, err := asn1.Unmarshal(der, &sealed); err != nil {
+	if _, err := asn1.Unmarshal(der, &encrypted); err != nil {
 		return nil, errKeyCipher
 	}
-	plain, err := decrypt(sealed.Scheme, sealed.Data, password)
+	plain, err := decrypt(encrypted.Scheme, encrypted.Data, password)
 	if err != nil {
 		return nil, err
 	}
@@ -87,9 +87,9 @@ func decrypt(scheme pkix.AlgorithmIdentifier, data []byte, password string) ([]b
 	err := errKeyCipher
 	switch scheme.Algorithm.String() {
 	case oidPBES2:
-		block, iv, err = openPBES2(scheme.Parameters.FullBytes, password)
+		block, iv, err = newPBES2Cipher(scheme.Parameters.FullBytes, password)
 	case oidSHA1TripleDES:
-		block, iv, err = openTripleDES(scheme.Parameters.FullBytes, password)
+		block, iv, err = newTripleDESCipher(scheme.Parameters.FullBytes, password)
 	}
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func decrypt(scheme pkix.AlgorithmIdentifier, data []byte, password string) ([]b
 	return plain[:len(plain)-padding], nil
 }
 
-func openPBES2(parameters []byte, password string) (block cipher.Block, iv []byte, err error) {
+func newPBES2Cipher(parameters []byte, password string) (block cipher.Block, iv []byte, err error) {
 	var scheme struct{ Derivation, Cipher pkix.AlgorithmIdentifier }
 	if _, err := asn1.Unmarshal(parameters, &scheme); err != nil || scheme.Derivation.Algorithm.String() != oidPBKDF2 {
 		return nil, nil, errKeyCipher
@@ -121,11 +121,11 @@ func openPBES2(parameters []byte, password string) (block cipher.Block, iv []byt
 	if err != nil {
 		return nil, nil, err
 	}
-	block, err = c.open(key)
+	block, err = c.newCipher(key)
 	return block, scheme.Cipher.Parameters.Bytes, err
 }
 
-func openTripleDES(parameters []byte, password string) (block cipher.Block, iv []byte, err error) {
+func newTripleDESCipher(parameters []byte, password string) (block cipher.Block, iv []byte, err error) {
 	d, ok := parseDerivation(parameters)
 	if !ok {
 		return nil, nil, errKeyCipher
@@ -137,23 +137,25 @@ func openTripleDES(parameters []byte, password string) (block cipher.Block, iv [
 
 // derivePKCS12 is the function of RFC 7292, appendix B.2, with SHA-1.
 func derivePKCS12(d derivation, password string, purpose byte, size int) (derived []byte) {
-	const v = sha1.BlockSize
-	wholeBlocks := func(b []byte) []byte { return bytes.Repeat(b, v)[:(len(b)+v-1)/v*v] }
-	var wide []byte
-	for _, unit := range append(utf16.Encode([]rune(password)), 0) {
-		wide = append(wide, byte(unit>>8), byte(unit))
+	const blockBytes = sha1.BlockSize
+	wholeBlocks := func(b []byte) []byte {
+		return bytes.Repeat(b, blockBytes)[:(len(b)+blockBytes-1)/blockBytes*blockBytes]
 	}
-	input := append(wholeBlocks(d.Salt), wholeBlocks(wide)...)
+	var utf16Password []byte
+	for _, unit := range append(utf16.Encode([]rune(password)), 0) {
+		utf16Password = append(utf16Password, byte(unit>>8), byte(unit))
+	}
+	input := append(wholeBlocks(d.Salt), wholeBlocks(utf16Password)...)
 	for len(derived) < size {
-		sum := sha1.Sum(append(bytes.Repeat([]byte{purpose}, v), input...))
+		sum := sha1.Sum(append(bytes.Repeat([]byte{purpose}, blockBytes), input...))
 		for range d.Iterations - 1 {
 			sum = sha1.Sum(sum[:])
 		}
 		derived = append(derived, sum[:]...)
 		addend := wholeBlocks(sum[:])
-		for start := 0; start < len(input); start += v { // add it, and 1, to each block
+		for start := 0; start < len(input); start += blockBytes { // add it, and 1, to each block
 			carry := 1
-			for i := v - 1; i >= 0; i-- {
+			for i := blockBytes - 1; i >= 0; i-- {
 				carry += int(input[start+i]) + int(addend[i])
 				input[start+i] = byte(carry)
 				carry >>= 8

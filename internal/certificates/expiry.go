@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// noticeMax is how long before its end a certificate must be renewed, unless it is valid for a short time: then a quarter
-// of that time is enough, because programs renew such certificates.
-const noticeMax = 30 * 24 * time.Hour
+// renewalWindowMax is how long before its expiry a certificate is due for renewal. Short-lived certificates are renewed
+// automatically, so for them the window is a quarter of their lifetime.
+const renewalWindowMax = 30 * 24 * time.Hour
 
 // Expiry says until when a program can use its certificate.
 type Expiry struct {
 	File string
-	At   time.Time // the end of the certificate or of an authority above it, whichever is first
+	At   time.Time // when the certificate or an authority above it expires, whichever is first
 	Due  bool      // it is time to renew it
 }
 
@@ -33,20 +33,20 @@ func (k *Keeper) Expiry() (Expiry, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.refresh()
-	if k.own == nil || k.name != "" {
+	if k.own == nil || k.sharedHost != "" {
 		return Expiry{}, false
 	}
-	first := k.own.Leaf
+	earliest := k.own.Leaf
 	for _, der := range k.own.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil && c.NotAfter.Before(first.NotAfter) {
-			first = c
+		if c, err := x509.ParseCertificate(der); err == nil && c.NotAfter.Before(earliest.NotAfter) {
+			earliest = c
 		}
 	}
 	for _, c := range k.trusted {
-		if k.own.Leaf.CheckSignatureFrom(c) == nil && c.NotAfter.Before(first.NotAfter) {
-			first = c
+		if k.own.Leaf.CheckSignatureFrom(c) == nil && c.NotAfter.Before(earliest.NotAfter) {
+			earliest = c
 		}
 	}
-	notice := min(noticeMax, first.NotAfter.Sub(first.NotBefore)/4)
-	return Expiry{File: k.o.Certificate, At: first.NotAfter, Due: time.Until(first.NotAfter) < notice}, true
+	renewalWindow := min(renewalWindowMax, earliest.NotAfter.Sub(earliest.NotBefore)/4)
+	return Expiry{File: k.options.Certificate, At: earliest.NotAfter, Due: time.Until(earliest.NotAfter) < renewalWindow}, true
 }

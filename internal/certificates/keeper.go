@@ -47,16 +47,16 @@ type Options struct {
 
 // Keeper holds the certificates in use. It is safe for concurrent use.
 type Keeper struct {
-	o    Options
-	name string // host name of all servers with the same secret; empty if each uses its own
+	options    Options
+	sharedHost string // with FromSecret, the host name in the certificates of all servers; otherwise empty
 
-	mu      sync.Mutex
-	checked time.Time // when the files were last checked
-	stamps  string    // identifies the versions of the files in use
-	server  *tls.Config
-	own     *tls.Certificate
-	roots   *x509.CertPool // nil for the system's
-	trusted []*x509.Certificate
+	mu           sync.Mutex
+	lastCheck    time.Time // when the files were last checked
+	fileVersions string    // identifies the versions of the files in use
+	server       *tls.Config
+	own          *tls.Certificate // this program's certificate and key; nil for none
+	roots        *x509.CertPool   // nil for the system's
+	trusted      []*x509.Certificate
 }
 
 // checkEvery is how often the files are checked for changes, at most.
@@ -64,13 +64,13 @@ const checkEvery = time.Second
 
 // New reads the files.
 func New(o Options) (*Keeper, error) {
-	k := &Keeper{o: o, checked: time.Now(), stamps: o.fileVersions()}
+	k := &Keeper{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions()}
 	return k, k.load()
 }
 
 // load reads the files and starts using them.
 func (k *Keeper) load() error {
-	if k.name != "" {
+	if k.sharedHost != "" {
 		return k.loadSecrets()
 	}
 	own, err := k.readOwn()
@@ -79,14 +79,14 @@ func (k *Keeper) load() error {
 	}
 	var roots *x509.CertPool
 	var trusted []*x509.Certificate
-	if k.o.Trusted != "" {
-		s, err := readStore(k.o.Trusted, k.o.TrustedPassword)
+	if k.options.Trusted != "" {
+		s, err := readStore(k.options.Trusted, k.options.TrustedPassword)
 		if err != nil {
 			return fmt.Errorf("trusted certificates: %w", err)
 		}
 		for _, why := range s.unreadable {
-			if k.o.Skipped != nil {
-				k.o.Skipped(fmt.Errorf("%s: %w", k.o.Trusted, why))
+			if k.options.Skipped != nil {
+				k.options.Skipped(fmt.Errorf("%s: %w", k.options.Trusted, why))
 			}
 		}
 		roots = x509.NewCertPool()
@@ -94,12 +94,12 @@ func (k *Keeper) load() error {
 		for _, c := range trusted {
 			roots.AddCert(c)
 		}
-		if err := s.checkIssuers(roots); err != nil && k.o.Skipped != nil {
-			k.o.Skipped(fmt.Errorf("%s: %w", k.o.Trusted, err))
+		if err := s.checkIssuers(roots); err != nil && k.options.Skipped != nil {
+			k.options.Skipped(fmt.Errorf("%s: %w", k.options.Trusted, err))
 		}
 	}
-	server := &tls.Config{MinVersion: max(k.o.VersionMin, tls.VersionTLS12), CipherSuites: k.o.Ciphers,
-		ClientAuth: k.o.ClientAuth, ClientCAs: roots}
+	server := &tls.Config{MinVersion: max(k.options.VersionMin, tls.VersionTLS12), CipherSuites: k.options.Ciphers,
+		ClientAuth: k.options.ClientAuth, ClientCAs: roots}
 	if own != nil {
 		server.Certificates = []tls.Certificate{*own}
 	}
@@ -108,7 +108,7 @@ func (k *Keeper) load() error {
 }
 
 func (k *Keeper) readOwn() (*tls.Certificate, error) {
-	o := &k.o
+	o := &k.options
 	if o.Certificate == "" {
 		return nil, nil //nolint:nilnil // there need not be one
 	}
@@ -179,18 +179,18 @@ func (o *Options) fileVersions() string {
 
 // refresh reads changed files. mu is held.
 func (k *Keeper) refresh() {
-	if time.Since(k.checked) < checkEvery {
+	if time.Since(k.lastCheck) < checkEvery {
 		return
 	}
-	k.checked = time.Now()
-	stamps := k.o.fileVersions()
-	if stamps == k.stamps {
+	k.lastCheck = time.Now()
+	versions := k.options.fileVersions()
+	if versions == k.fileVersions {
 		return
 	}
-	k.stamps = stamps
+	k.fileVersions = versions
 	err := k.load()
-	if k.o.Changed != nil {
-		k.o.Changed(err)
+	if k.options.Changed != nil {
+		k.options.Changed(err)
 	}
 }
 
@@ -201,7 +201,7 @@ func (k *Keeper) Server() *tls.Config {
 			k.mu.Lock()
 			defer k.mu.Unlock()
 			k.refresh()
-			if k.o.CheckClient == nil {
+			if k.options.CheckClient == nil {
 				return k.server, nil
 			}
 			c := k.server.Clone()
@@ -210,7 +210,7 @@ func (k *Keeper) Server() *tls.Config {
 				if len(s.PeerCertificates) == 0 {
 					return nil // ClientAuth allows it
 				}
-				return k.o.CheckClient(s.PeerCertificates[0], address)
+				return k.options.CheckClient(s.PeerCertificates[0], address)
 			}
 			return c, nil
 		}}
@@ -218,7 +218,7 @@ func (k *Keeper) Server() *tls.Config {
 
 // Client returns a configuration for connecting to host with the current files.
 func (k *Keeper) Client(host string) *tls.Config {
-	host = cmp.Or(k.name, host)
+	host = cmp.Or(k.sharedHost, host)
 	return k.clientFor(host, func(c *x509.Certificate) error { return ValidFor(c, host) })
 }
 
@@ -227,8 +227,8 @@ func (k *Keeper) clientFor(host string, checkNames func(*x509.Certificate) error
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.refresh()
-	roots, anyHost := k.roots, k.o.AnyHost
-	c := &tls.Config{MinVersion: k.server.MinVersion, CipherSuites: k.o.Ciphers, ServerName: host,
+	roots, anyHost := k.roots, k.options.AnyHost
+	c := &tls.Config{MinVersion: k.server.MinVersion, CipherSuites: k.options.Ciphers, ServerName: host,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection: func(s tls.ConnectionState) error {
 			err := verifyChain(s.PeerCertificates, roots)

@@ -34,9 +34,9 @@ type Request struct {
 	Hosts []string // names and addresses that it is valid for
 }
 
-// Founds reports whether Make will create a new authority in dir. It returns an error if dir has an authority without its
+// NeedsNewAuthority reports whether Make will create a new authority in dir. It returns an error if dir has an authority without its
 // key, because certificates of a second one would be refused.
-func Founds(dir string) (bool, error) {
+func NeedsNewAuthority(dir string) (bool, error) {
 	_, _, err := readAuthority(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return false, err
@@ -94,7 +94,7 @@ func firstServerFile(dir string, fits func(*x509.Certificate) bool) string {
 // it if there is none. Existing certificates are replaced, so calling Make again renews them; the authority
 // stays.
 func Make(dir string, validity time.Duration, requests []Request) error {
-	founds, err := Founds(dir)
+	isNew, err := NeedsNewAuthority(dir)
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}
@@ -102,7 +102,7 @@ func Make(dir string, validity time.Duration, requests []Request) error {
 		return err
 	}
 	authority, key, err := readAuthority(dir)
-	if founds {
+	if isNew {
 		authority, key, err = makeAuthority(dir)
 	}
 	if err != nil {
@@ -118,11 +118,11 @@ func Make(dir string, validity time.Duration, requests []Request) error {
 				template.DNSNames = append(template.DNSNames, h)
 			}
 		}
-		cert, own, err := sign(template, authority, key, validity)
+		cert, leafKey, err := sign(template, authority, key, validity)
 		if err != nil {
 			return err
 		}
-		if err := write(filepath.Join(dir, r.File), 0o600, cert, own); err != nil {
+		if err := write(filepath.Join(dir, r.File), 0o600, cert, leafKey); err != nil {
 			return err
 		}
 	}
@@ -172,7 +172,7 @@ func readAuthority(dir string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 }
 
 // sign creates a key and a certificate for it. Without an authority, the certificate signs itself.
-func sign(template, authority *x509.Certificate, by *ecdsa.PrivateKey,
+func sign(template, authority *x509.Certificate, signingKey *ecdsa.PrivateKey,
 	validity time.Duration) ([]byte, *ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -181,16 +181,16 @@ func sign(template, authority *x509.Certificate, by *ecdsa.PrivateKey,
 	if template.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
 		return nil, nil, err
 	}
-	template.NotBefore, template.NotAfter = time.Now().Add(-validFrom), time.Now().Add(validity)
+	template.NotBefore, template.NotAfter = time.Now().Add(-backdating), time.Now().Add(validity)
 	if authority == nil {
-		authority, by = template, key
+		authority, signingKey = template, key
 	}
-	cert, err := x509.CreateCertificate(rand.Reader, template, authority, &key.PublicKey, by)
+	cert, err := x509.CreateCertificate(rand.Reader, template, authority, &key.PublicKey, signingKey)
 	return cert, key, err
 }
 
-// validFrom is how far certificates are dated back, for machines whose clocks are slow.
-const validFrom = time.Hour
+// backdating is how far certificates are dated back, for machines whose clocks are slow.
+const backdating = time.Hour
 
 // write writes a certificate, a key or both to a file atomically.
 func write(path string, mode os.FileMode, cert []byte, key *ecdsa.PrivateKey) error {

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// rehearsalTime bounds a handshake in this process, which may look up names.
-const rehearsalTime = 30 * time.Second
+// rehearsalTimeout bounds a handshake in this process, which may look up names.
+const rehearsalTimeout = 30 * time.Second
 
 // ErrNotTrusted means that a program's own certificate is not from an authority that it trusts.
 var ErrNotTrusted = errors.New("it is not signed by one of the trusted certificates; an intermediate authority may be missing from its file")
 
-// Rehearse makes the handshake of two servers that have these files, in both roles. The others dial this one as host; "" if that is
-// unknown. It opens no socket.
+// Rehearse tests the files with an in-memory handshake, in which they serve both the dialing and the accepting side. host
+// is the name by which other servers dial this one, or "" if that is unknown.
 func (k *Keeper) Rehearse(ctx context.Context, host string) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
 	server := k.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
 	return k.rehearse(ctx, server, k.clientFor(host, func(c *x509.Certificate) error {
@@ -32,10 +32,10 @@ func (k *Keeper) Rehearse(ctx context.Context, host string) error {
 	}))
 }
 
-// validAs is the check of Dial, for every address of a host.
+// validAs checks a certificate's names as Dial does, trying every address of the host.
 func (k *Keeper) validAs(ctx context.Context, c *x509.Certificate, host string) error {
 	err := ValidFor(c, host)
-	if err == nil || !k.o.ByAddress {
+	if err == nil || !k.options.ByAddress {
 		return err
 	}
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // without any, only the name counts
@@ -47,10 +47,10 @@ func (k *Keeper) validAs(ctx context.Context, c *x509.Certificate, host string) 
 	return err
 }
 
-// RehearseWithClient makes a handshake with a client that trusts this program's certificate. Real clients have their own trust stores
-// and certificates, so those are not tried.
+// RehearseWithClient tests the files with an in-memory handshake with a client that trusts this program's certificate. Real
+// clients have their own trust stores and certificates, so those are not tried.
 func (k *Keeper) RehearseWithClient(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
 	if k.own == nil {
 		return errNoKey
@@ -65,22 +65,22 @@ func (k *Keeper) RehearseWithClient(ctx context.Context) error {
 }
 
 func (k *Keeper) rehearse(ctx context.Context, server, client *tls.Config) error {
-	a, b := bufferedPipe()
+	clientEnd, serverEnd := bufferedPipe()
 	server.SessionTicketsDisabled = true
-	accepted := make(chan error, 1)
+	serverDone := make(chan error, 1)
 	go func() {
-		err := tls.Server(b, server).HandshakeContext(ctx)
-		_ = b.Close()
-		accepted <- err
+		err := tls.Server(serverEnd, server).HandshakeContext(ctx)
+		_ = serverEnd.Close()
+		serverDone <- err
 	}()
-	dialled := tls.Client(a, client).HandshakeContext(ctx)
-	_ = a.Close()
-	refused := <-accepted
-	if op, is := errors.AsType[*net.OpError](dialled); dialled != nil && (!is || op.Op != "remote error") {
-		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", k.o.Certificate, cause(dialled))
+	clientErr := tls.Client(clientEnd, client).HandshakeContext(ctx)
+	_ = clientEnd.Close()
+	serverErr := <-serverDone
+	if op, is := errors.AsType[*net.OpError](clientErr); clientErr != nil && (!is || op.Op != "remote error") {
+		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", k.options.Certificate, cause(clientErr))
 	}
-	if err := cmp.Or(refused, dialled); err != nil {
-		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", k.o.Certificate, cause(err))
+	if err := cmp.Or(serverErr, clientErr); err != nil {
+		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", k.options.Certificate, cause(err))
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// secretBytesMin is the length from which a random secret cannot be guessed.
+	// secretBytesMin is the shortest random secret that cannot be guessed.
 	secretBytesMin = 32
 	secretName     = "zabkeeper"
 	secretValidity = 10 * 365 * 24 * time.Hour
@@ -31,18 +31,18 @@ const (
 // certificates signed by it. Certificates from the secrets on later lines are accepted too, so the secret can
 // be replaced while the programs run. For changed, see Options.Changed.
 func FromSecret(path string, changed func(error)) (*Keeper, error) {
-	k := &Keeper{o: Options{Trusted: path, Changed: changed}, name: secretName, checked: time.Now()}
-	k.stamps = k.o.fileVersions()
+	k := &Keeper{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
+	k.fileVersions = k.options.fileVersions()
 	return k, k.load()
 }
 
 // loadSecrets is load for a file with secrets.
 func (k *Keeper) loadSecrets() error {
-	text, err := readFile(k.o.Trusted)
+	text, err := readFile(k.options.Trusted)
 	if err != nil {
 		return err
 	}
-	if !bytes.HasPrefix(text, []byte("\ufeff")) { // which released versions took for a part of the secret
+	if !bytes.HasPrefix(text, []byte("\ufeff")) { // released versions treat a byte order mark as part of the secret, so it must stay
 		text = textfile.Decode(text)
 	}
 	var own *tls.Certificate
@@ -50,7 +50,7 @@ func (k *Keeper) loadSecrets() error {
 	for i, secret := range strings.Fields(string(text)) {
 		if len(secret) < secretBytesMin {
 			return fmt.Errorf("%s: a secret of %d characters can be guessed; make one with 'openssl rand -hex 32'",
-				k.o.Trusted, len(secret))
+				k.options.Trusted, len(secret))
 		}
 		authority, key, err := authorityFrom(secret)
 		if err != nil {
@@ -70,7 +70,7 @@ func (k *Keeper) loadSecrets() error {
 		own = &tls.Certificate{Certificate: [][]byte{cert}, PrivateKey: ownKey}
 	}
 	if own == nil {
-		return fmt.Errorf("%s is empty; make a secret with 'openssl rand -hex 32'", k.o.Trusted)
+		return fmt.Errorf("%s is empty; make a secret with 'openssl rand -hex 32'", k.options.Trusted)
 	}
 	k.own, k.roots = own, roots
 	k.server = &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots,
@@ -86,7 +86,7 @@ func authorityFrom(secret string) (*x509.Certificate, *ecdsa.PrivateKey, error) 
 	}
 	authority := &x509.Certificate{Subject: pkix.Name{CommonName: secretName}, IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageCertSign}
-	authority.SerialNumber, authority.NotBefore, authority.NotAfter = big.NewInt(1), time.Now().Add(-validFrom),
+	authority.SerialNumber, authority.NotBefore, authority.NotAfter = big.NewInt(1), time.Now().Add(-backdating),
 		time.Now().Add(secretValidity)
 	der, err := x509.CreateCertificate(rand.Reader, authority, authority, &key.PublicKey, key)
 	if err == nil {

@@ -45,7 +45,7 @@ func (s *store) trusted() []*x509.Certificate {
 	})
 }
 
-// checkIssuers returns an error if the store has an authority that roots do not cover. Version 0.4.0 has trusted it.
+// checkIssuers returns an error if the store has an authority that roots do not cover. Version 0.4.0 trusted such authorities.
 func (s *store) checkIssuers(roots *x509.CertPool) error {
 	for _, c := range s.certificates {
 		_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
@@ -133,12 +133,12 @@ func parseKey(der []byte) (crypto.PrivateKey, error) {
 }
 
 func decodePKCS12(b []byte, password string) (*store, error) {
-	key, leaf, more, err := pkcs12.DecodeChain(b, password)
+	key, leaf, authorities, err := pkcs12.DecodeChain(b, password)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return nil, errors.New("wrong password")
 	}
 	if err == nil {
-		all := append([]*x509.Certificate{leaf}, more...)
+		all := append([]*x509.Certificate{leaf}, authorities...)
 		s := &store{own: chainOf(key, all), certificates: all, trustEntries: markedAsTrusted(b, password, all)}
 		s.hasTrustEntries = len(s.trustEntries) > 0
 		if !isPair(&tls.Certificate{PrivateKey: key, Leaf: leaf}) { // the format prescribes no order
@@ -146,16 +146,16 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 		}
 		return s, nil
 	}
-	trusted, notTrust := pkcs12.DecodeTrustStore(b, password)
-	if notTrust != nil { // since Java 18, cacerts has no password, and opens with any
-		trusted, notTrust = pkcs12.DecodeTrustStore(b, "")
+	trusted, trustStoreErr := pkcs12.DecodeTrustStore(b, password)
+	if trustStoreErr != nil { // since Java 18, cacerts has no password, and opens with any
+		trusted, trustStoreErr = pkcs12.DecodeTrustStore(b, "")
 	}
-	if notTrust == nil {
+	if trustStoreErr == nil {
 		return &store{certificates: trusted}, nil
 	}
 	// The file may come from openssl, whose certificates lack the mark that Java sets for trusted ones.
-	blocks, notPEM := pkcs12.ToPEM(b, password) //nolint:staticcheck // only its keys are invalid
-	if notPEM != nil {
+	blocks, pemErr := pkcs12.ToPEM(b, password) //nolint:staticcheck // only its keys are invalid
+	if pemErr != nil {
 		return nil, fmt.Errorf("not a readable PEM, JKS or PKCS12 file: %w", err)
 	}
 	s := &store{}
@@ -221,7 +221,7 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
 	}
 	s := &store{}
-	expired := false // the certificate in s.own
+	expired := false // the certificate in s.own has expired
 	for _, alias := range ks.Aliases() {
 		if !ks.IsPrivateKeyEntry(alias) {
 			e, err := ks.GetTrustedCertificateEntry(alias)
@@ -259,7 +259,7 @@ func decodeJKS(b []byte, password string) (*store, error) {
 // loadWithoutPassword loads a JKS file that has only certificates, and reports whether it did. There the password only protects a
 // checksum, which Java does not verify if it has no password. The library always does, so it gets the one for the empty password.
 func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
-	const salt = "Mighty Aphrodite" // of the format
+	const salt = "Mighty Aphrodite" // the JKS format prescribes it
 	content := b[:max(len(b)-sha1.Size, 0)]
 	sum := sha1.Sum(slices.Concat([]byte(salt), content)) //nolint:gosec // the format prescribes it
 	if ks.Load(bytes.NewReader(slices.Concat(content, sum[:])), nil) != nil {

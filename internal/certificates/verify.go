@@ -25,15 +25,15 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	return err
 }
 
-// reverseLookupTime bounds the search for the names of an address.
-const reverseLookupTime = 2 * time.Second
+// reverseLookupTimeout bounds the search for the names of an address.
+const reverseLookupTimeout = 2 * time.Second
 
-// ValidAt reports whether a certificate is for an IP address, or for a name that has this address in both directions.
+// ValidAt reports whether a certificate is for an IP address, or for a name of that address that also resolves back to it.
 func ValidAt(ctx context.Context, c *x509.Certificate, address string) bool {
 	if ValidFor(c, address) == nil {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, reverseLookupTime)
+	ctx, cancel := context.WithTimeout(ctx, reverseLookupTimeout)
 	defer cancel()
 	names, _ := net.DefaultResolver.LookupAddr(ctx, address) // without any, only the address counts
 	for _, name := range names {

@@ -1,9 +1,9 @@
 // Package deviation names the situations in which package zab does something that the published Zab
 // protocol does not, and counts how often a test gets there. docs/internals/protocol.md says why each is safe.
 //
-// A situation belongs to one leadership: the time from a server's election until it looks for a leader
-// again. A pair is reached when one leadership has met both, in either order, because what one of them
-// leaves behind can then meet the other. The package is pure, and no decision of a server depends on it.
+// A situation belongs to one leadership: the time from a server's election until it looks for a leader again. A pair of
+// situations is reached when both have occurred in one leadership, in either order, because the state that one of them
+// leaves can then affect the other. The package is pure, and no decision of a server depends on it.
 package deviation
 
 import (
@@ -27,7 +27,7 @@ const (
 	Restart                         // discovery restarts with a higher epoch
 	NoVote                          // a follower has promised the same epoch to another leader
 	Renewal                         // the leader begins a new epoch without stepping down
-	Pair                            // it lets a follower commit what both have
+	Pair                            // it lets a follower commit records that both of them have on disk
 	AheadOfDisk                     // it commits what its own disk does not have yet
 	ReadIndex                       // a read waits for its confirmation
 	ReadInPair                      // it takes a follower's request as the confirmation of that follower's reads
@@ -36,7 +36,7 @@ const (
 	Change                          // it orders a change of the members
 	InheritedChange                 // it is established while an earlier change is not known to be committed
 	LeaderRemoved                   // the newest configuration does not count its vote
-	NewDirectory                    // it gives a vote to a voter's new data directory
+	NewDirectory                    // it lets a voter vote again with a new data directory
 )
 
 var names = [...]string{"epoch record", "founding", "truncation", "snapshot", "pull", "pull with truncation",

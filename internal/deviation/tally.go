@@ -17,8 +17,8 @@ func (t *Tally) Note(before, after Set) {
 	if before&^after != 0 {
 		before = 0 // another leadership has begun
 	}
-	for fresh := after &^ before; fresh != 0; fresh &= fresh - 1 {
-		i := fresh.first()
+	for added := after &^ before; added != 0; added &= added - 1 {
+		i := added.first()
 		t.reached[i][i]++
 		for rest := before; rest != 0; rest &= rest - 1 {
 			t.reached[i][rest.first()]++

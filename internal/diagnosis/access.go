@@ -5,27 +5,27 @@ import (
 	"strings"
 )
 
-// ofAccessRules names the servers whose access rules are not the usual ones in their cluster. Each server applies its own rules to
-// its own clients, so one that lacks them leaves the whole tree open.
-func ofAccessRules(servers []Server) (findings []Finding) {
-	usual := usualRules(servers)
-	if usual == nil {
+// accessRuleFindings names the servers whose access rules differ from the most common ones in their cluster. Each server applies
+// its own rules to its own clients, so one that lacks them leaves the whole tree open.
+func accessRuleFindings(servers []Server) (findings []Finding) {
+	reference := serverWithCommonRules(servers)
+	if reference == nil {
 		return nil
 	}
 	for i := range servers {
 		s := &servers[i]
 		var evidence string
 		switch own := s.accessRules(); {
-		case own == usual.accessRules():
+		case own == reference.accessRules():
 			continue
 		case own != "":
-			evidence = fmt.Sprintf("its access rules have the fingerprint %s, and those of server %d have %s", own, usual.Number, usual.accessRules())
+			evidence = fmt.Sprintf("its access rules have the fingerprint %s, and those of server %d have %s", own, reference.Number, reference.accessRules())
 		case s.predatesAccessRules():
-			evidence = fmt.Sprintf("it runs %s, which is too old for the access rules of server %d", s.Release(), usual.Number)
+			evidence = fmt.Sprintf("it runs %s, which is too old for the access rules of server %d", s.Release(), reference.Number)
 		case s.Self != nil:
-			evidence = fmt.Sprintf("it has no access rules, but server %d has", usual.Number)
+			evidence = fmt.Sprintf("it has no access rules, but server %d has", reference.Number)
 		default:
-			continue // it has not said
+			continue // it has not answered, so its rules are unknown
 		}
 		f := Find(RulesDiffer, evidence)
 		f.Server = s.Number
@@ -35,19 +35,19 @@ func ofAccessRules(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// usualRules returns the first of the servers with the most common rules, or nil if no server has any.
-func usualRules(servers []Server) (usual *Server) {
+// serverWithCommonRules returns the first of the servers with the most common rules, or nil if no server has any.
+func serverWithCommonRules(servers []Server) (reference *Server) {
 	count := map[string]int{}
 	for i := range servers {
 		count[servers[i].accessRules()]++
 	}
 	for i := range servers {
 		s := &servers[i]
-		if s.accessRules() != "" && (usual == nil || count[s.accessRules()] > count[usual.accessRules()]) {
-			usual = s
+		if s.accessRules() != "" && (reference == nil || count[s.accessRules()] > count[reference.accessRules()]) {
+			reference = s
 		}
 	}
-	return usual
+	return reference
 }
 
 // accessRules returns the fingerprint of the server's rules, or "".

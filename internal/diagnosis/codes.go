@@ -132,7 +132,7 @@ var Catalogue = []Entry{
 // guide is the page whose sections the catalogue names.
 const guide = "https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md"
 
-// rank returns the place of a code in the catalogue. A code from a later version counts as Reported.
+// rank returns the index of a code in the catalogue. A code from a later version counts as Reported.
 func (c Code) rank() int {
 	i := slices.IndexFunc(Catalogue, func(e Entry) bool { return e.Code == c })
 	if i < 0 {

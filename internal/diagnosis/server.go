@@ -15,7 +15,7 @@ type Observation struct {
 }
 
 // Self is a server's answer to the four-letter commands self and roll. Clients need no login for them, so it must name no
-// client, and no znode that the asker could not list.
+// client, and no znode that the caller could not list.
 type Self struct {
 	wire.ServerStatus
 	Observations []Observation `json:"observations,omitempty"`
@@ -52,7 +52,7 @@ const (
 	Unknown    role.Role = "unknown" // it cannot be asked from here, and may be healthy
 )
 
-// Server is what asking one server has shown. It may be a ZooKeeper.
+// Server holds what one server has answered, or why it has not. It may be a ZooKeeper.
 type Server struct {
 	Number  uint32 // 0 if unknown
 	Address string
@@ -64,7 +64,7 @@ type Server struct {
 	Zxid        string // "" if it has none
 	Connections int
 	Znodes      int
-	Received    int64
+	Received    int64  // packets from clients
 	Waits       string // what it waits for, although it may serve clients
 	Problem     string // its warning, or why it does not serve clients
 
@@ -82,7 +82,7 @@ func (s *Server) Release() string {
 	if _, own, is := strings.Cut(version, "-zabkeeper-"); is {
 		return own
 	}
-	version, _, _ = strings.Cut(version, "-") // then comes the commit
+	version, _, _ = strings.Cut(version, "-") // the commit follows the hyphen
 	if version == "" {
 		return ""
 	}
@@ -130,7 +130,7 @@ func (s *Server) Follower(number uint32) *wire.FollowerStatus {
 	return nil
 }
 
-// Margin returns a leader's answer to which servers may stop, or nil. s may be nil.
+// Margin returns a leader's report on which servers can stop without losing the quorum, or nil. s may be nil.
 func (s *Server) Margin() *wire.Margin {
 	if s == nil || s.Self == nil {
 		return nil
@@ -138,7 +138,7 @@ func (s *Server) Margin() *wire.Margin {
 	return s.Self.Margin
 }
 
-// Doubt returns why a leader does not count on another server, such as "is catching up", or "". s may be nil.
+// Doubt returns why a leader does not count another server as healthy, such as "is catching up", or "". s may be nil.
 func (s *Server) Doubt(number uint32) string {
 	if v := s.Margin().Of(number); v != nil && v.Doubt != "" {
 		return v.Doubt

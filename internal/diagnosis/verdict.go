@@ -46,12 +46,12 @@ type Verdict struct {
 // Diagnose judges a cluster by what its servers have answered.
 func Diagnose(servers []Server) Verdict {
 	leader := Leader(servers)
-	findings := append([]Finding{}, ofCluster(servers, leader)...)
-	findings = append(findings, ofSeveralClusters(servers)...)
-	findings = append(findings, ofAccessRules(servers)...)
+	findings := append([]Finding{}, clusterFindings(servers, leader)...)
+	findings = append(findings, splitClusterFindings(servers)...)
+	findings = append(findings, accessRuleFindings(servers)...)
 	for i := range servers {
 		s := &servers[i]
-		for _, f := range ofServer(s, leader) {
+		for _, f := range serverFindings(s, leader) {
 			f.Server = s.Number
 			f.Address = s.Address
 			findings = append(findings, f)
@@ -74,10 +74,10 @@ func Diagnose(servers []Server) Verdict {
 
 func needsAction(f Finding) bool { return f.Severity != Notice }
 
-// ofCluster returns the problems that belong to no single server.
-func ofCluster(servers []Server, leader *Server) []Finding {
+// clusterFindings returns the problems that belong to no single server.
+func clusterFindings(servers []Server, leader *Server) []Finding {
 	if leader == nil {
-		return withoutLeader(servers)
+		return noLeaderFindings(servers)
 	}
 	margin := leader.Margin()
 	if margin == nil || margin.Spare > 0 {
@@ -95,9 +95,9 @@ func ofCluster(servers []Server, leader *Server) []Finding {
 	return []Finding{Find(NoSpare, margin.Summary)}
 }
 
-// ofSeveralClusters names the cluster of each server if not all serve the same one. Each of them may be healthy by itself, such as a
+// splitClusterFindings names the cluster of each server if not all serve the same one. Each of them may be healthy by itself, such as a
 // member that was started without its node table.
-func ofSeveralClusters(servers []Server) (findings []Finding) {
+func splitClusterFindings(servers []Server) (findings []Finding) {
 	clusters := map[string]bool{}
 	for i := range servers {
 		s := &servers[i]
@@ -117,8 +117,8 @@ func ofSeveralClusters(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// withoutLeader handles a cluster whose leader has not answered. That does not show that there is none.
-func withoutLeader(servers []Server) []Finding {
+// noLeaderFindings handles a cluster whose leader has not answered. That does not show that there is none.
+func noLeaderFindings(servers []Server) []Finding {
 	answered := 0
 	for i := range servers {
 		if servers[i].Role.Follows() {
@@ -135,8 +135,8 @@ func withoutLeader(servers []Server) []Finding {
 	return []Finding{Find(NoLeader, evidence)}
 }
 
-// ofServer prefers what a server says about itself to what its leader suspects.
-func ofServer(s, leader *Server) (findings []Finding) {
+// serverFindings prefers what a server says about itself to what its leader suspects.
+func serverFindings(s, leader *Server) (findings []Finding) {
 	if s.Failure != nil {
 		return []Finding{*s.Failure}
 	}
@@ -152,11 +152,13 @@ func ofServer(s, leader *Server) (findings []Finding) {
 	return findings
 }
 
+// explainsDoubt reports whether a finding already explains why the leader does not count the server as healthy.
 func explainsDoubt(f Finding) bool {
 	return slices.Contains([]Code{DiskFull, DiskStuck, Stalled, NoService}, f.Code)
 }
 
-// observations returns the server's own, or else what its texts show. The texts have no codes, and are not guessed at.
+// observations returns what the server has observed. For a server that reports no observations, it derives them from its
+// role and status texts, without trying to interpret those texts.
 func (s *Server) observations() (all []Observation) {
 	if s.Self != nil && s.Self.Figures != nil {
 		return s.Self.Observations

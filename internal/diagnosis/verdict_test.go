@@ -25,12 +25,12 @@ func observe(s *Server, code Code) {
 	s.Self.Observations = append(s.Self.Observations, Observation{code, "evidence"})
 }
 
-func silence(s *Server) {
+func makeSilent(s *Server) {
 	failure := Find(NoAnswer, "does not answer")
 	*s = Server{Number: s.Number, Role: Down, Failure: &failure}
 }
 
-func doubtThird(s []Server) {
+func markThirdOutOfSync(s []Server) {
 	s[0].Self.Margin.Spare = 0
 	s[0].Self.Margin.Servers[2].Doubt = "is not in sync"
 }
@@ -43,13 +43,13 @@ func TestDiagnose(t *testing.T) {
 	}{
 		{"healthy", func([]Server) {}, "ok:"},
 		{"a notice is no alarm", func(s []Server) { observe(&s[1], Pauses) }, "ok: pauses@2"},
-		{"the leader's doubt", doubtThird, "warning: not_in_sync@3 no_spare@0"},
-		{"the cause replaces the doubt", func(s []Server) { doubtThird(s); observe(&s[2], DiskFull) }, "critical: disk_full@3 no_spare@0"},
-		{"silence has no cause", func(s []Server) { doubtThird(s); silence(&s[2]) }, "warning: no_answer@3 no_spare@0"},
-		{"a silent leader may still lead", func(s []Server) { silence(&s[0]) }, "warning: no_answer@1"},
+		{"the leader's doubt", markThirdOutOfSync, "warning: not_in_sync@3 no_spare@0"},
+		{"the cause replaces the doubt", func(s []Server) { markThirdOutOfSync(s); observe(&s[2], DiskFull) }, "critical: disk_full@3 no_spare@0"},
+		{"silence has no cause", func(s []Server) { markThirdOutOfSync(s); makeSilent(&s[2]) }, "warning: no_answer@3 no_spare@0"},
+		{"a silent leader may still lead", func(s []Server) { makeSilent(&s[0]) }, "warning: no_answer@1"},
 		{"no majority", func(s []Server) {
-			silence(&s[0])
-			silence(&s[1])
+			makeSilent(&s[0])
+			makeSilent(&s[1])
 			s[2].Role = NotServing
 			observe(&s[2], NoService)
 		}, "critical: no_leader@0 no_answer@1 no_answer@2 not_serving@3"},
@@ -58,7 +58,7 @@ func TestDiagnose(t *testing.T) {
 			s[2].Self.Cluster = "b"
 			s[2].Role = role.Standalone
 		}, "critical: two_clusters@1 two_clusters@3"},
-		{"nothing answers", func(s []Server) { silence(&s[0]); silence(&s[1]); silence(&s[2]) }, "critical: no_answer@1 no_answer@2 no_answer@3"},
+		{"nothing answers", func(s []Server) { makeSilent(&s[0]); makeSilent(&s[1]); makeSilent(&s[2]) }, "critical: no_answer@1 no_answer@2 no_answer@3"},
 		{"an earlier release's text", func(s []Server) { s[1].Self.Figures = nil; s[1].Problem = "text" }, "warning: reported@2"},
 		{"a later release's code", func(s []Server) { observe(&s[1], "new"); observe(&s[0], Pauses) }, "warning: new@2 pauses@1"},
 	} {
@@ -78,7 +78,7 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
-func TestFollowerAloneShowsNoHealth(t *testing.T) {
+func TestFollowerAloneDoesNotProveHealth(t *testing.T) {
 	if v := Diagnose(healthy()[1:2]); strings.Contains(v.Summary, "healthy") {
 		t.Errorf("without the leader's answer: %s", v.Summary)
 	}

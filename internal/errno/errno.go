@@ -1,5 +1,5 @@
-// Package errno recognizes errors of the system by their Unix names on every system. On Windows, Go's syscall.ENOSPC and its like
-// are invented numbers that no call returns.
+// Package errno recognizes errors of the system by their Unix names on every system. On Windows, Go's syscall.ENOSPC and
+// similar constants are made-up numbers that no system call returns.
 package errno
 
 import (

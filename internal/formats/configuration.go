@@ -9,45 +9,44 @@ import (
 // of members. After a member's number (4 bytes) and role (1 byte), format 2 added weight and group. The
 // incarnation and the length of the address follow.
 const (
-	configurationHead = 1 + 16 + 2
-	memberHead        = 4 + 1
-	voteBytes         = 2 + 2
-	incarnationBytes  = 16
-	requestBytes      = 4 + 8 // after the members, if a client asked for the configuration, or before a table
-	tableBytes        = 8     // after that, since d9e6512, which ignores it: the hash of a node table
+	configurationHeaderBytes = 1 + 16 + 2
+	memberHeaderBytes        = 4 + 1
+	voteBytes                = 2 + 2
+	incarnationBytes         = 16
+	requestBytes             = 4 + 8 // follows the members if a client asked for the configuration, or if a table's hash follows
+	tableBytes               = 8     // the hash of a node table, which comes last; release d9e6512 accepts and ignores it
 )
 
-// Configuration returns an encoded configuration as this program writes it, where an earlier version wrote
-// another one. It returns anything else unchanged.
+// Configuration converts an encoded configuration of an earlier version to the current format. It returns anything else unchanged.
 func Configuration(b []byte) []byte {
-	if _, ok := members(b, voteBytes); ok {
+	if _, ok := memberOffsets(b, voteBytes); ok {
 		return b
 	}
-	starts, ok := members(b, 0)
+	starts, ok := memberOffsets(b, 0)
 	if !ok {
 		return b
 	}
 	current := slices.Clone(b)
 	for _, at := range slices.Backward(starts) {
-		current = slices.Insert(current, at+memberHead, make([]byte, voteBytes)...)
+		current = slices.Insert(current, at+memberHeaderBytes, make([]byte, voteBytes)...)
 	}
 	return current
 }
 
-// members returns where the members begin, if their votes take that many bytes. ok is false unless the
-// configuration then ends where it must.
-func members(b []byte, votes int) (starts []int, ok bool) {
-	if len(b) < configurationHead {
+// memberOffsets returns the offset of each member, assuming that weight and group take voteSize bytes. ok is false if the
+// length of the configuration does not fit that assumption.
+func memberOffsets(b []byte, voteSize int) (starts []int, ok bool) {
+	if len(b) < configurationHeaderBytes {
 		return nil, false
 	}
-	at := configurationHead
-	for range binary.LittleEndian.Uint16(b[configurationHead-2:]) {
-		address := at + memberHead + votes + incarnationBytes + 2
-		if address > len(b) || b[at+4] > 1 {
+	offset := configurationHeaderBytes
+	for range binary.LittleEndian.Uint16(b[configurationHeaderBytes-2:]) {
+		addressOffset := offset + memberHeaderBytes + voteSize + incarnationBytes + 2
+		if addressOffset > len(b) || b[offset+4] > 1 {
 			return nil, false
 		}
-		starts = append(starts, at)
-		at = address + int(binary.LittleEndian.Uint16(b[address-2:]))
+		starts = append(starts, offset)
+		offset = addressOffset + int(binary.LittleEndian.Uint16(b[addressOffset-2:]))
 	}
-	return starts, at == len(b) || at+requestBytes == len(b) || votes > 0 && at+requestBytes+tableBytes == len(b)
+	return starts, offset == len(b) || offset+requestBytes == len(b) || voteSize > 0 && offset+requestBytes+tableBytes == len(b)
 }

@@ -12,9 +12,9 @@
 //  2. The new version increases Number, and writes the new format only once all members can read it.
 //     Until then it writes the format of the oldest member, because servers are upgraded one at a time,
 //     and any of them can go back until the last one is done.
-//  3. Before a server writes the first byte of a new format into its data directory, it records the
-//     format's number there (package datadir). So an earlier program refuses the directory by name,
-//     and does not take it for damaged.
+//  3. Before a server writes the first byte of a new format into its data directory, it records the format's number there
+//     (package datadir). So an earlier program refuses the directory with a clear message, instead of reporting it as
+//     damaged.
 //  4. A log is a list of commands, which servers apply again when they start. So a changed outcome of a
 //     transaction is a new format too, with a new version of transactions and a case in TransactionRules.
 //
@@ -75,7 +75,7 @@ type Rules struct {
 	// AnyConnection accepts a session's write from every connection of the session's server, not only
 	// from the one that the session is attached to.
 	AnyConnection bool
-	// EarlyStatistics of a quota without limits count the subtree when a transaction creates their node,
+	// EarlyStatistics counts the subtree of a quota without limits as soon as a transaction creates its statistics node,
 	// and not at the end of the transaction.
 	EarlyStatistics bool
 }
@@ -92,7 +92,7 @@ func TransactionRules(version byte) (Rules, error) {
 	return Rules{}, Check("a transaction", int(version), TransactionVersion)
 }
 
-// HelloElements is how many elements the message has with which servers introduce themselves. In format 1
+// HelloElements is the number of elements in the hello message between servers. In format 1
 // it had fewer. Later versions may add some.
 const HelloElements = 12
 
@@ -103,8 +103,7 @@ const imageHeaderBytes = 37
 // ImageVersion is the version of tree images that this program writes.
 const ImageVersion = 4
 
-// ImageHeader returns the header of a tree image as this program writes it, where an earlier version wrote
-// another one.
+// ImageHeader converts the header of a tree image of format 1 to the current format. It returns anything else unchanged.
 func ImageHeader(b []byte) []byte {
 	if len(b) != imageHeaderBytes || b[0] != 2 {
 		return b

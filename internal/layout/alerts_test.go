@@ -12,7 +12,7 @@ import (
 
 var runbook = regexp.MustCompile(`(?m)^ +runbook_url: https://github\.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting\.md#(\S+)$`)
 
-// TestEveryAlertLinksToItsSymptom: the person whom an alert wakes lands at the right section.
+// TestEveryAlertLinksToItsSymptom: an alert's link leads to its section of the troubleshooting guide.
 func TestEveryAlertLinksToItsSymptom(t *testing.T) {
 	rules, _ := readPage(t, "packaging/monitoring/alerts.yaml")
 	_, anchors := readPage(t, "docs/troubleshooting.md")
@@ -51,7 +51,7 @@ func TestAlertsSayWhatStatusSays(t *testing.T) {
 	}
 }
 
-// TestEveryCodeIsExplained in the section to which its findings link.
+// TestEveryCodeIsExplained: the section to which a code's findings link names that code.
 func TestEveryCodeIsExplained(t *testing.T) {
 	text, anchors := readPage(t, "docs/troubleshooting.md")
 	sections := heading.Split(text, -1)[1:]

@@ -20,9 +20,9 @@ import (
 
 const module = "github.com/zabkeeper/zabkeeper/"
 
-// rings says what the packages that need protection may import of this module, as prefixes: pure and
+// allowedImports says what the packages that need protection may import of this module, as prefixes: pure and
 // stepped code, storage, and the client library. Other packages may import what they like.
-var rings = map[string][]string{
+var allowedImports = map[string][]string{
 	"zab/zxid":                    {},
 	"zab/record":                  {"zab/zxid"},
 	"zab/quorum":                  {"zab/zxid"},
@@ -66,11 +66,11 @@ var pure = []string{"internal/access", "internal/memberlist", "internal/deviatio
 // and bytes, time and randomness come from outside (package worker).
 var stepped = []string{"node/internal/serving", "node/state", "node/clients", "node/engine", "node/latency", "node/worker"}
 
-var unstepped = []string{"net", "net/http", "os", "os/exec", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
+var forbiddenInStepped = []string{"net", "net/http", "os", "os/exec", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
 
-var impure = []string{"time", "math/rand", "net", "net/http", "os", "os/exec", "sync", "sync/atomic", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
+var forbiddenInPure = []string{"time", "math/rand", "net", "net/http", "os", "os/exec", "sync", "sync/atomic", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
 
-var refusedNames = []string{"util", "utils", "common", "helpers", "misc", "types", "base", "shared"}
+var vagueNames = []string{"util", "utils", "common", "helpers", "misc", "types", "base", "shared"}
 
 type source struct {
 	dir  string // of the package, relative to the module
@@ -117,14 +117,14 @@ func hasModule(dir string) bool {
 	return err == nil
 }
 
-// everywhere may be imported by every package.
-var everywhere = []string{"internal/clock", "internal/formats", "internal/invariant", "internal/leaderport", "internal/reuse"}
+// importableEverywhere may be imported by every package.
+var importableEverywhere = []string{"internal/clock", "internal/formats", "internal/invariant", "internal/leaderport", "internal/reuse"}
 
-func allowed(ring []string, imported string) bool {
-	if slices.Contains(everywhere, imported) {
+func allowed(prefixes []string, imported string) bool {
+	if slices.Contains(importableEverywhere, imported) {
 		return true
 	}
-	for _, prefix := range ring {
+	for _, prefix := range prefixes {
 		if imported == prefix || strings.HasPrefix(imported, prefix+"/") {
 			return true
 		}
@@ -132,10 +132,10 @@ func allowed(ring []string, imported string) bool {
 	return false
 }
 
-func TestImportsPointDownTheRings(t *testing.T) {
+func TestProtectedPackagesImportOnlyWhatIsAllowed(t *testing.T) {
 	found := map[string]bool{}
 	for _, s := range sources() {
-		ring, protected := rings[s.dir]
+		prefixes, protected := allowedImports[s.dir]
 		found[s.dir] = true
 		if s.test {
 			continue
@@ -143,15 +143,15 @@ func TestImportsPointDownTheRings(t *testing.T) {
 		for _, spec := range s.file.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
 			own, isOwn := strings.CutPrefix(imported, module)
-			if isOwn && protected && !allowed(ring, own) {
+			if isOwn && protected && !allowed(prefixes, own) {
 				t.Errorf("%s imports %s, which is not below it", s.name, own)
 			}
-			if slices.Contains(pure, s.dir) && slices.Contains(impure, imported) {
+			if slices.Contains(pure, s.dir) && slices.Contains(forbiddenInPure, imported) {
 				t.Errorf("%s imports %s; a pure package takes time, randomness and I/O as inputs", s.name, imported)
 			}
 		}
 	}
-	for _, dir := range slices.Concat(slices.Collect(maps.Keys(rings)), pure, stepped) {
+	for _, dir := range slices.Concat(slices.Collect(maps.Keys(allowedImports)), pure, stepped) {
 		if !found[dir] {
 			t.Errorf("there is no package %s to protect", dir)
 		}
@@ -168,13 +168,13 @@ func TestNoImportRunsUpward(t *testing.T) {
 		if s.test {
 			continue
 		}
-		floor := slices.Index(layers, top(s.dir))
-		if floor < 0 {
-			t.Fatalf("%s: add its top folder to floors", s.name)
+		layer := slices.Index(layers, top(s.dir))
+		if layer < 0 {
+			t.Fatalf("%s: add its top folder to layers", s.name)
 		}
 		for _, spec := range s.file.Imports {
 			own, isOwn := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), module)
-			if isOwn && slices.Index(layers, top(own)) > floor {
+			if isOwn && slices.Index(layers, top(own)) > layer {
 				t.Errorf("%s imports %s, which is above it", s.name, own)
 			}
 			if isOwn && strings.HasPrefix(s.dir, "cli/serve") && (top(own) == "node" || top(own) == "migration") {
@@ -206,7 +206,7 @@ func TestSteppedCodeNeverWaits(t *testing.T) {
 			continue
 		}
 		for _, spec := range s.file.Imports {
-			if imported, _ := strconv.Unquote(spec.Path.Value); slices.Contains(unstepped, imported) {
+			if imported, _ := strconv.Unquote(spec.Path.Value); slices.Contains(forbiddenInStepped, imported) {
 				t.Errorf("%s imports %s; a stepped package gets bytes, time and randomness from outside", s.name, imported)
 			}
 		}
@@ -246,14 +246,14 @@ func TestNamesSayWhatIsInside(t *testing.T) {
 	for _, s := range sources() {
 		words := append(strings.Split(s.dir, "/"), strings.TrimSuffix(path.Base(s.name), ".go"))
 		for _, w := range words {
-			if slices.Contains(refusedNames, w) {
+			if slices.Contains(vagueNames, w) {
 				t.Errorf("%s: %q says nothing about the content", s.name, w)
 			}
 		}
 	}
 }
 
-// becomers are the only functions that assign role, phase or epoch in zab.
+// TestOnlyTransitionsAssignTheRole: in package zab, only transitions.go may assign the role or the phase.
 func TestOnlyTransitionsAssignTheRole(t *testing.T) {
 	for _, s := range sources() {
 		if s.dir != "zab" || s.test || path.Base(s.name) == "transitions.go" {

@@ -15,8 +15,8 @@ func readersPages(t *testing.T) []string {
 		"docs/reference/*.md")
 }
 
-// TestTablesHoldFacts keeps explanations out of tables, where they are hard to read.
-func TestTablesHoldFacts(t *testing.T) {
+// TestTableCellsAreShort keeps explanations out of tables, where they are hard to read.
+func TestTableCellsAreShort(t *testing.T) {
 	const wordsMax = 30
 	for _, page := range readersPages(t) {
 		text, _ := readPage(t, page)

@@ -1,4 +1,4 @@
-// Package leaderport gives out the numbers of all messages on leader_port. Four packages send there, and each says what its own
+// Package leaderport assigns the numbers of all messages on leader_port. Four packages send there, and each says what its own
 // messages mean and carry.
 //
 // Contract. Released servers know these numbers, so none changes or is used again. A new message gets a free number of its range,

@@ -4,21 +4,21 @@
 // return 0, which means unknown or unlimited.
 package machine
 
-// ownDescriptors is how many files and connections a program needs for itself: a server its log, snapshots, links to
+// reservedDescriptors is how many files and connections a program needs for itself: for a server, these are its log, snapshots, links to
 // other servers, and the admin port.
-const ownDescriptors = 100
+const reservedDescriptors = 100
 
-// FitClients lowers the maximum number of clients, each of which needs this many descriptors, so that the program keeps
+// FitClients lowers the maximum number of clients, each of which needs perClient descriptors, so that the program keeps
 // those that it needs for itself. 0 means no limit.
-func FitClients(most, each int) int { return fitClients(most, each, Descriptors()) }
+func FitClients(limit, perClient int) int { return fitClients(limit, perClient, Descriptors()) }
 
-func fitClients(most, each, descriptors int) int {
+func fitClients(limit, perClient, descriptors int) int {
 	if descriptors == 0 {
-		return most
+		return limit
 	}
-	free := (descriptors - min(ownDescriptors, descriptors/2)) / each
-	if most == 0 {
+	free := (descriptors - min(reservedDescriptors, descriptors/2)) / perClient
+	if limit == 0 {
 		return free
 	}
-	return min(most, free)
+	return min(limit, free)
 }

@@ -15,7 +15,7 @@ import (
 type MemoryLimit struct {
 	Bytes  int64  // 0 if no limit can be read
 	Source string // the file or setting that has the limit
-	// Tolerated is how much more the process can take before it is ended. It is 0 unless Bytes is a soft limit (memory.high),
+	// Tolerated is how much more the process can take before it is killed. It is 0 unless Bytes is a soft limit (memory.high),
 	// beyond which the kernel only slows the process down.
 	Tolerated int64
 	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
@@ -28,42 +28,42 @@ const dataLimit = "ulimit -d"
 // CountsGaps reports whether the limit also counts the gaps in the heap, which the process has given back to the system.
 func (m MemoryLimit) CountsGaps() bool { return m.Source == dataLimit }
 
-// Memory returns the least of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
-// and GOMEMLIMIT. It keeps its first answer, from which a server derives the collector's limit.
-func Memory() MemoryLimit { return firstMemory() }
+// Memory returns the lowest of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
+// and GOMEMLIMIT. It caches its first result, from which a server derives the collector's limit.
+func Memory() MemoryLimit { return cachedMemory() }
 
-var firstMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
+var cachedMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
 
-// untouchedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
-const untouchedBytes = 68 << 20
+// runtimeMappedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
+const runtimeMappedBytes = 68 << 20
 
-// noLimitFrom is the least number that stands for "unlimited". Version 1 of control groups rounds that down to whole pages.
-const noLimitFrom = math.MaxInt64 / 2
+// unlimitedMin is the lowest number that stands for "unlimited". Version 1 of control groups rounds that down to whole pages.
+const unlimitedMin = math.MaxInt64 / 2
 
 // memory is Memory with the root of the file system and the limit of Go's runtime.
-func memory(root fs.FS, runtimeLimit int64) (least MemoryLimit) {
-	hard := int64(noLimitFrom)
-	found := func(bytes int64, source string) {
-		if bytes <= 0 || bytes >= noLimitFrom {
+func memory(root fs.FS, runtimeLimit int64) (lowest MemoryLimit) {
+	hard := int64(unlimitedMin)
+	consider := func(bytes int64, source string) {
+		if bytes <= 0 || bytes >= unlimitedMin {
 			return
 		}
 		if path.Base(source) != softLimitFile {
 			hard = min(hard, bytes)
 		}
-		if least.Bytes == 0 || bytes < least.Bytes {
-			least = MemoryLimit{Bytes: bytes, Source: source}
+		if lowest.Bytes == 0 || bytes < lowest.Bytes {
+			lowest = MemoryLimit{Bytes: bytes, Source: source}
 		}
 	}
 	const meminfo = "/proc/meminfo"
-	found(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
-	found(number(field(read(root, "/proc/self/limits"), "Max data size"))-untouchedBytes, dataLimit)
-	found(runtimeLimit, "GOMEMLIMIT")
-	readable := groupLimits(root, found)
-	least.GroupHidden = !readable && least.Source == meminfo
-	if least.Bytes > 0 {
-		least.Tolerated = hard - least.Bytes
+	consider(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
+	consider(number(field(read(root, "/proc/self/limits"), "Max data size"))-runtimeMappedBytes, dataLimit)
+	consider(runtimeLimit, "GOMEMLIMIT")
+	readable := groupLimits(root, consider)
+	lowest.GroupHidden = !readable && lowest.Source == meminfo
+	if lowest.Bytes > 0 {
+		lowest.Tolerated = hard - lowest.Bytes
 	}
-	return least
+	return lowest
 }
 
 // read returns the text of a file, which is empty if the file cannot be read.

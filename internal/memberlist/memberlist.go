@@ -23,10 +23,10 @@ type Policy struct {
 	TLSElsewhere  bool // the ports in the list do not accept TLS
 }
 
-// Files is what ZooKeeper would make the list from.
+// Files holds the settings from which ZooKeeper would build the list.
 type Files struct {
 	Lines      []wire.EnsembleServer // as the operator wrote them
-	Standalone bool                  // a single server is no ensemble
+	Standalone bool                  // a single server runs standalone, and has an empty list
 	Reconfig   bool                  // clients can change the lines
 }
 
@@ -112,7 +112,7 @@ func (f *Files) restoreAddress(m *wire.EnsembleServer) {
 	if i < 0 {
 		hasPort := func(l wire.EnsembleServer) bool { return l.ClientPort != 0 }
 		if !f.Reconfig && !slices.ContainsFunc(f.Lines, hasPort) {
-			removeAddress(m) // it would have got a line like the others
+			removeAddress(m) // its line would have no client port, like all the others
 		}
 		return
 	}

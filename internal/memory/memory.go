@@ -14,8 +14,8 @@ import (
 // memory of the process.
 const (
 	heapSlackBytes  = 96 << 20
-	gcPercentLeast  = 20
-	gcPercentMost   = 800
+	gcPercentMin    = 20
+	gcPercentMax    = 800
 	gcAdjustEvery   = time.Second
 	gcPercentEnvVar = "GOGC"
 )
@@ -24,20 +24,21 @@ const (
 const (
 	idleAllocatedBytes = 512 << 10 // an idle server allocates at most this much between two checks
 	idleChecks         = 2         // a server is idle after this many such checks in a row
-	loadAllocatedBytes = 16 << 20  // less than this is no load
+	loadAllocatedBytes = 16 << 20  // less than this does not count as load
 )
 
 // RelaxCollector makes garbage collections rare. That suits a load generator, which
 // must not take CPU time from the servers it measures.
-func RelaxCollector() { setPercent(gcPercentMost) }
+func RelaxCollector() { setPercent(gcPercentMax) }
 
 // TightenCollector makes garbage collections frequent. That suits recovery: a server
 // must not need much more memory when it starts than later. A collection takes little
 // time, because znodes have no pointers.
-func TightenCollector() { setPercent(gcPercentLeast) }
+func TightenCollector() { setPercent(gcPercentMin) }
 
-// LimitCollector makes the collector work harder before the process outgrows the memory that it has; 0 if that is unknown. The
-// rest is for the program itself and the kernel's buffers. A limit that the operator has set stays, also GOMEMLIMIT=off.
+// LimitCollector makes the collector work harder before the process outgrows memory, which is in bytes, or 0 if unknown. It
+// leaves a margin for the program itself and the kernel's buffers. It keeps any limit that the operator has set, including
+// GOMEMLIMIT=off.
 func LimitCollector(memory int64) {
 	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(memory - min(max(memory/10, 48<<20), memory/4))
@@ -62,9 +63,9 @@ func PaceCollector(stop <-chan struct{}) {
 		// GOGC is a percentage of these: the live heap and the roots.
 		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"},
 	}
-	t := time.NewTicker(gcAdjustEvery)
-	defer t.Stop()
-	set := 0
+	ticker := time.NewTicker(gcAdjustEvery)
+	defer ticker.Stop()
+	current := 0
 	var idle idleDetector
 	for {
 		metrics.Read(sample)
@@ -73,15 +74,15 @@ func PaceCollector(stop <-chan struct{}) {
 			base += s.Value.Uint64()
 		}
 		percent := gcPercent(base)
-		if percent != set {
+		if percent != current {
 			debug.SetGCPercent(percent)
-			set = percent
+			current = percent
 		}
 		if idle.check(sample[0].Value.Uint64()) {
 			debug.FreeOSMemory()
 		}
 		select {
-		case <-t.C:
+		case <-ticker.C:
 		case <-stop:
 			return
 		}
@@ -92,9 +93,9 @@ func PaceCollector(stop <-chan struct{}) {
 // within limits.
 func gcPercent(baseBytes uint64) int {
 	if baseBytes == 0 {
-		return gcPercentMost
+		return gcPercentMax
 	}
-	return int(min(max(heapSlackBytes*100/baseBytes, gcPercentLeast), gcPercentMost))
+	return int(min(max(heapSlackBytes*100/baseBytes, gcPercentMin), gcPercentMax))
 }
 
 // idleDetector tells when a load is over. Its fields are totals of allocated bytes.

@@ -35,7 +35,7 @@ func TestCollectorPace(t *testing.T) {
 	for _, c := range []struct {
 		base uint64
 		want int
-	}{{0, gcPercentMost}, {1 * mb, gcPercentMost}, {96 * mb, 100}, {192 * mb, 50}, {4000 * mb, gcPercentLeast}} {
+	}{{0, gcPercentMax}, {1 * mb, gcPercentMax}, {96 * mb, 100}, {192 * mb, 50}, {4000 * mb, gcPercentMin}} {
 		if got := gcPercent(c.base); got != c.want {
 			t.Errorf("at %d MB: got %d %%, want %d", c.base/mb, got, c.want)
 		}

@@ -12,7 +12,7 @@ const headStart = 250 * time.Millisecond
 
 // Dial is net.Dialer.DialContext with the addresses of Lookup.
 func Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return shared.dial(ctx, new(net.Dialer).DialContext, network, address)
+	return defaultResolver.dial(ctx, new(net.Dialer).DialContext, network, address)
 }
 
 // DialWithin is Dial over TCP with a timeout.
@@ -26,7 +26,7 @@ type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 func (r *resolver) dial(ctx context.Context, dial dialer, network, address string) (net.Conn, error) {
 	name, port, err := net.SplitHostPort(address)
-	if _, notLiteral := netip.ParseAddr(name); err != nil || name == "" || notLiteral == nil || network != "tcp" {
+	if _, parseErr := netip.ParseAddr(name); err != nil || name == "" || parseErr == nil || network != "tcp" {
 		return dial(ctx, network, address)
 	}
 	addresses, err := r.addresses(ctx, name)

@@ -2,7 +2,7 @@
 //
 // Every use of a name starts a lookup in the background, unless one is running. A lookup outlives its caller's deadline, because
 // a resolver waits for seconds before it asks the next name server. Callers wait for it only if the name has never had an
-// address. Otherwise they wait for a moment, and then use the last good addresses. All of a process shares them.
+// address. Otherwise they wait for a moment, and then use the last good addresses. The whole process shares this cache.
 package names
 
 import (
@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// lookupTime is enough for three name servers that are each tried twice for five seconds.
-	lookupTime = 35 * time.Second
-	// freshWait is how long after its start a lookup may delay callers that have addresses.
-	freshWait = 20 * time.Millisecond
-	hostsMax  = 1024
+	// lookupTimeout is enough for three name servers that are each tried twice for five seconds.
+	lookupTimeout = 35 * time.Second
+	// refreshWaitMax is how long after its start a lookup may delay callers for which cached addresses exist.
+	refreshWaitMax = 20 * time.Millisecond
+	hostsMax       = 1024
 )
 
 type resolver struct {
@@ -39,27 +39,27 @@ type host struct {
 	done      chan struct{} // closed when the running lookup ends; nil if none runs
 }
 
-var shared = &resolver{lookUp: func(ctx context.Context, host string) ([]netip.Addr, error) {
+var defaultResolver = &resolver{lookUp: func(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }}
 
 // Report makes the package call f when lookups of a name with known addresses begin to fail, and with nil when they work again.
 func Report(f func(host string, err error)) {
-	shared.mu.Lock()
-	defer shared.mu.Unlock()
-	shared.report = f
+	defaultResolver.mu.Lock()
+	defer defaultResolver.mu.Unlock()
+	defaultResolver.report = f
 }
 
 // Lookup returns the addresses of a host, which the caller must not change. Its errors are of type *net.DNSError.
 func Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	return shared.addresses(ctx, host)
+	return defaultResolver.addresses(ctx, host)
 }
 
 // Await waits until each HOST:PORT has been looked up once. Commands call it before a timeout for the servers begins.
 func Await(ctx context.Context, addresses ...string) {
 	var all sync.WaitGroup
 	for _, a := range addresses {
-		if name, _, err := net.SplitHostPort(a); err == nil && name != "" && !shared.tried(name) {
+		if name, _, err := net.SplitHostPort(a); err == nil && name != "" && !defaultResolver.tried(name) {
 			all.Go(func() { _, _ = Lookup(ctx, name) }) // Dial reports the error
 		}
 	}
@@ -78,16 +78,16 @@ func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, er
 		return []netip.Addr{a.Unmap()}, nil
 	}
 	r.mu.Lock()
-	h := r.begin(name)
+	h := r.startLookup(name)
 	done := h.done
-	var enough <-chan time.Time
+	var useCached <-chan time.Time
 	if h.addresses != nil {
-		enough = time.After(freshWait - time.Since(h.began))
+		useCached = time.After(refreshWaitMax - time.Since(h.began))
 	}
 	r.mu.Unlock()
 	select {
 	case <-done:
-	case <-enough:
+	case <-useCached:
 	case <-ctx.Done():
 	}
 	r.mu.Lock()
@@ -101,8 +101,8 @@ func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, er
 	return nil, &net.DNSError{Err: "the name service has not answered yet", Name: name, IsTimeout: true, IsTemporary: true}
 }
 
-// begin returns a host with a running lookup. mu is held.
-func (r *resolver) begin(name string) *host {
+// startLookup returns a host with a running lookup. mu is held.
+func (r *resolver) startLookup(name string) *host {
 	h := r.hosts[name]
 	if h == nil {
 		r.evictOldest()
@@ -134,7 +134,7 @@ func (r *resolver) evictOldest() {
 }
 
 func (r *resolver) refresh(name string, h *host) {
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	found, err := r.lookUp(ctx, name)
 	if _, is := errors.AsType[*net.DNSError](err); !is && len(found) == 0 {

@@ -13,27 +13,27 @@ import (
 	"time"
 )
 
-// service is a name service. An empty answer is a failure.
-type service struct {
+// nameService is a name service. An empty answer is a failure.
+type nameService struct {
 	delay  time.Duration
 	answer []string
 }
 
-// world has a name service, and hosts that accept connections unless their address says otherwise.
-type world struct {
+// fixture has a name service, and hosts that accept connections unless their address says otherwise.
+type fixture struct {
 	resolver
-	service atomic.Pointer[service]
-	lookups atomic.Int32
+	nameService atomic.Pointer[nameService]
+	lookups     atomic.Int32
 }
 
 const silent, refusing = "192.0.2.98", "192.0.2.99"
 
-func newWorld(s service) *world {
-	w := &world{}
-	w.service.Store(&s)
+func newFixture(s nameService) *fixture {
+	w := &fixture{}
+	w.nameService.Store(&s)
 	w.lookUp = func(_ context.Context, name string) (found []netip.Addr, err error) {
 		w.lookups.Add(1)
-		s := w.service.Load()
+		s := w.nameService.Load()
 		if time.Sleep(s.delay); len(s.answer) == 0 {
 			return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 		}
@@ -51,7 +51,7 @@ type connection struct {
 }
 
 // connect dials a name with a timeout of a second, and returns the address that it has reached.
-func (w *world) connect(t *testing.T) (string, error) {
+func (w *fixture) connect(t *testing.T) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	nc, err := w.dial(ctx, func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -71,7 +71,7 @@ func (w *world) connect(t *testing.T) (string, error) {
 	return nc.(connection).to, nil
 }
 
-func (w *world) reaches(t *testing.T, want string) {
+func (w *fixture) reaches(t *testing.T, want string) {
 	t.Helper()
 	if got, err := w.connect(t); got != want {
 		t.Errorf("reached %q, %v, want %s", got, err, want)
@@ -80,7 +80,7 @@ func (w *world) reaches(t *testing.T, want string) {
 
 func TestALookupOutlivesItsCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(service{4500 * time.Millisecond, []string{"192.0.2.1"}})
+		w := newFixture(nameService{4500 * time.Millisecond, []string{"192.0.2.1"}})
 		for range 4 {
 			if _, err := w.connect(t); !errors.As(err, new(*net.DNSError)) {
 				t.Errorf("before the answer: %v", err)
@@ -94,22 +94,22 @@ func TestALookupOutlivesItsCallers(t *testing.T) {
 
 func TestTheLastGoodAddressIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(service{0, []string{"192.0.2.1"}})
+		w := newFixture(nameService{0, []string{"192.0.2.1"}})
 		reports := make(chan bool, 10)
 		w.report = func(_ string, err error) { reports <- err == nil }
 		w.reaches(t, "192.0.2.1")
-		for _, failure := range []service{{0, nil}, {30 * time.Second, nil}, {5 * time.Second, []string{"192.0.2.2"}}} {
-			w.service.Store(&failure)
+		for _, failure := range []nameService{{0, nil}, {30 * time.Second, nil}, {5 * time.Second, []string{"192.0.2.2"}}} {
+			w.nameService.Store(&failure)
 			began := time.Now()
 			w.reaches(t, "192.0.2.1")
-			if w.reaches(t, "192.0.2.1"); time.Since(began) > freshWait {
+			if w.reaches(t, "192.0.2.1"); time.Since(began) > refreshWaitMax {
 				t.Errorf("%v: connecting took %v", failure, time.Since(began))
 			}
 			time.Sleep(time.Minute)
 		}
 		w.reaches(t, "192.0.2.2") // from the slow answer
 		time.Sleep(time.Minute)
-		w.service.Store(&service{time.Millisecond, []string{"192.0.2.3"}})
+		w.nameService.Store(&nameService{time.Millisecond, []string{"192.0.2.3"}})
 		w.reaches(t, "192.0.2.3") // a prompt answer counts at once
 		if synctest.Wait(); len(reports) != 2 || <-reports || !<-reports {
 			t.Error("want one report of the trouble, and one of its end")
@@ -117,23 +117,24 @@ func TestTheLastGoodAddressIsKept(t *testing.T) {
 	})
 }
 
-// TestARefusalStaysOne: the election learns from it at once that a server is down, also while the name service is.
-func TestARefusalStaysOne(t *testing.T) {
+// TestRefusedConnectionIsNotReportedAsDNSError: a refused connection tells the election at once that a server is down, so it must not turn into a
+// DNS error while the name service is down.
+func TestRefusedConnectionIsNotReportedAsDNSError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(service{0, []string{refusing}})
+		w := newFixture(nameService{0, []string{refusing}})
 		for range 2 {
 			if _, err := w.connect(t); !errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, new(*net.DNSError)) {
 				t.Errorf("got %v", err)
 			}
-			w.service.Store(&service{})
+			w.nameService.Store(&nameService{})
 		}
 	})
 }
 
 func TestEveryAddressIsTried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		newWorld(service{0, []string{silent, refusing, "192.0.2.1"}}).reaches(t, "192.0.2.1")
-		if _, err := newWorld(service{0, []string{silent, refusing}}).connect(t); !errors.Is(err, context.DeadlineExceeded) {
+		newFixture(nameService{0, []string{silent, refusing, "192.0.2.1"}}).reaches(t, "192.0.2.1")
+		if _, err := newFixture(nameService{0, []string{silent, refusing}}).connect(t); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want the error of the first address", err)
 		}
 	})
@@ -141,7 +142,7 @@ func TestEveryAddressIsTried(t *testing.T) {
 
 func TestNamesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(service{time.Millisecond, []string{"192.0.2.1"}})
+		w := newFixture(nameService{time.Millisecond, []string{"192.0.2.1"}})
 		for i := range hostsMax + 10 {
 			_, _ = w.addresses(t.Context(), fmt.Sprint("guest", i))
 			w.reaches(t, "192.0.2.1")

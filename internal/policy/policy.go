@@ -1,6 +1,6 @@
 // Package policy holds the settings about clients that can change while a server runs: users, passwords and access rules.
 //
-// They form one value, which is replaced as a whole and never changed. So no client meets new rules together with old users.
+// They form one value, which is replaced as a whole and never changed. So no client sees new rules together with old users.
 package policy
 
 import (

@@ -22,11 +22,11 @@ var ErrNoPorts = errors.New("no free ports")
 // handedOut holds the ports that FreePorts has returned.
 var handedOut sync.Map
 
-// FreePorts returns free ports of loopback, each of them only once while this program runs.
-// System tests agree among themselves who may use such a port while its server is down.
+// FreePorts returns free loopback ports, each of them only once while this program runs. System tests coordinate among
+// themselves, so that none takes the port of another test's server while that server is down.
 func FreePorts(n int) ([]int, error) { return freePorts(n, portMin, portHigh) }
 
-// FreeHighPorts is FreePorts for programs that are not part of that agreement. It returns other ports.
+// FreeHighPorts is FreePorts for programs other than the system tests. It returns ports from a separate range.
 func FreeHighPorts(n int) ([]int, error) { return freePorts(n, portHigh, portMax) }
 
 func freePorts(n, first, end int) ([]int, error) {
@@ -38,7 +38,7 @@ func freePorts(n, first, end int) ([]int, error) {
 			continue
 		}
 		defer func() { _ = l.Close() }()
-		if _, again := handedOut.LoadOrStore(port, true); again {
+		if _, duplicate := handedOut.LoadOrStore(port, true); duplicate {
 			continue
 		}
 		if ports = append(ports, port); len(ports) == n {

@@ -20,7 +20,7 @@ type Process struct {
 	ended chan struct{}
 }
 
-// Start starts a program, which ends with this one at the latest. Its output is appended to the
+// Start starts a program, which is killed if this process ends first. Its output is appended to the
 // file log.
 func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -41,7 +41,7 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	return p, nil
 }
 
-// EndWithParent lets a program that has not started yet end with this one at the latest.
+// EndWithParent arranges for a program to be killed when this process ends. Call it before the program starts.
 func EndWithParent(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
@@ -74,14 +74,14 @@ func (p *Process) Wait() { <-p.ended }
 // ErrEnded means that a program has ended by itself.
 var ErrEnded = errors.New("the program has ended")
 
-// Await polls until holds returns true, the program ends, or the limit is reached. Errors have the end of its log.
-func (p *Process) Await(ctx context.Context, limit time.Duration, holds func() bool) error {
-	for deadline := time.Now().Add(limit); !holds(); {
+// Await polls until condition returns true, the program ends, or the timeout passes. Errors include the end of its log.
+func (p *Process) Await(ctx context.Context, timeout time.Duration, condition func() bool) error {
+	for deadline := time.Now().Add(timeout); !condition(); {
 		switch {
 		case p.Ended():
 			return fmt.Errorf("%w: %s", ErrEnded, p.LogTail())
 		case time.Now().After(deadline):
-			return fmt.Errorf("not in %v: %s", limit, p.LogTail())
+			return fmt.Errorf("not in %v: %s", timeout, p.LogTail())
 		case !wait.For(10*time.Millisecond, ctx.Done()):
 			return context.Cause(ctx)
 		}
@@ -100,20 +100,21 @@ func (p *Process) Kill() {
 	}
 }
 
-// End asks the program to end, and kills it if it still runs after the limit.
-func (p *Process) End(limit time.Duration) {
+// End asks the program to end, and kills it if it still runs after the timeout.
+func (p *Process) End(timeout time.Duration) {
 	if !p.Running() {
 		return
 	}
 	p.Signal(syscall.SIGTERM)
 	select {
 	case <-p.ended:
-	case <-time.After(limit):
+	case <-time.After(timeout):
 		p.Kill()
 	}
 }
 
-// LogTail returns the end of the program's log file, with room for the reason before a Java program's stack traces.
+// LogTail returns the end of the program's log file. It is long enough to include the error that precedes a Java program's
+// stack traces.
 func (p *Process) LogTail() string {
 	b, err := os.ReadFile(p.log)
 	if err != nil {

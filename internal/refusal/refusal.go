@@ -1,4 +1,4 @@
-// Package refusal is the error of a hello between two servers that one of them refuses.
+// Package refusal defines the error for a hello, the handshake between two servers, that one of them refuses.
 //
 // A refusal is shown in several forms: in the log, in the hello that answers, and in status. Error keeps the parts apart, so
 // that no caller has to cut them out of a text.

@@ -1,4 +1,4 @@
-// Package reuse keeps the memory of scratch space.
+// Package reuse lets callers reuse scratch slices without holding on to very large ones.
 package reuse
 
 const (

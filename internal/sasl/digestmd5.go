@@ -22,8 +22,8 @@ const (
 // tokenBytesMax limits the size of a client's token, as in RFC 2831.
 const tokenBytesMax = 4096
 
-// firstUse is the nonce count of every login, because every login has a new nonce.
-const firstUse = "00000001"
+// nonceCount is the nonce count of every login, because every login has a new nonce.
+const nonceCount = "00000001"
 
 // DigestMD5 implements RFC 2831 with authentication only (qop "auth"). Passwords are never
 // sent. Messages after the login are neither signed nor encrypted.
@@ -35,13 +35,14 @@ type DigestMD5 struct {
 // NewDigestMD5 returns DIGEST-MD5 for the given users and their passwords.
 func NewDigestMD5(passwords map[string]string) *DigestMD5 { return &DigestMD5{passwords: passwords} }
 
-// WithOld returns d with a second password for some of its users, so that their clients can change one by one.
+// WithOld returns d with a second password for some of its users, so that their clients can switch to the new one gradually.
 func (d *DigestMD5) WithOld(old map[string]string) *DigestMD5 {
 	return &DigestMD5{passwords: d.passwords, old: old}
 }
 
-// Outdated reports whether a login has succeeded with another password than the one that its user has in d, and whether d accepts
-// that as the old one. The login may belong to any mechanism. Both d and the login may be nil.
+// Outdated reports whether a completed login used a password other than the user's current one in d. accepted reports
+// whether d still accepts that password as the old one. The login may belong to any mechanism. Both d and the login may be
+// nil.
 func (d *DigestMD5) Outdated(login Conversation) (outdated, accepted bool) {
 	s, is := login.(*digestServer)
 	if !is || s.phase != digestComplete {
@@ -104,52 +105,52 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 	if len(token) > tokenBytesMax {
 		return nil, fmt.Errorf("%w: the token has %d bytes, the limit is %d", ErrRefused, len(token), tokenBytesMax)
 	}
-	d, ok := parseDirectives(string(token))
+	directives, ok := parseDirectives(string(token))
 	if !ok {
 		return nil, fmt.Errorf("%w: the response is not a list of directives", ErrRefused)
 	}
-	charset, utf8 := d["charset"]
-	authzid, hasAuthzid := d["authzid"]
+	charset, utf8 := directives["charset"]
+	authzid, hasAuthzid := directives["authzid"]
 	if !utf8 {
-		d["username"], d["realm"], authzid = fromLatin1(d["username"]), fromLatin1(d["realm"]), fromLatin1(authzid)
+		directives["username"], directives["realm"], authzid = fromLatin1(directives["username"]), fromLatin1(directives["realm"]), fromLatin1(authzid)
 	}
-	qop := cmp.Or(d["qop"], "auth")
+	qop := cmp.Or(directives["qop"], "auth")
 	for _, c := range []struct {
 		what, got, want string
 	}{
-		{"charset", strings.ToLower(cmp.Or(charset, "utf-8")), "utf-8"}, {"realm", d["realm"], digestRealm},
-		{"nonce", d["nonce"], s.nonce},
-		{"nc", d["nc"], firstUse}, {"qop", qop, "auth"}, {"digest-uri", strings.ToLower(d["digest-uri"]), digestURI},
+		{"charset", strings.ToLower(cmp.Or(charset, "utf-8")), "utf-8"}, {"realm", directives["realm"], digestRealm},
+		{"nonce", directives["nonce"], s.nonce},
+		{"nc", directives["nc"], nonceCount}, {"qop", qop, "auth"}, {"digest-uri", strings.ToLower(directives["digest-uri"]), digestURI},
 	} {
 		if c.got != c.want {
 			return nil, fmt.Errorf("%w: %s is %q, want %q", ErrRefused, c.what, c.got, c.want)
 		}
 	}
-	if d["username"] == "" || d["cnonce"] == "" {
+	if directives["username"] == "" || directives["cnonce"] == "" {
 		return nil, fmt.Errorf("%w: username or cnonce is missing", ErrRefused)
 	}
 	// Users may not act for other users.
-	if authzid != "" && authzid != d["username"] {
-		return nil, fmt.Errorf("%w: user %q asks to act as %q", ErrRefused, d["username"], authzid)
+	if authzid != "" && authzid != directives["username"] {
+		return nil, fmt.Errorf("%w: user %q asks to act as %q", ErrRefused, directives["username"], authzid)
 	}
-	password, known := s.mechanism.passwords[d["username"]]
+	password, known := s.mechanism.passwords[directives["username"]]
 	if !known {
 		password = rand.Text() // an unknown user must take as long as a wrong password
 	}
-	p := proof{user: d["username"], realm: d["realm"], password: password, nonce: s.nonce, cnonce: d["cnonce"],
-		uri:     d["digest-uri"],
-		authzid: d["authzid"], hasAuthzid: hasAuthzid}
-	old := p
-	old.password = cmp.Or(s.mechanism.old[p.user], password) // a user without an old password must take as long
-	isCurrent, isOld := p.matches(d["response"]), old.matches(d["response"])
+	current := proof{user: directives["username"], realm: directives["realm"], password: password, nonce: s.nonce, cnonce: directives["cnonce"],
+		uri:     directives["digest-uri"],
+		authzid: directives["authzid"], hasAuthzid: hasAuthzid}
+	old := current
+	old.password = cmp.Or(s.mechanism.old[current.user], password) // a user without an old password must take as long
+	isCurrent, isOld := current.matches(directives["response"]), old.matches(directives["response"])
 	if isOld {
-		p = old
+		current = old
 	}
 	if !known || !isCurrent && !isOld {
-		return nil, fmt.Errorf("%w: wrong password or unknown user %q", ErrRefused, d["username"])
+		return nil, fmt.Errorf("%w: wrong password or unknown user %q", ErrRefused, directives["username"])
 	}
-	s.user, s.password = p.user, p.password
-	return []byte("rspauth=" + p.response("")), nil
+	s.user, s.password = current.user, current.password
+	return []byte("rspauth=" + current.response("")), nil
 }
 
 // digestClient is the client's side of a login.
@@ -173,27 +174,27 @@ func NewDigestMD5Learner(user, password string) ClientConversation {
 func (*digestClient) First() ([]byte, error) { return []byte{}, nil }
 
 func (c *digestClient) Respond(token []byte) ([]byte, bool, error) {
-	d, ok := parseDirectives(string(token))
+	directives, ok := parseDirectives(string(token))
 	if !ok {
 		return nil, false, fmt.Errorf("%w: its token of %d bytes is not a list of directives", ErrServer, len(token))
 	}
 	if c.answered {
-		if subtle.ConstantTimeCompare([]byte(c.proof.response("")), []byte(d["rspauth"])) != 1 {
+		if subtle.ConstantTimeCompare([]byte(c.proof.response("")), []byte(directives["rspauth"])) != 1 {
 			return nil, false, fmt.Errorf("%w: it does not know the password of %q", ErrServer, c.user)
 		}
 		return nil, true, nil
 	}
-	if d["nonce"] == "" || d["algorithm"] != "md5-sess" {
+	if directives["nonce"] == "" || directives["algorithm"] != "md5-sess" {
 		return nil, false, fmt.Errorf("%w: its challenge has no nonce, or algorithm %q instead of md5-sess", ErrServer,
-			d["algorithm"])
+			directives["algorithm"])
 	}
 	c.answered = true
-	c.proof = proof{user: c.user, realm: d["realm"], password: c.password, nonce: d["nonce"], cnonce: rand.Text(),
+	c.proof = proof{user: c.user, realm: directives["realm"], password: c.password, nonce: directives["nonce"], cnonce: rand.Text(),
 		uri: c.uri}
 	p := &c.proof
 	return fmt.Appendf(nil,
 		"charset=utf-8,username=%s,realm=%s,nonce=%s,nc=%s,cnonce=%s,digest-uri=%s,qop=auth,response=%s",
-		quoted(p.user), quoted(p.realm), quoted(p.nonce), firstUse, quoted(p.cnonce), quoted(p.uri),
+		quoted(p.user), quoted(p.realm), quoted(p.nonce), nonceCount, quoted(p.cnonce), quoted(p.uri),
 		p.response("AUTHENTICATE")), false, nil
 }
 
@@ -219,7 +220,7 @@ func (p *proof) response(method string) string {
 	if p.hasAuthzid {
 		a1 += ":" + p.authzid
 	}
-	return hexMD5(hexMD5(a1) + ":" + p.nonce + ":" + firstUse + ":" + p.cnonce + ":auth:" + hexMD5(method+":"+p.uri))
+	return hexMD5(hexMD5(a1) + ":" + p.nonce + ":" + nonceCount + ":" + p.cnonce + ":auth:" + hexMD5(method+":"+p.uri))
 }
 
 func hexMD5(s string) string {

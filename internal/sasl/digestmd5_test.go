@@ -31,9 +31,9 @@ func respond(t testing.TB, c Conversation, token string) string {
 	return string(b)
 }
 
-// challenged returns a conversation that waits for the client's response, and the correct
+// startLogin returns a conversation that waits for the client's response, and the correct
 // response.
-func challenged(t testing.TB) (Conversation, string) {
+func startLogin(t testing.TB) (Conversation, string) {
 	t.Helper()
 	s := NewDigestMD5(map[string]string{"bob": "pw", "eve": "x"}).Begin()
 	challenge := respond(t, s, "")
@@ -91,7 +91,7 @@ func TestEveryRefusal(t *testing.T) {
 		"nothing":             func(string) string { return "" },
 		"too much":            func(s string) string { return s + ",x=" + strings.Repeat("x", tokenBytesMax) },
 	} {
-		s, answer := challenged(t)
+		s, answer := startLogin(t)
 		if got, err := s.Respond([]byte(change(answer))); !errors.Is(err, ErrRefused) || got != nil {
 			t.Errorf("%s: got %q, %v", what, got, err)
 		}
@@ -112,7 +112,7 @@ func TestToleratedResponses(t *testing.T) {
 		"no charset":      func(s string) string { return strings.Replace(s, "charset=utf-8,", "", 1) },
 		"qop in quotes":   func(s string) string { return strings.Replace(s, "qop=auth", `qop="auth"`, 1) },
 	} {
-		s, answer := challenged(t)
+		s, answer := startLogin(t)
 		respond(t, s, change(answer))
 		if name, ok := s.Name(); !ok || name != "bob" {
 			t.Errorf("%s: logged in as %q, %v", what, name, ok)

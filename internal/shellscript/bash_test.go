@@ -27,16 +27,16 @@ var (
 
 type scriptGenerator struct{ *rand.Rand }
 
-func (d scriptGenerator) pick(all []string) string { return all[d.IntN(len(all))] }
+func (gen scriptGenerator) pick(all []string) string { return all[gen.IntN(len(all))] }
 
-func (d scriptGenerator) fill(template string, depth int) string {
+func (gen scriptGenerator) fill(template string, depth int) string {
 	var b strings.Builder
 	for _, c := range template {
 		switch c {
 		case 'V':
-			b.WriteString(d.pick(variables))
+			b.WriteString(gen.pick(variables))
 		case '@':
-			b.WriteString(d.word(depth))
+			b.WriteString(gen.word(depth))
 		default:
 			b.WriteRune(c)
 		}
@@ -44,19 +44,19 @@ func (d scriptGenerator) fill(template string, depth int) string {
 	return b.String()
 }
 
-func (d scriptGenerator) word(depth int) (word string) {
-	for range 1 + d.IntN(2) {
-		if depth == 0 || d.IntN(2) == 0 {
-			word += d.pick(literals)
+func (gen scriptGenerator) word(depth int) (word string) {
+	for range 1 + gen.IntN(2) {
+		if depth == 0 || gen.IntN(2) == 0 {
+			word += gen.pick(literals)
 		} else {
-			word += d.fill(d.pick(templates), depth-1)
+			word += gen.fill(gen.pick(templates), depth-1)
 		}
 	}
 	return word
 }
 
-// evaluated returns what a script leaves in the variables, with "?" for one whose value is unknown, or nil if it is refused.
-func evaluated(script string) (values []string) {
+// evaluate returns what a script leaves in the variables, with "?" for one whose value is unknown, or nil if it is refused.
+func evaluate(script string) (values []string) {
 	m := &Machine{Read: func(string) ([]byte, error) { return []byte(script), nil }, Stat: os.Stat,
 		Variable: func(name string) (string, bool, bool) {
 			if name == "HOME" {
@@ -86,13 +86,13 @@ func evaluated(script string) (values []string) {
 	return values
 }
 
-// usual are forms that real files have.
-var usual = []string{"A=\"${U:-\"-Xmx1g \\\n  -Da=b\"}\"", `A="${U:--Da=\"b\" -Dc=\$d}"`, `B='"a" b'; A="${B//\"/}"`}
+// commonForms are forms that real files have.
+var commonForms = []string{"A=\"${U:-\"-Xmx1g \\\n  -Da=b\"}\"", `A="${U:--Da=\"b\" -Dc=\$d}"`, `B='"a" b'; A="${B//\"/}"`}
 
 // TestUsualFormsAreKnown: an unknown value would keep a server from starting. TestAgainstBash compares the values.
 func TestUsualFormsAreKnown(t *testing.T) {
-	for _, script := range usual {
-		if values := evaluated(script); values == nil || values[0] == "?" {
+	for _, script := range commonForms {
+		if values := evaluate(script); values == nil || values[0] == "?" {
 			t.Errorf("got %q after %s", values, script)
 		}
 	}
@@ -105,12 +105,12 @@ func TestAgainstBash(t *testing.T) {
 		t.Skip("skipped: no bash 5")
 	}
 	scripts := []string{`A=-Da=true\ -Db=c`, `A=pa\$word`, `A=ab; B=${A/#a/b}`, `A=2*3; B=$((A+1))`, `A=a:~/b`, `A="${U:-'a'}"`, `A=${U:-a\ b}`}
-	scripts = append(scripts, usual...)
-	d := scriptGenerator{rand.New(rand.NewPCG(1, 2))}
+	scripts = append(scripts, commonForms...)
+	gen := scriptGenerator{rand.New(rand.NewPCG(1, 2))}
 	for range *scriptCount {
 		script := "A='ab a' B=/x/y.z N=3 E=\n"
-		for range 1 + d.IntN(3) {
-			script += d.fill(d.pick(statements), 2) + "\n"
+		for range 1 + gen.IntN(3) {
+			script += gen.fill(gen.pick(statements), 2) + "\n"
 		}
 		scripts = append(scripts, script)
 	}
@@ -133,7 +133,7 @@ func TestAgainstBash(t *testing.T) {
 	compared, wrong := 0, 0
 	for i, script := range scripts {
 		want := strings.Split(answers[i], "\x00")
-		got := evaluated(script)
+		got := evaluate(script)
 		if len(want) <= len(variables) { // bash has ended, so ZooKeeper never started with this file
 			continue
 		}

@@ -12,19 +12,19 @@ import (
 var opaqueBuiltins = []string{"eval", "alias", "builtin", "enable", "getopts", "mapfile", "readarray"}
 
 func (r *run) call(c *syntax.CallExpr) status {
-	at := r.place(c)
+	at := r.locate(c)
 	if len(c.Args) == 0 {
-		marks := len(r.unknown)
+		unknownBefore := len(r.unknown)
 		for _, a := range c.Assigns {
 			r.assignment(a)()
 		}
-		if len(r.unknown) > marks { // it ends as the command in the value does
+		if len(r.unknown) > unknownBefore { // the exit status is that of the command in the value
 			return status{unknown: &at}
 		}
 		return succeeded
 	}
 	args := r.fields(c.Args)
-	for _, a := range c.Assigns { // they last only for this command, unlike what their values assign
+	for _, a := range c.Assigns { // these assignments last only for this command, but side effects in their values persist
 		r.forgetAssigned(a, at)
 	}
 	if len(args) > 1 && args[0] == "command" && !strings.HasPrefix(args[1], "-") {
@@ -35,9 +35,9 @@ func (r *run) call(c *syntax.CallExpr) status {
 	}
 	switch name := args[0]; {
 	case r.functions[name] != nil:
-		r.forget(r.functions[name], at, map[string]bool{name: true})
+		r.invalidate(r.functions[name], at, map[string]bool{name: true})
 	case strings.HasPrefix(name, "-"):
-		r.fail(r.place(c.Args[0]), "the shell takes this for a command, because quotes are missing")
+		r.fail(r.locate(c.Args[0]), "the shell takes this for a command, because quotes are missing")
 	case slices.Contains(opaqueBuiltins, name), !isKnown(name) && !strings.Contains(name, "/"):
 		r.fail(at, "this command can set any variable")
 	default:
@@ -47,7 +47,7 @@ func (r *run) call(c *syntax.CallExpr) status {
 }
 
 func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
-	at := r.place(c)
+	at := r.locate(c)
 	switch name {
 	case ":", "true", "false":
 		return status{ok: name != "false"}
@@ -83,11 +83,11 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 	case "read", "printf":
 		for _, variable := range args {
 			if syntax.ValidName(variable) && (name == "read" || args[0] == "-v") {
-				r.set(variable, r.mark(at), at)
+				r.set(variable, r.placeholder(at), at)
 			}
 		}
 	case "cd", "pushd", "popd":
-		r.set("PWD", r.mark(at), at)
+		r.set("PWD", r.placeholder(at), at)
 	}
 	return r.skip(c)
 }
@@ -111,7 +111,7 @@ func (r *run) setOptions(args []string) {
 // declare evaluates export, readonly and the like. As for any command, all arguments are expanded before the first takes effect.
 func (r *run) declare(c *syntax.DeclClause) {
 	if c.Variant.Value == "local" {
-		r.fail(r.place(c), "local has no effect outside a function")
+		r.fail(r.locate(c), "local has no effect outside a function")
 	}
 	var effects []func()
 	readOnly := c.Variant.Value == "readonly"
@@ -128,9 +128,9 @@ func (r *run) declare(c *syntax.DeclClause) {
 		}
 		switch {
 		case hasBraces(a.Value) && isSplit(a.Value):
-			r.fail(r.place(c), "this command can set any variable")
+			r.fail(r.locate(c), "this command can set any variable")
 		case a.Name != nil && hasBraces(a.Value):
-			effects = append(effects, func() { r.set(variable, r.mark(r.place(a)), r.place(a)) })
+			effects = append(effects, func() { r.set(variable, r.placeholder(r.locate(a)), r.locate(a)) })
 		case a.Name != nil && !a.Naked:
 			effects = append(effects, r.assignment(a))
 		case a.Name != nil, a.Value != nil && slices.Contains([]string{"-x", "-r", "-g", "-rx", "-xr", "-gx", "--"}, a.Value.Lit()):
@@ -138,9 +138,9 @@ func (r *run) declare(c *syntax.DeclClause) {
 			word := r.value(a.Value)
 			name, value, assigns := strings.Cut(word, "=")
 			if !syntax.ValidName(name) || len(r.fields([]*syntax.Word{a.Value})) != 1 {
-				r.fail(r.place(c), "this command can set any variable")
-			} else if assigns && r.mayChange(name, r.place(a)) {
-				effects = append(effects, func() { r.set(name, value, r.place(a)) })
+				r.fail(r.locate(c), "this command can set any variable")
+			} else if assigns && r.mayChange(name, r.locate(a)) {
+				effects = append(effects, func() { r.set(name, value, r.locate(a)) })
 			}
 			variable = name
 		}
@@ -156,7 +156,7 @@ func (r *run) declare(c *syntax.DeclClause) {
 	}
 }
 
-// mayChange fails for a variable that is read-only, because shells differ in how they go on.
+// mayChange fails for a variable that is read-only, because shells differ in how they continue after that error.
 func (r *run) mayChange(name string, at Place) bool {
 	if slices.Contains(r.readOnly, name) {
 		r.fail(at, name+" is read-only")
@@ -164,11 +164,11 @@ func (r *run) mayChange(name string, at Place) bool {
 	return r.err == nil
 }
 
-// assignment expands the value, and returns what assigns it.
+// assignment expands the value, and returns a function that assigns it.
 func (r *run) assignment(a *syntax.Assign) func() {
-	at, value := r.place(a), ""
+	at, value := r.locate(a), ""
 	if a.Array != nil || a.Index != nil {
-		value = r.mark(at)
+		value = r.placeholder(at)
 	} else {
 		value = r.value(a.Value)
 	}
@@ -183,8 +183,8 @@ func (r *run) assignment(a *syntax.Assign) func() {
 	}
 }
 
-// forget makes every variable unknown that a loop or a function can assign. called has the functions that it has visited.
-func (r *run) forget(body syntax.Node, at Place, called map[string]bool) {
+// invalidate makes every variable unknown that a loop or a function can assign. called holds the functions that it has already visited.
+func (r *run) invalidate(body syntax.Node, at Place, called map[string]bool) {
 	syntax.Walk(body, func(n syntax.Node) bool {
 		switch n := n.(type) {
 		case *syntax.CmdSubst, *syntax.Subshell:
@@ -193,28 +193,29 @@ func (r *run) forget(body syntax.Node, at Place, called map[string]bool) {
 			r.assumeExported(n)
 		case *syntax.Assign:
 			if n.Name != nil && !n.Naked {
-				r.set(n.Name.Value, r.mark(at), at)
+				r.set(n.Name.Value, r.placeholder(at), at)
 			} else if n.Name == nil && n.Value != nil && !strings.HasPrefix(n.Value.Lit(), "-") {
 				r.fail(at, "this command can set any variable")
 			}
 		case *syntax.WordIter:
-			r.set(n.Name.Value, r.mark(at), at)
+			r.set(n.Name.Value, r.placeholder(at), at)
 		case *syntax.ParamExp:
 			if n.Param != nil && n.Exp != nil && (n.Exp.Op == syntax.AssignUnset || n.Exp.Op == syntax.AssignUnsetOrNull) {
-				r.set(n.Param.Value, r.mark(at), at)
+				r.set(n.Param.Value, r.placeholder(at), at)
 			}
 		case *syntax.BinaryArithm:
-			r.forgetOperand(n.X, at)
+			r.invalidateOperand(n.X, at)
 		case *syntax.UnaryArithm:
-			r.forgetOperand(n.X, at)
+			r.invalidateOperand(n.X, at)
 		case *syntax.CallExpr:
-			r.forgetCall(n.Args, at, called)
+			r.invalidateCall(n.Args, at, called)
 		}
 		return true
 	})
 }
 
-// assumeExported takes an export in a loop or a function as done. Otherwise its variable would seem to have no effect on programs.
+// assumeExported assumes that an export in a loop or a function is executed. Otherwise its variable would seem to have no
+// effect on programs.
 func (r *run) assumeExported(c *syntax.DeclClause) {
 	exports := c.Variant.Value == "export"
 	for _, a := range c.Args {
@@ -227,32 +228,32 @@ func (r *run) assumeExported(c *syntax.DeclClause) {
 	}
 }
 
-func (r *run) forgetOperand(x syntax.Node, at Place) {
+func (r *run) invalidateOperand(x syntax.Node, at Place) {
 	if w, is := x.(*syntax.Word); is && syntax.ValidName(w.Lit()) {
-		r.set(w.Lit(), r.mark(at), at)
+		r.set(w.Lit(), r.placeholder(at), at)
 	}
 }
 
-func (r *run) forgetCall(args []*syntax.Word, at Place, called map[string]bool) {
+func (r *run) invalidateCall(args []*syntax.Word, at Place, called map[string]bool) {
 	if len(args) == 0 {
 		return
 	}
 	switch name := args[0].Lit(); {
 	case r.functions[name] != nil && !called[name]:
 		called[name] = true
-		r.forget(r.functions[name], at, called)
+		r.invalidate(r.functions[name], at, called)
 	case name == ".", name == "source", slices.Contains(opaqueBuiltins, name):
 		r.fail(at, "this command can set any variable")
 	case name == "read", name == "unset", name == "printf":
 		for _, a := range args[1:] {
-			r.forgetOperand(a, at)
+			r.invalidateOperand(a, at)
 		}
 	case name == "set":
 		var options []string
 		for _, a := range args[1:] {
 			options = append(options, a.Lit())
 		}
-		if !r.exportsAll { // as for export, only the way that lets more reach programs is assumed
+		if !r.exportsAll { // as for export, assume the case in which more variables are exported
 			r.setOptions(options)
 		}
 	case name == "return" && len(called) == 0: // in a loop

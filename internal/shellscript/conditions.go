@@ -43,21 +43,21 @@ func (r *run) test(args []string, at Place) status {
 	return status{unknown: &at}
 }
 
-// testFile answers questions about a file, unless the answer could be another one for another user or working directory.
-func (r *run) testFile(question, file string, at Place) status {
+// testFile evaluates a file test such as -f. The result is unknown if it could depend on the user or the working directory.
+func (r *run) testFile(operator, file string, at Place) status {
 	info, err := r.machine.Stat(file)
 	switch {
-	case file != "" && !filepath.IsAbs(file), len(question) != 2 || !strings.Contains("defrswx", question[1:]):
+	case file != "" && !filepath.IsAbs(file), len(operator) != 2 || !strings.Contains("defrswx", operator[1:]):
 	case errors.Is(err, fs.ErrNotExist):
 		return status{}
 	case err != nil:
-	case question == "-e", question == "-r": // if this user cannot read it, that is an error later
+	case operator == "-e", operator == "-r": // if this user cannot read it, that is an error later
 		return succeeded
-	case question == "-f":
+	case operator == "-f":
 		return status{ok: info.Mode().IsRegular()}
-	case question == "-d":
+	case operator == "-d":
 		return status{ok: info.IsDir()}
-	case question == "-s":
+	case operator == "-s":
 		return status{ok: info.Size() > 0}
 	}
 	return status{unknown: &at}
@@ -65,7 +65,7 @@ func (r *run) testFile(question, file string, at Place) status {
 
 // extendedTest evaluates what is between [[ and ]].
 func (r *run) extendedTest(x syntax.TestExpr) status {
-	at := r.place(x)
+	at := r.locate(x)
 	switch x := x.(type) {
 	case *syntax.Word:
 		return r.test([]string{r.value(x)}, at)
@@ -104,7 +104,7 @@ func (r *run) extendedTest(x syntax.TestExpr) status {
 // matches compares a text with a pattern in a command.
 func (r *run) matches(text string, w *syntax.Word, command syntax.Node) status {
 	var glob string
-	r.expanded(w, func(c *expand.Config) (err error) {
+	r.tryExpand(w, func(c *expand.Config) (err error) {
 		glob, err = expand.Pattern(c, w)
 		return err
 	})
@@ -113,6 +113,6 @@ func (r *run) matches(text string, w *syntax.Word, command syntax.Node) status {
 			return status{ok: expression.MatchString(text)}
 		}
 	}
-	at := r.place(command)
+	at := r.locate(command)
 	return status{unknown: &at}
 }

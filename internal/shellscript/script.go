@@ -2,8 +2,8 @@
 //
 // It evaluates assignments, if, case, &&, ||, test and source as bash does. It never guesses the rest:
 //
-//   - Text that it cannot know, such as the output of a command, becomes a mark in the value; see Outcome.Unknown.
-//   - If it cannot know whether a condition holds, it follows both ways, and returns an Outcome for each.
+//   - Text that it cannot know, such as the output of a command, becomes a placeholder in the value; see Outcome.Unknown.
+//   - If it cannot know whether a condition holds, it follows both branches, and returns an Outcome for each.
 //   - A variable that a loop or a function assigns is unknown.
 //   - What could assign any variable, such as eval, is an Error.
 package shellscript
@@ -26,7 +26,7 @@ const (
 	valueBytesMax = 1 << 20
 )
 
-// Place is a piece of a script.
+// Place is a location in a script, with the source text there.
 type Place struct {
 	File string
 	Line int
@@ -63,7 +63,7 @@ type Outcome struct {
 	choices   []choice
 	variables map[string]*string // nil if a script has unset it
 	exported  map[string]bool    // only those for which a script has changed it
-	unknown   []Place
+	unknown   []Place            // what each placeholder stands for
 }
 
 // PartsFrom returns the first condition about which two outcomes assume different things.
@@ -80,7 +80,7 @@ func (o *Outcome) PartsFrom(other *Outcome) *Place {
 func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 	var all []*Outcome
 	var exited error
-	for plan, n := []choice(nil), 1; ; n++ {
+	for plan, runs := []choice(nil), 1; ; runs++ {
 		r := &run{Outcome: &Outcome{machine: m, variables: map[string]*string{}, exported: map[string]bool{}},
 			plan: plan, functions: map[string]*syntax.Stmt{}}
 		for _, file := range files {
@@ -103,14 +103,14 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 			return nil, exited
 		case len(plan) == 0:
 			return all, nil
-		case n == outcomesMax:
+		case runs == outcomesMax:
 			return nil, &Error{plan[0].Place, "too many conditions depend on commands"}
 		}
 		plan[len(plan)-1].holds = false
 	}
 }
 
-// status is how a command ends.
+// status is the exit status of a command.
 type status struct {
 	ok      bool
 	unknown *Place // nil if ok is certain
@@ -121,7 +121,7 @@ var succeeded = status{ok: true}
 // run evaluates the scripts once.
 type run struct {
 	*Outcome
-	plan       []choice // the first choices; later conditions hold
+	plan       []choice // the choices to make at the first unknown conditions; later ones are assumed to hold
 	functions  map[string]*syntax.Stmt
 	readOnly   []string
 	exportsAll bool // after set -a
@@ -133,7 +133,7 @@ type run struct {
 	err          error
 }
 
-func (r *run) place(n syntax.Node) Place {
+func (r *run) locate(n syntax.Node) Place {
 	from, to := min(int(n.Pos().Offset()), len(r.text)), min(int(n.End().Offset()), len(r.text))
 	text, _, _ := strings.Cut(r.text[from:max(from, to)], "\n")
 	return Place{r.file, int(n.Pos().Line()), text}
@@ -145,14 +145,14 @@ func (r *run) fail(at Place, why string) {
 	}
 }
 
-// skip notes a command that cannot change a variable.
+// skip records a command that cannot change a variable.
 func (r *run) skip(n syntax.Node) status {
-	at := r.place(n)
+	at := r.locate(n)
 	r.Skipped = append(r.Skipped, at)
 	return status{unknown: &at}
 }
 
-// evaluateCondition decides a condition.
+// evaluateCondition returns whether a condition holds. If that is unknown, it chooses by the plan, and records the choice.
 func (r *run) evaluateCondition(s status) bool {
 	if s.unknown == nil {
 		return s.ok
@@ -196,7 +196,7 @@ func (r *run) list(all []*syntax.Stmt) status {
 	s := succeeded
 	for _, stmt := range all {
 		if r.steps++; r.steps > stepsMax {
-			r.fail(r.place(stmt), "the scripts have too many commands")
+			r.fail(r.locate(stmt), "the scripts have too many commands")
 		}
 		if r.err != nil || r.returned {
 			break
@@ -227,7 +227,7 @@ func (r *run) statement(stmt *syntax.Stmt) status {
 		}
 		return succeeded
 	case *syntax.CaseClause:
-		return r.choose(c)
+		return r.evaluateCase(c)
 	case *syntax.TestClause:
 		return r.extendedTest(c.X)
 	case *syntax.BinaryCmd:
@@ -246,16 +246,16 @@ func (r *run) statement(stmt *syntax.Stmt) status {
 	case *syntax.Subshell, nil:
 		return r.skip(stmt)
 	}
-	r.forget(stmt, r.place(stmt), map[string]bool{})
+	r.invalidate(stmt, r.locate(stmt), map[string]bool{})
 	return r.skip(stmt)
 }
 
-// choose evaluates a case clause.
-func (r *run) choose(c *syntax.CaseClause) status {
+// evaluateCase evaluates a case clause.
+func (r *run) evaluateCase(c *syntax.CaseClause) status {
 	word := r.value(c.Word)
 	for _, item := range c.Items {
 		if item.Op != syntax.Break {
-			r.fail(r.place(item), "a case that falls through is not supported")
+			r.fail(r.locate(item), "a case that falls through is not supported")
 		}
 		if slices.ContainsFunc(item.Patterns, func(p *syntax.Word) bool { return r.evaluateCondition(r.matches(word, p, c)) }) {
 			return r.list(item.Stmts)

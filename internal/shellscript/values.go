@@ -8,13 +8,14 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// A mark is a character for private use, whose offset from firstMark is an index of Outcome.unknown.
-const firstMark, lastMark = 0xF0000, 0xFFFFD
+// A placeholder stands for unknown text. It is a private-use character, whose offset from firstPlaceholder is an index into
+// Outcome.unknown.
+const firstPlaceholder, lastPlaceholder = 0xF0000, 0xFFFFD
 
-func isMark(c rune) bool       { return c >= firstMark && c <= lastMark }
-func isKnown(text string) bool { return !strings.ContainsFunc(text, isMark) }
+func isPlaceholder(c rune) bool { return c >= firstPlaceholder && c <= lastPlaceholder }
+func isKnown(text string) bool  { return !strings.ContainsFunc(text, isPlaceholder) }
 
-// Value returns a variable's value at the end. It can contain marks.
+// Value returns a variable's value at the end. It can contain placeholders.
 func (o *Outcome) Value(name string) string {
 	value, _ := o.lookUp(name, Place{Text: "$" + name})
 	return value
@@ -30,22 +31,22 @@ func (o *Outcome) Exported(name string) bool {
 	return inherited || !assigned
 }
 
-// Unknown returns the text before the first mark in a value, and what the mark stands for, or nil if there is none.
+// Unknown returns the text before the first placeholder in a value, and what that stands for, or nil if there is none.
 func (o *Outcome) Unknown(value string) (before string, cause *Place) {
-	at := strings.IndexFunc(value, isMark)
+	at := strings.IndexFunc(value, isPlaceholder)
 	if at < 0 {
 		return value, nil
 	}
-	if c, _ := utf8.DecodeRuneInString(value[at:]); int(c-firstMark) < len(o.unknown) {
-		return value[:at], &o.unknown[c-firstMark]
+	if c, _ := utf8.DecodeRuneInString(value[at:]); int(c-firstPlaceholder) < len(o.unknown) {
+		return value[:at], &o.unknown[c-firstPlaceholder]
 	}
 	return value[:at], &Place{Text: value} // a script has such a character
 }
 
-// mark returns what stands for unknown text.
-func (o *Outcome) mark(at Place) string {
+// placeholder returns a new placeholder for the unknown text that comes from at.
+func (o *Outcome) placeholder(at Place) string {
 	o.unknown = append(o.unknown, at)
-	return string(rune(min(firstMark+len(o.unknown)-1, lastMark)))
+	return string(rune(min(firstPlaceholder+len(o.unknown)-1, lastPlaceholder)))
 }
 
 func (o *Outcome) lookUp(name string, at Place) (value string, set bool) {
@@ -56,14 +57,14 @@ func (o *Outcome) lookUp(name string, at Place) (value string, set bool) {
 		return *v, true
 	}
 	value, set, known := o.machine.Variable(name)
-	if !set && (!known || isShellsOwn(name)) {
-		return o.mark(at), true
+	if !set && (!known || isSetByShell(name)) {
+		return o.placeholder(at), true
 	}
 	return value, set
 }
 
-// isShellsOwn reports whether a shell sets a parameter itself.
-func isShellsOwn(name string) bool {
+// isSetByShell reports whether a shell sets a parameter itself.
+func isSetByShell(name string) bool {
 	return !syntax.ValidName(name) || strings.HasPrefix(name, "BASH") ||
 		strings.Contains(" _ EUID HOSTNAME HOSTTYPE LINENO MACHTYPE OSTYPE PPID PWD RANDOM SECONDS SHLVL UID ", " "+name+" ")
 }
@@ -102,9 +103,9 @@ func (e environment) Set(name string, v expand.Variable) error {
 
 func (environment) Each(func(string, expand.Variable) bool) {}
 
-// expanded calls a function of package expand, which panics at some expansions that it lacks.
-func (r *run) expanded(w *syntax.Word, do func(*expand.Config) error) {
-	at := r.place(w)
+// tryExpand calls a function of package expand, and turns its panics on unsupported expansions into errors.
+func (r *run) tryExpand(w *syntax.Word, do func(*expand.Config) error) {
+	at := r.locate(w)
 	defer func() {
 		if recover() != nil {
 			r.fail(at, "this expansion is not supported")
@@ -118,7 +119,7 @@ func (r *run) expanded(w *syntax.Word, do func(*expand.Config) error) {
 // value returns a word as the value of an assignment.
 func (r *run) value(w *syntax.Word) (text string) {
 	if w != nil {
-		r.expanded(w, func(c *expand.Config) (err error) {
+		r.tryExpand(w, func(c *expand.Config) (err error) {
 			text, err = expand.Literal(c, w)
 			return err
 		})
@@ -129,16 +130,16 @@ func (r *run) value(w *syntax.Word) (text string) {
 // fields returns words as the arguments of a command. The names of files that match a pattern are unknown.
 func (r *run) fields(words []*syntax.Word) (all []string) {
 	for _, w := range words {
-		r.expanded(w, func(c *expand.Config) error {
+		r.tryExpand(w, func(c *expand.Config) error {
 			more, err := expand.Fields(c, w)
 			for _, part := range w.Parts {
 				if l, is := part.(*syntax.Lit); is && strings.ContainsAny(l.Value, "*?") && len(more) > 0 {
-					more[0] += r.mark(r.place(w))
+					more[0] += r.placeholder(r.locate(w))
 				}
 			}
 			if isSplit(w) && hasEmptyQuotes(w) {
 				if whole, _ := expand.Literal(c, w); strings.ContainsAny(whole, " \t\n") {
-					more = append(more, r.mark(r.place(w)))
+					more = append(more, r.placeholder(r.locate(w)))
 				}
 			}
 			all = append(all, more...)

@@ -9,13 +9,13 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Package expand differs from bash in many corners. It only gets what this file knows to be the same; the rest becomes a mark.
-// TestAgainstBash compares the two.
+// Package expand differs from bash in many corner cases. So it only gets the constructs that are known to behave the same,
+// and the rest becomes a placeholder. TestAgainstBash compares the two.
 
-// prepare rewrites a word for package expand, and returns what expands it.
+// prepare rewrites a word for package expand, and returns the configuration with which to expand it.
 func (r *run) prepare(w *syntax.Word) *expand.Config {
-	at := r.place(w)
-	w.Parts = r.prepareParts(w.Parts, outside)
+	at := r.locate(w)
+	w.Parts = r.prepareParts(w.Parts, unquoted)
 	return &expand.Config{Env: environment{r, at}}
 }
 
@@ -23,17 +23,17 @@ func (r *run) prepare(w *syntax.Word) *expand.Config {
 type quoting int
 
 const (
-	outside         quoting = iota // of quotation marks
+	unquoted        quoting = iota // of quotation marks
 	inQuotes                       // between double quotes
-	inQuotedDefault                // in the word of "${name:-word}" or its like
+	inQuotedDefault                // in the word of "${name:-word}" or a similar expansion
 )
 
 func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []syntax.WordPart) {
 	for i, part := range parts {
-		at := r.place(part)
-		if !r.canExpand(part, q, at) || q != inQuotes && hasOtherTilde(parts, i) {
+		at := r.locate(part)
+		if !r.canExpand(part, q, at) || q != inQuotes && hasUnsupportedTilde(parts, i) {
 			r.forgetAssigned(part, at)
-			prepared = append(prepared, &syntax.Lit{ValuePos: part.Pos(), ValueEnd: part.End(), Value: safeBeginning(part, q) + r.mark(at)})
+			prepared = append(prepared, &syntax.Lit{ValuePos: part.Pos(), ValueEnd: part.End(), Value: literalPrefix(part, q) + r.placeholder(at)})
 			continue
 		}
 		switch p := part.(type) {
@@ -50,11 +50,11 @@ func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []synta
 			}
 			if assigns(p.Exp.Word) { // package expand would assign even if the word is not used
 				r.forgetAssigned(p.Exp.Word, at)
-				p.Exp.Word.Parts = []syntax.WordPart{&syntax.Lit{ValuePos: p.Pos(), ValueEnd: p.End(), Value: r.mark(at)}}
+				p.Exp.Word.Parts = []syntax.WordPart{&syntax.Lit{ValuePos: p.Pos(), ValueEnd: p.End(), Value: r.placeholder(at)}}
 			}
 			inner := inQuotedDefault
-			if q == outside {
-				inner = outside
+			if q == unquoted {
+				inner = unquoted
 			}
 			p.Exp.Word.Parts = r.prepareParts(p.Exp.Word.Parts, inner)
 		}
@@ -71,15 +71,15 @@ func (r *run) forgetAssigned(expansions syntax.Node, at Place) {
 			return false
 		case *syntax.ParamExp:
 			if isAssigning(n) {
-				r.set(n.Param.Value, r.mark(at), at)
+				r.set(n.Param.Value, r.placeholder(at), at)
 			}
 		case *syntax.UnaryArithm:
 			if n.Op == syntax.Inc || n.Op == syntax.Dec {
-				r.forgetOperand(n.X, at)
+				r.invalidateOperand(n.X, at)
 			}
 		case *syntax.BinaryArithm:
 			if op := n.Op.String(); strings.HasSuffix(op, "=") && !slices.Contains([]string{"==", "!=", "<=", ">="}, op) {
-				r.forgetOperand(n.X, at)
+				r.invalidateOperand(n.X, at)
 			}
 		}
 		return true
@@ -127,29 +127,29 @@ func hasBraces(w *syntax.Word) bool {
 	if w == nil {
 		return false
 	}
-	unquoted := ""
+	literal := ""
 	for _, part := range w.Parts {
 		if l, is := part.(*syntax.Lit); is {
-			unquoted += l.Value
+			literal += l.Value
 		}
 	}
-	return braces.MatchString(unquoted)
+	return braces.MatchString(literal)
 }
 
 var braces = regexp.MustCompile(`\{.*(,|\.\.).*\}`)
 
-// safeBeginning returns the text before the first special character of a literal, which tells whether it can be a setting.
-func safeBeginning(part syntax.WordPart, q quoting) string {
+// literalPrefix returns the text before the first special character of a literal, which tells whether it can be a setting.
+func literalPrefix(part syntax.WordPart, q quoting) string {
 	l, is := part.(*syntax.Lit)
-	if !is || q != outside || strings.Contains(l.Value, `\`) {
+	if !is || q != unquoted || strings.Contains(l.Value, `\`) {
 		return ""
 	}
 	before, _, _ := strings.Cut(l.Value, "~")
 	return before
 }
 
-// hasOtherTilde reports whether bash may expand a tilde in a part, other than a plain ~ or ~/ at the beginning of the word.
-func hasOtherTilde(parts []syntax.WordPart, i int) bool {
+// hasUnsupportedTilde reports whether bash may expand a tilde in a part, other than a plain ~ or ~/ at the beginning of the word.
+func hasUnsupportedTilde(parts []syntax.WordPart, i int) bool {
 	l, is := parts[i].(*syntax.Lit)
 	switch {
 	case !is:
@@ -197,13 +197,13 @@ func hasBackslash(part syntax.WordPart) (found bool) {
 	return found
 }
 
-// canExpand reports whether a part has the right value, with marks where its variables have them.
+// canExpand reports whether package expand gives the same value for a part as bash, apart from the placeholders in its variables.
 func (r *run) canExpand(part syntax.WordPart, q quoting, at Place) bool {
 	switch p := part.(type) {
 	case *syntax.Lit:
 		return q != inQuotedDefault || quotedEscapes.MatchString(p.Value) && !strings.HasPrefix(p.Value, "~")
 	case *syntax.SglQuoted:
-		return q == outside && (!p.Dollar || usualEscapes.MatchString(p.Value))
+		return q == unquoted && (!p.Dollar || usualEscapes.MatchString(p.Value))
 	case *syntax.DblQuoted:
 		return q != inQuotedDefault || !hasBackslash(p) && !p.Dollar
 	case *syntax.ParamExp:
@@ -221,7 +221,7 @@ func (r *run) canExpandParameter(p *syntax.ParamExp, at Place) bool {
 	value, set := r.lookUp(p.Param.Value, at)
 	switch {
 	case p.Exp != nil && isConditional(p.Exp.Op): // it must be certain whether the value is empty
-		return value == "" || strings.TrimFunc(value, isMark) != ""
+		return value == "" || strings.TrimFunc(value, isPlaceholder) != ""
 	case !p.Length && p.Slice == nil && p.Repl == nil && p.Exp == nil:
 		return isKnown(value) || r.variables[p.Param.Value] != nil
 	case !isKnown(value):
@@ -234,7 +234,7 @@ func (r *run) canExpandParameter(p *syntax.ParamExp, at Place) bool {
 		pattern, plain := r.plainText(p.Repl.Orig, at)
 		with, plainWith := r.plainText(p.Repl.With, at)
 		anchored := strings.HasPrefix(pattern, "#") || strings.HasPrefix(pattern, "%")
-		if p.Repl.With != nil && strings.Contains(r.place(p.Repl.With).Text, `\`) {
+		if p.Repl.With != nil && strings.Contains(r.locate(p.Repl.With).Text, `\`) {
 			return false
 		}
 		if !plain || !plainWith || anchored || pattern == "" || strings.Contains(with, "&") {
@@ -260,7 +260,8 @@ func isASCII(text string) bool {
 // escapedPunctuation matches what stands for itself in a pattern.
 var escapedPunctuation = regexp.MustCompile(`\\[/ .,:="-]`)
 
-// plainText returns the outline of a pattern or a replacement, and whether it is known and has no special quoting.
+// plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". It also reports
+// whether it is known and has no special quoting.
 func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {
 	if w == nil {
 		return "", true

@@ -11,9 +11,9 @@ const (
 	sockDiagByFamily = 20
 	diagRequestBytes = 56
 	diagAnswerBytes  = 72
-	diagState        = 1
-	diagUser         = 64
-	diagInode        = 68
+	diagStateOffset  = 1
+	diagUserOffset   = 64
+	diagInodeOffset  = 68
 	stateListen      = 10
 )
 
@@ -34,10 +34,10 @@ func askKernel(own, other netip.AddrPort) (s entry, found bool) {
 	}
 	answer := b[syscall.NLMSG_HDRLEN:]
 	if n < syscall.NLMSG_HDRLEN+diagAnswerBytes || binary.NativeEndian.Uint16(b[4:]) != sockDiagByFamily ||
-		answer[diagState] == stateListen { // without a connection, the kernel answers with a listener on that port
+		answer[diagStateOffset] == stateListen { // without a connection, the kernel answers with a listener on that port
 		return s, false
 	}
-	return entry{int(binary.NativeEndian.Uint32(answer[diagUser:])), uint64(binary.NativeEndian.Uint32(answer[diagInode:]))}, true
+	return entry{int(binary.NativeEndian.Uint32(answer[diagUserOffset:])), uint64(binary.NativeEndian.Uint32(answer[diagInodeOffset:]))}, true
 }
 
 func diagRequest(own, other netip.AddrPort) []byte {

@@ -6,25 +6,26 @@ import (
 	"net"
 )
 
-// Handshakes limits how many TLS handshakes compute at the same time. Thousands of them would otherwise keep every other goroutine
-// from a processor for seconds. A handshake has a permit only from the arrival of a message until it next uses its connection, so a
-// client that stalls holds none.
+// Handshakes limits how many TLS handshakes compute at the same time. Thousands of them would otherwise starve all other
+// goroutines for seconds. A handshake has a permit only from the arrival of a message until it next uses its connection, so
+// a client that stalls holds none.
 type Handshakes struct {
-	// A handshake that has been answered does not wait behind new ones. Under overload, all could time out half done.
-	first, later chan struct{}
+	// A handshake that the server has already answered has its own permits, so that it does not wait behind new ones.
+	// Otherwise, under overload, all handshakes could time out half done.
+	fresh, inProgress chan struct{}
 }
 
 // NewHandshakes returns a limit of n new handshakes, and as many that have been answered.
 func NewHandshakes(n int) *Handshakes {
-	return &Handshakes{first: make(chan struct{}, n), later: make(chan struct{}, n)}
+	return &Handshakes{fresh: make(chan struct{}, n), inProgress: make(chan struct{}, n)}
 }
 
 // handshake is the state of one connection's handshake. Only the goroutine that makes it uses it.
 type handshake struct {
-	ctx      context.Context
-	limit    *Handshakes
-	held     chan struct{} // where its permit is from; nil for none
-	answered bool
+	ctx        context.Context
+	limit      *Handshakes
+	permitFrom chan struct{} // the pool from which it holds a permit; nil for none
+	answered   bool          // the server has written to the client
 }
 
 // flightBytes is enough for the messages that a client usually sends together. Reading them at once lets them share a permit.
@@ -38,13 +39,13 @@ func (h *handshake) receive(nc net.Conn) ([]byte, error) {
 	if n == 0 {
 		return nil, err
 	}
-	permits := h.limit.first
+	permits := h.limit.fresh
 	if h.answered {
-		permits = h.limit.later
+		permits = h.limit.inProgress
 	}
 	select {
 	case permits <- struct{}{}:
-		h.held = permits
+		h.permitFrom = permits
 	case <-h.ctx.Done():
 		return nil, h.ctx.Err()
 	}
@@ -61,8 +62,8 @@ func (h *handshake) beforeWrite() {
 }
 
 func (h *handshake) release() {
-	if h.held != nil {
-		<-h.held
-		h.held = nil
+	if h.permitFrom != nil {
+		<-h.permitFrom
+		h.permitFrom = nil
 	}
 }

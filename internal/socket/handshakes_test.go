@@ -9,36 +9,36 @@ import (
 	"testing/synctest"
 )
 
-// receiving returns a handshake whose client has sent a message, and the result of receiving that.
-func receiving(ctx context.Context, t *testing.T, limit *Handshakes, answered bool) (*handshake, net.Conn, chan error) {
-	ours, theirs := net.Pipe()
-	t.Cleanup(func() { _ = theirs.Close() })
+// startReceive returns a handshake whose client has sent a message, and the result of receiving that.
+func startReceive(ctx context.Context, t *testing.T, limit *Handshakes, answered bool) (*handshake, net.Conn, chan error) {
+	server, client := net.Pipe()
+	t.Cleanup(func() { _ = client.Close() })
 	h := &handshake{ctx: ctx, limit: limit, answered: answered}
 	result := make(chan error, 1)
 	go func() {
-		_, err := h.receive(ours)
+		_, err := h.receive(server)
 		result <- err
 	}()
-	if _, err := theirs.Write([]byte("hello")); err != nil {
+	if _, err := client.Write([]byte("hello")); err != nil {
 		t.Fatal(err)
 	}
 	synctest.Wait()
-	return h, ours, result
+	return h, server, result
 }
 
-func TestHandshakesTakeTurns(t *testing.T) {
+func TestConcurrentHandshakesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := NewHandshakes(1)
-		first, stalled, began := receiving(t.Context(), t, limit, false)
+		first, stalled, firstResult := startReceive(t.Context(), t, limit, false)
 		ctx, giveUp := context.WithCancel(t.Context())
-		_, _, late := receiving(ctx, t, limit, false)
-		_, _, next := receiving(t.Context(), t, limit, false)
-		_, _, underWay := receiving(t.Context(), t, limit, true)
-		if got, want := []int{len(began), len(late), len(next), len(underWay)}, []int{1, 0, 0, 1}; !slices.Equal(got, want) {
+		_, _, timedOut := startReceive(ctx, t, limit, false)
+		_, _, next := startReceive(t.Context(), t, limit, false)
+		_, _, underWay := startReceive(t.Context(), t, limit, true)
+		if got, want := []int{len(firstResult), len(timedOut), len(next), len(underWay)}, []int{1, 0, 0, 1}; !slices.Equal(got, want) {
 			t.Errorf("these have a permit: %v, want %v", got, want)
 		}
 		giveUp()
-		if err := <-late; !errors.Is(err, context.Canceled) {
+		if err := <-timedOut; !errors.Is(err, context.Canceled) {
 			t.Errorf("a handshake that has timed out got %v", err)
 		}
 		go func() { _, _ = first.receive(stalled) }() // its client sends no more

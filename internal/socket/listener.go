@@ -17,11 +17,11 @@ type Listener struct {
 	net.Listener
 	// file is another descriptor of the same socket, because Go's poller lets raw calls wait on
 	// files but not on listeners. It is nil if Listener is not a plain socket.
-	file   *os.File
-	raw    syscall.RawConn
-	once   func(fd uintptr) bool
-	closed atomic.Bool
-	again  []net.Conn
+	file       *os.File
+	raw        syscall.RawConn
+	acceptFunc func(fd uintptr) bool // acceptOnce, bound in advance to save an allocation for each call
+	closed     atomic.Bool
+	requeued   []net.Conn // connections that Accept returns before any new ones; see Continue
 
 	// State of the current call of Accept.
 	fd   int
@@ -33,9 +33,9 @@ type Listener struct {
 func Listen(address string) (*Listener, error) {
 	// Keep-alive is off, because the server closes connections of silent clients itself; this saves four
 	// system calls per connection. No client uses Multipath TCP, which would slow down accepting connections.
-	quiet := net.ListenConfig{KeepAlive: -1}
-	quiet.SetMultipathTCP(false)
-	l, err := quiet.Listen(context.Background(), "tcp", address)
+	config := net.ListenConfig{KeepAlive: -1}
+	config.SetMultipathTCP(false)
+	l, err := config.Listen(context.Background(), "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -44,20 +44,20 @@ func Listen(address string) (*Listener, error) {
 
 // NewListener wraps l. Close closes l too, and any goroutine may call it; only one at a time may call Accept.
 func NewListener(l net.Listener) (*Listener, error) {
-	a := &Listener{Listener: l}
-	a.once = a.acceptOnce
+	listener := &Listener{Listener: l}
+	listener.acceptFunc = listener.acceptOnce
 	socket, ok := l.(interface{ File() (*os.File, error) })
 	if !ok || !rawCalls {
-		return a, nil
+		return listener, nil
 	}
 	var err error
-	if a.file, err = socket.File(); err == nil {
-		a.raw, err = a.file.SyscallConn()
+	if listener.file, err = socket.File(); err == nil {
+		listener.raw, err = listener.file.SyscallConn()
 	}
 	if err != nil {
-		return nil, errors.Join(err, a.Close())
+		return nil, errors.Join(err, listener.Close())
 	}
-	return a, nil
+	return listener, nil
 }
 
 // Close ends a waiting Accept and stops listening.
@@ -70,12 +70,12 @@ func (l *Listener) Close() error {
 	return errors.Join(err, l.Listener.Close())
 }
 
-// Interrupt lets Accept return os.ErrDeadlineExceeded, until Continue. Clients that connect in between wait.
+// Interrupt makes Accept return os.ErrDeadlineExceeded, until Continue. Clients that connect in between wait.
 func (l *Listener) Interrupt() { l.setDeadline(time.Unix(1, 0)) }
 
 // Continue ends Interrupt. Accept then first returns these connections again.
-func (l *Listener) Continue(again []net.Conn) {
-	l.again = again
+func (l *Listener) Continue(requeued []net.Conn) {
+	l.requeued = requeued
 	l.setDeadline(time.Time{})
 }
 
@@ -89,15 +89,15 @@ func (l *Listener) setDeadline(t time.Time) {
 
 // Accept waits for the next connection.
 func (l *Listener) Accept() (net.Conn, error) {
-	if n := len(l.again); n > 0 {
-		c := l.again[n-1]
-		l.again = l.again[:n-1]
+	if n := len(l.requeued); n > 0 {
+		c := l.requeued[n-1]
+		l.requeued = l.requeued[:n-1]
 		return c, nil
 	}
 	if l.raw == nil {
 		return l.Listener.Accept()
 	}
-	if err := l.raw.Read(l.once); err != nil {
+	if err := l.raw.Read(l.acceptFunc); err != nil {
 		return nil, l.opError(err)
 	}
 	if l.err != nil {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Listening returns the addresses at which programs of this machine listen on a TCP port. Only Linux tells; elsewhere there are none.
+// Listening returns the addresses at which programs of this machine listen on a TCP port. On systems other than Linux it finds none.
 func Listening(port uint16) (all []netip.Addr) {
 	for _, name := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		table, err := os.Open(name)

@@ -3,7 +3,7 @@ package socket
 import "net"
 
 // LongWrites limits how many TLS connections encrypt long output at the same time. When thousands of clients read a large znode,
-// their writes would otherwise keep every other goroutine from a processor for seconds. A write has a permit only while its socket
+// their writes would otherwise starve all other goroutines for seconds. A write has a permit only while its socket
 // accepts the bytes, so a client that reads slowly holds none.
 type LongWrites struct{ permits chan struct{} }
 

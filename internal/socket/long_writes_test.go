@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 )
 
-func TestLongWritesTakeTurns(t *testing.T) {
+func TestConcurrentLongWritesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := NewLongWrites(1)
-		ours, theirs := net.Pipe()
-		slow, other := &corked{Conn: ours}, &corked{}
+		server, client := net.Pipe()
+		slow, other := &corked{Conn: server}, &corked{}
 		slow.beginLong(limit)
 		began := make(chan bool, 1)
 		go func() {
@@ -27,11 +27,11 @@ func TestLongWritesTakeTurns(t *testing.T) {
 				t.Error(err)
 			}
 			slow.endLong()
-			_ = ours.Close()
+			_ = server.Close()
 		}()
 		<-began // although the first client has read nothing
 		other.endLong()
-		if got, err := io.ReadAll(theirs); err != nil || string(got) != "hello" || len(limit.permits) > 0 {
+		if got, err := io.ReadAll(client); err != nil || string(got) != "hello" || len(limit.permits) > 0 {
 			t.Errorf("got %q, %v, and %d permits are taken", got, err, len(limit.permits))
 		}
 	})

@@ -14,15 +14,15 @@ func TestOtherEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	theirs, err := net.Dial("tcp", l.Addr().String())
+	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, err := l.Accept()
+	server, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer ours.Close()
+	defer server.Close()
 	await := func(what string, done func() bool) {
 		t.Helper()
 		for end := time.Now().Add(time.Minute); !done(); runtime.Gosched() {
@@ -32,21 +32,21 @@ func TestOtherEnd(t *testing.T) {
 		}
 	}
 
-	sender, sent := NewSender(ours), 0
+	sender, sent := NewSender(server), 0
 	await("the buffers are full", func() bool {
 		n, _ := sender.Try(make([]byte, 1<<20))
 		sent += n
 		return n == 0
 	})
-	if Undelivered(ours) == 0 || HungUp(ours) {
-		t.Errorf("with full buffers, %d bytes are undelivered; hung up: %t", Undelivered(ours), HungUp(ours))
+	if Undelivered(server) == 0 || HungUp(server) {
+		t.Errorf("with full buffers, %d bytes are undelivered; hung up: %t", Undelivered(server), HungUp(server))
 	}
-	if _, err := io.CopyN(io.Discard, theirs, int64(sent)); err != nil {
+	if _, err := io.CopyN(io.Discard, client, int64(sent)); err != nil {
 		t.Fatal(err)
 	}
-	await("all is delivered", func() bool { return Undelivered(ours) == 0 })
+	await("all is delivered", func() bool { return Undelivered(server) == 0 })
 
-	theirs.Write([]byte("unread"))
-	theirs.Close()
-	await("the end is seen behind unread bytes", func() bool { return HungUp(ours) })
+	client.Write([]byte("unread"))
+	client.Close()
+	await("the end is seen behind unread bytes", func() bool { return HungUp(server) })
 }

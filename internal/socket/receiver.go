@@ -9,9 +9,9 @@ import (
 
 // Receiver reads from one connection. Create it with NewReceiver, and use it from one goroutine at a time.
 type Receiver struct {
-	nc   net.Conn
-	raw  syscall.RawConn // nil if nc is not a plain socket
-	once func(fd uintptr) bool
+	nc       net.Conn
+	raw      syscall.RawConn       // nil if nc is not a plain socket
+	readFunc func(fd uintptr) bool // readOnce, bound in advance to save an allocation for each call
 
 	// State of the current call of Read.
 	into []byte
@@ -24,7 +24,7 @@ var _ io.Reader = (*Receiver)(nil)
 // NewReceiver returns a receiver for nc.
 func NewReceiver(nc net.Conn) *Receiver {
 	r := &Receiver{nc: nc, raw: Raw(nc)}
-	r.once = r.readOnce
+	r.readFunc = r.readOnce
 	return r
 }
 
@@ -37,7 +37,7 @@ func (r *Receiver) Read(b []byte) (int, error) {
 		return 0, nil
 	}
 	r.into = b
-	err := r.raw.Read(r.once)
+	err := r.raw.Read(r.readFunc)
 	r.into = nil
 	switch {
 	case err != nil:

@@ -18,7 +18,7 @@ func TestReceiver(t *testing.T) {
 		near, far := pair(t)
 		c := far
 		if wrapped {
-			c = &deadlines{Conn: far}
+			c = &deadlineRecorder{Conn: far}
 		}
 		r := socket.NewConn(c)
 		_ = far.SetReadDeadline(time.Now().Add(-time.Second))

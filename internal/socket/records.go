@@ -14,24 +14,24 @@ import (
 // next ping. The records of one Write still share system calls.
 type Framed struct {
 	*tls.Conn
-	below *corked
-	limit *LongWrites
-	rest  int // of the frame that the last Write has left incomplete
+	transport      *corked
+	limit          *LongWrites
+	frameRemaining int // bytes still to come of the frame that the last Write left incomplete
 }
 
 // ServeTLS returns the server's side of a TLS connection over nc.
 func ServeTLS(nc net.Conn, config *tls.Config, limit *LongWrites) *Framed {
-	below := &corked{Conn: nc}
-	return &Framed{Conn: tls.Server(below, config), below: below, limit: limit}
+	transport := &corked{Conn: nc}
+	return &Framed{Conn: tls.Server(transport, config), transport: transport, limit: limit}
 }
 
-// HandshakeWithin makes the handshake within a limit. Nothing else may use f until it returns.
+// HandshakeWithin performs the handshake, subject to the limit on concurrent handshakes. Nothing else may use f until it returns.
 func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 	h := &handshake{ctx: ctx, limit: limit}
-	f.below.handshake = h
+	f.transport.handshake = h
 	err := f.HandshakeContext(ctx)
 	h.release()
-	f.below.handshake = nil
+	f.transport.handshake = nil
 	return err
 }
 
@@ -39,14 +39,14 @@ func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 // sent as it is. Only one goroutine at a time may call it.
 func (f *Framed) Write(p []byte) (n int, err error) {
 	if len(p) >= longWriteBytes {
-		f.below.beginLong(f.limit)
-		defer f.below.endLong()
+		f.transport.beginLong(f.limit)
+		defer f.transport.endLong()
 	}
 	part := f.takePart(p)
 	if part == len(p) {
 		return f.Conn.Write(p)
 	}
-	f.below.cork()
+	f.transport.cork()
 	for {
 		var sent int
 		sent, err = f.Conn.Write(p[n : n+part])
@@ -56,7 +56,7 @@ func (f *Framed) Write(p []byte) (n int, err error) {
 		}
 		part = f.takePart(p[n:])
 	}
-	if e := f.below.uncork(); e != nil {
+	if e := f.transport.uncork(); e != nil {
 		return 0, e
 	}
 	return n, err
@@ -64,27 +64,27 @@ func (f *Framed) Write(p []byte) (n int, err error) {
 
 // takePart returns how many bytes at the beginning of p belong to one frame, and counts them as sent.
 func (f *Framed) takePart(p []byte) int {
-	if f.rest == 0 {
+	if f.frameRemaining == 0 {
 		if len(p) < 4 {
 			return len(p)
 		}
-		f.rest = int(min(4+uint64(binary.BigEndian.Uint32(p)), math.MaxInt32))
+		f.frameRemaining = int(min(4+uint64(binary.BigEndian.Uint32(p)), math.MaxInt32))
 	}
-	part := min(f.rest, len(p))
-	f.rest -= part
+	part := min(f.frameRemaining, len(p))
+	f.frameRemaining -= part
 	return part
 }
 
 // corked is the connection below TLS. It can hold back small writes, to send them together.
 type corked struct {
 	net.Conn
-	handshake *handshake // nil unless one is being made within a limit
-	unread    []byte     // what that has received, and TLS has not read yet
+	handshake *handshake // nil except during HandshakeWithin
+	unread    []byte     // bytes that the handshake has received, and TLS has not read yet
 
-	mu    sync.Mutex
-	holds bool
-	held  []byte
-	long  *longWrite // nil unless one is under way
+	mu        sync.Mutex
+	buffering bool // set between cork and uncork
+	buffered  []byte
+	long      *longWrite // nil except during a write that holds a permit of LongWrites
 }
 
 const corkedBytesMax = 64 << 10
@@ -110,14 +110,14 @@ func (c *corked) Write(p []byte) (int, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.holds {
+	if !c.buffering {
 		return c.send(p)
 	}
-	if c.held = append(c.held, p...); len(c.held) < corkedBytesMax {
+	if c.buffered = append(c.buffered, p...); len(c.buffered) < corkedBytesMax {
 		return len(p), nil
 	}
-	_, err := c.send(c.held)
-	c.held = c.held[:0]
+	_, err := c.send(c.buffered)
+	c.buffered = c.buffered[:0]
 	return len(p), err
 }
 
@@ -147,16 +147,16 @@ func (c *corked) endLong() {
 func (c *corked) cork() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.holds = true
+	c.buffering = true
 }
 
 func (c *corked) uncork() (err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.held) > 0 {
-		_, err = c.send(c.held)
+	if len(c.buffered) > 0 {
+		_, err = c.send(c.buffered)
 	}
-	c.holds, c.held = false, nil
+	c.buffering, c.buffered = false, nil
 	return err
 }
 

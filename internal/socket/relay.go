@@ -14,11 +14,11 @@ const lingerTime = 10 * time.Second
 const relayBytes = 8 << 10
 
 // Relay copies bytes between a client and a server until the server hangs up, and closes both connections. If the
-// client closes its side first, it still gets the last answer. Relay calls passed whenever it has copied something.
-func Relay(client, server net.Conn, passed func()) {
+// client closes its side first, it still gets the last answer. Relay calls onActivity whenever it has copied something.
+func Relay(client, server net.Conn, onActivity func()) {
 	var toServer sync.WaitGroup
 	toServer.Go(func() {
-		if _, err := copyAndNotify(server, client, passed); err != nil {
+		if _, err := copyAndNotify(server, client, onActivity); err != nil {
 			_ = server.Close()
 			return
 		}
@@ -27,23 +27,23 @@ func Relay(client, server net.Conn, passed func()) {
 		}
 		_ = server.SetReadDeadline(time.Now().Add(lingerTime))
 	})
-	_, _ = copyAndNotify(client, server, passed) // with or without an error, the connection is over
+	_, _ = copyAndNotify(client, server, onActivity) // with or without an error, the connection is over
 	_ = server.Close()
 	_ = client.Close()
 	toServer.Wait()
 }
 
-func copyAndNotify(to io.Writer, from io.Reader, passed func()) (int64, error) {
+func copyAndNotify(to io.Writer, from io.Reader, onActivity func()) (int64, error) {
 	// Without the methods of a net.Conn, io uses this buffer instead of a larger one.
-	return io.CopyBuffer(notifyingWriter{to, passed}, struct{ io.Reader }{from}, make([]byte, relayBytes))
+	return io.CopyBuffer(notifyingWriter{to, onActivity}, struct{ io.Reader }{from}, make([]byte, relayBytes))
 }
 
 type notifyingWriter struct {
 	io.Writer
-	passed func()
+	onActivity func()
 }
 
 func (n notifyingWriter) Write(p []byte) (int, error) {
-	n.passed()
+	n.onActivity()
 	return n.Writer.Write(p)
 }

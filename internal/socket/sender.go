@@ -14,21 +14,21 @@ import (
 
 // Sender writes to one connection. Create it with NewSender.
 type Sender struct {
-	nc   net.Conn
-	raw  syscall.RawConn // nil if nc is not a plain socket
-	once func(fd uintptr) bool
+	nc        net.Conn
+	raw       syscall.RawConn       // nil if nc is not a plain socket
+	writeFunc func(fd uintptr) bool // writeOnce, bound in advance to save an allocation for each call
 
 	// State of the current call of try.
 	pieces net.Buffers
 	gather gather
 	err    error
-	single [1][]byte
+	single [1][]byte // lets Try pass one piece without an allocation
 }
 
 // NewSender returns a sender for nc.
 func NewSender(nc net.Conn) *Sender {
 	s := &Sender{nc: nc, raw: Raw(nc)}
-	s.once = s.writeOnce
+	s.writeFunc = s.writeOnce
 	return s
 }
 
@@ -74,7 +74,7 @@ func (s *Sender) try(pieces net.Buffers) (left net.Buffers, err error) {
 		return pieces, nil
 	}
 	s.pieces, s.err = pieces, nil
-	err = s.raw.Write(s.once)
+	err = s.raw.Write(s.writeFunc)
 	left, s.pieces = s.pieces, nil
 	if err == nil {
 		err = s.err
@@ -84,9 +84,9 @@ func (s *Sender) try(pieces net.Buffers) (left net.Buffers, err error) {
 
 // writeOnce always returns true, so that try does not wait.
 func (s *Sender) writeOnce(fd uintptr) bool {
-	for s.sent(0); len(s.pieces) > 0; {
+	for s.consume(0); len(s.pieces) > 0; {
 		n, err := s.gather.writeNow(fd, s.pieces)
-		s.sent(n)
+		s.consume(n)
 		if err != nil {
 			if !errors.Is(err, syscall.EAGAIN) {
 				s.err = err
@@ -97,8 +97,8 @@ func (s *Sender) writeOnce(fd uintptr) bool {
 	return true
 }
 
-// sent removes n bytes, and any empty pieces after them, from the front of s.pieces.
-func (s *Sender) sent(n int) {
+// consume removes n bytes, and any empty pieces after them, from the front of s.pieces.
+func (s *Sender) consume(n int) {
 	for len(s.pieces) > 0 && n >= len(s.pieces[0]) {
 		n -= len(s.pieces[0])
 		s.pieces[0] = nil

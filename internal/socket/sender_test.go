@@ -47,14 +47,14 @@ func TestFullSocket(t *testing.T) {
 	got := make(chan []byte)
 	go func() {
 		b := make([]byte, len(sent)+1)
-		k, _ := io.ReadFull(far, b[:len(sent)+1])
-		got <- b[:k]
+		count, _ := io.ReadFull(far, b[:len(sent)+1])
+		got <- b[:count]
 	}()
 	if err := s.Wait(sent[n:], time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	if k, err := s.Try([]byte("!")); k != 1 || err != nil {
-		t.Fatalf("got %d bytes, %v: want 1", k, err)
+	if count, err := s.Try([]byte("!")); count != 1 || err != nil {
+		t.Fatalf("got %d bytes, %v: want 1", count, err)
 	}
 	if b := <-got; !bytes.Equal(b[:len(sent)], sent) || b[len(sent)] != '!' {
 		t.Fatal("the received bytes differ from those sent")
@@ -79,7 +79,7 @@ func TestSend(t *testing.T) {
 	for _, wrapped := range []bool{false, true} {
 		near, far := pair(t)
 		if wrapped {
-			near = &deadlines{Conn: near}
+			near = &deadlineRecorder{Conn: near}
 		}
 		var pieces net.Buffers
 		var want []byte
@@ -105,13 +105,13 @@ func TestSend(t *testing.T) {
 	}
 }
 
-// deadlines is a connection that is not a plain socket and records its deadlines.
-type deadlines struct {
+// deadlineRecorder is a connection that is not a plain socket and records its deadlines.
+type deadlineRecorder struct {
 	net.Conn
 	set []time.Time
 }
 
-func (d *deadlines) SetWriteDeadline(t time.Time) error {
+func (d *deadlineRecorder) SetWriteDeadline(t time.Time) error {
 	d.set = append(d.set, t)
 	return d.Conn.SetWriteDeadline(t)
 }
@@ -119,7 +119,7 @@ func (d *deadlines) SetWriteDeadline(t time.Time) error {
 // TestWaitRemovesItsDeadline: a connection that was slow once must not fail later because of an old deadline.
 func TestWaitRemovesItsDeadline(t *testing.T) {
 	near, far := pair(t)
-	d := &deadlines{Conn: near}
+	d := &deadlineRecorder{Conn: near}
 	s := socket.NewSender(d)
 	if n, err := s.Try([]byte("x")); n != 0 || err != nil {
 		t.Fatalf("got %d bytes, %v: want none without a plain socket", n, err)

@@ -11,24 +11,24 @@ import (
 type Timeouts[K comparable] struct {
 	First time.Duration // for a destination that was never tried
 
-	mu sync.Mutex
-	to map[K]attempts
+	mu            sync.Mutex
+	byDestination map[K]attempts
 }
 
 type attempts struct {
-	took     time.Duration // the last one that succeeded
-	timeouts int           // since then
+	took     time.Duration // how long the last successful attempt took
+	timeouts int           // attempts that have timed out since then
 }
 
-// doublings is how often a timeout doubles before it starts over. It does not stay long, because an attempt that began
+// doublings is how often a timeout doubles before it starts over. Long timeouts must not persist, because an attempt that began
 // during a partition may notice the end of the partition only seconds later.
 const doublings = 2
 
-// Allowance returns what the distance to a destination adds to a timeout.
+// Allowance returns the extra time for a distant destination: twice the duration of the last successful attempt, up to twice First.
 func (t *Timeouts[K]) Allowance(to K) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return 2 * min(t.to[to].took, t.First)
+	return 2 * min(t.byDestination[to].took, t.First)
 }
 
 // Next returns the timeout for the next attempt.
@@ -36,7 +36,7 @@ func (t *Timeouts[K]) Next(to K) time.Duration {
 	allowance := t.Allowance(to)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.First<<(t.to[to].timeouts%(doublings+1)) + allowance
+	return t.First<<(t.byDestination[to].timeouts%(doublings+1)) + allowance
 }
 
 // Longest returns the most that Next can return.
@@ -46,13 +46,13 @@ func (t *Timeouts[K]) Longest() time.Duration { return t.First<<doublings + 2*t.
 func (t *Timeouts[K]) Note(to K, took time.Duration, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.to == nil {
-		t.to = make(map[K]attempts)
+	if t.byDestination == nil {
+		t.byDestination = make(map[K]attempts)
 	}
-	if last := t.to[to]; err == nil {
-		t.to[to] = attempts{took: took}
+	if last := t.byDestination[to]; err == nil {
+		t.byDestination[to] = attempts{took: took}
 	} else if took >= t.First {
-		t.to[to] = attempts{took: last.took, timeouts: last.timeouts + 1}
+		t.byDestination[to] = attempts{took: last.took, timeouts: last.timeouts + 1}
 	}
 }
 
@@ -60,5 +60,5 @@ func (t *Timeouts[K]) Note(to K, took time.Duration, err error) {
 func (t *Timeouts[K]) Keep(wanted func(K) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.to, func(to K, _ attempts) bool { return !wanted(to) })
+	maps.DeleteFunc(t.byDestination, func(to K, _ attempts) bool { return !wanted(to) })
 }

@@ -18,18 +18,18 @@ import (
 // milliseconds.
 func LocalProgram(theirs, ours netip.AddrPort) (p Program) {
 	for range 3 { // an entry can be missed while the table changes
-		if s, listed := lookUp(theirs, ours); listed {
+		if socket, listed := lookUp(theirs, ours); listed {
 			// The kernel lists a closed socket as root's, and without an inode. One that is just being closed may still have it.
 			again, listed := lookUp(theirs, ours)
 			if p.Found = true; !listed {
 				continue
 			}
-			if again != s || s.inode == 0 || !trusted(s.user) {
+			if again != socket || socket.inode == 0 || !trusted(socket.user) {
 				return p
 			}
-			user, vouches := vouch.User(s.inode)
+			user, vouches := vouch.User(socket.inode)
 			if !vouches {
-				return Program{Found: true, Trusted: true, Vouches: vouch.EarlierCommand(s.inode)}
+				return Program{Found: true, Trusted: true, Vouches: vouch.EarlierCommand(socket.inode)}
 			}
 			return Program{Found: true, Trusted: true, Vouches: trusted(user)}
 		}

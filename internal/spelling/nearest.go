@@ -2,15 +2,15 @@
 // never to act on a guess.
 package spelling
 
-// wordMax is the longest word for which Nearest guesses.
-const wordMax = 64
+// wordBytesMax is the longest word for which Nearest guesses.
+const wordBytesMax = 64
 
 // Nearest returns the word with the spelling closest to s, or nothing if none is close.
 func Nearest(s string, words []string) string {
-	best, least := "", max(1, min(len(s), wordMax)/3)+1
+	best, bestDistance := "", max(1, min(len(s), wordBytesMax)/3)+1
 	for _, w := range words {
-		if d := distance(s, w); d < least {
-			best, least = w, d
+		if d := distance(s, w); d < bestDistance {
+			best, bestDistance = w, d
 		}
 	}
 	return best
@@ -18,10 +18,10 @@ func Nearest(s string, words []string) string {
 
 // distance counts the insertions, deletions, replacements and swaps of adjacent letters between two words.
 func distance(a, b string) int {
-	if len(a) > wordMax || len(b) > wordMax {
-		return wordMax
+	if len(a) > wordBytesMax || len(b) > wordBytesMax {
+		return wordBytesMax
 	}
-	var before []int
+	var previousRow []int
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -36,10 +36,10 @@ func distance(a, b string) int {
 			}
 			next[j+1] = min(row[j]+cost, next[j]+1, row[j+1]+1)
 			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				next[j+1] = min(next[j+1], before[j-1]+1)
+				next[j+1] = min(next[j+1], previousRow[j-1]+1)
 			}
 		}
-		before, row = row, next
+		previousRow, row = row, next
 	}
 	return row[len(b)]
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// mark is the byte order mark in UTF-8.
-const mark = "\xef\xbb\xbf"
+// byteOrderMark is the byte order mark in UTF-8.
+const byteOrderMark = "\xef\xbb\xbf"
 
 // Read returns the decoded content of a file of at most BytesMax.
 func Read(path string) ([]byte, error) {
@@ -31,14 +31,14 @@ func Decode(b []byte) []byte {
 			b = text
 		}
 	}
-	b = bytes.ReplaceAll(bytes.TrimPrefix(b, []byte(mark)), []byte("\r\n"), []byte("\n"))
+	b = bytes.ReplaceAll(bytes.TrimPrefix(b, []byte(byteOrderMark)), []byte("\r\n"), []byte("\n"))
 	if !bytes.ContainsRune(b, '\n') { // as old Macs wrote it
 		b = bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
 	}
 	return b
 }
 
-// utf16 reports whether text is in UTF-16. ASCII characters show the order without a mark.
+// utf16 reports whether text is in UTF-16. If there is no byte order mark, a leading ASCII character shows the byte order.
 func utf16(b []byte) (order unicode.Endianness, is bool) {
 	if len(b) < 2 {
 		return unicode.BigEndian, false
@@ -64,9 +64,9 @@ func NewReader(r io.Reader) io.Reader {
 	if order, is := utf16(first); is {
 		return transform.NewReader(in, unicode.UTF16(order, unicode.UseBOM).NewDecoder())
 	}
-	if bytes.HasPrefix([]byte(mark), first) {
-		if first, _ = in.Peek(len(mark)); string(first) == mark {
-			_, _ = in.Discard(len(mark))
+	if bytes.HasPrefix([]byte(byteOrderMark), first) {
+		if first, _ = in.Peek(len(byteOrderMark)); string(first) == byteOrderMark {
+			_, _ = in.Discard(len(byteOrderMark))
 		}
 	}
 	return in
@@ -93,11 +93,11 @@ func (s strict) Read(p []byte) (int, error) {
 // Lines returns a function that splits a stream into lines for a bufio.Scanner. If it has no newlines at all, carriage
 // returns end its lines.
 func Lines() bufio.SplitFunc {
-	old := true // no newline so far
+	onlyCR := true // no newline so far
 	return func(data []byte, atEOF bool) (int, []byte, error) {
 		if i := bytes.IndexByte(data, '\n'); i >= 0 {
-			old = false
-		} else if i := bytes.IndexByte(data, '\r'); atEOF && old && i >= 0 {
+			onlyCR = false
+		} else if i := bytes.IndexByte(data, '\r'); atEOF && onlyCR && i >= 0 {
 			return i + 1, data[:i], nil
 		}
 		return bufio.ScanLines(data, atEOF)

@@ -29,7 +29,7 @@ func EarlierCommand(inode uint64) bool {
 		if err != nil || !strings.Contains(filepath.Base(file), "zabkeeper") {
 			continue
 		}
-		if manages(dir) && hasSocket(dir, inode) {
+		if runsManagingCommand(dir) && hasSocket(dir, inode) {
 			built, err := buildinfo.ReadFile(filepath.Join(dir, "exe"))
 			return err == nil && built.Path == program
 		}
@@ -37,16 +37,16 @@ func EarlierCommand(inode uint64) bool {
 	return false
 }
 
-func manages(dir string) bool {
+func runsManagingCommand(dir string) bool {
 	line, _ := os.ReadFile(filepath.Join(dir, "cmdline")) // empty if the process has ended
 	args := strings.Split(string(line), "\x00")
 	if strings.HasSuffix(args[0], ".sh") { // a link for one of ZooKeeper's scripts
 		return false
 	}
-	names := func(commands []string) bool {
+	hasAny := func(commands []string) bool {
 		return slices.ContainsFunc(args[1:], func(arg string) bool { return slices.Contains(commands, arg) })
 	}
-	return names(managing) && !names(forwarding)
+	return hasAny(managing) && !hasAny(forwarding)
 }
 
 func hasSocket(dir string, inode uint64) bool {

@@ -45,7 +45,7 @@ func unixSocket() (int, error) {
 	return syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 }
 
-// address is a contract between versions.
+// address returns the name of the Unix socket for a TCP socket's inode. Other versions rely on it, so it must not change.
 func address(inode uint64) syscall.Sockaddr {
 	return &syscall.SockaddrUnix{Name: "@zabkeeper/author-of/" + strconv.FormatUint(inode, 10)}
 }
@@ -69,6 +69,6 @@ func localSocket(nc net.Conn) (inode uint64, ok bool) {
 		return 0, false
 	}
 	var stat syscall.Stat_t
-	_ = raw.Control(func(fd uintptr) { ok = syscall.Fstat(int(fd), &stat) == nil }) // a closed connection needs no author
+	_ = raw.Control(func(fd uintptr) { ok = syscall.Fstat(int(fd), &stat) == nil }) // it fails only for a closed connection
 	return stat.Ino, ok
 }

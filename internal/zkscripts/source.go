@@ -23,8 +23,8 @@ import (
 var sourceScript string
 
 const (
-	sourceTimeout  = time.Minute
-	variablesBytes = 4 << 20
+	sourceTimeout     = time.Minute
+	variablesBytesMax = 4 << 20
 )
 
 // ErrNotRun means that the files of a directory must be read instead: there is no bash, nothing for it to run, or a zkEnv.sh that
@@ -36,8 +36,8 @@ var ErrOtherUser = errors.New("this check runs no files that another user can ch
 
 // Sourcing runs an installation's shell files as zkServer.sh does, to learn the variables that they set.
 type Sourcing struct {
-	Bin     string // the directory of the link
-	Command string // of zkServer.sh
+	Bin     string // the directory of the link zkServer.sh
+	Command string // the argument of zkServer.sh, such as "start"
 	// Config is set if the directory was given with --config, which is an argument for zkEnv.sh.
 	Config bool
 	// Guarded runs only files that only root and this process's user can change.
@@ -45,9 +45,9 @@ type Sourcing struct {
 	Stderr  io.Writer // for what the files print
 }
 
-// Run returns the variables that concern ZooKeeper and Java. dir is the directory with the settings. Unless it is imposed, as by
-// --config, zkEnv.sh may choose another one. Without zkEnv.sh, the files in dir are run directly.
-func (s *Sourcing) Run(ctx context.Context, dir string, imposed bool) (map[string]string, error) {
+// Run returns the variables that concern ZooKeeper and Java. dir is the directory with the settings. Unless dirIsFixed is
+// set, as with --config, zkEnv.sh may choose another one. Without zkEnv.sh, the files in dir are run directly.
+func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[string]string, error) {
 	files := shellFiles(dir)
 	zkEnv := Installation{s.Bin}.ZkEnv()
 	sourced := files
@@ -69,7 +69,7 @@ func (s *Sourcing) Run(ctx context.Context, dir string, imposed bool) (map[strin
 	defer cancel()
 	cmd := exec.CommandContext(ctx, bash, append([]string{"-c", sourceScript, s.Bin + "/zkServer.sh", config, s.Command}, sourced...)...)
 	cmd.Env = append(os.Environ(), "ZOOBIN="+s.Bin, "ZOOBINDIR="+s.Bin, fmt.Sprint("_guarded=", s.Guarded && os.Geteuid() == 0))
-	if imposed || zkEnv == "" {
+	if dirIsFixed || zkEnv == "" {
 		cmd.Env = append(cmd.Env, "ZOOCFGDIR="+dir)
 	}
 	variables, err := s.readVariables(ctx, cmd, sourced[0])
@@ -119,11 +119,11 @@ func (s *Sourcing) readVariables(ctx context.Context, cmd *exec.Cmd, file string
 	return variables, nil
 }
 
-// limitedBuffer fails beyond variablesBytes.
+// limitedBuffer fails beyond variablesBytesMax.
 type limitedBuffer struct{ text bytes.Buffer }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if b.text.Len()+len(p) > variablesBytes {
+	if b.text.Len()+len(p) > variablesBytesMax {
 		return 0, errors.New("the variables are too long")
 	}
 	return b.text.Write(p)
@@ -141,7 +141,8 @@ func findBash() string {
 	return ""
 }
 
-// checkFiles returns an error if a file must not be run, or cannot be read: bash would go on without it, and it may ask for a login.
+// checkFiles returns an error if a file must not be run, or cannot be read: bash would continue without it, although it may
+// be the file that makes logins mandatory.
 func (s *Sourcing) checkFiles(dir string, files []string) error {
 	for _, file := range append(files, dir) {
 		if err := s.CheckOwner(file); err != nil {

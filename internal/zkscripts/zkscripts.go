@@ -1,6 +1,6 @@
-// Package zkscripts finds the directories in which ZooKeeper's scripts look for settings, for the links zkServer.sh and zkCli.sh.
-// They depend on where the link is, or on the container image, and never on the working directory. It also asks bash
-// what the shell files there set.
+// Package zkscripts finds the directories in which ZooKeeper's scripts look for settings, for the links zkServer.sh and
+// zkCli.sh. These are links to this program, with the names of ZooKeeper's scripts. The directories depend on where the
+// link is, or on the container image, and never on the working directory. It also asks bash what the shell files there set.
 package zkscripts
 
 import (
@@ -14,7 +14,8 @@ import (
 // SystemDirectories are where the packages of distributions keep ZooKeeper's settings.
 var SystemDirectories = []string{"/etc/zookeeper/conf", "/etc/zookeeper"}
 
-// InOwnImage reports whether the file exists that only packaging/container/Dockerfile installs.
+// InOwnImage reports whether the program runs in zabkeeper's container image. It looks for a file that only
+// packaging/container/Dockerfile installs.
 func InOwnImage() bool {
 	_, err := os.Stat("/etc/zabkeeper-image")
 	return err == nil

@@ -16,19 +16,19 @@ import (
 
 // Job is a running command and what it has started. Use it from one goroutine.
 type Job struct {
-	o        Options
-	first    *os.Process
-	known    map[int]uint64 // when the processes that were found last have started
-	watchdog *sidecar.Shell
-	witness  sidecar.Witness // only on a terminal
+	o          Options
+	command    *os.Process    // the command's own process
+	startTimes map[int]uint64 // start times of the job's processes as last listed, by PID; they guard against reused PIDs
+	watchdog   *sidecar.Shell
+	witness    sidecar.Witness // only on a terminal
 
 	// Where this process was when the command started. It may have left since.
 	group   int
 	session int
 
-	events  chan os.Signal // see Events
-	adopts  bool           // whether the job's orphans become children of this process
-	earlier map[int]uint64 // the children that this process had before the command, and when they have started
+	events        chan os.Signal // see Events
+	adopts        bool           // whether the job's orphans become children of this process
+	priorChildren map[int]uint64 // start times of the children that this process had before the command, by PID
 }
 
 // Start starts cmd. The caller waits for it, and closes the Job.
@@ -49,8 +49,8 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 		j.Close()
 		return nil, err
 	}
-	j.first, j.known = cmd.Process, map[int]uint64{}
-	j.watchdog.SendPID(j.first.Pid)
+	j.command, j.startTimes = cmd.Process, map[int]uint64{}
+	j.watchdog.SendPID(j.command.Pid)
 	return j, nil
 }
 
@@ -61,12 +61,12 @@ func (j *Job) Events() <-chan os.Signal { return j.events }
 func (j *Job) Signal(s syscall.Signal) {
 	pids, listed := j.processes() // first, because the end of a parent hides its children
 	if !j.o.OnTerminal {
-		_ = syscall.Kill(-j.first.Pid, s) // they may have ended
+		_ = syscall.Kill(-j.command.Pid, s) // they may have ended
 	} else if !listed {
-		_ = j.first.Signal(s)
+		_ = j.command.Signal(s)
 	}
 	for _, pid := range pids {
-		if group, _ := syscall.Getpgid(pid); j.o.OnTerminal || group != j.first.Pid {
+		if group, _ := syscall.Getpgid(pid); j.o.OnTerminal || group != j.command.Pid {
 			_ = syscall.Kill(pid, s)
 		}
 	}
@@ -74,14 +74,14 @@ func (j *Job) Signal(s syscall.Signal) {
 
 // Running reports whether any process of the job runs.
 func (j *Job) Running() bool {
-	if !j.o.OnTerminal && len(j.known) == 0 && syscall.Kill(-j.first.Pid, 0) == syscall.ESRCH {
+	if !j.o.OnTerminal && len(j.startTimes) == 0 && syscall.Kill(-j.command.Pid, 0) == syscall.ESRCH {
 		return false
 	}
 	if pids, listed := j.processes(); listed { // without zombies, which stay for ever in a container without an init
 		j.reapOrphans() // a caller that waits for the job's end handles no Events
 		return len(pids) > 0
 	}
-	return !j.o.OnTerminal || j.first.Signal(syscall.Signal(0)) == nil
+	return !j.o.OnTerminal || j.command.Signal(syscall.Signal(0)) == nil
 }
 
 // Close stops guarding the job. What is left of it keeps running.

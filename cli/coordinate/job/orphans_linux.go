@@ -20,9 +20,9 @@ func (j *Job) adoptOrphans() {
 		return // as in some emulators; the mark still finds most orphans
 	}
 	j.adopts = true
-	j.earlier = map[int]uint64{}
+	j.priorChildren = map[int]uint64{}
 	for _, child := range before {
-		j.earlier[child.PID] = child.Starttime
+		j.priorChildren[child.PID] = child.Starttime
 	}
 	signal.Notify(j.events, syscall.SIGCHLD)
 	j.reapOrphans() // those of an earlier job
@@ -37,7 +37,7 @@ func (j *Job) stopAdopting() {
 // hasAdopted reports whether a process is an orphan of the job. An earlier child may be the reader of this process's output, which
 // bash starts for ">(tee log)".
 func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
-	since, isEarlier := j.earlier[stat.PID]
+	since, isEarlier := j.priorChildren[stat.PID]
 	if isEarlier && since == stat.Starttime {
 		return false
 	}
@@ -46,7 +46,7 @@ func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
 
 // hasStarted reports whether a process is one for which an exec.Cmd waits.
 func (j *Job) hasStarted(pid int) bool {
-	return j.first != nil && pid == j.first.Pid || j.watchdog.Is(pid) || j.witness.Is(pid)
+	return j.command != nil && pid == j.command.Pid || j.watchdog.Is(pid) || j.witness.Is(pid)
 }
 
 // reapOrphans does what init would do. Otherwise a script that waits for a daemon's end would find its process for ever.

@@ -36,7 +36,7 @@ func (j *Job) processes() (pids []int, listed bool) {
 		if err != nil || hasEnded(&stat) || p.PID == os.Getpid() {
 			continue
 		}
-		if stat.Session == j.session || stat.Session == j.first.Pid {
+		if stat.Session == j.session || stat.Session == j.command.Pid {
 			started[p.PID] = stat.Starttime
 		}
 		if j.includes(p, &stat) {
@@ -58,9 +58,9 @@ func (j *Job) processes() (pids []int, listed bool) {
 		_, inSession := started[pid]
 		return !inSession
 	})
-	clear(j.known)
+	clear(j.startTimes)
 	for _, pid := range pids {
-		j.known[pid] = started[pid]
+		j.startTimes[pid] = started[pid]
 	}
 	return pids, true
 }
@@ -70,19 +70,19 @@ func hasEnded(stat *procfs.ProcStat) bool { return stat.State == "Z" && stat.Num
 
 // includes reports whether a process belongs to the job even if its parent does not.
 func (j *Job) includes(p procfs.Proc, stat *procfs.ProcStat) bool {
-	if since, known := j.known[p.PID]; known && since == stat.Starttime {
+	if since, known := j.startTimes[p.PID]; known && since == stat.Starttime {
 		return true
 	}
-	if p.PID == j.first.Pid || stat.PGRP == j.first.Pid { // even on a terminal, the command may start a group of its own
+	if p.PID == j.command.Pid || stat.PGRP == j.command.Pid { // even on a terminal, the command may start a group of its own
 		return true
 	}
 	if j.adopts {
 		return j.hasAdopted(stat)
 	}
-	return j.o.OnTerminal && stat.PGRP == j.group && j.marked(p)
+	return j.o.OnTerminal && stat.PGRP == j.group && j.hasMark(p)
 }
 
-func (j *Job) marked(p procfs.Proc) bool {
+func (j *Job) hasMark(p procfs.Proc) bool {
 	environment, _ := p.Environ() // empty for another user's process
 	return slices.Contains(environment, j.o.Mark)
 }

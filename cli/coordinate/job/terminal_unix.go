@@ -12,12 +12,12 @@ func (j *Job) Forward(s syscall.Signal) {
 	}
 }
 
-// WasInterrupted reports whether the job has got a Ctrl-C that was not passed to Forward. The command may end before this process
+// WasInterrupted reports whether the job has received a Ctrl-C that was not passed to Forward. The command may end before this process
 // sees that signal.
 func (j *Job) WasInterrupted() bool { return j.witness.WasInterrupted() }
 
 // hasLeftGroup reports whether the command runs outside the group in which it has started, as timeout(1) does.
 func (j *Job) hasLeftGroup() bool {
-	group, err := syscall.Getpgid(j.first.Pid)
+	group, err := syscall.Getpgid(j.command.Pid)
 	return err == nil && group != j.group
 }

@@ -18,7 +18,8 @@ read -r _
 	// On a terminal, this group exists only if the command has started it.
 	killGroup = `[ -z "$command" ] || kill -s KILL -- "-$command"
 `
-	// The group of this process also has the caller and the rest of its pipeline. Later rounds find what was started during the first.
+	// This process's group also contains the caller and the rest of its pipeline, so only processes with the mark are
+	// killed. The later rounds find processes that were started during the first.
 	killMarked = `mark=$1 group=$2
 for round in 1 2 3; do
 	for file in $(grep -lsxzF -e "$mark" /proc/[0-9]*/environ); do

@@ -35,7 +35,7 @@ const (
 var (
 	// ErrName is returned for a name that is empty, too long or not printable.
 	ErrName = errors.New("invalid name")
-	// ErrNoServer means that the room could not be entered without a session.
+	// ErrNoServer means that the room could not be entered, because no session could be opened.
 	ErrNoServer = errors.New("cannot enter the room")
 )
 
@@ -46,17 +46,17 @@ type chat struct {
 	console.Streams
 	dialer Dial
 
-	screen  screen
-	joined  chan struct{} // closed when the history has been shown
-	failed  chan error    // receives the error of the first attempt to connect
-	present []string
+	screen     screen
+	joined     chan struct{} // closed when the history has been shown
+	connectErr chan error    // receives the error of the first attempt to connect
+	present    []string      // the names of the people in the room
 
-	mu          sync.Mutex
-	shown       int64         // number of the newest message shown
-	stateChange chan struct{} // closed and replaced when that changes
-	connected   bool          // there was a connection
-	lost        string        // the server whose connection was lost; empty while connected
-	notice      *time.Timer   // shows the notice after noticeDelay
+	mu            sync.Mutex
+	lastShown     int64         // number of the newest message shown
+	shownChanged  chan struct{} // closed and replaced when lastShown changes
+	everConnected bool          // there was a connection
+	lostServer    string        // the server whose connection was lost; empty while connected
+	outageNotice  *time.Timer   // shows the notice after noticeDelay
 }
 
 type screen interface {
@@ -72,18 +72,18 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	ch := &chat{Streams: streams, dialer: dial, shown: -1,
-		joined: make(chan struct{}), failed: make(chan error, 1), stateChange: make(chan struct{})}
-	ch.notice = time.AfterFunc(noticeDelay, func() {
+	ch := &chat{Streams: streams, dialer: dial, lastShown: -1,
+		joined: make(chan struct{}), connectErr: make(chan error, 1), shownChanged: make(chan struct{})}
+	ch.outageNotice = time.AfterFunc(noticeDelay, func() {
 		ch.screen.notice("cannot reach any server; your messages will be sent later")
 	})
-	ch.notice.Stop() // until a connection is lost
-	converse := ch.pipe
+	ch.outageNotice.Stop() // until a connection is lost
+	run := ch.runPiped
 	ch.screen = &pipeScreen{streams}
 	if tty, is := console.Terminal(streams.Stdin); is {
 		t := newTerminal(tty, streams.Stdout, name)
 		ch.screen = t
-		converse = func(ctx context.Context, room *recipes.Room) error { return ch.talk(ctx, room, t) }
+		run = func(ctx context.Context, room *recipes.Room) error { return ch.runInteractive(ctx, room, t) }
 	}
 	events := recipes.RoomEvents{Message: ch.message, Present: ch.reportPresence, Notice: ch.screen.notice}
 	r, err := recipes.JoinRoom(room, name, ch.dial, events)
@@ -91,15 +91,15 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 		return err
 	}
 	defer r.Leave()
-	defer ch.notice.Stop()
+	defer ch.outageNotice.Stop()
 	select {
 	case <-ch.joined:
-	case err := <-ch.failed:
+	case err := <-ch.connectErr:
 		return fmt.Errorf("%w: %w", ErrNoServer, err)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return converse(ctx, r)
+	return run(ctx, r)
 }
 
 // dial opens a session. If the first attempt fails, Visit returns its error.
@@ -109,7 +109,7 @@ func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
 	c, err := ch.dialer(ctx, ch.stateChanged)
 	if err != nil {
 		select {
-		case ch.failed <- err: // only read before the room is shown
+		case ch.connectErr <- err: // only read before the room is shown
 		default:
 		}
 	}
@@ -123,14 +123,14 @@ func (ch *chat) stateChanged(s client.StateChange) {
 	defer ch.mu.Unlock()
 	switch {
 	case s.State == client.StateConnected:
-		if ch.lost != "" && ch.lost != s.Server {
-			ch.screen.notice(fmt.Sprintf("lost %s, now connected to %s", ch.lost, s.Server))
+		if ch.lostServer != "" && ch.lostServer != s.Server {
+			ch.screen.notice(fmt.Sprintf("lost %s, now connected to %s", ch.lostServer, s.Server))
 		}
-		ch.connected, ch.lost = true, ""
-		ch.notice.Stop()
-	case s.State == client.StateConnecting && ch.connected && ch.lost == "":
-		ch.lost = s.Server
-		ch.notice.Reset(noticeDelay)
+		ch.everConnected, ch.lostServer = true, ""
+		ch.outageNotice.Stop()
+	case s.State == client.StateConnecting && ch.everConnected && ch.lostServer == "":
+		ch.lostServer = s.Server
+		ch.outageNotice.Reset(noticeDelay)
 	}
 }
 
@@ -139,9 +139,9 @@ func (ch *chat) message(m recipes.Message) {
 	ch.screen.message(m)
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
-	ch.shown = m.Number
-	close(ch.stateChange)
-	ch.stateChange = make(chan struct{})
+	ch.lastShown = m.Number
+	close(ch.shownChanged)
+	ch.shownChanged = make(chan struct{})
 }
 
 // reportPresence reports who has joined and who has left.
@@ -175,20 +175,20 @@ func (ch *chat) reportPresence(names []string) {
 func (ch *chat) awaitShown(ctx context.Context, number int64) {
 	for {
 		ch.mu.Lock()
-		shown, stateChange := ch.shown, ch.stateChange
+		shown, shownChanged := ch.lastShown, ch.shownChanged
 		ch.mu.Unlock()
 		if shown >= number {
 			return
 		}
 		select {
-		case <-stateChange:
+		case <-shownChanged:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (ch *chat) pipe(ctx context.Context, room *recipes.Room) error {
+func (ch *chat) runPiped(ctx context.Context, room *recipes.Room) error {
 	ended := make(chan error, 1)
 	go func() { ended <- ch.sendLines(ctx, room) }() // a read of the input cannot be canceled
 	select {
@@ -204,7 +204,7 @@ var errInterrupted = errors.New("interrupted; the rest of the input was not sent
 func (ch *chat) sendLines(ctx context.Context, room *recipes.Room) error {
 	lines := bufio.NewScanner(textfile.NewReader(ch.Stdin))
 	lines.Buffer(nil, recipes.TextBytesMax+2) // 2 for the end of the line
-	reported := int64(-1)
+	lastSent := int64(-1)
 	for lines.Scan() {
 		if ctx.Err() != nil {
 			return errInterrupted
@@ -216,14 +216,14 @@ func (ch *chat) sendLines(ctx context.Context, room *recipes.Room) error {
 		if err != nil {
 			return fmt.Errorf("not sent: %w", err)
 		}
-		reported = number
+		lastSent = number
 	}
 	err := lines.Err()
 	if errors.Is(err, bufio.ErrTooLong) {
 		err = fmt.Errorf("a line is longer than %d bytes; it was not sent, and neither were the lines after it",
 			recipes.TextBytesMax)
 	}
-	ch.awaitShown(ctx, reported)
+	ch.awaitShown(ctx, lastSent)
 	return err
 }
 

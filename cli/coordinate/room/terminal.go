@@ -49,8 +49,8 @@ func (t *terminal) message(m recipes.Message) {
 func (t *terminal) notice(text string) { t.print("-- " + text) }
 
 func (t *terminal) print(line string) {
-	t.lines.screen.Lock()
-	defer t.lines.screen.Unlock()
+	t.lines.screenMu.Lock()
+	defer t.lines.screenMu.Unlock()
 	_, _ = fmt.Fprintln(t.term, line)
 }
 
@@ -75,41 +75,41 @@ func (t *terminal) readLine() (string, error) {
 // typedLines reads what is typed, one line at a time. At the end of a line it locks the screen until
 // readLine has removed the line.
 type typedLines struct {
-	in     io.Reader
-	rest   []byte
-	screen sync.Mutex
-	held   bool // by the reader
+	in           io.Reader
+	unread       []byte
+	screenMu     sync.Mutex
+	screenLocked bool // Read has locked screenMu
 }
 
 func (l *typedLines) Read(p []byte) (int, error) {
 	l.release()
-	if len(l.rest) == 0 {
+	if len(l.unread) == 0 {
 		buf := make([]byte, 256)
 		n, err := l.in.Read(buf)
 		if n == 0 {
 			return 0, err
 		}
-		l.rest = buf[:n]
+		l.unread = buf[:n]
 	}
-	n := min(len(l.rest), len(p))
-	if i := bytes.IndexAny(l.rest[:n], "\r\n"); i >= 0 {
+	n := min(len(l.unread), len(p))
+	if i := bytes.IndexAny(l.unread[:n], "\r\n"); i >= 0 {
 		n = i + 1
-		l.screen.Lock()
-		l.held = true
+		l.screenMu.Lock()
+		l.screenLocked = true
 	}
-	copy(p, l.rest[:n])
-	l.rest = l.rest[n:]
+	copy(p, l.unread[:n])
+	l.unread = l.unread[n:]
 	return n, nil
 }
 
 func (l *typedLines) release() {
-	if l.held {
-		l.held = false
-		l.screen.Unlock()
+	if l.screenLocked {
+		l.screenLocked = false
+		l.screenMu.Unlock()
 	}
 }
 
-func (ch *chat) talk(ctx context.Context, room *recipes.Room, t *terminal) error {
+func (ch *chat) runInteractive(ctx context.Context, room *recipes.Room, t *terminal) error {
 	fd := int(t.tty.Fd())
 	cooked, err := term.MakeRaw(fd)
 	if err != nil {

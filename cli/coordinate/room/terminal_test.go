@@ -17,8 +17,8 @@ func TestTypedLines(t *testing.T) {
 		if err != nil || string(buf[:n]) != want {
 			t.Errorf("got %q, %v, want %q", buf[:n], err, want)
 		}
-		if free := l.screen.TryLock(); free {
-			l.screen.Unlock()
+		if free := l.screenMu.TryLock(); free {
+			l.screenMu.Unlock()
 			if strings.HasSuffix(want, "\r") {
 				t.Errorf("the screen is not locked after %q", want)
 			}

@@ -26,12 +26,12 @@ const (
 // connection is a client connection with its session.
 type connection struct {
 	*frames.Conn
-	address string
-	timeout time.Duration // of the session, as granted
-	session int64
-	secret  [wire.PasswordBytes]byte
+	address  string
+	timeout  time.Duration // of the session, as granted
+	session  int64
+	password [wire.PasswordBytes]byte
 
-	// For call and each:
+	// For call and pipeline:
 	replyTimeout time.Duration // how long they wait for an answer
 	zxid         int64         // the highest one in a reply
 	out          []byte
@@ -40,8 +40,8 @@ type connection struct {
 
 // dial opens a session, or resumes the one of the connection resume.
 func dial(ctx context.Context, address string, o *Options, resume *connection) (*connection, error) {
-	limit := min(dialTimeout, o.RequestTimeout)
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	timeout := min(dialTimeout, o.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	connect := o.Dial
 	if connect == nil {
@@ -58,11 +58,11 @@ func dial(ctx context.Context, address string, o *Options, resume *connection) (
 	c := &connection{Conn: frames.New(nc, buffer), address: address, replyTimeout: o.RequestTimeout}
 	hello := wire.ConnectRequest{TimeoutMs: int32(o.SessionTimeout / time.Millisecond), HasReadOnly: true}
 	if resume != nil {
-		c.session, c.secret, c.zxid = resume.session, resume.secret, resume.zxid
+		c.session, c.password, c.zxid = resume.session, resume.password, resume.zxid
 		hello.SessionID, hello.LastZxidSeen = c.session, c.zxid
 	}
-	hello.Password = c.secret[:]
-	_ = nc.SetDeadline(time.Now().Add(limit))
+	hello.Password = c.password[:]
+	_ = nc.SetDeadline(time.Now().Add(timeout))
 	if err := c.handshake(&hello); err != nil {
 		_ = nc.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
@@ -88,7 +88,7 @@ func (c *connection) handshake(hello *wire.ConnectRequest) error {
 	if answer.TimeoutMs <= 0 {
 		return errExpired
 	}
-	c.timeout, c.session, c.secret = time.Duration(answer.TimeoutMs)*time.Millisecond, answer.SessionID, answer.Password
+	c.timeout, c.session, c.password = time.Duration(answer.TimeoutMs)*time.Millisecond, answer.SessionID, answer.Password
 	return nil
 }
 
@@ -108,25 +108,25 @@ func dialAny(ctx context.Context, o *Options) (*connection, error) {
 func (o *Options) server(i int) string { return o.Servers[i%len(o.Servers)] }
 
 // call sends one request and waits for its reply. The body is valid until the next call.
-func (c *connection) call(op wire.OpCode, q frames.Record) (body []byte, err error) {
-	err = c.each(1, op, func(int) frames.Record { return q }, func(_ int, code wire.ErrorCode, b []byte) error {
+func (c *connection) call(op wire.OpCode, record frames.Record) (body []byte, err error) {
+	err = c.pipeline(1, op, func(int) frames.Record { return record }, func(_ int, code wire.ErrorCode, b []byte) error {
 		body = b
 		return code.Err()
 	})
 	return body, err
 }
 
-// eachInFlight is how many requests each keeps in flight.
-const eachInFlight = 256
+// pipelineDepth is how many requests pipeline keeps in flight.
+const pipelineDepth = 256
 
-// each sends n requests, pipelined, and calls took with every reply in order. It skips replies to pings and events.
-func (c *connection) each(n int, op wire.OpCode, request func(i int) frames.Record,
-	took func(i int, code wire.ErrorCode, body []byte) error) error {
+// pipeline sends n requests, pipelined, and calls onReply with every reply in order. It skips replies to pings and events.
+func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) frames.Record,
+	onReply func(i int, code wire.ErrorCode, body []byte) error) error {
 	sent := 0
 	for done := 0; done < n; {
 		if done == sent {
 			c.out = c.out[:0]
-			for ; sent < min(n, done+eachInFlight); sent++ {
+			for ; sent < min(n, done+pipelineDepth); sent++ {
 				c.out = frames.AppendRequest(c.out, c.xid+int32(sent-done)+1, op, request(sent))
 			}
 			_ = c.SetDeadline(time.Now().Add(c.replyTimeout))
@@ -145,7 +145,7 @@ func (c *connection) each(n int, op wire.OpCode, request func(i int) frames.Reco
 		if c.xid++; h.Xid != c.xid {
 			return fmt.Errorf("%w: %s answered request %d, not %d", frames.ErrProtocol, c.address, h.Xid, c.xid)
 		}
-		if err := took(done, h.Err, body); err != nil {
+		if err := onReply(done, h.Err, body); err != nil {
 			return err
 		}
 		done++

@@ -30,27 +30,27 @@ var openACL = wire.NewACLs(wire.WorldAnyone(wire.PermAll))
 
 // prepare creates the run's node and the nodes that the workload needs below it. It
 // returns the dataset even with an error, so that the caller can remove it.
-func prepare(ctx context.Context, o *Options) (g *dataset, err error) {
-	g = &dataset{o: o, value: value(o.ValueBytes)}
+func prepare(ctx context.Context, o *Options) (data *dataset, err error) {
+	data = &dataset{o: o, value: value(o.ValueBytes)}
 	c, err := dialAny(ctx, o)
 	if err != nil {
-		return g, err
+		return data, err
 	}
 	defer c.close()
 	defer context.AfterFunc(ctx, c.drop)()
-	body, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(o.Parent + "/bench-"), Data: g.value,
+	body, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(o.Parent + "/bench-"), Data: data.value,
 		ACL: openACL, Flags: wire.FlagPersistentSequential})
 	if err != nil {
-		return g, fmt.Errorf("create a node for the run in %q: %w", o.Parent+"/", err)
+		return data, fmt.Errorf("create a node for the run in %q: %w", o.Parent+"/", err)
 	}
-	var made wire.CreateResponse
+	var created wire.CreateResponse
 	r := wire.NewReader(body)
-	made.Decode(&r)
-	g.root = string(made.Path)
-	if !r.OK() || g.root == "" {
-		return g, fmt.Errorf("%w: the reply to a create has no path", frames.ErrProtocol)
+	created.Decode(&r)
+	data.root = string(created.Path)
+	if !r.OK() || data.root == "" {
+		return data, fmt.Errorf("%w: the reply to a create has no path", frames.ErrProtocol)
 	}
-	return g, g.fill(c)
+	return data, data.fill(c)
 }
 
 // fill creates the nodes that the workload needs at the start.
@@ -62,12 +62,12 @@ func (g *dataset) fill(c *connection) error {
 			return err
 		}
 		g.paths = make([][]byte, o.Nodes)
-		for k := range g.paths {
-			g.paths[k] = fmt.Appendf(nil, "%s/n%07d", g.directory(k/nodesPerDirectory), k)
+		for i := range g.paths {
+			g.paths[i] = fmt.Appendf(nil, "%s/n%07d", g.directory(i/nodesPerDirectory), i)
 		}
-		return g.createAll(c, o.Nodes, g.value, func(k int) string { return string(g.paths[k]) })
+		return g.createAll(c, o.Nodes, g.value, func(i int) string { return string(g.paths[i]) })
 	case List:
-		return g.createAll(c, o.Nodes, nil, func(k int) string { return fmt.Sprintf("%s/child-%06d", g.root, k) })
+		return g.createAll(c, o.Nodes, nil, func(i int) string { return fmt.Sprintf("%s/child-%06d", g.root, i) })
 	case Create, Failover:
 		return g.createAll(c, o.Connections, nil, g.directory)
 	default: // the run's node is enough
@@ -79,12 +79,12 @@ func (g *dataset) fill(c *connection) error {
 // nodesPerDirectory nodes, or the nodes of one connection.
 func (g *dataset) directory(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
-func (g *dataset) createAll(c *connection, n int, data []byte, path func(k int) string) error {
-	return c.each(n, wire.OpCreate, func(k int) frames.Record {
-		return &wire.CreateRequest{Path: []byte(path(k)), Data: data, ACL: openACL}
-	}, func(k int, code wire.ErrorCode, _ []byte) error {
+func (g *dataset) createAll(c *connection, n int, data []byte, path func(i int) string) error {
+	return c.pipeline(n, wire.OpCreate, func(i int) frames.Record {
+		return &wire.CreateRequest{Path: []byte(path(i)), Data: data, ACL: openACL}
+	}, func(i int, code wire.ErrorCode, _ []byte) error {
 		if code != wire.OK {
-			return fmt.Errorf("create %s: %w", path(k), code)
+			return fmt.Errorf("create %s: %w", path(i), code)
 		}
 		return nil
 	})

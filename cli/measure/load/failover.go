@@ -21,7 +21,7 @@ const (
 // gap measures the longest time without an acknowledged write.
 type gap struct {
 	mu                 sync.Mutex
-	last               int64
+	last               int64 // when the last write was acknowledged, in the nanoseconds of now
 	longest, longestAt int64
 }
 
@@ -37,21 +37,21 @@ func (g *gap) note(t int64) {
 
 // runFailover writes for the whole duration while the user stops servers. Then it checks
 // that every server has every acknowledged write.
-func runFailover(ctx context.Context, g *dataset, res *Result) error {
-	o := g.o
+func runFailover(ctx context.Context, data *dataset, res *Result) error {
+	o := data.o
 	conns, err := openAll(ctx, o)
 	if err != nil {
 		return err
 	}
 	writers := make([]*writer, len(conns))
 	for i, c := range conns {
-		writers[i] = &writer{g: g, i: i, server: i, c: c}
+		writers[i] = &writer{data: data, index: i, server: i, c: c}
 	}
 	o.keepWriting(ctx, res, func(i int, n uint32) error { return writers[i].write(ctx, n) })
 	for i, w := range writers {
 		conns[i] = w.c
 		res.Failover.Unanswered += w.unanswered
-		res.Failover.Reconnections += w.moved
+		res.Failover.Reconnections += w.reconnections
 		res.Failover.ExpiredSession += w.expired
 	}
 	closeAll(conns)
@@ -66,7 +66,7 @@ func runFailover(ctx context.Context, g *dataset, res *Result) error {
 func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int, n uint32) error) {
 	begin := now()
 	end := begin + int64(o.Duration)
-	meter, rec := &gap{last: begin}, newRecorder()
+	gaps, rec := &gap{last: begin}, newRecorder()
 	var all sync.WaitGroup
 	for i := range o.Connections {
 		all.Go(func() {
@@ -75,7 +75,7 @@ func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int
 				err := write(i, n)
 				if err == nil {
 					t := now()
-					meter.note(t)
+					gaps.note(t)
 					rec.recordLatency(i, false, t-sent)
 					continue
 				}
@@ -88,11 +88,11 @@ func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int
 	}
 	used := o.observe(ctx, rec, window{from: begin, to: end})
 	all.Wait()
-	meter.note(end) // the time since the last write is a gap too
+	gaps.note(end) // the time since the last write is a gap too
 	rec.addTo(res)
 	used.addTo(res, o.Duration)
-	res.Failover = &FailoverResult{LongestGapMs: round(float64(meter.longest)/1e6, 1),
-		GapAtSeconds: round(float64(meter.longestAt-begin)/1e9, 2), Acknowledged: res.Operations}
+	res.Failover = &FailoverResult{LongestGapMs: round(float64(gaps.longest)/1e6, 1),
+		GapAtSeconds: round(float64(gaps.longestAt-begin)/1e9, 2), Acknowledged: res.Operations}
 }
 
 func pause(ctx context.Context, d time.Duration) {
@@ -108,7 +108,7 @@ func checkWrites(ctx context.Context, o *Options, writers []*writer, res *Result
 	var problems []error
 	for i, address := range o.Servers {
 		o.report("checking the writes on "+address, float64(i)/float64(len(o.Servers)), f.Acknowledged, 0)
-		lost, err := missingAt(ctx, o, address, writers)
+		lost, err := countMissingWithRetry(ctx, o, address, writers)
 		if err != nil {
 			f.Unchecked = append(f.Unchecked, address)
 			problems = append(problems, err)
@@ -126,18 +126,18 @@ func checkWrites(ctx context.Context, o *Options, writers []*writer, res *Result
 	return nil
 }
 
-// missingAt returns how many acknowledged writes a server does not have. It retries for a
+// countMissingWithRetry returns how many acknowledged writes a server does not have. It retries for a
 // while if the server is still starting.
-func missingAt(ctx context.Context, o *Options, address string, writers []*writer) (lost int64, err error) {
+func countMissingWithRetry(ctx context.Context, o *Options, address string, writers []*writer) (lost int64, err error) {
 	for limit := time.Now().Add(restartTimeout); ; {
-		if lost, err = missing(ctx, o, address, writers); err == nil || ctx.Err() != nil || time.Now().After(limit) {
+		if lost, err = countMissing(ctx, o, address, writers); err == nil || ctx.Err() != nil || time.Now().After(limit) {
 			return lost, err
 		}
 		pause(ctx, 50*time.Millisecond)
 	}
 }
 
-func missing(ctx context.Context, o *Options, address string, writers []*writer) (lost int64, err error) {
+func countMissing(ctx context.Context, o *Options, address string, writers []*writer) (lost int64, err error) {
 	c, err := dial(ctx, address, o, nil)
 	if err != nil {
 		return 0, err
@@ -145,11 +145,11 @@ func missing(ctx context.Context, o *Options, address string, writers []*writer)
 	defer c.close()
 	c.replyTimeout = restartTimeout
 	// The server may lag behind; a sync makes it catch up.
-	if _, err = c.call(wire.OpSync, &wire.PathRequest{Path: []byte(writers[0].g.root)}); err != nil {
+	if _, err = c.call(wire.OpSync, &wire.PathRequest{Path: []byte(writers[0].data.root)}); err != nil {
 		return 0, fmt.Errorf("%s: sync: %w", address, err)
 	}
 	for _, w := range writers {
-		err := c.each(len(w.acked), wire.OpExists, func(k int) frames.Record {
+		err := c.pipeline(len(w.acked), wire.OpExists, func(k int) frames.Record {
 			return &wire.PathWatchRequest{Path: w.path(w.acked[k])}
 		}, func(_ int, code wire.ErrorCode, _ []byte) error {
 			if code == wire.ErrNoNode {

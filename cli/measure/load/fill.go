@@ -11,8 +11,8 @@ import (
 
 // runFill creates nodes and leaves them, to measure servers that hold many nodes. Every
 // connection creates whole directories, with pipelined requests.
-func runFill(ctx context.Context, g *dataset, res *Result) error {
-	o := g.o
+func runFill(ctx context.Context, data *dataset, res *Result) error {
+	o := data.o
 	conns, err := openAll(ctx, o)
 	if err != nil {
 		return err
@@ -25,8 +25,8 @@ func runFill(ctx context.Context, g *dataset, res *Result) error {
 	var all sync.WaitGroup
 	for i, c := range conns {
 		all.Go(func() {
-			for d := i; d*nodesPerDirectory < o.Nodes && ctx.Err() == nil; d += len(conns) {
-				n, err := g.fillDirectory(c, d)
+			for dir := i; dir*nodesPerDirectory < o.Nodes && ctx.Err() == nil; dir += len(conns) {
+				n, err := data.fillDirectory(c, dir)
 				if err != nil {
 					failed <- err
 					return
@@ -46,15 +46,15 @@ func runFill(ctx context.Context, g *dataset, res *Result) error {
 	return <-failed
 }
 
-// fillDirectory creates directory d and its nodes, and returns the number of nodes.
-func (g *dataset) fillDirectory(c *connection, d int) (int, error) {
-	first := d * nodesPerDirectory
+// fillDirectory creates directory dir and its nodes, and returns the number of nodes.
+func (g *dataset) fillDirectory(c *connection, dir int) (int, error) {
+	first := dir * nodesPerDirectory
 	n := min(nodesPerDirectory, g.o.Nodes-first)
-	_, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(g.directory(d)), ACL: openACL})
+	_, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(g.directory(dir)), ACL: openACL})
 	if err != nil {
-		return 0, fmt.Errorf("create %s: %w", g.directory(d), err)
+		return 0, fmt.Errorf("create %s: %w", g.directory(dir), err)
 	}
 	return n, g.createAll(c, n, g.value, func(k int) string {
-		return fmt.Sprintf("%s/n%07d", g.directory(d), first+k)
+		return fmt.Sprintf("%s/n%07d", g.directory(dir), first+k)
 	})
 }

@@ -28,7 +28,7 @@ func newServers(t *testing.T, addresses int) (*clienttest.Server, []string) {
 func quickOptions(w Workload, servers []string) Options {
 	o := Options{Servers: servers, Workload: w, Connections: 4, InFlight: 3, Nodes: 1500, ValueBytes: 20, Reads: 0.5,
 		Duration: 100 * time.Millisecond}
-	if !w.loop() || w == Latency {
+	if !w.isLoop() || w == Latency {
 		o.InFlight = 1
 	}
 	if w == Latency {
@@ -37,21 +37,21 @@ func quickOptions(w Workload, servers []string) Options {
 	return o
 }
 
-// mustRun is Run with a generous timeout. A busy machine may do too little in a short time, so that takes longer then.
+// mustRun is Run with a generous timeout. If a busy machine completes too few operations, it repeats the run with a longer duration.
 func mustRun(t *testing.T, o Options) *Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	least := int64(1)
+	operationsMin := int64(1)
 	if o.Workload == Set || o.Workload == Mixed {
-		least = 50 // for both kinds of operations, and for tests that break a later one
+		operationsMin = 50 // for both kinds of operations, and for tests that break a later one
 	}
 	for {
 		res, err := Run(ctx, o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if res.Operations >= least || len(res.Errors) > 0 {
+		if res.Operations >= operationsMin || len(res.Errors) > 0 {
 			return res
 		}
 		o.Duration, o.Timeline = 4*o.Duration, 4*o.Timeline

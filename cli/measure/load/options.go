@@ -121,43 +121,43 @@ const (
 
 // check reports all mistakes at once.
 func (o *Options) check() error {
-	var wrong []string
-	refuse := func(bad bool, format string, args ...any) {
+	var problems []string
+	rejectIf := func(bad bool, format string, args ...any) {
 		if bad {
-			wrong = append(wrong, fmt.Sprintf(format, args...))
+			problems = append(problems, fmt.Sprintf(format, args...))
 		}
 	}
-	refuse(len(o.Servers) == 0, "no servers")
-	outside := func(name string, v, least, most int) {
-		refuse(v < least || v > most, "%s must be %d to %d, not %d", name, least, most, v)
+	rejectIf(len(o.Servers) == 0, "no servers")
+	checkRange := func(name string, v, least, most int) {
+		rejectIf(v < least || v > most, "%s must be %d to %d, not %d", name, least, most, v)
 	}
-	refuse(!slices.Contains(Workloads, o.Workload), "unknown workload %q, use one of %s", o.Workload, workloadNames())
-	outside("connections", o.Connections, 1, connectionsMax)
-	outside("requests in flight", o.InFlight, 1, inFlightMax)
-	outside("the bytes of a value", o.ValueBytes, 0, valueBytesMax)
-	outside("nodes", o.Nodes, 1, nodesMax)
-	outside("the rate per second", o.Rate, 0, rateMax)
-	refuse(!(o.Reads >= 0 && o.Reads <= 1), "the share of reads must be 0 to 1, not %v", o.Reads)
-	refuse(o.Duration <= 0, "the duration must be positive, not %v", o.Duration)
-	refuse(o.Warmup < 0, "the warm-up must not be negative, as %v is", o.Warmup)
-	refuse(o.SessionTimeout < time.Second || o.SessionTimeout > time.Hour,
+	rejectIf(!slices.Contains(Workloads, o.Workload), "unknown workload %q, use one of %s", o.Workload, workloadNames())
+	checkRange("connections", o.Connections, 1, connectionsMax)
+	checkRange("requests in flight", o.InFlight, 1, inFlightMax)
+	checkRange("the bytes of a value", o.ValueBytes, 0, valueBytesMax)
+	checkRange("nodes", o.Nodes, 1, nodesMax)
+	checkRange("the rate per second", o.Rate, 0, rateMax)
+	rejectIf(!(o.Reads >= 0 && o.Reads <= 1), "the share of reads must be 0 to 1, not %v", o.Reads)
+	rejectIf(o.Duration <= 0, "the duration must be positive, not %v", o.Duration)
+	rejectIf(o.Warmup < 0, "the warm-up must not be negative, as %v is", o.Warmup)
+	rejectIf(o.SessionTimeout < time.Second || o.SessionTimeout > time.Hour,
 		"the session timeout must be 1s to 1h, not %v", o.SessionTimeout)
-	refuse(o.RequestTimeout <= 0, "the request timeout must be positive, not %v", o.RequestTimeout)
-	refuse(o.Workload == Latency && (o.Connections != 1 || o.InFlight != 1 || o.Rate != 0),
+	rejectIf(o.RequestTimeout <= 0, "the request timeout must be positive, not %v", o.RequestTimeout)
+	rejectIf(o.Workload == Latency && (o.Connections != 1 || o.InFlight != 1 || o.Rate != 0),
 		"workload latency always uses one connection and one request at a time; use set for anything else")
-	refuse(o.Rate > 0 && !o.Workload.loop(), "workload %s has no rate", o.Workload)
-	refuse(o.InFlight > 1 && !o.Workload.loop(), "workload %s has one request in flight per connection", o.Workload)
-	refuse(o.Timeline != 0 && o.Timeline < timelineStepMin,
+	rejectIf(o.Rate > 0 && !o.Workload.isLoop(), "workload %s has no rate", o.Workload)
+	rejectIf(o.InFlight > 1 && !o.Workload.isLoop(), "workload %s has one request in flight per connection", o.Workload)
+	rejectIf(o.Timeline != 0 && o.Timeline < timelineStepMin,
 		"a step of the timeline must be at least %v, not %v", timelineStepMin, o.Timeline)
-	refuse(o.Timeline > 0 && !o.Workload.loop(), "workload %s has no timeline", o.Workload)
-	if len(wrong) == 0 {
+	rejectIf(o.Timeline > 0 && !o.Workload.isLoop(), "workload %s has no timeline", o.Workload)
+	if len(problems) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrOptions, strings.Join(wrong, "; "))
+	return fmt.Errorf("%w: %s", ErrOptions, strings.Join(problems, "; "))
 }
 
-// loop reports whether the workload sends requests in a loop, closed or open.
-func (w Workload) loop() bool { return w != Watch && w != Sessions && w != Failover && w != Fill }
+// isLoop reports whether the workload sends requests in a loop, closed or open.
+func (w Workload) isLoop() bool { return w != Watch && w != Sessions && w != Failover && w != Fill }
 
 func workloadNames() string {
 	var names []string

@@ -46,7 +46,7 @@ func (o *Options) begin() (*Result, error) {
 	if o.Rate > 0 {
 		res.InFlight = 0
 	}
-	if o.Workload.loop() && o.Workload != Create || o.Workload == Fill {
+	if o.Workload.isLoop() && o.Workload != Create || o.Workload == Fill {
 		res.Nodes = o.Nodes
 	}
 	if o.Workload != List && o.Workload != Sessions {
@@ -60,28 +60,28 @@ func (o *Options) begin() (*Result, error) {
 
 func withDataset(ctx context.Context, o *Options, res *Result) error {
 	o.report("creating nodes", 0, 0, 0)
-	g, err := prepare(ctx, o)
+	data, err := prepare(ctx, o)
 	if err == nil {
 		switch o.Workload {
 		case Watch:
-			err = runWatch(ctx, g, res)
+			err = runWatch(ctx, data, res)
 		case Failover:
-			err = runFailover(ctx, g, res)
+			err = runFailover(ctx, data, res)
 		case Fill:
-			err = runFill(ctx, g, res)
+			err = runFill(ctx, data, res)
 		default:
-			err = runLoop(ctx, g, res)
+			err = runLoop(ctx, data, res)
 		}
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause // any other error is a consequence of the cancellation
 	}
 	if o.Workload == Fill && err == nil {
-		res.Left = g.root
+		res.Left = data.root
 		return nil
 	}
 	o.report("removing nodes", 0, 0, 0)
-	return errors.Join(err, g.clean(ctx))
+	return errors.Join(err, data.clean(ctx))
 }
 
 func (o *Options) report(step string, done float64, operations int64, perSecond float64) {
@@ -133,8 +133,8 @@ func interrupt(conns []*connection) {
 }
 
 // runLoop runs the workloads that send requests in a loop.
-func runLoop(ctx context.Context, g *dataset, res *Result) error {
-	o := g.o
+func runLoop(ctx context.Context, data *dataset, res *Result) error {
+	o := data.o
 	conns, err := openAll(ctx, o)
 	if err != nil {
 		return err
@@ -142,27 +142,27 @@ func runLoop(ctx context.Context, g *dataset, res *Result) error {
 	defer closeAll(conns)
 	begin := now()
 	measured := window{from: begin + int64(o.Warmup), to: begin + int64(o.Warmup+o.Duration)}
-	rec, line := newRecorder(), newTimeline(o, measured)
+	rec, timeline := newRecorder(), newTimeline(o, measured)
 	workers := make([]*worker, len(conns))
 	for i, c := range conns {
-		l := newWorker(c, newGenerator(g, i), o.InFlight, o.Rate > 0)
-		l.schedule, l.window, l.shard, l.total = o.schedule(i, begin, measured.to), measured, rec.shard(i), &rec.total
-		l.timeline = line
-		workers[i] = l
+		w := newWorker(c, newGenerator(data, i), o.InFlight, o.Rate > 0)
+		w.schedule, w.window, w.shard, w.total = o.schedule(i, begin, measured.to), measured, rec.shard(i), &rec.total
+		w.timeline = timeline
+		workers[i] = w
 		_ = c.SetDeadline(time.Now().Add(o.Warmup + o.Duration + o.RequestTimeout))
 	}
 	// When the run is canceled, unblock the goroutines that wait on sockets.
 	defer context.AfterFunc(ctx, func() { interrupt(conns) })()
 	var all sync.WaitGroup
 	failed := make(chan error, 2*len(workers))
-	for _, l := range workers {
-		all.Go(func() { l.run(l.write, failed) })
-		all.Go(func() { l.run(l.read, failed) })
+	for _, w := range workers {
+		all.Go(func() { w.run(w.write, failed) })
+		all.Go(func() { w.run(w.read, failed) })
 	}
 	used := o.observe(ctx, rec, measured)
 	all.Wait()
 	rec.addTo(res)
-	line.addTo(res)
+	timeline.addTo(res)
 	used.addTo(res, o.Duration)
 	return lostConnections(failed, res)
 }
@@ -180,10 +180,10 @@ func (o *Options) schedule(i int, begin, end int64) schedule {
 }
 
 // run runs the worker's writer or reader. If one fails, it hangs up, so that the other ends too.
-func (l *worker) run(half func() error, failed chan<- error) {
-	if err := half(); err != nil && l.failed.CompareAndSwap(false, true) {
-		l.c.drop()
-		failed <- fmt.Errorf("%s: %w", l.c.address, err)
+func (w *worker) run(loop func() error, failed chan<- error) {
+	if err := loop(); err != nil && w.failed.CompareAndSwap(false, true) {
+		w.c.drop()
+		failed <- fmt.Errorf("%s: %w", w.c.address, err)
 	}
 }
 

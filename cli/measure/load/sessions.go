@@ -12,10 +12,10 @@ import (
 
 // idleSessions are sessions that only stay alive.
 type idleSessions struct {
-	conns []*connection
-	open  []atomic.Bool // whether session i is open and needs pings
-	lost  atomic.Int64
-	over  atomic.Bool
+	conns    []*connection
+	open     []atomic.Bool // whether session i is open and needs pings
+	lost     atomic.Int64  // sessions that ended before the run did
+	finished atomic.Bool
 }
 
 // runSessions opens sessions, keeps them alive for the duration, and closes them.
@@ -37,7 +37,7 @@ func runSessions(ctx context.Context, o *Options, res *Result) error {
 		res.Sessions = &SessionsResult{OpenedInParallel: openParallel}
 		s.hold(ctx, o, res, resident)
 	}
-	s.over.Store(true)
+	s.finished.Store(true)
 	cancel()
 	pings.Wait() // only one goroutine may write to a connection
 	begin = now()
@@ -52,7 +52,7 @@ func runSessions(ctx context.Context, o *Options, res *Result) error {
 	return err
 }
 
-func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitGroup, took func(ns int64)) error {
+func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitGroup, onOpened func(ns int64)) error {
 	var mu sync.Mutex
 	opened := 0
 	begin := now()
@@ -64,7 +64,7 @@ func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitG
 		}
 		t := now()
 		mu.Lock()
-		took(t - start)
+		onOpened(t - start)
 		if opened++; opened%1000 == 0 {
 			o.report("opening sessions", float64(opened)/float64(o.Connections), int64(opened),
 				float64(opened)/(float64(t-begin)/1e9))
@@ -81,7 +81,7 @@ func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitG
 func (s *idleSessions) listen(i int) {
 	for {
 		if _, err := s.conns[i].Next(); err != nil {
-			if s.open[i].Swap(false); !s.over.Load() {
+			if s.open[i].Swap(false); !s.finished.Load() {
 				s.lost.Add(1)
 			}
 			return
@@ -89,23 +89,23 @@ func (s *idleSessions) listen(i int) {
 	}
 }
 
-// pingRounds is how many pings a session sends per session timeout, as real clients do.
-const pingRounds = 3
+// pingsPerTimeout is how many pings a session sends per session timeout, as real clients do.
+const pingsPerTimeout = 3
 
-// pingSlices is the number of groups that take turns to ping, which spreads the load.
-const pingSlices = 100
+// pingGroups is the number of groups that take turns to ping, which spreads the load.
+const pingGroups = 100
 
 // ping keeps all sessions alive.
 func (s *idleSessions) ping(ctx context.Context, o *Options) {
-	t := time.NewTicker(max(o.SessionTimeout/pingRounds/pingSlices, time.Millisecond))
+	t := time.NewTicker(max(o.SessionTimeout/pingsPerTimeout/pingGroups, time.Millisecond))
 	defer t.Stop()
-	for slice := 0; ; slice = (slice + 1) % pingSlices {
+	for group := 0; ; group = (group + 1) % pingGroups {
 		select {
 		case <-t.C:
 		case <-ctx.Done():
 			return
 		}
-		for i := slice; i < len(s.conns); i += pingSlices {
+		for i := group; i < len(s.conns); i += pingGroups {
 			if s.open[i].Load() {
 				_, _ = s.conns[i].Write(pingFrame) // if it fails, the reader notices
 			}
@@ -114,7 +114,7 @@ func (s *idleSessions) ping(ctx context.Context, o *Options) {
 }
 
 // hold keeps the sessions open for the duration of the run and measures what that costs.
-func (s *idleSessions) hold(ctx context.Context, o *Options, res *Result, before int64) {
+func (s *idleSessions) hold(ctx context.Context, o *Options, res *Result, residentBefore int64) {
 	held := beginUsage(o.PIDs)
 	begin := now()
 	tick := time.NewTicker(progressEvery)
@@ -131,7 +131,7 @@ func (s *idleSessions) hold(ctx context.Context, o *Options, res *Result, before
 	r.HeldSeconds, r.Lost = round(took.Seconds(), 1), s.lost.Load()
 	if held.result != nil {
 		r.HeldCPU = round(held.result.CPUSeconds*1e6/float64(o.Connections)/took.Seconds(), 2)
-		r.KBPerSession = round(float64(residentBytes(o.PIDs)-before)/1024/float64(o.Connections), 2)
+		r.KBPerSession = round(float64(residentBytes(o.PIDs)-residentBefore)/1024/float64(o.Connections), 2)
 		res.Use.ResidentMB = held.result.ResidentMB
 	}
 }

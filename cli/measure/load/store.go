@@ -23,7 +23,7 @@ type Store interface {
 // fillInFlight is how many requests Fill keeps in flight on each Store.
 const fillInFlight = 64
 
-// stores puts load on Stores. Its keys stay.
+// stores puts load on Stores. It does not delete the keys that it writes.
 type stores struct {
 	o     *Options
 	list  []Store
@@ -41,9 +41,9 @@ func RunStores(ctx context.Context, o Options, dial func(ctx context.Context, se
 	if !slices.Contains([]Workload{Set, Get, Mixed, Latency, Fill, Failover}, o.Workload) {
 		return nil, fmt.Errorf("%w: workload %s needs ZooKeeper's protocol", ErrOptions, o.Workload)
 	}
-	l := &stores{o: &o, value: string(value(o.ValueBytes))}
+	load := &stores{o: &o, value: string(value(o.ValueBytes))}
 	defer func() {
-		for _, s := range l.list {
+		for _, s := range load.list {
 			_ = s.Close()
 		}
 	}()
@@ -56,19 +56,19 @@ func RunStores(ctx context.Context, o Options, dial func(ctx context.Context, se
 		if err != nil {
 			return nil, err
 		}
-		l.list = append(l.list, s)
+		load.list = append(load.list, s)
 	}
 	switch o.Workload {
 	case Failover:
-		l.failover(ctx, res)
+		load.failover(ctx, res)
 	case Fill:
 		begin, used := now(), beginUsage(o.PIDs)
-		err = l.putAll(ctx, fillInFlight)
+		err = load.putAll(ctx, fillInFlight)
 		used.end()
 		res.Operations = int64(o.Nodes)
 		used.addTo(res, time.Duration(now()-begin))
 	default:
-		err = l.loop(ctx, res)
+		err = load.loop(ctx, res)
 	}
 	if err = errors.Join(context.Cause(ctx), err); err == nil && res.Operations == 0 {
 		err = fmt.Errorf("no request was answered: %v", res.Errors)
@@ -117,7 +117,7 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 	senders := len(l.list) * o.InFlight
 	for i := range senders {
 		all.Go(func() {
-			s, rng, own := l.list[i%len(l.list)], rand.New(rand.NewPCG(uint64(i), 7)), i
+			s, rng, writeIndex := l.list[i%len(l.list)], rand.New(rand.NewPCG(uint64(i), 7)), i
 			<-start
 			for begin := now(); begin < measured.to && ctx.Err() == nil; begin = now() {
 				var err error
@@ -125,8 +125,8 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 				if read {
 					err = s.Get(ctx, storeKey(rng.IntN(o.Nodes)))
 				} else {
-					err = s.Put(ctx, storeKey(own%o.Nodes), l.value)
-					own += senders
+					err = s.Put(ctx, storeKey(writeIndex%o.Nodes), l.value)
+					writeIndex += senders
 				}
 				switch at := now(); {
 				case !measured.has(at):

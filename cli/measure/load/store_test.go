@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// memoryStore is a Store in memory that takes a millisecond to answer. Every tenth request fails if it is shaky.
+// memoryStore is a Store in memory that takes a millisecond to answer. Every tenth request fails if it is flaky.
 type memoryStore struct {
 	mu       sync.Mutex
 	keys     map[string]string
 	requests int
-	shaky    bool
+	flaky    bool
 	closed   int
 }
 
 func (s *memoryStore) request() error {
-	if s.requests++; s.shaky && s.requests%10 == 0 {
+	if s.requests++; s.flaky && s.requests%10 == 0 {
 		return errors.New("busy")
 	}
 	return nil
@@ -52,7 +52,7 @@ func TestOtherStores(t *testing.T) { synctest.Test(t, testOtherStores) }
 
 func testOtherStores(t *testing.T) {
 	for _, w := range Workloads {
-		s := &memoryStore{keys: map[string]string{}, shaky: w == Failover}
+		s := &memoryStore{keys: map[string]string{}, flaky: w == Failover}
 		dialled := 0
 		o := quickOptions(w, []string{"a:1", "b:1"})
 		res, err := RunStores(t.Context(), o, func(_ context.Context, servers []string) (Store, error) {

@@ -34,19 +34,19 @@ func newTimeline(o *Options, w window) *timeline {
 }
 
 // add counts n answers that arrived at time t.
-func (l *timeline) add(t int64, n uint64) {
-	if l != nil && l.window.has(t) {
-		l.counts[(t-l.window.from)/l.step].Add(int64(n))
+func (tl *timeline) add(t int64, n uint64) {
+	if tl != nil && tl.window.has(t) {
+		tl.counts[(t-tl.window.from)/tl.step].Add(int64(n))
 	}
 }
 
-func (l *timeline) addTo(res *Result) {
-	if l == nil {
+func (tl *timeline) addTo(res *Result) {
+	if tl == nil {
 		return
 	}
-	res.Timeline = &Timeline{StartUnixMicros: l.start.UnixMicro(), StepMs: float64(l.step) / 1e6,
-		Operations: make([]int64, len(l.counts))}
-	for i := range l.counts {
-		res.Timeline.Operations[i] = l.counts[i].Load()
+	res.Timeline = &Timeline{StartUnixMicros: tl.start.UnixMicro(), StepMs: float64(tl.step) / 1e6,
+		Operations: make([]int64, len(tl.counts))}
+	for i := range tl.counts {
+		res.Timeline.Operations[i] = tl.counts[i].Load()
 	}
 }

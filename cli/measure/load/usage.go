@@ -25,11 +25,11 @@ func checkPIDs(pids []int) error {
 
 // usage measures what the servers and this process use over a period.
 type usage struct {
-	pids   []int
-	before map[int]process.Usage
-	self   process.Usage
-	client time.Duration
-	result *ServerUse
+	pids       []int
+	before     map[int]process.Usage
+	selfBefore process.Usage
+	clientCPU  time.Duration
+	result     *ServerUse
 }
 
 func beginUsage(pids []int) *usage {
@@ -39,29 +39,29 @@ func beginUsage(pids []int) *usage {
 			u.before[pid] = p
 		}
 	}
-	u.self, _ = process.Read(os.Getpid()) // zero without /proc
+	u.selfBefore, _ = process.Read(os.Getpid()) // zero without /proc
 	return u
 }
 
 // end ends the period.
 func (u *usage) end() {
 	self, _ := process.Read(os.Getpid())
-	u.client = self.CPU - u.self.CPU
+	u.clientCPU = self.CPU - u.selfBefore.CPU
 	if len(u.pids) == 0 || len(u.before) == 0 {
 		return
 	}
 	r := &ServerUse{PIDs: u.pids}
 	var cpu time.Duration
 	for _, pid := range u.pids {
-		was, known := u.before[pid]
-		is, err := process.Read(pid)
+		before, known := u.before[pid]
+		after, err := process.Read(pid)
 		if !known || err != nil {
 			r.Ended = append(r.Ended, pid)
 			continue
 		}
-		cpu += is.CPU - was.CPU
-		r.DiskBytes += is.DiskBytes - was.DiskBytes
-		r.ResidentMB = append(r.ResidentMB, round(float64(is.Resident)/1e6, 1))
+		cpu += after.CPU - before.CPU
+		r.DiskBytes += after.DiskBytes - before.DiskBytes
+		r.ResidentMB = append(r.ResidentMB, round(float64(after.Resident)/1e6, 1))
 	}
 	r.CPUSeconds = cpu.Seconds()
 	u.result = r
@@ -73,7 +73,7 @@ func (u *usage) addTo(res *Result, measured time.Duration) {
 	n := float64(res.Operations)
 	res.PerSecond = round(n/measured.Seconds(), 1)
 	if n > 0 {
-		res.ClientCPU = round(float64(u.client.Microseconds())/n, 2)
+		res.ClientCPU = round(float64(u.clientCPU.Microseconds())/n, 2)
 	}
 	if res.Use = u.result; u.result != nil && n > 0 {
 		res.Use.CPUPerOperation = round(u.result.CPUSeconds*1e6/n, 2)

@@ -15,19 +15,19 @@ import (
 
 // watchers are many connections that watch one node.
 type watchers struct {
-	conns  []*connection
-	armed  atomic.Int64
-	events atomic.Int64
-	at     []int64       // when each watcher's event arrived
-	all    chan struct{} // signals that all watches are set, or that all events have arrived
-	failed chan error
-	arm    []byte // the request that sets a watch
+	conns         []*connection
+	watchesSet    atomic.Int64
+	events        atomic.Int64
+	arrivedAt     []int64       // when each watcher's event arrived
+	allDone       chan struct{} // signals that all watches are set, or that all events have arrived
+	failed        chan error
+	setWatchFrame []byte // the request that sets a watch
 }
 
 // runWatch repeatedly changes a node that many connections watch. The watches are one-shot, so
 // they are set again before each change.
-func runWatch(ctx context.Context, g *dataset, res *Result) error {
-	o := g.o
+func runWatch(ctx context.Context, data *dataset, res *Result) error {
+	o := data.o
 	conns, err := openAll(ctx, o)
 	if err != nil {
 		return err
@@ -38,9 +38,9 @@ func runWatch(ctx context.Context, g *dataset, res *Result) error {
 		return err
 	}
 	defer trigger.close()
-	w := &watchers{conns: conns, at: make([]int64, len(conns)), all: make(chan struct{}, 1),
+	w := &watchers{conns: conns, arrivedAt: make([]int64, len(conns)), allDone: make(chan struct{}, 1),
 		failed: make(chan error, len(conns)+1)}
-	w.arm = frames.AppendRequest(nil, 1, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(g.root), Watch: true})
+	w.setWatchFrame = frames.AppendRequest(nil, 1, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(data.root), Watch: true})
 	var readers sync.WaitGroup
 	for i := range conns {
 		readers.Go(func() { w.listen(i) })
@@ -52,12 +52,12 @@ func runWatch(ctx context.Context, g *dataset, res *Result) error {
 		w.failed <- context.Cause(ctx)
 		trigger.drop()
 	})()
-	return w.rounds(g, trigger, res)
+	return w.rounds(data, trigger, res)
 }
 
-func (w *watchers) rounds(g *dataset, trigger *connection, res *Result) error {
-	o := g.o
-	lasts, each := newHistogram(), newHistogram()
+func (w *watchers) rounds(data *dataset, trigger *connection, res *Result) error {
+	o := data.o
+	untilLast, perEvent := newHistogram(), newHistogram()
 	begin := now()
 	from, to := begin+int64(o.Warmup), begin+int64(o.Warmup+o.Duration)
 	var used *usage
@@ -65,16 +65,16 @@ func (w *watchers) rounds(g *dataset, trigger *connection, res *Result) error {
 	for t := begin; t < to; t = now() {
 		if used == nil && t >= from {
 			used = beginUsage(o.PIDs)
-			lasts.Reset()
-			each.Reset()
+			untilLast.Reset()
+			perEvent.Reset()
 			rounds, begin = 0, t
 		}
-		if err := w.round(g, trigger, lasts, each); err != nil {
+		if err := w.round(data, trigger, untilLast, perEvent); err != nil {
 			return err
 		}
 		rounds++
 		if t-reportedAt > int64(progressEvery) {
-			events := each.TotalCount()
+			events := perEvent.TotalCount()
 			o.report(string(Watch), float64(t-begin)/float64(to-begin), events, float64(events)/(float64(t-begin)/1e9))
 			reportedAt = t
 		}
@@ -83,38 +83,38 @@ func (w *watchers) rounds(g *dataset, trigger *connection, res *Result) error {
 		used = beginUsage(nil)
 	}
 	used.end()
-	res.Operations, res.Latency = each.TotalCount(), quantiles(lasts)
-	res.Watch = &WatchResult{Rounds: rounds, Event: quantiles(each)}
+	res.Operations, res.Latency = perEvent.TotalCount(), quantiles(untilLast)
+	res.Watch = &WatchResult{Rounds: rounds, Event: quantiles(perEvent)}
 	used.addTo(res, time.Duration(now()-begin))
 	return nil
 }
 
 // round sets every watch, changes the node and waits for every event.
-func (w *watchers) round(g *dataset, trigger *connection, lasts, each *hdrhistogram.Histogram) error {
-	w.armed.Store(0)
+func (w *watchers) round(data *dataset, trigger *connection, untilLast, perEvent *hdrhistogram.Histogram) error {
+	w.watchesSet.Store(0)
 	w.events.Store(0)
 	for _, c := range w.conns {
-		if _, err := c.Write(w.arm); err != nil {
+		if _, err := c.Write(w.setWatchFrame); err != nil {
 			return fmt.Errorf("%s: set a watch: %w", c.address, err)
 		}
 	}
-	if err := w.await("watches to be set", g.o.RequestTimeout); err != nil {
+	if err := w.await("watches to be set", data.o.RequestTimeout); err != nil {
 		return err
 	}
-	change := wire.SetDataRequest{Path: []byte(g.root), Data: g.value, Version: -1}
+	change := wire.SetDataRequest{Path: []byte(data.root), Data: data.value, Version: -1}
 	begin := now()
 	if _, err := trigger.call(wire.OpSetData, &change); err != nil {
 		return fmt.Errorf("%s: change the watched node: %w", trigger.address, err)
 	}
-	if err := w.await("events", g.o.RequestTimeout); err != nil {
+	if err := w.await("events", data.o.RequestTimeout); err != nil {
 		return err
 	}
 	last := begin
-	for _, at := range w.at {
-		record(each, at-begin)
+	for _, at := range w.arrivedAt {
+		record(perEvent, at-begin)
 		last = max(last, at)
 	}
-	record(lasts, last-begin)
+	record(untilLast, last-begin)
 	return nil
 }
 
@@ -122,13 +122,13 @@ func (w *watchers) await(what string, limit time.Duration) error {
 	t := time.NewTimer(limit)
 	defer t.Stop()
 	select {
-	case <-w.all:
+	case <-w.allDone:
 		return nil
 	case err := <-w.failed:
 		return err
 	case <-t.C:
 		return fmt.Errorf("waited %v for %s: %d watches set and %d events received by %d watchers", limit, what,
-			w.armed.Load(), w.events.Load(), len(w.conns))
+			w.watchesSet.Load(), w.events.Load(), len(w.conns))
 	}
 }
 
@@ -141,9 +141,9 @@ func (w *watchers) listen(i int) {
 		if err == nil {
 			err = h.Err.Err()
 		}
-		counter := &w.armed
+		counter := &w.watchesSet
 		if h.Xid == wire.XidEvent {
-			w.at[i] = at
+			w.arrivedAt[i] = at
 			counter = &w.events
 		}
 		if err != nil {
@@ -151,7 +151,7 @@ func (w *watchers) listen(i int) {
 			return
 		}
 		if counter.Add(1) == int64(len(w.conns)) {
-			w.all <- struct{}{}
+			w.allDone <- struct{}{}
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (w window) has(t int64) bool { return t >= w.from && t < w.to }
 // advances sent; its reader takes them out and advances done. So the ring needs no lock.
 type worker struct {
 	c        *connection
-	g        *generator
+	requests *generator
 	schedule schedule
 	window   window
 	shard    *shard
@@ -65,17 +65,17 @@ type slot struct {
 	read  bool
 }
 
-func newWorker(c *connection, g *generator, inFlight int, open bool) *worker {
-	l := &worker{c: c, g: g, inFlightMax: uint64(inFlight), wake: make(chan struct{}, 1)}
-	if open {
-		l.inFlightMax = openLoopWindow
+func newWorker(c *connection, requests *generator, inFlight int, openLoop bool) *worker {
+	w := &worker{c: c, requests: requests, inFlightMax: uint64(inFlight), wake: make(chan struct{}, 1)}
+	if openLoop {
+		w.inFlightMax = openLoopWindow
 	}
 	size := 1
-	for uint64(size) < l.inFlightMax {
+	for uint64(size) < w.inFlightMax {
 		size *= 2
 	}
-	l.ring = make([]slot, size)
-	return l
+	w.ring = make([]slot, size)
+	return w
 }
 
 // xidOf returns the xid of request n. It wraps around, so that it is never one of the
@@ -84,137 +84,137 @@ func xidOf(n uint64) int32 { return int32(n%(1<<30)) + 1 }
 
 // write sends requests until the schedule ends, then a ping. The answer to that ping wakes
 // the reader, which may otherwise wait forever for another reply.
-func (l *worker) write() error {
-	l.timer = time.NewTimer(0)
-	defer l.timer.Stop()
+func (w *worker) write() error {
+	w.timer = time.NewTimer(0)
+	defer w.timer.Stop()
 	for n := uint64(0); ; {
-		if l.readerEnded.Load() {
+		if w.readerEnded.Load() {
 			return nil // the reader reports why
 		}
 		t := now()
-		if t >= l.schedule.end && (l.schedule.interval == 0 || l.schedule.due(n) >= l.schedule.end) {
+		if t >= w.schedule.end && (w.schedule.interval == 0 || w.schedule.due(n) >= w.schedule.end) {
 			break
 		}
-		m := l.appendDueRequests(n, t)
+		m := w.appendDueRequests(n, t)
 		if m == n {
-			if err := l.await(n, t); err != nil {
+			if err := w.await(n, t); err != nil {
 				return err
 			}
 			continue
 		}
 		n = m
-		l.sent.Store(n) // before the replies can arrive
-		if _, err := l.c.Write(l.out); err != nil {
+		w.sent.Store(n) // before the replies can arrive
+		if _, err := w.c.Write(w.out); err != nil {
 			return err
 		}
 	}
-	l.writerEnded.Store(true)
-	return l.ping()
+	w.writerEnded.Store(true)
+	return w.ping()
 }
 
 // appendDueRequests appends the requests that may be sent at time t to out, beginning with request n.
 // It returns the number of the next request.
-func (l *worker) appendDueRequests(n uint64, t int64) uint64 {
-	l.out = l.out[:0]
-	for done := l.done.Load(); n-done < l.inFlightMax && len(l.out) < outBytesMax; n++ {
+func (w *worker) appendDueRequests(n uint64, t int64) uint64 {
+	w.out = w.out[:0]
+	for done := w.done.Load(); n-done < w.inFlightMax && len(w.out) < outBytesMax; n++ {
 		begin := t
-		if l.schedule.interval > 0 {
-			if begin = l.schedule.due(n); begin > t || begin >= l.schedule.end {
+		if w.schedule.interval > 0 {
+			if begin = w.schedule.due(n); begin > t || begin >= w.schedule.end {
 				break
 			}
 		}
-		s := &l.ring[n&uint64(len(l.ring)-1)]
+		s := &w.ring[n&uint64(len(w.ring)-1)]
 		s.begin = begin
-		l.out, s.read = l.g.append(l.out, xidOf(n))
+		w.out, s.read = w.requests.append(w.out, xidOf(n))
 	}
 	return n
 }
 
 // await waits until request n may be sent. An idle connection sends pings, as every client
 // does.
-func (l *worker) await(n uint64, t int64) error {
-	if n-l.done.Load() >= l.inFlightMax {
+func (w *worker) await(n uint64, t int64) error {
+	if n-w.done.Load() >= w.inFlightMax {
 		// The reader advances done before it checks writerWaits, and the writer sets
 		// writerWaits before it checks done. So no wake-up is lost.
-		l.writerWaits.Store(true)
-		if n-l.done.Load() >= l.inFlightMax && !l.readerEnded.Load() {
-			<-l.wake
+		w.writerWaits.Store(true)
+		if n-w.done.Load() >= w.inFlightMax && !w.readerEnded.Load() {
+			<-w.wake
 		}
-		l.writerWaits.Store(false)
+		w.writerWaits.Store(false)
 		return nil
 	}
-	if l.schedule.interval == 0 {
+	if w.schedule.interval == 0 {
 		return nil // a slot is free now
 	}
-	wait, idle := time.Duration(min(l.schedule.due(n), l.schedule.end)-t), l.c.timeout/3
-	l.timer.Reset(min(wait, idle))
+	wait, idle := time.Duration(min(w.schedule.due(n), w.schedule.end)-t), w.c.timeout/3
+	w.timer.Reset(min(wait, idle))
 	select {
-	case <-l.wake:
+	case <-w.wake:
 		return nil
-	case <-l.timer.C:
+	case <-w.timer.C:
 	}
 	if wait > idle {
-		return l.ping()
+		return w.ping()
 	}
 	return nil
 }
 
-func (l *worker) ping() error {
-	l.pings.Add(1)
-	_, err := l.c.Write(pingFrame)
+func (w *worker) ping() error {
+	w.pings.Add(1)
+	_, err := w.c.Write(pingFrame)
 	return err
 }
 
-func (l *worker) signal() {
+func (w *worker) signal() {
 	select {
-	case l.wake <- struct{}{}:
+	case w.wake <- struct{}{}:
 	default:
 	}
 }
 
 // read handles replies until the last one. It locks the shard once for all replies that
 // have arrived, and never while it waits for more.
-func (l *worker) read() (err error) {
+func (w *worker) read() (err error) {
 	defer func() {
-		l.readerEnded.Store(true)
-		l.signal()
+		w.readerEnded.Store(true)
+		w.signal()
 	}()
 	var pongs, done uint64
 	for {
 		t := now()
-		l.shard.mu.Lock()
+		w.shard.mu.Lock()
 		was := done
 		var need int
 		for err == nil {
 			var payload []byte
-			if payload, need, err = l.c.Whole(); payload == nil || err != nil {
+			if payload, need, err = w.c.Whole(); payload == nil || err != nil {
 				break
 			}
-			done, pongs, err = l.take(payload, t, done, pongs)
+			done, pongs, err = w.handleFrame(payload, t, done, pongs)
 		}
-		l.shard.mu.Unlock()
+		w.shard.mu.Unlock()
 		if done > was {
-			l.total.Add(int64(done - was))
-			l.timeline.add(t, done-was)
-			l.done.Store(done)
-			if l.writerWaits.Load() {
-				l.signal()
+			w.total.Add(int64(done - was))
+			w.timeline.add(t, done-was)
+			w.done.Store(done)
+			if w.writerWaits.Load() {
+				w.signal()
 			}
 		}
 		if err != nil {
 			return err
 		}
-		if l.writerEnded.Load() && pongs == l.pings.Load() && done == l.sent.Load() {
+		if w.writerEnded.Load() && pongs == w.pings.Load() && done == w.sent.Load() {
 			return nil
 		}
-		if err = l.c.Fill(need); err != nil {
+		if err = w.c.Fill(need); err != nil {
 			return err
 		}
 	}
 }
 
-// take handles one frame that arrived at time t. The caller holds the shard's lock.
-func (l *worker) take(payload []byte, t int64, done, pongs uint64) (uint64, uint64, error) {
+// handleFrame handles one frame that arrived at time t. The caller holds the shard's lock.
+func (w *worker) handleFrame(payload []byte, t int64, done, pongs uint64) (uint64, uint64, error) {
 	h, _, err := frames.DecodeReply(payload)
 	switch {
 	case err != nil:
@@ -223,22 +223,22 @@ func (l *worker) take(payload []byte, t int64, done, pongs uint64) (uint64, uint
 		return done, pongs + 1, nil
 	case h.Xid < 0:
 		return done, pongs, nil
-	case done == l.sent.Load() || h.Xid != xidOf(done):
+	case done == w.sent.Load() || h.Xid != xidOf(done):
 		return done, pongs, fmt.Errorf("%w: an answer to request %d, not %d", frames.ErrProtocol, h.Xid, xidOf(done))
 	}
-	s := l.ring[done&uint64(len(l.ring)-1)]
-	counts := l.window.has(t)
-	if l.schedule.interval > 0 {
-		counts = l.window.has(s.begin)
+	s := w.ring[done&uint64(len(w.ring)-1)]
+	counts := w.window.has(t)
+	if w.schedule.interval > 0 {
+		counts = w.window.has(s.begin)
 	}
 	switch {
 	case !counts:
 	case h.Err != wire.OK:
-		l.shard.errors[h.Err.Name()]++
+		w.shard.errors[h.Err.Name()]++
 	case s.read:
-		record(l.shard.reads, t-s.begin)
+		record(w.shard.reads, t-s.begin)
 	default:
-		record(l.shard.writes, t-s.begin)
+		record(w.shard.writes, t-s.begin)
 	}
 	return done + 1, pongs, nil
 }

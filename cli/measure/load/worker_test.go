@@ -15,16 +15,16 @@ import (
 // testDataset returns a dataset that exists on no server.
 func testDataset(w Workload) *dataset {
 	o := Options{Workload: w, Connections: 2, Reads: 0.5}.WithDefaults()
-	g := &dataset{o: &o, root: "/r", value: value(100)}
+	data := &dataset{o: &o, root: "/r", value: value(100)}
 	for k := range 10 {
-		g.paths = append(g.paths, fmt.Appendf(nil, "/r/d00000/n%07d", k))
+		data.paths = append(data.paths, fmt.Appendf(nil, "/r/d00000/n%07d", k))
 	}
-	return g
+	return data
 }
 
-func testWorker(w Workload, in []byte, chunk int) *worker {
+func testWorker(workload Workload, in []byte, chunk int) *worker {
 	c := &connection{Conn: frames.New(&scriptedConn{in: in, chunk: chunk}, 64), timeout: time.Hour}
-	l := newWorker(c, newGenerator(testDataset(w), 1), 8, false)
+	l := newWorker(c, newGenerator(testDataset(workload), 1), 8, false)
 	l.shard, l.total = newRecorder().shard(0), new(atomic.Int64)
 	l.window = window{from: 0, to: 1 << 62}
 	return l
@@ -40,8 +40,8 @@ func replies(n int, code wire.ErrorCode) (out []byte) {
 }
 
 func TestOperationsDoNotAllocate(t *testing.T) {
-	for _, w := range []Workload{Set, Get, Create, List, Mixed} {
-		l := testWorker(w, nil, 1<<10)
+	for _, workload := range []Workload{Set, Get, Create, List, Mixed} {
+		l := testWorker(workload, nil, 1<<10)
 		answers, server := replies(4, wire.OK), l.c.Conn.Conn.(*scriptedConn)
 		round := func() {
 			// One round of a worker's writer and reader, without the socket.
@@ -53,19 +53,19 @@ func TestOperationsDoNotAllocate(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if done, _, err = l.take(payload, 2, done, 0); err != nil {
+				if done, _, err = l.handleFrame(payload, 2, done, 0); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
 		round()
 		if n := testing.AllocsPerRun(100, round); n != 0 {
-			t.Errorf("%s: got %v allocations for 8 requests and 4 replies, want none", w, n)
+			t.Errorf("%s: got %v allocations for 8 requests and 4 replies, want none", workload, n)
 		}
 	}
 }
 
-func TestASchedule(t *testing.T) {
+func TestOpenLoopSpreadsRequestsEvenly(t *testing.T) {
 	o := Options{Connections: 4, Rate: 1000}
 	seen := map[int64]bool{}
 	for i := range 4 {
@@ -107,7 +107,7 @@ func TestMeasuredWindow(t *testing.T) {
 		l.window, l.schedule.interval = window{from: 1000, to: 2000}, c.interval
 		l.sent.Store(1)
 		l.ring[0] = slot{begin: c.begin}
-		if done, _, err := l.take(replies(1, c.code)[4:], c.at, 0, 0); done != 1 || err != nil {
+		if done, _, err := l.handleFrame(replies(1, c.code)[4:], c.at, 0, 0); done != 1 || err != nil {
 			t.Fatalf("%s: %d, %v", c.name, done, err)
 		}
 		h := l.shard.writes
@@ -126,10 +126,10 @@ func near(got, want int64) bool { return got >= want && got <= want+want/500+64 
 func TestRepliesOutOfOrderAreRefused(t *testing.T) {
 	l := testWorker(Set, nil, 0)
 	l.sent.Store(2)
-	if _, _, err := l.take(replies(2, wire.OK)[24:], 1, 0, 0); err == nil {
+	if _, _, err := l.handleFrame(replies(2, wire.OK)[24:], 1, 0, 0); err == nil {
 		t.Error("the second reply was accepted as the first")
 	}
-	if _, _, err := testWorker(Set, nil, 0).take(replies(1, wire.OK)[4:], 1, 0, 0); err == nil {
+	if _, _, err := testWorker(Set, nil, 0).handleFrame(replies(1, wire.OK)[4:], 1, 0, 0); err == nil {
 		t.Error("a reply without a request was accepted")
 	}
 }

@@ -11,19 +11,21 @@ import (
 // writer creates one node after the other. When it loses its connection, it takes its session to
 // the next server.
 type writer struct {
-	g          *dataset
-	i          int
-	server     int
-	c          *connection // nil while disconnected
-	session    *connection // has the session to resume; nil to open a new one
-	acked      []uint32
-	unanswered int64
-	moved      int64 // how often it has reconnected
-	expired    int64 // how often its session had expired
+	data          *dataset
+	index         int
+	server        int         // the index of its current server
+	c             *connection // nil while disconnected
+	session       *connection // has the session to resume; nil to open a new one
+	acked         []uint32    // the numbers of the acknowledged writes
+	unanswered    int64
+	reconnections int64 // how often it has reconnected
+	expired       int64 // how often its session had expired
 }
 
 // path returns the path of the writer's node n.
-func (w *writer) path(n uint32) []byte { return fmt.Appendf(nil, "%s/%010d", w.g.directory(w.i), n) }
+func (w *writer) path(n uint32) []byte {
+	return fmt.Appendf(nil, "%s/%010d", w.data.directory(w.index), n)
+}
 
 // write creates node n. After any error except a refusal it drops the connection.
 func (w *writer) write(ctx context.Context, n uint32) error {
@@ -32,7 +34,7 @@ func (w *writer) write(ctx context.Context, n uint32) error {
 			return err
 		}
 	}
-	_, err := w.c.call(wire.OpCreate, &wire.CreateRequest{Path: w.path(n), Data: w.g.value, ACL: openACL})
+	_, err := w.c.call(wire.OpCreate, &wire.CreateRequest{Path: w.path(n), Data: w.data.value, ACL: openACL})
 	if err == nil {
 		w.acked = append(w.acked, n)
 	} else if _, refused := errors.AsType[wire.ErrorCode](err); !refused {
@@ -46,7 +48,7 @@ func (w *writer) write(ctx context.Context, n uint32) error {
 // reconnect resumes the session on the next server.
 func (w *writer) reconnect(ctx context.Context) error {
 	w.server++
-	c, err := dial(ctx, w.g.o.server(w.server), w.g.o, w.session)
+	c, err := dial(ctx, w.data.o.server(w.server), w.data.o, w.session)
 	if errors.Is(err, errExpired) {
 		w.session = nil
 		w.expired++
@@ -56,6 +58,6 @@ func (w *writer) reconnect(ctx context.Context) error {
 		return fmt.Errorf("reconnect: %v", err) //nolint:errorlint // see above
 	}
 	w.c = c
-	w.moved++
+	w.reconnections++
 	return nil
 }

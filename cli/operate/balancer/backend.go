@@ -6,11 +6,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
 )
 
-// backend is the router's view of a server. Balancer.mu guards all fields after gone.
+// backend is the router's view of a server. Balancer.mu guards all fields after removed.
 type backend struct {
 	id      uint32
 	address string
-	gone    chan struct{} // closed when the server has left the cluster
+	removed chan struct{} // closed when the server has left the cluster
 
 	healthy     bool
 	refused     bool // it answers with a different number
@@ -28,11 +28,11 @@ type backend struct {
 }
 
 func (b *Balancer) newBackend(s Server) *backend {
-	return &backend{id: s.ID, address: s.Address, gone: make(chan struct{}), conns: map[*relay]struct{}{},
+	return &backend{id: s.ID, address: s.Address, removed: make(chan struct{}), conns: map[*relay]struct{}{},
 		problem: "not probed yet"}
 }
 
-func (s *backend) hangUp() {
+func (s *backend) closeConnections() {
 	for r := range s.conns {
 		r.close()
 	}

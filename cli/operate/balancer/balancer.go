@@ -40,7 +40,7 @@ type Options struct {
 	// 0 means a majority.
 	Expected int
 	// ProbeInterval is the time between two probes of a server; 0 means 500 ms.
-	// ProbeTimeout is how long a near server may take to answer; 0 means 1 s. Slow ones get up to eight times that.
+	// ProbeTimeout is how long a nearby server may take to answer; 0 means 1 s. Slow ones get up to eight times that.
 	ProbeInterval, ProbeTimeout time.Duration
 	// HandshakeTimeout is how long a client may take to send its first frame; 0 means 10 s.
 	HandshakeTimeout time.Duration
@@ -54,18 +54,18 @@ type Options struct {
 
 // Balancer routes client connections. New creates it, and Serve runs it.
 type Balancer struct {
-	o       Options
-	log     zerolog.Logger
-	ctx     context.Context
-	cancel  context.CancelFunc
-	open    sync.WaitGroup // probes and connections
-	slots   chan struct{}
-	started time.Time
+	o          Options
+	log        zerolog.Logger
+	ctx        context.Context
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup // probes and connections
+	slots      chan struct{}  // a semaphore: one token for each client connection
+	started    time.Time
 
 	mu       sync.Mutex
-	backends []*backend // by number
-	version  uint64     // of the configuration that the backends come from
-	changed  chan struct{}
+	backends []*backend    // by number
+	version  uint64        // of the configuration that the backends come from
+	changed  chan struct{} // closed and replaced when a server's health or the membership changes
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
@@ -101,7 +101,7 @@ func New(o Options) (*Balancer, error) {
 		b.backends = append(b.backends, b.newBackend(s))
 	}
 	for _, s := range b.backends {
-		b.open.Go(func() { b.watch(s) })
+		b.goroutines.Go(func() { b.probeLoop(s) })
 	}
 	return b, nil
 }
@@ -151,7 +151,7 @@ func (b *Balancer) Serve(l net.Listener) error {
 		}
 		select {
 		case b.slots <- struct{}{}:
-			b.open.Go(func() {
+			b.goroutines.Go(func() {
 				defer func() { <-b.slots }()
 				b.handle(nc)
 			})
@@ -181,10 +181,10 @@ func (b *Balancer) Close() {
 	b.cancel()
 	b.mu.Lock()
 	for _, s := range b.backends {
-		s.hangUp()
+		s.closeConnections()
 	}
 	b.mu.Unlock()
-	b.open.Wait()
+	b.goroutines.Wait()
 }
 
 // nowMs returns the milliseconds since b was created.

@@ -215,8 +215,8 @@ func TestDrain(t *testing.T) {
 	for range 9 {
 		all = append(all, dial(t, addr))
 	}
-	for i, k := range all {
-		if _, err := k.Create(t.Context(), fmt.Sprintf("/e%d", i), nil,
+	for i, zk := range all {
+		if _, err := zk.Create(t.Context(), fmt.Sprintf("/e%d", i), nil,
 			client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 			t.Fatal(err)
 		}
@@ -229,13 +229,13 @@ func TestDrain(t *testing.T) {
 		n := clients(router)
 		return n[1] == 0 && n[0]+n[2] == len(all)
 	})
-	for i, k := range all {
-		if err := k.Sync(t.Context(), "/"); err != nil {
+	for i, zk := range all {
+		if err := zk.Sync(t.Context(), "/"); err != nil {
 			t.Errorf("client %d: %v", i, err)
 		}
-		stat, _, err := k.Exists(t.Context(), fmt.Sprintf("/e%d", i))
-		if err != nil || stat.EphemeralOwner != k.SessionID() {
-			t.Errorf("client %d: owner %x, %v, want its session %x", i, stat.EphemeralOwner, err, k.SessionID())
+		stat, _, err := zk.Exists(t.Context(), fmt.Sprintf("/e%d", i))
+		if err != nil || stat.EphemeralOwner != zk.SessionID() {
+			t.Errorf("client %d: owner %x, %v, want its session %x", i, stat.EphemeralOwner, err, zk.SessionID())
 		}
 	}
 	// Servers treat clients on their own machine as operators, but not clients behind a router.
@@ -296,9 +296,9 @@ func TestKilledServer(t *testing.T) {
 	}
 	for _, p := range c.Servers {
 		p.Kill()
-		for i, k := range all {
+		for i, zk := range all {
 			for {
-				_, err := k.Set(t.Context(), fmt.Sprintf("/c%d", i), []byte(p.Client), client.AnyVersion)
+				_, err := zk.Set(t.Context(), fmt.Sprintf("/c%d", i), []byte(p.Client), client.AnyVersion)
 				if err == nil {
 					break
 				}
@@ -316,11 +316,11 @@ func TestKilledServer(t *testing.T) {
 		c.AwaitServing(p)
 		awaitState(t, router, uint32(p.ID), "up")
 	}
-	for i, k := range all {
-		if k.SessionID() != sessions[i] {
-			t.Errorf("client %d: got session %x, want %x", i, k.SessionID(), sessions[i])
+	for i, zk := range all {
+		if zk.SessionID() != sessions[i] {
+			t.Errorf("client %d: got session %x, want %x", i, zk.SessionID(), sessions[i])
 		}
-		data, stat, err := k.Get(t.Context(), fmt.Sprintf("/c%d", i))
+		data, stat, err := zk.Get(t.Context(), fmt.Sprintf("/c%d", i))
 		if err != nil || string(data) != c.Servers[2].Client || stat.EphemeralOwner != sessions[i] {
 			t.Errorf("client %d: got %q of %x, %v", i, data, stat.EphemeralOwner, err)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
-// idle returns a balancer without goroutines: it only does what the test calls.
-func idle(servers ...Server) *Balancer {
+// newIdleBalancer returns a balancer without goroutines: it only does what the test calls.
+func newIdleBalancer(servers ...Server) *Balancer {
 	b := &Balancer{ctx: context.Background(), log: zerolog.Nop(), changed: make(chan struct{}), started: time.Now()}
 	for _, s := range servers {
 		b.backends = append(b.backends, b.newBackend(s))
@@ -23,13 +23,13 @@ func idle(servers ...Server) *Balancer {
 	return b
 }
 
-// connected adds a connection to a server, and returns the client's end.
-func connected(t *testing.T, s *backend) (*relay, net.Conn) {
+// addConnection adds a connection to a server, and returns the client's end.
+func addConnection(t *testing.T, s *backend) (*relay, net.Conn) {
 	t.Helper()
-	near, client := net.Pipe()
-	server, far := net.Pipe()
-	t.Cleanup(func() { _, _ = client.Close(), far.Close() })
-	r := &relay{client: near, server: server}
+	routerClientEnd, client := net.Pipe()
+	server, serverEnd := net.Pipe()
+	t.Cleanup(func() { _, _ = client.Close(), serverEnd.Close() })
+	r := &relay{client: routerClientEnd, server: server}
 	s.conns[r] = struct{}{}
 	return r, client
 }
@@ -54,10 +54,10 @@ func TestServerGoesDown(t *testing.T) {
 		{"without a leader", errNotServing, 1},
 		{"wrong number", errWrongNumber, 1},
 	} {
-		b := idle(Server{ID: 1})
+		b := newIdleBalancer(Server{ID: 1})
 		s := b.backends[0]
 		b.update(s, health{role: "follower"})
-		_, client := connected(t, s)
+		_, client := addConnection(t, s)
 		for i := 1; i <= c.probes; i++ {
 			if !s.healthy || isClosed(client) {
 				t.Errorf("%s: down before probe %d", c.name, i)
@@ -95,7 +95,7 @@ func TestMarkedConnections(t *testing.T) {
 		for word, answer := range map[string]string{"srvr": c.srvr, "self": c.self, "isro": "rw", "conf": "serverId=1"} {
 			server.Word(word, answer)
 		}
-		b := idle(Server{ID: 1, Address: address})
+		b := newIdleBalancer(Server{ID: 1, Address: address})
 		b.o.ProbeTimeout = time.Minute
 		for range 2 { // the second probe asks less
 			h := b.probe(b.backends[0])
@@ -115,7 +115,7 @@ func TestMarkedConnections(t *testing.T) {
 
 // TestOldConfigurationIsIgnored: a server that was down may report one.
 func TestOldConfigurationIsIgnored(t *testing.T) {
-	b := idle(Server{ID: 1}, Server{ID: 2})
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2})
 	b.o.Follow, b.version = true, 7
 	for _, version := range []uint64{6, 7} {
 		b.follow(&health{version: version, members: []Server{{ID: 1}}})
@@ -127,10 +127,10 @@ func TestOldConfigurationIsIgnored(t *testing.T) {
 
 // TestDrainClosesIdleConnectionsFirst: a busy connection may be in the middle of an answer.
 func TestDrainClosesIdleConnectionsFirst(t *testing.T) {
-	b := idle(Server{ID: 1})
-	busy, busyClient := connected(t, b.backends[0])
-	_, quietClient := connected(t, b.backends[0])
-	busy.active.Store(time.Now().Add(time.Hour).UnixNano())
+	b := newIdleBalancer(Server{ID: 1})
+	busy, busyClient := addConnection(t, b.backends[0])
+	_, quietClient := addConnection(t, b.backends[0])
+	busy.lastActive.Store(time.Now().Add(time.Hour).UnixNano())
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := b.Drain(ended, 1); !errors.Is(err, context.Canceled) {
@@ -144,7 +144,7 @@ func TestDrainClosesIdleConnectionsFirst(t *testing.T) {
 
 // TestTheNewerLeaderCounts: an old leader that was partitioned may not know yet that it was replaced.
 func TestTheNewerLeaderCounts(t *testing.T) {
-	b := idle(Server{ID: 1}, Server{ID: 2}, Server{ID: 3})
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3})
 	for i, zxid := range []int64{5, 9, 7} {
 		b.update(b.backends[i], health{role: "leader", zxid: zxid})
 	}
@@ -155,7 +155,7 @@ func TestTheNewerLeaderCounts(t *testing.T) {
 
 // TestSimultaneousClientsAreSpread: connections count while they are still being opened.
 func TestSimultaneousClientsAreSpread(t *testing.T) {
-	b := idle(Server{ID: 1}, Server{ID: 2})
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2})
 	for _, s := range b.backends {
 		s.healthy = true
 	}

@@ -41,7 +41,7 @@ func (b *Balancer) Drain(ctx context.Context, id uint32) error {
 		}
 		now := time.Now()
 		for r := range s.conns {
-			if now.After(deadline) || now.UnixNano()-r.active.Load() > int64(idleTime) {
+			if now.After(deadline) || now.UnixNano()-r.lastActive.Load() > int64(idleTime) {
 				r.close()
 			}
 		}

@@ -17,8 +17,8 @@ import (
 // ErrDiscovery means that no server named the members of the cluster.
 var ErrDiscovery = errors.New("cannot find out the servers of the cluster")
 
-// discoverTime is how long Discover waits for each server.
-const discoverTime = 5 * time.Second
+// discoverTimeout is how long Discover waits for each server.
+const discoverTimeout = 5 * time.Second
 
 // Discover asks the given servers in turn for the members of their cluster. It also
 // returns the version of that configuration, or 0 from ZooKeeper, which does not tell it.
@@ -26,13 +26,13 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 	var problems []error
 	names.Await(ctx, addresses...)
 	for _, a := range addresses {
-		self, err := askSelf(ctx, a, discoverTime)
+		self, err := askSelf(ctx, a, discoverTimeout)
 		if err == nil && len(self.members) > 0 {
 			return self.members, self.version, nil
 		}
 		if err != nil && !errors.Is(err, errTimeout) {
 			var text string
-			if text, err = sendWord(ctx, a, "conf", discoverTime); err == nil {
+			if text, err = sendWord(ctx, a, "conf", discoverTimeout); err == nil {
 				if servers := serversIn(text); len(servers) > 0 {
 					return servers, 0, nil
 				}
@@ -46,24 +46,24 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 	return nil, 0, fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
-// self is what a server says about itself and its cluster.
-type self struct {
+// selfAnswer is what a server says about itself and its cluster.
+type selfAnswer struct {
 	number  uint32
 	version uint64
 	members []Server
 }
 
-func askSelf(ctx context.Context, address string, timeout time.Duration) (self, error) {
+func askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
 	text, err := sendWord(ctx, address, "self", timeout)
 	if err != nil {
-		return self{}, err
+		return selfAnswer{}, err
 	}
 	var answer wire.ServerStatus
 	if err := json.Unmarshal([]byte(text), &answer); err != nil {
-		return self{}, err
+		return selfAnswer{}, err
 	}
 	version, _ := strconv.ParseUint(answer.Config, 16, 64) // 0 if there is no configuration yet
-	return self{answer.Number, version, serversIn(strings.Join(answer.Members, "\n"))}, nil
+	return selfAnswer{answer.Number, version, serversIn(strings.Join(answer.Members, "\n"))}, nil
 }
 
 // serversIn returns the servers of a configuration that have a client address, sorted by
@@ -89,7 +89,7 @@ func (b *Balancer) follow(h *health) {
 		return
 	}
 	b.version = h.version
-	var kept []*backend
+	var backends []*backend
 	for _, m := range h.members {
 		s := b.find(m.ID)
 		if s == nil || s.address != m.Address {
@@ -97,18 +97,18 @@ func (b *Balancer) follow(h *health) {
 			s = b.newBackend(m)
 			s.draining = old != nil && old.draining // it has a new address; perhaps it was drained in order to move it
 			b.log.Info().Uint32("server", m.ID).Str("address", m.Address).Msg("server has joined the cluster")
-			b.open.Go(func() { b.watch(s) })
+			b.goroutines.Go(func() { b.probeLoop(s) })
 		}
-		kept = append(kept, s)
+		backends = append(backends, s)
 	}
 	for _, s := range b.backends {
-		if !slices.Contains(kept, s) {
+		if !slices.Contains(backends, s) {
 			b.log.Info().Uint32("server", s.id).Str("address", s.address).Msg("server has left the cluster")
 			s.healthy, s.problem = false, "left the cluster"
-			close(s.gone)
-			s.hangUp()
+			close(s.removed)
+			s.closeConnections()
 		}
 	}
-	b.backends = kept
+	b.backends = backends
 	b.notifyChange()
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// describe makes the fakes report members as the members of their cluster.
-func describe(version int, fakes []*fake, members ...*fake) {
+// setMembers makes the fakes report members as the members of their cluster.
+func setMembers(version int, fakes []*fake, members ...*fake) {
 	var lines []string
 	for _, m := range members {
 		lines = append(lines, fmt.Sprintf("%q",
@@ -28,7 +28,7 @@ func describe(version int, fakes []*fake, members ...*fake) {
 func TestFollow(t *testing.T) {
 	one, two, three := newFake(t, 1, "leader"), newFake(t, 2, "follower"), newFake(t, 3, "follower")
 	all := []*fake{one, two, three}
-	describe(0x100000000, all, one, two)
+	setMembers(0x100000000, all, one, two)
 	servers, version, err := balancer.Discover(t.Context(), []string{"127.0.0.1:1", two.row.Address})
 	if err != nil || version != 0x100000000 || len(servers) != 2 || servers[0] != one.row || servers[1] != two.row {
 		t.Fatalf("got %v, %x, %v", servers, version, err)
@@ -40,7 +40,7 @@ func TestFollow(t *testing.T) {
 	for range 4 {
 		dial(t, address)
 	}
-	describe(0x100000007, all, one, two, three)
+	setMembers(0x100000007, all, one, two, three)
 	awaitState(t, b, 3, "up")
 	for range 2 {
 		dial(t, address)
@@ -48,8 +48,8 @@ func TestFollow(t *testing.T) {
 	if got := clients(b); got[0] != 2 || got[1] != 2 || got[2] != 2 {
 		t.Errorf("got clients %v, want two on each server", got)
 	}
-	describe(0x100000009, all, one, three)
-	describe(0x100000003, []*fake{two}, one, two) // a server that was down has an old configuration
+	setMembers(0x100000009, all, one, three)
+	setMembers(0x100000003, []*fake{two}, one, two) // a server that was down has an old configuration
 	processes.Eventually(t, "the clients of server 2 have moved", func() bool {
 		got := clients(b)
 		return len(got) == 2 && got[0]+got[1] == 6
@@ -61,7 +61,7 @@ func TestFollow(t *testing.T) {
 		t.Fatal(err)
 	}
 	moved := newFake(t, 3, "follower")
-	describe(0x10000000b, []*fake{one, three, moved}, one, moved)
+	setMembers(0x10000000b, []*fake{one, three, moved}, one, moved)
 	processes.Eventually(t, "server 3 is up at its new address", func() bool {
 		s := b.Status().Servers
 		return len(s) == 2 && s[1].Address == moved.row.Address && s[1].Problem == ""

@@ -21,6 +21,7 @@ const (
 	notAllowed = "is not executed because it is not in the whitelist"
 )
 
+// health is the result of one probe.
 type health struct {
 	role string // empty if the server does not serve clients
 	zxid int64
@@ -32,13 +33,13 @@ type health struct {
 	members     []Server
 }
 
-// watch probes a server until it leaves the cluster or the balancer is closed.
-func (b *Balancer) watch(s *backend) {
+// probeLoop probes a server until it leaves the cluster or the balancer is closed.
+func (b *Balancer) probeLoop(s *backend) {
 	for tick := time.NewTicker(b.o.ProbeInterval); ; {
 		b.update(s, b.probe(s))
 		select {
 		case <-tick.C:
-		case <-s.gone:
+		case <-s.removed:
 			tick.Stop()
 			return
 		case <-b.ctx.Done():
@@ -48,8 +49,8 @@ func (b *Balancer) watch(s *backend) {
 	}
 }
 
-// timeout returns how long a server may take to answer a word or to accept a client. It follows the server's last answer, and
-// grows with every miss. The caller holds b.mu.
+// timeout returns how long a server may take to answer a word or to accept a client. It depends on how long the server's
+// last answer took, and doubles with every unanswered probe. The caller holds b.mu.
 func (b *Balancer) timeout(s *backend) time.Duration {
 	const factorMax = 8
 	return min(max(b.o.ProbeTimeout, 3*s.answerTime)<<min(s.misses, 3), factorMax*b.o.ProbeTimeout)
@@ -151,7 +152,7 @@ func (b *Balancer) update(s *backend, h health) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	select {
-	case <-s.gone:
+	case <-s.removed:
 		return
 	case <-b.ctx.Done():
 		return
@@ -190,7 +191,7 @@ func (b *Balancer) markDown(s *backend, why error) {
 	}
 	s.healthy, s.role, s.problem = false, "", why.Error()
 	if !errors.Is(why, errNotServing) {
-		s.hangUp()
+		s.closeConnections()
 	}
 	b.notifyChange()
 }

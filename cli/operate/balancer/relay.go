@@ -23,7 +23,7 @@ const (
 	helloBytesMax = 4 << 10
 	// operatorWord begins the commands that only operators may use.
 	operatorWord = "oper"
-	// topCommand is the only one of them that carries a login, so the super user can send it through the balancer.
+	// topCommand is the only such command that carries a login, so the super user can send it through the balancer.
 	topCommand = operatorWord + " top "
 )
 
@@ -34,7 +34,7 @@ type relay struct {
 	client, server net.Conn
 	marked         bool         // the connection to the server begins with wire.Routed
 	session        int64        // 0 until the server has accepted it
-	active         atomic.Int64 // when the last bytes were relayed, in ns since 1970
+	lastActive     atomic.Int64 // when the last bytes were relayed, in ns since 1970
 	once           sync.Once
 }
 
@@ -76,15 +76,15 @@ func (b *Balancer) handle(nc net.Conn) {
 			b.refuse(nc, "no healthy server")
 			return
 		}
-		if turnedAway := b.relay(r, s, h); !turnedAway {
+		if rejected := b.relay(r, s, h); !rejected {
 			return
 		}
 	}
 }
 
-// relay serves a client until its connection ends. It reports whether the server hung up on the connect request, as one
-// does that is stopping. Then the client's side is still open.
-func (b *Balancer) relay(r *relay, s *backend, h hello) (turnedAway bool) {
+// relay serves a client until its connection ends. It reports whether the server hung up on the connect request, as a
+// server does while it stops. Then the client's side is still open.
+func (b *Balancer) relay(r *relay, s *backend, h hello) (rejected bool) {
 	defer b.release(r, s)
 	if !r.marked && string(h.bytes) == topCommand { // without the mark, the server could take the client for the balancer
 		b.refuseOperator(r.client)
@@ -102,7 +102,7 @@ func (b *Balancer) relay(r *relay, s *backend, h hello) (turnedAway bool) {
 		}
 	}
 	_ = r.client.SetReadDeadline(time.Time{})
-	socket.Relay(r.client, r.server, func() { r.active.Store(time.Now().UnixNano()) })
+	socket.Relay(r.client, r.server, func() { r.lastActive.Store(time.Now().UnixNano()) })
 	return false
 }
 
@@ -178,7 +178,7 @@ func readFirst(from io.Reader) ([]byte, error) {
 func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*relay, *backend) {
 	for {
 		r := &relay{client: nc}
-		r.active.Store(time.Now().UnixNano())
+		r.lastActive.Store(time.Now().UnixNano())
 		b.mu.Lock()
 		s := b.choose(h.session, tried)
 		if s == nil {

@@ -137,22 +137,22 @@ func (b *Balancer) Collect(metrics chan<- prometheus.Metric) {
 		d := prometheus.NewDesc("zabkeeper_balancer_"+name, help, []string{"server", "address"}[:len(server)], nil)
 		metrics <- prometheus.MustNewConstMetric(d, kind, float64(value), server...)
 	}
-	one := func(is bool) uint64 {
+	boolToInt := func(is bool) uint64 {
 		if is {
 			return 1
 		}
 		return 0
 	}
 	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
-	add(gauge, "serving", "1 while the router serves clients.", one(st.Serving))
+	add(gauge, "serving", "1 while the router serves clients.", boolToInt(st.Serving))
 	add(gauge, "servers_expected", "Servers that must be up before the router serves clients.", uint64(st.Expected))
 	add(gauge, "sessions", "Sessions whose server the router remembers.", uint64(st.Sessions))
 	add(counter, "refused_total", "Connections that could not be routed.", st.Refused)
 	for i := range st.Servers {
 		s := &st.Servers[i]
 		id := strconv.FormatUint(uint64(s.ID), 10)
-		add(gauge, "server_up", "1 while the server is healthy.", one(s.State != "down" && s.State != "refused"), id, s.Address)
-		add(gauge, "server_leading", "1 while the server is the leader.", one(s.ID == st.Leader), id, s.Address)
+		add(gauge, "server_up", "1 while the server is healthy.", boolToInt(s.State != "down" && s.State != "refused"), id, s.Address)
+		add(gauge, "server_leading", "1 while the server is the leader.", boolToInt(s.ID == st.Leader), id, s.Address)
 		add(gauge, "server_clients", "Connections to the server.", uint64(s.Clients), id, s.Address)
 		add(counter, "server_routed_total", "Connections routed to the server.", s.Routed, id, s.Address)
 		add(counter, "server_failures_total", "How often the server went down.", s.Failures, id, s.Address)

@@ -19,16 +19,16 @@ func TestTimeoutAdaptsToTheServer(t *testing.T) {
 		before := client.DefaultDialer
 		defer func() { client.DefaultDialer = before }()
 		client.DefaultDialer = func(context.Context, string, string) (net.Conn, error) {
-			ours, theirs := net.Pipe()
-			_ = theirs.SetReadDeadline(time.Now().Add(answerTime))
+			clientEnd, serverEnd := net.Pipe()
+			_ = serverEnd.SetReadDeadline(time.Now().Add(answerTime))
 			go func() {
-				defer func() { _ = theirs.Close() }()
-				word, _ := io.ReadAll(theirs) // until the deadline
-				_, _ = io.WriteString(theirs, map[string]string{"srvr": "Mode: leader\n", "self": `{"number":1}`}[string(word)])
+				defer func() { _ = serverEnd.Close() }()
+				word, _ := io.ReadAll(serverEnd) // until the deadline
+				_, _ = io.WriteString(serverEnd, map[string]string{"srvr": "Mode: leader\n", "self": `{"number":1}`}[string(word)])
 			}()
-			return ours, nil
+			return clientEnd, nil
 		}
-		b := idle(Server{ID: 1, Address: "192.0.2.1:2181"})
+		b := newIdleBalancer(Server{ID: 1, Address: "192.0.2.1:2181"})
 		b.o.ProbeTimeout, b.o.Follow = time.Second, true
 		s := b.backends[0]
 		probe := func(answers time.Duration, times int) (took time.Duration) {

@@ -27,9 +27,9 @@ const tokenBytesMax = 64 << 10
 type phase uint8
 
 const (
-	begun  phase = iota
-	proven       // the server has proved its identity; the client's empty token is next
-	offered
+	awaitingTicket     phase = iota
+	awaitingEmptyToken       // the server has proved its identity; the client's empty token is next
+	awaitingLayerChoice
 	complete
 	refused
 )
@@ -56,7 +56,7 @@ func (c *conversation) Name() (string, bool) {
 }
 
 func (c *conversation) Respond(token []byte) (answer []byte, err error) {
-	at := c.phase
+	current := c.phase
 	c.phase = refused
 	// The library decodes untrusted input. If it panics, only this login fails.
 	defer func() {
@@ -67,12 +67,12 @@ func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 	if len(token) > tokenBytesMax {
 		return nil, fmt.Errorf("%w: the token has %d bytes, the limit is %d", sasl.ErrRefused, len(token), tokenBytesMax)
 	}
-	switch at {
-	case begun:
+	switch current {
+	case awaitingTicket:
 		return c.accept(token)
-	case proven:
-		return c.offer()
-	case offered:
+	case awaitingEmptyToken:
+		return c.offerLayer()
+	case awaitingLayerChoice:
 		if err := c.checkChosenLayer(token); err != nil {
 			return nil, err
 		}
@@ -85,46 +85,46 @@ func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 
 // accept verifies the client's ticket.
 func (c *conversation) accept(token []byte) ([]byte, error) {
-	var t spnego.KRB5Token
-	if err := t.Unmarshal(token); err != nil || !t.IsAPReq() {
+	var krbToken spnego.KRB5Token
+	if err := krbToken.Unmarshal(token); err != nil || !krbToken.IsAPReq() {
 		return nil, refusal("the token is not a Kerberos ticket", err)
 	}
-	req := &t.APReq
+	req := &krbToken.APReq
 	err := c.mechanism.verify(req, c.client)
 	if err != nil {
 		return nil, err
 	}
-	a, ticket := &req.Authenticator, &req.Ticket.DecryptedEncPart
+	authenticator, ticket := &req.Authenticator, &req.Ticket.DecryptedEncPart
 	if c.name, err = c.mechanism.nameOf(ticket.CName.NameString, ticket.CRealm); err != nil {
 		return nil, err
 	}
 	c.principal = strings.Join(ticket.CName.NameString, "/") + "@" + ticket.CRealm
-	c.sequence, c.key = a.SeqNumber, ticket.Key
-	proof := c.key
-	if len(a.SubKey.KeyValue) > 0 {
-		c.key = a.SubKey
+	c.sequence, c.key = authenticator.SeqNumber, ticket.Key
+	ticketKey := c.key
+	if len(authenticator.SubKey.KeyValue) > 0 {
+		c.key = authenticator.SubKey
 	}
 	if err := checkKeyType(c.key.KeyType); err != nil {
 		return nil, fmt.Errorf("%w: the session key of %q has %w", sasl.ErrRefused, c.principal, err)
 	}
-	if !wantsProof(a) {
-		return c.offer()
+	if !wantsMutualAuth(authenticator) {
+		return c.offerLayer()
 	}
-	c.phase = proven
-	return proofFor(a, proof)
+	c.phase = awaitingEmptyToken
+	return newAPRep(authenticator, ticketKey)
 }
 
-// wantsProof reports whether the client wants the server to prove its identity: a flag in
+// wantsMutualAuth reports whether the client wants the server to prove its identity: a flag in
 // the checksum of RFC 4121, section 4.1.1.
-func wantsProof(a *types.Authenticator) bool {
+func wantsMutualAuth(a *types.Authenticator) bool {
 	const checksumOfGSS, flagsAt, mutual = 0x8003, 20, 2
 	sum := a.Cksum.Checksum
 	return a.Cksum.CksumType == checksumOfGSS && len(sum) >= flagsAt+4 &&
 		binary.LittleEndian.Uint32(sum[flagsAt:])&mutual != 0
 }
 
-// proofFor returns an AP_REP, which only the holder of the server's key can compute.
-func proofFor(a *types.Authenticator, key types.EncryptionKey) ([]byte, error) {
+// newAPRep returns an AP_REP, which only the holder of the server's key can compute.
+func newAPRep(a *types.Authenticator, key types.EncryptionKey) ([]byte, error) {
 	part, err := asn1.Marshal(messages.EncAPRepPart{CTime: a.CTime.UTC().Truncate(time.Second),
 		Cusec: a.Cusec, SequenceNumber: a.SeqNumber})
 	if err != nil {
@@ -155,7 +155,7 @@ const noLayer = 1
 // fromAcceptor is the flag that marks the server's tokens.
 const fromAcceptor = 1
 
-func (c *conversation) offer() ([]byte, error) {
+func (c *conversation) offerLayer() ([]byte, error) {
 	etype, err := crypto.GetEtype(c.key.KeyType)
 	if err != nil {
 		return nil, refusal("the ticket's key is unusable", err)
@@ -165,7 +165,7 @@ func (c *conversation) offer() ([]byte, error) {
 	if err := w.SetCheckSum(c.key, keyusage.GSSAPI_ACCEPTOR_SEAL); err != nil {
 		return nil, refusal("the ticket's key is unusable", err)
 	}
-	c.phase = offered
+	c.phase = awaitingLayerChoice
 	return w.Marshal()
 }
 
@@ -186,8 +186,8 @@ func (c *conversation) checkChosenLayer(token []byte) error {
 		return fmt.Errorf("%w: the client chose to sign or encrypt, which was not offered", sasl.ErrRefused)
 	}
 	// Users may not act for other users.
-	if as := string(w.Payload[4:]); as != "" && as != c.name && as != c.principal {
-		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.principal, as)
+	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.name && actAs != c.principal {
+		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.principal, actAs)
 	}
 	return nil
 }

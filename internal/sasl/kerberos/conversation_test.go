@@ -24,8 +24,8 @@ import (
 
 const server = "zookeeper/localhost"
 
-// realmOf returns a mechanism, and the keys with which a KDC would issue tickets.
-func realmOf(t testing.TB, o Options) (*Mechanism, *keytab.Keytab) {
+// newRealm returns a mechanism, and the keys with which a KDC would issue tickets.
+func newRealm(t testing.TB, o Options) (*Mechanism, *keytab.Keytab) {
 	t.Helper()
 	keys := keytab.New()
 	if err := keys.AddEntry(server, "R", "secret", time.Now(), 1, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
@@ -46,8 +46,8 @@ func realmOf(t testing.TB, o Options) (*Mechanism, *keytab.Keytab) {
 	return m, keys
 }
 
-// ticketOf returns a client's first token, and the key for the later ones.
-func ticketOf(t testing.TB, keys *keytab.Keytab, name, realm string, from, to time.Duration, flags ...int) ([]byte,
+// newTicket returns a client's first token, and the key for the later ones.
+func newTicket(t testing.TB, keys *keytab.Keytab, name, realm string, from, to time.Duration, flags ...int) ([]byte,
 	types.EncryptionKey) {
 	t.Helper()
 	conf := config.New()
@@ -76,8 +76,8 @@ func ticketOf(t testing.TB, keys *keytab.Keytab, name, realm string, from, to ti
 	return b, session
 }
 
-// choose returns a client's last token.
-func choose(t testing.TB, key types.EncryptionKey, payload string) []byte {
+// layerChoice returns a client's last token.
+func layerChoice(t testing.TB, key types.EncryptionKey, payload string) []byte {
 	t.Helper()
 	w, err := gssapi.NewInitiatorWrapToken([]byte(payload), key)
 	if err != nil {
@@ -90,7 +90,7 @@ func choose(t testing.TB, key types.EncryptionKey, payload string) []byte {
 	return b
 }
 
-func answered(t *testing.T, c sasl.Conversation, token []byte) []byte {
+func mustRespond(t *testing.T, c sasl.Conversation, token []byte) []byte {
 	t.Helper()
 	b, err := c.Respond(token)
 	if err != nil {
@@ -111,11 +111,11 @@ func TestNames(t *testing.T) {
 		{"bob/host", Options{RemoveHost: true}, "bob@R"},
 		{"bob/host", Options{RemoveHost: true, RemoveRealm: true}, "bob"},
 	} {
-		m, keys := realmOf(t, test.o)
-		for _, as := range []string{"", test.client + "@R", test.want} {
-			token, key := ticketOf(t, keys, test.client, "R", -time.Minute, time.Hour)
+		m, keys := newRealm(t, test.o)
+		for _, actAs := range []string{"", test.client + "@R", test.want} {
+			token, key := newTicket(t, keys, test.client, "R", -time.Minute, time.Hour)
 			c := m.Begin()
-			offer := answered(t, c, token)
+			offer := mustRespond(t, c, token)
 			var w gssapi.WrapToken
 			if err := w.Unmarshal(offer, true); err != nil {
 				t.Fatal(err)
@@ -126,9 +126,9 @@ func TestNames(t *testing.T) {
 			if _, ok := c.Name(); ok {
 				t.Error("logged in before the last token")
 			}
-			answered(t, c, choose(t, key, "\x01\x00\x00\x00"+as))
+			mustRespond(t, c, layerChoice(t, key, "\x01\x00\x00\x00"+actAs))
 			if name, ok := c.Name(); !ok || name != test.want {
-				t.Errorf("%s as %q: got %q, %v, want %q", test.client, as, name, ok, test.want)
+				t.Errorf("%s as %q: got %q, %v, want %q", test.client, actAs, name, ok, test.want)
 			}
 			if _, err := c.Respond(nil); !errors.Is(err, sasl.ErrRefused) {
 				t.Errorf("a token after the end: got %v", err)
@@ -137,38 +137,38 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestTheServersProofComesFirst(t *testing.T) {
-	m, keys := realmOf(t, Options{})
-	token, key := ticketOf(t, keys, "bob", "R", -time.Minute, time.Hour, gssapi.ContextFlagMutual)
+func TestMutualAuthenticationPrecedesTheLayerOffer(t *testing.T) {
+	m, keys := newRealm(t, Options{})
+	token, key := newTicket(t, keys, "bob", "R", -time.Minute, time.Hour, gssapi.ContextFlagMutual)
 	c := m.Begin()
 	var rep spnego.KRB5Token
-	if err := rep.Unmarshal(answered(t, c, token)); err != nil || !rep.IsAPRep() {
+	if err := rep.Unmarshal(mustRespond(t, c, token)); err != nil || !rep.IsAPRep() {
 		t.Errorf("got no valid proof: %v", err)
 	}
-	answered(t, c, nil)
-	answered(t, c, choose(t, key, "\x01\x00\x00\x00"))
+	mustRespond(t, c, nil)
+	mustRespond(t, c, layerChoice(t, key, "\x01\x00\x00\x00"))
 	if name, ok := c.Name(); !ok || name != "bob@R" {
 		t.Errorf("got %q, %v", name, ok)
 	}
 }
 
 func TestRefusals(t *testing.T) {
-	m, keys := realmOf(t, Options{})
-	_, others := realmOf(t, Options{})
+	m, keys := newRealm(t, Options{})
+	_, others := newRealm(t, Options{})
 	others.Entries[0].Key.KeyValue[0] ^= 1
-	good, _ := ticketOf(t, keys, "bob", "R", -time.Minute, time.Hour)
-	answered(t, m.Begin(), good)
-	first := func(keys *keytab.Keytab, name, realm string, from, to time.Duration) []byte {
-		b, _ := ticketOf(t, keys, name, realm, from, to)
+	good, _ := newTicket(t, keys, "bob", "R", -time.Minute, time.Hour)
+	mustRespond(t, m.Begin(), good)
+	firstToken := func(keys *keytab.Keytab, name, realm string, from, to time.Duration) []byte {
+		b, _ := newTicket(t, keys, name, realm, from, to)
 		return b
 	}
 	for what, token := range map[string][]byte{
 		"a ticket used twice":     good,
-		"an expired ticket":       first(keys, "bob", "R", -2*time.Hour, -time.Hour),
-		"a ticket for tomorrow":   first(keys, "bob", "R", 23*time.Hour, 24*time.Hour),
-		"another key":             first(others, "bob", "R", -time.Minute, time.Hour),
-		"another realm":           first(keys, "bob", "S", -time.Minute, time.Hour),
-		"a name of three parts":   first(keys, "a/b/c", "R", -time.Minute, time.Hour),
+		"an expired ticket":       firstToken(keys, "bob", "R", -2*time.Hour, -time.Hour),
+		"a ticket for tomorrow":   firstToken(keys, "bob", "R", 23*time.Hour, 24*time.Hour),
+		"another key":             firstToken(others, "bob", "R", -time.Minute, time.Hour),
+		"another realm":           firstToken(keys, "bob", "S", -time.Minute, time.Hour),
+		"a name of three parts":   firstToken(keys, "a/b/c", "R", -time.Minute, time.Hour),
 		"nothing":                 nil,
 		"no ticket":               {gssTag, 3, 6, 1, 42},
 		"more than is acceptable": make([]byte, tokenBytesMax+1),
@@ -177,16 +177,16 @@ func TestRefusals(t *testing.T) {
 		if answer, err := c.Respond(token); !errors.Is(err, sasl.ErrRefused) || answer != nil {
 			t.Errorf("%s: got %x, %v", what, answer, err)
 		}
-		if _, err := c.Respond(first(keys, "bob", "R", -time.Minute, time.Hour)); !errors.Is(err, sasl.ErrRefused) {
+		if _, err := c.Respond(firstToken(keys, "bob", "R", -time.Minute, time.Hour)); !errors.Is(err, sasl.ErrRefused) {
 			t.Errorf("%s: a second attempt: %v", what, err)
 		}
 	}
 	for what, payload := range map[string]string{"to sign": "\x02\x00\xff\xff", "nothing": "\x01",
 		"to be another": "\x01\x00\x00\x00super"} {
 		c := m.Begin()
-		token, key := ticketOf(t, keys, "bob", "R", -time.Minute, time.Hour)
-		answered(t, c, token)
-		if answer, err := c.Respond(choose(t, key, payload)); !errors.Is(err, sasl.ErrRefused) || answer != nil {
+		token, key := newTicket(t, keys, "bob", "R", -time.Minute, time.Hour)
+		mustRespond(t, c, token)
+		if answer, err := c.Respond(layerChoice(t, key, payload)); !errors.Is(err, sasl.ErrRefused) || answer != nil {
 			t.Errorf("a client that chooses %s: got %x, %v", what, answer, err)
 		}
 		if name, ok := c.Name(); ok || name != "" {
@@ -194,16 +194,16 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 	c := m.Begin()
-	token, key := ticketOf(t, keys, "bob", "R", -time.Minute, time.Hour)
-	answered(t, c, token)
+	token, key := newTicket(t, keys, "bob", "R", -time.Minute, time.Hour)
+	mustRespond(t, c, token)
 	key.KeyValue[0] ^= 1
-	if _, err := c.Respond(choose(t, key, "\x01\x00\x00\x00")); !errors.Is(err, sasl.ErrRefused) {
+	if _, err := c.Respond(layerChoice(t, key, "\x01\x00\x00\x00")); !errors.Is(err, sasl.ErrRefused) {
 		t.Errorf("a choice signed with another key: got %v", err)
 	}
 }
 
-func TestNewMistakes(t *testing.T) {
-	m, _ := realmOf(t, Options{})
+func TestNewRejectsBadOptions(t *testing.T) {
+	m, _ := newRealm(t, Options{})
 	for want, o := range map[string]Options{
 		"must look like":              {Keytab: m.opt.Keytab, Principal: "zookeeper/localhost@"},
 		"has no key of zookeeper/x@R": {Keytab: m.opt.Keytab, Principal: "zookeeper/x@R"},
@@ -216,8 +216,8 @@ func TestNewMistakes(t *testing.T) {
 }
 
 func FuzzTokens(f *testing.F) {
-	m, keys := realmOf(f, Options{})
-	token, _ := ticketOf(f, keys, "bob", "R", -time.Minute, time.Hour)
+	m, keys := newRealm(f, Options{})
+	token, _ := newTicket(f, keys, "bob", "R", -time.Minute, time.Hour)
 	f.Add(token)
 	f.Add(token[:40])
 	f.Fuzz(func(t *testing.T, token []byte) {

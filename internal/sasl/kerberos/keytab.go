@@ -32,8 +32,8 @@ func readKeytab(file string) (keys *keytab.Keytab, err error) {
 	return keys, nil
 }
 
-// keepOwn removes the keys of other principals. It returns an error if none remains.
-func (m *Mechanism) keepOwn(keys *keytab.Keytab) error {
+// keepOwnKeys removes the keys of other principals. It returns an error if none remains.
+func (m *Mechanism) keepOwnKeys(keys *keytab.Keytab) error {
 	own := keys.Entries[:0]
 	for _, e := range keys.Entries {
 		if e.Principal.Realm == m.realm && slices.Equal(e.Principal.Components, m.name.NameString) {
@@ -54,7 +54,7 @@ func (m *Mechanism) Reload() (changed bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", ErrKeytab, err)
 	}
-	if err := m.keepOwn(keys); err != nil {
+	if err := m.keepOwnKeys(keys); err != nil {
 		return false, err
 	}
 	return !reflect.DeepEqual(m.keys.Swap(keys).Entries, keys.Entries), nil

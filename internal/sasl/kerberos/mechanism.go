@@ -32,7 +32,7 @@ var ErrKeytab = errors.New("keytab")
 // Options are the settings of the mechanism.
 type Options struct {
 	Keytab    string // name of the file
-	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG; without a realm, the keytab tells
+	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG; the realm defaults to the one in the keytab
 	// RemoveHost and RemoveRealm shorten bob/host@REALM to bob@REALM and bob/host.
 	RemoveHost  bool
 	RemoveRealm bool
@@ -64,7 +64,7 @@ func New(o Options) (*Mechanism, error) {
 		}
 	}
 	m := &Mechanism{opt: o, name: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, name), realm: realm}
-	if err := m.keepOwn(keys); err != nil {
+	if err := m.keepOwnKeys(keys); err != nil {
 		return nil, err
 	}
 	m.keys.Store(keys)

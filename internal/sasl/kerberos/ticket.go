@@ -17,8 +17,8 @@ import (
 // skewMax is how much the clocks of client and server may differ.
 const skewMax = 5 * time.Minute
 
-// replays makes looking for an authenticator in the library's cache and adding it one step.
-var replays sync.Mutex
+// replayCacheMu makes it atomic to look up an authenticator in the library's replay cache and to add it.
+var replayCacheMu sync.Mutex
 
 // verify decrypts a ticket and its authenticator, and checks them as in RFC 4120, section 3.2.3.
 func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
@@ -40,8 +40,8 @@ func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
 		return fmt.Errorf("%w: the client claims the realm %q, but its ticket has %q", sasl.ErrRefused, claimed, ticket.CRealm)
 	}
 	// Nothing protects the server's name in a ticket, so the cache gets the one whose key has decrypted it.
-	replays.Lock()
-	defer replays.Unlock()
+	replayCacheMu.Lock()
+	defer replayCacheMu.Unlock()
 	if service.GetReplayCache(skewMax).IsReplay(m.name, req.Authenticator) {
 		return refusal("the token was used before", nil)
 	}

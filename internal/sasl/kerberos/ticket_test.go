@@ -26,7 +26,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 )
 
-// issue returns the first token of bob@R, with a ticket that is encrypted with the last key and that change has seen.
+// issue returns the first token of bob@R, with a ticket that change has modified, and that is encrypted with the last key.
 func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPart)) []byte {
 	t.Helper()
 	cl, now := client.NewWithPassword("bob", "R", "x", config.New()), time.Now().UTC()
@@ -57,7 +57,7 @@ func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPar
 // TestKeyVersions: as in Java, the newest key counts if none has the ticket's version.
 func TestKeyVersions(t *testing.T) {
 	for password, accepted := range map[string]bool{"secret": true, "another": false} {
-		m, keys := realmOf(t, Options{})
+		m, keys := newRealm(t, Options{})
 		m.keys.Store(keytab.New())
 		for version, password := range map[uint8]string{2: "old", 3: password} {
 			if err := m.keys.Load().AddEntry(server, "R", password, time.Now(), version, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
@@ -76,7 +76,7 @@ func TestKeyVersions(t *testing.T) {
 
 // TestDamagedKeytab cuts a keytab at every length, and changes every byte.
 func TestDamagedKeytab(t *testing.T) {
-	m, _ := realmOf(t, Options{})
+	m, _ := newRealm(t, Options{})
 	whole, err := os.ReadFile(m.opt.Keytab)
 	if err != nil {
 		t.Fatal(err)
@@ -97,14 +97,14 @@ func TestDamagedKeytab(t *testing.T) {
 }
 
 func TestPrincipalWithoutRealm(t *testing.T) {
-	m, _ := realmOf(t, Options{})
+	m, _ := newRealm(t, Options{})
 	if m, err := New(Options{Keytab: m.opt.Keytab, Principal: server}); err != nil || m.realm != "R" {
 		t.Errorf("got %+v, %v", m, err)
 	}
 }
 
 func TestTickets(t *testing.T) {
-	m, keys := realmOf(t, Options{})
+	m, keys := newRealm(t, Options{})
 	addresses := func(p *messages.EncTicketPart) {
 		p.CAddr = types.HostAddressesFromNetIPs([]net.IP{net.ParseIP("192.0.2.1"), net.ParseIP("2001:db8::1")})
 	}
@@ -130,9 +130,9 @@ func TestTickets(t *testing.T) {
 }
 
 func TestReplayWithAnotherServerName(t *testing.T) {
-	m, keys := realmOf(t, Options{})
+	m, keys := newRealm(t, Options{})
 	token := issue(t, keys, func(*messages.EncTicketPart) {})
-	answered(t, m.Begin(), token)
+	mustRespond(t, m.Begin(), token)
 	_, err := m.Begin().Respond(bytes.Replace(token, []byte("localhost"), []byte("otherhost"), 1))
 	if err == nil || !strings.Contains(err.Error(), "used before") {
 		t.Errorf("got %v", err)
@@ -157,7 +157,7 @@ func mechanismWith(t *testing.T, keys *keytab.Keytab, realm string, kind int32) 
 
 // TestKeyOfAnotherRealm: a keytab can be shared. The KDC of another realm must not authenticate clients of this one.
 func TestKeyOfAnotherRealm(t *testing.T) {
-	_, keys := realmOf(t, Options{})
+	_, keys := newRealm(t, Options{})
 	m := mechanismWith(t, keys, "OTHER", etypeID.AES256_CTS_HMAC_SHA1_96)
 	if _, err := m.Begin().Respond(issue(t, keys, func(*messages.EncTicketPart) {})); !errors.Is(err, sasl.ErrRefused) {
 		t.Errorf("got %v", err)
@@ -175,7 +175,7 @@ func TestCheckKeys(t *testing.T) {
 }
 
 func TestChangedKeytab(t *testing.T) {
-	m, _ := realmOf(t, Options{})
+	m, _ := newRealm(t, Options{})
 	next := keytab.New()
 	if err := next.AddEntry(server, "R", "next secret", time.Now(), 2, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 const (
 	// linkVariable tells a holder the descriptor of its socket, and how many holders came before it.
 	linkVariable = "ZABKEEPER_HOLDER"
-	// toGroupBit is set in the number of a signal that the whole group has got.
+	// toGroupBit is set in the number of a signal that the whole process group has received.
 	toGroupBit = 0x80
 )
 
@@ -32,8 +32,8 @@ func RunFront() (status int, err error) {
 	defer signal.Stop(f.signals)
 	f.witness = sidecar.StartWitness()
 	defer func() { f.witness.Stop() }()
-	for earlier := 0; ; earlier++ {
-		cmd, link, err := startHolder(earlier)
+	for predecessors := 0; ; predecessors++ {
+		cmd, link, err := startHolder(predecessors)
 		if err != nil {
 			return 0, fmt.Errorf("start the process that holds the lock: %w", err)
 		}
@@ -51,7 +51,7 @@ type front struct {
 }
 
 // startHolder does not use exec.Cmd.ExtraFiles, which would replace a descriptor that the command must inherit.
-func startHolder(earlier int) (cmd *exec.Cmd, link *os.File, err error) {
+func startHolder(predecessors int) (cmd *exec.Cmd, link *os.File, err error) {
 	program, err := ownProgram()
 	if err != nil {
 		return nil, nil, err
@@ -64,7 +64,7 @@ func startHolder(earlier int) (cmd *exec.Cmd, link *os.File, err error) {
 	syscall.CloseOnExec(ends[0])
 	link = os.NewFile(uintptr(ends[0]), "holder")
 	cmd = &exec.Cmd{Path: program, Args: os.Args, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
-	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", linkVariable, ends[1], earlier))
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", linkVariable, ends[1], predecessors))
 	if err := cmd.Start(); err != nil {
 		_ = link.Close()
 		return nil, nil, err
@@ -101,7 +101,7 @@ func (f *front) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again 
 			if _, err := io.ReadFull(link, forwarded[:]); err != nil {
 				return exitStatus(cmd.ProcessState), false
 			}
-			if forwarded[0] != sent { // no command has got that signal, so it ends the wait for the next term
+			if forwarded[0] != sent { // no command has received that signal, so it ends the wait for the next term
 				return 128 + int(last), false
 			}
 			return 0, true

@@ -15,17 +15,17 @@ import (
 
 // Holder is this process, if a front has started it.
 type Holder struct {
-	link      *os.File
-	group     int // of the front
-	earlier   int // how many holders came before it
-	forwarded byte
+	link         *os.File
+	group        int  // of the front
+	predecessors int  // how many holders came before it
+	forwarded    byte // how many relayed signals it has handled, modulo 256
 }
 
 // Current returns nil unless a front has started this process. Call it once, before any other program is started.
 func Current() *Holder {
 	h := &Holder{group: syscall.Getpgrp()}
 	var link int
-	if _, err := fmt.Sscan(os.Getenv(linkVariable), &link, &h.earlier); err != nil {
+	if _, err := fmt.Sscan(os.Getenv(linkVariable), &link, &h.predecessors); err != nil {
 		return nil
 	}
 	_ = os.Unsetenv(linkVariable) // the name is valid
@@ -35,7 +35,7 @@ func Current() *Holder {
 }
 
 // IsSuccessor reports whether the front has had another holder before.
-func (h *Holder) IsSuccessor() bool { return h != nil && h.earlier > 0 }
+func (h *Holder) IsSuccessor() bool { return h != nil && h.predecessors > 0 }
 
 // Relay delivers the front's signals from now on.
 func (h *Holder) Relay(to chan<- os.Signal) {
@@ -69,7 +69,7 @@ func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 // Shield calls start, which may start a command, and keeps job control from stopping this process from then on. The command may use
 // the terminal at once, which stops its whole group if that is in the background.
 func (h *Holder) Shield(start func()) {
-	if h != nil || !IsNeeded() { // the shell of a terminal waits for a process without a front to stop
+	if h != nil || !IsNeeded() { // on a terminal without a front, the shell expects this process to stop
 		dropStopSignals()
 	}
 	start()
@@ -86,8 +86,9 @@ func (h *Holder) AskForSuccessor() {
 // Resume continues a job that is suspended, so that it can act on a signal.
 func Resume(j *job.Job) { j.Signal(syscall.SIGCONT) }
 
-// dropStopSignals catches the signals of job control. Ignoring them would be inherited by the command. So is their being ignored
-// already, which only Linux's /proc can tell: without it, they are left alone.
+// dropStopSignals catches and discards the signals of job control. It does not ignore them, because the command would
+// inherit that. It leaves a signal alone that is ignored already, so that the command does inherit that. Only Linux's /proc
+// shows which are ignored, so without it no signal is changed.
 func dropStopSignals() {
 	status, _ := os.ReadFile("/proc/self/status") // empty if it cannot be read
 	found := regexp.MustCompile(`SigIgn:\s*(\w+)`).FindSubmatch(status)

@@ -8,14 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Witness is a program in the group of this process that only INT ends. Go does not tell who has sent a signal, but Ctrl-C goes to
-// the whole group. The zero value has seen nothing.
+// Witness is a helper process in this process's group that only SIGINT ends. Go does not report who sent a signal, but
+// Ctrl-C goes to the whole group, so the witness receives it too. The zero value has seen nothing.
 type Witness struct{ *Shell }
 
 // StartWitness starts a Witness. The caller must stop it.
 func StartWitness() Witness { return Witness{Start(false, `trap '' HUP QUIT TERM; exec cat`)} }
 
-// WasInterrupted ends the witness, and reports whether it has got INT.
+// WasInterrupted ends the witness, and reports whether it has received SIGINT.
 func (w *Witness) WasInterrupted() bool {
 	s := w.Shell
 	if s == nil {
@@ -32,7 +32,7 @@ func (w *Witness) WasInterrupted() bool {
 	return ok && status.Signal() == syscall.SIGINT
 }
 
-// SentToGroup reports whether the whole group of this process has got a signal that this process has just received.
+// SentToGroup reports whether the whole group of this process has received a signal that this process has just received.
 func (w *Witness) SentToGroup(s syscall.Signal) bool {
 	if s == syscall.SIGINT && w.Shell != nil {
 		used := *w

@@ -8,23 +8,23 @@ import (
 
 const timeoutMs = 10_000
 
-// world simulates the servers and clients around the choice.
-type world struct {
-	t        *testing.T
-	r        *rand.Rand
-	sessions Sessions
-	servers  []Server
-	clients  [20]testClient
-	nowMs    int64
-	last     int64  // newest session
-	joined   uint32 // servers that joined so far
+// simulation simulates the servers and clients around the choice.
+type simulation struct {
+	t           *testing.T
+	random      *rand.Rand
+	sessions    Sessions
+	servers     []Server
+	clients     [20]testClient
+	nowMs       int64
+	lastSession int64  // newest session
+	joined      uint32 // servers that joined so far
 }
 
 type testClient struct {
-	session int64
-	home    uint32   // the server that last accepted the session
-	open    []uint32 // the servers of its connections, oldest first
-	leftMs  int64
+	session        int64
+	lastServer     uint32   // the server that last accepted the session
+	open           []uint32 // the servers of its connections, oldest first
+	disconnectedMs int64
 }
 
 // TestChoice starts, stops and drains servers and reconnects clients at random. A session must
@@ -32,13 +32,13 @@ type testClient struct {
 // must get no clients. Every client must get a server as long as one takes clients.
 func TestChoice(t *testing.T) {
 	for seed := range uint64(300) {
-		w := &world{t: t, r: rand.New(rand.NewPCG(seed, 1))}
-		for i := range 1 + w.r.IntN(5) {
+		w := &simulation{t: t, random: rand.New(rand.NewPCG(seed, 1))}
+		for i := range 1 + w.random.IntN(5) {
 			w.servers = append(w.servers, Server{Number: uint32(i), Serving: true})
 		}
 		for range 500 {
-			w.nowMs += w.r.Int64N(200)
-			w.happen()
+			w.nowMs += w.random.Int64N(200)
+			w.randomEvent()
 			if t.Failed() {
 				t.Fatalf("seed %d", seed)
 			}
@@ -46,10 +46,10 @@ func TestChoice(t *testing.T) {
 	}
 }
 
-func (w *world) happen() {
-	s := &w.servers[w.r.IntN(len(w.servers))]
-	c := &w.clients[w.r.IntN(len(w.clients))]
-	switch w.r.IntN(16) {
+func (w *simulation) randomEvent() {
+	s := &w.servers[w.random.IntN(len(w.servers))]
+	c := &w.clients[w.random.IntN(len(w.clients))]
+	switch w.random.IntN(16) {
 	case 0:
 		s.Serving = false
 		w.hangUp(s)
@@ -74,7 +74,7 @@ func (w *world) happen() {
 }
 
 // hangUp ends the connections to a server.
-func (w *world) hangUp(s *Server) {
+func (w *simulation) hangUp(s *Server) {
 	for i := range w.clients {
 		c := &w.clients[i]
 		for j := len(c.open) - 1; j >= 0; j-- {
@@ -85,20 +85,20 @@ func (w *world) hangUp(s *Server) {
 	}
 }
 
-func (w *world) close(c *testClient, i int) {
+func (w *simulation) close(c *testClient, i int) {
 	if j := slices.IndexFunc(w.servers, func(s Server) bool { return s.Number == c.open[i] }); j >= 0 {
 		w.servers[j].Connections--
 	}
-	c.open, c.leftMs = slices.Delete(c.open, i, i+1), w.nowMs
+	c.open, c.disconnectedMs = slices.Delete(c.open, i, i+1), w.nowMs
 	w.sessions.Closed(c.session, w.nowMs)
 }
 
-func (w *world) connect(c *testClient) {
-	if len(c.open) == 0 && w.nowMs-c.leftMs > timeoutMs {
+func (w *simulation) connect(c *testClient) {
+	if len(c.open) == 0 && w.nowMs-c.disconnectedMs > timeoutMs {
 		*c = testClient{} // its session has expired
 	}
 	chosen := w.choose(c)
-	if chosen != nil && w.r.IntN(8) == 0 { // the server does not accept, so the session moves
+	if chosen != nil && w.random.IntN(8) == 0 { // the server does not accept, so the session moves
 		chosen.Serving = false
 		next := w.choose(c)
 		chosen.Serving = true
@@ -108,35 +108,35 @@ func (w *world) connect(c *testClient) {
 		return
 	}
 	if c.session == 0 {
-		w.last++
-		c.session = w.last
+		w.lastSession++
+		c.session = w.lastSession
 	}
 	chosen.Connections++
-	c.home, c.open = chosen.Number, append(c.open, chosen.Number)
+	c.lastServer, c.open = chosen.Number, append(c.open, chosen.Number)
 	w.sessions.Opened(c.session, chosen.Number, timeoutMs, w.nowMs)
 }
 
 // choose calls Choose and checks the result against the rules.
-func (w *world) choose(c *testClient) *Server {
-	var home, least, chosen *Server
+func (w *simulation) choose(c *testClient) *Server {
+	var previous, leastLoaded, chosen *Server
 	for i := range w.servers {
 		s := &w.servers[i]
 		if !s.Serving || s.Drained {
 			continue
 		}
-		if c.session != 0 && s.Number == c.home {
-			home = s
+		if c.session != 0 && s.Number == c.lastServer {
+			previous = s
 		}
-		if least == nil || s.Connections < least.Connections {
-			least = s
+		if leastLoaded == nil || s.Connections < leastLoaded.Connections {
+			leastLoaded = s
 		}
 	}
 	if i := w.sessions.Choose(c.session, w.servers); i >= 0 {
 		chosen = &w.servers[i]
 	}
-	want := least
-	if home != nil {
-		want = home
+	want := leastLoaded
+	if previous != nil {
+		want = previous
 	}
 	if chosen != want {
 		w.t.Errorf("client %+v goes to %+v, want %+v of %+v", *c, chosen, want, w.servers)
@@ -152,7 +152,7 @@ func TestExpiredSessionsAreForgotten(t *testing.T) {
 	s.Closed(1, 0)
 	s.Closed(2, 0)
 	s.Opened(3, 1, timeoutMs, timeoutMs+1)
-	if s.Count() != 2 || s.known[1] != nil {
-		t.Errorf("got %v, want sessions 2 and 3", s.known)
+	if s.Count() != 2 || s.byID[1] != nil {
+		t.Errorf("got %v, want sessions 2 and 3", s.byID)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // frame is what the terminal shows.
 type frame struct {
 	lines []line
-	rows  []listed // that the arrows can reach
+	rows  []listedRow // that the arrows can reach
 }
 
 var helpLines = []string{
@@ -40,17 +40,17 @@ const slowedMax = 3
 
 // draw returns exactly height lines.
 func (m *model) draw(columns, height int) frame {
-	head := m.head(columns)
-	room := height - len(head) - 2 // for the details and the keys
+	header := m.header(columns)
+	available := height - len(header) - 2 // for the details and the keys
 	var f frame
 	if m.help {
 		for _, text := range helpLines {
 			f.lines = append(f.lines, line{{plain, text}})
 		}
 	} else {
-		f = m.body(columns, room)
+		f = m.body(columns, available)
 	}
-	f.lines = append(head, f.lines...)
+	f.lines = append(header, f.lines...)
 	footer := []line{m.details(f.rows), m.keys()}
 	for len(f.lines) < height-len(footer) {
 		f.lines = append(f.lines, nil)
@@ -59,8 +59,8 @@ func (m *model) draw(columns, height int) frame {
 	return f
 }
 
-// head has the views, and what holds for all of them.
-func (m *model) head(columns int) []line {
+// header returns the tabs of the views, and the lines that all views share.
+func (m *model) header(columns int) []line {
 	var tabs line
 	for i, v := range views {
 		s := faint
@@ -69,7 +69,7 @@ func (m *model) head(columns int) []line {
 		}
 		tabs = append(tabs, span{s, fmt.Sprintf(" %d %s ", i+1, v.name)})
 	}
-	clock := span{faint, m.at.Format(time.TimeOnly)}
+	clock := span{faint, m.reportTime.Format(time.TimeOnly)}
 	if m.paused {
 		clock = span{yellow, "paused at " + clock.text}
 	}
@@ -79,8 +79,8 @@ func (m *model) head(columns int) []line {
 		text := printable.Line(fmt.Sprintf("These numbers are old: %v", m.failure))
 		lines = append(lines, wrap(red, truncate(text, 3*columns), columns)...)
 	}
-	if m.answered.Path != "/" {
-		lines = append(lines, lineOf(accent, "Only the traffic below %s", printable.Line(m.answered.Path)))
+	if m.reportQuery.Path != "/" {
+		lines = append(lines, lineOf(accent, "Only the traffic below %s", printable.Line(m.reportQuery.Path)))
 	}
 	if m.help {
 		return append(lines, nil)
@@ -95,11 +95,11 @@ func (m *model) head(columns int) []line {
 	return lines
 }
 
-// body returns the tables of the view in at most room lines.
-func (m *model) body(columns, room int) (f frame) {
-	l := newLayout(m.report, columns, m.answered.Sort)
+// body returns the tables of the view in at most the available lines.
+func (m *model) body(columns, available int) (f frame) {
+	l := newLayout(m.report, columns, m.reportQuery.Sort)
 	tables := views[m.view].tables
-	for i, shown := range m.divideLines(tables, room-2*len(tables)) {
+	for i, lineCount := range m.divideLines(tables, available-2*len(tables)) {
 		t := tables[i]
 		f.lines = append(f.lines, nil, l.heading(t))
 		rows := t.rows(m.report)
@@ -107,22 +107,22 @@ func (m *model) body(columns, room int) (f frame) {
 			f.lines = append(f.lines, m.noRows())
 			continue
 		}
-		var part []listed
+		var part []listedRow
 		switch {
 		case len(tables) == 1: // it scrolls
 			f.rows = list(t, rows)
-			first := max(m.selection(f.rows)+1-shown, 0)
-			part = f.rows[first : first+shown]
-		case m.answered.Sort == "":
-			part = topRows(list(t, rows), shown)
+			first := max(m.selection(f.rows)+1-lineCount, 0)
+			part = f.rows[first : first+lineCount]
+		case m.reportQuery.Sort == "":
+			part = topRows(list(t, rows), lineCount)
 			f.rows = append(f.rows, part...)
 		default:
-			part = list(t, rows[:shown])
+			part = list(t, rows[:lineCount])
 			f.rows = append(f.rows, part...)
 		}
-		for _, one := range part {
-			text := l.row(t, one.row)
-			if one.key() == m.chosen {
+		for _, entry := range part {
+			text := l.row(t, entry.row)
+			if entry.key() == m.selectedKey {
 				text = line{{selected, text.String() + spaces(columns-widthOf(text.String()))}}
 			}
 			f.lines = append(f.lines, text)
@@ -133,15 +133,15 @@ func (m *model) body(columns, room int) (f frame) {
 
 // noRows explains an empty table. A sorted report omits the rows that have 0 in that column.
 func (m *model) noRows() line {
-	if m.answered.Sort == "" {
+	if m.reportQuery.Sort == "" {
 		return lineOf(faint, "  none")
 	}
-	return lineOf(faint, "  none with %s above 0", m.answered.Sort)
+	return lineOf(faint, "  none with %s above 0", m.reportQuery.Sort)
 }
 
 // topRows returns n rows in their order. It prefers those with the largest share of any column, so that a leak without traffic
 // is on the screen, however many clients are busy.
-func topRows(rows []listed, n int) []listed {
+func topRows(rows []listedRow, n int) []listedRow {
 	shares := map[*top.Row]float64{}
 	for _, c := range usageColumns {
 		sum := 0.0
@@ -153,8 +153,8 @@ func topRows(rows []listed, n int) []listed {
 		}
 	}
 	ranked := slices.Clone(rows)
-	slices.SortStableFunc(ranked, func(a, b listed) int { return cmp.Compare(shares[b.row], shares[a.row]) })
-	return slices.DeleteFunc(rows, func(l listed) bool { return !slices.Contains(ranked[:n], l) })
+	slices.SortStableFunc(ranked, func(a, b listedRow) int { return cmp.Compare(shares[b.row], shares[a.row]) })
+	return slices.DeleteFunc(rows, func(l listedRow) bool { return !slices.Contains(ranked[:n], l) })
 }
 
 // divideLines divides lines among tables, one at a time, so that a short table leaves its lines to the others.
@@ -176,7 +176,7 @@ func (m *model) divideLines(tables []*table, lines int) []int {
 	return shares
 }
 
-func (m *model) details(rows []listed) line {
+func (m *model) details(rows []listedRow) line {
 	at := m.selection(rows)
 	if at < 0 {
 		return nil

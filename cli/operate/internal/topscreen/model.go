@@ -36,36 +36,36 @@ func (v view) orders() []string {
 
 // model is the state of the screen. Keys and answers change it.
 type model struct {
-	query  top.Query // what the user wants to see
-	view   int
-	chosen string // the key of the selected row; "" for none
-	paused bool
-	help   bool
+	query       top.Query // what the user wants to see
+	view        int
+	selectedKey string // the key of the selected row; "" for none
+	paused      bool
+	help        bool
 
-	report   *top.Report
-	answered top.Query // what the report shows
-	at       time.Time // of the report
-	failure  error     // of the last request
+	report      *top.Report
+	reportQuery top.Query // what the report shows
+	reportTime  time.Time // of the report
+	failure     error     // of the last request
 }
 
-// listed is a row of the current view.
-type listed struct {
+// listedRow is a row of the current view.
+type listedRow struct {
 	table *table
 	row   *top.Row
 }
 
-func list(t *table, rows []top.Row) (all []listed) {
+func list(t *table, rows []top.Row) (all []listedRow) {
 	for i := range rows {
-		all = append(all, listed{t, &rows[i]})
+		all = append(all, listedRow{t, &rows[i]})
 	}
 	return all
 }
 
 // key identifies a row across reports, so that the selection follows it.
-func (l listed) key() string { return cmp.Or(l.row.Session, l.row.Path, l.row.Address) }
+func (l listedRow) key() string { return cmp.Or(l.row.Session, l.row.Path, l.row.Address) }
 
 // press handles a key. visible has the rows that the arrows can reach.
-func (m *model) press(k key, visible []listed) {
+func (m *model) press(k key, visible []listedRow) {
 	if m.help {
 		m.help = false
 		return
@@ -90,7 +90,7 @@ func (m *model) press(k key, visible []listed) {
 			m.query.Path = visible[at].row.Path
 		}
 	case keyBackspace, keyEscape:
-		m.chosen = ""
+		m.selectedKey = ""
 		m.query.Path = cmp.Or(wire.Parent(m.query.Path), "/")
 	case " ", "p":
 		m.paused = !m.paused
@@ -102,7 +102,7 @@ func (m *model) press(k key, visible []listed) {
 
 func (m *model) show(view int) {
 	m.view = view % len(views)
-	m.chosen = ""
+	m.selectedKey = ""
 	if !slices.Contains(views[m.view].orders(), m.query.Sort) {
 		m.query.Sort = ""
 	}
@@ -115,14 +115,14 @@ func (m *model) sort(step int) {
 }
 
 // selection returns the index of the selected row, or -1.
-func (m *model) selection(rows []listed) int {
-	return slices.IndexFunc(rows, func(l listed) bool { return l.key() == m.chosen })
+func (m *model) selection(rows []listedRow) int {
+	return slices.IndexFunc(rows, func(l listedRow) bool { return l.key() == m.selectedKey })
 }
 
-func (m *model) move(rows []listed, step int) {
+func (m *model) move(rows []listedRow, step int) {
 	if len(rows) == 0 {
 		return
 	}
 	at := min(max(m.selection(rows)+step, 0), len(rows)-1)
-	m.chosen = rows[at].key()
+	m.selectedKey = rows[at].key()
 }

@@ -29,7 +29,7 @@ type answer struct {
 	err    error
 }
 
-// Run shows reports until a key or a signal ends it. It returns the error of the first request, and outlasts later ones.
+// Run shows reports until a key or a signal ends it. It returns the error of the first request, but continues after later errors.
 func Run(ctx context.Context, o Options) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer cancel()
@@ -50,11 +50,11 @@ func Run(ctx context.Context, o Options) error {
 // screen connects the model to the terminal and to the cluster.
 type screen struct {
 	Options
-	model    model
-	terminal terminal
-	asking   chan answer // nil unless a request is under way
-	asked    top.Query   // by the last request
-	next     time.Time   // when the report is due again
+	model     model
+	terminal  terminal
+	pending   chan answer // nil unless a request is under way
+	lastQuery top.Query   // by the last request
+	nextDue   time.Time   // when the report is due again
 }
 
 func (s *screen) loop(ctx context.Context) error {
@@ -72,7 +72,7 @@ func (s *screen) loop(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-		case a := <-s.asking:
+		case a := <-s.pending:
 			s.receive(a)
 		case k := <-keys:
 			if k.quits() {
@@ -83,7 +83,7 @@ func (s *screen) loop(ctx context.Context) error {
 	}
 }
 
-func (s *screen) press(k key, visible []listed) {
+func (s *screen) press(k key, visible []listedRow) {
 	if k != keySuspend {
 		s.model.press(k, visible)
 		return
@@ -95,16 +95,16 @@ func (s *screen) press(k key, visible []listed) {
 
 // askIfDue starts a request if the report is old, or if the user wants another one.
 func (s *screen) askIfDue(ctx context.Context) {
-	if s.asking != nil {
+	if s.pending != nil {
 		return
 	}
 	query := s.model.query
-	due := !s.model.paused && !time.Now().Before(s.next)
-	if !due && query == s.asked {
+	due := !s.model.paused && !time.Now().Before(s.nextDue)
+	if !due && query == s.lastQuery {
 		return
 	}
 	result := make(chan answer, 1)
-	s.asking = result
+	s.pending = result
 	go func() {
 		report, err := s.Ask(ctx, query)
 		result <- answer{query, report, err}
@@ -112,19 +112,19 @@ func (s *screen) askIfDue(ctx context.Context) {
 }
 
 func (s *screen) receive(a answer) {
-	s.asking = nil
-	s.asked = a.query
-	s.next = time.Now().Add(s.Interval)
+	s.pending = nil
+	s.lastQuery = a.query
+	s.nextDue = time.Now().Add(s.Interval)
 	m := &s.model
 	m.failure = a.err
 	if a.err != nil {
 		return
 	}
-	if m.paused && a.query == m.answered { // it was under way when the user paused
+	if m.paused && a.query == m.reportQuery { // it was under way when the user paused
 		return
 	}
 	m.report = a.report
-	m.answered = a.query
-	m.at = time.Now()
-	s.next = m.at.Add(max(s.Interval, time.Duration(a.report.PauseMs)*time.Millisecond))
+	m.reportQuery = a.query
+	m.reportTime = time.Now()
+	s.nextDue = m.reportTime.Add(max(s.Interval, time.Duration(a.report.PauseMs)*time.Millisecond))
 }

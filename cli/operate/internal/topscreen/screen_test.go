@@ -28,15 +28,15 @@ func busyModel() *model {
 	r.Clients = append(r.Clients, top.Row{Session: "0x100000a2b3c40001", Address: "10.0.0.7:51712", Server: 2,
 		Identities: []string{"digest:leak\x1b[2J\n", strings.Repeat("x", 200)}, Usage: top.Usage{Watches: 70_000, Stored: 9e6, Sessions: 1}})
 	query := top.Query{Path: "/"}
-	return &model{report: r, query: query, answered: query}
+	return &model{report: r, query: query, reportQuery: query}
 }
 
-// presses handles input as Run does, and returns the text of a screen of 80 by 24.
-func (m *model) presses(input string) (text string) {
+// typeKeys handles input as Run does, and returns the text of a screen of 80 by 24.
+func (m *model) typeKeys(input string) (text string) {
 	for _, k := range parseKeys([]byte(input)) {
 		m.press(k, m.draw(80, 24).rows)
 	}
-	m.answered = m.query
+	m.reportQuery = m.query
 	for _, l := range m.draw(80, 24).lines {
 		text += truncate(l.String(), 80) + "\n"
 	}
@@ -46,7 +46,7 @@ func (m *model) presses(input string) (text string) {
 func TestEveryScreenFitsAndIsPrintable(t *testing.T) {
 	m := busyModel()
 	for _, input := range []string{"", "\t", strings.Repeat("j", 50), "\t", "\tjj\r", "?"} {
-		m.presses(input)
+		m.typeKeys(input)
 		for _, size := range [][2]int{{80, 24}, {200, 60}, {40, 12}, {1, 1}, {3, 9}} {
 			lines := m.draw(size[0], size[1]).lines
 			if len(lines) != size[1] {
@@ -79,7 +79,7 @@ func TestPrintedTablesFitAndOmitNothing(t *testing.T) {
 }
 
 func TestTheFirstScreenShowsALeakAmongBusyClients(t *testing.T) {
-	if text := busyModel().presses(""); !strings.Contains(text, "70000      0  9.0 MB  10.0.0.7 lea") {
+	if text := busyModel().typeKeys(""); !strings.Contains(text, "70000      0  9.0 MB  10.0.0.7 lea") {
 		t.Errorf("the leak is not shown:\n%s", text)
 	}
 }
@@ -99,7 +99,7 @@ func TestKeys(t *testing.T) {
 		{"?s", "", "/", "CLIENT"},
 	} {
 		m := busyModel()
-		text := m.presses(test.input)
+		text := m.typeKeys(test.input)
 		if m.query.Sort != test.sort || m.query.Path != test.path || !strings.Contains(text, test.shows) {
 			t.Errorf("%q: the query is %+v, and the screen should show %q:\n%s", test.input, m.query, test.shows, text)
 		}
@@ -109,7 +109,7 @@ func TestKeys(t *testing.T) {
 func TestSessionsThatHaveLeftAreMarked(t *testing.T) {
 	m := busyModel()
 	m.report.Clients[0].Sessions = 0
-	if text := m.presses("2"); strings.Count(text, "(left)") != 1 {
+	if text := m.typeKeys("2"); strings.Count(text, "(left)") != 1 {
 		t.Errorf("one session has left:\n%s", text)
 	}
 }
@@ -117,7 +117,7 @@ func TestSessionsThatHaveLeftAreMarked(t *testing.T) {
 func TestASortedTableSaysWhyItIsEmpty(t *testing.T) {
 	m := busyModel()
 	m.report.Clients = nil
-	if text := m.presses("2ss"); !strings.Contains(text, "none with writes above 0") {
+	if text := m.typeKeys("2ss"); !strings.Contains(text, "none with writes above 0") {
 		t.Errorf("there may be sessions that do not write:\n%s", text)
 	}
 }

@@ -93,8 +93,8 @@ func clientName(r *top.Row, whole bool) string {
 	return strings.Join(names, " ")
 }
 
-// wideFrom is the width from which tables have long headings, and clients their whole names.
-const wideFrom = 110
+// wideWidthMin is the width from which tables have long headings, and clients their whole names.
+const wideWidthMin = 110
 
 // layout places the cells of all tables, so that their columns are below each other.
 type layout struct {
@@ -104,14 +104,14 @@ type layout struct {
 	sort       string
 }
 
-// The widths of the longest heading of a first column with its mark, and of the longest number.
+// The widths of the longest heading of a first column with the sort arrow, and of the longest number.
 const (
 	firstWidthMin  = len(" SESSIONS")
 	numberWidthMin = 5
 )
 
 func newLayout(r *top.Report, columns int, sort string) layout {
-	l := layout{wide: columns >= wideFrom, wholeNames: columns >= wideFrom, firstWidth: firstWidthMin, sort: sort}
+	l := layout{wide: columns >= wideWidthMin, wholeNames: columns >= wideWidthMin, firstWidth: firstWidthMin, sort: sort}
 	for _, row := range r.Clients {
 		l.firstWidth = max(l.firstWidth, len(row.Session))
 	}
@@ -132,8 +132,8 @@ func (l layout) cell(c column, text string) string {
 
 func (l layout) firstCell(text string) string { return spaces(l.firstWidth-widthOf(text)) + text }
 
-// mark returns the heading of a column, which stands out if the rows are sorted by it.
-func (l layout) mark(c column) (style, string) {
+// sortHeading returns the heading of a column, which stands out if the rows are sorted by it.
+func (l layout) sortHeading(c column) (style, string) {
 	if c.name != "" && c.name == l.sort {
 		return accent, "▼" + l.title(c)
 	}
@@ -141,10 +141,10 @@ func (l layout) mark(c column) (style, string) {
 }
 
 func (l layout) heading(t *table) line {
-	s, title := l.mark(t.first)
+	s, title := l.sortHeading(t.first)
 	heading := line{{s, l.firstCell(title)}}
 	for _, c := range usageColumns {
-		s, title = l.mark(c)
+		s, title = l.sortHeading(c)
 		heading = append(heading, span{s, l.cell(c, title)})
 	}
 	return append(heading, span{bold, "  " + t.heading})
@@ -225,7 +225,7 @@ func Lines(r *top.Report, sort string, columns int) (text []string) {
 				continue
 			}
 			lines = append(lines, line{{plain, strings.TrimRight(l.numbers(t, &row), " ")}})
-			const indent = "    └ " // so that no name can pass for a row
+			const indent = "    └ " // so that no name can be mistaken for a row
 			for _, part := range wrap(plain, l.name(t, &row), columns-widthOf(indent)) {
 				lines = append(lines, append(line{{plain, indent}}, part...))
 			}

@@ -29,7 +29,7 @@ type terminal struct {
 	in, out *os.File // in is nil without a keyboard
 	colours bool
 	cooked  *term.State // to restore; nil if the mode is unchanged
-	shown   string
+	shown   string      // what paint wrote last
 }
 
 func (t *terminal) enter() {
@@ -41,7 +41,7 @@ func (t *terminal) enter() {
 }
 
 func (t *terminal) leave() {
-	_, _ = io.WriteString(t.out, leaveScreen) // there is no remedy
+	_, _ = io.WriteString(t.out, leaveScreen) // nothing can be done if this fails
 	if t.cooked != nil {
 		_ = term.Restore(int(t.in.Fd()), t.cooked)
 	}
@@ -82,7 +82,7 @@ func (t *terminal) keys(ctx context.Context) <-chan key {
 				case <-ctx.Done():
 					return
 				}
-				if k.quits() { // further input is the shell's
+				if k.quits() { // further input belongs to the shell
 					return
 				}
 			}

@@ -94,7 +94,7 @@ func split(text string, columns int) (first, rest string) {
 	return text, ""
 }
 
-// truncate shortens text to a number of columns, and marks that it has.
+// truncate shortens text to a number of columns, and ends it with an ellipsis if it was cut.
 func truncate(text string, columns int) string {
 	if widthOf(text) <= columns {
 		return text

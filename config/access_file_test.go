@@ -95,7 +95,8 @@ func TestOldPasswordsInBothFiles(t *testing.T) {
 	}
 }
 
-// TestAccessFileClosesJoins: whoever may follow the cluster gets all znodes.
+// TestAccessFileClosesJoins: with access rules, a server needs a token to join by default, because every server that follows
+// the cluster receives all znodes.
 func TestAccessFileClosesJoins(t *testing.T) {
 	for more, want := range map[string]bool{
 		"":                                    true,

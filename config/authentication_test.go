@@ -81,16 +81,16 @@ func TestAuthenticationMistakesInTOML(t *testing.T) {
 	}
 }
 
-// zooWith reads a zoo.cfg that consists of two valid lines and the given ones.
-func zooWith(lines string) (*Config, []Problem, error) {
+// parseZooCfgWith reads a zoo.cfg that consists of two valid lines and the given ones.
+func parseZooCfgWith(lines string) (*Config, []Problem, error) {
 	c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=2181\n"+lines),
-		files(map[string]string{"jaas.conf": jaasFile, "etc/krb.conf": krbFile}))
+		readerOf(map[string]string{"jaas.conf": jaasFile, "etc/krb.conf": krbFile}))
 	return c, warnings, err
 }
 
 func TestAuthenticationInZooCfg(t *testing.T) {
 	class := func(name string) string { return authPackage + name + "AuthenticationProvider\n" }
-	c, warnings, err := zooWith("authProvider.1=" + class("SASL") + "authProvider.x509=" + class("X509") +
+	c, warnings, err := parseZooCfgWith("authProvider.1=" + class("SASL") + "authProvider.x509=" + class("X509") +
 		"authProvider.3=" + class("Ensemble") +
 		"ensembleAuthName=a, b\njava.security.auth.login.config=jaas.conf\nenforce.auth.enabled=true\n" +
 		"enforce.auth.schemes=sasl, digest\n" +
@@ -107,21 +107,21 @@ func TestAuthenticationInZooCfg(t *testing.T) {
 		!slices.Equal(c.EnsembleNames, []string{"a", "b"}) || c.X509 != (X509{true, "CN=admin"}) {
 		t.Errorf("got %+v", c)
 	}
-	c, _, err = zooWith("DigestAuthenticationProvider.enabled=false\n4lw.commands.whitelist=srvr,status")
+	c, _, err = parseZooCfgWith("DigestAuthenticationProvider.enabled=false\n4lw.commands.whitelist=srvr,status")
 	if err != nil || c.DigestEnabled || !slices.Equal(c.FourLetterWords, []string{"srvr"}) {
 		t.Errorf("got digest %v, words %q, %v", c.DigestEnabled, c.FourLetterWords, err)
 	}
-	c, _, err = zooWith("java.security.auth.login.config=etc/krb.conf\nkerberos.removeRealmFromPrincipal=true\n")
+	c, _, err = parseZooCfgWith("java.security.auth.login.config=etc/krb.conf\nkerberos.removeRealmFromPrincipal=true\n")
 	if err != nil || c.SASL.Keytab != filepath.Join("etc", "zk.keytab") || c.SASL.Principal != "zookeeper/h@R" ||
 		!c.SASL.RemoveRealm || c.SASL.RemoveHost || !c.SASL.Known() {
 		t.Errorf("Kerberos: got %+v, %v", c.SASL, err)
 	}
-	c, _, err = zooWith("enforce.auth.enabled=false\nenforce.auth.schemes=nonesuch\nauthProvider.3=" +
+	c, _, err = parseZooCfgWith("enforce.auth.enabled=false\nenforce.auth.schemes=nonesuch\nauthProvider.3=" +
 		class("Ensemble"))
 	if err != nil || c.EnforceAuth != nil || !slices.Equal(c.EnsembleNames, []string{"*"}) {
 		t.Errorf("nothing enforced: got %q, %q, %v", c.EnforceAuth, c.EnsembleNames, err)
 	}
-	c, _, err = zooWith("java.security.auth.login.config=jaas.conf\nsessionRequireClientSASLAuth=true\n" +
+	c, _, err = parseZooCfgWith("java.security.auth.login.config=jaas.conf\nsessionRequireClientSASLAuth=true\n" +
 		"allowSaslFailedClients=false\n")
 	if err != nil || !slices.Equal(c.EnforceAuth, []string{"sasl"}) {
 		t.Errorf("a required login: got %q, %v", c.EnforceAuth, err)
@@ -141,7 +141,7 @@ func TestAuthenticationMistakesInZooCfg(t *testing.T) {
 		{"java.security.auth.login.config=none.conf\n",
 			`z:3: "java.security.auth.login.config=none.conf": cannot read the JAAS file`},
 	} {
-		if _, _, err := zooWith(test.lines); err == nil || !strings.Contains(err.Error(), test.want) {
+		if _, _, err := parseZooCfgWith(test.lines); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%q: got %v, want %s", test.lines, err, test.want)
 		}
 	}
@@ -155,7 +155,7 @@ func TestAuthenticationMistakesInZooCfg(t *testing.T) {
 		{"authProvider.7=com.example.Own\n", "unsupported class"},
 		{"java.security.auth.login.config=jaas.conf\nsasl.serverconfig=Other\n", "section Other is missing, so no client can log in"},
 	} {
-		_, warnings, err := zooWith(test.lines)
+		_, warnings, err := parseZooCfgWith(test.lines)
 		if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0].String(), "z:3: ") ||
 			!strings.Contains(warnings[0].String(), test.want) {
 			t.Errorf("%q: got %v, %v, want %s", test.lines, warnings, err, test.want)

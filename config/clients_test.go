@@ -17,7 +17,7 @@ func TestSessionsAndThrottlesFromZooCfg(t *testing.T) {
 		"connection_throttle_weight_enabled=true\nconnection_throttle_global_session_weight=4\n" +
 		"connection_throttle_local_session_weight=2\n" +
 		"connection_throttle_renew_session_weight=3\nrequestThrottleStallTime=10\n"
-	c, _, warnings, err := parseZooCfg("zoo.cfg", []byte(text), files(nil))
+	c, _, warnings, err := parseZooCfg("zoo.cfg", []byte(text), readerOf(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestMistakesInThrottles(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if _, _, _, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=1\nconnection_throttle_drop_increase=lots\n"),
-		files(nil)); err == nil || !strings.Contains(err.Error(), "not a number") {
+		readerOf(nil)); err == nil || !strings.Contains(err.Error(), "not a number") {
 		t.Errorf("got %v", err)
 	}
 }

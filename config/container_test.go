@@ -11,7 +11,7 @@ import (
 // fromContainer translates an environment and parses the result.
 func fromContainer(t *testing.T, environment ...string) (*Container, *Config, *Table) {
 	t.Helper()
-	secrets := files(map[string]string{"/run/secrets/passwords": "one,t\"wo\n"})
+	secrets := readerOf(map[string]string{"/run/secrets/passwords": "one,t\"wo\n"})
 	box, err := FromEnvironment(environment, false, secrets)
 	if err != nil {
 		t.Fatal(err)
@@ -21,9 +21,9 @@ func fromContainer(t *testing.T, environment ...string) (*Container, *Config, *T
 	if box.Number != "" {
 		all[box.Data+"/myid"] = box.Number
 	}
-	z := newZooCfg(box.File)
-	z.hosts = []string{"zk2"}
-	c, table, warnings, err := z.parse([]byte(box.Text), files(all), flags)
+	cfg := newZooCfg(box.File)
+	cfg.hosts = []string{"zk2"}
+	c, table, warnings, err := cfg.parse([]byte(box.Text), readerOf(all), flags)
 	if warnings = append(warnings, box.Warnings...); err != nil || len(warnings) > 0 {
 		t.Fatalf("%v, %v of\n%s", err, warnings, box.Text)
 	}
@@ -61,13 +61,13 @@ func TestBitnamiImage(t *testing.T) {
 	}
 	for _, wrong := range [][]string{{"ZOO_ENABLE_AUTH=yes", "ZOO_SERVER_USERS=u1,u2", "ZOO_SERVER_PASSWORDS=one"},
 		{"ZOO_SERVER_ID_FILE=/none"}} {
-		if _, err := FromEnvironment(wrong, false, files(nil)); err == nil {
+		if _, err := FromEnvironment(wrong, false, readerOf(nil)); err == nil {
 			t.Errorf("%q: no error", wrong)
 		}
 	}
 }
 
-// TestOlderComposeFiles are those for the official image of ZooKeeper 3.4, whose server lines have no client port.
+// TestOlderComposeFiles uses the variables for the official image of ZooKeeper 3.4, whose server lines have no client port.
 func TestOlderComposeFiles(t *testing.T) {
 	_, c, table := fromContainer(t, `ZOO_SERVERS="server.1=zk1:2888:3888 server.2=zk2:2888:3888 server.3=zk3:2888:3888"`, "ZOO_PORT=tcp://10.0.0.1:2181")
 	if c.ID != 2 || c.ClientAddress != ":2181" || len(table.Rows) != 3 {
@@ -95,16 +95,16 @@ func TestConfluentImage(t *testing.T) {
 // TestVariablesWithoutEffect: a warning names the variable.
 func TestVariablesWithoutEffect(t *testing.T) {
 	for _, environment := range [][]string{{"ZOO_TICKTIME=5"}, {"ZOOKEEPER_CLIENT_PORT=1", "ZOOKEEPER_TICKS=5"}} {
-		box, err := FromEnvironment(environment, false, files(nil))
+		box, err := FromEnvironment(environment, false, readerOf(nil))
 		if err != nil || len(box.Warnings) != 1 || !strings.Contains(box.Warnings[0].String(), "TICK") {
 			t.Errorf("%q: got %v, %v, want one warning", environment, box.Warnings, err)
 		}
 	}
-	box, err := FromEnvironment([]string{"ZOO_CFG_EXTRA=skipACL=true"}, false, files(nil))
+	box, err := FromEnvironment([]string{"ZOO_CFG_EXTRA=skipACL=true"}, false, readerOf(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, _, warnings, err := parseZooCfg("/data/zoo.cfg", []byte(box.Text), files(nil))
+	_, _, warnings, err := parseZooCfg("/data/zoo.cfg", []byte(box.Text), readerOf(nil))
 	if err != nil || len(warnings) != 1 {
 		t.Fatalf("got %v, %v, want one warning", warnings, err)
 	}
@@ -113,13 +113,13 @@ func TestVariablesWithoutEffect(t *testing.T) {
 	}
 }
 
-// TestNumberByHost: in a StatefulSet, no file myid is needed.
-func TestNumberByHost(t *testing.T) {
+// TestServerNumberFromHostName: in a StatefulSet, no file myid is needed.
+func TestServerNumberFromHostName(t *testing.T) {
 	const text = "dataDir=/d\nclientPort=2181\nserver.1=zk-0.zk.default.svc:2888:3888\nserver.2=zk-1.zk.default.svc:2888:3888\n"
 	for host, want := range map[string]uint32{"zk-0": 1, "zk-1": 2, "zk-2": 0} {
-		z := newZooCfg("z")
-		z.hosts = []string{host}
-		c, _, _, err := z.parse([]byte(text), files(nil), nil)
+		cfg := newZooCfg("z")
+		cfg.hosts = []string{host}
+		c, _, _, err := cfg.parse([]byte(text), readerOf(nil), nil)
 		if (err == nil) != (want > 0) || err == nil && c.ID != want {
 			t.Errorf("%s: got %+v, %v, want server %d", host, c, err, want)
 		}
@@ -129,11 +129,11 @@ func TestNumberByHost(t *testing.T) {
 // TestServerZero: many tutorials number servers from 0, which means no server here.
 func TestServerZero(t *testing.T) {
 	const text = "dataDir=/d\nclientPort=2181\nserver.0=a:2888:3888\nserver.1=b:2888:3888\nserver.2=c:2888:3888\nweight.0=2\n"
-	c, table, warnings, err := parseZooCfg("z", []byte(text), files(map[string]string{"/d/myid": "0"}))
+	c, table, warnings, err := parseZooCfg("z", []byte(text), readerOf(map[string]string{"/d/myid": "0"}))
 	if err != nil || c.ID != 256 || !c.ServerZero || table.Row(256).Host != "a" || table.Row(256).Weight != 2 || len(warnings) != 1 {
 		t.Errorf("got %+v, %+v, %v, %v", c, table, warnings, err)
 	}
-	if _, _, _, err = parseZooCfg("z", []byte(text+"server.256=d:2888:3888\n"), files(map[string]string{"/d/myid": "1"})); err == nil {
+	if _, _, _, err = parseZooCfg("z", []byte(text+"server.256=d:2888:3888\n"), readerOf(map[string]string{"/d/myid": "1"})); err == nil {
 		t.Error("servers 0 and 256 are one")
 	}
 }
@@ -167,7 +167,7 @@ func TestOwnAddressIsLearned(t *testing.T) {
 
 // TestNamedDirectoryIsNotReplaced: on a machine, the data in another image's directory belongs to another server.
 func TestNamedDirectoryIsNotReplaced(t *testing.T) {
-	machine := ContainerFiles{Read: files(nil), Mounted: func(string) bool { return false },
+	machine := ContainerFiles{Read: readerOf(nil), Mounted: func(string) bool { return false },
 		Holds: func(dir string) (bool, bool, error) { return false, dir == confluentImage.data, nil }}
 	if _, err := ChooseContainer([]string{"ZOO_DATA_DIR=/mine"}, machine); err == nil || !strings.Contains(err.Error(), "names /mine") {
 		t.Errorf("got %v", err)
@@ -179,14 +179,14 @@ func TestNamedDirectoryIsNotReplaced(t *testing.T) {
 
 // volumes is a container with these mount points, and without data.
 func volumes(mounts ...string) ContainerFiles {
-	return ContainerFiles{Read: files(nil), Mounted: func(dir string) bool { return slices.Contains(mounts, dir) },
+	return ContainerFiles{Read: readerOf(nil), Mounted: func(dir string) bool { return slices.Contains(mounts, dir) },
 		Holds: func(string) (bool, bool, error) { return false, false, nil }}
 }
 
 // afterStart returns what a container finds in its volumes after a server has run with c.
 func afterStart(c *Container, mounts ...string) ContainerFiles {
 	later := volumes(mounts...)
-	later.Read = files(map[string]string{c.Data + "/" + c.File: c.Text})
+	later.Read = readerOf(map[string]string{c.Data + "/" + c.File: c.Text})
 	later.Holds = func(dir string) (bool, bool, error) { return dir == c.Data, false, nil }
 	return later
 }
@@ -239,7 +239,7 @@ func TestLogInDeclaredVolume(t *testing.T) {
 		t.Errorf("with ZooKeeper's data: got %+v, %v", c, err)
 	}
 	upgraded := afterStart(&Container{Data: "/data"}, "/data", "/datalog")
-	upgraded.Read = files(map[string]string{"/datalog/zabkeeper/lock": ""})
+	upgraded.Read = readerOf(map[string]string{"/datalog/zabkeeper/lock": ""})
 	if c, err := ChooseContainer(nil, upgraded); err != nil || c.Log != "/datalog" || !strings.Contains(c.Warnings.Error(), "anonymous") {
 		t.Errorf("with an earlier version's log: got %+v, %v", c, err)
 	}
@@ -248,7 +248,7 @@ func TestLogInDeclaredVolume(t *testing.T) {
 // TestOwnLogOutsideOfVolumes: an earlier version has put the log there, and it stays there.
 func TestOwnLogOutsideOfVolumes(t *testing.T) {
 	container := afterStart(&Container{Data: confluentImage.data}, confluentImage.data)
-	container.Read = files(map[string]string{confluentImage.log + "/zabkeeper/lock": ""})
+	container.Read = readerOf(map[string]string{confluentImage.log + "/zabkeeper/lock": ""})
 	c, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181"}, container)
 	if err != nil || c.Log != confluentImage.log || !strings.Contains(c.Warnings.Error(), "in no volume") {
 		t.Errorf("got %+v, %v", c, err)
@@ -269,7 +269,8 @@ func TestVolumeThatIsAddedLater(t *testing.T) {
 	}
 }
 
-// TestExtraSettingsWithLeftovers: logins and servers in the official image's variable are obeyed or refused.
+// TestExtraSettingsWithLeftovers: logins and servers in the official image's ZOO_CFG_EXTRA are obeyed or refused, but never
+// ignored. In these tests, a leftover is an environment variable that belongs to another image.
 func TestExtraSettingsWithLeftovers(t *testing.T) {
 	for _, extra := range []string{"sessionRequireClientSASLAuth=true", "server.1=a:1:2;3 server.2=b:1:2;3"} {
 		for _, leftover := range []string{"ALLOW_ANONYMOUS_LOGIN=yes", "ZOO_SERVER_ID=1", "ZOOKEEPER_CLIENT_PORT=2181"} {
@@ -297,8 +298,8 @@ func TestLeftoverThatIsAddedLater(t *testing.T) {
 	}
 }
 
-// TestLoginOutlastsALeftover: a variable of the image whose volume has the data turns no protection off.
-func TestLoginOutlastsALeftover(t *testing.T) {
+// TestLoginStaysRequiredWithALeftover: a variable of the image whose volume has the data turns no protection off.
+func TestLoginStaysRequiredWithALeftover(t *testing.T) {
 	const login = "ZOO_CFG_EXTRA=sessionRequireClientSASLAuth=true"
 	for _, test := range []struct{ variables, added, mounts string }{
 		{"ALLOW_ANONYMOUS_LOGIN=yes " + login, "ZOO_AUTOPURGE_INTERVAL=1", "/data /datalog /bitnami"},
@@ -337,8 +338,8 @@ func TestVariablesAreRewritten(t *testing.T) {
 	}
 }
 
-// TestFileOutlastsARestart: a zoo.cfg, which may ask for logins, still counts once it has put data into another image's directory.
-func TestFileOutlastsARestart(t *testing.T) {
+// TestZooCfgStillAppliesAfterARestart: a zoo.cfg, which may ask for logins, still counts once it has put data into another image's directory.
+func TestZooCfgStillAppliesAfterARestart(t *testing.T) {
 	for _, test := range []struct{ variable, file, data string }{
 		{"TZ=UTC", "/opt/bitnami/zookeeper/conf/zoo.cfg", officialImage.data},
 		{"ALLOW_ANONYMOUS_LOGIN=yes", "/conf/zoo.cfg", bitnamiImage.data},
@@ -347,7 +348,7 @@ func TestFileOutlastsARestart(t *testing.T) {
 		variables := []string{test.variable}
 		texts := map[string]string{test.file: "dataDir=" + test.data}
 		container := volumes(test.data)
-		container.Read = files(texts)
+		container.Read = readerOf(texts)
 		for _, hasRun := range []bool{false, true} {
 			container.Holds = func(dir string) (bool, bool, error) { return hasRun && dir == test.data, false, nil }
 			if c, err := ChooseContainer(variables, container); err != nil || c.Own != test.file {
@@ -412,7 +413,7 @@ func TestUnreadableDirectoryOfAnotherImage(t *testing.T) {
 		{variables: "ZOOKEEPER_CLIENT_PORT=2181 ZOOKEEPER_DATA_DIR=/srv/data"},
 	} {
 		box, err := ChooseContainer(strings.Fields(c.variables), ContainerFiles{
-			Read:    files(nil),
+			Read:    readerOf(nil),
 			Mounted: func(dir string) bool { return dir == c.volume },
 			Holds: func(dir string) (own, zooKeepers bool, err error) {
 				if strings.HasPrefix(dir, closed) {

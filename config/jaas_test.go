@@ -67,7 +67,7 @@ func TestJAASFilesThatJavaReads(t *testing.T) {
 		{"${/}jaas", `Server { com.example.Module optional user_ann="pw" other="${undefined}"; };`, "is not run"},
 	} {
 		flags, _, _ := javaFlags("/zoo.cfg", nil, "JVMFLAGS=-Dfirst=p -D"+jaasKey+"="+test.path)
-		c, _, warnings, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), files(map[string]string{"/jaas": test.text}), flags)
+		c, _, warnings, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), readerOf(map[string]string{"/jaas": test.text}), flags)
 		if err != nil || !maps.Equal(c.SASL.Users, map[string]string{"ann": "pw"}) {
 			t.Errorf("%s %s: got %+v, %v", test.path, test.text, c, err)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 func javaFlags(zoocfg string, scripts map[string]string, environment ...string) (all []property, warnings, mistakes Problems) {
-	return (&javaEnvironment{zoocfg: zoocfg, read: files(scripts), lookUp: func(name string) (string, bool) {
+	return (&javaEnvironment{zoocfg: zoocfg, read: readerOf(scripts), lookUp: func(name string) (string, bool) {
 		for _, line := range environment {
 			if value, found := strings.CutPrefix(line, name+"="); found {
 				return value, true
@@ -75,10 +75,10 @@ func TestJavaEnv(t *testing.T) {
 	} {
 		all, warnings, mistakes := javaFlags(dir+"/zoo.cfg", map[string]string{dir + "/java.env": strings.ReplaceAll(test.script, "@", option),
 			dir + "/more": "JVMFLAGS=" + option + "=true"}, "LOGIN=true")
-		says := func(p Problems, want string) bool {
+		mentions := func(p Problems, want string) bool {
 			return (want == "") == (p == nil) && strings.Contains(p.Error(), want)
 		}
-		if got := settingsOf(all)[option]; got != test.value || !says(warnings, test.warning) || !says(mistakes, test.mistake) {
+		if got := settingsOf(all)[option]; got != test.value || !mentions(warnings, test.warning) || !mentions(mistakes, test.mistake) {
 			t.Errorf("%.200s\ngot %q, warnings %q, mistakes %q", test.script, got, warnings.Error(), mistakes.Error())
 		}
 	}
@@ -135,7 +135,7 @@ func TestSourcesOfJVMOptions(t *testing.T) {
 // TestLaterOptionWins: as in Java, also for a property without ZooKeeper's prefix.
 func TestLaterOptionWins(t *testing.T) {
 	flags, _, _ := javaFlags("/zoo.cfg", nil, "JAVA_TOOL_OPTIONS=-Djute.maxbuffer=2000000", "JVMFLAGS=-Djute.maxbuffer=3000000")
-	c, _, _, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), files(nil), flags)
+	c, _, _, err := newZooCfg("/zoo.cfg").parse([]byte("dataDir=/d\nclientPort=1\n"), readerOf(nil), flags)
 	if err != nil || c.FrameBytesMax != 3000000 {
 		t.Errorf("got %+v, %v", c, err)
 	}
@@ -162,8 +162,8 @@ func TestStartScriptVariable(t *testing.T) {
 	}
 }
 
-// TestOptionsThatDoNoHarm: an option keeps a server from starting only if the server needs it, and no message has its secret.
-func TestOptionsThatDoNoHarm(t *testing.T) {
+// TestUnneededOptionsDoNotPreventAStart: an option keeps a server from starting only if the server needs it, and no message has its secret.
+func TestUnneededOptionsDoNotPreventAStart(t *testing.T) {
 	const (
 		encrypted = "secureClientPort=2\nssl.keyStore.location=zoo.cfg\n" // any file that exists
 		unknown   = `JVMFLAGS="-Djavax.net.ssl.trustStore=$(java-home)/cacerts -Djavax.net.ssl.trustStorePassword=$(cat /p)"`
@@ -217,10 +217,10 @@ func TestDefaultsFile(t *testing.T) {
 	} {
 		scripts := map[string]string{debianDefaults: fill(c.defaults), debianDirectory + "/" + c.file: fill(c.script)}
 		all, warnings, mistakes := javaFlags(debianDirectory+"/zoo.cfg", scripts, fill(c.environment))
-		says := func(p Problems, want string) bool {
+		mentions := func(p Problems, want string) bool {
 			return (want == "") == (p == nil) && strings.Contains(p.Error(), want)
 		}
-		if got := settingsOf(all)[option]; got != c.value || !says(warnings, c.warning) || !says(mistakes, c.mistake) {
+		if got := settingsOf(all)[option]; got != c.value || !mentions(warnings, c.warning) || !mentions(mistakes, c.mistake) {
 			t.Errorf("%+v: got %q, warnings %q, mistakes %q", c, got, warnings.Error(), mistakes.Error())
 		}
 	}

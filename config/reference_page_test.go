@@ -24,7 +24,7 @@ of that name, and the rest of this manual writes them as 'table.key'. For the ke
 The page is generated from [sample.toml](../../config/sample.toml).
 `
 
-// TestReferenceOfSettings keeps the page true, and makes sure that it has every setting with its default.
+// TestReferenceOfSettings checks that the page is up to date, and that it has every setting with its default.
 func TestReferenceOfSettings(t *testing.T) {
 	const file = "../docs/reference/settings.md"
 	want := referencePage()

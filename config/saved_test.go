@@ -35,7 +35,7 @@ func TestSavedTables(t *testing.T) {
 	}
 }
 
-// TestFilesOfAnotherKind are named as what they are.
+// TestFilesOfAnotherKind: if a file is of the wrong kind, the error says which kind it is.
 func TestFilesOfAnotherKind(t *testing.T) {
 	dir := t.TempDir()
 	texts := map[string]string{"--nodes": "1 10.0.0.1 1 2 3\n", "--config": "client_address = \"x:1\"\n[log]\nlevel = \"info\"\n",

@@ -137,43 +137,43 @@ func settingsPage() string {
 	var b strings.Builder
 	b.WriteString(pageBegin)
 	b.WriteString("## Exceptions\n\n| The server does not start with | Why, and what to do |\n|---|---|\n")
-	exceptions(&b, keys, func(e effect) string { return joined(e.refused, e.fix) })
+	exceptions(&b, keys, func(e effect) string { return withFix(e.refused, e.fix) })
 	b.WriteString("| `weight.N=0` | every voter's vote counts; make that server an observer |\n")
 	b.WriteString("\n| No effect, with a warning | What is missing |\n|---|---|\n")
-	exceptions(&b, keys, func(e effect) string { return joined(e.unsupported, e.fix) })
+	exceptions(&b, keys, func(e effect) string { return withFix(e.unsupported, e.fix) })
 	b.WriteString("\n| Another effect | What differs |\n|---|---|\n")
 	exceptions(&b, keys, func(e effect) string { return e.difference })
 	words := slices.DeleteFunc(slices.Clone(yesNoSwitches), func(name string) bool { return securitySettings[name] != "" })
 	var guarded []string
-	for _, k := range keys {
-		if _, is := securitySettings[k.name]; is {
-			guarded = append(guarded, k.pattern())
+	for _, key := range keys {
+		if _, ok := securitySettings[key.name]; ok {
+			guarded = append(guarded, key.pattern())
 		}
 	}
 	fmt.Fprintf(&b, pageReading, "`"+strings.Join(words, "`, `")+"`", "`"+strings.Join(guarded, "`, `")+"`")
 	b.WriteString(pageKeys)
-	for _, k := range keys {
-		if k.effect.needless == "" {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", k.pattern(), k.effect, k.rule.name(), k.zooDefault,
-				[]string{"file", "both", "option", "nowhere"}[k.readFrom], k.since)
+	for _, key := range keys {
+		if key.effect.needless == "" {
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", key.pattern(), key.effect, key.rule.name(), key.zooDefault,
+				[]string{"file", "both", "option", "nowhere"}[key.readFrom], key.since)
 		}
 	}
 	b.WriteString(pageNeedless)
 	exceptions(&b, keys, func(e effect) string { return e.needless })
 	b.WriteString(pageImages)
-	for _, k := range keys {
+	for _, key := range keys {
 		row := ""
 		for _, image := range [][]imageVariable{officialVariables, bitnamiVariables} {
 			cell := ""
-			for _, v := range image {
-				if v.key == k.name {
-					cell = "`" + v.name + "`"
+			for _, variable := range image {
+				if variable.key == key.name {
+					cell = "`" + variable.name + "`"
 				}
 			}
 			row += " " + cell + " |"
 		}
 		if strings.Contains(row, "`") {
-			fmt.Fprintf(&b, "| `%s` |%s\n", k.name, row)
+			fmt.Fprintf(&b, "| `%s` |%s\n", key.name, row)
 		}
 	}
 	b.WriteString(pageEnd)
@@ -188,7 +188,7 @@ func (k *zooKey) pattern() string {
 	return k.name
 }
 
-func joined(what, fix string) string {
+func withFix(what, fix string) string {
 	if what == "" || fix == "" {
 		return what
 	}
@@ -199,12 +199,12 @@ func joined(what, fix string) string {
 func exceptions(b *strings.Builder, keys []zooKey, text func(effect) string) {
 	about := map[string][]string{}
 	var texts []string
-	for _, k := range keys {
-		if what := text(k.effect); what != "" {
+	for _, key := range keys {
+		if what := text(key.effect); what != "" {
 			if about[what] == nil {
 				texts = append(texts, what)
 			}
-			about[what] = append(about[what], "`"+k.pattern()+"`")
+			about[what] = append(about[what], "`"+key.pattern()+"`")
 		}
 	}
 	for _, what := range texts {
@@ -239,7 +239,7 @@ func (e effect) String() string {
 	return text
 }
 
-// TestSettingsPage keeps the page true.
+// TestSettingsPage checks that the page is up to date.
 func TestSettingsPage(t *testing.T) {
 	const file = "../docs/zookeeper-settings.md"
 	want := settingsPage()

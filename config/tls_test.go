@@ -17,7 +17,7 @@ func TestZooCfgWithTLS(t *testing.T) {
 	}
 	file := filepath.Join(dir, "zoo.cfg")
 	const three = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
-	myid := files(map[string]string{"/data/myid": "1"})
+	myid := readerOf(map[string]string{"/data/myid": "1"})
 	text := three + "dataDir=/data\nclientPort=2181\nsecureClientPort=2281\nssl.keyStore.location=k.p12\n" +
 		"ssl.keyStore.passwordPath=pw\nssl.trustStore.location=t.jks\n" +
 		"ssl.trustStore.password=x\nssl.clientAuth=want\nssl.enabledProtocols=TLSv1.3\nsslQuorum=true\n" +

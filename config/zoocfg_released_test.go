@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestReleasedLines: what an earlier version obeyed has its effect, unless another version read it in a safer way.
+// TestReleasedLines: a line of zoo.cfg that an earlier release obeyed still has that effect. If releases read it
+// differently, the safer meaning applies.
 func TestReleasedLines(t *testing.T) {
 	const users = "java.security.auth.login.config=jaas.conf\n"
 	required := func(c *Config) any { return strings.Join(c.EnforceAuth, ",") }
@@ -45,7 +46,7 @@ func TestReleasedLines(t *testing.T) {
 		{"metricsProvider.httpPort=7001\nmetricsProvider.ssl.clientAuth=need", func(c *Config) any { return c.HTTPTLS.Clients }, "need", "obeys it"},
 		{"metricsProvider.httpPort=7001\nmetricsProvider.ssl.keyStore.passwordPath=/p", func(c *Config) any { return c.HTTPTLS.PasswordFile }, "/p", "obeys it"},
 	} {
-		c, warnings, err := zooWith(test.lines + "\n")
+		c, warnings, err := parseZooCfgWith(test.lines + "\n")
 		if err != nil {
 			t.Errorf("%s: %v", test.lines, err)
 			continue
@@ -58,7 +59,7 @@ func TestReleasedLines(t *testing.T) {
 		}
 	}
 	// Servers with this line did not encrypt. One that began to would lose the others.
-	if _, _, err := zooWith("sslQuorum=yes\n"); err == nil {
+	if _, _, err := parseZooCfgWith("sslQuorum=yes\n"); err == nil {
 		t.Error("sslQuorum=yes was accepted")
 	}
 }

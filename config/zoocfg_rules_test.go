@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestValuesMeanWhatZooKeeperReads: an operator's word can mean something else in ZooKeeper's source.
+// TestValuesMeanWhatZooKeeperReads: values are interpreted as ZooKeeper's source code does, even where the operator may have
+// meant something else.
 func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 	for _, test := range []struct {
 		line string
@@ -40,7 +41,7 @@ func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 		{"SKIPACL=yes", func(c *Config) any { return c.SkipACL }, false, "did you mean skipACL?"},
 		{"forceSync=no", func(c *Config) any { return c.SkipACL }, false, ""},
 	} {
-		c, warnings, err := zooWith(test.line + "\n")
+		c, warnings, err := parseZooCfgWith(test.line + "\n")
 		if err != nil {
 			t.Errorf("%s: %v", test.line, err)
 			continue
@@ -66,7 +67,7 @@ ulimit -n 65536
 		t.Errorf("got %v and %v, want one warning: the command on line 5", problems, mistakes)
 	}
 	c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=1\nenforceQuota=false\njute.maxbuffer=3000000\n"),
-		files(map[string]string{"jaas.conf": jaasFile}), flags...)
+		readerOf(map[string]string{"jaas.conf": jaasFile}), flags...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,19 +92,19 @@ func TestEveryKeyHasOneEffect(t *testing.T) {
 		settings[s.key] = true
 	}
 	seen := map[string]bool{}
-	for _, k := range zooTable {
+	for _, key := range zooTable {
 		effects := 0
-		for _, text := range []string{k.effect.sets, k.effect.handledBy, k.effect.needless, k.effect.unsupported, k.effect.refused} {
+		for _, text := range []string{key.effect.sets, key.effect.handledBy, key.effect.needless, key.effect.unsupported, key.effect.refused} {
 			if text != "" {
 				effects++
 			}
 		}
-		if effects != 1 || k.effect.sets != "" && !settings[k.effect.sets] {
-			t.Errorf("%s: got %+v, want one effect", k.name, k.effect)
+		if effects != 1 || key.effect.sets != "" && !settings[key.effect.sets] {
+			t.Errorf("%s: got %+v, want one effect", key.name, key.effect)
 		}
-		if seen[k.name] {
-			t.Errorf("%s appears twice", k.name)
+		if seen[key.name] {
+			t.Errorf("%s appears twice", key.name)
 		}
-		seen[k.name] = true
+		seen[key.name] = true
 	}
 }

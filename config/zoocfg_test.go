@@ -39,7 +39,7 @@ group.1=1:2
 weight.2=3
 `
 
-func files(all map[string]string) func(string) ([]byte, error) {
+func readerOf(all map[string]string) func(string) ([]byte, error) {
 	return func(path string) ([]byte, error) {
 		if text, ok := all[path]; ok {
 			return []byte(text), nil
@@ -50,7 +50,7 @@ func files(all map[string]string) func(string) ([]byte, error) {
 
 // covers: G02
 func TestZooCfgEnsemble(t *testing.T) {
-	c, table, warnings, err := parseZooCfg("zoo.cfg", []byte(ensemble), files(map[string]string{"/data/myid": "1\n"}))
+	c, table, warnings, err := parseZooCfg("zoo.cfg", []byte(ensemble), readerOf(map[string]string{"/data/myid": "1\n"}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestZooCfgEnsemble(t *testing.T) {
 	if p := c.Validate(table); p != nil {
 		t.Errorf("Validate: %v", p)
 	}
-	c, _, _, err = parseZooCfg("zoo.cfg", []byte(ensemble), files(map[string]string{"/data/myid": "2"}))
+	c, _, _, err = parseZooCfg("zoo.cfg", []byte(ensemble), readerOf(map[string]string{"/data/myid": "2"}))
 	if err != nil || c.ClientAddress != "0.0.0.0:2182" {
 		t.Errorf("server 2: got %+v, %v, want its server line's client port", c, err)
 	}
@@ -105,11 +105,11 @@ func TestZooCfgStandalone(t *testing.T) {
 	}
 	// With one server line, myid is not needed: the number is that of the line.
 	text := "dataDir=/data\nclientPort=2181\nserver.7=h:1:2\nlocalSessionsEnabled=true\n"
-	c, _, _, err = parseZooCfg("z", []byte(text), files(nil))
+	c, _, _, err = parseZooCfg("z", []byte(text), readerOf(nil))
 	if err != nil || c.ID != 7 || c.LocalSessions.Enabled {
 		t.Errorf("one server line: got %+v, %v", c, err)
 	}
-	c, _, _, err = parseZooCfg("z", []byte(text+"standaloneEnabled=false\n"), files(nil))
+	c, _, _, err = parseZooCfg("z", []byte(text+"standaloneEnabled=false\n"), readerOf(nil))
 	if err != nil || !c.LocalSessions.Enabled {
 		t.Errorf("an ensemble of one server: got %+v, %v", c, err)
 	}
@@ -120,7 +120,7 @@ func TestZooCfgDynamicFile(t *testing.T) {
 	text := "dataDir=/data\ndynamicConfigFile=/etc/zoo.dynamic.1\n"
 	dynamic := "server.1=a:1:2:participant;2181\nserver.2=b:1:2:participant;2181\nserver.3=c:1:2:participant;2181\n"
 	c, table, warnings, err := parseZooCfg("z", []byte(text),
-		files(map[string]string{"/data/myid": "3", "/etc/zoo.dynamic.1": dynamic}))
+		readerOf(map[string]string{"/data/myid": "3", "/etc/zoo.dynamic.1": dynamic}))
 	if err != nil || len(warnings) != 0 || c.ID != 3 || c.ClientAddress != ":2181" || len(table.Rows) != 3 {
 		t.Errorf("got %+v, %+v, %v, %v", c, table, warnings, err)
 	}
@@ -159,7 +159,7 @@ func TestZooCfgMistakes(t *testing.T) {
 		if test.myid != "" {
 			all["/data/myid"] = test.myid
 		}
-		_, _, _, err := parseZooCfg("z", []byte(test.text), files(all))
+		_, _, _, err := parseZooCfg("z", []byte(test.text), readerOf(all))
 		if p, ok := errors.AsType[Problems](err); !ok || len(p) != 1 || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%q: got %v, want one problem: %s", test.text, err, test.want)
 		}
@@ -173,7 +173,7 @@ func TestZooCfgToleratesWhatWorksInZooKeeper(t *testing.T) {
 	text := "dataDir=/data\nclientPort=2181\nsnapCount=1\nsnapSizeLimitInKb=0\ntxnLogSizeLimitInKb=-1\n" +
 		"minSessionTimeout=-1\n" +
 		"jute.maxbuffer=104857600\nclientPort=2182\nserver.1=0.0.0.0:2888:3888\nssl.keyStore.location=/x\n"
-	c, _, warnings, err := parseZooCfg("z", []byte(text), files(map[string]string{"/data/myid": "1"}))
+	c, _, warnings, err := parseZooCfg("z", []byte(text), readerOf(map[string]string{"/data/myid": "1"}))
 	if err != nil || c.SnapshotCount != 2 || c.SnapshotBytes != 1<<40 || c.SegmentBytes != 64<<20 ||
 		c.FrameBytesMax != 15<<20 || c.ClientAddress != ":2182" {
 		t.Errorf("got %+v, %v", c, err)
@@ -197,7 +197,7 @@ func TestZooCfgOfProduction(t *testing.T) {
 	}
 	text += "ssl.keyStore.location=" + keys + "\n"
 	for id, want := range map[string][2]string{"1": {":2181", ":2281"}, "2": {":2181", "b:2281"}, "3": {":2281", ""}} {
-		c, table, warnings, err := parseZooCfg("z", []byte(text), files(map[string]string{"/data/myid": id}))
+		c, table, warnings, err := parseZooCfg("z", []byte(text), readerOf(map[string]string{"/data/myid": id}))
 		if err != nil || len(warnings) > 0 || table.Row(1).Weight != 5 || c.DataLogDir != "/log" ||
 			c.ClientAddress != want[0] || c.TLS.Address != want[1] || c.TLS.Required != (id == "3") {
 			t.Errorf("server %s: got %+v, %v, %v", id, c, warnings, err)
@@ -205,22 +205,22 @@ func TestZooCfgOfProduction(t *testing.T) {
 	}
 	for line, want := range map[string]string{"leaderServes=no": "the leader serves clients as well",
 		"IPAuthenticationProvider.usexforwardedfor=true": "address of the connection", "initLimt=10": "unknown key"} {
-		if _, warnings, err := zooWith(line + "\n"); err != nil || len(warnings) != 1 ||
+		if _, warnings, err := parseZooCfgWith(line + "\n"); err != nil || len(warnings) != 1 ||
 			!strings.Contains(warnings[0].String(), want) {
 			t.Errorf("%s: got %v, %v", line, warnings, err)
 		}
 	}
-	_, warnings, err := zooWith("ssl.keyStore.password=secret\nssl.keyStore.password=secret\nssl.keyStorePassword=secret\n")
+	_, warnings, err := parseZooCfgWith("ssl.keyStore.password=secret\nssl.keyStore.password=secret\nssl.keyStorePassword=secret\n")
 	if err != nil || len(warnings) != 2 || strings.Contains(Problems(warnings).Error(), "secret") {
 		t.Errorf("passwords: got %v, %v", warnings, err)
 	}
-	_, _, err = zooWith("minSessionTimeout=9000\nmaxSessionTimeout=1000\nsslQuorum=true\nserver.1=a:1:2\n")
+	_, _, err = parseZooCfgWith("minSessionTimeout=9000\nmaxSessionTimeout=1000\nsslQuorum=true\nserver.1=a:1:2\n")
 	for _, want := range []string{`z:3: "minSessionTimeout = 9s": `, `z: "ssl.quorum.keyStore.location": `} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	if _, _, err := zooWith("autopurge.purgeInterval=often\n"); err == nil {
+	if _, _, err := parseZooCfgWith("autopurge.purgeInterval=often\n"); err == nil {
 		t.Error("autopurge.purgeInterval=often was accepted")
 	}
 }
@@ -233,11 +233,11 @@ func TestAdminServerInZooCfg(t *testing.T) {
 		"admin.enableServer=true\nadmin.restore.enabled=false\nadmin.serverPort=8081\nadmin.serverAddress=127.0.0.1\n" +
 			"admin.commandURL=/zk\n": {Address: "127.0.0.1:8081", Commands: "/zk", Snapshot: true},
 	} {
-		if c, warnings, err := zooWith(lines); err != nil || len(warnings) > 0 || c.Admin != want {
+		if c, warnings, err := parseZooCfgWith(lines); err != nil || len(warnings) > 0 || c.Admin != want {
 			t.Errorf("%q: got %+v, %v, %v", lines, c, warnings, err)
 		}
 	}
-	if _, _, err := zooWith("admin.enableServer=true\nadmin.forceHttps=true\n"); err == nil {
+	if _, _, err := parseZooCfgWith("admin.enableServer=true\nadmin.forceHttps=true\n"); err == nil {
 		t.Error("admin.forceHttps=true was accepted although the admin server has no TLS")
 	}
 }
@@ -258,7 +258,7 @@ func TestHTTPSInZooCfg(t *testing.T) {
 		metrics + "metricsProvider.httpsPort=1\nmetricsProvider.ssl.need.client.auth=no\n": {"", ":1", "", "", "none"},
 		metrics: {":7000", "", "", "", "need"},
 	} {
-		c, warnings, err := zooWith(lines)
+		c, warnings, err := parseZooCfgWith(lines)
 		if err != nil || len(warnings) > 0 {
 			t.Errorf("%q: %v, %v", lines, warnings, err)
 			continue
@@ -271,7 +271,7 @@ func TestHTTPSInZooCfg(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", lines, got, want)
 		}
 	}
-	if _, _, err := zooWith(strings.Split(metrics, "\n")[0] + "\nmetricsProvider.httpsPort=4443\n"); err == nil {
+	if _, _, err := parseZooCfgWith(strings.Split(metrics, "\n")[0] + "\nmetricsProvider.httpsPort=4443\n"); err == nil {
 		t.Error("metrics without the certificate that they have to have")
 	}
 }
@@ -318,16 +318,16 @@ func parseZooCfg(name string, text []byte, read func(string) ([]byte, error), fl
 func TestZooCfgOperators(t *testing.T) {
 	const base = "dataDir=/data\nclientPort=2181\n"
 	for line, want := range map[string][]string{"": Defaults().Operators, "operators=\n": nil, "operators=10.0.0.7, ::1\n": {"10.0.0.7", "::1"}} {
-		c, _, warnings, err := parseZooCfg("z", []byte(base+line), files(nil))
+		c, _, warnings, err := parseZooCfg("z", []byte(base+line), readerOf(nil))
 		if err != nil || len(warnings) != 0 || !slices.Equal(c.Operators, want) {
 			t.Errorf("%q: got %+v, %v, %v", line, c, warnings, err)
 		}
 	}
-	if _, _, _, err := parseZooCfg("z", []byte(base+"operators=none\n"), files(nil)); err == nil || !strings.Contains(err.Error(), "not an address or network") {
+	if _, _, _, err := parseZooCfg("z", []byte(base+"operators=none\n"), readerOf(nil)); err == nil || !strings.Contains(err.Error(), "not an address or network") {
 		t.Errorf("a word: %v", err)
 	}
 	flag := property{"-Dzookeeper.operators", "", 0, "$JVMFLAGS"}
-	if c, _, warnings, err := parseZooCfg("z", []byte(base), files(nil), flag); err != nil || len(warnings) != 0 || len(c.Operators) != 0 {
+	if c, _, warnings, err := parseZooCfg("z", []byte(base), readerOf(nil), flag); err != nil || len(warnings) != 0 || len(c.Operators) != 0 {
 		t.Errorf("on Java's command line: got %+v, %v, %v", c, warnings, err)
 	}
 }

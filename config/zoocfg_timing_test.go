@@ -20,7 +20,7 @@ func TestZooCfgTiming(t *testing.T) {
 		"priority.2=101":                                                    "write a number from 0 to 100",
 		"priority.9=1":                                                      "no voter has this number",
 	} {
-		c, table, warnings, err := parseZooCfg("z", []byte(head+lines), files(map[string]string{"/data/myid": "1"}))
+		c, table, warnings, err := parseZooCfg("z", []byte(head+lines), readerOf(map[string]string{"/data/myid": "1"}))
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprint(c.Timing.InitLimit, c.Timing.SyncLimit, c.Timing.Ping, table.Row(2).Priority, warnings, err)

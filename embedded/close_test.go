@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
-// TestCloseLeavesNoDoubt closes a server under load. It must then have exactly the writes that were acknowledged.
-func TestCloseLeavesNoDoubt(t *testing.T) {
+// TestCloseKeepsExactlyTheAcknowledgedWrites closes a server under load. It must then have exactly the writes that were acknowledged.
+func TestCloseKeepsExactlyTheAcknowledgedWrites(t *testing.T) {
 	dir := t.TempDir()
 	open := func() (*embedded.Server, *zk.Conn) {
 		s, err := embedded.New(embedded.Options{Dir: dir})

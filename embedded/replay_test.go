@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
-// route leads a client to one server, or to none.
+// route is a dialer that connects a client to one chosen server, or to none.
 type route struct {
 	mu      sync.Mutex
 	address string
@@ -31,7 +31,7 @@ func (r *route) dial(ctx context.Context, network, _ string) (_ net.Conn, err er
 	return r.conn, err
 }
 
-func (r *route) leadTo(address string) {
+func (r *route) setAddress(address string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.address = address
@@ -67,7 +67,7 @@ func TestWatchCatchesUpAtAnotherServer(t *testing.T) {
 	events := replayedEvents(t, connectThrough(t, r))
 	writer := connectThrough(t, &route{address: servers[1]})
 	for round, server := range servers {
-		r.leadTo("")
+		r.setAddress("")
 		var paths []string
 		for i := range 30 {
 			path, err := writer.Create(t.Context(), fmt.Sprintf("/%d-%d", round, i), nil, client.CreateOptions{})
@@ -76,7 +76,7 @@ func TestWatchCatchesUpAtAnotherServer(t *testing.T) {
 			}
 			paths = append(paths, path)
 		}
-		r.leadTo(server)
+		r.setAddress(server)
 		for _, path := range paths {
 			if e := <-events; e.Type != client.EventCreated || e.Path != path {
 				t.Fatalf("got %+v, want the creation of %s", e, path)
@@ -95,7 +95,7 @@ func TestServerWithoutReplayCausesResync(t *testing.T) {
 	t.Cleanup(stop)
 	r := &route{address: address}
 	events := replayedEvents(t, connectThrough(t, r))
-	r.leadTo(address)
+	r.setAddress(address)
 	if e := <-events; e.Type != client.EventResync {
 		t.Errorf("got %+v, want EventResync", e)
 	}

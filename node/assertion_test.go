@@ -12,10 +12,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// broken is a worker that violates an invariant.
-type broken struct{}
+// brokenWorker is a worker that violates an invariant.
+type brokenWorker struct{}
 
-func (broken) Step() worker.Next { panic("an invariant does not hold") }
+func (brokenWorker) Step() worker.Next { panic("an invariant does not hold") }
 
 // TestBrokenInvariantEndsProcess: a server that detects a bug in itself must end with a message, so that it
 // can be restarted. The test runs itself as the server.
@@ -44,7 +44,7 @@ func TestBrokenInvariantEndsProcess(t *testing.T) {
 			})
 			l.step()
 		},
-		"another worker": func(n *Node) { n.host.Start("broken", broken{}) },
+		"another worker": func(n *Node) { n.host.Start("broken", brokenWorker{}) },
 	}
 	if f := fail[os.Getenv(where)]; f != nil {
 		c := newCluster(t, 1)

@@ -16,7 +16,7 @@ func TestRolledBackVolume(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.awaitServing()
-	i := (c.leaderIs() + 1) % 3
+	i := (c.leaderIndex() + 1) % 3
 	c.stop(i)
 	volume, older := c.opts[i].DataDir, t.TempDir()
 	if err := os.CopyFS(older, os.DirFS(volume)); err != nil {

@@ -26,9 +26,9 @@ func TestLeaderWithoutSnapshotsHandsOver(t *testing.T) {
 		}}
 	})
 	c.awaitServing()
-	k := c.dial(client.Options{})
+	session := c.dial(client.Options{})
 	processes.Eventually(t, "no log has its beginning", func() bool {
-		_, _ = k.Set(t.Context(), "/", nil, client.AnyVersion) // the next attempt writes again
+		_, _ = session.Set(t.Context(), "/", nil, client.AnyVersion) // the next attempt writes again
 		for _, n := range c.nodes {
 			if _, err := n.ReadLog(0, 1); err == nil {
 				return false
@@ -37,7 +37,7 @@ func TestLeaderWithoutSnapshotsHandsOver(t *testing.T) {
 		return true
 	})
 	var leader int
-	processes.Eventually(t, "a server leads", func() bool { leader = c.leaderIs(); return leader >= 0 })
+	processes.Eventually(t, "a server leads", func() bool { leader = c.leaderIndex(); return leader >= 0 })
 	broken.Store(uint32(leader + 1))
 	emptied := (leader + 1) % 3
 	c.stop(emptied)

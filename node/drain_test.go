@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestDrainShows: a leader that has drained follows another one, and every check says that it takes no clients.
-func TestDrainShows(t *testing.T) {
+// TestDrainedLeaderReportsItsState: a leader that has drained follows another one, and every check says that it takes no clients.
+func TestDrainedLeaderReportsItsState(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.awaitServing()

@@ -28,7 +28,7 @@ type tlsServer struct {
 }
 
 func serveTLS(t *testing.T) *tlsServer {
-	s := &tlsServer{keeper: authority(t, nil), accepted: make(chan net.Conn, 1)}
+	s := &tlsServer{keeper: newKeeper(t, nil), accepted: make(chan net.Conn, 1)}
 	config := &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		s.accepted <- hello.Conn.(interface{ NetConn() net.Conn }).NetConn()
 		own, err := s.keeper.Server().GetConfigForClient(hello)
@@ -173,14 +173,14 @@ func TestNoAttachForTLSClientThatLeft(t *testing.T) {
 	s.delay.Lock()
 	proceed := sync.OnceFunc(s.delay.Unlock)
 	defer proceed()
-	left := s.dial(t)
-	left.send(attach)
-	if err := errors.Join(left.tls.CloseWrite(), left.tcp.CloseWrite()); err != nil {
+	departed := s.dial(t)
+	departed.send(attach)
+	if err := errors.Join(departed.tls.CloseWrite(), departed.tcp.CloseWrite()); err != nil {
 		t.Fatal(err)
 	}
-	processes.Eventually(t, "the end arrives", func() bool { return socket.HungUp(left.serverEnd) })
+	processes.Eventually(t, "the end arrives", func() bool { return socket.HungUp(departed.serverEnd) })
 	proceed()
-	if answer, _ := io.ReadAll(left.tls); len(answer) > 0 {
+	if answer, _ := io.ReadAll(departed.tls); len(answer) > 0 {
 		t.Errorf("the client that left got an answer of %d bytes", len(answer))
 	}
 	first.sendWrite()

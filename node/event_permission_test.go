@@ -6,7 +6,7 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// An event tells that a znode exists and changed, so it is for those who may read.
+// An event reveals that a znode exists and has changed, so only clients with READ permission get it.
 func TestEventsNeedReadPermission(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

@@ -85,15 +85,15 @@ func TestExtensionsOnThreeServers(t *testing.T) {
 	if n, err := first.DeleteRecursive(ctx, "/list", client.AnyVersion, 81); err != nil || n != 81 {
 		t.Errorf("got %d deleted, %v, want 81", n, err)
 	}
-	c.sameTrees()
+	c.awaitSameTrees()
 	c.stop(0) // replaying its log must produce the same tree
 	c.start(0)
 	c.awaitServing()
-	c.sameTrees()
+	c.awaitSameTrees()
 }
 
-// sameTrees waits until all servers have applied the same records, and compares their trees.
-func (c *cluster) sameTrees() {
+// awaitSameTrees waits until all servers have applied the same records, and compares their trees.
+func (c *cluster) awaitSameTrees() {
 	c.t.Helper()
 	sums := func() (zxids, digests []uint64) {
 		for _, n := range c.nodes {

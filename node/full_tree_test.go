@@ -25,11 +25,11 @@ func TestRecipesWorkInAFullTree(t *testing.T) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	k, err := client.Dial(ctx, client.Options{Servers: c.addresses(), SessionTimeout: 30 * time.Second})
+	session, err := client.Dial(ctx, client.Options{Servers: c.addresses(), SessionTimeout: 30 * time.Second})
 	must("dial", err)
-	defer k.Close(ctx)
+	defer session.Close(ctx)
 
-	queue := recipes.NewQueue(k, "/jobs")
+	queue := recipes.NewQueue(session, "/jobs")
 	for _, size := range []int{50_000, 5000, 500, 0} {
 		for err = nil; err == nil; {
 			err = queue.Put(ctx, make([]byte, size), recipes.DefaultPriority)
@@ -38,18 +38,18 @@ func TestRecipesWorkInAFullTree(t *testing.T) {
 			t.Fatalf("the last put: %v", err)
 		}
 	}
-	_, err = k.DeleteRecursive(ctx, "/jobs-__once__", client.AnyVersion, 0) // as servers do after a minute
+	_, err = session.DeleteRecursive(ctx, "/jobs-__once__", client.AnyVersion, 0) // as servers do after a minute
 	must("delete the container of the markers", err)
 
-	held, err := recipes.NewLock(k, "/locks/of/ours", recipes.LockOptions{}).Acquire(ctx)
+	held, err := recipes.NewLock(session, "/locks/of/ours", recipes.LockOptions{}).Acquire(ctx)
 	must("lock", err)
 	must("release", held.Release(ctx))
 	must("go-zookeeper's lock", zk.NewLock(c.connect(), "/others/lock", zk.WorldACL(zk.PermAll)).Lock())
 
-	_, _, created, err := k.ExistsW(ctx, "/services/mailer/a")
+	_, _, created, err := session.ExistsW(ctx, "/services/mailer/a")
 	must("watch", err)
 	registered := make(chan error, 1)
-	go func() { registered <- recipes.Register(ctx, k, "/services/mailer/a", make([]byte, 1000)) }()
+	go func() { registered <- recipes.Register(ctx, session, "/services/mailer/a", make([]byte, 1000)) }()
 	select {
 	case <-created:
 	case err := <-registered:

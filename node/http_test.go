@@ -41,9 +41,9 @@ func fetch(t *testing.T, n *Node, path string) (int, string) {
 // TestClientCertificatesOverHTTP: the port for both kinds of connections passes certificates on, too.
 func TestClientCertificatesOverHTTP(t *testing.T) {
 	t.Parallel()
-	k := authority(t, nil)
+	keeper := newKeeper(t, nil)
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: k.Listener})
+	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: keeper.Listener})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestClientCertificatesOverHTTP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: k.Client("127.0.0.1")}}).Do(req)
+		resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: keeper.Client("127.0.0.1")}}).Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -185,15 +185,15 @@ func TestMetricsAndHealth(t *testing.T) {
 	if leaders != 1 {
 		t.Errorf("%d servers report that they are leader", leaders)
 	}
-	left := c.nodes[0]
+	survivor := c.nodes[0]
 	c.stop(1)
 	c.stop(2)
-	for status := http.StatusOK; status == http.StatusOK; status, _ = fetch(t, left, "/readyz") {
+	for status := http.StatusOK; status == http.StatusOK; status, _ = fetch(t, survivor, "/readyz") {
 	}
-	if status, text := fetch(t, left, "/healthz?verbose"); status != http.StatusServiceUnavailable || !strings.Contains(text, "[+]loop ok\n[-]serving failed: ") {
+	if status, text := fetch(t, survivor, "/healthz?verbose"); status != http.StatusServiceUnavailable || !strings.Contains(text, "[+]loop ok\n[-]serving failed: ") {
 		t.Errorf("healthz of a server without a quorum: %d %s", status, text)
 	}
-	if status, text := fetch(t, left, "/livez"); status != http.StatusOK {
+	if status, text := fetch(t, survivor, "/livez"); status != http.StatusOK {
 		t.Errorf("a server without a quorum is not alive: %s", text)
 	}
 }

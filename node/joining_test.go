@@ -32,8 +32,8 @@ func inviteFor(c *cluster, token replica.Token, valid time.Duration) error {
 	return err
 }
 
-// newcomer adds a joining server without starting it.
-func (c *cluster) newcomer(token *replica.Token) int {
+// addJoiningServer adds a joining server without starting it.
+func (c *cluster) addJoiningServer(token *replica.Token) int {
 	i := len(c.nodes)
 	ports := processes.FreePorts(c.t, 3)
 	o := c.opts[0]
@@ -45,16 +45,16 @@ func (c *cluster) newcomer(token *replica.Token) int {
 	return i
 }
 
-func extended(o *Options) { o.Settings = tree.SettingExtendedTypes }
+func withExtendedTypes(o *Options) { o.Settings = tree.SettingExtendedTypes }
 
 // TestOneTokenOneServer: if two servers use the same token at the same time, only one is admitted. It stays
 // admitted after a restart without the token. The other one needs its own.
 func TestOneTokenOneServer(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, reconfigurable, extended)
+	c := newCluster(t, 3, reconfigurable, withExtendedTypes)
 	c.awaitServing()
 	token := c.invite()
-	a, b := c.newcomer(token), c.newcomer(token)
+	a, b := c.addJoiningServer(token), c.addJoiningServer(token)
 	c.start(a)
 	c.start(b)
 	processes.Eventually(t, "one of them serves", func() bool { return c.nodes[a].Serving() || c.nodes[b].Serving() })
@@ -63,7 +63,7 @@ func TestOneTokenOneServer(t *testing.T) {
 		in, out = b, a
 	}
 	processes.Eventually(t, "the leader refuses the other one", func() bool {
-		leader := c.leaderIs()
+		leader := c.leaderIndex()
 		return leader >= 0 && c.nodes[leader].transport.Counters.HellosRefused.Load() > 3 // more refusals than while the token is being redeemed
 	})
 	if c.nodes[out].Serving() {
@@ -79,7 +79,7 @@ func TestOneTokenOneServer(t *testing.T) {
 
 func TestOnlyOperatorsInvite(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, extended)
+	c := newCluster(t, 1, withExtendedTypes)
 	c.awaitServing()
 	if err := inviteFor(c, replica.Token{}, time.Hour); !errors.Is(err, client.ErrNoAuth) {
 		t.Errorf("a client that is not an operator: %v", err)

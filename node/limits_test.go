@@ -74,12 +74,12 @@ func liveBytes() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-// TestTLSSessionsTakeWhatIsCounted measures idle sessions, before and after they have sent long records.
-func TestTLSSessionsTakeWhatIsCounted(t *testing.T) {
+// TestTLSSessionsUseTheEstimatedMemory measures idle sessions, before and after they have sent long records.
+func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 	const sessions = 200
-	k := authority(t, nil)
+	keeper := newKeeper(t, nil)
 	c := newCluster(t, 1, func(o *Options) {
-		o.TLS = TLS{Config: k.Server(), Address: "127.0.0.1:0"}
+		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"}
 		o.ClientsPerHost = 3 * sessions
 		o.RoomBytes = 1 // so that all buffers count
 		o.Log = zerolog.Nop()
@@ -88,7 +88,7 @@ func TestTLSSessionsTakeWhatIsCounted(t *testing.T) {
 	n := c.nodes[0]
 	// open returns only the socket, so that the client's side of TLS is not measured.
 	open := func(requestBytes int) net.Conn {
-		nc, err := k.Dial(t.Context(), "tcp", n.SecureAddr().String())
+		nc, err := keeper.Dial(t.Context(), "tcp", n.SecureAddr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -113,10 +113,10 @@ func TestTLSSessionsTakeWhatIsCounted(t *testing.T) {
 			socket := open(requestBytes)
 			t.Cleanup(func() { _ = socket.Close() })
 		}
-		takes := (liveBytes() - liveBefore) / sessions
-		counts := (counted() - countedBefore) / sessions
-		t.Logf("after a request of %d bytes, a session takes %d bytes, and counts as %d", requestBytes, takes, counts)
-		if takes > counts*3/2 { // stacks are larger with the race detector
+		measured := (liveBytes() - liveBefore) / sessions
+		estimated := (counted() - countedBefore) / sessions
+		t.Logf("after a request of %d bytes, a session takes %d bytes, and counts as %d", requestBytes, measured, estimated)
+		if measured > estimated*3/2 { // stacks are larger with the race detector
 			t.Error("that is too little")
 		}
 	}

@@ -34,8 +34,8 @@ func dialRaw(t *testing.T, address string) *rawClient {
 	return &rawClient{t, frames.New(nc, frames.BufferMin)}
 }
 
-// hello connects. ok is false if the server closes the connection without a reply.
-func (c *rawClient) hello(req wire.ConnectRequest) (answer wire.ConnectResponse, ok bool) {
+// connect sends a connect request. ok is false if the server closes the connection without a reply.
+func (c *rawClient) connect(req wire.ConnectRequest) (answer wire.ConnectResponse, ok bool) {
 	c.t.Helper()
 	req.HasReadOnly = true
 	if req.Password == nil {
@@ -102,38 +102,38 @@ func (c *cluster) follower() int {
 func TestLocalSessionNeedsNoTransaction(t *testing.T) {
 	t.Parallel()
 	c := localCluster(t, true)
-	at := c.follower()
-	n := c.nodes[at]
+	follower := c.follower()
+	n := c.nodes[follower]
 	processes.Eventually(t, "every server has applied the same", func() bool {
 		return c.nodes[0].state.Applied() == c.nodes[1].state.Applied() && c.nodes[1].state.Applied() == c.nodes[2].state.Applied()
 	})
 	before := n.state.Applied()
-	one := dialRaw(t, c.opts[at].ClientAddress)
-	s, ok := one.hello(wire.ConnectRequest{TimeoutMs: 20_000})
+	first := dialRaw(t, c.opts[follower].ClientAddress)
+	s, ok := first.connect(wire.ConnectRequest{TimeoutMs: 20_000})
 	if !ok || !tree.IsLocalSession(uint64(s.SessionID)) {
 		t.Fatalf("session %x, %v", s.SessionID, ok)
 	}
-	if h := one.ask(wire.OpPing, nil); h.Err != wire.OK {
+	if h := first.ask(wire.OpPing, nil); h.Err != wire.OK {
 		t.Errorf("ping: %v", h.Err)
 	}
 	// Another connection to this server can take it over, if it has the password.
-	wrong := dialRaw(t, c.opts[at].ClientAddress)
-	if a, ok := wrong.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID}); !ok || a.SessionID != 0 {
+	wrong := dialRaw(t, c.opts[follower].ClientAddress)
+	if a, ok := wrong.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID}); !ok || a.SessionID != 0 {
 		t.Errorf("with a wrong password: %+v, %v", a, ok)
 	}
-	two := dialRaw(t, c.opts[at].ClientAddress)
-	if a, ok := two.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID {
+	second := dialRaw(t, c.opts[follower].ClientAddress)
+	if a, ok := second.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID {
 		t.Fatalf("reconnect: %+v, %v", a, ok)
 	}
-	if one.frame() != nil {
+	if first.frame() != nil {
 		t.Error("the previous connection still gets replies")
 	}
-	if h := two.ask(wire.OpCloseSession, nil); h.Err != wire.OK || two.frame() != nil {
+	if h := second.ask(wire.OpCloseSession, nil); h.Err != wire.OK || second.frame() != nil {
 		t.Errorf("close: %v", h.Err)
 	}
 	// A silent session expires.
-	silent := dialRaw(t, c.opts[at].ClientAddress)
-	if _, ok := silent.hello(wire.ConnectRequest{TimeoutMs: 200}); !ok || n.clients.LocalSessionCount() != 1 {
+	silent := dialRaw(t, c.opts[follower].ClientAddress)
+	if _, ok := silent.connect(wire.ConnectRequest{TimeoutMs: 200}); !ok || n.clients.LocalSessionCount() != 1 {
 		t.Fatalf("%d local sessions, %v", n.clients.LocalSessionCount(), ok)
 	}
 	if silent.frame() != nil || n.clients.LocalSessionCount() != 0 {
@@ -147,10 +147,10 @@ func TestLocalSessionNeedsNoTransaction(t *testing.T) {
 func TestLocalSessionUpgrade(t *testing.T) {
 	t.Parallel()
 	c := localCluster(t, true)
-	at := c.follower()
-	n := c.nodes[at]
-	conn := dialRaw(t, c.opts[at].ClientAddress)
-	s, _ := conn.hello(wire.ConnectRequest{TimeoutMs: 20_000})
+	follower := c.follower()
+	n := c.nodes[follower]
+	conn := dialRaw(t, c.opts[follower].ClientAddress)
+	s, _ := conn.connect(wire.ConnectRequest{TimeoutMs: 20_000})
 	if h := conn.ask(wire.OpCreate, createBody("/plain", 0)); h.Err != wire.OK || n.clients.LocalSessionCount() != 1 {
 		t.Fatalf("create: %v, %d local sessions", h.Err, n.clients.LocalSessionCount())
 	}
@@ -162,10 +162,10 @@ func TestLocalSessionUpgrade(t *testing.T) {
 	}
 	// Now the session can move to another server, and closing it deletes its node.
 	_ = conn.nc.Close()
-	elsewhere := (at + 1) % 3
+	elsewhere := (follower + 1) % 3
 	processes.Eventually(t, "the other server has the node", func() bool { return c.nodes[elsewhere].hasNode("/live") })
 	moved := dialRaw(t, c.opts[elsewhere].ClientAddress)
-	if a, ok := moved.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID || a.Password != s.Password {
+	if a, ok := moved.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID || a.Password != s.Password {
 		t.Fatalf("moved: %+v, %v", a, ok)
 	}
 	if h := moved.ask(wire.OpCloseSession, nil); h.Err != wire.OK {
@@ -179,7 +179,8 @@ func TestLocalSessionUpgrade(t *testing.T) {
 	}
 }
 
-// A reconfiguration is answered in another way than other writes; the session can
+// A reconfiguration is answered by other code than other writes. Another connection must still be able to take the session
+// over afterwards.
 
 // be taken over behind it.
 func TestLocalSessionReconfigures(t *testing.T) {
@@ -189,23 +190,23 @@ func TestLocalSessionReconfigures(t *testing.T) {
 		o.Operators, o.NoOperatorProof = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true
 	})
 	c.awaitServing()
-	at := c.follower()
-	one := dialRaw(t, c.opts[at].ClientAddress)
-	s, _ := one.hello(wire.ConnectRequest{TimeoutMs: 20_000})
+	follower := c.follower()
+	first := dialRaw(t, c.opts[follower].ClientAddress)
+	s, _ := first.connect(wire.ConnectRequest{TimeoutMs: 20_000})
 	bad := (&wire.ReconfigRequest{Leaving: []byte("x"), ConfigID: -1}).Append(nil)
-	if h := one.ask(wire.OpReconfig, bad); h.Err != wire.ErrBadArguments {
+	if h := first.ask(wire.OpReconfig, bad); h.Err != wire.ErrBadArguments {
 		t.Errorf("refused: %v", h.Err)
 	}
-	leaving := fmt.Sprint((at+1)%3 + 1)
-	if c.nodes[(at+1)%3].engine.Role().Mode == "leader" {
-		leaving = fmt.Sprint((at+2)%3 + 1)
+	leaving := fmt.Sprint((follower+1)%3 + 1)
+	if c.nodes[(follower+1)%3].engine.Role().Mode == "leader" {
+		leaving = fmt.Sprint((follower+2)%3 + 1)
 	}
 	good := (&wire.ReconfigRequest{Leaving: []byte(leaving), ConfigID: -1}).Append(nil)
-	if h := one.ask(wire.OpReconfig, good); h.Err != wire.OK {
+	if h := first.ask(wire.OpReconfig, good); h.Err != wire.OK {
 		t.Errorf("reconfig: %v", h.Err)
 	}
-	two := dialRaw(t, c.opts[at].ClientAddress)
-	if a, ok := two.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID {
+	second := dialRaw(t, c.opts[follower].ClientAddress)
+	if a, ok := second.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != s.SessionID {
 		t.Errorf("reconnect: %+v, %v", a, ok)
 	}
 }
@@ -213,9 +214,9 @@ func TestLocalSessionReconfigures(t *testing.T) {
 func TestLocalSessionWithoutUpgrade(t *testing.T) {
 	t.Parallel()
 	c := localCluster(t, false)
-	at := c.follower()
-	conn := dialRaw(t, c.opts[at].ClientAddress)
-	s, _ := conn.hello(wire.ConnectRequest{TimeoutMs: 20_000})
+	follower := c.follower()
+	conn := dialRaw(t, c.opts[follower].ClientAddress)
+	s, _ := conn.connect(wire.ConnectRequest{TimeoutMs: 20_000})
 	if h := conn.ask(wire.OpCreate, createBody("/live", wire.FlagEphemeral)); h.Err != wire.ErrEphemeralOnLocalSession {
 		t.Errorf("create -e: %v", h.Err)
 	}
@@ -223,19 +224,19 @@ func TestLocalSessionWithoutUpgrade(t *testing.T) {
 		t.Errorf("create: %v", h.Err)
 	}
 	// No other server knows the session.
-	other := dialRaw(t, c.opts[(at+1)%3].ClientAddress)
-	if a, ok := other.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != 0 {
+	other := dialRaw(t, c.opts[(follower+1)%3].ClientAddress)
+	if a, ok := other.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != 0 {
 		t.Errorf("elsewhere: %+v, %v", a, ok)
 	}
 	// It does not survive a restart of its server.
-	c.stop(at)
-	c.start(at)
-	processes.Eventually(t, "the server serves again", c.nodes[at].Serving)
-	again := dialRaw(t, c.opts[at].ClientAddress)
-	if a, ok := again.hello(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != 0 {
+	c.stop(follower)
+	c.start(follower)
+	processes.Eventually(t, "the server serves again", c.nodes[follower].Serving)
+	again := dialRaw(t, c.opts[follower].ClientAddress)
+	if a, ok := again.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != 0 {
 		t.Errorf("after a restart: %+v, %v", a, ok)
 	}
-	if fresh, ok := dialRaw(t, c.opts[at].ClientAddress).hello(wire.ConnectRequest{TimeoutMs: 20_000}); !ok || fresh.SessionID == s.SessionID {
+	if fresh, ok := dialRaw(t, c.opts[follower].ClientAddress).connect(wire.ConnectRequest{TimeoutMs: 20_000}); !ok || fresh.SessionID == s.SessionID {
 		t.Errorf("after a restart the server reuses id %x, %v", fresh.SessionID, ok)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-func TestLockedNodesAreNamed(t *testing.T) {
+func TestNodesWithPlaceholderACLAreLogged(t *testing.T) {
 	t.Parallel()
 	l := tree.NewLoader()
 	for path, list := range map[string]wire.ACLs{"/lost": zookeeper.PlaceholderACL(), "/open": wire.NewACLs(wire.WorldAnyone(wire.PermAll))} {

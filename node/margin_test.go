@@ -51,7 +51,8 @@ func TestRollCallFindsAnIdleDiskThatHangs(t *testing.T) {
 	})
 }
 
-// TestRollWritesOnlyForClientsThatMayWrite: others still get an answer, because released commands send the word without their login.
+// TestRollWritesOnlyForClientsThatMayWrite: other clients still get an answer, because the commands of earlier releases send
+// the four-letter word "roll" without their login.
 func TestRollWritesOnlyForClientsThatMayWrite(t *testing.T) {
 	t.Parallel()
 	for _, enforce := range [][]string{nil, {"digest"}} {

@@ -15,7 +15,7 @@ func TestWritesAfterSync(t *testing.T) {
 	c := newCluster(t, 1)
 	c.awaitServing()
 	conn := dialRaw(t, c.opts[0].ClientAddress)
-	if _, ok := conn.hello(wire.ConnectRequest{TimeoutMs: 30000}); !ok {
+	if _, ok := conn.connect(wire.ConnectRequest{TimeoutMs: 30000}); !ok {
 		t.Fatal("the server has closed the connection")
 	}
 

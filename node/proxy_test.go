@@ -18,10 +18,10 @@ import (
 // the proxy's own connections normally.
 func TestClientsOfProxy(t *testing.T) {
 	t.Parallel()
-	k := authority(t, nil)
+	keeper := newKeeper(t, nil)
 	c := newCluster(t, 1, func(o *Options) {
 		o.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		o.TLS = TLS{Config: k.Server(), Address: "127.0.0.1:0"}
+		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"}
 	})
 	c.awaitServing()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -34,33 +34,33 @@ func TestClientsOfProxy(t *testing.T) {
 		return nc, err
 	}
 	n := c.nodes[0]
-	for name, way := range map[string]struct {
+	for name, route := range map[string]struct {
 		at   net.Addr
 		dial func(context.Context, string, string) (net.Conn, error)
 		want string
 	}{
 		"plain":     {n.ClientAddr(), through, "10.1.2.3"},
-		"encrypted": {n.SecureAddr(), encryptedOver(k, through), "10.1.2.3"},
+		"encrypted": {n.SecureAddr(), encryptedOver(keeper, through), "10.1.2.3"},
 		"direct":    {n.ClientAddr(), nil, "127.0.0.1"},
 	} {
-		z, err := client.Dial(ctx, client.Options{Servers: []string{way.at.String()}, Dialer: way.dial})
+		session, err := client.Dial(ctx, client.Options{Servers: []string{route.at.String()}, Dialer: route.dial})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if ids, err := z.WhoAmI(ctx); err != nil || !slices.Contains(ids, client.ID{Scheme: "ip", ID: way.want}) {
+		if ids, err := session.WhoAmI(ctx); err != nil || !slices.Contains(ids, client.ID{Scheme: "ip", ID: route.want}) {
 			t.Errorf("%s: the server identifies the client as %v, %v", name, ids, err)
 		}
-		_ = z.Close(ctx)
+		_ = session.Close(ctx)
 	}
 }
 
 // encryptedOver adds TLS to the connections that dial makes.
-func encryptedOver(k *certificates.Keeper, dial func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
+func encryptedOver(keeper *certificates.Keeper, dial func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		nc, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return tls.Client(nc, k.Client("127.0.0.1")), nil
+		return tls.Client(nc, keeper.Client("127.0.0.1")), nil
 	}
 }

@@ -14,35 +14,35 @@ import (
 // covers: R01, R03
 func TestClientInReadOnlyMode(t *testing.T) {
 	t.Parallel()
-	c, left, _ := readOnlyServer(t)
+	c, survivor, _ := readOnlyServer(t)
 	states := make(chan client.State, 1000)
-	o := client.Options{Servers: []string{c.opts[left].ClientAddress}, SessionTimeout: 20 * time.Second, ReadOnly: true,
+	o := client.Options{Servers: []string{c.opts[survivor].ClientAddress}, SessionTimeout: 20 * time.Second, ReadOnly: true,
 		OnState: func(s client.StateChange) { states <- s.State }}
-	k, err := client.Dial(t.Context(), o)
+	session, err := client.Dial(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = k.Close(t.Context()) }()
-	if s := k.State(); s != client.StateConnectedReadOnly || s.String() != "CONNECTEDREADONLY" {
+	defer func() { _ = session.Close(t.Context()) }()
+	if s := session.State(); s != client.StateConnectedReadOnly || s.String() != "CONNECTEDREADONLY" {
 		t.Errorf("state %v", s)
 	}
-	if _, _, err := k.Get(t.Context(), "/seen"); err != nil {
+	if _, _, err := session.Get(t.Context(), "/seen"); err != nil {
 		t.Errorf("get: %v", err)
 	}
-	if _, err := k.Create(t.Context(), "/new", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNotReadOnly) {
+	if _, err := session.Create(t.Context(), "/new", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNotReadOnly) {
 		t.Errorf("create: %v", err)
 	}
-	before := k.SessionID()
-	c.start((left + 1) % 3)
+	before := session.SessionID()
+	c.start((survivor + 1) % 3)
 	for s := range states {
 		if s == client.StateConnected {
 			break
 		}
 	}
-	if _, err := k.Create(t.Context(), "/new", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/new", nil, client.CreateOptions{}); err != nil {
 		t.Errorf("create: %v", err)
 	}
-	if k.SessionID() == before {
+	if session.SessionID() == before {
 		t.Error("the session of the read-only server continues")
 	}
 }
@@ -51,15 +51,15 @@ func TestClientLeavesReadOnlyServer(t *testing.T) {
 	t.Parallel()
 	alone := newCluster(t, 1, func(o *Options) { o.FourLetterWords, o.ReadOnly = nil, true })
 	alone.awaitServing()
-	c, left, _ := readOnlyServer(t)
+	c, survivor, _ := readOnlyServer(t)
 	states := make(chan client.StateChange, 1000)
-	o := client.Options{Servers: []string{c.opts[left].ClientAddress, alone.opts[0].ClientAddress}, ReadOnly: true,
+	o := client.Options{Servers: []string{c.opts[survivor].ClientAddress, alone.opts[0].ClientAddress}, ReadOnly: true,
 		OnState: func(s client.StateChange) { states <- s }}
-	k, err := client.Dial(t.Context(), o)
+	session, err := client.Dial(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = k.Close(t.Context()) }()
+	defer func() { _ = session.Close(t.Context()) }()
 	for s := range states {
 		if s.State == client.StateConnected && s.Server == alone.opts[0].ClientAddress {
 			return

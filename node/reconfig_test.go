@@ -22,15 +22,15 @@ func reconfigurable(o *Options) {
 	o.Reconfig, o.Operators = replica.Reconfig{Enabled: true}, loopback
 }
 
-func reconfig(t *testing.T, k *client.Client, r client.Reconfig) (string, error) {
+func reconfig(t *testing.T, session *client.Client, r client.Reconfig) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	text, _, err := k.Reconfig(ctx, r)
+	text, _, err := session.Reconfig(ctx, r)
 	return text, err
 }
 
-func (c *cluster) leaderIs() int {
+func (c *cluster) leaderIndex() int {
 	for i, n := range c.nodes {
 		if n != nil && n.engine.Role().Mode == "leader" {
 			return i
@@ -46,7 +46,7 @@ func TestReconfigIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, reconfigurable)
 	c.awaitServing()
-	k := c.dial(client.Options{})
+	session := c.dial(client.Options{})
 	row := func(n int) string {
 		return fmt.Sprintf("server.%d=127.0.0.1:%d:%d;%d", n, 7000+3*n, 7001+3*n, 7002+3*n)
 	}
@@ -66,15 +66,15 @@ func TestReconfigIsRefused(t *testing.T) {
 		"a list and a change":     {client.Reconfig{Joining: []string{row(4)}, Members: []string{row(5)}, IfConfig: client.AnyConfig}, client.ErrBadArguments},
 		"servers that do not run": {client.Reconfig{Joining: []string{row(4), row(5), row(6), row(7)}, IfConfig: client.AnyConfig}, client.ErrNewConfigNoQuorum},
 	} {
-		if _, err := reconfig(t, k, r.change); !errors.Is(err, r.want) {
+		if _, err := reconfig(t, session, r.change); !errors.Is(err, r.want) {
 			t.Errorf("%s: got %v, want %v", name, err, r.want)
 		}
 	}
-	_, stat, err := k.GetConfig(t.Context())
+	_, stat, err := session.GetConfig(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := reconfig(t, k, client.Reconfig{Leaving: []string{"9"}, IfConfig: stat.Mzxid})
+	text, err := reconfig(t, session, client.Reconfig{Leaving: []string{"9"}, IfConfig: stat.Mzxid})
 	if err != nil || !strings.Contains(text, "server.3=") {
 		t.Errorf("an empty change with the right version: %q, %v", text, err)
 	}
@@ -89,20 +89,20 @@ func TestReconfigNeedsPermission(t *testing.T) {
 		o.Auth.SuperDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=" // super:test
 	})
 	c.awaitServing()
-	leader := c.leaderIs()
-	k := c.dialServer(leader)
+	leader := c.leaderIndex()
+	session := c.dialServer(leader)
 	third := fmt.Sprint((leader+1)%3 + 1)
-	if _, err := reconfig(t, k, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); !errors.Is(err, client.ErrNoAuth) {
+	if _, err := reconfig(t, session, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); !errors.Is(err, client.ErrNoAuth) {
 		t.Errorf("got %v, want no permission", err)
 	}
-	if err := k.AddAuth(t.Context(), "digest", []byte("super:test")); err != nil {
+	if err := session.AddAuth(t.Context(), "digest", []byte("super:test")); err != nil {
 		t.Fatal(err)
 	}
-	_, _, changed, err := k.GetConfigW(t.Context())
+	_, _, changed, err := session.GetConfigW(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, err := reconfig(t, k, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); err != nil || strings.Contains(text, "server."+third+"=") {
+	if text, err := reconfig(t, session, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); err != nil || strings.Contains(text, "server."+third+"=") {
 		t.Errorf("as super user: %q, %v", text, err)
 	}
 	if e := <-changed; e.Type != client.EventDataChanged {
@@ -134,10 +134,10 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, reconfigurable, func(o *Options) { o.HTTPAddress = "127.0.0.1:0" })
 	c.awaitServing()
-	leader := c.leaderIs()
-	k := c.dialServer(leader)
+	leader := c.leaderIndex()
+	session := c.dialServer(leader)
 	other := c.dial(client.Options{})
-	text, err := reconfig(t, k, client.Reconfig{Leaving: []string{fmt.Sprint(leader + 1)}, IfConfig: client.AnyConfig})
+	text, err := reconfig(t, session, client.Reconfig{Leaving: []string{fmt.Sprint(leader + 1)}, IfConfig: client.AnyConfig})
 	if err != nil && !errors.Is(err, client.ErrConnectionLoss) || err == nil && strings.Contains(text, fmt.Sprintf("server.%d=", leader+1)) {
 		t.Fatalf("got %q, %v", text, err)
 	}
@@ -146,7 +146,7 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 		_, err := other.Create(t.Context(), "/after", nil, client.CreateOptions{})
 		return err == nil || errors.Is(err, client.ErrNodeExists)
 	})
-	if l := c.leaderIs(); l == leader || l < 0 {
+	if l := c.leaderIndex(); l == leader || l < 0 {
 		t.Errorf("server %d is leader", l+1)
 	}
 	processes.Eventually(t, "/readyz says why", func() bool {
@@ -168,22 +168,22 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 // covers: G08
 func TestObserverIsPromotedAndDemoted(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, reconfigurable, extended)
+	c := newCluster(t, 3, reconfigurable, withExtendedTypes)
 	c.awaitServing()
-	c.start(c.newcomer(c.invite()))
+	c.start(c.addJoiningServer(c.invite()))
 	c.awaitServing()
-	k := c.dialServer(3) // it forwards writes to the leader
+	session := c.dialServer(3) // it forwards writes to the leader
 	line := "server.4=" + c.opts[3].Joining.Row
 	observer := strings.Replace(line, "participant", "observer", 1)
 	for _, step := range []struct{ line, mode string }{{observer, "observer"}, {line, "follower"}, {observer, "observer"}, {line, "follower"}} {
-		text, err := reconfig(t, k, client.Reconfig{Joining: []string{step.line}, IfConfig: client.AnyConfig})
+		text, err := reconfig(t, session, client.Reconfig{Joining: []string{step.line}, IfConfig: client.AnyConfig})
 		if err != nil || !strings.Contains(text, step.line) {
 			t.Fatalf("%s: %q, %v", step.mode, text, err)
 		}
 		processes.Eventually(t, "server 4 is "+step.mode, func() bool { return c.nodes[3].engine.Role().Mode == step.mode })
 	}
 	// It votes: with two of the four servers stopped, the rest has a majority only because of it.
-	leader := c.leaderIs()
+	leader := c.leaderIndex()
 	for i := range 3 {
 		if i != leader {
 			c.stop(i)
@@ -191,7 +191,7 @@ func TestObserverIsPromotedAndDemoted(t *testing.T) {
 		}
 	}
 	processes.Eventually(t, "three of four take a write", func() bool {
-		_, err := k.Create(t.Context(), "/voted", nil, client.CreateOptions{})
+		_, err := session.Create(t.Context(), "/voted", nil, client.CreateOptions{})
 		return err == nil || errors.Is(err, client.ErrNodeExists)
 	})
 }

@@ -59,7 +59,7 @@ func TestStoppingServerReplacesDeletedFiles(t *testing.T) {
 			c.start(0)
 			createRandom(t, c, "/in-the-log", znodes)
 			for _, name := range deleted {
-				takeAway(t, filepath.Join(c.opts[0].DataDir, name))
+				removeAtomically(t, filepath.Join(c.opts[0].DataDir, name))
 			}
 			c.stop(0)
 			c.start(0)
@@ -100,7 +100,7 @@ func TestStoppingServerSavesTheDataOfALostLogVolume(t *testing.T) {
 	c := newCluster(t, 1)
 	createRandom(t, c, "/n", 1)
 	log := filepath.Join(c.opts[0].DataDir, "log")
-	takeAway(t, log)
+	removeAtomically(t, log)
 	if err := os.Symlink(filepath.Join(t.TempDir(), "gone", "log"), log); err != nil {
 		t.Fatal(err)
 	}
@@ -110,8 +110,8 @@ func TestStoppingServerSavesTheDataOfALostLogVolume(t *testing.T) {
 	}
 }
 
-// takeAway removes a file or a folder in one step. os.RemoveAll would fail if the server added a spare file in the meantime.
-func takeAway(t *testing.T, name string) {
+// removeAtomically removes a file or a folder in one step. os.RemoveAll would fail if the server added a spare file in the meantime.
+func removeAtomically(t *testing.T, name string) {
 	t.Helper()
 	if err := os.Rename(name, filepath.Join(t.TempDir(), "taken")); err != nil {
 		t.Fatal(err)
@@ -122,12 +122,12 @@ func takeAway(t *testing.T, name string) {
 func createRandom(t *testing.T, c *cluster, prefix string, znodes int) {
 	t.Helper()
 	c.awaitServing()
-	k := c.dialServer(0)
-	defer k.Close(t.Context())
+	session := c.dialServer(0)
+	defer session.Close(t.Context())
 	for i := range znodes {
 		data := make([]byte, 3000)
 		_, _ = rand.Read(data)
-		if _, err := k.Create(t.Context(), fmt.Sprint(prefix, i), data, client.CreateOptions{}); err != nil {
+		if _, err := session.Create(t.Context(), fmt.Sprint(prefix, i), data, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -48,7 +48,7 @@ func TestCertificateIsIdentity(t *testing.T) {
 	near, far := net.Pipe()
 	c.nodes[0].opt.TLS.Config = &tls.Config{Certificates: own, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert}
 	c.nodes[0].serveClient(near, encrypted, auth.Connection{Address: "pipe"}, "a pipe")
-	nc := tls.Client(far, &tls.Config{Certificates: own, InsecureSkipVerify: true}) //nolint:gosec // the client is the one who is judged
+	nc := tls.Client(far, &tls.Config{Certificates: own, InsecureSkipVerify: true}) //nolint:gosec // only the client's certificate is under test
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
 	conn := frames.New(nc, frames.BufferMin)

@@ -20,7 +20,7 @@ func TestConnectionThrottle(t *testing.T) {
 		o.ConnectionThrottle = clients.ConnectionThrottle{Tokens: 2, FillTime: time.Hour, FillCount: 1}
 	})
 	for i := range 3 {
-		if _, ok := dialRaw(t, address).hello(wire.ConnectRequest{TimeoutMs: 5000}); ok != (i < 2) {
+		if _, ok := dialRaw(t, address).connect(wire.ConnectRequest{TimeoutMs: 5000}); ok != (i < 2) {
 			t.Errorf("connection %d: %v", i+1, ok)
 		}
 	}

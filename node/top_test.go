@@ -21,8 +21,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// from returns a dialer whose connections the server sees as coming from an address.
-func (n *Node) from(address string) client.Dialer {
+// dialerFrom returns a dialer whose connections the server sees as coming from an address.
+func (n *Node) dialerFrom(address string) client.Dialer {
 	return func(context.Context, string, string) (net.Conn, error) {
 		ours, theirs := net.Pipe()
 		n.serveClient(ours, plain, auth.Connection{Address: address}, address+":1234")
@@ -30,29 +30,29 @@ func (n *Node) from(address string) client.Dialer {
 	}
 }
 
-// user opens a session that owns these ephemeral znodes.
-func (c *cluster) user(o client.Options, login string, ephemerals ...string) *client.Client {
+// openSession opens a session that owns these ephemeral znodes.
+func (c *cluster) openSession(o client.Options, login string, ephemerals ...string) *client.Client {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	defer cancel()
 	o.Servers = []string{"127.0.0.1:1"} // the dialer decides
-	k, err := client.Dial(ctx, o)
+	session, err := client.Dial(ctx, o)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
 		ended, cancel := context.WithCancel(context.Background())
 		cancel()
-		_ = k.Close(ended)
+		_ = session.Close(ended)
 	})
-	processes.Eventually(c.t, "the client logs in", func() bool { return k.AddAuth(ctx, "digest", []byte(login+":secret")) == nil })
+	processes.Eventually(c.t, "the client logs in", func() bool { return session.AddAuth(ctx, "digest", []byte(login+":secret")) == nil })
 	for _, path := range ephemerals {
 		processes.Eventually(c.t, "a znode is created", func() bool {
-			_, err := k.Create(ctx, path, nil, client.CreateOptions{Mode: client.ModeEphemeral, Parents: true})
+			_, err := session.Create(ctx, path, nil, client.CreateOptions{Mode: client.ModeEphemeral, Parents: true})
 			return err == nil || errors.Is(err, client.ErrNodeExists)
 		})
 	}
-	return k
+	return session
 }
 
 // askTop repeats a request until these servers, and only these, have a problem.
@@ -80,8 +80,8 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 3), t.Context()
 	c.awaitServing()
-	holder := c.user(client.Options{Dialer: c.nodes[1].from("10.0.0.7"), SessionTimeout: time.Minute}, "alice", "/locks/a/1", "/locks/a/2")
-	watcher := c.user(client.Options{Dialer: c.nodes[2].from("10.0.0.8"), SessionTimeout: time.Minute}, "bob")
+	holder := c.openSession(client.Options{Dialer: c.nodes[1].dialerFrom("10.0.0.7"), SessionTimeout: time.Minute}, "alice", "/locks/a/1", "/locks/a/2")
+	watcher := c.openSession(client.Options{Dialer: c.nodes[2].dialerFrom("10.0.0.8"), SessionTimeout: time.Minute}, "bob")
 	var r *top.Report
 	processes.Eventually(t, "the report has both clients", func() bool {
 		for i := range 5 {
@@ -102,7 +102,7 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 
 	token := c.askTop(0, top.Request{Op: top.OpToken}).Token
 	c.askTop(2, top.Request{Op: top.OpReport, Token: token})
-	outsider, _ := c.nodes[2].from("10.0.0.9")(ctx, "", "")
+	outsider, _ := c.nodes[2].dialerFrom("10.0.0.9")(ctx, "", "")
 	if _, err := top.Ask(ctx, outsider, top.Request{Op: top.OpReport, Token: token}); !errors.Is(err, top.ErrNotOperator) {
 		t.Errorf("a token for the web page counts at a client port: %v", err)
 	}
@@ -149,7 +149,7 @@ func TestTopAnswersOnlyOperatorsAndMembers(t *testing.T) {
 	n := c.nodes[0]
 	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpEnd, top.OpSlow, top.OpRelease, top.OpToken} {
 		for _, login := range []*top.Login{nil, {Scheme: "digest", Credentials: "super:wrong"}, {Scheme: "super"}, {Scheme: "operator"}, {Scheme: "digest", Credentials: "super:admin"}} {
-			nc, _ := n.from("10.0.0.9")(t.Context(), "", "")
+			nc, _ := n.dialerFrom("10.0.0.9")(t.Context(), "", "")
 			_, err := top.Ask(t.Context(), nc, top.Request{Op: op, Login: login, Target: "10.0.0.1", Rate: 1, ForMs: 1})
 			if super := login != nil && login.Credentials == "super:admin"; errors.Is(err, top.ErrNotOperator) == super {
 				t.Errorf("%s as %v: %v", op, login, err)
@@ -182,8 +182,8 @@ func TestAnExpiryIsLoggedWithItsClient(t *testing.T) {
 	var log expiryLines
 	c := newCluster(t, 3, func(o *Options) { o.Log = zerolog.New(&log) })
 	c.awaitServing()
-	k := c.user(client.Options{Dialer: c.nodes[0].from("10.0.0.7"), SessionTimeout: 4 * time.Second}, "alice", "/lock")
-	session := k.SessionID()
+	alice := c.openSession(client.Options{Dialer: c.nodes[0].dialerFrom("10.0.0.7"), SessionTimeout: 4 * time.Second}, "alice", "/lock")
+	session := alice.SessionID()
 	c.stop(0)
 	processes.Eventually(t, "the expiry is logged", func() bool {
 		log.Lock()

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestTrace follows a write at a follower through the log of that follower.
-func TestTrace(t *testing.T) {
+// TestWriteIsTracedAtAFollower follows a write at a follower through the log of that follower.
+func TestWriteIsTracedAtAFollower(t *testing.T) {
 	t.Parallel()
 	logs := t.TempDir()
 	c := newCluster(t, 3, func(o *Options) {

@@ -11,11 +11,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )
 
-// TestWebClientsMeetThePortAtTheirAddress has a plain client port on loopback, and perhaps one with TLS on all addresses.
-func TestWebClientsMeetThePortAtTheirAddress(t *testing.T) {
+// TestWebClientsNeedAClientPortAtTheSameAddress has a plain client port on loopback, and perhaps one with TLS on all addresses.
+func TestWebClientsNeedAClientPortAtTheSameAddress(t *testing.T) {
 	t.Parallel()
 	plain := newCluster(t, 1, func(*Options) {}).nodes[0]
-	both := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: authority(t, nil).Server(), Address: ":0"} }).nodes[0]
+	both := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: newKeeper(t, nil).Server(), Address: ":0"} }).nodes[0]
 	for _, c := range []struct {
 		n        *Node
 		at       string

@@ -19,9 +19,9 @@ func TestServerStatsAreReset(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.awaitServing()
-	k := c.dial(client.Options{})
+	session := c.dial(client.Options{})
 	for range 50 {
-		if _, _, err := k.Get(t.Context(), "/"); err != nil {
+		if _, _, err := session.Get(t.Context(), "/"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -67,11 +67,11 @@ func TestOnlyMemberIsStandalone(t *testing.T) {
 // TestCertificatesThatExpire are reported in srvr, which 'zabkeeper status' shows, and in the metrics.
 func TestCertificatesThatExpire(t *testing.T) {
 	t.Parallel()
-	at := time.Now().Add(time.Hour)
+	expiry := time.Now().Add(time.Hour)
 	c := newCluster(t, 1, func(o *Options) {
 		o.HTTPAddress = fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 		o.Certificates = func() []certificates.Expiry {
-			return []certificates.Expiry{{File: "a.pem", At: at, Due: true}, {File: "b.pem", At: at.Add(time.Hour)}}
+			return []certificates.Expiry{{File: "a.pem", At: expiry, Due: true}, {File: "b.pem", At: expiry.Add(time.Hour)}}
 		}
 	})
 	c.awaitServing()

@@ -19,8 +19,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// installedAlone returns the settings of a pod whose chart was installed with one replica. api answers for Kubernetes.
-func installedAlone(t *testing.T, pod string, api http.HandlerFunc) (*statefulSet, *config.Config, *config.Table) {
+// podOfOneReplica returns the settings of a pod whose chart was installed with one replica. api answers for Kubernetes.
+func podOfOneReplica(t *testing.T, pod string, api http.HandlerFunc) (*statefulSet, *config.Config, *config.Table) {
 	t.Helper()
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
@@ -52,7 +52,7 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 		{"zk-0", 1, 3, 3, false}, // pods that are about to end may have the only data
 		{"zk-4", 3, 3, 3, true},
 	} {
-		s, c, table := installedAlone(t, test.pod, scaleOf(test.wanted, test.running))
+		s, c, table := podOfOneReplica(t, test.pod, scaleOf(test.wanted, test.running))
 		table, err := s.foundingTable(t.Context(), c, table)
 		if err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 
 func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 	for name, api := range map[string]http.HandlerFunc{"no answer": http.NotFound, "paused": scaleOf(0, 1)} {
-		s, c, table := installedAlone(t, "zk-0", api)
+		s, c, table := podOfOneReplica(t, "zk-0", api)
 		ctx, cancel := context.WithCancel(t.Context())
 		var log strings.Builder
 		s.log = zerolog.New(&log).Hook(zerolog.HookFunc(func(*zerolog.Event, zerolog.Level, string) { cancel() }))
@@ -90,7 +90,7 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 
 func TestEmptyPodNoticesFewerPods(t *testing.T) {
 	t.Parallel()
-	s, c, _ := installedAlone(t, "zk-0", scaleOf(1, 1))
+	s, c, _ := podOfOneReplica(t, "zk-0", scaleOf(1, 1))
 	s.foundingPods = 3
 	select {
 	case <-s.watchReplicas(t.Context().Done(), c.Data):

@@ -71,8 +71,8 @@ func TestFilesOfAnotherUser(t *testing.T) {
 	}
 }
 
-// TestPlacesOfTheLog: whatever ZooKeeper accepts as dataDir and dataLogDir, the log can be written, also at the next start.
-func TestPlacesOfTheLog(t *testing.T) {
+// TestLogDirectoryLayouts: whatever ZooKeeper accepts as dataDir and dataLogDir, the log can be written, also at the next start.
+func TestLogDirectoryLayouts(t *testing.T) {
 	for _, test := range []struct{ data, logs, link, want string }{
 		{data: "./data", logs: "./logs", want: "logs/zabkeeper/log"},
 		{data: "data", logs: "logs", link: "logs/zabkeeper/log", want: "logs/zabkeeper/log"}, // as 0.3.0 left it
@@ -114,7 +114,7 @@ func TestPlacesOfTheLog(t *testing.T) {
 	}
 }
 
-func TestAFileInTheWay(t *testing.T) {
+func TestFileWithTheNameOfTheLogDirectory(t *testing.T) {
 	c := config.Defaults()
 	c.Data = t.TempDir()
 	if err := os.WriteFile(filepath.Join(c.Data, "log"), []byte("text"), 0o600); err != nil {

@@ -11,19 +11,19 @@ import (
 // TestLease checks that the permission to follow ends with the program that needs it.
 func TestLease(t *testing.T) {
 	c := clusterAt{embedded.Start(t)}
-	k := processes.Connect(t, client.Options{Servers: c})
+	session := processes.Connect(t, client.Options{Servers: c})
 	invitations := func() int {
-		names, err := k.Children(t.Context(), "/zookeeper/config")
+		names, err := session.Children(t.Context(), "/zookeeper/config")
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(names)
 	}
-	v, err := Flags{}.startLease(t.Context(), c)
-	if n := invitations(); err != nil || v.token == "" || n != 1 { // and no reserved number
-		t.Errorf("there are %d znodes for the token %q, %v", n, v.token, err)
+	granted, err := Flags{}.startLease(t.Context(), c)
+	if n := invitations(); err != nil || granted.token == "" || n != 1 { // and no reserved number
+		t.Errorf("there are %d znodes for the token %q, %v", n, granted.token, err)
 	}
-	if v.end(); invitations() != 0 {
+	if granted.end(); invitations() != 0 {
 		t.Error("the permission has stayed")
 	}
 }

@@ -20,15 +20,15 @@ func TestOtherEncryption(t *testing.T) {
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
 		t.Fatal(err)
 	}
-	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
+	keeper, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
 		ClientAuth: tls.RequireAndVerifyClientCert})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, encrypts := range []bool{true, false} {
-		l := listening(t)
+		l := listenLoopback(t)
 		if encrypts {
-			l = k.Listener(l, false)
+			l = keeper.Listener(l, false)
 		}
 		go func() {
 			for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {

@@ -27,7 +27,7 @@ import (
 // startEchoServer returns the address of a server that sends back what it gets.
 func startEchoServer(t *testing.T) string {
 	t.Helper()
-	l := listening(t)
+	l := listenLoopback(t)
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			go func() { _, _ = io.Copy(c, c); _ = c.Close() }()
@@ -42,10 +42,10 @@ type fromAddress struct{ net.Conn }
 func (fromAddress) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP("192.0.2.1"), Port: 1} }
 
 // connectVia returns a client's connection, and a channel that is closed when the proxy has let go of it.
-func connectVia(w *proxyPort, to *upstream) (net.Conn, <-chan struct{}) {
+func connectVia(port *proxyPort, to *upstream) (net.Conn, <-chan struct{}) {
 	near, far := net.Pipe()
 	ended := make(chan struct{})
-	go func() { w.relay(fromAddress{far}, to); _ = far.Close(); close(ended) }()
+	go func() { port.relay(fromAddress{far}, to); _ = far.Close(); close(ended) }()
 	return near, ended
 }
 
@@ -61,13 +61,13 @@ func isForwarded(c net.Conn, request []byte) bool {
 func TestProxiedClientsKeepTheirRights(t *testing.T) {
 	for network, passes := range map[string]bool{"127.0.0.0/8": false, "192.0.2.0/24": false, "0.0.0.0/0": true, "10.0.0.0/8": true} {
 		var log bytes.Buffer
-		w, to := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(zerolog.SyncWriter(&log))}), openUpstream(startEchoServer(t))
-		before, beforeEnded := connectVia(w, to)
+		port, to := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(zerolog.SyncWriter(&log))}), openUpstream(startEchoServer(t))
+		before, beforeEnded := connectVia(port, to)
 		if !isForwarded(before, []byte{0}) {
 			t.Fatal("a client is turned away without a reason")
 		}
-		w.rights.set([]netip.Prefix{netip.MustParsePrefix(network)})
-		after, afterEnded := connectVia(w, to)
+		port.rights.set([]netip.Prefix{netip.MustParsePrefix(network)})
+		after, afterEnded := connectVia(port, to)
 		if a, b := isForwarded(before, []byte{0}), isForwarded(after, []byte{0}); a != passes || b != passes {
 			t.Errorf("%s: a connected client is passed on: %t; a new one: %t", network, a, b)
 		}
@@ -87,60 +87,61 @@ func openUpstream(address string) *upstream {
 	return u
 }
 
-// besideLeader returns server 1 with its proxy, and a plan in which server 2 has the same ports at another address.
-func besideLeader(t *testing.T, secured *tls.Config) (*Plan, *proxyPort) {
+// proxyWithLeader returns server 1 with its proxy, and a plan in which server 2 has the same ports at another address.
+func proxyWithLeader(t *testing.T, secured *tls.Config) (*Plan, *proxyPort) {
 	t.Helper()
-	w := startProxy(t, wire.ServerStatus{Voter: true}, secured, monitor.Options{Words: []string{"*"}})
-	election := uint16(listening(t).Addr().(*net.TCPAddr).Port)
-	p := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
+	port := startProxy(t, wire.ServerStatus{Voter: true}, secured, monitor.Options{Words: []string{"*"}})
+	election := uint16(listenLoopback(t).Addr().(*net.TCPAddr).Port)
+	plan := &Plan{Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
 		{ID: 2, Host: "127.0.0.1", ServerPort: election}}}}
-	p.Config.ID, p.Config.ClientAddress = 1, w.address
-	return p, w
+	plan.Config.ID, plan.Config.ClientAddress = 1, port.address
+	return plan, port
 }
 
-// leadAt lets the server behind a listener be server 2, and the leader.
-func leadAt(p *Plan, r *proxyPort, address string) {
-	p.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
-	r.forwardTo(p.upstream(2, r.tls))
-	<-r.upstream.Load().probed
+// setLeader lets the server behind a listener be server 2, and the leader.
+func setLeader(plan *Plan, port *proxyPort, address string) {
+	plan.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
+	port.forwardTo(plan.upstream(2, port.tls))
+	<-port.upstream.Load().probed
 }
 
-// TestNotTheLeader: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
-func TestNotTheLeader(t *testing.T) {
-	p, r := besideLeader(t, nil)
+// TestProxyRejectsAnAddressThatIsNotTheLeaders: with another clientPort on each server of one machine, the leader's address seems to be this server's own.
+func TestProxyRejectsAnAddressThatIsNotTheLeaders(t *testing.T) {
+	plan, port := proxyWithLeader(t, nil)
 	closed := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	idle := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Words: []string{"srvr"}}) // answers like a leader with leaderServes=no
-	for address, want := range map[string]string{r.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads",
+	for address, want := range map[string]string{port.address: "own port", closed: "refused", embedded.Start(t): "not the ZooKeeper that leads",
 		idle.address: "leaderServes=no"} {
-		leadAt(p, r, address)
-		if r.status().Mode == state.ReadWrite || !strings.Contains(r.status().Self.Why, want) {
-			t.Errorf("it serves: %t, and says %q, want %q", r.status().Mode == state.ReadWrite, r.status().Self.Why, want)
+		setLeader(plan, port, address)
+		if port.status().Mode == state.ReadWrite || !strings.Contains(port.status().Self.Why, want) {
+			t.Errorf("it serves: %t, and says %q, want %q", port.status().Mode == state.ReadWrite, port.status().Self.Why, want)
 		}
 	}
-	p.Table.Rows[1].ClientPort = 0
-	mistakes, warnings := p.checkProxying(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
+	plan.Table.Rows[1].ClientPort = 0
+	mistakes, warnings := plan.checkProxying(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
 	if !strings.Contains(mistakes.Error(), "server 2 does not accept clients at") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
 	}
 }
 
-// TestKerberosClientsAreRefused: that must happen before the handshake, and 'config check' wants to hear that it does no harm.
+// TestKerberosClientsAreRefused: that must happen before the handshake, and 'config check' fails unless the operator
+// confirms that it does no harm.
 func TestKerberosClientsAreRefused(t *testing.T) {
-	p, r := besideLeader(t, nil)
-	for principal, away := range map[string]bool{"zookeeper/zk1.example.org@R": true, "zookeeper@R": false} {
-		p.Config.SASL.Principal = principal
-		leadAt(p, r, startEchoServer(t))
-		c, err := net.Dial("tcp", r.address)
+	plan, port := proxyWithLeader(t, nil)
+	for principal, rejected := range map[string]bool{"zookeeper/zk1.example.org@R": true, "zookeeper@R": false} {
+		plan.Config.SASL.Principal = principal
+		setLeader(plan, port, startEchoServer(t))
+		c, err := net.Dial("tcp", port.address)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if isForwarded(c, []byte{0, 0, 0, 45}) == away || r.status().Mode != state.ReadWrite {
-			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, away, r.status().Self.Why)
+		if isForwarded(c, []byte{0, 0, 0, 45}) == rejected || port.status().Mode != state.ReadWrite {
+			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, rejected, port.status().Self.Why)
 		}
 		_ = c.Close()
-		refused, _ := p.checkProxying(t.Context(), &replace.Survey{}, false)
-		confirmed, warnings := p.checkProxying(t.Context(), &replace.Survey{}, true)
-		if len(refused) > 0 != away || len(confirmed) > 0 || strings.Contains(warnings.Error(), "rejects all clients") != away {
+		refused, _ := plan.checkProxying(t.Context(), &replace.Survey{}, false)
+		confirmed, warnings := plan.checkProxying(t.Context(), &replace.Survey{}, true)
+		if len(refused) > 0 != rejected || len(confirmed) > 0 || strings.Contains(warnings.Error(), "rejects all clients") != rejected {
 			t.Errorf("%s: config check says %q, and then %q and %q", principal, refused, confirmed, warnings)
 		}
 	}
@@ -161,8 +162,8 @@ func TestCertificatesOfTheLeader(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{"both": "Mode: leader", "other": "Mode: follower"} {
-		p, r := besideLeader(t, keepers["own"].Server())
-		l := keepers[name].Listener(listening(t), true)
+		plan, port := proxyWithLeader(t, keepers["own"].Server())
+		l := keepers[name].Listener(listenLoopback(t), true)
 		go func() {
 			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 				if _, err := io.ReadFull(c, make([]byte, 4)); err == nil {
@@ -171,9 +172,9 @@ func TestCertificatesOfTheLeader(t *testing.T) {
 				_ = c.Close()
 			}
 		}()
-		leadAt(p, r, l.Addr().String())
+		setLeader(plan, port, l.Addr().String())
 		processes.Eventually(t, "a client that verifies the server's name gets "+want, func() bool {
-			c, err := keepers["own"].Dial(t.Context(), "tcp", r.address)
+			c, err := keepers["own"].Dial(t.Context(), "tcp", port.address)
 			if err != nil {
 				return false
 			}

@@ -37,13 +37,13 @@ func startProxy(t *testing.T, self wire.ServerStatus, secured *tls.Config, o mon
 }
 
 func TestProxy(t *testing.T) {
-	w := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking"}, nil, monitor.Options{Words: []string{"srvr", "ruok"}})
-	w.report("waiting for server 1")
-	if s, err := client.Status(t.Context(), client.DefaultDialer, w.address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
+	port := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking"}, nil, monitor.Options{Words: []string{"srvr", "ruok"}})
+	port.report("waiting for server 1")
+	if s, err := client.Status(t.Context(), client.DefaultDialer, port.address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
 		t.Errorf("got %+v, %v", s, err)
 	}
 	for word, want := range map[string]string{"ruok": "imok", "srvr": "This ZooKeeper instance is not currently serving requests\n", "stat": "stat is not executed because it is not in the whitelist.\n", "none": ""} {
-		if got, _ := client.FourLetterWord(t.Context(), w.address, word); got != want {
+		if got, _ := client.FourLetterWord(t.Context(), port.address, word); got != want {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
@@ -52,23 +52,23 @@ func TestProxy(t *testing.T) {
 // TestProxyForwards: while a ZooKeeper leads, it serves the clients of a server that has replaced another one.
 func TestProxyForwards(t *testing.T) {
 	first, second := embedded.Start(t), embedded.Start(t)
-	w := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}, nil, monitor.Options{Words: []string{"*"}})
-	w.forwardTo(openUpstream(first))
-	k := processes.Connect(t, client.Options{Servers: []string{w.address}})
-	if _, err := k.Create(t.Context(), "/a", nil, client.CreateOptions{}); err != nil {
+	port := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}, nil, monitor.Options{Words: []string{"*"}})
+	port.forwardTo(openUpstream(first))
+	session := processes.Connect(t, client.Options{Servers: []string{port.address}})
+	if _, err := session.Create(t.Context(), "/a", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for word, want := range map[string]string{"srvr": "\nMode: follower\n", "mntr": "zk_server_state\tfollower\n", "isro": "rw"} {
-		if got, _ := client.FourLetterWord(t.Context(), w.address, word); !strings.Contains(got, want) {
+		if got, _ := client.FourLetterWord(t.Context(), port.address, word); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", word, got, want)
 		}
 	}
-	w.forwardTo(openUpstream(second)) // another leader: the clients connect again
-	other := processes.Connect(t, client.Options{Servers: []string{w.address}})
+	port.forwardTo(openUpstream(second)) // another leader: the clients connect again
+	other := processes.Connect(t, client.Options{Servers: []string{port.address}})
 	if _, exists, err := other.Exists(t.Context(), "/a"); exists || err != nil {
 		t.Errorf("the first server still serves new clients: %t, %v", exists, err)
 	}
-	w.forwardTo(nil)
+	port.forwardTo(nil)
 	ended := make(chan error)
 	go func() {
 		_, _, err := other.Exists(t.Context(), "/a")
@@ -77,10 +77,10 @@ func TestProxyForwards(t *testing.T) {
 		}
 		ended <- err
 	}()
-	if got, _ := client.FourLetterWord(t.Context(), w.address, "srvr"); strings.Contains(got, "Mode") {
+	if got, _ := client.FourLetterWord(t.Context(), port.address, "srvr"); strings.Contains(got, "Mode") {
 		t.Errorf("without a leader: %q", got)
 	}
-	w.forwardTo(openUpstream(second))
+	port.forwardTo(openUpstream(second))
 	if err := <-ended; err != nil {
 		t.Errorf("a client has not continued with the next leader: %v", err)
 	}
@@ -88,9 +88,9 @@ func TestProxyForwards(t *testing.T) {
 
 // TestClientsWaitForServer: a client that connects before the server can serve it is not sent away.
 func TestClientsWaitForServer(t *testing.T) {
-	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Words: []string{"*"}})
-	w.forwardTo(nil)
-	client, err := net.Dial("tcp", w.address)
+	port := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Words: []string{"*"}})
+	port.forwardTo(nil)
+	client, err := net.Dial("tcp", port.address)
 	if err == nil {
 		_, err = client.Write([]byte{0, 0, 0, 45})
 	}
@@ -99,11 +99,11 @@ func TestClientsWaitForServer(t *testing.T) {
 	}
 	defer client.Close()
 	processes.Eventually(t, "the client waits", func() bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return len(w.waiting[w]) == 1
+		port.mu.Lock()
+		defer port.mu.Unlock()
+		return len(port.waiting[port]) == 1
 	})
-	c, err := w.close(w.address)[w.address].Accept()
+	c, err := port.close(port.address)[port.address].Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,8 +118,8 @@ func TestClientsWaitForServer(t *testing.T) {
 // TestRefusals: the log says why clients are refused, once a minute for each reason.
 func TestRefusals(t *testing.T) {
 	var log bytes.Buffer
-	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(&log)})
-	closed, silent := listening(t), listening(t)
+	port := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{Log: zerolog.New(&log)})
+	closed, silent := listenLoopback(t), listenLoopback(t)
 	_ = closed.Close()
 	go func() {
 		for {
@@ -137,16 +137,16 @@ func TestRefusals(t *testing.T) {
 	}{
 		{closed, 0, []string{"cannot be reached", "refused"}}, {silent, 0, []string{"maxClientCnxns"}}, {silent, forwardedMax, []string{"10000"}},
 	} {
-		w.clients.Store(c.passed)
-		before := w.refusals.count.Load()
+		port.clients.Store(c.passed)
+		before := port.refusals.count.Load()
 		for range 2 {
 			client, other := net.Pipe()
-			w.relay(client, openUpstream(c.upstream.Addr().String()))
+			port.relay(client, openUpstream(c.upstream.Addr().String()))
 			_, _ = client.Close(), other.Close()
 		}
 		got := log.String()
-		if log.Reset(); strings.Count(got, "\n") != 1 || w.refusals.count.Load() != before+2 {
-			t.Errorf("%d refusals were counted, and logged as %s", w.refusals.count.Load()-before, got)
+		if log.Reset(); strings.Count(got, "\n") != 1 || port.refusals.count.Load() != before+2 {
+			t.Errorf("%d refusals were counted, and logged as %s", port.refusals.count.Load()-before, got)
 		}
 		for _, word := range append(c.want, "connection_rejected", "client") {
 			if !strings.Contains(got, word) {
@@ -156,7 +156,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func listening(t *testing.T) net.Listener {
+func listenLoopback(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -168,18 +168,18 @@ func listening(t *testing.T) net.Listener {
 
 // TestProbesOfAStandIn: probes and metrics work while a ZooKeeper serves the clients.
 func TestProbesOfAStandIn(t *testing.T) {
-	w := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{})
-	w.report("no leader")
+	port := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{})
+	port.report("no leader")
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
-		w.monitor.Handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
+		port.monitor.Handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
 		return r.Code, r.Body.String()
 	}
 	if status, text := get("/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "no leader") {
 		t.Errorf("without a leader: %d %s", status, text)
 	}
-	w.refusals.count.Store(7)
-	w.forwardTo(openUpstream("127.0.0.1:1"))
+	port.refusals.count.Store(7)
+	port.forwardTo(openUpstream("127.0.0.1:1"))
 	for path, want := range map[string]string{"/readyz": "ok", "/livez": "ok", "/healthz": "ok", "/metrics": "\nconnection_rejected_total 7\n"} {
 		if status, text := get(path); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: %d %s", path, status, text)
@@ -190,11 +190,11 @@ func TestProbesOfAStandIn(t *testing.T) {
 // TestStandInAnswersOperators asks for every word and admin command, with and without a ZooKeeper that leads.
 func TestStandInAnswersOperators(t *testing.T) {
 	const line = "server.2=b:1:2:participant;b:3"
-	w := startProxy(t, wire.ServerStatus{Voter: true, Members: []string{line}}, nil, monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
-	w.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
+	port := startProxy(t, wire.ServerStatus{Voter: true, Members: []string{line}}, nil, monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
+	port.changed(replace.Summary{Last: 0x100000002, Znodes: 7})
 	leader := openUpstream("127.0.0.1:1")
 	leader.id = 2
-	admin := standInAdmin(w.monitor, "/commands")
+	admin := standInAdmin(port.monitor, "/commands")
 	get := func(path string) string {
 		r := httptest.NewRecorder()
 		admin.ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
@@ -207,13 +207,13 @@ func TestStandInAnswersOperators(t *testing.T) {
 	questions := slices.AppendSeq(strings.Fields("cons crst dirs envi gtmk hash isro self srst stat wchc wchp"), maps.Keys(want))
 	questions = append(questions, regexp.MustCompile(`/commands/\w+`).FindAllString(get("/commands"), -1)...)
 	for _, to := range []*upstream{nil, leader} {
-		w.forwardTo(to)
+		port.forwardTo(to)
 		for _, q := range questions {
 			var got string
 			if q[0] == '/' {
 				got = get(q)
 			} else {
-				got, _ = client.Ask(t.Context(), client.DefaultDialer, w.address, q)
+				got, _ = client.Ask(t.Context(), client.DefaultDialer, port.address, q)
 			}
 			if got == "" || to != nil && !strings.Contains(got, want[q]) {
 				t.Errorf("%q, with a leader: %t: got %q, want %q", q, to != nil, got, want[q])

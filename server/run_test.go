@@ -19,7 +19,7 @@ func TestAddressMayComeLater(t *testing.T) {
 	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
 		t.Setenv("NOTIFY_SOCKET", socket)
 		err := Serve(t.Context(), Flags{Nodes: nodes, Data: dir}, io.Discard, false)
-		if e, is := errors.AsType[*Error](err); !is || !errors.Is(err, errNoOwnRow) || e.Misconfigured != final {
+		if e, ok := errors.AsType[*Error](err); !ok || !errors.Is(err, errNoOwnRow) || e.Misconfigured != final {
 			t.Errorf("with the socket %q, got %#v: %[2]v", socket, err)
 		}
 	}
@@ -35,7 +35,7 @@ func TestLogDirectoryMayComeLater(t *testing.T) {
 	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
 		t.Setenv("NOTIFY_SOCKET", socket)
 		err := Serve(t.Context(), Flags{Settings: settings, Data: dir}, io.Discard, false)
-		if e, is := errors.AsType[*Error](err); !is || !strings.Contains(err.Error(), "unmounted") || e.Misconfigured != final {
+		if e, ok := errors.AsType[*Error](err); !ok || !strings.Contains(err.Error(), "unmounted") || e.Misconfigured != final {
 			t.Errorf("with the socket %q, got %#v: %[2]v", socket, err)
 		}
 	}

@@ -23,7 +23,7 @@ func (i *instance) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (i *instance) says(kind, prefix string) bool {
+func (i *instance) hasLogged(kind, prefix string) bool {
 	text, _ := i.Load(kind)
 	return strings.HasPrefix(fmt.Sprint(text), prefix)
 }
@@ -70,12 +70,12 @@ func TestServiceSurvives(t *testing.T) {
 		eventually(t, "both are registered, up to date, and one leads "+when, func() bool {
 			for address, i := range map[string]*instance{"a:1": &a, "b:1": &b} {
 				stat, registered, _ := c.Exists(ctx, "/mailer/peers/"+address)
-				if sessions[address] = stat.EphemeralOwner; !registered || !i.says("peers", "2") || !i.says("workers", fmt.Sprint(workers, " ")) {
+				if sessions[address] = stat.EphemeralOwner; !registered || !i.hasLogged("peers", "2") || !i.hasLogged("workers", fmt.Sprint(workers, " ")) {
 					return false
 				}
 			}
 			queue, _ := c.Children(ctx, "/mailer/leader")
-			return len(queue) == 2 && a.says("leading", "true") != b.says("leading", "true")
+			return len(queue) == 2 && a.hasLogged("leading", "true") != b.hasLogged("leading", "true")
 		})
 	}
 	works("at first")
@@ -96,7 +96,7 @@ func TestServiceSurvives(t *testing.T) {
 	}
 	cluster.Stop(cluster.Leader())
 	outage := time.After(30 * time.Second)
-	eventually(t, "none leads without a majority", func() bool { return !a.says("leading", "true") && !b.says("leading", "true") })
+	eventually(t, "none leads without a majority", func() bool { return !a.hasLogged("leading", "true") && !b.hasLogged("leading", "true") })
 	<-outage
 	cluster.Start(leader)
 	works("after an outage")

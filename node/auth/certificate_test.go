@@ -125,7 +125,7 @@ func handshake(t *testing.T, server *tls.Config, offered ...tls.Certificate) *Co
 	t.Helper()
 	near, far := net.Pipe()
 	defer func() { _, _ = near.Close(), far.Close() }()
-	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true, Certificates: offered}) //nolint:gosec // the client is the one who is judged
+	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true, Certificates: offered}) //nolint:gosec // only the client's certificate is under test
 	done := make(chan error, 1)
 	go func() {
 		err := client.HandshakeContext(t.Context())

@@ -21,8 +21,8 @@ func providers(t *testing.T, o Options) *Providers {
 	return p
 }
 
-// identified checks the identities for these credentials, as "scheme:id".
-func identified(t *testing.T, p *Providers, scheme, credentials string, want ...string) {
+// expectIdentities checks the identities for these credentials, as "scheme:id".
+func expectIdentities(t *testing.T, p *Providers, scheme, credentials string, want ...string) {
 	t.Helper()
 	ids, err := p.Identify(scheme, []byte(credentials), fromClient)
 	if got := texts(ids); err != nil || !slices.Equal(got, want) {
@@ -42,16 +42,16 @@ func texts(ids []tree.Identity) []string {
 func TestDigest(t *testing.T) {
 	const bob = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM="
 	p := providers(t, Options{})
-	identified(t, p, "digest", "bob:pw", "digest:"+bob)
-	identified(t, p, "digest", "nocolon", "digest:nocolon:Ra+cHr2ZoHvBjtNArFGNGlVie4g=")
-	identified(t, p, "digest", "", "digest::2jmj7l5rSw0yVb/vlWAYkK/YBwk=")
+	expectIdentities(t, p, "digest", "bob:pw", "digest:"+bob)
+	expectIdentities(t, p, "digest", "nocolon", "digest:nocolon:Ra+cHr2ZoHvBjtNArFGNGlVie4g=")
+	expectIdentities(t, p, "digest", "", "digest::2jmj7l5rSw0yVb/vlWAYkK/YBwk=")
 	if _, err := p.Identify("digest", nil, fromClient); !errors.Is(err, ErrRefused) {
 		t.Errorf("null: %v", err)
 	}
-	identified(t, providers(t, Options{SuperDigest: bob}), "digest", "bob:pw", "digest:"+bob, "super:")
-	identified(t, providers(t, Options{SuperDigest: bob}), "digest", "bob:wrong", "digest:bob:7e5oQdf4IqOAJ9OLk9OTl5I4cwM=")
-	identified(t, providers(t, Options{DigestAlgorithm: "SHA-256"}), "digest", "bob:pw", "digest:bob:lXdkgIa9O1CDDWAryQ0pe9wUYi2LkG6M7Uocn/Vyn2g=")
-	identified(t, providers(t, Options{DigestAlgorithm: "SHA512"}), "digest", "a:b",
+	expectIdentities(t, providers(t, Options{SuperDigest: bob}), "digest", "bob:pw", "digest:"+bob, "super:")
+	expectIdentities(t, providers(t, Options{SuperDigest: bob}), "digest", "bob:wrong", "digest:bob:7e5oQdf4IqOAJ9OLk9OTl5I4cwM=")
+	expectIdentities(t, providers(t, Options{DigestAlgorithm: "SHA-256"}), "digest", "bob:pw", "digest:bob:lXdkgIa9O1CDDWAryQ0pe9wUYi2LkG6M7Uocn/Vyn2g=")
+	expectIdentities(t, providers(t, Options{DigestAlgorithm: "SHA512"}), "digest", "a:b",
 		"digest:a:mdoaJYs51sQ7xY1yh5/CxU2MLd6OyA+mb0neO06R7P3yavbdaDJ9XFm/4RaKEBLXUxeYO/0qTS5uXf3tYf0Smw==")
 	if _, err := providers(t, Options{NoDigest: true}).Identify("digest", []byte("bob:pw"), fromClient); !errors.Is(err, ErrRefused) {
 		t.Errorf("switched off: %v", err)
@@ -63,8 +63,8 @@ func TestDigest(t *testing.T) {
 
 func TestAddress(t *testing.T) {
 	p := providers(t, Options{})
-	identified(t, p, "ip", "", "ip:10.0.0.7")
-	identified(t, p, "ip", "1.2.3.4", "ip:10.0.0.7")
+	expectIdentities(t, p, "ip", "", "ip:10.0.0.7")
+	expectIdentities(t, p, "ip", "1.2.3.4", "ip:10.0.0.7")
 	if _, err := p.Identify("ip", nil, &Connection{Address: "pipe"}); !errors.Is(err, ErrRefused) {
 		t.Errorf("a connection without an address: %v", err)
 	}
@@ -73,14 +73,14 @@ func TestAddress(t *testing.T) {
 func TestEnsemble(t *testing.T) {
 	p := providers(t, Options{Ensemble: []string{"alpha", "beta"}})
 	for _, name := range []string{"alpha", "beta", ""} {
-		identified(t, p, "ensemble", name)
+		expectIdentities(t, p, "ensemble", name)
 	}
 	for _, name := range []string{"gamma", "alpha,beta", "*"} {
 		if _, err := p.Identify("ensemble", []byte(name), fromClient); !errors.Is(err, ErrElsewhere) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	identified(t, providers(t, Options{Ensemble: []string{"*"}}), "ensemble", "gamma")
+	expectIdentities(t, providers(t, Options{Ensemble: []string{"*"}}), "ensemble", "gamma")
 }
 
 func TestUnknownSchemes(t *testing.T) {
@@ -128,7 +128,7 @@ func answer(t *testing.T, user, password string, challenge []byte) []byte {
 
 func TestLogin(t *testing.T) {
 	o := Options{SASL: true, Mechanisms: []sasl.Mechanism{sasl.NewDigestMD5(map[string]string{"bob": "pw", "root": "x"})}, SASLSuperUsers: []string{"root"}}
-	log := func(p *Providers, user, password string) (*Login, []byte, []tree.Identity, error) {
+	logIn := func(p *Providers, user, password string) (*Login, []byte, []tree.Identity, error) {
 		l := new(Login)
 		challenge, ids, err := p.Respond(l, []byte{})
 		if err != nil || ids != nil {
@@ -140,7 +140,7 @@ func TestLogin(t *testing.T) {
 	p := providers(t, o)
 	for user, want := range map[string][]string{"bob:pw": {"sasl:bob"}, "root:x": {"sasl:root", "super:"}} {
 		name, password, _ := strings.Cut(user, ":")
-		l, token, ids, err := log(p, name, password)
+		l, token, ids, err := logIn(p, name, password)
 		if got := texts(ids); err != nil || !slices.Equal(got, want) || !strings.HasPrefix(string(token), "rspauth=") {
 			t.Errorf("%s: got %q, %q, %v", user, token, got, err)
 		}
@@ -148,13 +148,13 @@ func TestLogin(t *testing.T) {
 			t.Errorf("after the login: %q, %v, %v", token, ids, err)
 		}
 	}
-	if _, token, ids, err := log(p, "bob", "wrong"); !errors.Is(err, ErrRefused) || token != nil || ids != nil {
+	if _, token, ids, err := logIn(p, "bob", "wrong"); !errors.Is(err, ErrRefused) || token != nil || ids != nil {
 		t.Errorf("a wrong password: %q, %v, %v", token, ids, err)
 	}
 
 	o.KeepRefused = true
 	p = providers(t, o)
-	l, token, ids, err := log(p, "bob", "wrong")
+	l, token, ids, err := logIn(p, "bob", "wrong")
 	if err != nil || token != nil || ids != nil {
 		t.Errorf("a wrong password that is allowed: %q, %v, %v", token, ids, err)
 	}
@@ -162,7 +162,7 @@ func TestLogin(t *testing.T) {
 		t.Errorf("a second attempt: %q, %v, %v", token, ids, err)
 	}
 	o.Enforce = []string{"sasl"}
-	if _, _, _, err := log(providers(t, o), "bob", "wrong"); !errors.Is(err, ErrRefused) {
+	if _, _, _, err := logIn(providers(t, o), "bob", "wrong"); !errors.Is(err, ErrRefused) {
 		t.Errorf("a wrong password while sasl is enforced: %v", err)
 	}
 

@@ -59,11 +59,11 @@ func TestBytesOnDisk(t *testing.T) {
 
 // writeEverything runs a server that writes each kind of record and file.
 func writeEverything(m *vfs.Memory) error {
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
 	o := options(m)
 	o.Program = "0.1.0"
-	if l.disk, _, _, _, err = Open(o); err != nil {
+	if model.disk, _, _, _, err = Open(o); err != nil {
 		return err
 	}
 	voter := zab.Member{ID: 1, Voter: true, Vote: quorum.Vote{Weight: 2, Group: 3}, Incarnation: zab.Incarnation{1}, Address: "a:1:2:participant;a:3"}
@@ -89,14 +89,14 @@ func writeEverything(m *vfs.Memory) error {
 	for i, b := range bodies {
 		r := record.View(record.Append(nil, chain, zxid.New(1, uint32(i)), b.kind, b.body))
 		chain = r.Chain
-		l.records = append(l.records, r)
-		if err := l.carryOut(zab.PersistOp{Kind: zab.PersistAppend, Records: []record.Record{r}, Committed: zxid.New(1, 0)}, func() {}); err != nil {
+		model.records = append(model.records, r)
+		if err := model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: []record.Record{r}, Committed: zxid.New(1, 0)}, func() {}); err != nil {
 			return err
 		}
 	}
-	l.apply()
-	err = l.carryOut(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 3), Cluster: cluster}, func() {})
-	return errors.Join(err, l.promised(2), l.snapshot(), l.disk.Close(true))
+	model.apply()
+	err = model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 3), Cluster: cluster}, func() {})
+	return errors.Join(err, model.persistPromise(2), model.snapshot(), model.disk.Close(true))
 }
 
 // dump returns all files below dir in hexadecimal, without the zeros at their ends. The compressed part of a

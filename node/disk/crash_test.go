@@ -35,10 +35,10 @@ func options(fsys vfs.FS) Options {
 var cluster = [16]byte{7}
 
 // next returns the next record: first the founding record, then creates.
-func (l *diskModel) next() record.Record {
+func (model *diskModel) next() record.Record {
 	var last record.Record
-	if n := len(l.records); n > 0 {
-		last = l.records[n-1]
+	if n := len(model.records); n > 0 {
+		last = model.records[n-1]
 	}
 	if last.Zxid == 0 {
 		cfg := zab.Configuration{Cluster: cluster, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}}}}
@@ -49,46 +49,46 @@ func (l *diskModel) next() record.Record {
 	return record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, txn))
 }
 
-// carryOut executes an operation and stores what it reports.
-func (l *diskModel) carryOut(op zab.PersistOp, done func()) error {
-	l.seq++
-	op.Seq = l.seq
-	_, err := l.disk.Execute([]zab.PersistOp{op}, func(*zab.PersistOp) { done() })
+// execute executes an operation and stores what it reports.
+func (model *diskModel) execute(op zab.PersistOp, done func()) error {
+	model.seq++
+	op.Seq = model.seq
+	_, err := model.disk.Execute([]zab.PersistOp{op}, func(*zab.PersistOp) { done() })
 	return err
 }
 
-func (l *diskModel) write(n int) error {
+func (model *diskModel) write(n int) error {
 	var recs []record.Record
 	for range n {
-		r := l.next()
-		l.records, recs = append(l.records, r), append(recs, r)
+		r := model.next()
+		model.records, recs = append(model.records, r), append(recs, r)
 	}
 	last := recs[n-1].Zxid
-	return l.carryOut(zab.PersistOp{Kind: zab.PersistAppend, Records: recs, Committed: l.state.Zxid}, func() { l.reportedDurable = last })
+	return model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: recs, Committed: model.state.Zxid}, func() { model.reportedDurable = last })
 }
 
-func (l *diskModel) truncate(n int) error {
-	kept := l.records[:len(l.records)-n]
-	l.mayEndAt = kept[len(kept)-1].Zxid
-	return l.carryOut(zab.PersistOp{Kind: zab.PersistTruncate, Zxid: l.mayEndAt}, func() { l.records, l.reportedDurable, l.mayEndAt = kept, kept[len(kept)-1].Zxid, 0 })
+func (model *diskModel) truncate(n int) error {
+	kept := model.records[:len(model.records)-n]
+	model.mayEndAt = kept[len(kept)-1].Zxid
+	return model.execute(zab.PersistOp{Kind: zab.PersistTruncate, Zxid: model.mayEndAt}, func() { model.records, model.reportedDurable, model.mayEndAt = kept, kept[len(kept)-1].Zxid, 0 })
 }
 
-func (l *diskModel) apply() {
-	for _, r := range l.records {
-		if r.Zxid > l.state.Zxid {
-			l.state.Apply(r, nil)
+func (model *diskModel) apply() {
+	for _, r := range model.records {
+		if r.Zxid > model.state.Zxid {
+			model.state.Apply(r, nil)
 		}
 	}
 }
 
-func (l *diskModel) snapshot() error {
-	_, err := l.disk.Save(l.state, func() bool { return false })
+func (model *diskModel) snapshot() error {
+	_, err := model.disk.Save(model.state, func() bool { return false })
 	return err
 }
 
 // install receives a snapshot from a leader that is n records ahead.
-func (l *diskModel) install(n int) error {
-	donor := diskModel{state: replica.NewState(), records: l.records}
+func (model *diskModel) install(n int) error {
+	donor := diskModel{state: replica.NewState(), records: model.records}
 	for range n {
 		donor.records = append(donor.records, donor.next())
 	}
@@ -98,10 +98,10 @@ func (l *diskModel) install(n int) error {
 	if donor.disk, _, _, _, err = Open(options(from)); err != nil {
 		return err
 	}
-	if err := donor.carryOut(zab.PersistOp{Kind: zab.PersistAppend, Records: donor.records}, func() {}); err != nil {
+	if err := donor.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: donor.records}, func() {}); err != nil {
 		return err
 	}
-	if err := donor.carryOut(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}); err != nil {
+	if err := donor.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}); err != nil {
 		return err
 	}
 	if err := donor.snapshot(); err != nil {
@@ -111,7 +111,7 @@ func (l *diskModel) install(n int) error {
 	if err != nil {
 		return err
 	}
-	r, err := l.disk.Receive(z, raw.Size)
+	r, err := model.disk.Receive(z, raw.Size)
 	if err != nil {
 		return err
 	}
@@ -122,36 +122,36 @@ func (l *diskModel) install(n int) error {
 	if _, err := r.Write(b); err != nil {
 		return err
 	}
-	l.records = donor.records // from here on, a restart may find the snapshot
-	a, _, err := l.disk.FinishReceiving(r)
+	model.records = donor.records // from here on, a restart may find the snapshot
+	a, _, err := model.disk.FinishReceiving(r)
 	if err != nil {
 		return err
 	}
-	l.disk.Offer(9, a)
-	return l.carryOut(zab.PersistOp{Kind: zab.PersistInstall, Zxid: z, Link: 9}, func() { l.reportedDurable, l.state = z, a })
+	model.disk.Offer(9, a)
+	return model.execute(zab.PersistOp{Kind: zab.PersistInstall, Zxid: z, Link: 9}, func() { model.reportedDurable, model.state = z, a })
 }
 
 // script makes every kind of change that a server makes to its disk.
-func (l *diskModel) script() error {
+func (model *diskModel) script() error {
 	steps := []func() error{
-		func() error { return l.promised(1) },
-		func() error { return l.write(1) },
+		func() error { return model.persistPromise(1) },
+		func() error { return model.write(1) },
 		func() error {
-			return l.carryOut(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {})
+			return model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {})
 		},
-		func() error { return l.write(20) },
-		func() error { l.apply(); return l.snapshot() },
-		func() error { return l.write(30) },
-		func() error { return l.truncate(10) },
-		func() error { return l.promised(2) },
-		func() error { l.apply(); return l.snapshot() },
-		func() error { return l.write(20) },
-		func() error { l.apply(); return l.snapshot() },
-		l.trim,
-		func() error { return l.disk.Headroom() },
-		func() error { return l.install(15) },
-		func() error { return l.write(5) },
-		func() error { l.apply(); return l.disk.Idle(l.state.Zxid) },
+		func() error { return model.write(20) },
+		func() error { model.apply(); return model.snapshot() },
+		func() error { return model.write(30) },
+		func() error { return model.truncate(10) },
+		func() error { return model.persistPromise(2) },
+		func() error { model.apply(); return model.snapshot() },
+		func() error { return model.write(20) },
+		func() error { model.apply(); return model.snapshot() },
+		model.trim,
+		func() error { return model.disk.Headroom() },
+		func() error { return model.install(15) },
+		func() error { return model.write(5) },
+		func() error { model.apply(); return model.disk.Idle(model.state.Zxid) },
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -161,27 +161,27 @@ func (l *diskModel) script() error {
 	return nil
 }
 
-func (l *diskModel) promised(e zxid.Epoch) error {
-	return l.carryOut(zab.PersistOp{Kind: zab.PersistPromise, Epoch: e, To: 1}, func() { l.promise = e })
+func (model *diskModel) persistPromise(e zxid.Epoch) error {
+	return model.execute(zab.PersistOp{Kind: zab.PersistPromise, Epoch: e, To: 1}, func() { model.promise = e })
 }
 
-func (l *diskModel) trim() error {
-	l.disk.AskTrim()
-	_, _, err := l.disk.TrimIfAsked()
+func (model *diskModel) trim() error {
+	model.disk.AskTrim()
+	_, _, err := model.disk.TrimIfAsked()
 	return err
 }
 
 // check compares what a restart finds with what was reported.
-func (l *diskModel) check(state *replica.State, rec *zab.Recovered) error {
-	must := l.reportedDurable
-	if l.mayEndAt != 0 {
-		must = min(must, l.mayEndAt)
+func (model *diskModel) check(state *replica.State, rec *zab.Recovered) error {
+	must := model.reportedDurable
+	if model.mayEndAt != 0 {
+		must = min(must, model.mayEndAt)
 	}
-	if rec.Last < must || rec.Accepted < l.promise {
-		return fmt.Errorf("found last %s and promise %d, but %s and %d were reported", rec.Last, rec.Accepted, l.reportedDurable, l.promise)
+	if rec.Last < must || rec.Accepted < model.promise {
+		return fmt.Errorf("found last %s and promise %d, but %s and %d were reported", rec.Last, rec.Accepted, model.reportedDurable, model.promise)
 	}
 	chains := map[zxid.Zxid]uint64{0: 0}
-	for _, r := range l.records {
+	for _, r := range model.records {
 		chains[r.Zxid] = r.Chain
 	}
 	if chains[state.Zxid] != state.Chain || chains[rec.Last] != rec.LastChain {
@@ -207,8 +207,8 @@ func TestPowerCutEverywhere(t *testing.T) {
 	for at, done := 1, false; !done; at++ {
 		rng := rand.New(rand.NewPCG(1, uint64(at)))
 		mem := vfs.NewMemory()
-		var l diskModel
-		err := l.live(mem, at)
+		var model diskModel
+		err := model.runUntilPowerCut(mem, at)
 		done = err == nil
 		if err != nil && !errors.Is(err, vfs.ErrPowerCut) {
 			t.Fatalf("cut at %d: %v", at, err)
@@ -217,7 +217,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 			mem = mem.Crash(rng)
 			d, state, rec, _, err := Open(options(cutAfter(mem, again)))
 			if err == nil {
-				err = l.check(state, &rec)
+				err = model.check(state, &rec)
 				_ = d.Close(false)
 			}
 			if err != nil && !errors.Is(err, vfs.ErrPowerCut) {
@@ -227,14 +227,14 @@ func TestPowerCutEverywhere(t *testing.T) {
 	}
 }
 
-// live runs the script on a disk whose power fails at the n-th change.
-func (l *diskModel) live(mem *vfs.Memory, n int) error {
+// runUntilPowerCut runs the script on a disk whose power fails at the n-th change.
+func (model *diskModel) runUntilPowerCut(mem *vfs.Memory, n int) error {
 	d, state, _, _, err := Open(options(cutAfter(mem, n)))
 	if err != nil {
 		return err
 	}
-	l.disk, l.state = d, state
-	return l.script()
+	model.disk, model.state = d, state
+	return model.script()
 }
 
 // cutAfter makes the power fail at the n-th change; 0 for never.

@@ -14,15 +14,15 @@ import (
 // manager starts it again and again.
 func TestDamageAfterAnOrderlyStop(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err != nil {
+	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.write(10); err != nil {
+	if err := model.write(10); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.disk.Close(true); err != nil {
+	if err := model.disk.Close(true); err != nil {
 		t.Fatal(err)
 	}
 	damageLog(t, fsys)

@@ -15,16 +15,16 @@ import (
 // another kind.
 func TestAppendsAreCombined(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err != nil {
+	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
 		t.Fatal(err)
 	}
 	seq := uint64(0)
 	op := func(o zab.PersistOp, n int) zab.PersistOp {
 		for range n {
-			r := l.next()
-			l.records, o.Records = append(l.records, r), append(o.Records, r)
+			r := model.next()
+			model.records, o.Records = append(model.records, r), append(o.Records, r)
 		}
 		seq++
 		o.Seq = seq
@@ -38,36 +38,36 @@ func TestAppendsAreCombined(t *testing.T) {
 		op(zab.PersistOp{Kind: zab.PersistPromise, Epoch: 2, To: 3}, 0),
 		op(grow, 4),
 	}
-	before := l.disk.log.Stats()
+	before := model.disk.log.Stats()
 	var reported []uint64
-	if done, err := l.disk.Execute(ops, func(o *zab.PersistOp) { reported = append(reported, o.Seq) }); err != nil ||
+	if done, err := model.disk.Execute(ops, func(o *zab.PersistOp) { reported = append(reported, o.Seq) }); err != nil ||
 		done != len(ops) {
 		t.Fatalf("%d of %d operations are done: %v", done, len(ops), err)
 	}
 	if len(reported) != 2 || reported[0] != 7 || reported[1] != 8 {
 		t.Errorf("reported %v, want the promise and the last append: 7 and 8", reported)
 	}
-	s := l.disk.log.Stats()
+	s := model.disk.log.Stats()
 	if got := s.Batches - before.Batches; got != 3 {
 		t.Errorf("got %d writes, want 3", got)
 	}
-	if got := s.Records - before.Records; got != uint64(len(l.records)) {
-		t.Errorf("got %d records written, want %d", got, len(l.records))
+	if got := s.Records - before.Records; got != uint64(len(model.records)) {
+		t.Errorf("got %d records written, want %d", got, len(model.records))
 	}
-	if got := l.disk.log.Committed(); got != zxid.New(1, 5) {
+	if got := model.disk.log.Committed(); got != zxid.New(1, 5) {
 		t.Errorf("the log says that %v is committed, want 1.5", got)
 	}
-	raw, err := l.disk.ReadLog(0, 1<<20)
+	raw, err := model.disk.ReadLog(0, 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
 	got, err := record.DecodeAll(raw, nil)
-	if err != nil || len(got) != len(l.records) {
-		t.Fatalf("the log has %d records, %v: want %d", len(got), err, len(l.records))
+	if err != nil || len(got) != len(model.records) {
+		t.Fatalf("the log has %d records, %v: want %d", len(got), err, len(model.records))
 	}
 	for i, r := range got {
-		if r.Zxid != l.records[i].Zxid || r.Chain != l.records[i].Chain {
-			t.Errorf("record %d of the log is %v, want %v", i, r.Zxid, l.records[i].Zxid)
+		if r.Zxid != model.records[i].Zxid || r.Chain != model.records[i].Chain {
+			t.Errorf("record %d of the log is %v, want %v", i, r.Zxid, model.records[i].Zxid)
 		}
 	}
 }
@@ -82,36 +82,36 @@ func TestOutOfResourcesMidway(t *testing.T) {
 		}
 		return nil
 	}})
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(o); err != nil {
+	if model.disk, _, _, _, err = Open(o); err != nil {
 		t.Fatal(err)
 	}
 	ops := []zab.PersistOp{{Kind: zab.PersistAppend}, {Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster},
 		{Kind: zab.PersistAppend}}
 	for i, n := range []int{5, 0, 50} { // the last ones do not fit into the segment
 		for range n {
-			r := l.next()
-			l.records, ops[i].Records = append(l.records, r), append(ops[i].Records, r)
+			r := model.next()
+			model.records, ops[i].Records = append(model.records, r), append(ops[i].Records, r)
 		}
 		ops[i].Seq = uint64(i + 1)
 	}
-	if _, err := l.disk.Execute(ops[:1], func(*zab.PersistOp) {}); err != nil {
+	if _, err := model.disk.Execute(ops[:1], func(*zab.PersistOp) {}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.disk.bind(cluster); err != nil {
+	if err := model.disk.bind(cluster); err != nil {
 		t.Fatal(err)
 	}
 	ops = ops[1:]
 	exhausted = true
 	reported := uint64(0)
 	report := func(o *zab.PersistOp) { reported = o.Seq }
-	done, err := l.disk.Execute(ops, report)
+	done, err := model.disk.Execute(ops, report)
 	if !Lacks(err) || done != 1 || reported != 2 {
 		t.Fatalf("%d operations are done, reported up to %d: %v; want 1, up to 2, and no descriptor", done, reported, err)
 	}
 	exhausted = false
-	if done, err = l.disk.Execute(ops[1:], report); err != nil || done != 1 || reported != 3 {
+	if done, err = model.disk.Execute(ops[1:], report); err != nil || done != 1 || reported != 3 {
 		t.Fatalf("later %d operations are done, reported up to %d: %v; want 1, up to 3", done, reported, err)
 	}
 }

@@ -13,18 +13,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
-// started returns a server with a few records.
-func started(t *testing.T, fsys vfs.FS) *diskModel {
+// withFewRecords returns a server with a few records.
+func withFewRecords(t *testing.T, fsys vfs.FS) *diskModel {
 	t.Helper()
-	l := &diskModel{state: replica.NewState()}
+	model := &diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err == nil {
-		err = l.write(5)
+	if model.disk, _, _, _, err = Open(options(fsys)); err == nil {
+		err = model.write(5)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return model
 }
 
 // raiseVersion increases the version in a file's header, which ends with its checksum.
@@ -46,7 +46,7 @@ func raiseVersion(t *testing.T, f vfs.File, headerBytes int) {
 func TestLaterVersions(t *testing.T) {
 	t.Run("log", func(t *testing.T) {
 		m := vfs.NewMemory()
-		err := started(t, m).disk.Close(true)
+		err := withFewRecords(t, m).disk.Close(true)
 		name := "/data/log/log.0000000000000000"
 		f, openErr := m.OpenWrite(name)
 		if err = errors.Join(err, openErr); err != nil {
@@ -59,16 +59,16 @@ func TestLaterVersions(t *testing.T) {
 	})
 	t.Run("snapshot", func(t *testing.T) {
 		m := vfs.NewMemory()
-		l := started(t, m)
+		model := withFewRecords(t, m)
 		for range 2 {
-			err := l.write(1)
-			l.apply()
-			if err = errors.Join(err, l.snapshot()); err != nil {
+			err := model.write(1)
+			model.apply()
+			if err = errors.Join(err, model.snapshot()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		f, err := m.OpenWrite(l.disk.NewestSnapshotFile())
-		if err = errors.Join(err, l.disk.Close(true)); err != nil {
+		f, err := m.OpenWrite(model.disk.NewestSnapshotFile())
+		if err = errors.Join(err, model.disk.Close(true)); err != nil {
 			t.Fatal(err)
 		}
 		size := make([]byte, 4)
@@ -81,12 +81,12 @@ func TestLaterVersions(t *testing.T) {
 		}
 	})
 	t.Run("transaction", func(t *testing.T) {
-		l := started(t, vfs.NewMemory())
-		last := l.records[len(l.records)-1]
+		model := withFewRecords(t, vfs.NewMemory())
+		last := model.records[len(model.records)-1]
 		r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, []byte{formats.TransactionVersion + 1, 0, 0}))
-		_, err := l.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
-		if !formats.IsUnknown(err) || l.disk.Last() != last.Zxid {
-			t.Errorf("got %v, the log ends with %s", err, l.disk.Last())
+		_, err := model.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
+		if !formats.IsUnknown(err) || model.disk.Last() != last.Zxid {
+			t.Errorf("got %v, the log ends with %s", err, model.disk.Last())
 		}
 	})
 }

@@ -23,61 +23,61 @@ func must(t *testing.T, errs ...error) {
 func emptyServer(t *testing.T) (*diskModel, *vfs.Memory) {
 	t.Helper()
 	fsys := vfs.NewMemory()
-	l := &diskModel{state: replica.NewState()}
+	model := &diskModel{state: replica.NewState()}
 	var err error
-	l.disk, _, _, _, err = Open(options(fsys))
+	model.disk, _, _, _, err = Open(options(fsys))
 	must(t, err)
-	must(t, l.promised(1))
-	return l, fsys
+	must(t, model.persistPromise(1))
+	return model, fsys
 }
 
 // fill writes and applies enough records for several segments.
-func (l *diskModel) fill(t *testing.T) {
+func (model *diskModel) fill(t *testing.T) {
 	t.Helper()
 	for range 50 {
-		must(t, l.write(1))
+		must(t, model.write(1))
 	}
-	l.apply()
+	model.apply()
 }
 
 // withSnapshots returns a server whose log no longer reaches back to the beginning, and has records after the newest snapshot.
 func withSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
 	t.Helper()
-	l, fsys := emptyServer(t)
+	model, fsys := emptyServer(t)
 	for range 2 {
-		l.fill(t)
-		must(t, l.snapshot(), l.trim())
+		model.fill(t)
+		must(t, model.snapshot(), model.trim())
 	}
-	l.fill(t)
-	return l, fsys
+	model.fill(t)
+	return model, fsys
 }
 
-// reopens checks that the directory has everything that the server has acknowledged.
-func (l *diskModel) reopens(t *testing.T, fsys *vfs.Memory) {
+// expectReopens checks that the directory has everything that the server has acknowledged.
+func (model *diskModel) expectReopens(t *testing.T, fsys *vfs.Memory) {
 	t.Helper()
 	fsys.Kill()
 	_, _, rec, _, err := Open(options(fsys))
 	must(t, err)
-	if rec.Last != l.reportedDurable {
-		t.Errorf("the server starts with %s, but has acknowledged %s", rec.Last, l.reportedDurable)
+	if rec.Last != model.reportedDurable {
+		t.Errorf("the server starts with %s, but has acknowledged %s", rec.Last, model.reportedDurable)
 	}
 }
 
 // repair does what the engine does about known damage, until none is left.
-func (l *diskModel) repair(t *testing.T) {
+func (model *diskModel) repair(t *testing.T) {
 	t.Helper()
 	for range 5 {
-		switch damage := l.disk.Damage(); {
+		switch damage := model.disk.Damage(); {
 		case damage.Err == nil:
 			return
 		case damage.SnapshotFrom != 0:
-			l.apply()
-			must(t, l.snapshot())
+			model.apply()
+			must(t, model.snapshot())
 		default:
-			must(t, l.trim())
+			must(t, model.trim())
 		}
 	}
-	t.Fatalf("the damage stays: %v", l.disk.Damage().Err)
+	t.Fatalf("the damage stays: %v", model.disk.Damage().Err)
 }
 
 // filesOf returns the paths that begin with prefix, in the order of their names.
@@ -93,7 +93,7 @@ func filesOf(t *testing.T, fsys vfs.FS, prefix string) (paths []string) {
 	return paths
 }
 
-func cut(t *testing.T, fsys vfs.FS, size int64, paths ...string) {
+func truncateFiles(t *testing.T, fsys vfs.FS, size int64, paths ...string) {
 	t.Helper()
 	for _, name := range paths {
 		f, err := fsys.OpenWrite(name)
@@ -109,54 +109,54 @@ const (
 
 func TestWriteNoticesALogThatWasCutShort(t *testing.T) {
 	for _, size := range []int64{0, 600} {
-		l, fsys := withSnapshots(t)
+		model, fsys := withSnapshots(t)
 		files := filesOf(t, fsys, segments)
-		cut(t, fsys, size, files[len(files)-1])
-		must(t, l.write(1))
-		l.repair(t)
-		l.reopens(t, fsys)
+		truncateFiles(t, fsys, size, files[len(files)-1])
+		must(t, model.write(1))
+		model.repair(t)
+		model.expectReopens(t, fsys)
 	}
 }
 
 // A seal makes an emptied file as long as its frames were, but not as long as it was.
 func TestSealDoesNotHideAnEmptiedLog(t *testing.T) {
-	l, fsys := withSnapshots(t)
-	must(t, l.write(1))
+	model, fsys := withSnapshots(t)
+	must(t, model.write(1))
 	files := filesOf(t, fsys, segments)
-	cut(t, fsys, 0, files[len(files)-1])
-	must(t, l.disk.Idle(l.reportedDurable), l.write(1))
-	l.repair(t)
-	l.reopens(t, fsys)
+	truncateFiles(t, fsys, 0, files[len(files)-1])
+	must(t, model.disk.Idle(model.reportedDurable), model.write(1))
+	model.repair(t)
+	model.expectReopens(t, fsys)
 }
 
 // The snapshot has all earlier records, so the server starts even if it crashes before any repair.
-func TestWriteLeavesAnEmptiedLog(t *testing.T) {
-	l, fsys := withSnapshots(t)
-	must(t, l.snapshot())
+func TestWriteAfterAnEmptiedLogFileSurvives(t *testing.T) {
+	model, fsys := withSnapshots(t)
+	must(t, model.snapshot())
 	files := filesOf(t, fsys, segments)
-	cut(t, fsys, 0, files[len(files)-1])
-	must(t, l.write(1))
-	l.reopens(t, fsys)
+	truncateFiles(t, fsys, 0, files[len(files)-1])
+	must(t, model.write(1))
+	model.expectReopens(t, fsys)
 }
 
 func TestStopNoticesFilesThatWereCutShort(t *testing.T) {
 	for name, corrupt := range map[string]func(fsys vfs.FS, log []string){
-		"the active segment is emptied":    func(fsys vfs.FS, log []string) { cut(t, fsys, 0, log[len(log)-1]) },
-		"an earlier segment is emptied":    func(fsys vfs.FS, log []string) { cut(t, fsys, 0, log[len(log)-2]) },
-		"an earlier segment is cut short":  func(fsys vfs.FS, log []string) { cut(t, fsys, 600, log[len(log)-2]) },
-		"the snapshots are emptied":        func(fsys vfs.FS, _ []string) { cut(t, fsys, 0, filesOf(t, fsys, snapshots)...) },
-		"the snapshots have lost the ends": func(fsys vfs.FS, _ []string) { cut(t, fsys, 400, filesOf(t, fsys, snapshots)...) },
+		"the active segment is emptied":    func(fsys vfs.FS, log []string) { truncateFiles(t, fsys, 0, log[len(log)-1]) },
+		"an earlier segment is emptied":    func(fsys vfs.FS, log []string) { truncateFiles(t, fsys, 0, log[len(log)-2]) },
+		"an earlier segment is cut short":  func(fsys vfs.FS, log []string) { truncateFiles(t, fsys, 600, log[len(log)-2]) },
+		"the snapshots are emptied":        func(fsys vfs.FS, _ []string) { truncateFiles(t, fsys, 0, filesOf(t, fsys, snapshots)...) },
+		"the snapshots have lost the ends": func(fsys vfs.FS, _ []string) { truncateFiles(t, fsys, 400, filesOf(t, fsys, snapshots)...) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, fsys := withSnapshots(t)
+			model, fsys := withSnapshots(t)
 			corrupt(fsys, filesOf(t, fsys, segments))
-			needsSnapshot, err := l.disk.PrepareStop()
+			needsSnapshot, err := model.disk.PrepareStop()
 			must(t, err)
 			if needsSnapshot {
-				must(t, l.snapshot())
+				must(t, model.snapshot())
 			}
-			must(t, l.disk.Close(true))
-			l.reopens(t, fsys)
+			must(t, model.disk.Close(true))
+			model.expectReopens(t, fsys)
 		})
 	}
 }
@@ -165,18 +165,18 @@ func TestStopNoticesFilesThatWereCutShort(t *testing.T) {
 func TestRepairLooksForMoreDamage(t *testing.T) {
 	for _, second := range []string{"/data/meta", "/data/" + datadir.IdentityFile} {
 		t.Run("log and "+path.Base(second), func(t *testing.T) {
-			l, fsys := withSnapshots(t)
+			model, fsys := withSnapshots(t)
 			files := filesOf(t, fsys, segments)
-			must(t, fsys.Remove(files[len(files)-1]), fsys.Remove(second), l.write(1))
-			l.repair(t)
-			l.reopens(t, fsys)
+			must(t, fsys.Remove(files[len(files)-1]), fsys.Remove(second), model.write(1))
+			model.repair(t)
+			model.expectReopens(t, fsys)
 		})
 		t.Run("snapshot and "+path.Base(second), func(t *testing.T) {
-			l, fsys := withSnapshots(t)
-			must(t, fsys.Remove(l.disk.NewestSnapshotFile()), fsys.Remove(second))
-			l.disk.ScrubSnapshot(l.disk.NewestSnapshot()).Step()
-			l.repair(t)
-			l.reopens(t, fsys)
+			model, fsys := withSnapshots(t)
+			must(t, fsys.Remove(model.disk.NewestSnapshotFile()), fsys.Remove(second))
+			model.disk.ScrubSnapshot(model.disk.NewestSnapshot()).Step()
+			model.repair(t)
+			model.expectReopens(t, fsys)
 		})
 	}
 }
@@ -188,33 +188,33 @@ func TestTrimLooksForMoreDamage(t *testing.T) {
 		"the snapshot": (*Disk).NewestSnapshotFile,
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, fsys := withSnapshots(t)
-			must(t, fsys.Remove(filesOf(t, fsys, segments)[0]), fsys.Remove(second(l.disk)))
-			base, _ := l.disk.log.Base()
-			if _, err := l.disk.ReadLog(base, 1); err == nil {
+			model, fsys := withSnapshots(t)
+			must(t, fsys.Remove(filesOf(t, fsys, segments)[0]), fsys.Remove(second(model.disk)))
+			base, _ := model.disk.log.Base()
+			if _, err := model.disk.ReadLog(base, 1); err == nil {
 				t.Fatal("a deleted segment was read")
 			}
-			l.repair(t)
-			l.reopens(t, fsys)
+			model.repair(t)
+			model.expectReopens(t, fsys)
 		})
 	}
 }
 
 // Rule keep-good-snapshots: while the snapshots are damaged, the log is the only copy of their records.
-func TestLogOutlastsDamagedSnapshots(t *testing.T) {
-	l, fsys := emptyServer(t)
+func TestLogIsKeptWhileSnapshotsAreDamaged(t *testing.T) {
+	model, fsys := emptyServer(t)
 	var written []string
 	for range 2 {
-		l.fill(t)
-		must(t, l.snapshot())
-		written = append(written, snapshot.Name(l.state.Zxid))
+		model.fill(t)
+		must(t, model.snapshot())
+		written = append(written, snapshot.Name(model.state.Zxid))
 	}
 	for _, name := range written {
 		must(t, fsys.Corrupt("/data/snap/"+name, 400))
 	}
-	for scrub, done := l.disk.ScrubAll(), false; !done; {
+	for scrub, done := model.disk.ScrubAll(), false; !done; {
 		_, done = scrub.Step()
 	}
-	must(t, l.trim())
-	l.reopens(t, fsys)
+	must(t, model.trim())
+	model.expectReopens(t, fsys)
 }

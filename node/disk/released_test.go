@@ -36,8 +36,8 @@ func TestReleasedDirectories(t *testing.T) {
 				t.Errorf("%d sessions, %d ephemeral znodes, damage %v", state.Tree.SessionCount(), state.Tree.EphemeralCount(), found.Damaged)
 			}
 			// What this version writes into the directory opens, too.
-			l := diskModel{disk: d, state: state}
-			if err := errors.Join(l.snapshot(), d.Close(true)); err != nil {
+			model := diskModel{disk: d, state: state}
+			if err := errors.Join(model.snapshot(), d.Close(true)); err != nil {
 				t.Fatal(err)
 			}
 			if d, state, _, found, err = Open(options(m)); err != nil || found.Replayed != 0 || state.Tree.Digest() != newest {
@@ -65,7 +65,7 @@ func TestReleasedDirectories(t *testing.T) {
 	}
 }
 
-// compareDigests compares digests with those that the old server noted. At least so many must be the same.
+// compareDigests compares digests with those that the old server noted. least is the minimum number of matches.
 func compareDigests(t *testing.T, m *vfs.Memory, noted []tree.NotedDigest, least int) {
 	t.Helper()
 	b, err := vfs.ReadFile(m, "/data/digests", 1<<20)

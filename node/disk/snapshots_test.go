@@ -15,16 +15,16 @@ import (
 // A server applies records once a majority has them on disk. Its own snapshot must wait until its own log has
 // them too, and must not appear if the server stops before that.
 func TestSnapshotWaitsForLog(t *testing.T) {
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(vfs.NewMemory())); err != nil {
+	if model.disk, _, _, _, err = Open(options(vfs.NewMemory())); err != nil {
 		t.Fatal(err)
 	}
 	for range 10 {
-		l.records = append(l.records, l.next())
+		model.records = append(model.records, model.next())
 	}
-	l.apply()
-	s := l.disk.BeginSnapshot(l.state)
+	model.apply()
+	s := model.disk.BeginSnapshot(model.state)
 	defer s.Release()
 	write := func(times int) (done bool) {
 		for range times {
@@ -37,14 +37,14 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 		}
 		return false
 	}
-	if write(100) || err != nil || l.disk.NewestSnapshot() != 0 {
-		t.Errorf("there is a snapshot of %s before the log has its records, %v", l.disk.NewestSnapshot(), err)
+	if write(100) || err != nil || model.disk.NewestSnapshot() != 0 {
+		t.Errorf("there is a snapshot of %s before the log has its records, %v", model.disk.NewestSnapshot(), err)
 	}
-	if err := l.carryOut(zab.PersistOp{Kind: zab.PersistAppend, Records: l.records}, func() {}); err != nil {
+	if err := model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: model.records}, func() {}); err != nil {
 		t.Fatal(err)
 	}
-	if !write(100) || l.disk.NewestSnapshot() != l.state.Zxid {
-		t.Errorf("the snapshot is of %s, %v, want %s after the log has it", l.disk.NewestSnapshot(), err, l.state.Zxid)
+	if !write(100) || model.disk.NewestSnapshot() != model.state.Zxid {
+		t.Errorf("the snapshot is of %s, %v, want %s after the log has it", model.disk.NewestSnapshot(), err, model.state.Zxid)
 	}
 }
 
@@ -52,18 +52,18 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 // tree can be empty.
 func TestSnapshotOfChangedTree(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err != nil {
+	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.write(20 * imageNodes); err != nil {
+	if err := model.write(20 * imageNodes); err != nil {
 		t.Fatal(err)
 	}
-	l.apply()
-	want, at := l.state.Tree.NodeCount(), l.state.Zxid
-	s := l.disk.BeginSnapshot(l.state)
-	for _, r := range l.records[1:] {
+	model.apply()
+	want, at := model.state.Tree.NodeCount(), model.state.Zxid
+	s := model.disk.BeginSnapshot(model.state)
+	for _, r := range model.records[1:] {
 		var txn tree.Transaction
 		if err := tree.DecodeTransaction(r.Body(), &txn); err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 		body := wire.NewReader(txn.Body)
 		req.Decode(&body)
 		set := tree.Transaction{Op: tree.OpSetData, Body: (&wire.SetDataRequest{Path: req.Path, Version: -1}).Append(nil)}
-		l.state.Tree.Apply(l.state.Tree.LastApplied()+1, &set, nil, nil, &tree.Result{})
+		model.state.Tree.Apply(model.state.Tree.LastApplied()+1, &set, nil, nil, &tree.Result{})
 	}
 	for done := false; !done; {
 		if !s.Taken() {
@@ -84,30 +84,30 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 	}
 	s.Release()
 	found, err := ReadState(fsys, "/data/snap", snapshot.Name(at), tree.OneByOne)
-	if err != nil || found.Tree.NodeCount() != want || !slices.Equal(found.Spans, l.state.Spans) {
-		t.Errorf("got %v with an error of %v, want the %d znodes of before and the epochs %v", found, err, want, l.state.Spans)
+	if err != nil || found.Tree.NodeCount() != want || !slices.Equal(found.Spans, model.state.Spans) {
+		t.Errorf("got %v with an error of %v, want the %d znodes of before and the epochs %v", found, err, want, model.state.Spans)
 	}
 }
 
 // TestSaveGivesUp: a server that stops does not wait for its last snapshot for long, and leaves no part of it.
 func TestSaveGivesUp(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l := diskModel{state: replica.NewState()}
+	model := diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err != nil {
+	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.write(20 * imageNodes); err != nil {
+	if err := model.write(20 * imageNodes); err != nil {
 		t.Fatal(err)
 	}
-	l.apply()
+	model.apply()
 	steps := 0
-	whole, err := l.disk.Save(l.state, func() bool { steps++; return steps > 5 })
-	left, _ := fsys.List("/data/snap")
-	if whole || err != nil || len(left) > 0 {
-		t.Errorf("got %v, %v and the files %v", whole, err, left)
+	complete, err := model.disk.Save(model.state, func() bool { steps++; return steps > 5 })
+	remaining, _ := fsys.List("/data/snap")
+	if complete || err != nil || len(remaining) > 0 {
+		t.Errorf("got %v, %v and the files %v", complete, err, remaining)
 	}
-	if whole, err = l.disk.Save(l.state, func() bool { return false }); !whole || err != nil || l.disk.NewestSnapshot() != l.state.Zxid {
-		t.Errorf("another attempt: %v, %v", whole, err)
+	if complete, err = model.disk.Save(model.state, func() bool { return false }); !complete || err != nil || model.disk.NewestSnapshot() != model.state.Zxid {
+		t.Errorf("another attempt: %v, %v", complete, err)
 	}
 }

@@ -11,22 +11,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// founded returns a disk on which server 1 has founded a cluster alone, and then created some znodes.
-func founded(t *testing.T, znodes int) *vfs.Memory {
+// foundedAlone returns a disk on which server 1 has founded a cluster alone, and then created some znodes.
+func foundedAlone(t *testing.T, znodes int) *vfs.Memory {
 	t.Helper()
 	fsys := vfs.NewMemory()
-	l := &diskModel{state: replica.NewState()}
+	model := &diskModel{state: replica.NewState()}
 	var err error
-	if l.disk, _, _, _, err = Open(options(fsys)); err != nil {
+	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.write(1 + znodes); err != nil {
+	if err := model.write(1 + znodes); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.carryOut(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}); err != nil {
+	if err := model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.disk.Close(true); err != nil {
+	if err := model.disk.Close(true); err != nil {
 		t.Fatal(err)
 	}
 	return fsys
@@ -50,7 +50,7 @@ func TestServerThatRanAloneGetsANodeTable(t *testing.T) {
 		{"still alone", 0, 1, false, false, ""},
 		{"alone, with another number", 0, 2, false, false, "belongs to server 1"},
 	} {
-		o := options(founded(t, test.znodes))
+		o := options(foundedAlone(t, test.znodes))
 		o.Server, o.Others, o.Incarnation = test.server, test.others, [16]byte{2}
 		d, _, rec, found, err := Open(o)
 		if test.wrong != "" {
@@ -77,7 +77,7 @@ func TestServerThatRanAloneGetsANodeTable(t *testing.T) {
 func TestCrashWhileADirectoryIsSetAside(t *testing.T) {
 	for at, done := 0, false; !done; at++ {
 		for seed := range uint64(4) {
-			mem, n := founded(t, 0), 0
+			mem, n := foundedAlone(t, 0), 0
 			o := options(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
 				if n++; op.Changes() && n > at {
 					return vfs.ErrPowerCut

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// running returns a server with a few writes in a real directory, and a spare file for its next segment.
-func running(t *testing.T) (*diskModel, Options) {
+// serverInRealDirectory returns a server with a few writes in a real directory, and a spare file for its next segment.
+func serverInRealDirectory(t *testing.T) (*diskModel, Options) {
 	o := options(vfs.OS{})
 	o.Dir = filepath.Join(t.TempDir(), "data")
 	o.SegmentBytes = 2048
@@ -21,7 +21,7 @@ func running(t *testing.T) (*diskModel, Options) {
 	if model.disk, _, _, _, err = Open(o); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(model.promised(1), model.write(2), model.write(1), model.write(1), model.disk.Headroom()); err != nil {
+	if err := errors.Join(model.persistPromise(1), model.write(2), model.write(1), model.write(1), model.disk.Headroom()); err != nil {
 		t.Fatal(err)
 	}
 	return model, o
@@ -56,11 +56,11 @@ func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
 		"everything is replaced":     replaceByCopy,
 	} {
 		t.Run(name, func(t *testing.T) {
-			model, o := running(t)
+			model, o := serverInRealDirectory(t)
 			if spares, _ := filepath.Glob(o.Dir + "/log/spare.*"); len(spares) != 1 {
 				t.Fatalf("the spares are %v", spares)
 			}
-			if err := errors.Join(corrupt(o.Dir), model.promised(2), model.write(10), model.disk.Close(false)); err != nil {
+			if err := errors.Join(corrupt(o.Dir), model.persistPromise(2), model.write(10), model.disk.Close(false)); err != nil {
 				t.Fatal(err)
 			}
 			d, _, rec, _, err := Open(o)
@@ -76,14 +76,14 @@ func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
 }
 
 func TestEmptiedDirectoryStaysEmpty(t *testing.T) {
-	model, o := running(t)
+	model, o := serverInRealDirectory(t)
 	if err := errors.Join(os.RemoveAll(o.Dir), os.Mkdir(o.Dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	model.disk.ScrubAll().Step()
 	model.disk.AskTrim()
 	_, _, repairErr := model.disk.TrimIfAsked()
-	for _, err := range []error{repairErr, model.write(1), model.promised(2)} {
+	for _, err := range []error{repairErr, model.write(1), model.persistPromise(2)} {
 		if !errors.Is(err, datadir.ErrEmptied) {
 			t.Errorf("got %v, want %v", err, datadir.ErrEmptied)
 		}

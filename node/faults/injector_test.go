@@ -49,9 +49,9 @@ func TestDelayedMessagesKeepOrder(t *testing.T) {
 	}
 	records := [][]byte{{1}}
 	for _, c := range []struct {
-		link zab.LinkID
-		m    zab.Message
-		goes bool
+		link       zab.LinkID
+		m          zab.Message
+		sentAtOnce bool
 	}{
 		{1, zab.Message{Kind: zab.Commit}, true},
 		{1, zab.Message{Kind: zab.Proposal}, true}, // no records: it aligns a link
@@ -64,8 +64,8 @@ func TestDelayedMessagesKeepOrder(t *testing.T) {
 		{3, zab.Message{Kind: zab.Acknowledge}, false},
 		{3, zab.Message{Kind: zab.Pong}, true},
 	} {
-		if got := send(c.link, c.m); got != c.goes {
-			t.Errorf("%v on link %d: sent at once %v, want %v", c.m.Kind, c.link, got, c.goes)
+		if got := send(c.link, c.m); got != c.sentAtOnce {
+			t.Errorf("%v on link %d: sent at once %v, want %v", c.m.Kind, c.link, got, c.sentAtOnce)
 		}
 	}
 	f = Faults{}
@@ -82,20 +82,20 @@ func TestDelayedMessagesKeepOrder(t *testing.T) {
 	}
 }
 
-type closing struct {
+type closeRecorder struct {
 	transport
 	closed []zab.LinkID
 }
 
-func (c *closing) CloseLink(id zab.LinkID) { c.closed = append(c.closed, id) }
+func (c *closeRecorder) CloseLink(id zab.LinkID) { c.closed = append(c.closed, id) }
 
-type deaf struct{ peer.Handler }
+type discardingHandler struct{ peer.Handler }
 
-func (deaf) Messages(zab.LinkID, []*zab.Message) {}
+func (discardingHandler) Messages(zab.LinkID, []*zab.Message) {}
 
 // TestTooManyDelayedMessagesCloseLink, in both directions.
 func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
-	i, p := New(Faults{Acknowledge: time.Hour, Commit: time.Hour}, deaf{}), &closing{}
+	i, p := New(Faults{Acknowledge: time.Hour, Commit: time.Hour}, discardingHandler{}), &closeRecorder{}
 	i.Join(p)
 	var out []zab.Message
 	var in []*zab.Message

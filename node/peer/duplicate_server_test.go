@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// awaitCall returns when server 1 has connected to the server_port of s.
-func (s *server) awaitCall(t *testing.T) {
+// awaitConnection returns when server 1 has connected to the server_port of s.
+func (s *server) awaitConnection(t *testing.T) {
 	t.Helper()
 	giveUp := time.After(30 * time.Second)
 	for {
@@ -24,8 +24,9 @@ func (s *server) awaitCall(t *testing.T) {
 	}
 }
 
-// Server 1 knows two addresses of server 2, and a machine runs at each. It must send to the one that it hears.
-func TestSenderFollowsTheMachineThatIsHeard(t *testing.T) {
+// Server 1 knows two addresses of server 2, and a machine runs at each. It must send to the one from which it receives
+// messages.
+func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 	t.Parallel()
 	all := cluster(t, 3)
 	one, former, replacement := all[0], all[1], all[2]
@@ -42,10 +43,10 @@ func TestSenderFollowsTheMachineThatIsHeard(t *testing.T) {
 	}
 	former.start(t)
 	one.start(t)
-	former.awaitCall(t)
+	former.awaitConnection(t)
 
 	replacement.start(t)
-	replacement.awaitCall(t)
+	replacement.awaitConnection(t)
 	one.Dial(2)
 	if link := <-one.ups; link.inc != replacement.opt.Incarnation {
 		t.Errorf("server 1 follows the data directory %x", link.inc)

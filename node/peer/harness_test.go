@@ -160,7 +160,7 @@ func (s *server) start(t testing.TB) {
 	t.Cleanup(func() { _ = transport.Close() })
 }
 
-// linked starts two servers and returns their ids for the link between them.
+// linked starts two servers with a link between them. ab is a's id for that link, and ba is b's.
 func linked(t testing.TB, change func(a, b *Options)) (a, b *server, ab, ba zab.LinkID) {
 	t.Helper()
 	s := cluster(t, 2)

@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// TestGuest: a server that is not a peer can introduce itself. This server connects to it while it is a peer,
+// TestGuestIsDialledOnlyWhileItIsAPeer: a server that is not a peer can introduce itself. This server connects to it while it is a peer,
 // and not any more after it was removed.
-func TestGuest(t *testing.T) {
+func TestGuestIsDialledOnlyWhileItIsAPeer(t *testing.T) {
 	s := cluster(t, 3)
 	all := s[0].opt.Peers
 	s[0].opt.Peers = all[:2]
@@ -90,8 +90,8 @@ func TestUnknownServerIsRefused(t *testing.T) {
 	}
 }
 
-// TestPeerElsewhere: if a server is not at its first address, the others are tried.
-func TestPeerElsewhere(t *testing.T) {
+// TestPeerAtAnotherAddress: if a server is not at its first address, the others are tried.
+func TestPeerAtAnotherAddress(t *testing.T) {
 	s := cluster(t, 2)
 	at := s[0].opt.Peers[1]
 	nowhere := listenLoopback(t)

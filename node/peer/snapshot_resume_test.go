@@ -18,7 +18,7 @@ type resumable struct {
 func (r *resumable) Resume(id zab.LinkID) { r.link = id }
 
 func TestBrokenTransfer(t *testing.T) {
-	data := noise(4 * SnapshotWindowBytes)
+	data := randomBytes(4 * SnapshotWindowBytes)
 	changed := slices.Concat([]byte{^data[0]}, data[1:])
 	for name, c := range map[string]struct {
 		zxid    zxid.Zxid

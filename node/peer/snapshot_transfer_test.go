@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func noise(n int) []byte {
+func randomBytes(n int) []byte {
 	p := make([]byte, n)
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range p {
@@ -21,16 +21,16 @@ func noise(n int) []byte {
 	return p
 }
 
-func (h *inbox) use(s *sink) {
+func (h *inbox) useSink(s *sink) {
 	h.begin = func(zxid.Zxid, int64) (SnapshotSink, error) { return s, nil }
 }
 
-// TestSnapshotKeepsItsPlace: messages sent before the snapshot arrive before it, and later ones when the sink
+// TestSnapshotIsOrderedWithMessages: messages sent before the snapshot arrive before it, and later ones when the sink
 // has finished.
-func TestSnapshotKeepsItsPlace(t *testing.T) {
+func TestSnapshotIsOrderedWithMessages(t *testing.T) {
 	for _, size := range []int{0, 1, SnapshotChunkBytes, 3*SnapshotWindowBytes + 17} {
-		s, data := newSink(), noise(size)
-		a, b, ab, _ := linked(t, func(_, b *Options) { b.Handler.(*inbox).use(s) })
+		s, data := newSink(), randomBytes(size)
+		a, b, ab, _ := linked(t, func(_, b *Options) { b.Handler.(*inbox).useSink(s) })
 		done := make(chan error, 1)
 		a.Send(ab, []zab.Message{{Kind: zab.NewEpoch, Epoch: 1}})
 		a.SendSnapshot(ab, zxid.New(1, 2), bytes.NewReader(data), int64(size), func(err error) { done <- err })
@@ -55,9 +55,9 @@ func TestSnapshotKeepsItsPlace(t *testing.T) {
 // TestPingsOvertakeASnapshot: while the receiver's disk is stuck, pings and pongs arrive in both directions
 // and other messages wait (rule pings-overtake).
 func TestPingsOvertakeASnapshot(t *testing.T) {
-	s, data := newSink(), noise(2*SnapshotWindowBytes)
+	s, data := newSink(), randomBytes(2*SnapshotWindowBytes)
 	s.gate = make(chan struct{})
-	a, b, ab, ba := linked(t, func(_, b *Options) { b.Handler.(*inbox).use(s) })
+	a, b, ab, ba := linked(t, func(_, b *Options) { b.Handler.(*inbox).useSink(s) })
 	done := make(chan error, 1)
 	a.SendSnapshot(ab, 5, bytes.NewReader(data), int64(len(data)), func(err error) { done <- err })
 	a.Send(ab, []zab.Message{{Kind: zab.Commit, Zxid: 5}})
@@ -122,9 +122,9 @@ func TestTwoSnapshotsFollowEachOther(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Errorf("done: %v", err)
 		}
-		k := <-sinks
-		<-k.finished
-		if got := k.got.String(); got != want {
+		receiver := <-sinks
+		<-receiver.finished
+		if got := receiver.got.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -206,11 +206,11 @@ func TestSnapshotProtocol(t *testing.T) {
 	}
 	for _, test := range tests {
 		s := cluster(t, 2)
-		k, gate := newSink(), make(chan struct{})
+		receiver, gate := newSink(), make(chan struct{})
 		if test.want == ErrProtocol {
-			k.gate = gate // keeps the snapshot unfinished
+			receiver.gate = gate // keeps the snapshot unfinished
 		}
-		s[0].use(k)
+		s[0].useSink(receiver)
 		s[0].start(t)
 		c := s[0].raw(t, 2)
 		c.sendRaw(t, 2, test.m...)
@@ -233,9 +233,9 @@ func chunks(n int) (m []zab.Message) {
 
 // TestLinkEndsDuringSnapshot: the receiver disconnects in the middle.
 func TestLinkEndsDuringSnapshot(t *testing.T) {
-	s, data := newSink(), noise(3*SnapshotWindowBytes)
+	s, data := newSink(), randomBytes(3*SnapshotWindowBytes)
 	s.gate = make(chan struct{})
-	a, b, ab, ba := linked(t, func(_, b *Options) { b.Handler.(*inbox).use(s) })
+	a, b, ab, ba := linked(t, func(_, b *Options) { b.Handler.(*inbox).useSink(s) })
 	done := make(chan error, 1)
 	a.SendSnapshot(ab, 5, bytes.NewReader(data), int64(len(data)), func(err error) { done <- err })
 	s.gate <- struct{}{}

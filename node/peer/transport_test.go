@@ -57,12 +57,12 @@ func TestLinkUpNamesThePeer(t *testing.T) {
 	}
 }
 
-// closeWithoutHurry gives the first server's closed links the time to send their queues, even on a busy machine.
-func closeWithoutHurry(a, _ *Options) { a.closeTimeout = time.Minute }
+// longCloseTimeout gives the first server's closed links the time to send their queues, even on a busy machine.
+func longCloseTimeout(a, _ *Options) { a.closeTimeout = time.Minute }
 
 // TestCloseLinkWritesWhatIsQueued: the goodbye arrives, and both sides get LinkDown once.
 func TestCloseLinkWritesWhatIsQueued(t *testing.T) {
-	a, b, ab, ba := linked(t, closeWithoutHurry)
+	a, b, ab, ba := linked(t, longCloseTimeout)
 	a.Send(ab, []zab.Message{{Kind: zab.Proposal, Runs: [][]byte{make([]byte, 100_000)}}, {Kind: zab.Goodbye}})
 	a.CloseLink(ab)
 	a.CloseLink(ab)
@@ -418,8 +418,8 @@ func TestElectionReconnectsAfterRestart(t *testing.T) {
 	}
 }
 
-// TestElectionQueueKeepsWhatMatters: a full queue drops heartbeats first.
-func TestElectionQueueKeepsWhatMatters(t *testing.T) {
+// TestElectionQueueDropsHeartbeatsFirst: when the queue is full, the other messages are kept.
+func TestElectionQueueDropsHeartbeatsFirst(t *testing.T) {
 	s := newElectionSender(&Transport{ctx: context.Background()}, Peer{ID: 2})
 	s.push(&election.Message{Kind: election.Election, Round: 1})
 	for i := range electionQueueMax + 10 {
@@ -459,7 +459,7 @@ func TestSilentPeerIsDisconnected(t *testing.T) {
 
 // Messages sent before a link is closed still arrive, because a follower must learn the reason.
 func TestGoodbyeArrivesBeforeLinkEnds(t *testing.T) {
-	a, b, ab, _ := linked(t, closeWithoutHurry)
+	a, b, ab, _ := linked(t, longCloseTimeout)
 	for range 100 {
 		a.Send(ab, []zab.Message{{Kind: zab.PassThrough, Payload: make([]byte, 10_000)}})
 	}
@@ -480,11 +480,11 @@ func TestGoodbyeArrivesBeforeLinkEnds(t *testing.T) {
 // TestOneDialAtATime: the event loop repeats Dial while a connection is being opened.
 func TestOneDialAtATime(t *testing.T) {
 	s := cluster(t, 2)
-	under, dials := make(chan struct{}), make(chan string, 10)
+	finishDial, dials := make(chan struct{}), make(chan string, 10)
 	s[0].opt.Dial = func(_ context.Context, _, address string) (net.Conn, error) {
 		if address == s[0].opt.Peers[1].Places[0].LeaderAddress {
 			dials <- address
-			<-under
+			<-finishDial
 		}
 		return nil, errors.New("no network")
 	}
@@ -493,7 +493,7 @@ func TestOneDialAtATime(t *testing.T) {
 		s[0].Dial(2)
 	}
 	<-dials
-	close(under)
+	close(finishDial)
 	<-s[0].failed
 	if err := s[0].Close(); err != nil || len(dials) != 0 {
 		t.Errorf("%d more dials, %v", len(dials), err)

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// busy returns a cluster in one rack with a client on each server. The clients never leave by themselves.
-func busy(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...func(*parameters)) *World {
+// busyCluster returns a cluster in one rack with a client on each server. The clients never leave by themselves.
+func busyCluster(t *testing.T, seed uint64, servers int, timeoutMs int32, change ...func(*parameters)) *World {
 	t.Helper()
 	w := newWorld(seed, Options{Clients: servers})
 	p := &w.params
@@ -64,23 +64,23 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 		}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := busy(t, uint64(i), 3+i%2*2, 18_000)
+			w := busyCluster(t, uint64(i), 3+i%2*2, 18_000)
 			leader := w.leader()
-			others := slices.DeleteFunc(slices.Clone(w.clients), func(o *client) bool { return c.victim && o.home == leader })
+			others := slices.DeleteFunc(slices.Clone(w.clients), func(observed *client) bool { return c.victim && observed.home == leader })
 			c.do(w, leader)
 			w.run(2_000_000)
 			w.heal()
 			w.awaitAnswers(t, others)
-			for _, o := range others {
-				if o.unexpectedDisconnects > 0 {
-					report(t, Result{Err: fmt.Errorf("client %d lost its connection, or gave it up", o.n), Trace: w.lines})
+			for _, observed := range others {
+				if observed.unexpectedDisconnects > 0 {
+					report(t, Result{Err: fmt.Errorf("client %d lost its connection, or gave it up", observed.n), Trace: w.lines})
 				}
 			}
 		})
 	}
 }
 
-// A server that cannot serve lets its clients go in time for another one. They have no timer here.
+// A server that cannot serve disconnects its clients early enough for them to reach another one. They have no timer here.
 func TestHoldEnds(t *testing.T) {
 	for _, c := range []struct {
 		timeoutMs    int32
@@ -92,12 +92,12 @@ func TestHoldEnds(t *testing.T) {
 		{60_000, []port{electionPort, leaderPort}, 5_000, 6_000},
 		{18_000, []port{leaderPort}, 4_500, 7_500},
 	} {
-		w := busy(t, 1, 3, c.timeoutMs)
+		w := busyCluster(t, 1, 3, c.timeoutMs)
 		s := w.follower()
-		o := w.clients[s.id-1]
-		o.waitsForever = true
+		observed := w.clients[s.id-1]
+		observed.waitsForever = true
 		w.network.cutOff(s, true, true, c.ports...)
-		if ms := w.await(t, "the hold ends", func() bool { return !o.hasSession }) / 1000; ms < c.fromMs || ms > c.toMs {
+		if ms := w.await(t, "the hold ends", func() bool { return !observed.hasSession }) / 1000; ms < c.fromMs || ms > c.toMs {
 			t.Errorf("%+v: disconnected after %d ms", c, ms)
 		}
 	}
@@ -105,10 +105,10 @@ func TestHoldEnds(t *testing.T) {
 
 // Servers that hear each other may still fail to elect a leader. Local sessions have no lease that would end the hold.
 func TestEndlessElectionEndsTheHold(t *testing.T) {
-	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.localSessions = true })
-	o := w.clients[0]
-	o.waitsForever, w.network.dead[leaderPort] = true, true
-	if ms := w.await(t, "the hold ends", func() bool { return !o.hasSession }) / 1000; ms < 10_000 || ms > 13_000 {
+	w := busyCluster(t, 1, 3, 60_000, func(p *parameters) { p.localSessions = true })
+	observed := w.clients[0]
+	observed.waitsForever, w.network.dead[leaderPort] = true, true
+	if ms := w.await(t, "the hold ends", func() bool { return !observed.hasSession }) / 1000; ms < 10_000 || ms > 13_000 {
 		t.Errorf("disconnected after %d ms", ms)
 	}
 }
@@ -116,7 +116,7 @@ func TestEndlessElectionEndsTheHold(t *testing.T) {
 // Rule failed-leader-waits: servers with a blocked leader_port do not take turns, so the others elect a leader within the hold.
 func TestSeveralBlockedLeaderPorts(t *testing.T) {
 	for _, seed := range []uint64{1, 2, 4, 5, 6} { // without weights
-		w := busy(t, seed, 5, 30_000)
+		w := busyCluster(t, seed, 5, 30_000)
 		w.handOver(t, w.servers[4])
 		w.awaitAnswers(t, w.clients)
 		w.faulty, w.lines = true, nil
@@ -128,7 +128,7 @@ func TestSeveralBlockedLeaderPorts(t *testing.T) {
 			report(t, Result{Err: errors.New("a server has tried twice"), Trace: w.lines})
 		}
 		w.awaitAnswers(t, w.clients[:3])
-		if slices.ContainsFunc(w.clients[:3], func(o *client) bool { return o.unexpectedDisconnects > 0 }) {
+		if slices.ContainsFunc(w.clients[:3], func(observed *client) bool { return observed.unexpectedDisconnects > 0 }) {
 			report(t, Result{Err: errors.New("a client of the others has noticed"), Trace: w.lines})
 		}
 	}
@@ -136,24 +136,24 @@ func TestSeveralBlockedLeaderPorts(t *testing.T) {
 
 // A server whose disk is stuck cannot follow the next leader.
 func TestStuckServerHoldsNoClients(t *testing.T) {
-	w := busy(t, 1, 3, 60_000)
+	w := busyCluster(t, 1, 3, 60_000)
 	s := w.leader()
-	o := w.clients[s.id-1]
-	o.waitsForever, s.frozen = true, true
+	observed := w.clients[s.id-1]
+	observed.waitsForever, s.frozen = true, true
 	w.await(t, "the leader steps aside", func() bool { return !s.serving() })
-	if w.run(100_000); o.unexpectedDisconnects == 0 {
+	if w.run(100_000); observed.unexpectedDisconnects == 0 {
 		t.Error("its client still waits")
 	}
 }
 
 func TestSnapshotEndsTheHold(t *testing.T) {
-	w := busy(t, 1, 3, 60_000, func(p *parameters) { p.snapshotEvery = 10 })
+	w := busyCluster(t, 1, 3, 60_000, func(p *parameters) { p.snapshotEvery = 10 })
 	s := w.follower()
-	o := w.clients[s.id-1]
-	o.waitsForever = true
+	observed := w.clients[s.id-1]
+	observed.waitsForever = true
 	w.isolate(s)
 	w.await(t, "the log is trimmed", func() bool { return w.leader().core().Base() > s.core().Last() })
-	if o.unexpectedDisconnects > 0 {
+	if observed.unexpectedDisconnects > 0 {
 		t.Fatal("the hold has ended before the snapshot")
 	}
 	w.heal()
@@ -163,21 +163,21 @@ func TestSnapshotEndsTheHold(t *testing.T) {
 
 // A guest's token is in the log, so the next leader knows it.
 func TestGuestWithATokenKeepsItsClients(t *testing.T) {
-	w := busy(t, 1, 3, 18_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
-	guest, o := w.servers[3], w.clients[3]
+	w := busyCluster(t, 1, 3, 18_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
+	guest, observed := w.servers[3], w.clients[3]
 	for range 3 {
 		w.handOver(t, w.servers[w.leader().id%3])
 		w.awaitAnswers(t, w.clients)
 	}
-	if !guest.admittedByEveryLeader() || o.unexpectedDisconnects > 0 {
-		t.Errorf("welcome everywhere: %v; its client was disconnected %d times", guest.admittedByEveryLeader(), o.unexpectedDisconnects)
+	if !guest.admittedByEveryLeader() || observed.unexpectedDisconnects > 0 {
+		t.Errorf("welcome everywhere: %v; its client was disconnected %d times", guest.admittedByEveryLeader(), observed.unexpectedDisconnects)
 	}
 }
 
 // Without a token, only a leader whose node table has the guest may give it data. Its clients must move on, and not wait there.
-func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
-	w := busy(t, 1, 3, 2_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
-	host, guest, o := w.servers[0], w.servers[3], w.clients[3]
+func TestGuestWithoutATokenDisconnectsItsClients(t *testing.T) {
+	w := busyCluster(t, 1, 3, 2_000, func(p *parameters) { p.spares, p.clients = 1, 4 })
+	host, guest, observed := w.servers[0], w.servers[3], w.clients[3]
 	r := w.randomStream(8)
 	afterInvitations := func() { w.run(1_000_001 - w.sched.now%1_000_000) } // the next ones come in a second
 	w.restartWith(host, w.tableOf(w.servers), r)
@@ -195,10 +195,10 @@ func TestGuestOfOneTableLetsItsClientsGo(t *testing.T) {
 	}
 
 	afterInvitations()
-	o.waitsForever = true
+	observed.waitsForever = true
 	w.handOver(t, w.servers[1])
 	last := guest.core().Last()
-	w.await(t, "the hold ends", func() bool { return !o.hasSession })
+	w.await(t, "the hold ends", func() bool { return !observed.hasSession })
 	if guest.core().Last() != last || !strings.Contains(guest.engine.Why(), "has no token") {
 		t.Errorf("the guest's log went from %s to %s, and it says %q", last, guest.core().Last(), guest.engine.Why())
 	}
@@ -214,9 +214,9 @@ func (w *World) handOver(t *testing.T, to *server) {
 }
 
 // The first leader has writes in its queue while a barrier is committed elsewhere. If it is of an old release, it orders them later.
-func TestRenewalBesideAnotherLeader(t *testing.T) {
+func TestRenewalWhileAnotherServerLeads(t *testing.T) {
 	for old, happens := range map[bool]string{false: "another server has led in the meantime", true: "adopts the history"} {
-		w := busy(t, 3, 3, 18_000, func(p *parameters) {
+		w := busyCluster(t, 3, 3, 18_000, func(p *parameters) {
 			if old {
 				p.oldServers = 1 << 2 // it wins the first election
 			}

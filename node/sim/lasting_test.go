@@ -131,7 +131,7 @@ func TestAllDisksHang(t *testing.T) {
 }
 
 // A follower is cut off from the leader's port only, so it waits long for its leader. Its client must not.
-func TestToldBeforeExpiry(t *testing.T) {
+func TestClientIsDisconnectedBeforeItsSessionExpires(t *testing.T) {
 	for seed := range uint64(4) {
 		w := distantCluster(t, seed+4, 300_000)
 		w.beginLasting()

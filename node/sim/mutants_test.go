@@ -130,17 +130,17 @@ func TestMutants(t *testing.T) {
 	}
 	for _, m := range readMutants(t) {
 		t.Run(m.name, func(t *testing.T) {
-			noticed := m.notice(t)
-			if noticed == "" {
+			failure := m.detect(t)
+			if failure == "" {
 				t.Fatalf("%s: SURVIVES", m.broken)
 			}
-			t.Logf("%s: noticed by %s", m.broken, noticed)
+			t.Logf("%s: noticed by %s", m.broken, failure)
 		})
 	}
 }
 
-// notice returns which test fails, and why, or "" if all pass.
-func (m *mutant) notice(t *testing.T) string {
+// detect returns which test fails, and why, or "" if all pass.
+func (m *mutant) detect(t *testing.T) string {
 	dir := t.TempDir()
 	replace := map[string]string{}
 	var touched []string
@@ -181,13 +181,13 @@ func (m *mutant) notice(t *testing.T) string {
 		return tested("a test", touched...)
 	}
 	if *simulatorFirst {
-		if noticed := simulateMutant(t, dir); noticed != "" {
-			return noticed
+		if failure := simulateMutant(t, dir); failure != "" {
+			return failure
 		}
 	}
 	for _, stage := range stages(touched) {
-		if noticed := tested(stage[0], stage[1:]...); noticed != "" {
-			return noticed
+		if failure := tested(stage[0], stage[1:]...); failure != "" {
+			return failure
 		}
 	}
 	if *simulatorFirst {

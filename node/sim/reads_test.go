@@ -55,23 +55,23 @@ func TestSyncTakesOneRoundTrip(t *testing.T) {
 	}
 }
 
-// currentReader is a user who reads after a sync, again and again. Each read must see every write that was answered before.
-type currentReader struct{ c *client }
+// syncingReader is a user who reads after a sync, again and again. Each read must see every write that was answered before.
+type syncingReader struct{ c *client }
 
-func (currentReader) begin() {}
+func (syncingReader) begin() {}
 
-func (r currentReader) next() {
+func (r syncingReader) next() {
 	if len(r.c.calls) == 0 {
 		r.c.syncAndRead()
 	}
 }
 
-// startReaderAndWriter adds a currentReader and a probe at these servers, and lets all other clients rest.
+// startReaderAndWriter adds a syncingReader and a probe at these servers, and makes all other clients idle.
 func (w *World) startReaderAndWriter(t *testing.T, readsAt, writesAt *server) (reader *client, writer *probe) {
 	t.Helper()
 	w.clientsIdle = true
 	reader = w.clientOf(readsAt)
-	reader.user = currentReader{reader}
+	reader.user = syncingReader{reader}
 	writer = w.startProbe([]*server{writesAt})
 	w.awaitAnswers(t, []*client{reader, writer.c})
 	return reader, writer
@@ -86,7 +86,7 @@ func (w *World) followers() []*server {
 // A distant follower answers writes that the leader has not committed yet. A near one with a slow disk asks for read
 // indexes before the leader hears of that.
 func TestSyncSeesWhatAnotherPairHasCommitted(t *testing.T) {
-	w := busy(t, 1, 3, 18_000)
+	w := busyCluster(t, 1, 3, 18_000)
 	leader := w.leader()
 	far := w.followers()[0]
 	near := w.followers()[1]
@@ -99,7 +99,7 @@ func TestSyncSeesWhatAnotherPairHasCommitted(t *testing.T) {
 
 // Two of five servers are cut off, and the others have a new leader before any timeout tells the old one.
 func TestSyncWaitsInAMinority(t *testing.T) {
-	w := busy(t, 1, 5, 18_000)
+	w := busyCluster(t, 1, 5, 18_000)
 	old := w.leader()
 	left := w.followers()[0]
 	majority := w.followers()[1:]

@@ -15,7 +15,7 @@ func (c *client) moveTo(s *server) {
 // Rule no-attach-for-a-client-that-left: a request to continue a session reaches the leader after its client has gone elsewhere.
 func TestHeldUpAttachLeavesTheNewerConnection(t *testing.T) {
 	const heldUpUs = 2_000_000
-	w := busy(t, 1, 3, 18_000, func(p *parameters) { p.localSessions = false })
+	w := busyCluster(t, 1, 3, 18_000, func(p *parameters) { p.localSessions = false })
 	leader, slow := w.leader(), w.follower()
 	c := w.clients[slow.id-1]
 	w.clientsIdle = true // so that the client does not close its session

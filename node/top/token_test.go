@@ -9,12 +9,12 @@ import (
 
 func TestTokensOnlyShowClientsAndExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var known tokens
+		var issued tokens
 		secret, digest := newToken()
-		known.add(digest)
+		issued.add(digest)
 		check := func(op Op, token string, want error) {
 			t.Helper()
-			if err := known.admit(&Request{Op: op, Token: token}); !errors.Is(err, want) {
+			if err := issued.admit(&Request{Op: op, Token: token}); !errors.Is(err, want) {
 				t.Errorf("%s with %q: got %v, want %v", op, token, err, want)
 			}
 		}
@@ -30,11 +30,11 @@ func TestTokensOnlyShowClientsAndExpire(t *testing.T) {
 
 		for range 2 * tokensMax {
 			secret, digest = newToken()
-			known.add(digest)
+			issued.add(digest)
 		}
 		check(OpReport, secret, nil)
-		if len(known.valid) != tokensMax {
-			t.Errorf("%d tokens are kept", len(known.valid))
+		if len(issued.valid) != tokensMax {
+			t.Errorf("%d tokens are kept", len(issued.valid))
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
-// browser is admitted, and connects by calling itself.
+// browser is a Browser that is always admitted. The function opens its connection to the server.
 type browser func() (net.Conn, error)
 
 func (b browser) admit(*http.Request) (Browser, error) { return b, nil }

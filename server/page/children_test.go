@@ -105,8 +105,8 @@ func TestKinds(t *testing.T) {
 	var list listing
 	f.get("/api/children?path=/a&kinds", &list)
 	var kinds []kind
-	for _, one := range list.Children {
-		kinds = append(kinds, one.kind)
+	for _, child := range list.Children {
+		kinds = append(kinds, child.kind)
 	}
 	if want := []kind{{}, {Container: true}, {TTL: 3_600_000}}; !slices.Equal(kinds, want) || list.Lock != nil {
 		t.Errorf("got the kinds %v and the lock %v, want %v and none", kinds, list.Lock, want)

@@ -27,7 +27,7 @@ func mustOpen(t *testing.T, fsys vfs.FS, dir string) *Dir {
 	return d
 }
 
-func TestRemembers(t *testing.T) {
+func TestStateSurvivesReopening(t *testing.T) {
 	for _, fsys := range []vfs.FS{vfs.NewMemory(), vfs.OS{}} {
 		dir := dir
 		if _, real := fsys.(vfs.OS); real {
@@ -79,8 +79,8 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestLosses opens directories with missing or damaged files.
-func TestLosses(t *testing.T) {
+// TestMissingOrDamagedFiles opens directories with missing or damaged files.
+func TestMissingOrDamagedFiles(t *testing.T) {
 	remove := func(names ...string) func(*vfs.Memory) error {
 		return func(m *vfs.Memory) error {
 			var err error

@@ -36,8 +36,8 @@ func headerOf(z zxid.Zxid) Header {
 	}
 }
 
-// noise returns a body that compresses badly.
-func noise(n int) []byte {
+// randomBytes returns a body that compresses badly.
+func randomBytes(n int) []byte {
 	rng := rand.New(rand.NewPCG(1, uint64(n)))
 	b := make([]byte, n)
 	for i := range b {
@@ -61,7 +61,7 @@ func save(fsys vfs.FS, h Header, body []byte) (Info, error) {
 
 func mustSave(t testing.TB, fsys vfs.FS, z zxid.Zxid, size int) Info {
 	t.Helper()
-	info, err := save(fsys, headerOf(z), noise(size))
+	info, err := save(fsys, headerOf(z), randomBytes(size))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestRoundTrip(t *testing.T) {
 		z := zxid.New(3, uint32(size))
 		info := mustSave(t, fsys, z, size)
 		h, body, err := load(fsys, info.Name)
-		if err != nil || !bytes.Equal(body, noise(size)) || !reflect.DeepEqual(h, headerOf(z)) {
+		if err != nil || !bytes.Equal(body, randomBytes(size)) || !reflect.DeepEqual(h, headerOf(z)) {
 			t.Errorf("%d bytes: got %d bytes, header %+v, %v", size, len(body), h, err)
 		}
 		list, err := List(fsys, dir)
@@ -217,7 +217,7 @@ func TestReceive(t *testing.T) {
 	if err != nil || got != sent {
 		t.Errorf("transfer: got %v, %v, want %v", got, err, sent)
 	}
-	if _, body, err := load(to, got.Name); err != nil || !bytes.Equal(body, noise(5000)) {
+	if _, body, err := load(to, got.Name); err != nil || !bytes.Equal(body, randomBytes(5000)) {
 		t.Errorf("received body: %d bytes, %v", len(body), err)
 	}
 }
@@ -226,7 +226,7 @@ func TestNoSpaceLeavesNoTrace(t *testing.T) {
 	fsys := newFS(t)
 	mustSave(t, fsys, 1, 1000)
 	fsys.SetCapacity(100_000)
-	if _, err := save(fsys, headerOf(2), noise(1_000_000)); err == nil {
+	if _, err := save(fsys, headerOf(2), randomBytes(1_000_000)); err == nil {
 		t.Errorf("Commit on a full disk: got nil")
 	}
 	if _, err := Receive(fsys, dir, [16]byte{}, 3, 1_000_000); err == nil {
@@ -258,7 +258,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 			var err error
 			for z := zxid.Zxid(10); z < 14 && err == nil; z++ {
 				var info Info
-				if info, err = save(fsys, headerOf(z), noise(3000)); err == nil {
+				if info, err = save(fsys, headerOf(z), randomBytes(3000)); err == nil {
 					reported = append(reported, info.Name)
 				}
 			}
@@ -328,41 +328,41 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-// unsynced is a file system that records the maximum number of unsynced bytes of a file.
-type unsynced struct {
+// syncCountingFS is a file system that records the maximum number of unsynced bytes of a file.
+type syncCountingFS struct {
 	vfs.FS
-	most int
+	maxUnsynced int
 }
 
-type unsyncedFile struct {
+type syncCountingFile struct {
 	vfs.File
-	fs   *unsynced
-	left int
+	fs            *syncCountingFS
+	unsyncedBytes int
 }
 
-func (u *unsynced) Create(name string) (vfs.File, error) {
+func (u *syncCountingFS) Create(name string) (vfs.File, error) {
 	f, err := u.FS.Create(name)
-	return &unsyncedFile{f, u, 0}, err
+	return &syncCountingFile{f, u, 0}, err
 }
 
-func (f *unsyncedFile) WriteAt(b []byte, at int64) (int, error) {
-	f.left += len(b)
-	f.fs.most = max(f.fs.most, f.left)
+func (f *syncCountingFile) WriteAt(b []byte, at int64) (int, error) {
+	f.unsyncedBytes += len(b)
+	f.fs.maxUnsynced = max(f.fs.maxUnsynced, f.unsyncedBytes)
 	return f.File.WriteAt(b, at)
 }
 
-func (f *unsyncedFile) Sync() error {
-	f.left = 0
+func (f *syncCountingFile) Sync() error {
+	f.unsyncedBytes = 0
 	return f.File.Sync()
 }
 
 // A large snapshot is synced in pieces, because the log's syncs must wait for data that the disk got earlier.
 func TestSnapshotsAreSyncedInPieces(t *testing.T) {
-	fsys := &unsynced{FS: newFS(t)}
+	fsys := &syncCountingFS{FS: newFS(t)}
 	if info := mustSave(t, fsys, 5, 8*syncEvery); info.Bytes < 4*syncEvery {
 		t.Fatalf("a file of %d bytes is too small for this test", info.Bytes)
 	}
-	if most := syncEvery + blockHeader + blockBytes; fsys.most > most {
-		t.Errorf("up to %d bytes were unsynced, want at most %d", fsys.most, most)
+	if most := syncEvery + blockHeader + blockBytes; fsys.maxUnsynced > most {
+		t.Errorf("up to %d bytes were unsynced, want at most %d", fsys.maxUnsynced, most)
 	}
 }

@@ -16,23 +16,23 @@ import (
 // benchmark measures the log and not the page cache.
 type discardingFS struct{ vfs.FS }
 
-type voidFile struct{ vfs.File }
+type discardingFile struct{ vfs.File }
 
 func (v discardingFS) OpenWrite(name string) (vfs.File, error) {
 	f, err := v.FS.OpenWrite(name)
-	return voidFile{f}, err
+	return discardingFile{f}, err
 }
 
-func (f voidFile) WriteAt(b []byte, off int64) (int, error) {
+func (f discardingFile) WriteAt(b []byte, off int64) (int, error) {
 	if off < segmentHeader {
 		return f.File.WriteAt(b, off)
 	}
 	return len(b), nil
 }
 
-// write returns the body of a typical transaction: increasing times, sessions and requests, one of
+// typicalBody returns the body of a typical transaction: increasing times, sessions and requests, one of
 // 100 paths, and the value.
-func write(i int, value []byte) []byte {
+func typicalBody(i int, value []byte) []byte {
 	b := []byte{2, 0, 5, 0x01, 0x98}
 	b = binary.BigEndian.AppendUint32(b, uint32(0x5e000000+i/50))
 	b = append(b, 1)
@@ -48,9 +48,9 @@ func write(i int, value []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, 0xffffffff)
 }
 
-// load returns batches like those of a busy server: 100 records of about 215 bytes each, whose
+// typicalBatches returns batches like those of a busy server: 100 records of about 215 bytes each, whose
 // values of 100 bytes are identical or random.
-func load(batches int, random bool) [][]record.Record {
+func typicalBatches(batches int, random bool) [][]record.Record {
 	rng := rand.New(rand.NewPCG(1, 1))
 	var h history
 	out := make([][]record.Record, batches)
@@ -61,7 +61,7 @@ func load(batches int, random bool) [][]record.Record {
 				value[at] = byte(rng.Uint32())
 			}
 		}
-		out[i/100] = append(out[i/100], h.add(max(h.last+1, zxid.New(1, 0)), string(write(i, value))))
+		out[i/100] = append(out[i/100], h.add(max(h.last+1, zxid.New(1, 0)), string(typicalBody(i, value))))
 	}
 	return out
 }
@@ -70,7 +70,7 @@ func load(batches int, random bool) [][]record.Record {
 func BenchmarkAppend(b *testing.B) {
 	for _, kind := range []string{"same", "random"} {
 		b.Run(kind, func(b *testing.B) {
-			batches := load(64, kind == "random")
+			batches := typicalBatches(64, kind == "random")
 			l, _, err := Open(discardingFS{vfs.NewMemory()}, Options{Dir: dir, SegmentBytes: 2 << 20, Create: true})
 			if err != nil {
 				b.Fatal(err)

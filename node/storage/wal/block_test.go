@@ -15,27 +15,27 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// found describes a frame with records in a file.
-type found struct {
+// frameAt describes a frame with records in a file.
+type frameAt struct {
 	frame
 	off int64
 }
 
 // frames returns the frames of the newest segment, without seals.
-func frames(t *testing.T, l *Log) []found {
+func frames(t *testing.T, l *Log) []frameAt {
 	t.Helper()
 	s := l.active()
 	b := make([]byte, s.end)
 	_, err := s.f.ReadAt(b, 0)
 	must(t, err)
-	var out []found
+	var out []frameAt
 	for off := int64(segmentHeader); off < s.end; {
 		h, ok := getFrame(b[off:], off, s.header)
 		if !ok {
 			t.Fatalf("no frame at %d", off)
 		}
 		if !h.isSeal() {
-			out = append(out, found{h, off})
+			out = append(out, frameAt{h, off})
 		}
 		off += frameHeader + h.length
 	}
@@ -46,7 +46,7 @@ func frames(t *testing.T, l *Log) []found {
 // none must be compressed.
 func framesOf(t *testing.T, recs []record.Record, packed bool) []int64 {
 	t.Helper()
-	l, _ := mustOpen(t, vfs.NewMemory(), wide())
+	l, _ := mustOpen(t, vfs.NewMemory(), largeSegments())
 	mustAppend(t, l, recs)
 	var sizes []int64
 	for _, f := range frames(t, l) {
@@ -58,8 +58,8 @@ func framesOf(t *testing.T, recs []record.Record, packed bool) []int64 {
 	return sizes
 }
 
-// wide returns options with a segment that is large enough for a whole test.
-func wide() Options { return Options{Dir: dir, SegmentBytes: 1 << 20, Create: true} }
+// largeSegments returns options with a segment that is large enough for a whole test.
+func largeSegments() Options { return Options{Dir: dir, SegmentBytes: 1 << 20, Create: true} }
 
 // TestFrames checks which frames are compressed, and that readers see no difference.
 func TestFrames(t *testing.T) {
@@ -90,7 +90,7 @@ func TestFrames(t *testing.T) {
 	}
 	for _, tt := range tests {
 		fsys := vfs.NewMemory()
-		l, _ := mustOpen(t, fsys, wide())
+		l, _ := mustOpen(t, fsys, largeSegments())
 		var hist history
 		recs := hist.noisy(tt.count, tt.size, tt.noise)
 		must(t, l.Append(recs))
@@ -109,7 +109,7 @@ func TestFrames(t *testing.T) {
 			t.Errorf("%s: read %d bytes, want %d", tt.name, len(got), len(raw(recs)))
 		}
 		must(t, l.Close())
-		o := wide()
+		o := largeSegments()
 		o.Clean = true
 		l, rec := mustOpen(t, fsys, o)
 		if rec.Last != hist.last || l.LastChain() != hist.chain || !bytes.Equal(content(t, l), raw(recs)) {
@@ -120,11 +120,11 @@ func TestFrames(t *testing.T) {
 
 // bothKinds runs a test with a log of three frames of several records: once with a plain last
 // frame, and once with a compressed one.
-func bothKinds(t *testing.T, test func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, last found)) {
+func bothKinds(t *testing.T, test func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, last frameAt)) {
 	for name, noise := range map[string]int{"plain": 90, "compressed": 30} {
 		t.Run(name, func(t *testing.T) {
 			fsys := vfs.NewMemory()
-			l, _ := mustOpen(t, fsys, small())
+			l, _ := mustOpen(t, fsys, smallSegments())
 			var h history
 			recs := h.noisy(21, 90, noise)
 			for i := 0; i < len(recs); i += 7 {
@@ -142,7 +142,7 @@ func bothKinds(t *testing.T, test func(t *testing.T, fsys *vfs.Memory, l *Log, r
 
 // TestEveryFlippedBitOfAFrame: neither a restart nor the running log ever returns damaged records.
 func TestEveryFlippedBitOfAFrame(t *testing.T) {
-	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, last found) {
+	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, last frameAt) {
 		name, whole, before := dir+"/"+segmentName(0), raw(recs), raw(recs[:14])
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
 		must(t, err)
@@ -162,7 +162,7 @@ func TestEveryFlippedBitOfAFrame(t *testing.T) {
 			}
 			copied := vfs.NewMemory()
 			putFile(t, copied, name, slices.Concat(file[:off], []byte{flipped}, file[off+1:]))
-			again, rec := mustOpen(t, copied, small())
+			again, rec := mustOpen(t, copied, smallSegments())
 			switch got := content(t, again); {
 			case bytes.Equal(got, whole) && rec.Torn == nil:
 				harmless++
@@ -191,7 +191,7 @@ func putFile(t *testing.T, fsys vfs.FS, name string, b []byte) {
 // TestFrameTruncatedAtEveryByte: an incomplete write is a torn tail, whether it is followed by
 // zeros or by the end of the file.
 func TestFrameTruncatedAtEveryByte(t *testing.T) {
-	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, _ *Log, recs []record.Record, last found) {
+	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, _ *Log, recs []record.Record, last frameAt) {
 		name := dir + "/" + segmentName(0)
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
 		must(t, err)
@@ -200,7 +200,7 @@ func TestFrameTruncatedAtEveryByte(t *testing.T) {
 			for _, rest := range []int{0, len(file) - int(last.off+n)} {
 				copied := vfs.NewMemory()
 				putFile(t, copied, name, append(slices.Clone(file[:last.off+n]), make([]byte, rest)...))
-				l, rec := mustOpen(t, copied, small())
+				l, rec := mustOpen(t, copied, smallSegments())
 				// An incomplete frame is recognised if its generation is there, possibly completed
 				// by the zeros after it.
 				known := n >= 16 || rest > 0 && n >= 9
@@ -215,7 +215,7 @@ func TestFrameTruncatedAtEveryByte(t *testing.T) {
 
 // TestPositionsInsideAFrame reads from every record and truncates to every record.
 func TestPositionsInsideAFrame(t *testing.T) {
-	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ found) {
+	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ frameAt) {
 		name := dir + "/" + segmentName(0)
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
 		must(t, err)
@@ -230,7 +230,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 			}
 			copied := vfs.NewMemory()
 			putFile(t, copied, name, file)
-			cut, _ := mustOpen(t, copied, small())
+			cut, _ := mustOpen(t, copied, smallSegments())
 			end := cut.active().end
 			err := cut.TruncateAfter(r.Zxid)
 			chain := cut.LastChain()
@@ -242,7 +242,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 			must(t, cut.Append(more))
 			want := append(raw(recs[:i+1]), raw(more)...)
 			must(t, cut.Close())
-			if cut, _ = mustOpen(t, copied, small()); !bytes.Equal(content(t, cut), want) {
+			if cut, _ = mustOpen(t, copied, smallSegments()); !bytes.Equal(content(t, cut), want) {
 				t.Errorf("reopened after TruncateAfter(%v): the records differ", r.Zxid)
 			}
 		}
@@ -251,7 +251,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 
 // TestInspectEndsInsideAFrame: the last committed record can be inside a frame.
 func TestInspectEndsInsideAFrame(t *testing.T) {
-	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ found) {
+	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ frameAt) {
 		l.NoteCommitted(recs[16].Zxid)
 		must(t, l.Seal())
 		var got []byte
@@ -288,14 +288,14 @@ func TestCopyIsNotLonger(t *testing.T) {
 // however well the records compress.
 func TestReadersSkipFewFrames(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, wide())
+	l, _ := mustOpen(t, fsys, largeSegments())
 	var h history
 	recs := h.run(300, 60_000)
 	for i := 0; i < len(recs); i += 3 {
 		must(t, l.Append(recs[i:i+3]))
 	}
 	must(t, l.Sync())
-	again, _ := mustOpen(t, fsys, wide())
+	again, _ := mustOpen(t, fsys, largeSegments())
 	err := again.TruncateAfter(recs[298].Zxid)
 	must(t, err)
 	for name, s := range map[string]*segment{"written": l.active(), "copied": again.active()} {
@@ -309,7 +309,7 @@ func TestReadersSkipFewFrames(t *testing.T) {
 }
 
 func TestAppendDoesNotAllocate(t *testing.T) {
-	l, _ := mustOpen(t, vfs.NewMemory(), wide())
+	l, _ := mustOpen(t, vfs.NewMemory(), largeSegments())
 	for name, noise := range map[string]int{"plain": 191, "compressed": 100} {
 		var h history
 		recs := h.noisy(100, 191, noise)
@@ -346,13 +346,13 @@ func TestForgedFrames(t *testing.T) {
 	}
 	for _, tt := range tests {
 		head := header{generation: 1}
-		room := make([]byte, frameHeader)
-		putFrame(room, segmentHeader, 1, frame{length: int64(len(tt.block)), count: tt.count, packed: true})
+		headerBuf := make([]byte, frameHeader)
+		putFrame(headerBuf, segmentHeader, 1, frame{length: int64(len(tt.block)), count: tt.count, packed: true})
 		fsys := vfs.NewMemory()
-		putFile(t, fsys, dir+"/"+segmentName(0), slices.Concat(head.encode(), room, tt.block))
+		putFile(t, fsys, dir+"/"+segmentName(0), slices.Concat(head.encode(), headerBuf, tt.block))
 		var rec Recovered
 		var err error
-		if n := allocation.Bytes(func() { _, rec, err = Open(fsys, small()) }); n > 1<<20 {
+		if n := allocation.Bytes(func() { _, rec, err = Open(fsys, smallSegments()) }); n > 1<<20 {
 			t.Errorf("%s: Open allocates %d bytes", tt.name, n)
 		}
 		last := zxid.Zxid(0)
@@ -365,7 +365,7 @@ func TestForgedFrames(t *testing.T) {
 		// The running log must detect it too.
 		s := &segment{header: head, name: "s", end: segmentHeader + frameHeader + int64(len(tt.block))}
 		f := vfs.NewMemory()
-		putFile(t, f, dir+"/s", slices.Concat(head.encode(), room, tt.block))
+		putFile(t, f, dir+"/s", slices.Concat(head.encode(), headerBuf, tt.block))
 		s.f, err = f.Open(dir + "/s")
 		must(t, err)
 		err = s.walk(s.cursor(segmentHeader, s.end), 0, func([]record.Record) (bool, error) { return true, nil })

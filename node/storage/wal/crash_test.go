@@ -14,27 +14,27 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// world describes which contents a log may have after a crash.
-type world struct {
+// allowedState describes which contents a log may have after a crash.
+type allowedState struct {
 	recs    []record.Record // everything written since the first base
 	durable int             // the first ones of recs, which must exist
 	baseMin zxid.Zxid
-	baseMax zxid.Zxid // differs from baseMin during a trim
-	alt     *world    // another permitted state, or nil
+	baseMax zxid.Zxid     // differs from baseMin during a trim
+	alt     *allowedState // another permitted state, or nil
 }
 
-func (w *world) check(base zxid.Zxid, got []byte) error {
-	if w.alt != nil && w.alt.check(base, got) == nil {
+func (allowed *allowedState) check(base zxid.Zxid, got []byte) error {
+	if allowed.alt != nil && allowed.alt.check(base, got) == nil {
 		return nil
 	}
-	if base < w.baseMin || base > w.baseMax {
-		return fmt.Errorf("base %v, want %v to %v", base, w.baseMin, w.baseMax)
+	if base < allowed.baseMin || base > allowed.baseMax {
+		return fmt.Errorf("base %v, want %v to %v", base, allowed.baseMin, allowed.baseMax)
 	}
 	from := 0
-	for from < len(w.recs) && w.recs[from].Zxid <= base {
+	for from < len(allowed.recs) && allowed.recs[from].Zxid <= base {
 		from++
 	}
-	least, most := raw(w.recs[from:max(from, w.durable)]), raw(w.recs[from:])
+	least, most := raw(allowed.recs[from:max(from, allowed.durable)]), raw(allowed.recs[from:])
 	if !bytes.HasPrefix(got, least) {
 		return fmt.Errorf("%d bytes, lost some of the %d durable ones", len(got), len(least))
 	}
@@ -44,12 +44,12 @@ func (w *world) check(base zxid.Zxid, got []byte) error {
 	return nil
 }
 
-// script runs every operation of a log. It updates w so that w always describes what a crash may
+// script runs every operation of a log. It updates allowed so that it always describes what a crash may
 // leave. It stops at the first error.
-func script(l *Log, w *world) error {
+func script(l *Log, allowed *allowedState) error {
 	h := history{last: l.Last(), chain: l.LastChain()}
 	write := func(recs []record.Record) error {
-		w.recs = append(w.recs, recs...)
+		allowed.recs = append(allowed.recs, recs...)
 		if err := l.Append(recs); err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func script(l *Log, w *world) error {
 		if err := l.Sync(); err != nil {
 			return err
 		}
-		w.durable = len(w.recs)
+		allowed.durable = len(allowed.recs)
 		return l.Headroom()
 	}
 	for round := range 3 {
@@ -84,35 +84,35 @@ func script(l *Log, w *world) error {
 		if err := sync(); err != nil {
 			return err
 		}
-		keep := len(w.recs) - 3 - 4*round
-		w.durable = keep
-		err := l.TruncateAfter(w.recs[keep-1].Zxid)
+		keep := len(allowed.recs) - 3 - 4*round
+		allowed.durable = keep
+		err := l.TruncateAfter(allowed.recs[keep-1].Zxid)
 		chain := l.LastChain()
 		if err != nil {
 			return err
 		}
-		w.recs = slices.Clip(w.recs[:keep])
-		h = history{w.recs[keep-1].Zxid, chain}
+		allowed.recs = slices.Clip(allowed.recs[:keep])
+		h = history{allowed.recs[keep-1].Zxid, chain}
 		if err := write([]record.Record{h.add(zxid.New(h.last.Epoch()+2, 0), "epoch")}); err != nil {
 			return err
 		}
 		if err := sync(); err != nil {
 			return err
 		}
-		w.baseMax = h.last
-		if err := l.TrimThrough(w.recs[len(w.recs)-8].Zxid); err != nil {
+		allowed.baseMax = h.last
+		if err := l.TrimThrough(allowed.recs[len(allowed.recs)-8].Zxid); err != nil {
 			return err
 		}
-		w.baseMin, _ = l.Base()
-		w.baseMax = w.baseMin
+		allowed.baseMin, _ = l.Base()
+		allowed.baseMax = allowed.baseMin
 	}
 	base := history{zxid.New(99, 5), 1234}
-	fresh := &world{baseMin: base.last, baseMax: base.last}
-	w.alt = fresh
+	fresh := &allowedState{baseMin: base.last, baseMax: base.last}
+	allowed.alt = fresh
 	if err := l.Rebase(base.last, base.chain); err != nil {
 		return err
 	}
-	*w = *fresh
+	*allowed = *fresh
 	h = base
 	if err := write(h.run(4, 100)); err != nil {
 		return err
@@ -123,13 +123,13 @@ func script(l *Log, w *world) error {
 	return l.Close()
 }
 
-// counter lets the operation with a given number fail with err, and after a power cut all later ones too.
-type counter struct {
+// faultInjector lets the operation with a given number fail with err, and after a power cut all later ones too.
+type faultInjector struct {
 	n, at int
 	err   error
 }
 
-func (c *counter) hook(op vfs.Op, _ string) error {
+func (c *faultInjector) hook(op vfs.Op, _ string) error {
 	if !op.Changes() {
 		return nil
 	}
@@ -140,15 +140,15 @@ func (c *counter) hook(op vfs.Op, _ string) error {
 	return nil
 }
 
-func reopen(t *testing.T, fsys vfs.FS, w *world, when string) []byte {
+func reopen(t *testing.T, fsys vfs.FS, allowed *allowedState, when string) []byte {
 	t.Helper()
-	l, _, err := Open(fsys, small())
+	l, _, err := Open(fsys, smallSegments())
 	if err != nil {
 		t.Fatalf("%s: Open: %v", when, err)
 	}
 	base, _ := l.Base()
 	got := content(t, l)
-	if err := w.check(base, got); err != nil {
+	if err := allowed.check(base, got); err != nil {
 		t.Fatalf("%s: %v", when, err)
 	}
 	return got
@@ -160,29 +160,29 @@ func TestPowerCutEverywhere(t *testing.T) {
 		for seed := range uint64(4) {
 			rng := rand.New(rand.NewPCG(seed, uint64(at)))
 			mem := vfs.NewMemory()
-			cut := &counter{at: at, err: vfs.ErrPowerCut}
-			var w world
-			l, _, err := Open(vfs.Faulty{Base: mem, Hook: cut.hook}, small())
+			cut := &faultInjector{at: at, err: vfs.ErrPowerCut}
+			var allowed allowedState
+			l, _, err := Open(vfs.Faulty{Base: mem, Hook: cut.hook}, smallSegments())
 			if err == nil {
-				err = script(l, &w)
+				err = script(l, &allowed)
 			}
 			done = err == nil
 			if err != nil && !errors.Is(err, vfs.ErrPowerCut) {
 				t.Fatalf("cut at %d: %v", at, err)
 			}
 			mem = mem.Crash(rng)
-			again := &counter{at: rng.IntN(12), err: vfs.ErrPowerCut}
-			if l, _, err := Open(vfs.Faulty{Base: mem, Hook: again.hook}, small()); err == nil {
+			again := &faultInjector{at: rng.IntN(12), err: vfs.ErrPowerCut}
+			if l, _, err := Open(vfs.Faulty{Base: mem, Hook: again.hook}, smallSegments()); err == nil {
 				base, _ := l.Base()
-				if err := w.check(base, content(t, l)); err != nil {
+				if err := allowed.check(base, content(t, l)); err != nil {
 					t.Fatalf("cut at %d, seed %d: %v", at, seed, err)
 				}
 			} else if !errors.Is(err, vfs.ErrPowerCut) {
 				t.Fatalf("cut at %d, seed %d: %v", at, seed, err)
 			}
 			mem = mem.Crash(rng)
-			got := reopen(t, mem, &w, fmt.Sprintf("cut at %d, seed %d", at, seed))
-			if kept := reopen(t, mem.Crash(rng), &w, "once more"); !bytes.Equal(kept, got) {
+			got := reopen(t, mem, &allowed, fmt.Sprintf("cut at %d, seed %d", at, seed))
+			if kept := reopen(t, mem.Crash(rng), &allowed, "once more"); !bytes.Equal(kept, got) {
 				t.Fatalf("cut at %d, seed %d: Open reported what was not durable", at, seed)
 			}
 		}
@@ -220,8 +220,8 @@ func (f spyFile) WriteAt(b []byte, off int64) (int, error) {
 // TestScriptWritesBothKinds: TestPowerCutEverywhere tears both plain and compressed frames.
 func TestScriptWritesBothKinds(t *testing.T) {
 	frames := map[bool]int{}
-	l, _ := mustOpen(t, frameCounter{vfs.NewMemory(), frames}, small())
-	must(t, script(l, new(world)))
+	l, _ := mustOpen(t, frameCounter{vfs.NewMemory(), frames}, smallSegments())
+	must(t, script(l, new(allowedState)))
 	if frames[false] < 10 || frames[true] < 10 {
 		t.Errorf("%d plain frames and %d compressed ones are longer than a sector, want 10 of each", frames[false],
 			frames[true])
@@ -237,11 +237,11 @@ func TestFailedOperationEverywhere(t *testing.T) {
 	for at, done := 0, false; !done; at++ {
 		rng := rand.New(rand.NewPCG(7, uint64(at)))
 		mem := vfs.NewMemory()
-		fault := &counter{at: at, err: errDisk}
-		var w world
-		l, _, err := Open(vfs.Faulty{Base: mem, Hook: fault.hook}, small())
+		fault := &faultInjector{at: at, err: errDisk}
+		var allowed allowedState
+		l, _, err := Open(vfs.Faulty{Base: mem, Hook: fault.hook}, smallSegments())
 		if err == nil {
-			err = script(l, &w)
+			err = script(l, &allowed)
 		}
 		done = err == nil
 		if err != nil && !errors.Is(err, errDisk) {
@@ -253,8 +253,8 @@ func TestFailedOperationEverywhere(t *testing.T) {
 		if n := mem.Opened(); n > 0 {
 			t.Errorf("fault at %d: %d files stay open", at, n)
 		}
-		got := reopen(t, mem, &w, fmt.Sprintf("fault at %d", at))
-		kept := reopen(t, mem.Crash(rng), &w, fmt.Sprintf("fault at %d, then power cut", at))
+		got := reopen(t, mem, &allowed, fmt.Sprintf("fault at %d", at))
+		kept := reopen(t, mem.Crash(rng), &allowed, fmt.Sprintf("fault at %d, then power cut", at))
 		if !bytes.Equal(kept, got) {
 			t.Fatalf("fault at %d: %d bytes reported, %d left by the power cut", at, len(got), len(kept))
 		}
@@ -270,7 +270,7 @@ func TestFailureIsFinal(t *testing.T) {
 			}
 			return nil
 		}}
-		l, _ := mustOpen(t, fsys, small())
+		l, _ := mustOpen(t, fsys, smallSegments())
 		var h history
 		mustAppend(t, l, h.run(2, 10))
 		last := h.last
@@ -303,7 +303,7 @@ func TestFailureIsFinal(t *testing.T) {
 // may be in the page cache only (rule sync-what-you-read).
 func TestCopiedDirectoryIsSynced(t *testing.T) {
 	from, to := vfs.NewMemory(), vfs.NewMemory()
-	l, _ := mustOpen(t, from, small())
+	l, _ := mustOpen(t, from, smallSegments())
 	var h history
 	recs := h.run(30, 300)
 	mustAppend(t, l, recs)
@@ -320,8 +320,8 @@ func TestCopiedDirectoryIsSynced(t *testing.T) {
 		_, err = f.WriteAt(b, 0)
 		must(t, err)
 	}
-	mustOpen(t, to, small())
-	l, _ = mustOpen(t, to.Crash(rand.New(rand.NewPCG(1, 1))), small())
+	mustOpen(t, to, smallSegments())
+	l, _ = mustOpen(t, to.Crash(rand.New(rand.NewPCG(1, 1))), smallSegments())
 	if got := content(t, l); !bytes.Equal(got, raw(recs)) {
 		t.Errorf("after the power cut: %d bytes, want %d", len(got), len(raw(recs)))
 	}

@@ -9,15 +9,15 @@ import (
 
 func TestCheckReusesItsBuffers(t *testing.T) {
 	l, _ := mustOpen(t, vfs.NewMemory(), Options{Dir: dir, SegmentBytes: 256 << 10, Create: true})
-	for _, batch := range load(200, false) {
+	for _, batch := range typicalBatches(200, false) {
 		mustAppend(t, l, batch)
 	}
 	const size = 8 << 10
-	place, read := l.Check(Place{}, size)
+	position, read := l.Check(Place{}, size)
 	steps := 0
 	bytes := allocation.Bytes(func() {
 		for ; read > 0; steps++ {
-			place, read = l.Check(place, size)
+			position, read = l.Check(position, size)
 		}
 	})
 	if steps < 20 || bytes > 2*windowSize || l.Damage().Err != nil {

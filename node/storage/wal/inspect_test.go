@@ -62,7 +62,7 @@ func TestInspectWhileTheLogIsOpen(t *testing.T) {
 func TestInspectWhileSegmentsAreRemoved(t *testing.T) {
 	for removedAt := range 12 {
 		disk := vfs.NewMemory()
-		l, _ := mustOpen(t, disk, small())
+		l, _ := mustOpen(t, disk, smallSegments())
 		recs := new(history).run(100, 500)
 		mustAppend(t, l, recs)
 		last := recs[len(recs)-1].Zxid
@@ -116,7 +116,7 @@ func TestInspectWhileTheLogGrows(t *testing.T) {
 // TestInspectWhileSegmentsAreReused: the content of a segment that the server reuses is gone, but not damaged.
 func TestInspectWhileSegmentsAreReused(t *testing.T) {
 	disk := vfs.NewMemory()
-	l, _ := mustOpen(t, disk, small())
+	l, _ := mustOpen(t, disk, smallSegments())
 	h := new(history)
 	mustAppend(t, l, h.run(100, 500))
 	l.NoteCommitted(h.last)

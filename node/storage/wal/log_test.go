@@ -17,7 +17,7 @@ import (
 
 const dir = "/log"
 
-func small() Options { return Options{Dir: dir, SegmentBytes: 4096, Create: true} }
+func smallSegments() Options { return Options{Dir: dir, SegmentBytes: 4096, Create: true} }
 
 // history generates consecutive records.
 type history struct {
@@ -101,7 +101,7 @@ func content(t *testing.T, l *Log) []byte {
 
 func TestAppendReadReopen(t *testing.T) {
 	for _, fsys := range []vfs.FS{vfs.NewMemory(), vfs.OS{}} {
-		o := small()
+		o := smallSegments()
 		if _, real := fsys.(vfs.OS); real {
 			o.Dir = t.TempDir()
 		}
@@ -149,7 +149,7 @@ func TestAppendReadReopen(t *testing.T) {
 }
 
 func TestAppendRefuses(t *testing.T) {
-	l, _ := mustOpen(t, vfs.NewMemory(), small())
+	l, _ := mustOpen(t, vfs.NewMemory(), smallSegments())
 	var h history
 	mustAppend(t, l, h.run(3, 10))
 	other := history{last: h.last, chain: 99}
@@ -177,7 +177,7 @@ func TestAppendRefuses(t *testing.T) {
 }
 
 func TestReadPositions(t *testing.T) {
-	l, _ := mustOpen(t, vfs.NewMemory(), small())
+	l, _ := mustOpen(t, vfs.NewMemory(), smallSegments())
 	var h history
 	mustAppend(t, l, h.run(100, 200))
 	mustAppend(t, l, []record.Record{h.add(zxid.New(3, 0), "")})
@@ -213,7 +213,7 @@ func TestTruncateEverywhere(t *testing.T) {
 	recs = append(recs, h.run(3, 100)...)
 	for i := -1; i < len(recs); i++ {
 		fsys := vfs.NewMemory()
-		l, _ := mustOpen(t, fsys, small())
+		l, _ := mustOpen(t, fsys, smallSegments())
 		mustAppend(t, l, recs)
 		cut := history{}
 		if i >= 0 {
@@ -232,7 +232,7 @@ func TestTruncateEverywhere(t *testing.T) {
 		}
 		spans := l.Spans()
 		must(t, l.Close())
-		l, _ = mustOpen(t, fsys, small())
+		l, _ = mustOpen(t, fsys, smallSegments())
 		if !bytes.Equal(content(t, l), want) || !slices.Equal(l.Spans(), spans) {
 			t.Errorf("reopened after TruncateAfter(%v): spans %v, want %v", cut.last, l.Spans(), spans)
 		}
@@ -241,7 +241,7 @@ func TestTruncateEverywhere(t *testing.T) {
 
 func TestRebase(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(50, 300))
 	base := history{zxid.New(7, 3), 77}
@@ -252,20 +252,20 @@ func TestRebase(t *testing.T) {
 	recs := base.run(4, 10)
 	mustAppend(t, l, recs)
 	must(t, l.Close())
-	l, rec := mustOpen(t, fsys, small())
+	l, rec := mustOpen(t, fsys, smallSegments())
 	if at, chain := l.Base(); at != zxid.New(7, 3) || chain != 77 || !bytes.Equal(content(t, l), raw(recs)) {
 		t.Errorf("after Rebase: got %+v", rec)
 	}
 	must(t, l.Close())
 	must(t, fsys.Corrupt(dir+"/"+segmentName(zxid.New(7, 3)), 20))
-	if _, _, err := Open(fsys, small()); !errors.Is(err, ErrCorrupt) {
+	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("rotten header: got %v, want ErrCorrupt", err)
 	}
 }
 
 func TestMissingAndForeign(t *testing.T) {
 	fsys := vfs.NewMemory()
-	o := small()
+	o := smallSegments()
 	o.Create = false
 	if _, _, err := Open(fsys, o); !errors.Is(err, ErrMissing) {
 		t.Errorf("no directory: got %v, want ErrMissing", err)
@@ -285,7 +285,7 @@ func TestMissingAndForeign(t *testing.T) {
 
 func TestRecycledSegmentsHideOldContent(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	for range 40 {
 		mustAppend(t, l, h.run(10, 100))
@@ -293,7 +293,7 @@ func TestRecycledSegmentsHideOldContent(t *testing.T) {
 		must(t, l.TrimThrough(h.last))
 		must(t, l.Close())
 		var rec Recovered
-		l, rec = mustOpen(t, fsys, small())
+		l, rec = mustOpen(t, fsys, smallSegments())
 		if rec.Last != h.last || rec.Torn != nil {
 			t.Fatalf("got last %v, torn %+v, want %v", rec.Last, rec.Torn, h.last)
 		}
@@ -307,7 +307,7 @@ func TestRecycledSegmentsHideOldContent(t *testing.T) {
 
 func TestFullDiskIsDetectedEarly(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	fsys.SetCapacity(6000)
 	var h history
 	mustAppend(t, l, h.run(20, 100))
@@ -333,7 +333,7 @@ func TestNoDescriptors(t *testing.T) {
 		}
 		return nil
 	}}
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(5, 100))
 	early := h.last
@@ -369,7 +369,7 @@ func TestNoDescriptors(t *testing.T) {
 // TestOpenFiles: however long the log is, only its active segment needs a file descriptor.
 func TestOpenFiles(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	check := func() {
 		t.Helper()
@@ -389,7 +389,7 @@ func TestOpenFiles(t *testing.T) {
 	must(t, l.ForEach(0, func([]record.Record) error { return nil }))
 	check()
 	must(t, l.Close())
-	l, _ = mustOpen(t, fsys, small())
+	l, _ = mustOpen(t, fsys, smallSegments())
 	check()
 	must(t, l.TruncateAfter(l.segs[2].base+1))
 	check()
@@ -400,7 +400,7 @@ func TestOpenFiles(t *testing.T) {
 // TestReadersDuringChanges runs readers during all of the writer's operations. They must get
 // contiguous parts of the history.
 func TestReadersDuringChanges(t *testing.T) {
-	l, _ := mustOpen(t, vfs.NewMemory(), small())
+	l, _ := mustOpen(t, vfs.NewMemory(), smallSegments())
 	var h history
 	mustAppend(t, l, h.run(5, 50))
 	stop := make(chan struct{})
@@ -495,7 +495,7 @@ func BenchmarkAppendSync(b *testing.B) {
 // only a seal. A new segment would get the same name, and TrimThrough would find the file twice.
 func TestSealedEmptySegmentStaysActive(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	must(t, l.Seal())
 	mustAppend(t, l, h.run(40, 200))
@@ -505,7 +505,7 @@ func TestSealedEmptySegmentStaysActive(t *testing.T) {
 	last := l.Last()
 	must(t, l.TrimThrough(last))
 	must(t, l.Close())
-	l, rec := mustOpen(t, fsys, small())
+	l, rec := mustOpen(t, fsys, smallSegments())
 	if rec.Last != last {
 		t.Errorf("last record: got %v, want %v", rec.Last, last)
 	}
@@ -516,7 +516,7 @@ func TestSealedEmptySegmentStaysActive(t *testing.T) {
 // next seal notes that, so that the server knows it even if the process is killed.
 func TestSealAgainAfterACommit(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(5, 100))
 	must(t, l.Seal())
@@ -528,7 +528,7 @@ func TestSealAgainAfterACommit(t *testing.T) {
 	l.NoteCommitted(h.last)
 	must(t, l.Seal())
 	after := fsys.Crash(rand.New(rand.NewPCG(1, 1)))
-	l, rec := mustOpen(t, after, small())
+	l, rec := mustOpen(t, after, smallSegments())
 	if l.Committed() != h.last || rec.Last != h.last {
 		t.Errorf("got committed %v, last %v, want %v", l.Committed(), rec.Last, h.last)
 	}

@@ -52,15 +52,15 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 		b   []byte // nil: one bit flips
 	}
 	tests := []struct {
-		name     string
-		synced   int  // how many of the four frames are synced
-		seal     bool // there is a seal after the fourth frame
-		behind   bool // there is a fifth frame after the seal
-		clean    bool
-		damage   []damage
-		left     int // number of frames left; -1 means corruption
-		torn     bool
-		doubtful bool
+		name      string
+		synced    int  // how many of the four frames are synced
+		seal      bool // there is a seal after the fourth frame
+		afterSeal bool // there is a fifth frame after the seal
+		clean     bool
+		damage    []damage
+		left      int // number of frames left; -1 means corruption
+		torn      bool
+		doubtful  bool
 	}{
 		{name: "untouched, not synced", left: 4},
 		{name: "untouched, sealed, clean", synced: 4, seal: true, clean: true, left: 4},
@@ -79,19 +79,19 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 		{name: "seal rots", synced: 4, seal: true, damage: []damage{{frameAt(4) + 17, nil}}, left: 4, torn: true},
 		{name: "seal rots after a clean shutdown", synced: 4, seal: true, clean: true,
 			damage: []damage{{frameAt(4) + 17, nil}}, left: -1},
-		{name: "torn behind the seal", synced: 4, seal: true, behind: true,
+		{name: "torn behind the seal", synced: 4, seal: true, afterSeal: true,
 			damage: []damage{{frameAt(4) + frameHeader + 100, nil}}, left: 4, torn: true, doubtful: true},
-		{name: "torn behind the seal although clean", synced: 4, seal: true, behind: true, clean: true,
+		{name: "torn behind the seal although clean", synced: 4, seal: true, afterSeal: true, clean: true,
 			damage: []damage{{frameAt(4) + frameHeader + 100, nil}}, left: -1},
 		{name: "torn although clean", clean: true, damage: []damage{{frameAt(3) + 700, nil}}, left: -1},
 		{name: "header of the segment rots", damage: []damage{{40, nil}}, left: -1},
 	}
 	for _, tt := range tests {
 		fsys := vfs.NewMemory()
-		o := small()
+		o := smallSegments()
 		o.SegmentBytes = 16 << 10
 		l, _ := mustOpen(t, fsys, o)
-		recs, behind := recs[:4], recs[4:]
+		recs, afterSeal := recs[:4], recs[4:]
 		for i, r := range recs {
 			must(t, l.Append([]record.Record{r}))
 			if i < tt.synced {
@@ -101,8 +101,8 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 		if tt.seal {
 			must(t, l.Seal())
 		}
-		if tt.behind {
-			must(t, l.Append(behind))
+		if tt.afterSeal {
+			must(t, l.Append(afterSeal))
 		}
 		for _, d := range tt.damage {
 			if d.b == nil {
@@ -148,7 +148,7 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 // covers: I03
 func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(40, 200))
 	name := dir + "/" + l.segs[1].name
@@ -159,13 +159,13 @@ func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 			continue // unused
 		}
 		must(t, fsys.Corrupt(name, off))
-		if _, _, err := Open(fsys, small()); !errors.Is(err, ErrCorrupt) {
+		if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("bit flipped at %d: got %v, want ErrCorrupt", off, err)
 		}
 		must(t, fsys.Corrupt(name, off))
 	}
 	must(t, fsys.Remove(name))
-	if _, _, err := Open(fsys, small()); !errors.Is(err, ErrCorrupt) {
+	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("segment missing: got %v, want ErrCorrupt", err)
 	}
 }
@@ -173,7 +173,7 @@ func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 // TestDamageWhileTheLogIsOpen: readers must detect the damage.
 func TestDamageWhileTheLogIsOpen(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(4, 100))
 	must(t, fsys.Corrupt(dir+"/"+segmentName(0), segmentHeader+frameHeader+50))
@@ -188,7 +188,7 @@ func TestDamageWhileTheLogIsOpen(t *testing.T) {
 // TestOldContentIsIgnored writes a valid frame of an older generation at the position of the next frame.
 func TestOldContentIsIgnored(t *testing.T) {
 	fsys := vfs.NewMemory()
-	l, _ := mustOpen(t, fsys, small())
+	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	recs := h.run(3, 100)
 	mustAppend(t, l, recs[:2])
@@ -197,7 +197,7 @@ func TestOldContentIsIgnored(t *testing.T) {
 	binary.LittleEndian.PutUint64(l.buf[8:], l.active().generation-1)
 	binary.LittleEndian.PutUint32(l.buf[4:], frameSum(l.buf, end))
 	patch(t, fsys, dir+"/"+segmentName(0), end, l.buf)
-	_, rec := mustOpen(t, fsys, small())
+	_, rec := mustOpen(t, fsys, smallSegments())
 	if rec.Last != recs[1].Zxid || rec.Torn != nil {
 		t.Errorf("got last %v, torn %+v, want %v", rec.Last, rec.Torn, recs[1].Zxid)
 	}
@@ -208,7 +208,7 @@ func TestOldContentIsIgnored(t *testing.T) {
 func FuzzOpen(f *testing.F) {
 	var h history
 	mem := vfs.NewMemory()
-	l, _, err := Open(mem, small())
+	l, _, err := Open(mem, smallSegments())
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func FuzzOpen(f *testing.F) {
 		must(t, err)
 		var l *Log
 		var rec Recovered
-		allocated := allocation.Bytes(func() { l, rec, err = Open(fsys, small()) })
+		allocated := allocation.Bytes(func() { l, rec, err = Open(fsys, smallSegments()) })
 		if got, most := allocated, uint64(64*len(b)+4<<20); got > most {
 			t.Errorf("Open of %d bytes allocates %d, want at most %d", len(b), got, most)
 		}
@@ -252,7 +252,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		got := content(t, l)
-		_, again, err := Open(fsys, small())
+		_, again, err := Open(fsys, smallSegments())
 		if err != nil || again.Last != rec.Last || again.Torn != nil {
 			t.Errorf("second Open: got %+v, %v, want last %v", again, err, rec.Last)
 		}

@@ -23,14 +23,14 @@ func TestNoFileOperationHoldsTheLock(t *testing.T) {
 		}
 		l.mu.Unlock()
 		return nil
-	}}, small())
+	}}, smallSegments())
 	var h history
 	recs := h.noisy(100, 200, 200)
 	mustAppend(t, l, recs)
 	opened = 0
 	content(t, l)
-	for place, read := l.Check(Place{}, 1000); read > 0; {
-		place, read = l.Check(place, 1000)
+	for position, read := l.Check(Place{}, 1000); read > 0; {
+		position, read = l.Check(position, 1000)
 	}
 	if opened < 2 {
 		t.Fatalf("the readers opened %d files, want those of the full segments", opened)
@@ -42,7 +42,7 @@ func TestNoFileOperationHoldsTheLock(t *testing.T) {
 }
 
 // The writer goes on while a reader waits in open. What the reader then finds under the name is no damage.
-func TestSegmentLeavesWhileItIsOpened(t *testing.T) {
+func TestSegmentIsRemovedWhileItIsOpened(t *testing.T) {
 	var inOpen func()
 	l, _ := mustOpen(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
 		if do := inOpen; op == vfs.OpOpen && do != nil {
@@ -50,7 +50,7 @@ func TestSegmentLeavesWhileItIsOpened(t *testing.T) {
 			do()
 		}
 		return nil
-	}}, small())
+	}}, smallSegments())
 	var h history
 	recs := h.noisy(100, 200, 200)
 	mustAppend(t, l, recs)

@@ -80,8 +80,8 @@ func TestNearestRuleDecides(t *testing.T) {
 	}
 }
 
-// TestEarlierQuestionsChangeNoAnswer: a guard remembers a subtree, which must not let its client into another.
-func TestEarlierQuestionsChangeNoAnswer(t *testing.T) {
+// TestCachedSubtreeChangesNoDecision: a guard remembers a subtree, which must not let its client into another.
+func TestCachedSubtreeChangesNoDecision(t *testing.T) {
 	a := members(t, "sasl:a")
 	rules := New([]Rule{{Path: "/", Write: a}, {Path: "/w", Write: a}, {Path: "/r", Read: a}, {Path: "/wx"}, {Path: "/n", Write: a},
 		{Path: "/n/x"}, {Path: "/r2", Write: a, Trial: true}, {Path: "/w/x", Trial: true}})
@@ -134,14 +134,14 @@ func TestTrialReportsButOpensNothing(t *testing.T) {
 }
 
 func TestFingerprint(t *testing.T) {
-	of := func(trial bool, write ...string) string {
+	fingerprintOf := func(trial bool, write ...string) string {
 		return New([]Rule{{Path: "/a", Write: members(t, write...), Trial: trial}}).Fingerprint()
 	}
-	usual := of(false, "sasl:a", "digest:b:one")
-	if of(false, "digest:b:two", "sasl:a") != usual {
+	base := fingerprintOf(false, "sasl:a", "digest:b:one")
+	if fingerprintOf(false, "digest:b:two", "sasl:a") != base {
 		t.Error("it depends on the order, or on the hash of a password")
 	}
-	if of(true, "sasl:a", "digest:b:one") == usual || of(false, "sasl:a", "digest:c:one") == usual {
+	if fingerprintOf(true, "sasl:a", "digest:b:one") == base || fingerprintOf(false, "sasl:a", "digest:c:one") == base {
 		t.Error("different rules have the same fingerprint")
 	}
 }

@@ -12,18 +12,18 @@ const SystemPath = "/zookeeper"
 
 // table finds the rules that concern a path.
 type table struct {
-	byPath   map[string]*Rule
-	root     *Rule              // nil if the root has none
-	lengths  []bool             // whether any rule's path has this length, which saves most lookups
-	below    map[string][]*Rule // for each ancestor of a rule's path
-	numbered map[string][]*Rule // those whose path a sequential znode can get, by the path without its number
+	byPath           map[string]*Rule
+	root             *Rule              // nil if the root has none
+	hasPathOfLength  []bool             // indexed by the length of a path; saves most lookups in byPath
+	below            map[string][]*Rule // the rules below a path, for each ancestor of a rule's path
+	bySequencePrefix map[string][]*Rule // the rules whose path looks like that of a sequential znode, by the path without its number
 }
 
 // sequenceNumber matches what the server appends to the name of a sequential znode.
 var sequenceNumber = regexp.MustCompile(`(a[0-9]{19}|[0-9]{10})$`)
 
 func newTable(list []Rule) *table {
-	t := &table{byPath: map[string]*Rule{}, below: map[string][]*Rule{}, numbered: map[string][]*Rule{}}
+	t := &table{byPath: map[string]*Rule{}, below: map[string][]*Rule{}, bySequencePrefix: map[string][]*Rule{}}
 	anyone := []Member{{Identity: Identity{"world", "anyone"}}}
 	system := &Rule{Path: SystemPath, Read: anyone} // otherwise anyone could change quotas, or invite a server
 	for i := range list {
@@ -39,7 +39,7 @@ func newTable(list []Rule) *table {
 		}
 		if at := sequenceNumber.FindStringIndex(rule.Path); at != nil {
 			prefix := rule.Path[:at[0]]
-			t.numbered[prefix] = append(t.numbered[prefix], rule)
+			t.bySequencePrefix[prefix] = append(t.bySequencePrefix[prefix], rule)
 		}
 	}
 	t.add(system)
@@ -49,17 +49,17 @@ func newTable(list []Rule) *table {
 
 func (t *table) add(rule *Rule) {
 	t.byPath[rule.Path] = rule
-	if missing := len(rule.Path) + 1 - len(t.lengths); missing > 0 {
-		t.lengths = append(t.lengths, make([]bool, missing)...)
+	if missing := len(rule.Path) + 1 - len(t.hasPathOfLength); missing > 0 {
+		t.hasPathOfLength = append(t.hasPathOfLength, make([]bool, missing)...)
 	}
-	t.lengths[len(rule.Path)] = true
+	t.hasPathOfLength[len(rule.Path)] = true
 }
 
 // nearest returns the rule at or above a path, or nil. The path need not be valid.
 func (t *table) nearest(path []byte) *Rule {
-	for end := min(len(path), len(t.lengths)); end > 1; end-- {
+	for end := min(len(path), len(t.hasPathOfLength)); end > 1; end-- {
 		endsName := end == len(path) || path[end] == '/'
-		if endsName && end < len(t.lengths) && t.lengths[end] {
+		if endsName && end < len(t.hasPathOfLength) && t.hasPathOfLength[end] {
 			if rule := t.byPath[string(path[:end])]; rule != nil {
 				return rule
 			}

@@ -42,7 +42,7 @@ func (v *view) refuses(c *client, path []byte, need Need) *Rule {
 	case Control:
 		others = v.below[string(path)]
 	case CreateSequential:
-		others = v.numbered[string(path)]
+		others = v.bySequencePrefix[string(path)]
 	case Pass, Read, Write, Create:
 	}
 	for _, other := range others {

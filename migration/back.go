@@ -27,37 +27,37 @@ const handOverTime = 10 * time.Second
 // noticeInterval is the time between messages about a slow ZooKeeper server.
 const noticeInterval = 30 * time.Second
 
-// firstAnnounced is below the server numbers that announce gives to the ZooKeeper servers.
-const firstAnnounced = 200
+// announcedBase is the lowest number from which announcement counts up when it numbers the ZooKeeper servers.
+const announcedBase = 200
 
 // announce adds the ZooKeeper servers to the cluster's configuration, because clients that use Curator take
 // their list of servers from there. They are added as observers, so the cluster does not wait for them.
 func (b *HandOver) announce(ctx context.Context) error {
-	k, err := b.From.dial(ctx)
+	cluster, err := b.From.dial(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = k.Close(ctx) }() // its session owns nothing
-	members, err := ensembleMembers(ctx, k)
+	defer func() { _ = cluster.Close(ctx) }() // its session owns nothing
+	members, err := ensembleMembers(ctx, cluster)
 	if err != nil {
 		return err
 	}
 	change := client.Reconfig{IfConfig: client.AnyConfig, Joining: announcement(members, b.To.Ensemble)}
 	if len(change.Joining) > 0 {
-		_, _, err = k.Reconfig(ctx, change)
+		_, _, err = cluster.Reconfig(ctx, change)
 	}
 	return err
 }
 
 // announcement returns the configuration lines that add the client addresses of ZooKeeper servers to those of members.
 func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
-	// The server that leads the ZooKeeper servers has the number after the members'.
-	highest, known := uint32(firstAnnounced), make(map[string]bool)
+	// The new numbers are above those of all members.
+	highest, hasAddress := uint32(announcedBase), make(map[string]bool)
 	for _, m := range members {
-		highest, known[m.ClientAddress()] = max(highest, m.Number), true
+		highest, hasAddress[m.ClientAddress()] = max(highest, m.Number), true
 	}
 	for i, s := range ensemble {
-		if known[s.ClientAddress()] {
+		if hasAddress[s.ClientAddress()] {
 			continue // from an earlier run
 		}
 		host, _, _ := net.SplitHostPort(s.ClientAddress()) // the line may only have a port

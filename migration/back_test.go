@@ -21,11 +21,11 @@ import (
 // not get the last transactions.
 func TestFailedHandOver(t *testing.T) {
 	from := copierFor(t, embedded.Start(t))
-	k, err := from.dial(t.Context())
+	clusterClient, err := from.dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
+	if _, err := clusterClient.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	acl := wire.NewACLs(wire.WorldAnyone(wire.PermAll))
@@ -47,9 +47,9 @@ func TestFailedHandOver(t *testing.T) {
 	all.Go(func() { leader.Serve(served, listener) })
 	defer all.Wait()
 	defer stop()
-	l := &learner.Learner{Leaders: []string{listener.Addr().String()}, Dialer: new(net.Dialer).DialContext,
+	follower := &learner.Learner{Leaders: []string{listener.Addr().String()}, Dialer: new(net.Dialer).DialContext,
 		Number: 1, Timeout: time.Minute}
-	go func() { _ = l.Follow(served, 0, NewFeed(io.Discard)) }()
+	go func() { _ = follower.Follow(served, 0, NewFeed(io.Discard)) }()
 
 	ctx, cancel := context.WithCancel(t.Context())
 	back := HandOver{From: from, To: leader, Log: func(format string, args ...any) {
@@ -62,7 +62,7 @@ func TestFailedHandOver(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	for err = client.ErrConnectionLoss; errors.Is(err, client.ErrConnectionLoss); { // the cluster has closed the connection
-		_, err = k.Set(t.Context(), "/kept", nil, client.AnyVersion)
+		_, err = clusterClient.Set(t.Context(), "/kept", nil, client.AnyVersion)
 	}
 	if err != nil {
 		t.Errorf("a write after the failed hand-over: %v", err)
@@ -82,9 +82,9 @@ func TestInterruptedHandOver(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- (&HandOver{From: from, To: leader, Log: t.Logf}).Run(ctx) }()
-	k, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
+	clusterClient, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	if err == nil {
-		_, err = k.Create(t.Context(), "/served", nil, client.CreateOptions{})
+		_, err = clusterClient.Create(t.Context(), "/served", nil, client.CreateOptions{})
 	}
 	if err != nil {
 		t.Error(err)

@@ -26,19 +26,20 @@ type Copier struct {
 	// Replace allows a copy to replace the cluster's own znodes.
 	Replace bool
 
-	ctx    context.Context //nolint:containedctx // a Copier is used for one run, and a Receiver's methods have no context
-	dial   func(context.Context) (*client.Client, error)
-	client *client.Client
-	copy   int64 // the cluster's number for this copy
-	step   wire.MirrorStep
-	batch  []byte
-	lost   zookeeper.LostACLs
+	ctx      context.Context //nolint:containedctx // a Copier is used for one run, and a Receiver's methods have no context
+	dial     func(context.Context) (*client.Client, error)
+	client   *client.Client
+	copyID   int64           // the id that the cluster has given to this copy
+	step     wire.MirrorStep // what the entries in batch are: sessions, znodes or transactions
+	batch    []byte          // encoded entries that were not sent yet
+	lostACLs zookeeper.LostACLs
 	// One batch can be in flight while the next one is collected.
 	spare    []byte
 	inFlight chan error
 
+	// See Progress; applied is its Zxid.
 	sessions, nodes, applied atomic.Int64
-	own                      atomic.Int64 // the session of client
+	ownSession               atomic.Int64 // the id of client's session
 }
 
 // NewCopier returns a Copier for the cluster that dial connects to. ctx ends its requests.
@@ -81,7 +82,7 @@ func (c *Copier) do(req *wire.MirrorRequest) (res wire.MirrorResponse, err error
 			if c.client, err = c.dial(c.ctx); err != nil {
 				return res, err
 			}
-			c.own.Store(c.client.SessionID())
+			c.ownSession.Store(c.client.SessionID())
 		}
 		res, err = c.client.Mirror(c.ctx, req)
 		switch {
@@ -132,7 +133,7 @@ func (c *Copier) awaitBatch() error {
 	return err
 }
 
-// errCopied is returned instead of a copy that another Copier has just made.
+// errCopied means that no copy was begun, because another Copier has just completed one.
 var errCopied = errors.New("another program has copied the ensemble to this cluster")
 
 // copierIdleTimeout is how long a copy must not have changed before another Copier replaces it.
@@ -142,13 +143,13 @@ const copierIdleTimeout = 2 * time.Second
 // interrupt each other. It returns errCopied if that copy is complete, and nil if there is none, or if it does not progress.
 func (c *Copier) awaitOthers() error {
 	before, err := c.Status()
-	for changed := time.Now(); err == nil && before.Phase == wire.MirrorCopying && before.Zxid != c.copy; {
+	for changed := time.Now(); err == nil && before.Phase == wire.MirrorCopying && before.Zxid != c.copyID; {
 		if time.Since(changed) > copierIdleTimeout {
 			return nil
 		}
 		time.Sleep(pollPause)
-		now, failed := c.Status()
-		if err = failed; err == nil && now.Phase == wire.MirrorFollowing {
+		now, statusErr := c.Status()
+		if err = statusErr; err == nil && now.Phase == wire.MirrorFollowing {
 			return errCopied
 		}
 		if now != before {
@@ -177,7 +178,8 @@ func (c *Copier) Load(dir *files.Directory, found *files.Found) error {
 	return nil
 }
 
-// load completes a copy that has begun: fill passes everything up to last. After an error, the cluster serves no clients.
+// load completes a copy that has begun. fill must pass the data, up to the transaction last, to the Copier. After an error, the
+// cluster serves no clients.
 func (c *Copier) load(endSessions bool, last int64, fill func() error) error {
 	if err := c.clear(endSessions); err != nil {
 		return err
@@ -195,7 +197,7 @@ func (c *Copier) begin() (leaseMs int32, err error) {
 	if err := c.awaitOthers(); err != nil {
 		return 0, err
 	}
-	c.lost = zookeeper.LostACLs{}
+	c.lostACLs = zookeeper.LostACLs{}
 	c.sessions.Store(0)
 	c.nodes.Store(0)
 	c.applied.Store(0)
@@ -206,14 +208,14 @@ func (c *Copier) begin() (leaseMs int32, err error) {
 	if err != nil {
 		return 0, err
 	}
-	c.copy = res.Zxid
+	c.copyID = res.Zxid
 	return res.LeaseMs, c.forward()
 }
 
 // clear removes all znodes, and if sessions is set, ends the sessions that have seen them.
 func (c *Copier) clear(sessions bool) (err error) {
 	for res := (wire.MirrorResponse{More: true}); res.More && err == nil; {
-		res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copy, Replace: sessions})
+		res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copyID, Replace: sessions})
 	}
 	return err
 }
@@ -230,7 +232,7 @@ func (c *Copier) forward() error {
 // entryBytesMax limits an entry, because servers accept no longer request.
 const entryBytesMax = 15 << 20
 
-// errTooLong ends a copy.
+// errTooLong means that an entry exceeds entryBytesMax. Retrying does not help, so it ends the copy.
 var errTooLong = errors.New("too long for zabkeeper")
 
 func checkEntry(bytes int) error {
@@ -256,17 +258,17 @@ func (c *Copier) add(step wire.MirrorStep, entry func([]byte) []byte) error {
 	if before == 0 || len(c.batch) < batchBytes {
 		return nil
 	}
-	rest := c.batch[before:]
+	newEntry := c.batch[before:]
 	c.batch = c.batch[:before]
 	if err := c.awaitBatch(); err != nil {
 		return err
 	}
 	full := c.batch
-	c.batch = append(c.spare[:0], rest...)
+	c.batch = append(c.spare[:0], newEntry...)
 	c.spare = full
 	c.inFlight = make(chan error, 1)
 	go func(step wire.MirrorStep, done chan<- error) {
-		_, err := c.do(&wire.MirrorRequest{Step: step, Copy: c.copy, Entries: full})
+		_, err := c.do(&wire.MirrorRequest{Step: step, Copy: c.copyID, Entries: full})
 		done <- err
 	}(c.step, c.inFlight)
 	return nil
@@ -276,31 +278,31 @@ func (c *Copier) add(step wire.MirrorStep, entry func([]byte) []byte) error {
 func (c *Copier) Flush() error {
 	err := c.awaitBatch()
 	if err == nil && len(c.batch) > 0 {
-		_, err = c.do(&wire.MirrorRequest{Step: c.step, Copy: c.copy, Entries: c.batch})
+		_, err = c.do(&wire.MirrorRequest{Step: c.step, Copy: c.copyID, Entries: c.batch})
 	}
 	c.batch = c.batch[:0]
 	return err
 }
 
 // Session implements zookeeper.Receiver.
-func (c *Copier) Session(s *wire.MirrorSession) error {
-	if int64(s.ID) == c.own.Load() { // ids are zxids, and a new cluster repeats those of the lost one
+func (c *Copier) Session(session *wire.MirrorSession) error {
+	if int64(session.ID) == c.ownSession.Load() { // session ids are zxids, so a new cluster reuses the ids of the backed-up one
 		if err := c.Flush(); err != nil {
 			return err
 		}
 		c.disconnect()
-		if _, err := c.Status(); err != nil { // with a higher id
+		if _, err := c.Status(); err != nil { // opens a new session, which has a higher id
 			return err
 		}
 	}
 	c.sessions.Add(1)
-	return c.add(wire.MirrorSessions, s.Append)
+	return c.add(wire.MirrorSessions, session.Append)
 }
 
 // Node implements zookeeper.Receiver.
 func (c *Copier) Node(n *wire.MirrorNode) error {
 	c.nodes.Add(1)
-	c.lost.Note(n)
+	c.lostACLs.Note(n)
 	if err := c.add(wire.MirrorNodes, n.Append); err != nil {
 		return fmt.Errorf("at %s: %w", n.Path, err)
 	}
@@ -312,7 +314,7 @@ func (c *Copier) Copied(zxid int64) error {
 	if err := c.Flush(); err != nil {
 		return err
 	}
-	_, err := c.do(&wire.MirrorRequest{Step: wire.MirrorFollow, Copy: c.copy, Zxid: zxid, Readable: c.Readable})
+	_, err := c.do(&wire.MirrorRequest{Step: wire.MirrorFollow, Copy: c.copyID, Zxid: zxid, Readable: c.Readable})
 	if errors.Is(err, client.ErrBadArguments) { // the first answer was lost, and do has repeated the request
 		if res, err := c.Status(); err == nil && res.Phase == wire.MirrorFollowing && res.Zxid == zxid {
 			return nil
@@ -323,7 +325,7 @@ func (c *Copier) Copied(zxid int64) error {
 
 // Transaction implements zookeeper.Receiver.
 func (c *Copier) Transaction(zxid int64, entry []byte) error {
-	entry = c.lost.Mend(entry)
+	entry = c.lostACLs.Mend(entry)
 	err := c.add(wire.MirrorTransactions, func(b []byte) []byte { return wire.AppendBuffer(b, entry) })
 	if err != nil {
 		return fmt.Errorf("transaction 0x%x: %w", zxid, err)

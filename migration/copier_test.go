@@ -28,8 +28,8 @@ func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 	if err := first.Begin(); err != nil {
 		t.Fatal(err)
 	}
-	waited := make(chan error, 1)
-	go func() { waited <- second.Begin() }()
+	secondResult := make(chan error, 1)
+	go func() { secondResult <- second.Begin() }()
 	for i := range 50 {
 		n := wire.MirrorNode{Path: fmt.Appendf(nil, "/%d", i), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
 		if err := errors.Join(first.Node(&n), first.Flush()); err != nil {
@@ -39,11 +39,11 @@ func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 	if err := first.Copied(7); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-waited; err != nil && !errors.Is(err, errCopied) { // nil if it began after the first had finished
+	if err := <-secondResult; err != nil && !errors.Is(err, errCopied) { // nil if it began after the first had finished
 		t.Errorf("the second one: %v", err)
 	}
 
-	// A copy that its program has abandoned does not stay in the way.
+	// A copy that its program has abandoned does not block a new one.
 	if err := errors.Join(first.Begin(), third.Begin()); err != nil {
 		t.Error(err)
 	}

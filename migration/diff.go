@@ -46,7 +46,7 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 	for level := []string{"/"}; len(level) > 0; {
 		var next []string
 		for batch := range slices.Chunk(level, reportEvery) {
-			results := make([]compared, len(batch))
+			results := make([]nodeResult, len(batch))
 			parallel.For(len(batch), compareAtOnce, func(i int) { results[i] = c.node(ctx, batch[i]) })
 			for i, r := range results {
 				if r.err != nil {
@@ -68,14 +68,14 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 	return nil
 }
 
-type compared struct {
+type nodeResult struct {
 	what     string
 	children []string // paths that both clusters have
 	err      error
 }
 
 // node compares a znode until it is the same in both clusters, at most attemptsMax times.
-func (c *Comparison) node(ctx context.Context, path string) (r compared) {
+func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
 	statistics := strings.HasPrefix(path, "/zookeeper/quota/") && strings.HasSuffix(path, "/zookeeper_stats")
 	if path == "/zookeeper/config" || statistics {
 		return r
@@ -104,20 +104,20 @@ func (c *Comparison) node(ctx context.Context, path string) (r compared) {
 // nodeView is what a client sees of a znode.
 type nodeView struct {
 	absent bool
-	top    bool // of what is compared
+	top    bool // the znode is the root of the compared tree
 	data   []byte
 	stat   client.Stat
 	acl    []client.ACL
-	names  []string
+	names  []string // of its children, sorted
 }
 
-func view(ctx context.Context, k *client.Client, path string) (v nodeView, err error) {
+func view(ctx context.Context, cluster *client.Client, path string) (v nodeView, err error) {
 	v.top = path == "/"
-	if v.data, v.stat, err = k.Get(ctx, path); err == nil {
-		v.acl, _, err = k.GetACL(ctx, path)
+	if v.data, v.stat, err = cluster.Get(ctx, path); err == nil {
+		v.acl, _, err = cluster.GetACL(ctx, path)
 	}
 	if err == nil && v.stat.NumChildren > 0 {
-		v.names, _, err = k.ListAll(ctx, path)
+		v.names, _, err = cluster.ListAll(ctx, path)
 	}
 	if errors.Is(err, client.ErrNoNode) {
 		return nodeView{absent: true}, nil
@@ -137,14 +137,14 @@ func (c *Comparison) difference(a, b *nodeView) string {
 	var what []string
 	if string(a.data) != string(b.data) {
 		what = append(what, fmt.Sprintf("different data, of %d and %d bytes", len(a.data), len(b.data)))
-	} else if (a.data == nil) != (b.data == nil) && !a.top { // an import leaves that as it is
+	} else if (a.data == nil) != (b.data == nil) && !a.top { // an import does not change the root's data
 		what = append(what, "no data in one, and empty data in the other")
 	}
 	if !slices.Equal(a.acl, b.acl) {
 		what = append(what, fmt.Sprintf("ACLs %v and %v", a.acl, b.acl))
 	}
 	if !slices.Equal(a.names, b.names) {
-		what = append(what, missing(a.names, b.names)...)
+		what = append(what, unmatchedChildren(a.names, b.names)...)
 	}
 	if c.Numbers && a.stat != b.stat {
 		what = append(what, fmt.Sprintf("numbers %+v and %+v", a.stat, b.stat)) // zxids, times and versions
@@ -152,10 +152,10 @@ func (c *Comparison) difference(a, b *nodeView) string {
 	return strings.Join(what, "; ")
 }
 
-// namesShown is how many names are listed if only one cluster has some children.
-const namesShown = 5
+// namesListedMax is how many names are listed if only one cluster has some children.
+const namesListedMax = 5
 
-func missing(a, b []string) (what []string) {
+func unmatchedChildren(a, b []string) (what []string) {
 	for _, side := range []struct {
 		which    string
 		has, not []string
@@ -166,8 +166,8 @@ func missing(a, b []string) (what []string) {
 				only = append(only, name)
 			}
 		}
-		if n := len(only); n > namesShown {
-			only = append(only[:namesShown], fmt.Sprintf("and %d more", n-namesShown))
+		if n := len(only); n > namesListedMax {
+			only = append(only[:namesListedMax], fmt.Sprintf("and %d more", n-namesListedMax))
 		}
 		if len(only) > 0 {
 			what = append(what, "children only in the "+side.which+" cluster: "+strings.Join(only, ", "))

@@ -22,8 +22,8 @@ var ErrStandalone = errors.New("this is a standalone ZooKeeper server, which can
 // leaderTimeout is a little more than ZooKeeper's usual syncLimit of 5 ticks.
 const leaderTimeout = 12 * time.Second
 
-func ensembleMembers(ctx context.Context, k *client.Client) ([]wire.EnsembleServer, error) {
-	text, _, err := k.GetConfig(ctx)
+func ensembleMembers(ctx context.Context, ensemble *client.Client) ([]wire.EnsembleServer, error) {
+	text, _, err := ensemble.GetConfig(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot get the list of members: %w", err)
 	}
@@ -34,10 +34,10 @@ func ensembleMembers(ctx context.Context, k *client.Client) ([]wire.EnsembleServ
 	return members, nil
 }
 
-// FindLeaders asks an ensemble, through the client k, where its servers accept followers. named are the servers' client
+// FindLeaders asks an ensemble, through a client of it, where its servers accept followers. named are the servers' client
 // addresses, HOST:PORT, as far as the user knows them.
-func FindLeaders(ctx context.Context, k *client.Client, named []string) (*learner.Learner, error) {
-	members, err := ensembleMembers(ctx, k)
+func FindLeaders(ctx context.Context, ensemble *client.Client, named []string) (*learner.Learner, error) {
+	members, err := ensembleMembers(ctx, ensemble)
 	if err != nil {
 		return nil, err
 	}
@@ -58,17 +58,17 @@ func FindLeaders(ctx context.Context, k *client.Client, named []string) (*learne
 
 // CheckChanges returns an error if an ensemble does not allow the changes of its members that a Move needs. It changes
 // nothing.
-func CheckChanges(ctx context.Context, k *client.Client) error {
+func CheckChanges(ctx context.Context, ensemble *client.Client) error {
 	// This request expects an old version of the configuration. But before ZooKeeper checks the version, it checks whether
 	// changes are allowed at all.
-	_, _, err := k.Reconfig(ctx, client.Reconfig{Leaving: []string{"999"}, IfConfig: 1})
+	_, _, err := ensemble.Reconfig(ctx, client.Reconfig{Leaving: []string{"999"}, IfConfig: 1})
 	switch {
 	case errors.Is(err, client.ErrReconfigDisabled):
 		return learner.ErrReconfigDisabled
 	case !errors.Is(err, client.ErrBadVersion) && !errors.Is(err, client.ErrNoAuth):
 		return fmt.Errorf("the ensemble cannot change its members: %w", err)
 	}
-	text, _, err := k.GetConfig(ctx)
+	text, _, err := ensemble.GetConfig(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot get the list of members: %w", err)
 	}
@@ -85,7 +85,7 @@ var errGroups = errors.New("the ensemble has groups of servers (group.N in zoo.c
 // likely on one that no other member has. With reconfigEnabled=true, all servers have the line that the leader wrote for
 // itself, so it does not matter which server has sent it.
 func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []string) (all []wire.EnsembleAddress) {
-	var hosts, free []string
+	var hosts, unclaimed []string
 	for _, server := range named {
 		host, _, err := net.SplitHostPort(server)
 		if err != nil || slices.Contains(hosts, host) {
@@ -93,11 +93,11 @@ func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []
 		}
 		hosts = append(hosts, host)
 		if !slices.ContainsFunc(members, func(o wire.EnsembleServer) bool { return o.Host == host }) {
-			free = append(free, host)
+			unclaimed = append(unclaimed, host)
 		}
 	}
-	if len(free) > 0 {
-		hosts = free
+	if len(unclaimed) > 0 {
+		hosts = unclaimed
 	}
 	for _, a := range m.Addresses() {
 		if !a.Anywhere() {
@@ -115,8 +115,8 @@ func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []
 // firstNumber is the usual server number of a Learner.
 const firstNumber = 200
 
-// Complete sets the usual settings of l, and its server number. No member has that number or the next one, because a
-// Fence needs both. They are above those of the voters, who only accept connections for elections from higher numbers.
+// Complete fills in l's dialer and timeout, and chooses its server number. No member has that number or the next one, because a
+// Fence needs both. Both are above the numbers of the voters, which only accept connections for elections from higher numbers.
 func Complete(l *learner.Learner, members []wire.EnsembleServer) {
 	l.Dialer, l.Timeout = names.Dial, leaderTimeout
 	l.Number = firstNumber

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// TestNumber checks the number with which a Learner joins. Voters refuse votes from lower numbers.
-func TestNumber(t *testing.T) {
+// TestLearnerChoosesItsServerNumber checks the number with which a Learner joins. Voters refuse votes from lower numbers.
+func TestLearnerChoosesItsServerNumber(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		want int64
@@ -32,8 +32,8 @@ func TestNumber(t *testing.T) {
 	}
 }
 
-// TestPlaces checks where a server is searched whose line has the address 0.0.0.0.
-func TestPlaces(t *testing.T) {
+// TestAddressesOfAMember checks which hosts are tried for a server whose line has the address 0.0.0.0.
+func TestAddressesOfAMember(t *testing.T) {
 	members, err := wire.ParseEnsemble("server.1=0.0.0.0:1:2;2181\nserver.2=zk2:1:2|zk2b:3:4\nserver.3=zk3:1:2")
 	if err != nil {
 		t.Fatal(err)

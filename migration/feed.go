@@ -36,10 +36,10 @@ type Feed struct {
 // NewFeed returns a Feed that writes to w.
 func NewFeed(w io.Writer) *Feed { return &Feed{enc: json.NewEncoder(w)} }
 
-// Follow writes every change exactly once until ctx ends, even if the ensemble's leader changes. It calls lost when
-// it loses the leader.
-func (f *Feed) Follow(ctx context.Context, l *learner.Learner, lost func(error)) error {
-	lost = withoutRepeats(lost)
+// Follow writes every change exactly once until ctx ends, even if the ensemble's leader changes. It calls onDisconnect when it
+// loses the leader.
+func (f *Feed) Follow(ctx context.Context, l *learner.Learner, onDisconnect func(error)) error {
+	onDisconnect = withoutRepeats(onDisconnect)
 	for {
 		err := l.Follow(ctx, f.last, f)
 		if ctx.Err() != nil {
@@ -48,7 +48,7 @@ func (f *Feed) Follow(ctx context.Context, l *learner.Learner, lost func(error))
 		if f.ended != nil || errors.Is(err, learner.ErrStartAgain) {
 			return err
 		}
-		lost(err)
+		onDisconnect(err)
 		wait.For(rejoinPause, ctx.Done())
 	}
 }
@@ -70,7 +70,7 @@ func (f *Feed) Copied(zxid int64) error {
 	return nil
 }
 
-var feedNames = map[wire.OpCode]string{
+var opNames = map[wire.OpCode]string{
 	wire.OpCreate: "create", wire.OpCreate2: "create", wire.OpCreateContainer: "create", wire.OpCreateTTL: "create",
 	wire.OpSetData: "set", wire.OpDelete: "delete", wire.OpDeleteContainer: "delete", wire.OpSetACL: "setACL",
 }
@@ -91,7 +91,7 @@ func (f *Feed) write(zxid int64, entry []byte) error {
 			"so the feed would be incomplete", zxid)
 	}
 	for step := range txn.Changes {
-		name := feedNames[step.Op]
+		name := opNames[step.Op]
 		if name == "" {
 			continue
 		}

@@ -48,9 +48,9 @@ func feedFrom(t *testing.T, connections ...[][]byte) (string, error) {
 			sent = append(sent, p...)
 		}
 		connections = connections[1:]
-		ours, its := net.Pipe()
-		go func() { _, _ = io.Copy(io.Discard, its) }()
-		go func() { _, _ = its.Write(append(sent, packet(commit, 0, nil)...)) }() // ends with a mistake
+		ours, theirs := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, theirs) }()
+		go func() { _, _ = theirs.Write(append(sent, packet(commit, 0, nil)...)) }() // an invalid commit ends the connection
 		return ours, nil
 	}
 	var out bytes.Buffer

@@ -15,9 +15,9 @@ const rejoinPause = 100 * time.Millisecond
 
 // Follow copies the ensemble that l follows, and keeps the copy up to date until the Copier's context ends or the
 // cluster has taken over. The leaders of both sides may change in the meantime. Follow continues an earlier copy. It
-// calls lost when it loses the ensemble's leader.
-func (c *Copier) Follow(l *learner.Learner, lost func(error)) error {
-	lost = withoutRepeats(lost)
+// calls onDisconnect when it loses the ensemble's leader.
+func (c *Copier) Follow(l *learner.Learner, onDisconnect func(error)) error {
+	onDisconnect = withoutRepeats(onDisconnect)
 	for {
 		status, err := c.Status()
 		if err != nil {
@@ -50,7 +50,7 @@ func (c *Copier) Follow(l *learner.Learner, lost func(error)) error {
 			return err
 		}
 		if !errors.Is(err, errCopied) {
-			lost(err)
+			onDisconnect(err)
 		}
 		_ = c.awaitBatch()
 		c.batch = c.batch[:0] // the next leader sends it again
@@ -61,14 +61,14 @@ func (c *Copier) Follow(l *learner.Learner, lost func(error)) error {
 // ErrTookOver is returned when the cluster has taken over.
 var ErrTookOver = errors.New("the cluster has taken over, and no longer follows the ensemble")
 
-// withoutRepeats calls lost only once while there is no leader, not for every attempt to find one.
-func withoutRepeats(lost func(error)) func(error) {
-	missing := false
+// withoutRepeats wraps onDisconnect so that it is called only once while there is no leader, not for every attempt to find one.
+func withoutRepeats(onDisconnect func(error)) func(error) {
+	reportedNoLeader := false
 	return func(err error) {
-		none := errors.Is(err, learner.ErrNoLeader)
-		if !none || !missing {
-			lost(err)
+		noLeader := errors.Is(err, learner.ErrNoLeader)
+		if !noLeader || !reportedNoLeader {
+			onDisconnect(err)
 		}
-		missing = none
+		reportedNoLeader = noLeader
 	}
 }

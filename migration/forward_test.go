@@ -21,21 +21,21 @@ func TestForward(t *testing.T) {
 		t.Fatal(err)
 	}
 	dial := func(server string) *client.Client {
-		k, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
+		forwarded, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = k.Close(t.Context()) }) // the servers end with the test
-		return k
+		t.Cleanup(func() { _ = forwarded.Close(t.Context()) }) // the servers end with the test
+		return forwarded
 	}
-	k := dial(copied)
-	if _, err := k.Create(t.Context(), "/written", make([]byte, 100_000), client.CreateOptions{}); err != nil {
+	forwarded := dial(copied)
+	if _, err := forwarded.Create(t.Context(), "/written", make([]byte, 100_000), client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(to.Copied(0), to.TakeOver(0)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Set(t.Context(), "/written", []byte("again"), client.AnyVersion); err != nil {
+	if _, err := forwarded.Set(t.Context(), "/written", []byte("again"), client.AnyVersion); err != nil {
 		t.Error(err)
 	}
 	if data, _, err := dial(original).Get(t.Context(), "/written"); string(data) != "again" {
@@ -50,12 +50,12 @@ func TestForward(t *testing.T) {
 func TestClientsWaitForTheTakeOver(t *testing.T) {
 	copied := embedded.Start(t)
 	to := copierFor(t, copied)
-	ended, err := net.Listen("tcp", "127.0.0.1:0")
+	endedOriginal, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = ended.Close() }()
-	to.Forward = []string{ended.Addr().String()}
+	defer func() { _ = endedOriginal.Close() }()
+	to.Forward = []string{endedOriginal.Addr().String()}
 	const id = 1<<56 | 5
 	s := wire.MirrorSession{ID: id, TimeoutMs: 20_000, Password: zookeeper.SessionPassword(id)}
 	if err := errors.Join(to.Begin(), to.Session(&s), to.Copied(0)); err != nil {
@@ -68,10 +68,10 @@ func TestClientsWaitForTheTakeOver(t *testing.T) {
 			err = fmt.Errorf("session %x continues as %x", id, got)
 		}
 		session <- err
-		_ = ended.Close() // ends Accept, if the client was sent away
+		_ = endedOriginal.Close() // ends Accept, if the client was sent away
 	}()
 	for i := range 4 {
-		conn, err := ended.Accept()
+		conn, err := endedOriginal.Accept()
 		if err != nil {
 			t.Fatalf("%v; the client got: %v", err, <-session)
 		}

@@ -27,26 +27,26 @@ type Move struct {
 const pollPause = 50 * time.Millisecond
 
 // Run copies the ensemble to the cluster, waits until the copy is up to date, ends the ensemble, and lets the
-// cluster take over. Until the ensemble ends, interrupted can stop that, and the ensemble continues as before. last is
-// the ensemble's last transaction, and paused is how long neither side served clients.
+// cluster take over. Until the ensemble ends, canceling the context interrupted aborts the move, and the ensemble continues as
+// before. last is the ensemble's last transaction, and paused is how long neither side served clients.
 func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duration, err error) {
 	ctx, stop := context.WithCancelCause(m.To.ctx)
-	proceed := context.AfterFunc(interrupted, func() { stop(context.Cause(interrupted)) })
+	ignoreInterrupts := context.AfterFunc(interrupted, func() { stop(context.Cause(interrupted)) })
 	copier := NewCopier(ctx, m.To.dial)
 	copier.Forward = m.To.Forward
-	following, ended := make(chan error, 1), make(chan struct{})
+	followErr, followEnded := make(chan error, 1), make(chan struct{})
 	go func() {
-		defer close(ended)
-		following <- copier.Follow(m.From, func(err error) { m.Log("disconnected from the ensemble, retrying: %v", err) })
+		defer close(followEnded)
+		followErr <- copier.Follow(m.From, func(err error) { m.Log("disconnected from the ensemble, retrying: %v", err) })
 	}()
 	defer func() {
 		stop(nil)
-		<-ended // only one goroutine may use the copier
+		<-followEnded // only one goroutine may use the copier
 		copier.Close()
 	}()
-	shown := m.Show(copier)
-	err = m.awaitUpToDate(ctx, copier, following)
-	if shown(); err != nil {
+	stopShowing := m.Show(copier)
+	err = m.awaitUpToDate(ctx, copier, followErr)
+	if stopShowing(); err != nil {
 		return 0, 0, err
 	}
 	fence := &learner.Fence{Ensemble: m.From, Last: copier.Progress().Zxid}
@@ -61,10 +61,10 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 	if err := fence.Prepare(ctx); err != nil {
 		return 0, 0, err
 	}
-	if err := m.awaitUpToDate(ctx, copier, following); err != nil { // a new leader may have caused a new copy
+	if err := m.awaitUpToDate(ctx, copier, followErr); err != nil { // a new leader may have caused a new copy
 		return 0, 0, err
 	}
-	if !proceed() {
+	if !ignoreInterrupts() {
 		return 0, 0, context.Cause(interrupted)
 	}
 	m.Log("the copy is up to date; ending the ensemble now")
@@ -78,12 +78,12 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 
 // clientAddresses returns the client addresses of the new cluster's servers.
 func clientAddresses(ctx context.Context, to *Copier) (addresses []string, err error) {
-	k, err := to.dial(ctx)
+	cluster, err := to.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = k.Close(ctx) }() // its session owns nothing
-	members, err := ensembleMembers(ctx, k)
+	defer func() { _ = cluster.Close(ctx) }() // its session owns nothing
+	members, err := ensembleMembers(ctx, cluster)
 	for _, m := range members {
 		if a := m.ClientAddress(); a != "" {
 			addresses = append(addresses, a)
@@ -93,18 +93,18 @@ func clientAddresses(ctx context.Context, to *Copier) (addresses []string, err e
 }
 
 // awaitUpToDate waits until the copy has almost caught up with the leader.
-func (m *Move) awaitUpToDate(ctx context.Context, copier *Copier, following <-chan error) error {
+func (m *Move) awaitUpToDate(ctx context.Context, copier *Copier, followErr <-chan error) error {
 	for {
 		select {
-		case err := <-following:
+		case err := <-followErr:
 			return err
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(pollPause):
 		}
 		// Under load the leader is always a little ahead, so this accepts a small lag.
-		at, proposed := copier.Progress().Zxid, m.From.Proposed()
-		if m.From.Joined() != "" && at != 0 && proposed != 0 && proposed-at < lagMax {
+		copied, proposed := copier.Progress().Zxid, m.From.Proposed()
+		if m.From.Joined() != "" && copied != 0 && proposed != 0 && proposed-copied < lagMax {
 			return nil
 		}
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 )
 
-// lingering is a connection that needs a moment to close, unless ended is closed.
-type lingering struct {
+// slowCloser is a connection that needs a moment to close. It fails the test if ended is closed before it is done.
+type slowCloser struct {
 	net.Conn
 	t     *testing.T
 	ended chan struct{}
 }
 
-func (l lingering) Close() error {
+func (l slowCloser) Close() error {
 	select {
 	case <-l.ended:
 		l.t.Error("the copy goes on after its move has ended")
@@ -27,8 +27,8 @@ func (l lingering) Close() error {
 	return l.Conn.Close()
 }
 
-// TestInterruptedMove: it ends after the copy, because both would wait for the same batch, and it does not wait for an
-// ensemble that does not answer.
+// TestInterruptedMove checks that an interrupted move does not wait for an ensemble that does not answer. It must return only
+// after its copier has stopped, because otherwise both would wait for the same batch.
 func TestInterruptedMove(t *testing.T) {
 	address := embedded.Start(t)
 	to := copierFor(t, address)
@@ -40,7 +40,7 @@ func TestInterruptedMove(t *testing.T) {
 			_, _ = far.Read(make([]byte, 1000))
 			interrupt(interrupted)
 		}()
-		return lingering{near, t, ended}, nil
+		return slowCloser{near, t, ended}, nil
 	}
 	m := Move{From: &learner.Learner{Leaders: []string{"leader"}, Dialer: silent, Timeout: time.Hour}, To: to, Log: t.Logf,
 		Show: func(*Copier) (done func()) { return func() {} }}

@@ -15,7 +15,7 @@ import (
 // concurrent use.
 type Rehearsal struct {
 	learner.Discard
-	// ShortestTimeout is that of all sessions, or 0 if there are none.
+	// ShortestTimeout is the shortest timeout of all sessions, or 0 if there are none.
 	ShortestTimeout time.Duration
 	// Warnings are problems that only matter if the ensemble's leader crashes during the switch.
 	Warnings []error
@@ -23,6 +23,7 @@ type Rehearsal struct {
 	sessions, nodes atomic.Int64
 }
 
+// errRehearsed makes the Learner stop once the copy has been read.
 var errRehearsed = errors.New("the copy is complete")
 
 // Run reads the copy, and checks that the ensemble's servers can be reached.

@@ -19,7 +19,7 @@ type Restoration struct {
 	Above int64
 	// Lease is the longest timeout of a session that ends with the state and has ephemeral znodes in it.
 	Lease time.Duration
-	// Wait limits how long clients are kept away, so that sessions with ephemeral znodes run out. See DefaultWait.
+	// Wait limits how long the cluster refuses clients while it waits for sessions with ephemeral znodes to expire. See DefaultWait.
 	Wait time.Duration
 	// Say prints a message for people; it may be nil.
 	Say func(text string)
@@ -79,9 +79,10 @@ func (r *Restoration) report(text string) {
 	}
 }
 
-// zxidFloor returns a zxid above all that clients have seen. The lost cluster's last epoch is not known, so this skips more epochs than
-// it can have used. The number grows with time, so that a second restore of a state is above the first one. It grows ever more slowly,
-// so that zxids stay exact as floating-point numbers: 31,000 after a day, 560,000 after a year.
+// zxidFloor returns a zxid above all that clients have seen. The last epoch of the backed-up cluster is not known, so this
+// skips more epochs than it can have used. The number of skipped epochs grows with the age of the state, so that a second
+// restore of a state is above the first one. It grows ever more slowly, so that zxids stay exact as floating-point numbers:
+// 31,000 after a day, 560,000 after a year.
 func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 	const (
 		skippedMin = 1000

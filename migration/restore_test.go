@@ -53,7 +53,8 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsASessionWithTheIDOfItsOwn: the end of the command must not end that session.
+// TestRestoreKeepsASessionWithTheIDOfItsOwn: a restored session can have the same id as the Copier's own. Closing the Copier
+// must not end the restored one.
 func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
 	ctx, c := t.Context(), copierFor(t, embedded.Start(t))
 	err := c.Restore(&Restoration{Fill: func(to zookeeper.Receiver) error {
@@ -74,7 +75,7 @@ func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestFloorOfARestore(t *testing.T) {
+func TestZxidFloorGrowsWithTheAgeOfTheState(t *testing.T) {
 	at := time.Now()
 	r, before := Restoration{Zxid: int64(zxid.New(5, 9)), At: at}, zxid.New(1000, 0)
 	for _, age := range []time.Duration{-time.Hour, time.Second, 2 * time.Second, time.Hour, time.Hour + time.Minute, 5 * 365 * 24 * time.Hour} {

@@ -21,9 +21,9 @@ func entries(t *testing.T, dir string, after int64) (all [][]byte) {
 		t.Fatal(err)
 	}
 	for _, log := range d.logs {
-		_, err := d.readLog(log.path, func(l *logReader, zxid int64, _ []byte) error {
+		_, err := d.readLog(log.path, func(log *logReader, zxid int64, _ []byte) error {
 			if zxid > after {
-				all = append(all, slices.Clone(l.entry))
+				all = append(all, slices.Clone(log.entry))
 			}
 			return nil
 		})
@@ -43,7 +43,7 @@ func zxidOf(t *testing.T, entry []byte) int64 {
 	return txn.Zxid
 }
 
-// TestAppend continues the files of a ZooKeeper. The result is the same as its own.
+// TestAppend continues the files of a ZooKeeper. The resulting tree is the same as with the log that ZooKeeper wrote itself.
 func TestAppend(t *testing.T) {
 	const sample, snapshot = "testdata/3.9.6", 0x1d
 	whole := load(t, sample)
@@ -60,20 +60,20 @@ func TestAppend(t *testing.T) {
 	if err := os.WriteFile(torn, append(wire.AppendLong(nil, magicLog<<32|fileVersion), make([]byte, 40)...), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l := Log{FS: vfs.OS{}, Folder: dir}
+	log := Log{FS: vfs.OS{}, Folder: dir}
 	for i, entry := range later {
-		err := l.Append(zxidOf(t, entry), entry)
+		err := log.Append(zxidOf(t, entry), entry)
 		if i%3 == 0 {
-			err = errors.Join(err, l.Sync())
+			err = errors.Join(err, log.Sync())
 		}
 		if i%10 == 9 {
-			err = errors.Join(err, l.Close())
+			err = errors.Join(err, log.Close())
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := l.Close(); err != nil {
+	if err := log.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if got := list(t, load(t, dir), "/"); !slices.Equal(got, list(t, whole, "/")) {

@@ -29,7 +29,7 @@ import (
 // ErrDamaged is wrapped by all errors about the content of a file.
 var ErrDamaged = errors.New("damaged")
 
-// ErrMissing is returned if there must be, or have been, another log.
+// ErrMissing is returned if the files show that a log is missing.
 var ErrMissing = errors.New("transactions may be missing")
 
 // atByte adds the position in a file to an error, and what to do about damage.
@@ -59,7 +59,7 @@ type file struct {
 	zxid int64 // of a snapshot: the last transaction that is certainly in it; of a log: the first transaction
 }
 
-// ClosedLog is the name of a text that keeps ZooKeeper from starting: it takes the text for its newest log.
+// ClosedLog is the name of a text file that keeps ZooKeeper from starting: ZooKeeper takes it for its newest log, and cannot read it.
 const ClosedLog = "log.7fffffffffffffff"
 
 // Find looks for ZooKeeper's files in data and, unless it is "", in logs, the dataLogDir. Both paths can include the
@@ -68,31 +68,31 @@ func Find(data, logs string) (*Directory, error) { return FindOn(vfs.OS{}, data,
 
 // FindOn is Find on a file system.
 func FindOn(fsys vfs.FS, data, logs string) (*Directory, error) {
-	d := &Directory{fs: fsys}
+	directory := &Directory{fs: fsys}
 	var listed []string
 	for _, folder := range []string{data, logs} {
 		if folder == "" {
 			continue
 		}
-		// Files beside that folder are not ZooKeeper's, even with names like its own.
+		// If the folder version-2 exists, files outside of it are not ZooKeeper's, even with names like its own.
 		if _, err := fsys.Stat(filepath.Join(folder, "version-2")); !errors.Is(err, fs.ErrNotExist) {
 			folder = filepath.Join(folder, "version-2")
 		}
 		if len(listed) > 0 && Same(listed[0], folder) {
 			continue
 		}
-		if err := d.list(folder); err != nil {
+		if err := directory.list(folder); err != nil {
 			return nil, err
 		}
 		listed = append(listed, folder)
 	}
-	if len(d.snapshots)+len(d.logs) == 0 {
+	if len(directory.snapshots)+len(directory.logs) == 0 {
 		return nil, fmt.Errorf("%s contains no ZooKeeper data: no snapshot.* or log.* in it or in its folder version-2: %w",
 			data, fs.ErrNotExist)
 	}
-	slices.SortFunc(d.snapshots, func(a, b file) int { return cmp.Compare(b.zxid, a.zxid) })
-	slices.SortFunc(d.logs, func(a, b file) int { return cmp.Compare(a.zxid, b.zxid) })
-	return d, nil
+	slices.SortFunc(directory.snapshots, func(a, b file) int { return cmp.Compare(b.zxid, a.zxid) })
+	slices.SortFunc(directory.logs, func(a, b file) int { return cmp.Compare(a.zxid, b.zxid) })
+	return directory, nil
 }
 
 // FirstSnapshot returns the zxid of the snapshot with which the files begin. ok is false if a log has earlier transactions.
@@ -167,11 +167,11 @@ func (f *Found) CheckACLs() error {
 
 // Sample names the first few znodes of a list.
 func Sample(paths []string) string {
-	const shown = 10
-	if len(paths) <= shown {
+	const listedMax = 10
+	if len(paths) <= listedMax {
 		return strings.Join(paths, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(paths[:shown], ", "), len(paths)-shown)
+	return fmt.Sprintf("%s and %d more", strings.Join(paths[:listedMax], ", "), len(paths)-listedMax)
 }
 
 // Check reads all files, and finds out what Read will use. It returns an error if they are damaged, or if transactions
@@ -184,43 +184,43 @@ func (d *Directory) Check() (Found, error) {
 // snapshot turns out to be damaged and it has to start again with an older one.
 func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	var found Found
-	seen, err := d.choose(&found, begin)
+	tracker, err := d.choose(&found, begin)
 	if err == nil {
-		err = seen.Copied(found.start)
+		err = tracker.Copied(found.start)
 	}
 	if err == nil {
-		err = d.replay(found.start, seen, &found)
+		err = d.replay(found.start, tracker, &found)
 	}
 	if err != nil {
 		return found, err
 	}
-	found.LostACLs = seen.lost.Paths()
-	newest := seen.newest
+	found.LostACLs = tracker.lostACLs.Paths()
+	newest := tracker.newest
 	for _, s := range d.snapshots {
 		newest = max(newest, s.zxid)
 	}
-	if found.Sessions = len(seen.sessions); newest > found.Zxid && !d.Incomplete {
+	if found.Sessions = len(tracker.sessions); newest > found.Zxid && !d.Incomplete {
 		return found, fmt.Errorf("%w: the log ends at 0x%x, but a snapshot shows that there was 0x%x", ErrMissing, found.Zxid, newest)
 	}
 	return found, nil
 }
 
 // choose reads the newest intact snapshot. Without snapshots, the logs must be complete.
-func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*contents, error) {
+func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*trackingReceiver, error) {
 	if len(d.snapshots) == 0 {
 		if !beginsWithFirst(d.logs[0]) && !d.Incomplete {
 			return nil, fmt.Errorf("%w: there is no snapshot before %s; name the dataDir, which contains the snapshots",
 				ErrMissing, d.logs[0].path)
 		}
-		return newContents(begin()), nil
+		return newTrackingReceiver(begin()), nil
 	}
 	var damage []error
 	for _, f := range d.snapshots {
-		seen := newContents(begin())
-		err := d.readSnapshot(f.path, seen)
+		tracker := newTrackingReceiver(begin())
+		err := d.readSnapshot(f.path, tracker)
 		if err == nil {
 			found.Snapshot, found.start = f.path, f.zxid
-			return seen, nil
+			return tracker, nil
 		}
 		damage = append(damage, err)
 		found.Skipped = append(found.Skipped, err.Error())
@@ -252,11 +252,11 @@ func (d *Directory) Replay(after int64, to zookeeper.Receiver) (Found, error) {
 }
 
 func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) error {
-	last, seen := after, int64(0)
+	last, highestLogged := after, int64(0)
 	for _, f := range d.logsFrom(after + 1) {
-		seen = max(seen, f.zxid-1)
+		highestLogged = max(highestLogged, f.zxid-1)
 		torn, err := d.readLog(f.path, func(_ *logReader, zxid int64, entry []byte) error {
-			if seen = max(seen, zxid); zxid <= last {
+			if highestLogged = max(highestLogged, zxid); zxid <= last {
 				return nil
 			}
 			if zxid != last+1 && (zxid>>32 == last>>32 || int32(zxid) != 1) {
@@ -273,7 +273,7 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 			return err
 		}
 	}
-	if found.Zxid = last; seen < after && !d.Incomplete && !d.WithoutLog {
+	if found.Zxid = last; highestLogged < after && !d.Incomplete && !d.WithoutLog {
 		return fmt.Errorf("%w: there is no log of those after 0x%x", ErrMissing, after)
 	}
 	return nil
@@ -288,36 +288,36 @@ func (d *Directory) logsFrom(zxid int64) []file {
 	return logs
 }
 
-// contents passes everything on, and notes which sessions exist, and the newest transaction in a snapshot.
-type contents struct {
+// trackingReceiver passes everything on, and notes which sessions exist, and the newest transaction in a snapshot.
+type trackingReceiver struct {
 	zookeeper.Receiver
 	sessions map[uint64]bool
 	newest   int64
-	lost     zookeeper.LostACLs
+	lostACLs zookeeper.LostACLs
 }
 
-func newContents(to zookeeper.Receiver) *contents {
-	return &contents{Receiver: to, sessions: make(map[uint64]bool)}
+func newTrackingReceiver(to zookeeper.Receiver) *trackingReceiver {
+	return &trackingReceiver{Receiver: to, sessions: make(map[uint64]bool)}
 }
 
 // Session implements zookeeper.Receiver.
-func (c *contents) Session(s *wire.MirrorSession) error {
+func (c *trackingReceiver) Session(s *wire.MirrorSession) error {
 	c.sessions[s.ID] = true
 	return c.Receiver.Session(s)
 }
 
 // Node implements zookeeper.Receiver.
-func (c *contents) Node(n *wire.MirrorNode) error {
+func (c *trackingReceiver) Node(n *wire.MirrorNode) error {
 	c.newest = max(c.newest, n.Czxid, n.Mzxid, n.Pzxid)
-	c.lost.Note(n)
+	c.lostACLs.Note(n)
 	return c.Receiver.Node(n)
 }
 
 // Transaction implements zookeeper.Receiver.
-func (c *contents) Transaction(zxid int64, entry []byte) error {
+func (c *trackingReceiver) Transaction(zxid int64, entry []byte) error {
 	var txn zookeeper.Transaction
 	txn.Decode(entry) // readLog has checked it
-	c.lost.Mend(entry)
+	c.lostACLs.Mend(entry)
 	switch txn.Op {
 	case wire.OpCreateSession:
 		c.sessions[txn.Session] = true

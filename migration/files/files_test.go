@@ -18,63 +18,63 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// copied is a Receiver that stores everything in a tree.
-type copied struct {
-	tree *tree.Tree
-	z    zxid.Zxid
-	copy int64 // its number
+// treeReceiver is a Receiver that stores everything in a tree.
+type treeReceiver struct {
+	tree     *tree.Tree
+	lastZxid zxid.Zxid // of the last step
+	copyID   int64     // the id that the tree has given to the copy
 }
 
-func newCopy(t *testing.T) *copied {
-	c := &copied{tree: tree.New(), z: zxid.New(1000, 0)}
+func newCopy(t *testing.T) *treeReceiver {
+	c := &treeReceiver{tree: tree.New(), lastZxid: zxid.New(1000, 0)}
 	if err := c.step(&wire.MirrorRequest{Step: wire.MirrorBegin}); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func (c *copied) step(req *wire.MirrorRequest) error {
-	c.z++
-	req.Copy = c.copy
+func (c *treeReceiver) step(req *wire.MirrorRequest) error {
+	c.lastZxid++
+	req.Copy = c.copyID
 	var res tree.Result
 	txn := tree.Transaction{Op: tree.OpMirror, Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
 		Body: req.Append(nil)}
-	c.tree.Apply(c.z, &txn, nil, nil, &res)
+	c.tree.Apply(c.lastZxid, &txn, nil, nil, &res)
 	if req.Step == wire.MirrorBegin {
-		c.copy = res.Mirror.Zxid
+		c.copyID = res.Mirror.Zxid
 	}
 	return res.Err.Err()
 }
 
-func (c *copied) Session(s *wire.MirrorSession) error {
+func (c *treeReceiver) Session(s *wire.MirrorSession) error {
 	return c.step(&wire.MirrorRequest{Step: wire.MirrorSessions, Entries: s.Append(nil)})
 }
 
-func (c *copied) Node(n *wire.MirrorNode) error {
+func (c *treeReceiver) Node(n *wire.MirrorNode) error {
 	return c.step(&wire.MirrorRequest{Step: wire.MirrorNodes, Entries: n.Append(nil)})
 }
 
-func (c *copied) Copied(z int64) error {
-	return c.step(&wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: z})
+func (c *treeReceiver) Copied(lastZxid int64) error {
+	return c.step(&wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: lastZxid})
 }
 
-func (c *copied) Transaction(_ int64, entry []byte) error {
+func (c *treeReceiver) Transaction(_ int64, entry []byte) error {
 	return c.step(&wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: wire.AppendBuffer(nil, entry)})
 }
 
 // list describes a tree in the same format as testdata/fill, which got it from ZooKeeper.
-func list(t *testing.T, k *tree.Tree, path string) (lines []string) {
+func list(t *testing.T, source *tree.Tree, path string) (lines []string) {
 	t.Helper()
 	var data wire.DataResponse
 	reader := tree.Reader{Identities: tree.NewIdentities([]tree.Identity{tree.Super})}
-	out, res := k.Read(wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(path)}).Append(nil), &reader, nil)
+	out, res := source.Read(wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(path)}).Append(nil), &reader, nil)
 	r := wire.NewReader(out)
 	if data.Decode(&r); res.Err != wire.OK {
 		t.Fatalf("%s: %v", path, res.Err)
 	}
 	lines = append(lines, fmt.Sprintf("%s %q %v", path, data.Data, data.Stat))
 	var names wire.StringsResponse
-	out, _ = k.Read(wire.OpGetChildren, (&wire.PathWatchRequest{Path: []byte(path)}).Append(nil), &reader, nil)
+	out, _ = source.Read(wire.OpGetChildren, (&wire.PathWatchRequest{Path: []byte(path)}).Append(nil), &reader, nil)
 	r = wire.NewReader(out)
 	names.Decode(&r)
 	var sorted []string
@@ -83,12 +83,12 @@ func list(t *testing.T, k *tree.Tree, path string) (lines []string) {
 	}
 	slices.Sort(sorted)
 	for _, name := range sorted {
-		lines = append(lines, list(t, k, strings.TrimSuffix(path, "/")+"/"+name)...)
+		lines = append(lines, list(t, source, strings.TrimSuffix(path, "/")+"/"+name)...)
 	}
 	return lines
 }
 
-func read(t *testing.T, dir string) (*copied, Found, error) {
+func read(t *testing.T, dir string) (*treeReceiver, Found, error) {
 	t.Helper()
 	d, err := Find(dir, "")
 	if err != nil {
@@ -159,7 +159,7 @@ var damageSeed = flag.Uint64("seed", 1, "chooses the bytes that TestDamage chang
 // TestDamage changes one random byte of a file at a time. Either the result is the same, or the error names the file
 // and the position, and says what to do.
 func TestDamage(t *testing.T) {
-	r := rand.New(rand.NewPCG(*damageSeed, 0))
+	random := rand.New(rand.NewPCG(*damageSeed, 0))
 	for _, file := range []string{"3.9.6/snapshot.3b", "3.9.6/log.1f", "3.9.6/log.3d", "3.9.6-gz/snapshot.3e.gz",
 		"3.9.6-snappy/snapshot.43.snappy"} {
 		sample, name := filepath.Split(file)
@@ -176,7 +176,7 @@ func TestDamage(t *testing.T) {
 					_ = os.Remove(other)
 				}
 			}
-			whole, _, err := read(t, dir)
+			intact, _, err := read(t, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -184,13 +184,13 @@ func TestDamage(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			refused, passed := 0, 0
-			for at := r.IntN(5); at < len(good); at += 1 + r.IntN(5) {
+			refused, harmless := 0, 0
+			for at := random.IntN(5); at < len(good); at += 1 + random.IntN(5) {
 				if at > len(bytes.TrimRight(good, "\x00")) {
 					at += 50 // the rest of the log is zeros
 				}
 				bad := slices.Clone(good)
-				bad[min(at, len(good)-1)] ^= byte(1 + r.IntN(255))
+				bad[min(at, len(good)-1)] ^= byte(1 + random.IntN(255))
 				if err := os.WriteFile(path, bad, 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -201,13 +201,13 @@ func TestDamage(t *testing.T) {
 					refused++
 				case err != nil:
 					t.Errorf("byte %d: %v", at, err)
-				case c.tree.Digest() != whole.tree.Digest():
+				case c.tree.Digest() != intact.tree.Digest():
 					t.Errorf("byte %d, %x instead of %x: another tree, from %+v", at, bad[at], good[at], found)
 				default:
-					passed++
+					harmless++
 				}
 			}
-			t.Logf("%d changes detected, %d harmless", refused, passed)
+			t.Logf("%d changes detected, %d harmless", refused, harmless)
 		})
 	}
 }
@@ -232,14 +232,14 @@ func TestSnapshotDigest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var g collectingReceiver
-	zxid, err := ReadSnapshot(bytes.NewReader(original), &g)
+	var collector collectingReceiver
+	zxid, err := ReadSnapshot(bytes.NewReader(original), &collector)
 	if err != nil || zxid == 0 {
 		t.Fatalf("zxid %x, %v", zxid, err)
 	}
 	var written bytes.Buffer
 	contents := zookeeper.Contents{Zxid: zxid, Sessions: func(func(*wire.MirrorSession) bool) {},
-		Nodes: slices.Values(g.nodes)}
+		Nodes: slices.Values(collector.nodes)}
 	if err := WriteSnapshot(&written, &contents); err != nil {
 		t.Fatal(err)
 	}
@@ -291,8 +291,8 @@ func TestMissingFiles(t *testing.T) {
 			case err != nil:
 				t.Fatal(err)
 			}
-			whole, _, err := read(t, sample)
-			if err != nil || !slices.Equal(list(t, got.tree, "/"), list(t, whole.tree, "/")) {
+			intact, _, err := read(t, sample)
+			if err != nil || !slices.Equal(list(t, got.tree, "/"), list(t, intact.tree, "/")) {
 				t.Errorf("the tree differs from that of the whole directory (%v)", err)
 			}
 		})

@@ -40,16 +40,16 @@ func TestPurge(t *testing.T) {
 	}
 }
 
-// TestTail: the copy has all transactions after one, also from several logs, with the bytes of the leader.
+// TestTail checks that CopyTail copies all transactions after a given one, also from several logs, exactly as the leader sent them.
 func TestTail(t *testing.T) {
-	d, err := Find("testdata/3.9.6", "")
+	directory, err := Find("testdata/3.9.6", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	every := entries(t, "testdata/3.9.6", 0)
 	for i, entry := range every {
 		var copied bytes.Buffer
-		if err := d.CopyTail(&copied, zxidOf(t, entry)); err != nil || !IsLog(copied.Bytes()) {
+		if err := directory.CopyTail(&copied, zxidOf(t, entry)); err != nil || !IsLog(copied.Bytes()) {
 			t.Fatalf("after transaction %d: %v", i, err)
 		}
 		var got [][]byte
@@ -60,7 +60,7 @@ func TestTail(t *testing.T) {
 			t.Errorf("after transaction %d, there are %d, want %d", i, len(got), len(every)-i-1)
 		}
 	}
-	if err := d.CopyTail(io.Discard, 0x7000); !errors.Is(err, ErrMissing) {
+	if err := directory.CopyTail(io.Discard, 0x7000); !errors.Is(err, ErrMissing) {
 		t.Errorf("an unknown transaction: %v", err)
 	}
 }
@@ -70,8 +70,8 @@ func TestPowerCutWhileRemoving(t *testing.T) {
 	const sample = "testdata/3.9.6"
 	every := entries(t, sample, 0)
 	for last, work := range map[int64]func(*Directory) error{
-		5:                              func(d *Directory) error { return d.Truncate(5) },
-		zxidOf(t, every[len(every)-1]): func(d *Directory) error { _, err := d.Purge(1); return err },
+		5:                              func(directory *Directory) error { return directory.Truncate(5) },
+		zxidOf(t, every[len(every)-1]): func(directory *Directory) error { _, err := directory.Purge(1); return err },
 	} {
 		for at, done := 0, false; !done; at++ {
 			mem, changes := vfs.NewMemory(), 0
@@ -81,22 +81,22 @@ func TestPowerCutWhileRemoving(t *testing.T) {
 				b, _ := os.ReadFile(filepath.Join(sample, name))
 				err = errors.Join(err, vfs.WriteFile(mem, "/zk/"+name, b))
 			}
-			d, unlisted := FindOn(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
+			directory, findErr := FindOn(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
 				if op.Changes() {
 					changes++
 				}
 				return map[bool]error{true: vfs.ErrPowerCut}[changes > at]
 			}}, "/zk", "")
-			if err = errors.Join(err, unlisted); err != nil {
+			if err = errors.Join(err, findErr); err != nil {
 				t.Fatal(err)
 			}
-			done = work(d) == nil
+			done = work(directory) == nil
 			after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
-			d, _ = FindOn(after, "/zk", "")
-			if found, err := d.Check(); err != nil || found.Zxid < last || done && found.Zxid != last {
+			directory, _ = FindOn(after, "/zk", "")
+			if found, err := directory.Check(); err != nil || found.Zxid < last || done && found.Zxid != last {
 				t.Fatalf("cut at %d: the files end at 0x%x, want 0x%x: %v", at, found.Zxid, last, err)
 			}
-			if err := work(d); err != nil {
+			if err := work(directory); err != nil {
 				t.Fatalf("cut at %d: again: %v", at, err)
 			}
 		}

@@ -86,7 +86,7 @@ func (s *checksumReader) readSnapshot(to zookeeper.Receiver) (zxid int64, err er
 	return s.readEnd()
 }
 
-// The lengths of the parts after the tree.
+// The lengths of the parts after the tree. A seal is the checksum and the slash that end each part.
 const (
 	sealBytes   = 8 + 4 + 1
 	digestBytes = 8 + 4 + 8
@@ -155,16 +155,16 @@ func decompressed(path string, r *bufio.Reader) (io.Reader, error) {
 
 // snappyReader reads the framing of Java's snappy streams: blocks, each after its length.
 type snappyReader struct {
-	r     io.Reader
-	block []byte
-	rest  []byte
+	r      io.Reader
+	block  []byte
+	unread []byte
 }
 
 // snappyBlockMax is far above the block size of these streams.
 const snappyBlockMax = 64 << 20
 
 func (s *snappyReader) Read(p []byte) (int, error) {
-	for len(s.rest) == 0 {
+	for len(s.unread) == 0 {
 		var size [4]byte
 		if _, err := io.ReadFull(s.r, size[:]); err != nil {
 			return 0, err
@@ -183,9 +183,9 @@ func (s *snappyReader) Read(p []byte) (int, error) {
 		if s.block, err = s2.Decode(s.block[:0], raw); err != nil {
 			return 0, fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
-		s.rest = s.block
+		s.unread = s.block
 	}
-	n := copy(p, s.rest)
-	s.rest = s.rest[n:]
+	n := copy(p, s.unread)
+	s.unread = s.unread[n:]
 	return n, nil
 }

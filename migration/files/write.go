@@ -15,7 +15,7 @@ import (
 
 // Write creates a data directory for ZooKeeper. All servers of an ensemble can start with copies of it, and take their epoch from
 // the snapshot. It has no file currentEpoch, which would mark a standalone server's files as those of a member.
-func Write(dir string, c *zookeeper.Contents) error {
+func Write(dir string, contents *zookeeper.Contents) error {
 	folder := filepath.Join(dir, "version-2")
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
@@ -23,12 +23,12 @@ func Write(dir string, c *zookeeper.Contents) error {
 	if entries, err := os.ReadDir(folder); err != nil || len(entries) > 0 {
 		return fmt.Errorf("%s is not empty: %w", folder, os.ErrExist)
 	}
-	f, err := os.Create(filepath.Join(folder, fmt.Sprintf("snapshot.%x", c.Zxid)))
+	f, err := os.Create(filepath.Join(folder, fmt.Sprintf("snapshot.%x", contents.Zxid)))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	if err := WriteSnapshot(f, c); err != nil {
+	if err := WriteSnapshot(f, contents); err != nil {
 		return err
 	}
 	return f.Sync()
@@ -60,8 +60,8 @@ func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint6
 	return err
 }
 
-// WriteTree writes a snapshot file, as ZooKeeper did before 3.6. It has the bytes that tree writes, in the format with which a
-// leader sends a tree.
+// WriteTree writes a snapshot file, as ZooKeeper did before 3.6. The function tree must write the tree in the format in which a
+// leader sends it.
 func WriteTree(f io.Writer, tree func(io.Writer) error) error {
 	b := bufio.NewWriterSize(f, 1<<18)
 	if err := (&checksumWriter{b, adler32.New()}).tree(tree); err != nil {
@@ -93,6 +93,7 @@ func (s *checksumWriter) tree(write func(io.Writer) error) error {
 	return s.seal(nil)
 }
 
+// seal writes a part, followed by the checksum of everything so far and a slash.
 func (s *checksumWriter) seal(part []byte) error {
 	_, err := s.Write(part)
 	if err == nil {

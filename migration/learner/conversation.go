@@ -22,25 +22,26 @@ const (
 	dialTime = 2 * time.Second
 	// packetBytesMax is more than a hundred times ZooKeeper's default limit for a transaction.
 	packetBytesMax = 128 << 20
-	// questionMax is the length of a packet from a follower. Only the acknowledgement of an epoch and its introduction have data.
-	questionMax = 1 << 12
+	// followerPacketBytesMax is the longest packet that a follower may send. Only its introduction and its acknowledgement
+	// of an epoch have data.
+	followerPacketBytesMax = 1 << 12
 )
 
 // Conversation is a connection on a quorum port, at either end. Learners, leaders and stand-ins decide what to say there.
 // One goroutine may receive while others send.
 type Conversation struct {
-	conn    net.Conn
-	r       *bufio.Reader // reads through timed
-	silence time.Duration // how long the other server may send nothing
-	longest int32         // bytes of a packet that the other server may send
-	epoch   int64         // of the leader, after a handshake in this package
+	conn        net.Conn
+	r           *bufio.Reader // reads through timeoutConn
+	readTimeout time.Duration // how long the other server may send nothing
+	packetLimit int32         // bytes of a packet that the other server may send
+	epoch       int64         // of the leader, after a handshake in this package
 
-	sending  sync.Mutex
-	sendTime time.Duration // how long one write may take
+	sending      sync.Mutex
+	writeTimeout time.Duration // how long one write may take
 }
 
-func newConversation(conn net.Conn, timeout time.Duration, longest int32) *Conversation {
-	c := &Conversation{conn: conn, silence: timeout, sendTime: timeout, longest: longest}
+func newConversation(conn net.Conn, timeout time.Duration, packetLimit int32) *Conversation {
+	c := &Conversation{conn: conn, readTimeout: timeout, writeTimeout: timeout, packetLimit: packetLimit}
 	c.r = bufio.NewReaderSize(timeoutConn{c}, 1<<18)
 	return c
 }
@@ -49,7 +50,7 @@ func newConversation(conn net.Conn, timeout time.Duration, longest int32) *Conve
 type timeoutConn struct{ *Conversation }
 
 func (c timeoutConn) Read(p []byte) (int, error) {
-	if err := c.conn.SetReadDeadline(time.Now().Add(c.silence)); err != nil {
+	if err := c.conn.SetReadDeadline(time.Now().Add(c.readTimeout)); err != nil {
 		return 0, err
 	}
 	return c.conn.Read(p)
@@ -58,7 +59,7 @@ func (c timeoutConn) Read(p []byte) (int, error) {
 func (c timeoutConn) Write(b []byte) (int, error) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	if err := c.conn.SetWriteDeadline(time.Now().Add(c.sendTime)); err != nil {
+	if err := c.conn.SetWriteDeadline(time.Now().Add(c.writeTimeout)); err != nil {
 		return 0, err
 	}
 	return c.conn.Write(b)
@@ -84,9 +85,9 @@ func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, 
 	return newConversation(conn, l.Timeout, packetBytesMax), nil
 }
 
-// Answer returns the Conversation on a connection that another server has opened. It may be silent for this long.
+// Answer returns the Conversation on a connection that another server has opened. silence is how long that server may send nothing.
 func Answer(conn net.Conn, silence time.Duration) *Conversation {
-	return newConversation(conn, silence, questionMax)
+	return newConversation(conn, silence, followerPacketBytesMax)
 }
 
 // Send sends packets in one write.
@@ -103,7 +104,7 @@ func (c *Conversation) send(all ...packet) error { return c.Send(all) }
 
 // Receive waits for a packet. The tree follows after a packet of the kind Snapshot.
 func (c *Conversation) Receive() (zookeeper.Packet, error) {
-	return zookeeper.ReadPacket(c.r, c.longest)
+	return zookeeper.ReadPacket(c.r, c.packetLimit)
 }
 
 // expect is Receive in a handshake, where only one kind can follow.
@@ -124,7 +125,7 @@ func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error 
 }
 
 // SetSilence sets how long the other server may send nothing. At first, this is the Learner's Timeout.
-func (c *Conversation) SetSilence(max time.Duration) { c.silence = max }
+func (c *Conversation) SetSilence(max time.Duration) { c.readTimeout = max }
 
 // Close ends the connection.
 func (c *Conversation) Close() error { return c.conn.Close() }

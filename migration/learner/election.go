@@ -12,7 +12,7 @@ import (
 
 // A Fence makes its own voters the only members of the ensemble. If the leader crashes before it commits that
 // change, a server that has the change in its log can only become leader with votes of the new members too. So the
-// Fence's voters take part in elections. They return every vote that they receive, so the servers agree on the one
+// Fence's voters take part in elections. They echo every vote that they receive, so the servers agree on the one
 // with the newest log.
 
 const (
@@ -34,7 +34,7 @@ func (v *voter) joinElections(ctx context.Context, addresses []string) {
 	}
 }
 
-// echoVotes introduces the voter, and returns every vote as its own until the connection ends.
+// echoVotes introduces the voter, and echoes every vote as its own until the connection ends.
 func (v *voter) echoVotes(conn net.Conn) {
 	hello := wire.AppendLong(wire.AppendLong(nil, electionVersion), v.Number)
 	if _, err := conn.Write(wire.AppendString(hello, "127.0.0.1:1")); err != nil || v.logIn(conn) != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// A Fence ends an ensemble for good. It replaces the ensemble's voters with two of its own, which only exist while
-// the Fence runs. This is what happens, in order:
+// A Fence fences off an old ensemble: it makes sure that the ensemble can never commit a transaction again. It replaces the
+// ensemble's voters with two of its own, which only exist while the Fence runs. This is what happens, in order:
 //
 //  1. Prepare: both voters follow the leader, without a vote. They also join elections.
 //  2. The ensemble's configuration gets the new cluster's client addresses, and clients have some seconds to read it.
@@ -39,7 +39,7 @@ type Fence struct {
 	stop         context.CancelCauseFunc
 	voters       [2]*voter
 	all          sync.WaitGroup
-	leader       *Conversation // the first voter's
+	leader       *Conversation // the first voter's connection to the leader
 	secondJoined bool          // the second voter has a leader too
 }
 
@@ -58,15 +58,15 @@ var ErrReconfigDisabled = errors.New("the ensemble does not allow changes of its
 func (f *Fence) Prepare(ctx context.Context) error {
 	f.ctx, f.stop = context.WithCancelCause(ctx)
 	for i := range f.voters {
-		v := &voter{ready: make(chan *Conversation, 1), done: make(chan outcome, 1), last: f.Last}
-		e := f.Ensemble
-		v.Learner = Learner{Leaders: e.Leaders, Dialer: e.Dialer, User: e.User, Password: e.Password,
-			Timeout: e.Timeout, Number: e.Number + int64(i), voter: v}
-		v.session = int64(uint64(v.Number)<<56 | 1)
-		f.voters[i] = v
-		f.all.Go(func() { f.stop(v.followLeaders(f.ctx)) })
+		newVoter := &voter{ready: make(chan *Conversation, 1), done: make(chan outcome, 1), last: f.Last}
+		ensemble := f.Ensemble
+		newVoter.Learner = Learner{Leaders: ensemble.Leaders, Dialer: ensemble.Dialer, User: ensemble.User, Password: ensemble.Password,
+			Timeout: ensemble.Timeout, Number: ensemble.Number + int64(i), voter: newVoter}
+		newVoter.session = int64(uint64(newVoter.Number)<<56 | 1)
+		f.voters[i] = newVoter
+		f.all.Go(func() { f.stop(newVoter.followLeaders(f.ctx)) })
 		for _, addresses := range f.Ensemble.Elections {
-			f.all.Go(func() { v.joinElections(f.ctx, addresses) })
+			f.all.Go(func() { newVoter.joinElections(f.ctx, addresses) })
 		}
 	}
 	var observers []string // they never connect, and the ensemble does not wait for them
@@ -90,10 +90,10 @@ func (f *Fence) Prepare(ctx context.Context) error {
 }
 
 // member returns a line of the configuration, with one of the client addresses. Each line needs different ports.
-func (f *Fence) member(i int, role string, clients int) string {
+func (f *Fence) member(i int, role string, clientIndex int) string {
 	line := fmt.Sprintf("server.%d=127.0.0.1:%d:%d:%s", f.Ensemble.Number+int64(i), 2*i+1, 2*i+2, role)
-	if clients < len(f.Clients) {
-		line += ";" + f.Clients[clients]
+	if clientIndex < len(f.Clients) {
+		line += ";" + f.Clients[clientIndex]
 	}
 	return line
 }

@@ -21,7 +21,7 @@ import (
 // Leader lets ZooKeeper servers follow another cluster. It pretends to be server 0, the only voter of their
 // ensemble, and they are its observers. It does not answer their clients' requests.
 //
-// A server that returns always gets a new copy. When ZooKeeper loses its leader, it can apply a part of its log a second
+// A server that reconnects always gets a new copy. When ZooKeeper loses its leader, it can apply a part of its log a second
 // time (ZOOKEEPER-4712). It would then keep znodes that were deleted later.
 type Leader struct {
 	// Copy writes the whole tree as zookeeper.WriteTree does, and calls joined with its zxid. The caller then calls
@@ -33,7 +33,7 @@ type Leader struct {
 	Log func(format string, args ...any)
 
 	mu          sync.Mutex
-	last        int64
+	last        int64               // the zxid of the cluster's last transaction
 	recent      []packet            // the newest transactions, for servers that are slow or load a copy
 	recentBytes int                 // of their data
 	dropped     int                 // the number of transactions that are no longer in recent
@@ -44,8 +44,8 @@ type Leader struct {
 
 const (
 	// recentBytesMax limits the transactions in memory. A server that needs older ones gets a new copy.
-	recentBytesMax = 256 << 20
-	packetBytes    = 64 // in memory, without data
+	recentBytesMax      = 256 << 20
+	packetOverheadBytes = 64 // in memory, without data
 	// pingInterval is well below any syncLimit.
 	pingInterval = 300 * time.Millisecond
 	// endPingInterval is for the time when clients wait for the ZooKeeper servers.
@@ -90,11 +90,11 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 			defer stop()
 			defer func() { _ = conn.Close() }()
-			k := newConversation(conn, observerTimeout, packetBytesMax)
-			if first, err := k.r.Peek(4); err == nil && int32(binary.BigEndian.Uint32(first)) == -1 {
-				l.answerVotes(k)
+			conversation := newConversation(conn, observerTimeout, packetBytesMax)
+			if first, err := conversation.r.Peek(4); err == nil && int32(binary.BigEndian.Uint32(first)) == -1 {
+				l.answerVotes(conversation)
 			} else if err == nil {
-				l.serveObserver(k)
+				l.serveObserver(conversation)
 			}
 		})
 	}
@@ -111,7 +111,7 @@ func (l *Leader) Broadcast(zxid int64, entry []byte, end int64) {
 	next := l.last + 1
 	l.last, l.end = zxid, end
 	l.recent = append(l.recent, packet{Kind: zookeeper.Inform, Zxid: zxid, Data: entry})
-	for l.recentBytes += len(entry); l.recentBytes+packetBytes*len(l.recent) > recentBytesMax && len(l.recent) > 1; {
+	for l.recentBytes += len(entry); l.recentBytes+packetOverheadBytes*len(l.recent) > recentBytesMax && len(l.recent) > 1; {
 		l.recentBytes -= len(l.recent[0].Data)
 		l.recent = l.recent[1:]
 		l.dropped++
@@ -134,8 +134,8 @@ func (l *Leader) Last() int64 {
 	return l.last
 }
 
-// Missing returns the servers of the ensemble that may not have applied everything up to zxid. That a server has is only
-// known once it has applied a transaction that creates a session.
+// Missing returns the servers of the ensemble that may not have applied everything up to zxid. The Leader only learns how far a
+// server has got when that server applies a transaction that creates a session.
 func (l *Leader) Missing(zxid int64) (missing []wire.EnsembleServer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,13 +173,13 @@ func (l *Leader) Release(version int64) {
 
 // answerVotes answers a ZooKeeper server that is looking for a leader. Before Release, the answer is that this Leader
 // leads; afterwards it contains the new configuration.
-func (l *Leader) answerVotes(k *Conversation) {
-	if _, err := zookeeper.ReadIntroduction(k.r); err != nil {
+func (l *Leader) answerVotes(conversation *Conversation) {
+	if _, err := zookeeper.ReadIntroduction(conversation.r); err != nil {
 		return
 	}
-	k.silence = math.MaxInt64 // it only votes when it has lost its leader
+	conversation.readTimeout = math.MaxInt64 // it only votes when it has lost its leader
 	for {
-		vote, err := zookeeper.ReadVote(k.r)
+		vote, err := zookeeper.ReadVote(conversation.r)
 		if err != nil {
 			return
 		}
@@ -193,20 +193,20 @@ func (l *Leader) answerVotes(k *Conversation) {
 		if released != nil { // version 2 has a configuration
 			answer.Rest = wire.AppendBuffer(wire.AppendInt(nil, 2), released)
 		}
-		if _, err := k.conn.Write(answer.Append(nil)); err != nil {
+		if _, err := conversation.conn.Write(answer.Append(nil)); err != nil {
 			return
 		}
 	}
 }
 
 // serveObserver serves one ZooKeeper server until it disconnects.
-func (l *Leader) serveObserver(k *Conversation) {
-	number, err := l.handshake(k)
+func (l *Leader) serveObserver(conversation *Conversation) {
+	number, err := l.handshake(conversation)
 	if err != nil {
 		l.Log("a ZooKeeper server was rejected: %v", err)
 		return
 	}
-	o := &observer{Conversation: k, wake: make(chan struct{}, 1)}
+	o := &observer{Conversation: conversation, wake: make(chan struct{}, 1)}
 	err = l.lead(o, number)
 	l.mu.Lock()
 	if l.observers[number] == o {
@@ -266,8 +266,8 @@ func (l *Leader) confirm(o *observer, zxid int64) {
 }
 
 // handshake reads a ZooKeeper server's introduction, and sends it the epoch.
-func (l *Leader) handshake(k *Conversation) (number int64, err error) {
-	hello, err := k.Receive()
+func (l *Leader) handshake(conversation *Conversation) (number int64, err error) {
+	hello, err := conversation.Receive()
 	if err != nil {
 		return 0, err
 	}
@@ -276,36 +276,36 @@ func (l *Leader) handshake(k *Conversation) (number int64, err error) {
 		return 0, fmt.Errorf("server %d is not an observer; change its line in zoo.cfg", number)
 	}
 	l.mu.Lock()
-	k.epoch = l.last >> 32
+	conversation.epoch = l.last >> 32
 	released := l.released != nil
 	l.mu.Unlock()
 	if released {
 		return 0, fmt.Errorf("server %d must join its own ensemble, because the hand-over is complete", number)
 	}
-	if accepted := hello.Zxid >> 32; accepted > k.epoch {
+	if accepted := hello.Zxid >> 32; accepted > conversation.epoch {
 		return 0, fmt.Errorf("server %d has seen epoch %d, but this cluster is only in epoch %d; empty its data directory",
-			number, accepted, k.epoch)
+			number, accepted, conversation.epoch)
 	}
-	info := packet{Kind: zookeeper.LeaderInfo, Zxid: k.epoch << 32, Data: wire.AppendInt(nil, zookeeper.ProtocolVersion)}
-	if err := k.send(info); err != nil {
+	info := packet{Kind: zookeeper.LeaderInfo, Zxid: conversation.epoch << 32, Data: wire.AppendInt(nil, zookeeper.ProtocolVersion)}
+	if err := conversation.send(info); err != nil {
 		return 0, err
 	}
-	_, err = k.expect(zookeeper.AckEpoch)
+	_, err = conversation.expect(zookeeper.AckEpoch)
 	return number, err
 }
 
 // sendCopy sends a copy of the tree to a ZooKeeper server, and registers it for the transactions that follow.
 func (l *Leader) sendCopy(o *observer, number int64) (at int64, err error) {
 	var tree bytes.Buffer
-	ending := false
+	handingOver := false
 	err = l.Copy(&tree, func(zxid int64) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if ending = l.end != 0; !ending {
+		if handingOver = l.end != 0; !handingOver {
 			at, o.next, l.observers[number] = zxid, l.dropped+len(l.recent), o
 		}
 	})
-	if ending {
+	if handingOver {
 		return 0, errors.New("it cannot get a copy while the cluster hands over to the others")
 	}
 	if err == nil && at>>32 != o.epoch {
@@ -324,22 +324,22 @@ func (l *Leader) sendRecent(o *observer) {
 		l.mu.Lock()
 		if o.next < l.dropped {
 			l.mu.Unlock()
-			return // it is too slow, and gets a new copy when it returns
+			return // it is too slow, and gets a new copy when it reconnects
 		}
-		missing, last, pause := l.recent[o.next-l.dropped:], l.last, pingInterval
+		unsent, last, pause := l.recent[o.next-l.dropped:], l.last, pingInterval
 		if l.end != 0 {
 			last = l.end
-			if i := slices.IndexFunc(missing, func(p packet) bool { return p.Zxid > last }); i >= 0 {
-				missing = missing[:i]
+			if i := slices.IndexFunc(unsent, func(p packet) bool { return p.Zxid > last }); i >= 0 {
+				unsent = unsent[:i]
 			}
 			if o.applied < last {
 				pause = endPingInterval
 			}
 		}
-		o.next += len(missing)
+		o.next += len(unsent)
 		l.mu.Unlock()
-		for i := range missing {
-			if o.send(missing[i]) != nil {
+		for i := range unsent {
+			if o.send(unsent[i]) != nil {
 				return
 			}
 		}

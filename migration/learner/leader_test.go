@@ -34,7 +34,7 @@ func (n recorder) Copied(zxid int64) error                    { return n.record(
 func (n recorder) Transaction(zxid int64, entry []byte) error { return n.record("%x: %s", zxid, entry) }
 func (n recorder) Flush() error                               { return nil }
 
-const first = 3<<32 | 7 // the last transaction in testLeader's copies
+const copiedZxid = 3<<32 | 7 // the last transaction in testLeader's copies
 
 func testLeader(t *testing.T) *Leader {
 	var leader *Leader
@@ -54,11 +54,11 @@ func testLeader(t *testing.T) *Leader {
 			joined(leader.Last())
 			return err
 		}}
-	leader.Begin(first)
+	leader.Begin(copiedZxid)
 	return leader
 }
 
-// TestLearnerFollowsLeader connects a Learner to a Leader, and checks that it gets a new copy when it returns.
+// TestLearnerFollowsLeader connects a Learner to a Leader, and checks that it gets a new copy when it reconnects.
 func TestLearnerFollowsLeader(t *testing.T) {
 	leader := testLeader(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -70,18 +70,18 @@ func TestLearnerFollowsLeader(t *testing.T) {
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{request}); err != nil {
 		t.Fatal(err)
 	}
-	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "server.pem"),
+	keys, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "server.pem"),
 		Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
-	all.Go(func() { leader.Serve(ctx, k.Listener(listener, false)) })
+	all.Go(func() { leader.Serve(ctx, keys.Listener(listener, false)) })
 	got := recorder{make(chan string, 100)}
-	l := &Learner{Leaders: []string{listener.Addr().String()}, Dialer: k.Dial, Number: 5, Timeout: time.Minute}
+	follower := &Learner{Leaders: []string{listener.Addr().String()}, Dialer: keys.Dial, Number: 5, Timeout: time.Minute}
 	followed := make(chan error, 2)
-	follow := func(last int64) { followed <- l.Follow(ctx, last, got) }
+	follow := func(last int64) { followed <- follower.Follow(ctx, last, got) }
 	go follow(0)
 	expect := func(lines ...string) {
 		t.Helper()
@@ -97,15 +97,15 @@ func TestLearnerFollowsLeader(t *testing.T) {
 		}
 	}
 	expect("begin", "session 99 of 4000 ms", "/= by 0", "/a=x by 99", "copied 300000007")
-	leader.Broadcast(first+1, []byte("one"), 0)
-	leader.Broadcast(first+2, []byte("two"), 0)
+	leader.Broadcast(copiedZxid+1, []byte("one"), 0)
+	leader.Broadcast(copiedZxid+2, []byte("two"), 0)
 	expect("300000008: one", "300000009: two")
 
 	leader.Broadcast(4<<32, []byte("new epoch"), 0)
 	if err := <-followed; err == nil {
 		t.Error("the learner still follows in a new epoch")
 	}
-	go follow(first + 2)
+	go follow(copiedZxid + 2)
 	expect("begin")
 	stop()
 	<-followed
@@ -125,19 +125,19 @@ func TestAppliedTransactions(t *testing.T) {
 	defer all.Wait()
 	defer stop()
 	all.Go(func() { leader.Serve(ctx, listener) })
-	k, err := (&Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}).Converse(ctx, listener.Addr().String())
+	observer, err := (&Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}).Converse(ctx, listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	send := func(p packet) {
 		t.Helper()
-		if err := k.send(p); err != nil {
+		if err := observer.send(p); err != nil {
 			t.Fatal(err)
 		}
 	}
 	receive := func(want zookeeper.PacketKind) {
 		t.Helper()
-		if p, err := k.expect(want); err != nil {
+		if p, err := observer.expect(want); err != nil {
 			t.Fatalf("got %+v, %v, want a packet of kind %d", p, err, want)
 		}
 	}
@@ -145,7 +145,7 @@ func TestAppliedTransactions(t *testing.T) {
 	receive(zookeeper.LeaderInfo)
 	send(packet{Kind: zookeeper.AckEpoch})
 	receive(zookeeper.Snapshot)
-	if err := zookeeper.ReadSentTree(k.r, recorder{make(chan string, 100)}, io.Discard); err != nil {
+	if err := zookeeper.ReadSentTree(observer.r, recorder{make(chan string, 100)}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	receive(zookeeper.NewLeader)
@@ -164,7 +164,7 @@ func TestAppliedTransactions(t *testing.T) {
 	expect := func(want string) {
 		t.Helper()
 		for {
-			p, err := k.Receive()
+			p, err := observer.Receive()
 			switch {
 			case err != nil || p.Kind != zookeeper.Ping && string(p.Data) != want:
 				t.Fatalf("got %+v, %v, want transaction %q", p, err, want)
@@ -173,29 +173,29 @@ func TestAppliedTransactions(t *testing.T) {
 			}
 		}
 	}
-	leader.Broadcast(first+1, []byte("one"), 0)
+	leader.Broadcast(copiedZxid+1, []byte("one"), 0)
 	expect("one")
 	report()
-	if len(leader.Missing(first+1)) != 1 {
+	if len(leader.Missing(copiedZxid+1)) != 1 {
 		t.Error("a server counts before it has applied a transaction")
 	}
 	report(1 << 56) // from ZooKeeper
 	for range 100 {
-		if len(leader.Missing(first+1)) > 0 {
-			report(first + 1)
+		if len(leader.Missing(copiedZxid+1)) > 0 {
+			report(copiedZxid + 1)
 		}
 	}
-	if len(leader.Missing(first+1)) != 0 || len(leader.Missing(first+2)) != 1 {
-		t.Errorf("missing: %v, %v", leader.Missing(first+1), leader.Missing(first+2))
+	if len(leader.Missing(copiedZxid+1)) != 0 || len(leader.Missing(copiedZxid+2)) != 1 {
+		t.Errorf("missing: %v, %v", leader.Missing(copiedZxid+1), leader.Missing(copiedZxid+2))
 	}
 
-	leader.Broadcast(first+2, []byte("two"), first+2)
-	leader.Broadcast(first+3, []byte("three"), first+2)
+	leader.Broadcast(copiedZxid+2, []byte("two"), copiedZxid+2)
+	leader.Broadcast(copiedZxid+3, []byte("three"), copiedZxid+2)
 	expect("two")
 	for range 3 {
 		report()
 	}
-	leader.Broadcast(first+4, []byte("four"), 0)
+	leader.Broadcast(copiedZxid+4, []byte("four"), 0)
 	expect("three")
 	expect("four")
 }

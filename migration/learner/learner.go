@@ -28,7 +28,7 @@ type Receiver interface {
 	Flush() error
 }
 
-// Discard is a Receiver that ignores everything. Those that need only a part embed it.
+// Discard is a Receiver that ignores everything. Receivers that need only some methods embed it.
 type Discard struct{ zookeeper.Discard }
 
 // Begin implements Receiver.
@@ -78,7 +78,7 @@ var ErrNoLeader = errors.New("no leader found")
 func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 	var failed []error
 	for _, address := range l.Leaders {
-		k, err := l.join(ctx, address)
+		conversation, err := l.join(ctx, address)
 		if err != nil {
 			if errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) {
 				err = ErrHungUp
@@ -86,11 +86,11 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 			failed = append(failed, fmt.Errorf("%s: %w", address, err))
 			continue
 		}
-		defer context.AfterFunc(ctx, func() { _ = k.Close() })()
-		defer func() { _ = k.Close() }()
+		defer context.AfterFunc(ctx, func() { _ = conversation.Close() })()
+		defer func() { _ = conversation.Close() }()
 		l.joined.Store(&address)
 		defer l.joined.Store(nil)
-		f := follower{Learner: l, Conversation: k, to: to, pending: make(map[int64][]byte)}
+		f := follower{Learner: l, Conversation: conversation, to: to, pending: make(map[int64][]byte)}
 		err = f.run(last)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -102,23 +102,23 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 
 // join introduces this server to the server at address, and waits for an answer that only a leader sends.
 func (l *Learner) join(ctx context.Context, address string) (*Conversation, error) {
-	k, err := l.Converse(ctx, address)
+	conversation, err := l.Converse(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = k.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = conversation.Close() })()
 	role := zookeeper.ObserverInfo
 	if l.voter != nil {
 		role = zookeeper.FollowerInfo
 	}
-	if err = k.send(packet{Kind: role, Data: zookeeper.LearnerInfo(l.Number)}); err == nil {
-		err = k.expectLeader()
+	if err = conversation.send(packet{Kind: role, Data: zookeeper.LearnerInfo(l.Number)}); err == nil {
+		err = conversation.expectLeader()
 	}
 	if err != nil {
-		_ = k.Close()
+		_ = conversation.Close()
 		return nil, err
 	}
-	return k, nil
+	return conversation, nil
 }
 
 // ErrHungUp is returned if a server closes the connection without an answer.
@@ -149,7 +149,7 @@ type follower struct {
 	*Conversation
 	to      Receiver
 	pending map[int64][]byte // proposed, but not committed
-	joined  bool             // the leader counts on this server
+	joined  bool             // the leader has sent NewLeader, and expects acknowledgements from now on
 }
 
 func (f *follower) run(last int64) error {

@@ -17,10 +17,10 @@ type voter struct {
 	session int64
 	ready   chan *Conversation // receives the link each time a leader reports that the voter is up to date
 	done    chan outcome       // receives the outcome of the request
-	last    int64
-	entries []Entry
-	synced  bool  // the current leader has reported that the voter is up to date
-	answer  Entry // to the request, if it arrived before that report
+	last    int64              // the zxid of the last transaction that the voter has
+	entries []Entry            // the transactions that it has received
+	synced  bool               // the current leader has reported that the voter is up to date
+	answer  Entry              // to the request, if it arrived before that report
 }
 
 // outcome is the transaction that answers a request, and all transactions that the voter has by then.
@@ -50,24 +50,24 @@ const (
 
 // requestChange sends the change to a leader, on behalf of a session and as the super user. Leaders trust the
 // identities that their followers send. If the link fails, reconfigure repeats the request with the next leader.
-func (v *voter) requestChange(l *Conversation, cxid int32, change []byte) {
-	const session = 10 * time.Second
+func (v *voter) requestChange(link *Conversation, cxid int32, change []byte) {
+	const sessionTimeout = 10 * time.Second
 	for _, r := range []struct {
 		cxid int32
 		op   wire.OpCode
 		body []byte
 	}{
-		{1, wire.OpCreateSession, wire.AppendInt(nil, int32(session/time.Millisecond))},
+		{1, wire.OpCreateSession, wire.AppendInt(nil, int32(sessionTimeout/time.Millisecond))},
 		{cxid, wire.OpReconfig, change},
 	} {
 		data := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, v.session), r.cxid), int32(r.op))
 		p := packet{Kind: zookeeper.Request, Zxid: -1, Data: append(data, r.body...)}
-		_, _ = timeoutConn{l}.Write(p.Append(nil, wire.ID{Scheme: "super"}))
+		_, _ = timeoutConn{link}.Write(p.Append(nil, wire.ID{Scheme: "super"}))
 	}
 }
 
 // upToDate is called when the leader on this link reports that the voter is up to date.
-func (v *voter) upToDate(l *Conversation) {
+func (v *voter) upToDate(link *Conversation) {
 	v.synced = true
 	if v.answer.Data != nil {
 		v.report(v.answer)
@@ -76,7 +76,7 @@ func (v *voter) upToDate(l *Conversation) {
 	case <-v.ready: // drop an earlier link
 	default:
 	}
-	v.ready <- l
+	v.ready <- link
 }
 
 func (v *voter) Transaction(zxid int64, data []byte) error {

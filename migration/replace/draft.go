@@ -16,7 +16,7 @@ import (
 // incomingPrefix begins the names of drafts.
 const incomingPrefix = "incoming-"
 
-// draft is a file beside ZooKeeper's snapshots that ZooKeeper ignores. It ends with keep or discard.
+// draft is a temporary file in ZooKeeper's snapshot folder, with a name that ZooKeeper ignores. Its user must call keep or discard.
 type draft struct {
 	vfs.File
 	fs   vfs.FS
@@ -40,7 +40,7 @@ func (d *draft) reader() io.Reader { return bufio.NewReader(io.NewSectionReader(
 
 func (d *draft) discard() error { return errors.Join(d.Close(), d.fs.Remove(d.name)) }
 
-// keep gives a synced snapshot its name.
+// keep renames a draft, which must be synced, to the snapshot that ends with the transaction last.
 func (d *draft) keep(last zxid.Zxid) error {
 	dir, err := filepath.Dir(d.name), d.Close()
 	if err == nil {

@@ -25,7 +25,7 @@ type elections struct {
 	// Only the stand-in's goroutine uses these.
 	open       map[zxid.ServerID]*electionConn
 	dialling   map[zxid.ServerID]bool
-	dialled    time.Time
+	lastDialAt time.Time
 	lastSent   standin.Vote
 	lastSentAt time.Time
 }
@@ -33,47 +33,50 @@ type elections struct {
 // electionConn is a connection to one server.
 type electionConn struct {
 	standin.Numbering
-	conn  net.Conn
-	votes chan standin.Vote // the newest one that was not sent yet
-	ended chan struct{}
-	heard bool // a vote, so it is a ZooKeeper; only the stand-in's goroutine uses it
+	conn     net.Conn
+	votes    chan standin.Vote // the newest one that was not sent yet
+	ended    chan struct{}
+	hasVoted bool // a vote has arrived, so it is a ZooKeeper; only the stand-in's goroutine uses it
 }
 
 const (
-	redialEvery   = 200 * time.Millisecond // for servers that are not connected
-	introduceTime = 2 * time.Second        // for a connection and its first bytes
-	voteEvery     = time.Second            // while this server is looking; with more votes, ZooKeepers never elect a leader
-	voteVersion   = 1                      // without a configuration
+	redialEvery         = 200 * time.Millisecond // for servers that are not connected
+	introductionTimeout = 2 * time.Second        // for a connection and its first bytes
+	voteEvery           = time.Second            // while this server is looking; with more votes, ZooKeepers never elect a leader
+	voteVersion         = 1                      // without a configuration
 )
 
-// standInMark ends the votes of stand-ins. ZooKeepers do not read it.
-const standInMark = "zabkeeper 1"
+// standInSuffix is appended to the votes of stand-ins, so that they recognize each other. ZooKeepers do not read it.
+const standInSuffix = "zabkeeper 1"
 
 func newElections(s *server) *elections {
-	p := &elections{server: s, open: make(map[zxid.ServerID]*electionConn), dialling: make(map[zxid.ServerID]bool)}
-	if p.dialer = s.e.Network.Dial; p.dialer == nil {
-		p.dialer = names.Dial
+	created := &elections{server: s, open: make(map[zxid.ServerID]*electionConn), dialling: make(map[zxid.ServerID]bool)}
+	if created.dialer = s.ensemble.Network.Dial; created.dialer == nil {
+		created.dialer = names.Dial
 	}
-	return p
+	return created
 }
 
 // dial connects to the servers that are not connected.
 func (p *elections) dial() {
-	if time.Since(p.dialled) < redialEvery {
+	if time.Since(p.lastDialAt) < redialEvery {
 		return
 	}
-	p.dialled = time.Now()
-	for _, m := range p.e.Network.Peers {
+	p.lastDialAt = time.Now()
+	for _, m := range p.ensemble.Network.Peers {
 		if p.open[m.ID] == nil && p.links.linked[m.ID] == 0 {
 			p.dialOne(m.ID)
 		}
 	}
 }
 
-// isZooKeeper reports whether a ZooKeeper certainly runs in the place of a server.
-func (p *elections) isZooKeeper(id zxid.ServerID) bool { return p.open[id] != nil && p.open[id].heard }
+// isZooKeeper reports whether a ZooKeeper is certainly running as this member.
+func (p *elections) isZooKeeper(id zxid.ServerID) bool {
+	return p.open[id] != nil && p.open[id].hasVoted
+}
 
-// dropZooKeeper ends the connection to a ZooKeeper whose place zabkeeper has now. After a power cut, it could stay for minutes.
+// dropZooKeeper ends the connection to a ZooKeeper that zabkeeper has replaced. After a power cut, the dead connection could
+// stay open for minutes.
 func (p *elections) dropZooKeeper(id zxid.ServerID) {
 	if p.isZooKeeper(id) {
 		_ = p.open[id].conn.Close()
@@ -87,9 +90,9 @@ func (p *elections) dialOne(id zxid.ServerID) {
 	p.dialling[id] = true
 	p.background.Go(func() {
 		defer p.links.post(func(*server) { delete(p.dialling, id) })
-		for _, place := range p.e.places(id) {
-			conn, err := p.introduce(place.ServerAddress)
-			if err == nil && p.e.Theirs(id) < p.e.Theirs(p.Disk.Server) {
+		for _, addresses := range p.ensemble.addressesOf(id) {
+			conn, err := p.introduce(addresses.ServerAddress)
+			if err == nil && p.ensemble.Theirs(id) < p.ensemble.Theirs(p.Disk.Server) {
 				p.exchange(conn, id)
 			} else if err == nil {
 				_, _ = conn.Read(make([]byte, 1)) // it hangs up, and connects itself
@@ -105,15 +108,15 @@ func (p *elections) dialOne(id zxid.ServerID) {
 // introduce connects to a server. It sends only this server's number, as ZooKeeper 3.4 does: then the other one uses the address
 // that it knows for that number, which may differ from the one in this server's zoo.cfg.
 func (p *elections) introduce(address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, introduceTime)
+	ctx, cancel := context.WithTimeout(p.ctx, introductionTimeout)
 	defer cancel()
 	conn, err := p.dialer(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	err = conn.SetDeadline(time.Now().Add(introduceTime))
+	err = conn.SetDeadline(time.Now().Add(introductionTimeout))
 	if err == nil {
-		_, err = conn.Write(wire.AppendLong(nil, p.e.Theirs(p.Disk.Server)))
+		_, err = conn.Write(wire.AppendLong(nil, p.ensemble.Theirs(p.Disk.Server)))
 	}
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -125,8 +128,8 @@ func (p *elections) introduce(address string) (net.Conn, error) {
 func (p *elections) accept(conn net.Conn) {
 	p.background.Go(func() {
 		number, err := zookeeper.ReadIntroduction(conn)
-		id := p.e.Ours(number)
-		if err == nil && p.e.Theirs(id) > p.e.Theirs(p.Disk.Server) && len(p.e.places(id)) > 0 {
+		id := p.ensemble.Ours(number)
+		if err == nil && p.ensemble.Theirs(id) > p.ensemble.Theirs(p.Disk.Server) && len(p.ensemble.addressesOf(id)) > 0 {
 			p.exchange(conn, id)
 			return
 		}
@@ -145,48 +148,48 @@ func (p *elections) exchange(conn net.Conn, id zxid.ServerID) {
 		return
 	}
 	question := standin.Question(p.Disk.Server)
-	k := &electionConn{Numbering: p.e.Numbering, conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
+	election := &electionConn{Numbering: p.ensemble.Numbering, conn: conn, votes: make(chan standin.Vote, 1), ended: make(chan struct{})}
 	p.links.post(func(s *server) {
 		if before := p.open[id]; before != nil {
 			_ = before.conn.Close()
 		}
-		p.open[id] = k
-		if v := s.core.Vote(); v != question {
-			k.publish(v)
+		p.open[id] = election
+		if vote := s.core.Vote(); vote != question {
+			election.publish(vote)
 		}
 	})
 	var writing sync.WaitGroup
-	writing.Go(func() { k.write(question) })
+	writing.Go(func() { election.write(question) })
 	for {
 		got, err := zookeeper.ReadVote(conn)
 		if err != nil {
 			break
 		}
-		if bytes.HasSuffix(got.Rest, []byte(standInMark)) {
-			continue // they speak with each other on other connections
+		if bytes.HasSuffix(got.Rest, []byte(standInSuffix)) {
+			continue // stand-ins talk to each other over their links
 		}
-		v := standin.Vote{State: got.State, Leader: k.Ours(got.Leader), Zxid: got.Zxid, Round: got.Round, Epoch: got.Epoch}
+		vote := standin.Vote{State: got.State, Leader: election.Ours(got.Leader), Zxid: got.Zxid, Round: got.Round, Epoch: got.Epoch}
 		p.links.post(func(s *server) {
-			if p.open[id] != k {
+			if p.open[id] != election {
 				return
 			}
-			if k.heard = true; s.e.Leader == nil {
+			if election.hasVoted = true; s.ensemble.Leader == nil {
 				return
 			}
-			s.core.HearVote(id, v)
-			if own := s.core.Vote(); v.State == standin.VoteLooking && own.State != standin.VoteLooking {
-				k.publish(own)
+			s.core.HearVote(id, vote)
+			if own := s.core.Vote(); vote.State == standin.VoteLooking && own.State != standin.VoteLooking {
+				election.publish(own)
 			}
 		})
 	}
 	p.links.post(func(s *server) {
-		if p.open[id] == k {
-			if delete(p.open, id); s.e.Leader != nil {
+		if p.open[id] == election {
+			if delete(p.open, id); s.ensemble.Leader != nil {
 				s.core.LostVoter(id)
 			}
 		}
 	})
-	close(k.ended)
+	close(election.ended)
 	writing.Wait()
 }
 
@@ -196,31 +199,31 @@ func (p *elections) publish(v standin.Vote) {
 		return
 	}
 	p.lastSent, p.lastSentAt = v, time.Now()
-	for _, k := range p.open {
-		k.publish(v)
+	for _, election := range p.open {
+		election.publish(v)
 	}
 }
 
 // publish replaces the vote that waits to be sent.
-func (k *electionConn) publish(v standin.Vote) {
+func (election *electionConn) publish(v standin.Vote) {
 	select {
-	case <-k.votes:
+	case <-election.votes:
 	default:
 	}
-	k.votes <- v
+	election.votes <- v
 }
 
-// write sends a vote, and then those of tell.
-func (k *electionConn) write(v standin.Vote) {
+// write sends a vote, and then each one that publish queues.
+func (election *electionConn) write(v standin.Vote) {
 	for {
-		sent := zookeeper.Vote{State: v.State, Leader: k.Theirs(v.Leader), Zxid: v.Zxid, Round: v.Round, Epoch: v.Epoch,
-			Rest: append(wire.AppendInt(nil, voteVersion), standInMark...)}
-		if _, err := k.conn.Write(sent.Append(nil)); err != nil {
-			_ = k.conn.Close()
+		sent := zookeeper.Vote{State: v.State, Leader: election.Theirs(v.Leader), Zxid: v.Zxid, Round: v.Round, Epoch: v.Epoch,
+			Rest: append(wire.AppendInt(nil, voteVersion), standInSuffix...)}
+		if _, err := election.conn.Write(sent.Append(nil)); err != nil {
+			_ = election.conn.Close()
 		}
 		select {
-		case v = <-k.votes:
-		case <-k.ended:
+		case v = <-election.votes:
+		case <-election.ended:
 			return
 		}
 	}

@@ -25,7 +25,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Ensemble describes the ensemble whose place the servers take together.
+// Ensemble describes the ZooKeeper ensemble that the servers replace together.
 type Ensemble struct {
 	Members []zab.Member
 	standin.Numbering
@@ -46,14 +46,15 @@ type Ensemble struct {
 	// Leader is called with the ZooKeeper that can serve this server's clients, or 0 if there is none yet. If it is nil, this server
 	// takes no part in an ensemble that continues, and waits for a majority. It then only asks for votes to find out who runs ZooKeeper.
 	Leader func(zxid.ServerID)
-	// Unserved, if it is set, returns an error if clients cannot be proxied to that ZooKeeper. It replaces the advice to go on.
+	// Unserved, if it is set, returns an error if clients cannot be proxied to that ZooKeeper. The server then reports that
+	// error instead of the next step.
 	Unserved func() error
 }
 
 // How long the servers wait for each other; see standin.Options.
 // Clients wait for all of this, so a server that needs longer to copy the data joins later.
 const (
-	settle     clock.Millis = 3000
+	settleTime clock.Millis = 3000
 	quorumWait clock.Millis = 2000
 )
 
@@ -67,112 +68,114 @@ const (
 // The exception is the history: while busy is set, one background goroutine owns that.
 type server struct {
 	*Options
-	e     *Ensemble
-	core  *standin.Core
-	links links
-	began time.Time
+	ensemble *Ensemble
+	core     *standin.Core
+	links    links
+	began    time.Time
 
-	// ZooKeeper's history, with which at most one goroutine works; reading protects it from another one that sends it.
-	reading      sync.RWMutex
+	// ZooKeeper's history. Only one goroutine at a time changes it. historyMu protects it from those that read it to send or save it.
+	historyMu    sync.RWMutex
 	state        *replica.State // has ZooKeeper's tree
 	last         zxid.Zxid
 	networks     []netip.Prefix // see Summary
 	requirements atomic.Pointer[requirements]
-	// filesUncertain says that the files may differ from that, because the last disk work has failed.
+	// filesUncertain says that the files may differ from this history, because the last disk work has failed.
 	filesUncertain bool
 	log            files.Log
 	saving         *saving // nil if no snapshot is being written
 	// saveAfter is the number of logged transactions after which the next one begins; 0 before it is chosen.
-	saveAfter int
-	purged    time.Time
-	written   [2]string // the files with the epochs
+	saveAfter   int
+	lastPurgeAt time.Time
+	epochFiles  [2]string // what was last written to acceptedEpoch and currentEpoch
 
 	// While ZooKeepers run, too:
 	elections       *elections
 	following       *following
-	received        *history
+	received        *history // a leader's snapshot that was not installed yet
 	borrowers       map[uint64]*borrower
-	borrowed        atomic.Uint64 // the number of the last one
-	borrowing       atomic.Int32  // how many there are
-	leader          zxid.ServerID // that serves clients
-	followed        bool          // leader has changed at least once since this server started
-	current         string        // the content of membersPath in ZooKeeper's files
-	counted         string        // the members that the last leader counted; "" if it has not said so
+	lastBorrowerID  atomic.Uint64 // the id of the newest borrower
+	borrowerCount   atomic.Int32  // how many borrowers are connected
+	leader          zxid.ServerID // the ZooKeeper that serves this server's clients; 0 for none
+	hasFollowed     bool          // leader has changed at least once since this server started
+	storedMembers   string        // the content of membersPath in ZooKeeper's files
+	leaderMembers   string        // the members according to the last leader; "" if it has not sent them
 	addressMismatch error         // another server knows this one by another address
 
-	// ctx ends with the stand-in, and background has what runs beside it.
+	// ctx ends with the stand-in, and background tracks its other goroutines.
 	ctx        context.Context //nolint:containedctx // for connections
 	stop       context.CancelFunc
 	background sync.WaitGroup
 
 	rehearsalFailed atomic.Bool // the last rehearsal has failed
-	rehearsed       atomic.Pointer[time.Time]
+	lastRehearsalAt atomic.Pointer[time.Time]
 
-	lastSent   standin.Status
-	lastSentAt time.Time
-	reported   time.Time
-	report     string // the last one
-	busy       bool   // with disk work, or copying a history
+	lastSent     standin.Status
+	lastSentAt   time.Time
+	lastReportAt time.Time
+	lastReport   string // the last report that was logged
+	busy         bool   // disk work or the copying of a history is in progress
 }
 
-// Ensemble takes the place of one server of a stopped ensemble. It returns when this server can start: as soon as a majority
+// Ensemble replaces one server of a ZooKeeper ensemble. It returns when this server can start: as soon as a majority
 // of the ensemble's servers run this program, they found a cluster from their newest files. An error of ctx ends it earlier.
-func (o *Options) Ensemble(ctx context.Context, e *Ensemble) error {
-	s := &server{Options: o, e: e, began: time.Now()}
-	s.ctx, s.stop = context.WithCancel(ctx)
-	defer s.stop()
-	var d standin.Disk
-	err := e.withProgressReports("reading ZooKeeper's data", func() (err error) {
-		d, err = s.read()
+func (o *Options) Ensemble(ctx context.Context, ensemble *Ensemble) error {
+	srv := &server{Options: o, ensemble: ensemble, began: time.Now()}
+	srv.ctx, srv.stop = context.WithCancel(ctx)
+	defer srv.stop()
+	var onDisk standin.Disk
+	err := ensemble.withProgressReports("reading ZooKeeper's data", func() (err error) {
+		onDisk, err = srv.read()
 		return err
 	})
 	if err == nil {
-		err = s.discard() // now: only unfenced files prove that an operator went back to ZooKeeper
+		err = srv.discardEarlierRun() // this cannot wait: only unfenced files prove that an operator went back to ZooKeeper
 	}
 	if err != nil {
 		return err
 	}
-	so := standin.Options{Self: o.Disk.Server, Members: e.Members, Numbering: e.Numbering, Table: e.Network.TableHash, Settle: settle, Patience: quorumWait}
-	_, _ = rand.Read(so.Incarnation[:]) // never fails
-	_, _ = rand.Read(so.Cluster[:])
-	s.core = standin.New(so, d)
-	s.compareMembers(s.members)
-	s.removeScratch()
-	s.noteRehearsal(s.rehearse())
-	if err := s.open(); err != nil {
+	coreOptions := standin.Options{Self: o.Disk.Server, Members: ensemble.Members, Numbering: ensemble.Numbering,
+		Table:  ensemble.Network.TableHash,
+		Settle: settleTime, Patience: quorumWait}
+	_, _ = rand.Read(coreOptions.Incarnation[:]) // never fails
+	_, _ = rand.Read(coreOptions.Cluster[:])
+	srv.core = standin.New(coreOptions, onDisk)
+	srv.compareMembers(srv.members)
+	srv.removeScratch()
+	srv.noteRehearsal(srv.rehearse())
+	if err := srv.open(); err != nil {
 		return err
 	}
-	s.background.Go(s.keepRehearsing)
-	if e.Leader != nil {
-		e.Leader(0)
+	srv.background.Go(srv.keepRehearsing)
+	if ensemble.Leader != nil {
+		ensemble.Leader(0)
 	}
-	err, closeErr := s.run(ctx), s.close()
-	if closeErr == nil && !s.filesUncertain && s.addressMismatch != nil && errors.Is(err, s.addressMismatch) {
-		o.kept = &history{state: s.state, last: s.last}
+	err, closeErr := srv.run(ctx), srv.close()
+	if closeErr == nil && !srv.filesUncertain && srv.addressMismatch != nil && errors.Is(err, srv.addressMismatch) {
+		o.cachedHistory = &history{state: srv.state, last: srv.last}
 	}
 	if err = errors.Join(err, closeErr); err != nil {
 		return err
 	}
-	if s.core.Joined() {
-		s.Log.Info().Msg("the other servers already run as a cluster: this one joins them, and gets a copy of their data; " +
+	if srv.core.Joined() {
+		srv.Log.Info().Msg("the other servers already run as a cluster: this one joins them, and gets a copy of their data; " +
 			"ZooKeeper's files are fenced")
 		return nil
 	}
-	return e.withProgressReports("the servers continue without ZooKeeper, and this one writes its first snapshot", func() error {
-		return s.begin(so.Incarnation)
+	return ensemble.withProgressReports("the servers continue without ZooKeeper, and this one writes its first snapshot", func() error {
+		return srv.begin(coreOptions.Incarnation)
 	})
 }
 
 // withProgressReports calls Waiting regularly while the server works on its whole tree.
 func (e *Ensemble) withProgressReports(what string, do func() error) error {
 	ended := make(chan struct{})
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	var reporter sync.WaitGroup
+	reporter.Go(func() {
 		for e.Waiting != nil && wait.For(waitingReportEvery, ended) {
 			e.Waiting(what)
 		}
 	})
-	defer telling.Wait()
+	defer reporter.Wait()
 	defer close(ended)
 	return do()
 }
@@ -180,13 +183,13 @@ func (e *Ensemble) withProgressReports(what string, do func() error) error {
 // open opens the ports.
 func (s *server) open() error {
 	s.elections, s.borrowers = newElections(s), make(map[uint64]*borrower)
-	s.reported = time.Now() // it needs a moment to find the others
+	s.lastReportAt = time.Now() // it needs a moment to find the others
 	if err := s.sharePorts(); err != nil {
 		return err
 	}
-	err := s.links.open(s.e, s.newDraft)
-	if s.e.Leader == nil {
-		s.links.dialled = time.Now() // the ZooKeepers have to answer first
+	err := s.links.open(s.ensemble, s.newDraft)
+	if s.ensemble.Leader == nil {
+		s.links.lastDialAt = time.Now() // the ZooKeepers have to answer first
 	} else if err == nil {
 		s.elections.dial() // at once, so that it soon knows who runs ZooKeeper
 	}
@@ -204,26 +207,27 @@ func (s *server) close() error {
 }
 
 // read reads ZooKeeper's files, and what a stand-in has added to them.
-func (s *server) read() (d standin.Disk, err error) {
+func (s *server) read() (onDisk standin.Disk, err error) {
 	s.removeIncoming()
-	h := s.kept
-	if s.kept = nil; h == nil {
+	loaded := s.cachedHistory
+	if s.cachedHistory = nil; loaded == nil {
 		state, found, err := s.load()
 		if err != nil {
-			return d, fmt.Errorf("%w. If the other servers have their data, move %s away, and this one gets a copy from them", err, folder(s.Data))
+			return onDisk, fmt.Errorf("%w. If the other servers have their data, move %s away, and this one gets a copy from them",
+				err, folder(s.Data))
 		}
-		h = &history{state: state, last: zxid.Zxid(found.Zxid)}
+		loaded = &history{state: state, last: zxid.Zxid(found.Zxid)}
 	}
-	s.replaceState(h.state, h.last)
+	s.replaceState(loaded.state, loaded.last)
 	s.log = files.Log{FS: s.fileSystemFor(s.logs()), Folder: s.logs()}
-	d, err = s.epochs(s.last)
-	d.Digest = s.state.Tree.Digest()
-	s.Log.Info().Stringer("up_to", d.Last).Uint32("epoch", uint32(d.Current)).Int("znodes", s.state.Tree.NodeCount()).
+	onDisk, err = s.epochs(s.last)
+	onDisk.Digest = s.state.Tree.Digest()
+	s.Log.Info().Stringer("up_to", onDisk.Last).Uint32("epoch", uint32(onDisk.Current)).Int("znodes", s.state.Tree.NodeCount()).
 		Msg("this server has ZooKeeper's data, and looks for the others that run zabkeeper now")
-	return d, err
+	return onDisk, err
 }
 
-// run lets the core act until this server has left the ensemble.
+// run passes events and ticks to the core until this server has left the ensemble.
 func (s *server) run(ctx context.Context) error {
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
@@ -258,29 +262,29 @@ func (s *server) dial() {
 	s.links.dial(s.elections.isZooKeeper)
 }
 
-// work lets the core's disk work be done in the background: leaders expect answers in the meantime.
+// work starts the core's disk work in the background, because leaders expect answers in the meantime.
 func (s *server) work() {
-	for w := s.core.Work(); w != nil && !s.busy; w = s.core.Work() {
-		if w.Copy != 0 {
-			s.busy = s.links.ask(w, s.last)
+	for todo := s.core.Work(); todo != nil && !s.busy; todo = s.core.Work() {
+		if todo.Copy != 0 {
+			s.busy = s.links.requestHistory(todo, s.last)
 			if !s.busy {
 				s.core.Failed(s.last, s.state.Tree.Digest())
 			}
 			continue
 		}
 		s.busy = true
-		fences := s.wouldFence(w)
+		fences := s.wouldFence(todo)
 		s.background.Go(func() {
 			if fences && !s.mayFence() {
 				return
 			}
-			err := s.carryOut(w)
+			err := s.carryOut(todo)
 			s.filesUncertain = err != nil
 			digest, members := s.state.Tree.Digest(), s.members
 			s.links.post(func(s *server) {
 				s.compareMembers(members)
 				switch s.busy = false; {
-				case w.Truncate && errors.Is(err, files.ErrMissing):
+				case todo.Truncate && errors.Is(err, files.ErrMissing):
 					s.core.Missing()
 				case err != nil:
 					s.links.fail(err)
@@ -320,8 +324,8 @@ func (s *server) publish() {
 
 // begin creates this server's data directory. Its first snapshot has ZooKeeper's tree, and the founding record.
 func (s *server) begin(incarnation zab.Incarnation) error {
-	d := s.core.Status().Disk
-	cfg, err := zab.DecodeConfiguration(d.Founding.Config)
+	onDisk := s.core.Status().Disk
+	cfg, err := zab.DecodeConfiguration(onDisk.Founding.Config)
 	if err != nil {
 		return err
 	}
@@ -331,12 +335,12 @@ func (s *server) begin(incarnation zab.Incarnation) error {
 	if m := cfg.Member(s.Disk.Server); m != nil && m.Incarnation != (zab.Incarnation{}) {
 		s.Disk.Incarnation = m.Incarnation
 	}
-	s.state.Apply(record.View(record.Append(nil, 0, d.Founding.Zxid(), record.Epoch, d.Founding.Config)), nil)
-	if err := s.create(s.state, d.Accepted, s.mark); err != nil {
+	s.state.Apply(record.View(record.Append(nil, 0, onDisk.Founding.Zxid(), record.Epoch, onDisk.Founding.Config)), nil)
+	if err := s.create(s.state, onDisk.Accepted, s.markReplaced); err != nil {
 		return err
 	}
 	founders := slices.DeleteFunc(slices.Clone(cfg.Members), func(m zab.Member) bool { return m.Incarnation == zab.Incarnation{} })
-	s.Log.Info().Int("znodes", s.state.Tree.NodeCount()).Stringer("up_to", d.Last).Int("founders", len(founders)).
+	s.Log.Info().Int("znodes", s.state.Tree.NodeCount()).Stringer("up_to", onDisk.Last).Int("founders", len(founders)).
 		Int("servers", len(cfg.Members)).Dur("took", time.Since(s.began)).
 		Msg("the servers continue with ZooKeeper's data as a cluster of their own; ZooKeeper's files are fenced")
 	return nil

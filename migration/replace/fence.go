@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-const closingText = `zabkeeper has taken the place of ZooKeeper here. ZooKeeper takes this file for its newest log, and does not start with
+const fenceText = `zabkeeper has taken the place of ZooKeeper here. ZooKeeper takes this file for its newest log, and does not start with
 it. Otherwise, clients would lose what they have written since. ZooKeeper's other files are as it left them.
 zabkeeper's data is in %s.
 
@@ -17,18 +17,18 @@ To go back to ZooKeeper without what clients have written since: stop zabkeeper,
 To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs/migrate/migrating-back.md.
 `
 
-// close fences ZooKeeper's files, durably.
-func (o *Options) close() error {
-	text := fmt.Appendf(nil, closingText, o.Place.Data)
+// writeFence durably fences ZooKeeper's files, so that ZooKeeper cannot start with them.
+func (o *Options) writeFence() error {
+	text := fmt.Appendf(nil, fenceText, o.Place.Data)
 	if err := vfs.WriteFile(o.fileSystemFor(o.logs()), o.fenceFile(), text); err != nil {
 		return fmt.Errorf("could not fence ZooKeeper's files: %w", err)
 	}
-	return o.mark()
+	return o.markReplaced()
 }
 
-// mark notes that ZooKeeper's files were fenced.
-func (o *Options) mark() error {
-	return vfs.WriteFile(o.Disk.FS, o.Disk.Dir+"/"+markFile, []byte("This server has taken the place of ZooKeeper.\n"))
+// markReplaced writes replacedFile, which records that ZooKeeper's files were fenced.
+func (o *Options) markReplaced() error {
+	return vfs.WriteFile(o.Disk.FS, o.Disk.Dir+"/"+replacedFile, []byte("This server has taken the place of ZooKeeper.\n"))
 }
 
 // folderOwnerFS creates files that everybody can read, with the owner of the folder, so that the user who runs ZooKeeper can read
@@ -46,7 +46,7 @@ func (o *Options) fileSystemFor(folder string) vfs.FS {
 	return folderOwnerFS{o.fs(), folder}
 }
 
-// fs has ZooKeeper's files, and the server's own.
+// fs returns the file system with ZooKeeper's files, and the server's own.
 func (o *Options) fs() vfs.FS { return cmp.Or[vfs.FS](o.Disk.FS, vfs.OS{}) }
 
 // Create implements vfs.FS.

@@ -22,33 +22,33 @@ func TestFounding(t *testing.T) {
 	for name, differ := range map[string]bool{"a shorter log": false, "another tree": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			found(t, differ)
+			testFounding(t, differ)
 		})
 	}
 }
 
-func found(t *testing.T, differ bool) {
+func testFounding(t *testing.T, differ bool) {
 	var all [2]*Options
 	var ports [2][]net.Listener
 	var last zxid.Zxid
 	for i := range all {
-		f := newFollower(t)
-		f.SnapshotRecords = 0
+		follower := newFollower(t)
+		follower.SnapshotRecords = 0
 		if i == 0 && differ {
-			p := session(int64(f.last) + 1)
+			p := session(int64(follower.last) + 1)
 			p.Data[len(p.Data)-1]++ // the session's timeout
-			if err := f.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, 0); err != nil {
+			if err := follower.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if f.write(5, 0); i == 1 {
-			f.write(7, 0)
-			last = f.last
+		if follower.write(5, 0); i == 1 {
+			follower.write(7, 0)
+			last = follower.last
 		}
-		if err := f.log.Close(); err != nil {
+		if err := follower.log.Close(); err != nil {
 			t.Fatal(err)
 		}
-		all[i], ports[i] = &Options{Place: f.Place, Disk: f.Disk, Log: f.Log}, []net.Listener{listen(t), listen(t)}
+		all[i], ports[i] = &Options{Place: follower.Place, Disk: follower.Disk, Log: follower.Log}, []net.Listener{listen(t), listen(t)}
 	}
 	ended := make(chan error, 2)
 	for i, o := range all {

@@ -18,7 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ZooKeeper's files with its promises.
+// The files in which ZooKeeper stores its epochs.
 const (
 	acceptedEpochFile = "acceptedEpoch"
 	currentEpochFile  = "currentEpoch"
@@ -33,30 +33,30 @@ func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, erro
 	return text, err
 }
 
-// send sends ZooKeeper's tree to another stand-in, as a snapshot of ZooKeeper. If that one has all transactions up to after, it gets
-// a log with the later ones.
+// send sends ZooKeeper's tree to another stand-in, as a snapshot of ZooKeeper. If the receiver already has all transactions up
+// to after, it may get only a log with the later ones.
 func (s *server) send(link zab.LinkID, after zxid.Zxid) {
-	f, err := s.newDraft()
+	file, err := s.newDraft()
 	if err != nil {
 		s.links.fail(err)
 		return
 	}
-	s.reading.RLock()
+	s.historyMu.RLock()
 	last := s.last
-	if !s.writeTail(f, after) {
-		f.size = 0
-		err = files.WriteSnapshot(f, s.contents())
+	if !s.writeTail(file, after) {
+		file.size = 0
+		err = files.WriteSnapshot(file, s.contents())
 	}
-	s.reading.RUnlock()
+	s.historyMu.RUnlock()
 	if err != nil {
-		s.links.fail(errors.Join(err, f.discard()))
+		s.links.fail(errors.Join(err, file.discard()))
 		return
 	}
-	s.links.transport.SendSnapshot(link, last, f, f.size, func(error) { _ = f.discard() })
+	s.links.transport.SendSnapshot(link, last, file, file.size, func(error) { _ = file.discard() })
 }
 
-// tailMax is the size from which a server sends the tree instead, because the other one reads the whole log into memory.
-const tailMax = 64 << 20
+// tailBytesMax is the longest log that a server sends instead of the tree, because the receiver reads the whole log into memory.
+const tailBytesMax = 64 << 20
 
 // writeTail writes the transactions after the zxid after. It returns false if that does not help. Two logs that end in the same epoch
 // are copies of one leader's, so that the longer one continues the other.
@@ -68,7 +68,7 @@ func (s *server) writeTail(f *draft, after zxid.Zxid) bool {
 	if err == nil {
 		err = dir.CopyTail(f, int64(after))
 	}
-	return err == nil && f.size <= tailMax
+	return err == nil && f.size <= tailBytesMax
 }
 
 // incoming is a history that another stand-in sends.
@@ -102,14 +102,14 @@ func (in *incoming) Finish() error {
 	if _, err := in.ReadAt(begin[:], 0); err == nil && files.IsLog(begin[:]) {
 		return in.finishTail()
 	}
-	l := newReader(zerolog.Nop())
-	_, err := files.ReadSnapshot(in.reader(), l)
+	loader := newReader(zerolog.Nop())
+	_, err := files.ReadSnapshot(in.reader(), loader)
 	if err == nil {
 		err = in.Sync()
 	}
-	t := l.Tree()
-	if err == nil && t.Digest() != in.want.disk.Digest {
-		err = fmt.Errorf("the history that arrived has the digest %x, not %x", t.Digest(), in.want.disk.Digest)
+	loaded := loader.Tree()
+	if err == nil && loaded.Digest() != in.want.disk.Digest {
+		err = fmt.Errorf("the history that arrived has the digest %x, not %x", loaded.Digest(), in.want.disk.Digest)
 	}
 	if err != nil {
 		in.Abort()
@@ -118,7 +118,7 @@ func (in *incoming) Finish() error {
 	in.links.post(func(s *server) {
 		if s.links.expected.Swap(nil) == nil {
 			in.Abort()
-		} else if err := s.install(&history{newState(t), in.want.disk.Last, in.draft, l.members, l.survey}); err != nil {
+		} else if err := s.install(&history{newState(loaded), in.want.disk.Last, in.draft, loader.members, loader.survey}); err != nil {
 			s.links.fail(err)
 		} else {
 			s.onHistoryCopied(s.state)
@@ -149,7 +149,7 @@ func (in *incoming) finishTail() error {
 					s.links.fail(err)
 				case same:
 					s.onHistoryCopied(s.state)
-				case !s.links.ask(s.core.Work(), 0):
+				case !s.links.requestHistory(s.core.Work(), 0):
 					s.onHistoryCopied(nil)
 				}
 			})

@@ -15,16 +15,17 @@ type following struct {
 	target  standin.Target
 	packets chan []standin.Packet // to send
 	more    chan struct{}         // receives when the next packets may be read
-	waits   bool                  // for that; only the stand-in's goroutine uses it
+	paused  bool                  // the receiving goroutine waits for more; only the stand-in's goroutine uses it
 	stop    context.CancelFunc
 }
 
 const (
-	packetsWaiting = 1000     // lists of packets, if the leader does not read them
-	packetsAtOnce  = 500      // that are read
-	backlogMax     = 64 << 20 // bytes of transactions that are not on the disk
+	sendQueueMax    = 1000     // how many batches of packets may queue up while the leader does not read them
+	receiveBatchMax = 500      // how many packets are read before the core gets them
+	backlogMax      = 64 << 20 // bytes of transactions that are not on the disk
 
-	// How long a leader may be silent, before and after this server is up to date, if zoo.cfg does not say so; and at least.
+	// How long a leader may be silent, before and after this server is up to date, in ticks, if zoo.cfg does not say. The limit
+	// is never below silenceMin.
 	initTicks  = 10
 	syncTicks  = 5
 	silenceMin = 3 * time.Second
@@ -35,45 +36,45 @@ func (e *Ensemble) silenceLimit(limit, ticks time.Duration) time.Duration {
 	return max(cmp.Or(limit, ticks*e.Tick), silenceMin)
 }
 
-// followLeader keeps the connection that the core wants.
+// followLeader opens or closes the connection to the leader, as the core's Target says, and sends the core's packets.
 func (s *server) followLeader() {
-	f, target := s.following, s.core.Target()
-	if f != nil && f.target != target {
-		f.stop()
-		f, s.following = nil, nil
+	current, target := s.following, s.core.Target()
+	if current != nil && current.target != target {
+		current.stop()
+		current, s.following = nil, nil
 	}
-	if f == nil && target.Server != 0 {
-		f = s.connect(target)
-		s.following = f
+	if current == nil && target.Server != 0 {
+		current = s.connect(target)
+		s.following = current
 	}
-	if all := s.core.Packets(); len(all) > 0 && f != nil {
+	if all := s.core.Packets(); len(all) > 0 && current != nil {
 		select {
-		case f.packets <- all:
+		case current.packets <- all:
 		default:
-			f.stop()
+			current.stop()
 		}
 	}
-	if f != nil && f.waits && s.core.Backlog() < backlogMax {
-		f.waits = false
-		f.more <- struct{}{}
+	if current != nil && current.paused && s.core.Backlog() < backlogMax {
+		current.paused = false
+		current.more <- struct{}{}
 	}
 	if leader := s.core.Leader(); leader != s.leader {
-		s.leader, s.followed = leader, true
-		if s.e.Leader != nil { // otherwise, it is another stand-in, which lends its history
-			s.e.Leader(leader)
+		s.leader, s.hasFollowed = leader, true
+		if s.ensemble.Leader != nil { // otherwise, it is another stand-in, which lends its history
+			s.ensemble.Leader(leader)
 		}
 	}
 }
 
 func (s *server) connect(target standin.Target) *following {
-	f := &following{target: target, packets: make(chan []standin.Packet, packetsWaiting), more: make(chan struct{}, 1)}
+	f := &following{target: target, packets: make(chan []standin.Packet, sendQueueMax), more: make(chan struct{}, 1)}
 	var ctx context.Context
 	ctx, f.stop = context.WithCancel(s.ctx)
-	l := learner.Learner{Dialer: s.elections.dialer, Timeout: s.e.silenceLimit(s.e.InitLimit, initTicks)}
+	l := learner.Learner{Dialer: s.elections.dialer, Timeout: s.ensemble.silenceLimit(s.ensemble.InitLimit, initTicks)}
 	s.background.Go(func() {
-		for _, place := range s.e.places(target.Server) {
-			if c, err := l.Converse(ctx, place.LeaderAddress); err == nil {
-				f.run(ctx, s, c)
+		for _, addresses := range s.ensemble.addressesOf(target.Server) {
+			if conversation, err := l.Converse(ctx, addresses.LeaderAddress); err == nil {
+				f.run(ctx, s, conversation)
 				break
 			}
 		}
@@ -84,41 +85,41 @@ func (s *server) connect(target standin.Target) *following {
 }
 
 // run receives packets until the connection ends.
-func (f *following) run(ctx context.Context, s *server, c *learner.Conversation) {
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+func (f *following) run(ctx context.Context, s *server, conversation *learner.Conversation) {
+	defer context.AfterFunc(ctx, func() { _ = conversation.Close() })()
 	s.links.post(func(s *server) { s.core.Connected(f.target.Attempt) })
 	var sending sync.WaitGroup
-	sending.Go(func() { f.send(ctx, c) })
+	sending.Go(func() { f.send(ctx, conversation) })
 	for {
-		all, err := f.receive(c, s)
+		all, err := f.receive(conversation, s)
 		if err != nil {
 			break
 		}
 		s.links.post(func(s *server) {
 			for _, p := range all {
 				if p.Kind == standin.NewLeader && len(p.Data) > 0 { // ZooKeeper 3.4 and lenders send no members
-					s.counted = string(p.Data)
-					s.compareMembers(s.current)
+					s.leaderMembers = string(p.Data)
+					s.compareMembers(s.storedMembers)
 				}
 				s.core.Receive(f.target.Attempt, p)
 			}
-			f.waits = true
+			f.paused = true
 		})
 		select {
 		case <-f.more:
 		case <-ctx.Done():
 		}
 	}
-	_ = c.Close()
+	_ = conversation.Close()
 	f.stop()
 	sending.Wait()
 }
 
-func (f *following) send(ctx context.Context, c *learner.Conversation) {
+func (f *following) send(ctx context.Context, conversation *learner.Conversation) {
 	for {
 		select {
 		case all := <-f.packets:
-			if c.Send(all) != nil {
+			if conversation.Send(all) != nil {
 				f.stop()
 			}
 		case <-ctx.Done():
@@ -128,22 +129,22 @@ func (f *following) send(ctx context.Context, c *learner.Conversation) {
 }
 
 // receive returns all packets that have arrived, but at least one.
-func (f *following) receive(c *learner.Conversation, s *server) (all []standin.Packet, err error) {
-	for len(all) == 0 || c.HasMore() && len(all) < packetsAtOnce {
-		p, err := c.Receive()
+func (f *following) receive(conversation *learner.Conversation, srv *server) (all []standin.Packet, err error) {
+	for len(all) == 0 || conversation.HasMore() && len(all) < receiveBatchMax {
+		packet, err := conversation.Receive()
 		if err != nil {
 			return nil, err
 		}
-		switch p.Kind {
+		switch packet.Kind {
 		case standin.Snapshot:
-			if err := s.receiveTree(c, p.Zxid); err != nil {
+			if err := srv.receiveTree(conversation, packet.Zxid); err != nil {
 				return nil, err
 			}
 		case standin.UpToDate:
-			c.SetSilence(s.e.silenceLimit(s.e.SyncLimit, syncTicks))
+			conversation.SetSilence(srv.ensemble.silenceLimit(srv.ensemble.SyncLimit, syncTicks))
 		default:
 		}
-		all = append(all, p)
+		all = append(all, packet)
 	}
 	return all, nil
 }

@@ -19,16 +19,16 @@ type borrower struct {
 }
 
 const (
-	sendsWaiting = 1000 // packets, or the tree, that a borrower does not read
-	borrowersMax = 300
+	borrowerQueueMax = 1000 // how many sends may queue up while a borrower does not read
+	borrowersMax     = 300
 )
 
-// borrow takes the connection of another server.
-func (s *server) borrow(conn net.Conn) {
-	id := s.borrowed.Add(1)
+// acceptBorrower serves a connection that another server has opened to the port for followers.
+func (s *server) acceptBorrower(conn net.Conn) {
+	id := s.lastBorrowerID.Add(1)
 	s.background.Go(func() {
-		defer s.borrowing.Add(-1)
-		if s.borrowing.Add(1) > borrowersMax {
+		defer s.borrowerCount.Add(-1)
+		if s.borrowerCount.Add(1) > borrowersMax {
 			_ = conn.Close()
 			return
 		}
@@ -37,7 +37,8 @@ func (s *server) borrow(conn net.Conn) {
 		if conn.SetDeadline(time.Time{}) != nil {
 			return
 		}
-		b := &borrower{learner.Answer(conn, s.e.silenceLimit(s.e.InitLimit, initTicks)), make(chan standin.Send, sendsWaiting)}
+		b := &borrower{learner.Answer(conn, s.ensemble.silenceLimit(s.ensemble.InitLimit, initTicks)),
+			make(chan standin.Send, borrowerQueueMax)}
 		s.links.post(func(s *server) { s.borrowers[id] = b })
 		ended := make(chan struct{})
 		s.background.Go(func() { b.send(s, ended) })
@@ -63,7 +64,7 @@ func (s *server) lend() {
 		if b == nil {
 			continue
 		}
-		if out.Close { // not after a tree that it reads slowly: writes would have to wait for that
+		if out.Close { // at once, because a slowly read tree would hold up writes
 			_ = b.Close()
 			continue
 		}
@@ -97,15 +98,15 @@ func (b *borrower) send(s *server, ended <-chan struct{}) {
 
 // sendTree sends ZooKeeper's tree as this server has it.
 func (s *server) sendTree(b *borrower) error {
-	s.reading.RLock()
-	defer s.reading.RUnlock()
+	s.historyMu.RLock()
+	defer s.historyMu.RUnlock()
 	return b.SendTree(int64(s.last), func(to io.Writer) error {
 		_, err := zookeeper.WriteTree(to, s.contents())
 		return err
 	})
 }
 
-// contents returns ZooKeeper's tree as this server has it. The caller has locked reading.
+// contents returns ZooKeeper's tree as this server has it. The caller holds historyMu.
 func (s *server) contents() *zookeeper.Contents {
 	return s.state.Tree.ZooKeeperContents(s.last, []byte(s.members), nil)
 }

@@ -26,7 +26,7 @@ const (
 	fetchKind  zab.Kind = leaderport.StandInFetch  // asks for the history
 )
 
-// eventsMax bounds the events that wait for the stand-in. The others' servers wait when there are more.
+// eventsMax bounds the events that wait for the stand-in. With more, post blocks.
 const eventsMax = 100
 
 // links are the connections to the other stand-ins. It implements peer.Handler: the goroutines of the transport only pass
@@ -37,14 +37,14 @@ type links struct {
 	events    chan func(*server)
 	failed    chan error
 	ended     chan struct{}
-	sending   sync.WaitGroup // histories
-	table     *Ensemble
+	sending   sync.WaitGroup // the goroutines that send histories
+	ensemble  *Ensemble
 	expected  atomic.Pointer[expected]
 
 	// Only the stand-in's goroutine uses these.
-	linked   map[zxid.ServerID]zab.LinkID
-	problems map[zxid.ServerID]linkProblem
-	dialled  time.Time
+	linked     map[zxid.ServerID]zab.LinkID
+	problems   map[zxid.ServerID]linkProblem
+	lastDialAt time.Time
 }
 
 // expected is the history that this server has asked for.
@@ -58,7 +58,7 @@ func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	o := e.Network
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
 	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]linkProblem)
-	o.Handler, o.Greet, l.table, l.newDraft = l, l.greet, e, newDraft
+	o.Handler, o.Greet, l.ensemble, l.newDraft = l, l.greet, e, newDraft
 	l.transport, err = peer.Start(o)
 	return err
 }
@@ -90,14 +90,14 @@ func (l *links) fail(err error) {
 // dial connects to the stand-ins with higher numbers. Servers that run ZooKeeper are left alone, because they log a warning for each
 // connection that they do not understand.
 func (l *links) dial(isZooKeeper func(zxid.ServerID) bool) {
-	if time.Since(l.dialled) < repeatEvery/2 {
+	if time.Since(l.lastDialAt) < repeatEvery/2 {
 		return
 	}
-	l.dialled = time.Now()
-	others := slices.DeleteFunc(slices.Clone(l.table.Network.Peers), func(p peer.Peer) bool { return isZooKeeper(p.ID) })
+	l.lastDialAt = time.Now()
+	others := slices.DeleteFunc(slices.Clone(l.ensemble.Network.Peers), func(p peer.Peer) bool { return isZooKeeper(p.ID) })
 	l.transport.SetPeers(others)
 	for _, p := range others {
-		if _, is := l.linked[p.ID]; !is && p.ID > l.table.Network.Self {
+		if _, ok := l.linked[p.ID]; !ok && p.ID > l.ensemble.Network.Self {
 			l.transport.Dial(p.ID)
 		}
 	}
@@ -109,16 +109,16 @@ func (l *links) sendAll(m zab.Message) {
 	}
 }
 
-// ask asks for the history that w needs. It returns false if that server is not connected.
+// requestHistory asks for the history that w needs. It returns false if that server is not connected.
 //
 // If after is not 0, the transactions after it may suffice.
-func (l *links) ask(w *standin.Work, after zxid.Zxid) bool {
-	id, is := l.linked[w.Copy]
-	if is {
+func (l *links) requestHistory(w *standin.Work, after zxid.Zxid) bool {
+	id, ok := l.linked[w.Copy]
+	if ok {
 		l.expected.Store(&expected{id, w.Disk})
 		l.transport.Send(id, []zab.Message{{Kind: fetchKind, Payload: binary.BigEndian.AppendUint64(nil, uint64(after))}})
 	}
-	return is
+	return ok
 }
 
 // ElectionMessage implements peer.Handler.
@@ -131,20 +131,20 @@ func (l *links) Refused(id zxid.ServerID) {
 
 // greet accepts the members of the ensemble. They must agree about who these are.
 func (l *links) greet(h *peer.Hello) (replace bool, err error) {
-	if l.table.places(h.Server) == nil {
+	if l.ensemble.addressesOf(h.Server) == nil {
 		return false, fmt.Errorf("server %d is not a member of the ensemble", h.Server)
 	}
-	// Each of two servers compares when it has connected to the other one, whose address it knows then.
-	if e := l.table; h.Dialled && h.TableHash != e.Network.TableHash && h.Cluster == [16]byte{} {
+	// A server compares the tables only on connections that it has dialled, because then it knows the other one's address.
+	if e := l.ensemble; h.Dialled && h.TableHash != e.Network.TableHash && h.Cluster == [16]byte{} {
 		err = e.TableDiffers(h.Server, h.TableText)
 	}
-	if own, is := errors.AsType[*replica.MisconfiguredError](err); is {
+	if own, ok := errors.AsType[*replica.MisconfiguredError](err); ok {
 		l.post(func(s *server) { s.addressMismatch = own })
 		return true, nil
 	}
 	if err != nil {
-		wrong := err
-		l.post(func(s *server) { s.handleMemberMismatch(wrong) })
+		mismatch := err
+		l.post(func(s *server) { s.handleMemberMismatch(mismatch) })
 	}
 	return err == nil, err
 }
@@ -152,29 +152,29 @@ func (l *links) greet(h *peer.Hello) (replace bool, err error) {
 // handleMemberMismatch handles another server's zoo.cfg with other members. The server that has started last ends, and says why. One that has
 // followed a ZooKeeper stays, because the ensemble may need it. Both stay if the ensemble has changed its members, because then
 // zoo.cfg changes on one server after the other.
-func (s *server) handleMemberMismatch(wrong error) {
-	if !s.followed && !haveChanged(s.current) {
-		s.links.fail(wrong)
+func (s *server) handleMemberMismatch(mismatch error) {
+	if !s.hasFollowed && !wasReconfigured(s.storedMembers) {
+		s.links.fail(mismatch)
 	}
 }
 
 // PeerHello implements peer.Handler. A server that already belongs to the new cluster says so here, at an address of the
 // ensemble.
-func (l *links) PeerHello(h peer.Hello) {
-	if h.Refused == nil {
-		l.post(func(s *server) { s.elections.dropZooKeeper(h.Server) })
+func (l *links) PeerHello(hello peer.Hello) {
+	if hello.Refused == nil {
+		l.post(func(s *server) { s.elections.dropZooKeeper(hello.Server) })
 	}
-	if h.Cluster != [16]byte{} && h.Dialled {
-		l.post(func(s *server) { s.core.Exists(h.Cluster) })
+	if hello.Cluster != [16]byte{} && hello.Dialled {
+		l.post(func(s *server) { s.core.Exists(hello.Cluster) })
 		return
 	}
-	problem := problemOf(h.Refused)
+	problem := problemOf(hello.Refused)
 	l.post(func(*server) {
 		// Each of two servers greets the other one. The hello that is accepted must not hide the one that is refused.
-		if h.Refused == nil && l.problems[h.Server].refused {
+		if hello.Refused == nil && l.problems[hello.Server].refused {
 			return
 		}
-		l.problems[h.Server] = problem
+		l.problems[hello.Server] = problem
 	})
 }
 
@@ -200,7 +200,7 @@ func (l *links) LinkUp(id zab.LinkID, from zxid.ServerID, _ zab.Incarnation) {
 	l.post(func(s *server) {
 		l.linked[from] = id
 		delete(l.problems, from)
-		s.lastSentAt = time.Time{} // tell it
+		s.lastSentAt = time.Time{} // so that the new peer gets the status at once
 	})
 }
 
@@ -225,11 +225,11 @@ func (l *links) DialFailed(zxid.ServerID, bool) {}
 
 // Messages implements peer.Handler.
 func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
-	for _, m := range all {
-		switch m.Kind {
+	for _, message := range all {
+		switch message.Kind {
 		case statusKind:
 			var status standin.Status
-			if json.Unmarshal(m.Payload, &status) != nil {
+			if json.Unmarshal(message.Payload, &status) != nil {
 				continue
 			}
 			l.post(func(s *server) {
@@ -241,8 +241,8 @@ func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
 			})
 		case fetchKind:
 			after := zxid.Zxid(0) // earlier versions do not say it
-			if len(m.Payload) == 8 {
-				after = zxid.Zxid(binary.BigEndian.Uint64(m.Payload))
+			if len(message.Payload) == 8 {
+				after = zxid.Zxid(binary.BigEndian.Uint64(message.Payload))
 			}
 			l.post(func(s *server) {
 				l.sending.Go(func() { s.send(id, after) })
@@ -252,8 +252,8 @@ func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
 	}
 }
 
-// places returns where another server listens; nil if it is not a member.
-func (e *Ensemble) places(id zxid.ServerID) []peer.Place {
+// addressesOf returns where another server listens; nil if it is not a member.
+func (e *Ensemble) addressesOf(id zxid.ServerID) []peer.Place {
 	for _, p := range e.Network.Peers {
 		if p.ID == id {
 			return p.Places

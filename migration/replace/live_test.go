@@ -28,13 +28,13 @@ import (
 
 // zooKeeper is the leader of an ensemble, as far as a follower can see it.
 type zooKeeper struct {
-	t       *testing.T
-	id      zxid.ServerID
-	votes   net.Listener
-	quorum  net.Listener
-	standIn string            // where the stand-in votes
-	called  chan standin.Vote // the first vote on each connection
-	answer  func(standin.Vote) standin.Vote
+	t          *testing.T
+	id         zxid.ServerID
+	votes      net.Listener
+	quorum     net.Listener
+	standIn    string            // the stand-in's election address
+	firstVotes chan standin.Vote // the first vote on each connection
+	answer     func(standin.Vote) standin.Vote
 }
 
 func listen(t *testing.T) net.Listener {
@@ -56,9 +56,9 @@ func encode(v standin.Vote) []byte {
 	return wire.AppendInt(b, 1)
 }
 
-// vote answers the votes of the stand-in. With the higher number, it connects itself after the stand-in has called.
+// vote answers the votes of the stand-in. With the higher number, it connects itself after the stand-in has dialled it.
 func (z *zooKeeper) vote(standIn zxid.ServerID) {
-	for lost := false; ; {
+	for droppedOnce := false; ; {
 		conn, err := z.votes.Accept()
 		if err != nil {
 			return
@@ -89,13 +89,13 @@ func (z *zooKeeper) vote(standIn zxid.ServerID) {
 			r := wire.NewReader(vote)
 			v := standin.Vote{State: standin.VoteState(r.Int()), Leader: standin.Numbering{}.Ours(r.Long()), Zxid: r.Long(), Round: r.Long(), Epoch: r.Long()}
 			if first {
-				z.called <- v
+				z.firstVotes <- v
 			}
 			if v.State == standin.VoteFollowing { // it answers nothing, and the first time, the connection fails
-				if lost {
+				if droppedOnce {
 					continue
 				}
-				lost = true
+				droppedOnce = true
 				break
 			}
 			_, _ = conn.Write(encode(z.answer(v)))
@@ -117,14 +117,14 @@ func reconfigured(z int64, members string) standin.Packet {
 	return standin.Packet{Kind: standin.Proposal, Zxid: z, Data: wire.AppendInt(wire.AppendString(b, members), 1)}
 }
 
-// ensemble is a stand-in in the place of server 2, and a ZooKeeper.
+// ensemble is a stand-in that replaces server 2, and a ZooKeeper.
 type ensemble struct {
 	*Options
-	z     *zooKeeper
-	found files.Found          // of the files before
-	leads <-chan zxid.ServerID // who serves the clients
-	lends string               // where followers connect to the stand-in
-	end   func()
+	z             *zooKeeper
+	found         files.Found          // of the files before
+	leaders       <-chan zxid.ServerID // receives the ZooKeeper that serves the clients
+	quorumAddress string               // where followers connect to the stand-in
+	end           func()
 }
 
 const standInID = 2
@@ -133,15 +133,16 @@ const standInID = 2
 func start(t *testing.T, id zxid.ServerID, answer func(standin.Vote) standin.Vote) *ensemble {
 	t.Helper()
 	own := []net.Listener{listen(t), listen(t)}
-	leads := make(chan zxid.ServerID, 10)
-	z := &zooKeeper{t: t, id: id, votes: listen(t), quorum: listen(t), standIn: own[0].Addr().String(), answer: answer, called: make(chan standin.Vote, 10)}
-	n := &ensemble{Options: stopped(t, vfs.OS{}, "3.9.6"), z: z, leads: leads, lends: own[1].Addr().String()}
-	n.Disk.Server = standInID
+	leaders := make(chan zxid.ServerID, 10)
+	z := &zooKeeper{t: t, id: id, votes: listen(t), quorum: listen(t), standIn: own[0].Addr().String(), answer: answer,
+		firstVotes: make(chan standin.Vote, 10)}
+	fixture := &ensemble{Options: stoppedZooKeeper(t, vfs.OS{}, "3.9.6"), z: z, leaders: leaders, quorumAddress: own[1].Addr().String()}
+	fixture.Disk.Server = standInID
 	var err error
-	if _, n.found, err = n.load(); err != nil {
+	if _, fixture.found, err = fixture.load(); err != nil {
 		t.Fatal(err)
 	}
-	e := &Ensemble{Tick: time.Second, Leader: func(id zxid.ServerID) { leads <- id },
+	e := &Ensemble{Tick: time.Second, Leader: func(id zxid.ServerID) { leaders <- id },
 		Network: peer.Options{Self: standInID, Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
 			Peers: []peer.Peer{{ID: id, Places: []peer.Place{{ServerAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
 	for n := range 3 {
@@ -150,27 +151,27 @@ func start(t *testing.T, id zxid.ServerID, answer func(standin.Vote) standin.Vot
 	go z.vote(standInID)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- n.Ensemble(ctx, e) }()
-	n.end = func() {
+	go func() { ended <- fixture.Ensemble(ctx, e) }()
+	fixture.end = func() {
 		stop()
 		if err := <-ended; !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 	}
-	return n
+	return fixture
 }
 
 // expect waits for a packet.
-func expect(t *testing.T, c *learner.Conversation, kind standin.PacketKind, z int64) {
+func expect(t *testing.T, conversation *learner.Conversation, kind standin.PacketKind, z int64) {
 	t.Helper()
-	if p, err := c.Receive(); err != nil || p.Kind != kind || p.Zxid != z {
+	if p, err := conversation.Receive(); err != nil || p.Kind != kind || p.Zxid != z {
 		t.Fatalf("got %+v, %v, want packet %d with 0x%x", p, err, kind, z)
 	}
 }
 
-func send(t *testing.T, c *learner.Conversation, all ...standin.Packet) {
+func send(t *testing.T, conversation *learner.Conversation, all ...standin.Packet) {
 	t.Helper()
-	if err := c.Send(all); err != nil {
+	if err := conversation.Send(all); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -183,32 +184,33 @@ func TestFollow(t *testing.T) {
 }
 
 func follow(t *testing.T, id zxid.ServerID) {
-	n := start(t, id, func(standin.Vote) standin.Vote { return standin.Vote{State: standin.VoteLeading, Leader: id, Round: 1} })
-	z, before := n.z, n.found
-	var c *learner.Conversation
+	fixture := start(t, id, func(standin.Vote) standin.Vote { return standin.Vote{State: standin.VoteLeading, Leader: id, Round: 1} })
+	leader, before := fixture.z, fixture.found
+	var conversation *learner.Conversation
 	for hello := (standin.Packet{}); hello.Kind != standin.FollowerInfo; { // it also looks for stand-ins
-		conn, err := z.quorum.Accept()
+		conn, err := leader.quorum.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
-		c = learner.Answer(conn, time.Minute)
-		hello, _ = c.Receive()
+		conversation = learner.Answer(conn, time.Minute)
+		hello, _ = conversation.Receive()
 	}
 	const epoch = 1 << 32
-	send(t, c, standin.Packet{Kind: standin.LeaderInfo, Zxid: epoch, Data: []byte{0, 1, 0, 0}})
-	expect(t, c, standin.AckEpoch, before.Zxid)
-	send(t, c, standin.Packet{Kind: standin.Diff, Zxid: before.Zxid + 1}, session(before.Zxid+1), standin.Packet{Kind: standin.Commit, Zxid: before.Zxid + 1},
+	send(t, conversation, standin.Packet{Kind: standin.LeaderInfo, Zxid: epoch, Data: []byte{0, 1, 0, 0}})
+	expect(t, conversation, standin.AckEpoch, before.Zxid)
+	send(t, conversation, standin.Packet{Kind: standin.Diff, Zxid: before.Zxid + 1}, session(before.Zxid+1),
+		standin.Packet{Kind: standin.Commit, Zxid: before.Zxid + 1},
 		standin.Packet{Kind: standin.NewLeader, Zxid: epoch})
-	expect(t, c, standin.Acknowledge, epoch)
-	send(t, c, standin.Packet{Kind: standin.UpToDate, Zxid: -1}, session(epoch+1))
+	expect(t, conversation, standin.Acknowledge, epoch)
+	send(t, conversation, standin.Packet{Kind: standin.UpToDate, Zxid: -1}, session(epoch+1))
 	for _, want := range []zxid.ServerID{0, id} {
-		if leader := <-n.leads; leader != want {
+		if leader := <-fixture.leaders; leader != want {
 			t.Errorf("server %d serves clients, want %d", leader, want)
 		}
 	}
 	got := map[int64]bool{}
 	for range 2 {
-		p, err := c.Receive()
+		p, err := conversation.Receive()
 		if err != nil || p.Kind != standin.Acknowledge {
 			t.Fatalf("got %+v, %v", p, err)
 		}
@@ -217,29 +219,29 @@ func follow(t *testing.T, id zxid.ServerID) {
 	if !got[epoch] || !got[epoch+1] {
 		t.Errorf("acknowledged: %v", got)
 	}
-	stored := &Options{Place: n.Place, Log: n.Log} // the server uses its own
+	stored := &Options{Place: fixture.Place, Log: fixture.Log} // the server uses its own
 	_, after, err := stored.load()
-	current, _ := os.ReadFile(filepath.Join(folder(n.Data), currentEpochFile))
+	current, _ := os.ReadFile(filepath.Join(folder(fixture.Data), currentEpochFile))
 	if err != nil || after.Zxid != epoch+1 || after.Sessions != before.Sessions+2 || string(current) != "1" {
 		t.Errorf("ZooKeeper's files have %+v, %v, and epoch %s", after, err, current)
 	}
 	for range 2 {
-		if v := <-z.called; v.State != standin.VoteLooking {
+		if v := <-leader.firstVotes; v.State != standin.VoteLooking {
 			t.Errorf("no ZooKeeper answers the vote %+v, with which a connection begins", v)
 		}
 	}
 	// The leader still needs its followers when the members change.
-	send(t, c, reconfigured(epoch+2, "server.2=a:1:2:participant;0.0.0.0:3\nversion=100000002"), session(epoch+3))
-	expect(t, c, standin.Acknowledge, epoch+2)
-	expect(t, c, standin.Acknowledge, epoch+3)
-	n.end()
+	send(t, conversation, reconfigured(epoch+2, "server.2=a:1:2:participant;0.0.0.0:3\nversion=100000002"), session(epoch+3))
+	expect(t, conversation, standin.Acknowledge, epoch+2)
+	expect(t, conversation, standin.Acknowledge, epoch+3)
+	fixture.end()
 }
 
 // TestLend: if no ZooKeeper has the newest transactions, the stand-in leads until they have them.
 func TestLend(t *testing.T) {
 	const id, round = 1, 5
 	elected := make(chan bool, 1)
-	n := start(t, id, func(v standin.Vote) standin.Vote {
+	fixture := start(t, id, func(v standin.Vote) standin.Vote {
 		if v.State == standin.VoteLeading {
 			select {
 			case elected <- true:
@@ -254,31 +256,31 @@ func TestLend(t *testing.T) {
 	})
 	<-elected
 	l := learner.Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}
-	c, err := l.Converse(t.Context(), n.lends)
+	conversation, err := l.Converse(t.Context(), fixture.quorumAddress)
 	if err != nil {
 		t.Fatal(err)
 	}
 	const epoch = 1 << 32
 	hello := wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, id), 0x10000), 0)
-	send(t, c, standin.Packet{Kind: standin.FollowerInfo, Data: hello})
-	expect(t, c, standin.LeaderInfo, epoch)
-	send(t, c, standin.Packet{Kind: standin.AckEpoch, Zxid: 1, Data: make([]byte, 4)})
-	expect(t, c, standin.Snapshot, n.found.Zxid)
+	send(t, conversation, standin.Packet{Kind: standin.FollowerInfo, Data: hello})
+	expect(t, conversation, standin.LeaderInfo, epoch)
+	send(t, conversation, standin.Packet{Kind: standin.AckEpoch, Zxid: 1, Data: make([]byte, 4)})
+	expect(t, conversation, standin.Snapshot, fixture.found.Zxid)
 	got := tree.NewLoader()
-	if err := c.ReceiveTree(got, io.Discard); err != nil {
+	if err := conversation.ReceiveTree(got, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, c, standin.NewLeader, epoch)
-	send(t, c, standin.Packet{Kind: standin.Acknowledge, Zxid: epoch})
-	expect(t, c, standin.UpToDate, -1)
-	send(t, c, standin.Packet{Kind: standin.Acknowledge, Zxid: epoch})
-	if _, err := c.Receive(); err == nil {
+	expect(t, conversation, standin.NewLeader, epoch)
+	send(t, conversation, standin.Packet{Kind: standin.Acknowledge, Zxid: epoch})
+	expect(t, conversation, standin.UpToDate, -1)
+	send(t, conversation, standin.Packet{Kind: standin.Acknowledge, Zxid: epoch})
+	if _, err := conversation.Receive(); err == nil {
 		t.Error("the stand-in still leads")
 	}
-	stored := &Options{Place: n.Place, Log: n.Log}
+	stored := &Options{Place: fixture.Place, Log: fixture.Log}
 	want, _, err := stored.load()
 	if err != nil || got.Tree().Digest() != want.Tree.Digest() {
 		t.Errorf("the ZooKeeper has another tree (%v)", err)
 	}
-	n.end()
+	fixture.end()
 }

@@ -20,22 +20,22 @@ const membersPath = "/zookeeper/config"
 var errMembers = errors.New("the ensemble has changed its members, so zabkeeper cannot continue without ZooKeeper. Undo that change, put " +
 	"ZooKeeper back, or replace the server lines in this server's zoo.cfg, or in its dynamicConfigFile, and start it again. The members are")
 
-// haveChanged reports whether the ensemble has changed its members while it ran. Before that, the content of membersPath may be older
+// wasReconfigured reports whether the ensemble has changed its members while it ran. Before that, the content of membersPath may be older
 // than zoo.cfg.
-func haveChanged(text string) bool {
+func wasReconfigured(text string) bool {
 	_, version, has := strings.Cut(text, "version=")
 	return has && strings.TrimSpace(version) != "0"
 }
 
-// checkMembers returns an error if the ensemble has changed its members to others than these: a majority of outdated members could
-// found a cluster beside the ensemble. text is the content of membersPath.
-func checkMembers(text string, members []zab.Member, n standin.Numbering) error {
-	if !haveChanged(text) {
+// checkMembers returns an error if the ensemble has changed its members to others than these: a majority of outdated members
+// could found a second cluster while the ensemble still runs. text is the content of membersPath.
+func checkMembers(text string, members []zab.Member, numbering standin.Numbering) error {
+	if !wasReconfigured(text) {
 		return nil
 	}
 	lines, _, _ := strings.Cut(text, "version=")
 	changed := fmt.Errorf("%w %s", errMembers, strings.Join(strings.Fields(lines), ", "))
-	now, err := wire.ParseEnsemble(text)
+	stored, err := wire.ParseEnsemble(text)
 	if err != nil {
 		return fmt.Errorf("%s: %w", membersPath, err)
 	}
@@ -43,12 +43,12 @@ func checkMembers(text string, members []zab.Member, n standin.Numbering) error 
 	for _, m := range members {
 		voters[m.ID] = m.Voter
 	}
-	for _, s := range now {
-		if voter, is := voters[n.Ours(int64(s.Number))]; !is || voter == s.Observer {
+	for _, s := range stored {
+		if voter, ok := voters[numbering.Ours(int64(s.Number))]; !ok || voter == s.Observer {
 			return changed
 		}
 	}
-	if len(now) != len(members) {
+	if len(stored) != len(members) {
 		return changed
 	}
 	return nil
@@ -56,30 +56,30 @@ func checkMembers(text string, members []zab.Member, n standin.Numbering) error 
 
 // compareMembers takes note of the ensemble's members after each change of ZooKeeper's files.
 func (s *server) compareMembers(text string) {
-	if text != s.current && haveChanged(text) {
-		s.counted = "" // this is newer
+	if text != s.storedMembers && wasReconfigured(text) {
+		s.leaderMembers = "" // the stored members are newer than the leader's
 	}
-	s.current = text
-	s.core.Outdated(s.checkCurrent() != nil)
+	s.storedMembers = text
+	s.core.Outdated(s.checkMembersAreCurrent() != nil)
 }
 
-// checkCurrent returns an error if zoo.cfg is outdated. A server that waits until all ZooKeepers have stopped needs no check.
-func (s *server) checkCurrent() error {
-	if s.e.Leader == nil {
+// checkMembersAreCurrent returns an error if zoo.cfg is outdated. A server that waits until all ZooKeepers have stopped needs no check.
+func (s *server) checkMembersAreCurrent() error {
+	if s.ensemble.Leader == nil {
 		return nil
 	}
-	if err := checkMembers(s.current, s.e.Members, s.e.Numbering); err != nil {
+	if err := checkMembers(s.storedMembers, s.ensemble.Members, s.ensemble.Numbering); err != nil {
 		return err
 	}
-	return checkVoters(s.counted, s.e.Members, s.e.Numbering)
+	return checkVoters(s.leaderMembers, s.ensemble.Members, s.ensemble.Numbering)
 }
 
 // checkVoters returns an error if a leader counts other votes than those of the members. It accepts any server as a follower, so that
 // proves nothing. text has the leader's server lines.
-func checkVoters(text string, members []zab.Member, n standin.Numbering) error {
+func checkVoters(text string, members []zab.Member, numbering standin.Numbering) error {
 	lines, err := wire.ParseEnsemble(text)
 	if err != nil || len(lines) == 0 {
-		return nil //nolint:nilerr // it has not said whom it counts
+		return nil //nolint:nilerr // the leader has not sent its members
 	}
 	var theirs, ours []int64
 	for _, s := range lines {
@@ -89,7 +89,7 @@ func checkVoters(text string, members []zab.Member, n standin.Numbering) error {
 	}
 	for _, m := range members {
 		if m.Voter {
-			ours = append(ours, n.Theirs(m.ID))
+			ours = append(ours, numbering.Theirs(m.ID))
 		}
 	}
 	slices.Sort(theirs)
@@ -102,9 +102,9 @@ func checkVoters(text string, members []zab.Member, n standin.Numbering) error {
 
 // membersIn returns the members that a transaction sets, or "".
 func membersIn(entry []byte) string {
-	const at = 8 + 4 + 8 + 8 // of its type, after the session, cxid, zxid and time
+	const typeOffset = 8 + 4 + 8 + 8 // of its type, after the session, cxid, zxid and time
 	var txn zookeeper.Transaction
-	if len(entry) < at+4 || wire.OpCode(binary.BigEndian.Uint32(entry[at:])) != wire.OpReconfig || !txn.Decode(entry) {
+	if len(entry) < typeOffset+4 || wire.OpCode(binary.BigEndian.Uint32(entry[typeOffset:])) != wire.OpReconfig || !txn.Decode(entry) {
 		return ""
 	}
 	for change := range txn.Changes {

@@ -13,10 +13,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ZooKeeper's files show where they come from. If that contradicts the settings, or their absence, the files count: the settings
-// may have been computed by a command that is gone, and the files may be a copy from a backup job (docs/decisions/0054).
+// ZooKeeper's files show where they come from. If that contradicts the settings, or their absence, the files win: the settings
+// may have been computed by a command that no longer runs, and the files may be a copy from a backup job (docs/decisions/0054).
 
-// checkAlone returns an error if a server without other members would serve the files of an ensemble's member. It follows load.
+// checkAlone returns an error if a server without other members would serve the files of an ensemble's member. It must be
+// called after load.
 func (o *Options) checkAlone() error {
 	epoch := filepath.Join(folder(o.Data), currentEpochFile) // a standalone ZooKeeper has none
 	members, _ := wire.ParseEnsemble(o.members)              // an early snapshot lists none, and so does ZooKeeper 3.4

@@ -17,9 +17,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func writeEpoch(t *testing.T, o *Options, text []byte) string {
+func writeEpoch(t *testing.T, opts *Options, text []byte) string {
 	t.Helper()
-	file := filepath.Join(folder(o.Data), currentEpochFile)
+	file := filepath.Join(folder(opts.Data), currentEpochFile)
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -27,26 +27,26 @@ func writeEpoch(t *testing.T, o *Options, text []byte) string {
 }
 
 func TestMemberDoesNotContinueAlone(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	epoch := writeEpoch(t, o, []byte("1"))
-	_, rehearsed := o.Rehearse([]zab.Member{o.Member}, "")
-	for _, err := range []error{rehearsed, o.Standalone()} {
-		if err == nil || !strings.Contains(err.Error(), "remove "+epoch) || exists(o.fenceFile()) {
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	epoch := writeEpoch(t, opts, []byte("1"))
+	_, rehearsalErr := opts.Rehearse([]zab.Member{opts.Member}, "")
+	for _, err := range []error{rehearsalErr, opts.Standalone()} {
+		if err == nil || !strings.Contains(err.Error(), "remove "+epoch) || exists(opts.fenceFile()) {
 			t.Fatalf("got %v, want a refusal that changes nothing", err)
 		}
 	}
-	o.EnsembleOfOne = true
+	opts.EnsembleOfOne = true
 	for members, accepted := range map[string]bool{"": true, "server.1=a:1:2": true, "server.1=a:1:2\nserver.2=b:1:2": false} {
-		o.members = members
-		if err := o.checkAlone(); (err == nil) != accepted {
+		opts.members = members
+		if err := opts.checkAlone(); (err == nil) != accepted {
 			t.Errorf("standaloneEnabled=false, and the members %q: %v", members, err)
 		}
 	}
-	o.EnsembleOfOne = false
+	opts.EnsembleOfOne = false
 	if err := os.Remove(epoch); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.Standalone(); err != nil {
+	if err := opts.Standalone(); err != nil {
 		t.Errorf("after the operator's confirmation: %v", err)
 	}
 }
@@ -74,25 +74,25 @@ func TestFilesOfABackupRunAlone(t *testing.T) {
 		"a member with ZooKeeper 3.4":          {nil, "3", 0, false},
 		"a stand-in, whose tree has no mzxid":  {&wire.MirrorNode{Data: []byte(members)}, "3", 0, false},
 	} {
-		o := stopped(t, vfs.OS{}, "3.9.6")
-		state, _, err := o.load()
+		opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+		state, _, err := opts.load()
 		if err != nil {
 			t.Fatal(err)
 		}
 		contents := state.Tree.ZooKeeperContents(last, nil, nil)
 		contents.Nodes = withConfig(contents.Nodes, test.config)
-		err = errors.Join(os.RemoveAll(folder(o.Data)), files.Write(o.Data, contents),
-			os.WriteFile(filepath.Join(o.Data, "myid"), []byte("1"), 0o600)) // as in every container
+		err = errors.Join(os.RemoveAll(folder(opts.Data)), files.Write(opts.Data, contents),
+			os.WriteFile(filepath.Join(opts.Data, "myid"), []byte("1"), 0o600)) // as in every container
 		if test.log != 0 {
-			err = errors.Join(err, os.WriteFile(filepath.Join(folder(o.Data), fmt.Sprintf("log.%x", test.log)), nil, 0o600))
+			err = errors.Join(err, os.WriteFile(filepath.Join(folder(opts.Data), fmt.Sprintf("log.%x", test.log)), nil, 0o600))
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		if test.epoch != "" {
-			writeEpoch(t, o, []byte(test.epoch))
+			writeEpoch(t, opts, []byte(test.epoch))
 		}
-		err = o.Standalone()
+		err = opts.Standalone()
 		if (err == nil) != test.accepted || err != nil && !strings.Contains(err.Error(), "member of an ensemble") {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -118,12 +118,12 @@ func withConfig(nodes iter.Seq[*wire.MirrorNode], config *wire.MirrorNode) iter.
 
 // TestCopyOfFencedFiles: an old backup job copies version-2, which no longer changes.
 func TestCopyOfFencedFiles(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	if err := o.Standalone(); err != nil {
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	if err := opts.Standalone(); err != nil {
 		t.Fatal(err)
 	}
-	restored := stopped(t, vfs.OS{}, "3.9.6")
-	if err := os.Link(o.fenceFile(), restored.fenceFile()); err != nil {
+	restored := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	if err := os.Link(opts.fenceFile(), restored.fenceFile()); err != nil {
 		t.Fatal(err)
 	}
 	refusal := restored.Standalone()
@@ -139,7 +139,7 @@ func TestCopyOfFencedFiles(t *testing.T) {
 		t.Errorf("after the operator's confirmation: %v", err)
 	}
 
-	member := stopped(t, vfs.OS{}, "3.9.6")
+	member := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	writeEpoch(t, member, (&standin.Disk{Current: 5}).JoinedFile())
 	if member.Outdated(false) == nil || member.Outdated(true) != nil {
 		t.Errorf("without a cluster: %v; in one: %v", member.Outdated(false), member.Outdated(true))

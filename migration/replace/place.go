@@ -1,5 +1,5 @@
 // Package replace lets a server take the place of a ZooKeeper: it continues with ZooKeeper's data directory, in the same
-// directory, and closes ZooKeeper's files, so that ZooKeeper cannot start with them by accident.
+// directory, and fences (closes) ZooKeeper's files, so that ZooKeeper cannot start with them by accident.
 //
 // ZooKeeper's files stay as they are, for the way back. Everything can be repeated after a crash: a server's own data
 // directory only exists when its first snapshot is complete and ZooKeeper's files are closed.
@@ -34,7 +34,8 @@ func (p Place) logs() string {
 	return folder(p.Logs)
 }
 
-// Written returns ZooKeeper's folders if a server that takes its place has to write to them.
+// Written returns the folders of ZooKeeper that a server has to write to when it replaces ZooKeeper; nil if there is nothing to
+// replace.
 func (p Place) Written() []string {
 	if owner, _ := p.Owner(); owner != ZooKeeper {
 		return nil
@@ -58,8 +59,8 @@ const (
 // ErrBoth is returned if ZooKeeper has run again after it was replaced.
 var ErrBoth = errors.New("both ZooKeeper and zabkeeper have data here")
 
-// markFile exists in zabkeeper's data directory if it has replaced ZooKeeper there.
-const markFile = "replaced"
+// replacedFile exists in zabkeeper's data directory if it has replaced ZooKeeper there.
+const replacedFile = "replaced"
 
 // Owner finds out whose data is in the directory.
 func (p Place) Owner() (Owner, error) {
@@ -83,21 +84,21 @@ func (p Place) Owner() (Owner, error) {
 // fenceFile returns the name of the file that fences ZooKeeper's files.
 func (p Place) fenceFile() string { return filepath.Join(p.logs(), files.ClosedLog) }
 
-// isUnfenced reports whether an operator has opened ZooKeeper's files again, after zabkeeper had closed them.
+// isUnfenced reports whether an operator has removed the fence from ZooKeeper's files.
 func (p Place) isUnfenced() bool {
-	return exists(filepath.Join(p.Data, markFile)) && exists(p.logs()) && !exists(p.fenceFile()) && !p.epochIsClosed()
+	return exists(filepath.Join(p.Data, replacedFile)) && exists(p.logs()) && !exists(p.fenceFile()) && !p.epochIsFenced()
 }
 
-// discard removes what an earlier run has left in this server's own directory, if an operator has gone back to ZooKeeper and
+// discardEarlierRun removes what an earlier run has left in this server's own directory, if an operator has gone back to ZooKeeper and
 // removed its identity since.
-func (o *Options) discard() error {
+func (o *Options) discardEarlierRun() error {
 	if !o.isUnfenced() {
 		return nil
 	}
 	return datadir.Discard(o.Disk.FS, o.Disk.Dir)
 }
 
-// NoteFounding notes beside ZooKeeper's files that this server has a data directory of its own. If that is lost later, the
+// NoteFounding records in ZooKeeper's file currentEpoch that this server has a data directory of its own. If that is lost later, the
 // server joins the others like one with an empty disk (rule founders-begin-once).
 func (p Place) NoteFounding() error {
 	var d standin.Disk
@@ -114,8 +115,8 @@ func (p Place) currentEpoch() []byte {
 	return text
 }
 
-// epochIsClosed reports whether the servers of an ensemble have closed ZooKeeper's files together.
-func (p Place) epochIsClosed() bool { return standin.IsClosed(p.currentEpoch()) }
+// epochIsFenced reports whether the servers of an ensemble have fenced ZooKeeper's files together, through the file currentEpoch.
+func (p Place) epochIsFenced() bool { return standin.IsClosed(p.currentEpoch()) }
 
 // joined reports whether this server belongs to a cluster, even if its own directory is empty.
 func (p Place) joined() bool {

@@ -12,21 +12,22 @@ import (
 
 // sharePorts opens this server's ports for stand-ins and ZooKeepers.
 func (s *server) sharePorts() (err error) {
-	o := &s.e.Network
-	if o.ServerListener == nil {
-		if o.ServerListener, err = net.Listen("tcp", o.ServerListen); err != nil {
+	network := &s.ensemble.Network
+	if network.ServerListener == nil {
+		if network.ServerListener, err = net.Listen("tcp", network.ServerListen); err != nil {
 			return err
 		}
 	}
-	if o.LeaderListener == nil {
-		if o.LeaderListener, err = net.Listen("tcp", o.LeaderListen); err != nil {
-			return errors.Join(err, o.ServerListener.Close())
+	if network.LeaderListener == nil {
+		if network.LeaderListener, err = net.Listen("tcp", network.LeaderListen); err != nil {
+			return errors.Join(err, network.ServerListener.Close())
 		}
 	}
-	if wrap := s.e.Encrypt; wrap != nil {
-		o.ServerListener, o.LeaderListener = wrap(o.ServerListener), wrap(o.LeaderListener)
+	if wrap := s.ensemble.Encrypt; wrap != nil {
+		network.ServerListener, network.LeaderListener = wrap(network.ServerListener), wrap(network.LeaderListener)
 	}
-	o.ServerListener, o.LeaderListener = sharedPort{o.ServerListener, s.elections.accept}, sharedPort{o.LeaderListener, s.borrow}
+	network.ServerListener, network.LeaderListener = sharedPort{network.ServerListener,
+		s.elections.accept}, sharedPort{network.LeaderListener, s.acceptBorrower}
 	return nil
 }
 
@@ -45,12 +46,13 @@ func (p sharedPort) Accept() (net.Conn, error) {
 	return &sharedConn{Conn: c, zooKeeper: p.zooKeeper}, nil
 }
 
-// sharedConn is a connection of a stand-in or of a ZooKeeper. For the stand-in's transport, that of a ZooKeeper ends at once.
+// sharedConn is a connection of a stand-in or of a ZooKeeper. A ZooKeeper's connection is handed off, and the stand-in's
+// transport sees it end at once.
 type sharedConn struct {
 	net.Conn
 	zooKeeper    func(net.Conn)
 	prefixedConn *prefixedConn // nil before the first bytes have arrived
-	passedOn     atomic.Bool
+	handedOff    atomic.Bool
 }
 
 // Read implements net.Conn.
@@ -62,7 +64,7 @@ func (v *sharedConn) Read(p []byte) (int, error) {
 		}
 		v.prefixedConn = &prefixedConn{v.Conn, io.MultiReader(bytes.NewReader(first[:]), v.Conn)}
 		if isZooKeeper(first) {
-			v.passedOn.Store(true)
+			v.handedOff.Store(true)
 			v.zooKeeper(v.prefixedConn)
 			return 0, io.EOF
 		}
@@ -72,16 +74,16 @@ func (v *sharedConn) Read(p []byte) (int, error) {
 
 // Encrypted returns the connection with TLS, or nil.
 func (v *sharedConn) Encrypted() *tls.Conn {
-	if maybe, either := v.Conn.(interface{ Encrypted() *tls.Conn }); either {
-		return maybe.Encrypted()
+	if encryptable, ok := v.Conn.(interface{ Encrypted() *tls.Conn }); ok {
+		return encryptable.Encrypted()
 	}
 	t, _ := v.Conn.(*tls.Conn)
 	return t
 }
 
-// isZooKeeper says what the first bytes of a connection mean. A stand-in begins with the length of its first message, which is
-// longer than this. A ZooKeeper begins with the type of a packet or, on the port for elections, with a version below 0 or the
-// upper half of its number.
+// isZooKeeper reports whether the first bytes of a connection come from a ZooKeeper. A stand-in begins with the length of its
+// first message, which is above packetTypeMax. A ZooKeeper begins with the type of a packet or, on the port for elections, with a
+// version below 0 or the upper half of its number.
 func isZooKeeper(first [4]byte) bool {
 	const packetTypeMax = 19
 	return int32(binary.BigEndian.Uint32(first[:])) <= packetTypeMax
@@ -89,7 +91,7 @@ func isZooKeeper(first [4]byte) bool {
 
 // Close implements net.Conn.
 func (v *sharedConn) Close() error {
-	if v.passedOn.Load() {
+	if v.handedOff.Load() {
 		return nil
 	}
 	return v.Conn.Close()

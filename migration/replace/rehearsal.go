@@ -24,7 +24,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Once ZooKeeper's files are fenced, a server that cannot start leaves clients without any. So what follows the fence is rehearsed
+// Once ZooKeeper's files are fenced, a server that cannot start leaves clients without a server. So what follows the fence is rehearsed
 // before it (rule rehearse-before-the-fence).
 
 const (
@@ -71,11 +71,11 @@ func (o *Options) tryCreate(state *replica.State, last zxid.Zxid, members []zab.
 	if err != nil {
 		return err
 	}
-	d := o.Disk
-	d.FS, d.Dir, d.Incarnation = vfs.OS{}, scratch, [16]byte{1}
+	diskOptions := o.Disk
+	diskOptions.FS, diskOptions.Dir, diskOptions.Incarnation = vfs.OS{}, scratch, [16]byte{1}
 	cfg := &zab.Configuration{Cluster: [16]byte{1}, Members: slices.Clone(members), Table: o.Table}
-	if own := cfg.Member(d.Server); own != nil {
-		own.Incarnation = d.Incarnation
+	if own := cfg.Member(diskOptions.Server); own != nil {
+		own.Incarnation = diskOptions.Incarnation
 	}
 	config := zab.AppendConfiguration(nil, cfg)
 	if _, err := zab.DecodeConfiguration(config); err != nil {
@@ -83,10 +83,10 @@ func (o *Options) tryCreate(state *replica.State, last zxid.Zxid, members []zab.
 	}
 	state.Apply(record.View(record.Append(nil, 0, zxid.New(last.Epoch()+1, 0), record.Epoch, config)), nil)
 	want := state.Tree.Digest()
-	if err := disk.Create(d, &disk.Beginning{State: state, Ready: func() error { return nil }}); err != nil {
+	if err := disk.Create(diskOptions, &disk.Beginning{State: state, Ready: func() error { return nil }}); err != nil {
 		return fmt.Errorf("the server cannot write its own data to %s: %w", o.Disk.Dir, withoutPath(err))
 	}
-	opened, read, _, _, err := disk.Open(d)
+	opened, read, _, _, err := disk.Open(diskOptions)
 	if err != nil {
 		return fmt.Errorf("the server cannot read the data that it writes to %s: %w", o.Disk.Dir, err)
 	}
@@ -102,7 +102,7 @@ func (o *Options) scratch(logs string) (dir string, remove func(), err error) {
 	var made []string
 	remove = func() {
 		for _, dir := range made {
-			_ = os.RemoveAll(dir) // at the latest when the server starts again
+			_ = os.RemoveAll(dir) // if this fails, the server removes it at its next start
 		}
 	}
 	for i, parent := range o.scratchParents(logs) {
@@ -133,8 +133,8 @@ func (o *Options) scratchParents(logs string) []string {
 // removeScratch removes what a crash during a rehearsal has left behind.
 func (o *Options) removeScratch() {
 	for _, parent := range o.scratchParents("") {
-		remains, _ := filepath.Glob(filepath.Join(parent, scratchPrefix+"[0-9]*"))
-		for _, dir := range remains {
+		leftovers, _ := filepath.Glob(filepath.Join(parent, scratchPrefix+"[0-9]*"))
+		for _, dir := range leftovers {
 			_ = os.RemoveAll(dir)
 		}
 	}
@@ -142,7 +142,7 @@ func (o *Options) removeScratch() {
 
 // withoutPath leaves out the name of a scratch file, which changes with each attempt.
 func withoutPath(err error) error {
-	if file, is := errors.AsType[*fs.PathError](err); is {
+	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		return file.Err
 	}
 	return err
@@ -154,23 +154,24 @@ type requirements struct {
 	unusable error // names znodes that clients could not use
 }
 
-// rehearse is Rehearse for a stand-in. Clients may be waiting, so it only reckons with the size of the tree. Any goroutine may call it.
+// rehearse is Rehearse for a stand-in. Clients may be waiting, so it only checks that there is disk space for the tree, and
+// does not write it. Any goroutine may call it.
 func (s *server) rehearse() error {
-	if s.epochIsClosed() {
-		return nil // there is no way back
+	if s.epochIsFenced() {
+		return nil // the files are fenced already, so the server has to continue
 	}
-	n := s.requirements.Load()
-	if n.unusable != nil {
-		return n.unusable
+	needs := s.requirements.Load()
+	if needs.unusable != nil {
+		return needs.unusable
 	}
 	snapshots := filepath.Join(s.Disk.Dir, "snap")
 	if !exists(snapshots) {
 		snapshots = s.Disk.Dir
 	}
-	if free, err := (vfs.OS{}).Free(snapshots); err == nil && free < n.bytes {
-		return fmt.Errorf("the disk of %s is too full for the first snapshot, which needs up to %d MiB", snapshots, n.bytes>>20+1)
+	if free, err := (vfs.OS{}).Free(snapshots); err == nil && free < needs.bytes {
+		return fmt.Errorf("the disk of %s is too full for the first snapshot, which needs up to %d MiB", snapshots, needs.bytes>>20+1)
 	}
-	if err := s.tryCreate(replica.NewState(), 0, s.e.Members, ""); err != nil {
+	if err := s.tryCreate(replica.NewState(), 0, s.ensemble.Members, ""); err != nil {
 		return err
 	}
 	return s.startable()
@@ -183,10 +184,11 @@ func (o *Options) startable() error {
 	return o.Startable()
 }
 
-// keepRehearsing lets the advice to operators follow what happens to directories, keys and znodes, until the stand-in ends.
+// keepRehearsing repeats the rehearsal until the stand-in ends, so that the advice to operators reflects changes of
+// directories, keys and znodes.
 func (s *server) keepRehearsing() {
 	for wait.For(retryEvery, s.ctx.Done()) {
-		if !s.rehearsalFailed.Load() && s.requirements.Load().unusable == nil && time.Since(*s.rehearsed.Load()) < rehearseEvery {
+		if !s.rehearsalFailed.Load() && s.requirements.Load().unusable == nil && time.Since(*s.lastRehearsalAt.Load()) < rehearseEvery {
 			continue
 		}
 		err := s.rehearse()
@@ -196,18 +198,18 @@ func (s *server) keepRehearsing() {
 
 // noteRehearsal tells the core the outcome.
 func (s *server) noteRehearsal(err error) {
-	s.rehearsed.Store(new(time.Now()))
-	if was := s.rehearsalFailed.Swap(err != nil); err == nil {
+	s.lastRehearsalAt.Store(new(time.Now()))
+	if hadFailed := s.rehearsalFailed.Swap(err != nil); err == nil {
 		s.core.Obstacle("")
 		return
-	} else if !was {
+	} else if !hadFailed {
 		s.Log.Error().Err(err).Msg("this server could not continue without ZooKeeper, so it leaves ZooKeeper's files open; " +
 			"correct this, or put ZooKeeper back")
 	}
 	s.core.Obstacle(err.Error())
 }
 
-// mayFence rehearses once more. If that fails, it ends the piece of work.
+// mayFence rehearses once more, and reports whether that has succeeded. If not, it tells the core that the work has failed.
 func (s *server) mayFence() bool {
 	err := s.rehearse()
 	if err != nil {

@@ -26,18 +26,18 @@ import (
 func TestRehearse(t *testing.T) {
 	for file, want := range map[string]string{"zoo.cfg": "", "log/text.log": "", "log/log.0000000100000000": "log.0000000100000000",
 		"snap": "cannot", "version-2/currentEpoch": "should be a number", "version-2/acceptedEpoch": "should contain a number"} {
-		o := stopped(t, vfs.OS{}, "3.9.6")
-		name := filepath.Join(o.Data, file)
+		opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+		name := filepath.Join(opts.Data, file)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o750), os.WriteFile(name, []byte("text"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		list := func() string {
-			above, _ := filepath.Glob(o.Data + "/*")
-			below, _ := filepath.Glob(o.Data + "/*/*")
+			above, _ := filepath.Glob(opts.Data + "/*")
+			below, _ := filepath.Glob(opts.Data + "/*/*")
 			return strings.Join(append(above, below...), " ")
 		}
 		before := list()
-		_, err := o.Rehearse([]zab.Member{o.Member}, "")
+		_, err := opts.Rehearse([]zab.Member{opts.Member}, "")
 		if (err == nil) != (want == "") || err != nil && want != "cannot" && !strings.Contains(err.Error(), want) {
 			t.Errorf("with %s: got %v, want %q", file, err, want)
 		}
@@ -47,28 +47,28 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// TestRehearsalBeforeTheFence: a keytab that is lost after the server's start keeps ZooKeeper's files open until it is back.
+// TestRehearsalBeforeTheFence: if a keytab disappears after the server's start, ZooKeeper's files are not fenced until it is restored.
 func TestRehearsalBeforeTheFence(t *testing.T) {
 	t.Parallel()
-	o := stopped(t, vfs.OS{}, "3.9.6")
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	var calls atomic.Int32
 	var repaired atomic.Bool
-	o.Startable = func() error {
+	opts.Startable = func() error {
 		if calls.Add(1) == 1 || repaired.Load() {
 			return nil
 		}
 		return errors.New("no keytab")
 	}
-	e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Members: []zab.Member{o.Member},
+	e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Members: []zab.Member{opts.Member},
 		Network: peer.Options{Self: 1, Log: zerolog.Nop(), ServerListener: listen(t), LeaderListener: listen(t)}}
 	e.Waiting = func(why string) {
-		if strings.Contains(why, "server 1 could not continue without one: no keytab") && !o.epochIsClosed() {
+		if strings.Contains(why, "server 1 could not continue without one: no keytab") && !opts.epochIsFenced() {
 			repaired.Store(true)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := o.Ensemble(ctx, e); err != nil || !repaired.Load() || !o.epochIsClosed() {
+	if err := opts.Ensemble(ctx, e); err != nil || !repaired.Load() || !opts.epochIsFenced() {
 		t.Errorf("got %v; it has waited for the keytab: %t", err, repaired.Load())
 	}
 }
@@ -76,7 +76,7 @@ func TestRehearsalBeforeTheFence(t *testing.T) {
 // TestLargeZnodeAfterTheStart: ZooKeeper's clients keep writing until the fence.
 func TestLargeZnodeAfterTheStart(t *testing.T) {
 	f := newFollower(t)
-	f.SnapshotRecords, f.e.Members = 0, []zab.Member{f.Member}
+	f.SnapshotRecords, f.ensemble.Members = 0, []zab.Member{f.Member}
 	for _, size := range []int{dataBytesMax + 1, 1} {
 		z := f.last + 1
 		set := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/"), Data: make([]byte, size)}

@@ -22,8 +22,8 @@ import (
 
 const segmentBytes = 1 << 20
 
-// stopped returns a server for the directory of a killed ZooKeeper.
-func stopped(t *testing.T, fsys vfs.FS, version string) *Options {
+// stoppedZooKeeper returns the options of a server, with a copy of the data directory of a killed ZooKeeper.
+func stoppedZooKeeper(t *testing.T, fsys vfs.FS, version string) *Options {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(folder(dir), os.DirFS("../files/testdata/"+version)); err != nil {
@@ -35,9 +35,9 @@ func stopped(t *testing.T, fsys vfs.FS, version string) *Options {
 }
 
 // open opens the server's own data directory.
-func open(t *testing.T, o *Options) (*replica.State, zab.Recovered) {
+func open(t *testing.T, opts *Options) (*replica.State, zab.Recovered) {
 	t.Helper()
-	d, state, rec, _, err := disk.Open(o.Disk)
+	d, state, rec, _, err := disk.Open(opts.Disk)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,22 +52,22 @@ func open(t *testing.T, o *Options) (*replica.State, zab.Recovered) {
 
 func TestStandalone(t *testing.T) {
 	for _, version := range []string{"3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.6", "3.9.6-gz", "3.9.6-snappy"} {
-		o := stopped(t, vfs.OS{}, version)
-		before, found, err := o.load()
+		opts := stoppedZooKeeper(t, vfs.OS{}, version)
+		before, found, err := opts.load()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := o.Standalone(); err != nil {
+		if err := opts.Standalone(); err != nil {
 			t.Fatal(err)
 		}
-		state, rec := open(t, o)
+		state, rec := open(t, opts)
 		if state.Tree.Digest() != before.Tree.Digest() || state.Tree.NodeCount() < 10 {
 			t.Errorf("%s: the tree has changed", version)
 		}
 		if rec.Accepted != state.Zxid.Epoch() || rec.Last <= zxid.Zxid(found.Zxid) {
 			t.Errorf("%s: ZooKeeper's last transaction is %x, and the new server begins with %+v", version, found.Zxid, rec)
 		}
-		if owner, err := o.Owner(); owner != Zabkeeper || err != nil {
+		if owner, err := opts.Owner(); owner != Zabkeeper || err != nil {
 			t.Errorf("%s: owner %d, %v", version, owner, err)
 		}
 	}
@@ -75,90 +75,90 @@ func TestStandalone(t *testing.T) {
 
 // TestBackAndForth: if ZooKeeper runs again, the server neither ignores its data nor deletes its own.
 func TestBackAndForth(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	if err := o.Standalone(); err != nil {
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	if err := opts.Standalone(); err != nil {
 		t.Fatal(err)
 	}
-	open(t, o)
-	identity := filepath.Join(o.Data, datadir.IdentityFile)
+	open(t, opts)
+	identity := filepath.Join(opts.Data, datadir.IdentityFile)
 	if err := os.Rename(identity, identity+".lost"); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.Standalone(); !errors.Is(err, datadir.ErrIdentityLost) {
+	if err := opts.Standalone(); !errors.Is(err, datadir.ErrIdentityLost) {
 		t.Errorf("the server has run, and lost its identity: %v", err)
 	}
-	if err := errors.Join(os.Rename(identity+".lost", identity), os.Remove(o.fenceFile())); err != nil {
+	if err := errors.Join(os.Rename(identity+".lost", identity), os.Remove(opts.fenceFile())); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := o.Owner(); !errors.Is(err, ErrBoth) || !strings.Contains(err.Error(), "remove "+identity) {
+	if _, err := opts.Owner(); !errors.Is(err, ErrBoth) || !strings.Contains(err.Error(), "remove "+identity) {
 		t.Errorf("ZooKeeper may have run again: %v", err)
 	}
 	if err := os.Remove(identity); err != nil {
 		t.Fatal(err)
 	}
-	if owner, err := o.Owner(); owner != ZooKeeper || err != nil {
+	if owner, err := opts.Owner(); owner != ZooKeeper || err != nil {
 		t.Errorf("owner %d, %v", owner, err)
 	}
-	if err := o.Standalone(); err != nil {
+	if err := opts.Standalone(); err != nil {
 		t.Errorf("replacing ZooKeeper again: %v", err)
 	}
-	open(t, o)
+	open(t, opts)
 }
 
 // TestFounderLosesItsDirectory: with its old vote, but without its data, it could help to lose acknowledged writes.
 func TestFounderLosesItsDirectory(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	cfg := zab.Configuration{Cluster: [16]byte{1}, Members: []zab.Member{o.Member}}
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	cfg := zab.Configuration{Cluster: [16]byte{1}, Members: []zab.Member{opts.Member}}
 	d := standin.Disk{Current: 5, Founding: &standin.Founding{Epoch: 5, Config: zab.AppendConfiguration(nil, &cfg)}}
-	if err := os.WriteFile(filepath.Join(folder(o.Data), currentEpochFile), d.CurrentEpochFile(), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(folder(opts.Data), currentEpochFile), d.CurrentEpochFile(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	identity := filepath.Join(o.Data, datadir.IdentityFile)
+	identity := filepath.Join(opts.Data, datadir.IdentityFile)
 	for _, began := range []bool{false, true} {
 		if began {
 			if err := os.WriteFile(identity, nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := o.NoteFounding(); err != nil {
+		if err := opts.NoteFounding(); err != nil {
 			t.Fatal(err)
 		}
 		_ = os.Remove(identity)
-		if owner, err := o.Owner(); (owner == Zabkeeper) != began || err != nil {
+		if owner, err := opts.Owner(); (owner == Zabkeeper) != began || err != nil {
 			t.Errorf("it had a directory: %t; now the owner is %d, %v", began, owner, err)
 		}
 	}
-	if !o.epochIsClosed() {
+	if !opts.epochIsFenced() {
 		t.Error("ZooKeeper can start")
 	}
 }
 
-// TestPowerCutEverywhere: after a power cut, ZooKeeper's files are closed if the server could start, and replacing can be
+// TestPowerCutEverywhere: after a power cut, ZooKeeper's files are fenced if the server could start, and replacing can be
 // repeated.
 func TestPowerCutEverywhere(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	want, _, err := o.load()
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	want, _, err := opts.load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for at, done := 0, false; !done; at++ {
 		mem, n := vfs.NewMemory(), 0
-		if err := errors.Join(mem.MkdirAll(folder(o.Data)), mem.SyncDir(o.Data)); err != nil {
+		if err := errors.Join(mem.MkdirAll(folder(opts.Data)), mem.SyncDir(opts.Data)); err != nil {
 			t.Fatal(err)
 		}
-		for dir := o.Data; dir != "/"; dir = filepath.Dir(dir) {
+		for dir := opts.Data; dir != "/"; dir = filepath.Dir(dir) {
 			if err := mem.SyncDir(filepath.Dir(dir)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		names, _ := vfs.OS{}.List(folder(o.Data))
+		names, _ := vfs.OS{}.List(folder(opts.Data))
 		for _, name := range names {
-			b, err := os.ReadFile(filepath.Join(folder(o.Data), name))
-			if err = errors.Join(err, vfs.WriteFile(mem, filepath.Join(folder(o.Data), name), b)); err != nil {
+			b, err := os.ReadFile(filepath.Join(folder(opts.Data), name))
+			if err = errors.Join(err, vfs.WriteFile(mem, filepath.Join(folder(opts.Data), name), b)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		o.Disk.FS = vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
+		opts.Disk.FS = vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
 			if op.Changes() {
 				n++
 			}
@@ -167,20 +167,20 @@ func TestPowerCutEverywhere(t *testing.T) {
 			}
 			return nil
 		}}
-		done = o.Standalone() == nil
+		done = opts.Standalone() == nil
 		after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
-		o.Disk.FS = after
-		_, unborn := after.Stat(filepath.Join(o.Data, datadir.IdentityFile))
-		text, err := vfs.ReadFile(after, o.fenceFile(), 1<<16)
-		if unborn == nil && (err != nil || !strings.Contains(string(text), "To go back")) {
+		opts.Disk.FS = after
+		_, identityErr := after.Stat(filepath.Join(opts.Data, datadir.IdentityFile))
+		text, err := vfs.ReadFile(after, opts.fenceFile(), 1<<16)
+		if identityErr == nil && (err != nil || !strings.Contains(string(text), "To go back")) {
 			t.Errorf("cut at %d: the server can start, but so can ZooKeeper: %v", at, err)
 		}
-		if unborn != nil {
-			if err := o.Standalone(); err != nil {
+		if identityErr != nil {
+			if err := opts.Standalone(); err != nil {
 				t.Fatalf("cut at %d: again: %v", at, err)
 			}
 		}
-		if state, _ := open(t, o); state.Tree.Digest() != want.Tree.Digest() {
+		if state, _ := open(t, opts); state.Tree.Digest() != want.Tree.Digest() {
 			t.Errorf("cut at %d: another tree", at)
 		}
 	}

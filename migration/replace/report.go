@@ -11,28 +11,28 @@ const waitingReportEvery = time.Second
 
 // reportSituation says what to do next, and logs that if it has changed.
 func (s *server) reportSituation() {
-	if time.Since(s.reported) < waitingReportEvery {
+	if time.Since(s.lastReportAt) < waitingReportEvery {
 		return
 	}
-	s.reported = time.Now()
-	now := s.core.Situation()
-	text := now.Next
-	if now.Leader != 0 {
-		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble; next: %s", s.e.Theirs(now.Leader), text)
+	s.lastReportAt = time.Now()
+	situation := s.core.Situation()
+	text := situation.Next
+	if situation.Leader != 0 {
+		text = fmt.Sprintf("server %d, a ZooKeeper, leads the ensemble; next: %s", s.ensemble.Theirs(situation.Leader), text)
 	}
-	if s.e.Leader == nil && len(now.Missing) > 0 {
-		text = fmt.Sprintf("a majority of the servers must run zabkeeper instead of ZooKeeper; missing: %v", now.Missing)
+	if s.ensemble.Leader == nil && len(situation.Missing) > 0 {
+		text = fmt.Sprintf("a majority of the servers must run zabkeeper instead of ZooKeeper; missing: %v", situation.Missing)
 	}
-	if now.Leader != 0 && s.e.Unserved != nil {
-		if err := s.e.Unserved(); err != nil {
+	if situation.Leader != 0 && s.ensemble.Unserved != nil {
+		if err := s.ensemble.Unserved(); err != nil {
 			text = err.Error()
 		}
 	}
-	if err := s.checkCurrent(); err != nil {
+	if err := s.checkMembersAreCurrent(); err != nil {
 		text = err.Error()
 	}
 	var problems []string
-	for _, id := range now.Missing {
+	for _, id := range situation.Missing {
 		if p := s.links.problems[id].text; p != "" {
 			problems = append(problems, fmt.Sprintf("server %d %s", id, p))
 		}
@@ -40,13 +40,13 @@ func (s *server) reportSituation() {
 	if len(problems) > 0 {
 		text += " (" + strings.Join(problems, ", ") + ")"
 	}
-	if s.e.Waiting != nil {
-		s.e.Waiting(text)
+	if s.ensemble.Waiting != nil {
+		s.ensemble.Waiting(text)
 	}
-	if text == s.report {
+	if text == s.lastReport {
 		return
 	}
-	s.report = text
-	s.Log.Info().Any("zabkeeper", now.Replaced).Any("zookeeper", now.ZooKeepers).Any("missing", now.Missing).
-		Bool("tolerates_a_failure", now.Tolerates).Msg(text)
+	s.lastReport = text
+	s.Log.Info().Any("zabkeeper", situation.Replaced).Any("zookeeper", situation.ZooKeepers).Any("missing", situation.Missing).
+		Bool("tolerates_a_failure", situation.Tolerates).Msg(text)
 }

@@ -26,27 +26,28 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// idle returns a stand-in in the place of server 2 of three. Only the test lets it act.
-func idle(t *testing.T) *server {
+// idleStandIn returns a stand-in that replaces server 2 of three. Its loop does not run, so the test has to run its events.
+func idleStandIn(t *testing.T) *server {
 	t.Helper()
-	s := &server{Options: &Options{Place: Place{Data: t.TempDir()}, Log: zerolog.Nop()}, e: &Ensemble{Tick: time.Second}, began: time.Now()}
-	s.Disk.Server = standInID
+	srv := &server{Options: &Options{Place: Place{Data: t.TempDir()}, Log: zerolog.Nop()}, ensemble: &Ensemble{Tick: time.Second},
+		began: time.Now()}
+	srv.Disk.Server = standInID
 	for n := range 3 {
-		s.e.Members = append(s.e.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
+		srv.ensemble.Members = append(srv.ensemble.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 	}
 	silent := peer.Place{ServerAddress: listen(t).Addr().String(), LeaderAddress: listen(t).Addr().String()}
-	s.e.Network = peer.Options{Self: standInID, Log: s.Log, ServerListener: listen(t), LeaderListener: listen(t),
+	srv.ensemble.Network = peer.Options{Self: standInID, Log: srv.Log, ServerListener: listen(t), LeaderListener: listen(t),
 		Peers: []peer.Peer{{ID: 1, Places: []peer.Place{silent}}}}
-	s.core = standin.New(standin.Options{Self: standInID, Members: s.e.Members}, standin.Disk{})
-	s.ctx, s.stop = context.WithCancel(t.Context())
-	if err := s.open(); err != nil {
+	srv.core = standin.New(standin.Options{Self: standInID, Members: srv.ensemble.Members}, standin.Disk{})
+	srv.ctx, srv.stop = context.WithCancel(t.Context())
+	if err := srv.open(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = s.close() })
-	return s
+	t.Cleanup(func() { _ = srv.close() })
+	return srv
 }
 
-// follow lets it follow server 1, a ZooKeeper.
+// follow lets the stand-in follow server 1, a ZooKeeper.
 func (s *server) follow(t *testing.T) (attempt uint64) {
 	t.Helper()
 	s.core.HearVote(1, standin.Vote{State: standin.VoteLeading, Leader: 1})
@@ -64,14 +65,14 @@ func (s *server) follow(t *testing.T) (attempt uint64) {
 	return target.Attempt
 }
 
-// TestWaiting: systemd ends a server that reports nothing for a while.
-func TestWaiting(t *testing.T) {
-	s := idle(t)
+// TestWaitingIsReportedRegularly: systemd ends a server that reports nothing for a while.
+func TestWaitingIsReportedRegularly(t *testing.T) {
+	s := idleStandIn(t)
 	var log bytes.Buffer
 	var messages []string
-	s.Log, s.e.Waiting = zerolog.New(&log), func(text string) { messages = append(messages, text) }
+	s.Log, s.ensemble.Waiting = zerolog.New(&log), func(text string) { messages = append(messages, text) }
 	for range 3 {
-		s.reported = time.Time{}
+		s.lastReportAt = time.Time{}
 		s.reportSituation()
 	}
 	if len(messages) != 3 || messages[0] != messages[2] || strings.Count(log.String(), "\n") != 1 {
@@ -79,8 +80,8 @@ func TestWaiting(t *testing.T) {
 	}
 }
 
-// TestOtherMembers: the ensemble needs a server that follows, whatever others have in their zoo.cfg.
-func TestOtherMembers(t *testing.T) {
+// TestMemberMismatchEndsOnlyANewServer: the ensemble needs a server that follows, whatever others have in their zoo.cfg.
+func TestMemberMismatchEndsOnlyANewServer(t *testing.T) {
 	differs := errors.New("server 3 has another address there")
 	addressMismatch := &replica.MisconfiguredError{Err: errors.New("known as a")}
 	hello := &peer.Hello{Server: 1, Dialled: true, TableHash: 5}
@@ -89,118 +90,118 @@ func TestOtherMembers(t *testing.T) {
 		"a follower":                     {follows: true},
 		"after a change of the members":  {changed: true},
 	} {
-		s := idle(t)
-		s.e.TableDiffers = func(zxid.ServerID, string) error { return differs }
+		srv := idleStandIn(t)
+		srv.ensemble.TableDiffers = func(zxid.ServerID, string) error { return differs }
 		if c.follows {
-			s.follow(t)
+			srv.follow(t)
 		}
 		if c.changed {
-			s.compareMembers("version=100000002")
+			srv.compareMembers("version=100000002")
 		}
-		if _, err := s.links.greet(hello); !errors.Is(err, differs) {
+		if _, err := srv.links.greet(hello); !errors.Is(err, differs) {
 			t.Errorf("%s accepts the other one: %v", name, err)
 		}
-		(<-s.links.events)(s)
-		if ends := len(s.links.failed) > 0; ends != c.ends {
+		(<-srv.links.events)(srv)
+		if ends := len(srv.links.failed) > 0; ends != c.ends {
 			t.Errorf("%s ends: %t", name, ends)
 		}
 	}
-	s := idle(t)
-	s.e.TableDiffers = func(zxid.ServerID, string) error { return addressMismatch }
-	attempt, stayed := s.follow(t), false
-	if _, err := s.links.greet(hello); err != nil {
+	srv := idleStandIn(t)
+	srv.ensemble.TableDiffers = func(zxid.ServerID, string) error { return addressMismatch }
+	attempt, stayed := srv.follow(t), false
+	if _, err := srv.links.greet(hello); err != nil {
 		t.Errorf("it refuses a server that knows it by another address: %v", err)
 	}
-	s.links.post(func(s *server) {
+	srv.links.post(func(srv *server) {
 		stayed = true
-		s.core.Disconnected(attempt)
+		srv.core.Disconnected(attempt)
 	})
-	if err := s.run(t.Context()); !errors.Is(err, addressMismatch) || !stayed {
+	if err := srv.run(t.Context()); !errors.Is(err, addressMismatch) || !stayed {
 		t.Errorf("it ends with %v; before, it has lost its leader: %t", err, stayed)
 	}
 }
 
 // TestLeaveZooKeepersAlone: they log a warning for each connection that they do not understand.
 func TestLeaveZooKeepersAlone(t *testing.T) {
-	s := idle(t)
-	for _, is := range []bool{true, false} {
-		s.links.dialled = time.Time{}
-		s.links.dial(func(zxid.ServerID) bool { return is })
-		if got := s.links.transport.Peers(); (len(got) == 0) != is {
-			t.Errorf("server 1 runs ZooKeeper: %t; connecting to %v", is, got)
+	s := idleStandIn(t)
+	for _, runsZooKeeper := range []bool{true, false} {
+		s.links.lastDialAt = time.Time{}
+		s.links.dial(func(zxid.ServerID) bool { return runsZooKeeper })
+		if got := s.links.transport.Peers(); (len(got) == 0) != runsZooKeeper {
+			t.Errorf("server 1 runs ZooKeeper: %t; connecting to %v", runsZooKeeper, got)
 		}
 	}
 }
 
-// TestAskOnly: a server that waits for a majority finds out who runs ZooKeeper, but takes no part in the ensemble.
-func TestAskOnly(t *testing.T) {
-	s := idle(t)
+// TestWaitingServerOnlyAsksForVotes: a server that waits for a majority finds out who runs ZooKeeper, but takes no part in the ensemble.
+func TestWaitingServerOnlyAsksForVotes(t *testing.T) {
+	srv := idleStandIn(t)
 	own, other := net.Pipe()
 	defer func() { _ = other.Close() }()
-	s.background.Go(func() { s.elections.exchange(own, 1) })
+	srv.background.Go(func() { srv.elections.exchange(own, 1) })
 	go func() { _, _ = io.Copy(io.Discard, other) }()
 	if _, err := other.Write(encode(standin.Vote{State: standin.VoteLeading, Leader: 1, Round: 1})); err != nil {
 		t.Fatal(err)
 	}
-	for !s.elections.isZooKeeper(1) {
-		(<-s.links.events)(s)
+	for !srv.elections.isZooKeeper(1) {
+		(<-srv.links.events)(srv)
 	}
-	if target := s.core.Target(); target.Server != 0 {
+	if target := srv.core.Target(); target.Server != 0 {
 		t.Errorf("it joins server %d", target.Server)
 	}
 }
 
-// TestProblems: the reason for which a server was refused stays until it is accepted.
-func TestProblems(t *testing.T) {
-	s := idle(t)
+// TestRefusalReasonIsKept: the reason for which a server was refused stays until it is accepted.
+func TestRefusalReasonIsKept(t *testing.T) {
+	srv := idleStandIn(t)
 	for _, h := range []peer.Hello{{Server: 1}, {Server: 1, Refused: refusal.Errorf("other rows")}, {Server: 1}} {
-		s.links.PeerHello(h)
+		srv.links.PeerHello(h)
 	}
-	for !strings.Contains(s.links.problems[1].text, "other rows") {
-		(<-s.links.events)(s)
+	for !strings.Contains(srv.links.problems[1].text, "other rows") {
+		(<-srv.links.events)(srv)
 	}
-	for len(s.links.events) > 0 {
-		(<-s.links.events)(s)
+	for len(srv.links.events) > 0 {
+		(<-srv.links.events)(srv)
 	}
-	if got := s.links.problems[1].text; got != "was refused: other rows" {
+	if got := srv.links.problems[1].text; got != "was refused: other rows" {
 		t.Errorf("server 1 %s", got)
 	}
-	s.links.LinkUp(1, 1, zab.Incarnation{})
-	for s.links.linked[1] == 0 {
-		(<-s.links.events)(s)
+	srv.links.LinkUp(1, 1, zab.Incarnation{})
+	for srv.links.linked[1] == 0 {
+		(<-srv.links.events)(srv)
 	}
-	if got := s.links.problems[1].text; got != "" {
+	if got := srv.links.problems[1].text; got != "" {
 		t.Errorf("a connected server %s", got)
 	}
 }
 
-// TestSlowBorrower: writes wait while the tree is being sent, so that must end with the loan.
+// TestSlowBorrower: writes wait while the tree is being sent, so the sending must stop when the server stops lending its history.
 func TestSlowBorrower(t *testing.T) {
-	s := idle(t)
-	s.state = newState(tree.NewLoader().Tree())
+	srv := idleStandIn(t)
+	srv.state = newState(tree.NewLoader().Tree())
 	own, other := net.Pipe()
 	defer func() { _ = other.Close() }()
 	b := &borrower{learner.Answer(own, time.Minute), make(chan standin.Send, 1)}
-	s.borrowers[1] = b
+	srv.borrowers[1] = b
 	ended := make(chan struct{})
-	s.background.Go(func() { b.send(s, ended) })
+	srv.background.Go(func() { b.send(srv, ended) })
 	defer close(ended)
 	b.sends <- standin.Send{Link: 1, Copy: true}
 	if _, err := other.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	s.core.ReceiveFrom(1, standin.Packet{}) // it lends nothing
-	s.lend()
+	srv.core.ReceiveFrom(1, standin.Packet{}) // it lends nothing
+	srv.lend()
 	if _, err := other.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Fatalf("it continues to send: %v", err)
 	}
-	s.reading.Lock()
-	s.reading.Unlock() //nolint:staticcheck // it only has to return
+	srv.historyMu.Lock()
+	srv.historyMu.Unlock() //nolint:staticcheck // it only has to return
 }
 
 // TestMembersAreLent: a ZooKeeper with reconfigEnabled keeps the members in a znode, which it must get back.
 func TestMembersAreLent(t *testing.T) {
-	s := idle(t)
+	s := idleStandIn(t)
 	s.state, s.members = newState(tree.NewLoader().Tree()), "server.1=a:1:2:participant;0.0.0.0:3\nversion=0"
 	var sent bytes.Buffer
 	if _, err := zookeeper.WriteTree(&sent, s.contents()); err != nil {
@@ -214,9 +215,9 @@ func TestMembersAreLent(t *testing.T) {
 
 // TestReadsOnce: when the last leader has stopped, a server that gets another address continues with what it has in memory.
 func TestReadsOnce(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	o.Disk.Server = standInID
-	_, found, err := o.load()
+	options := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	options.Disk.Server = standInID
+	_, found, err := options.load()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,20 +237,20 @@ func TestReadsOnce(t *testing.T) {
 	defer func() { _ = other.close() }()
 	e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Network: network(standInID, otherID, here, there),
 		TableDiffers: func(zxid.ServerID, string) error { return addressMismatch }}
-	if err := o.Ensemble(t.Context(), e); !errors.Is(err, addressMismatch) {
+	if err := options.Ensemble(t.Context(), e); !errors.Is(err, addressMismatch) {
 		t.Fatalf("it ends with %v", err)
 	}
-	if err := os.RemoveAll(folder(o.Data)); err != nil {
+	if err := os.RemoveAll(folder(options.Data)); err != nil {
 		t.Fatal(err)
 	}
-	again := &server{Options: o, e: &Ensemble{}}
+	again := &server{Options: options, ensemble: &Ensemble{}}
 	if d, err := again.read(); err != nil || d.Last != zxid.Zxid(found.Zxid) || d.Digest == 0 {
 		t.Errorf("it reads ZooKeeper's files again: %+v, %v", d, err)
 	}
 }
 
-// TestSilence: a server that leaves a leader earlier than ZooKeeper would can end the way back.
-func TestSilence(t *testing.T) {
+// TestSilenceLimit: a server that leaves a leader earlier than ZooKeeper would can end the way back.
+func TestSilenceLimit(t *testing.T) {
 	e := Ensemble{Tick: 2 * time.Second}
 	for limit, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Minute: time.Minute, time.Second: silenceMin} {
 		if got := e.silenceLimit(limit, syncTicks); got != want {

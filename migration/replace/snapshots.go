@@ -25,19 +25,18 @@ type saving struct {
 }
 
 const (
-	pieceNodes = 200     // that a snapshot copies while no transaction can be applied
-	syncEvery  = 1 << 20 // bytes of a snapshot, because a sync of the log waits for them
+	pieceNodes = 200     // how many znodes a snapshot copies at a time; transactions wait during that
+	syncEvery  = 1 << 20 // bytes between syncs of a snapshot, because a sync of the log has to wait for them
 )
 
-// considerSnapshot begins a snapshot if the log has grown enough since the last one, or completes that one. The caller has locked
-// reading.
+// considerSnapshot begins a snapshot if the log has grown enough since the last one, or completes that one. The caller holds historyMu.
 func (s *server) considerSnapshot(committed zxid.Zxid) error {
-	if p := s.saving; p != nil {
+	if snapshot := s.saving; snapshot != nil {
 		select {
-		case <-p.ended:
-			if p.err != nil || committed >= p.last {
+		case <-snapshot.ended:
+			if snapshot.err != nil || committed >= snapshot.last {
 				s.saving = nil
-				s.endSnapshot(p)
+				s.endSnapshot(snapshot)
 			}
 		default:
 		}
@@ -55,40 +54,40 @@ func (s *server) considerSnapshot(committed zxid.Zxid) error {
 	s.logged, s.saveAfter = logged{}, 0
 	f, err := s.newDraft()
 	if err != nil {
-		s.noSnapshot(err)
+		s.logSnapshotFailure(err)
 		return nil
 	}
-	p := &saving{file: f, last: s.last, ended: make(chan struct{})}
+	snapshot := &saving{file: f, last: s.last, ended: make(chan struct{})}
 	var ctx context.Context
-	ctx, p.stop = context.WithCancel(s.ctx)
+	ctx, snapshot.stop = context.WithCancel(s.ctx)
 	image := s.state.Tree.BeginZooKeeperImage([]byte(s.members))
-	s.saving = p
+	s.saving = snapshot
 	s.background.Go(func() {
-		defer close(p.ended)
-		p.err = s.writeSnapshot(ctx, p, image)
+		defer close(snapshot.ended)
+		snapshot.err = s.writeSnapshot(ctx, snapshot, image)
 	})
 	return nil
 }
 
-func (s *server) writeSnapshot(ctx context.Context, p *saving, image *tree.Image) error {
+func (s *server) writeSnapshot(ctx context.Context, snapshot *saving, image *tree.Image) error {
 	defer func() {
-		s.reading.Lock()
+		s.historyMu.Lock()
 		image.Close()
-		s.reading.Unlock()
+		s.historyMu.Unlock()
 	}()
 	unsynced := 0
-	err := files.WriteSnapshotOf(p.file, int64(p.last), func(to io.Writer) (uint64, error) {
+	err := files.WriteSnapshotOf(snapshot.file, int64(snapshot.last), func(to io.Writer) (uint64, error) {
 		var piece []byte
 		for done := false; !done; {
-			s.reading.RLock()
+			s.historyMu.RLock()
 			piece, done = image.Next(piece[:0], pieceNodes)
-			s.reading.RUnlock()
+			s.historyMu.RUnlock()
 			if _, err := to.Write(piece); err != nil {
 				return 0, err
 			}
 			if unsynced += len(piece); unsynced >= syncEvery {
 				unsynced = 0
-				if err := p.file.Sync(); err != nil {
+				if err := snapshot.file.Sync(); err != nil {
 					return 0, err
 				}
 			}
@@ -101,24 +100,24 @@ func (s *server) writeSnapshot(ctx context.Context, p *saving, image *tree.Image
 	if err != nil {
 		return err
 	}
-	return p.file.Sync()
+	return snapshot.file.Sync()
 }
 
 // endSnapshot keeps a complete snapshot, and removes old files if that is due.
-func (s *server) endSnapshot(p *saving) {
-	if err := p.err; err != nil {
-		s.noSnapshot(errors.Join(err, p.file.discard()))
+func (s *server) endSnapshot(snapshot *saving) {
+	if err := snapshot.err; err != nil {
+		s.logSnapshotFailure(errors.Join(err, snapshot.file.discard()))
 		return
 	}
-	if err := p.file.keep(p.last); err != nil {
-		s.noSnapshot(err)
+	if err := snapshot.file.keep(snapshot.last); err != nil {
+		s.logSnapshotFailure(err)
 		return
 	}
-	s.Log.Info().Stringer("up_to", p.last).Msg("wrote a snapshot for ZooKeeper")
-	if s.PurgeInterval <= 0 || !s.purged.IsZero() && time.Since(s.purged) < s.PurgeInterval {
+	s.Log.Info().Stringer("up_to", snapshot.last).Msg("wrote a snapshot for ZooKeeper")
+	if s.PurgeInterval <= 0 || !s.lastPurgeAt.IsZero() && time.Since(s.lastPurgeAt) < s.PurgeInterval {
 		return
 	}
-	s.purged = time.Now()
+	s.lastPurgeAt = time.Now()
 	dir, err := s.Find()
 	removed := 0
 	if err == nil {
@@ -131,16 +130,16 @@ func (s *server) endSnapshot(p *saving) {
 	}
 }
 
-func (s *server) noSnapshot(err error) {
+func (s *server) logSnapshotFailure(err error) {
 	s.Log.Warn().Err(err).Msg("could not write a snapshot for ZooKeeper; its log keeps growing until the next one")
 }
 
 // abortSnapshot ends a snapshot that is being written, because the history or the stand-in ends.
 func (s *server) abortSnapshot() {
-	if p := s.saving; p != nil {
-		p.stop()
-		<-p.ended
-		_ = p.file.discard() // at the latest when this server starts again
+	if snapshot := s.saving; snapshot != nil {
+		snapshot.stop()
+		<-snapshot.ended
+		_ = snapshot.file.discard() // if this fails, the server removes it at its next start
 		s.saving = nil
 	}
 }

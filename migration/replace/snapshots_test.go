@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// all says that every transaction is committed.
-const all = zxid.Zxid(zxid.EpochMax) << 32
+// allCommitted says that every transaction is committed.
+const allCommitted = zxid.Zxid(zxid.EpochMax) << 32
 
 // follower is a stand-in that only writes what the test proposes.
 type follower struct {
@@ -24,18 +24,18 @@ type follower struct {
 
 func newFollower(t *testing.T) *follower {
 	t.Helper()
-	s := &server{Options: stopped(t, vfs.OS{}, "3.9.6"), e: &Ensemble{}}
-	s.SnapshotRecords, s.Disk.SnapshotsKept = 10, 3
-	s.ctx, s.stop = context.WithCancel(t.Context())
-	if _, err := s.read(); err != nil {
+	srv := &server{Options: stoppedZooKeeper(t, vfs.OS{}, "3.9.6"), ensemble: &Ensemble{}}
+	srv.SnapshotRecords, srv.Disk.SnapshotsKept = 10, 3
+	srv.ctx, srv.stop = context.WithCancel(t.Context())
+	if _, err := srv.read(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		s.stop()
-		s.background.Wait()
-		s.abortSnapshot()
+		srv.stop()
+		srv.background.Wait()
+		srv.abortSnapshot()
 	})
-	return &follower{s, t}
+	return &follower{srv, t}
 }
 
 // write appends transactions. A snapshot that begins is complete before the next one.
@@ -59,37 +59,37 @@ func (f *follower) files(pattern string) []string {
 
 // TestSnapshots: a server that follows a ZooKeeper writes ZooKeeper's snapshots, and removes old files as autopurge says.
 func TestSnapshots(t *testing.T) {
-	f := newFollower(t)
-	f.members = "server.1=a:1:2:participant;0.0.0.0:3\nversion=100000000"
-	before := len(f.files("snapshot.*"))
-	f.write(20, 0)
-	if f.saving == nil || len(f.files("snapshot.*")) != before {
-		t.Fatalf("a leader could still remove transactions of %v", f.files("snapshot.*"))
+	follower := newFollower(t)
+	follower.members = "server.1=a:1:2:participant;0.0.0.0:3\nversion=100000000"
+	before := len(follower.files("snapshot.*"))
+	follower.write(20, 0)
+	if follower.saving == nil || len(follower.files("snapshot.*")) != before {
+		t.Fatalf("a leader could still remove transactions of %v", follower.files("snapshot.*"))
 	}
-	last := f.saving.last
-	if f.write(1, last); len(f.files("snapshot.*")) != before+1 || len(f.files(incomingPrefix+"*")) != 0 {
-		t.Fatalf("there is no snapshot of 0x%x: %v", uint64(last), f.files("*"))
+	last := follower.saving.last
+	if follower.write(1, last); len(follower.files("snapshot.*")) != before+1 || len(follower.files(incomingPrefix+"*")) != 0 {
+		t.Fatalf("there is no snapshot of 0x%x: %v", uint64(last), follower.files("*"))
 	}
-	members, want := f.members, f.state.Tree.Digest()
-	state, found, err := f.load()
-	if err != nil || state.Tree.Digest() != want || found.Zxid != int64(f.last) || f.members != members {
-		t.Errorf("ZooKeeper's files have another tree: %+v, members %q, %v", found, f.members, err)
+	members, want := follower.members, follower.state.Tree.Digest()
+	state, found, err := follower.load()
+	if err != nil || state.Tree.Digest() != want || found.Zxid != int64(follower.last) || follower.members != members {
+		t.Errorf("ZooKeeper's files have another tree: %+v, members %q, %v", found, follower.members, err)
 	}
-	if name := filepath.Join(folder(f.Data), fmt.Sprintf("snapshot.%x", uint64(last))); found.Snapshot != name {
+	if name := filepath.Join(folder(follower.Data), fmt.Sprintf("snapshot.%x", uint64(last))); found.Snapshot != name {
 		t.Errorf("the newest snapshot is %s, not %s", found.Snapshot, name)
 	}
 
-	f.PurgeInterval = time.Hour
+	follower.PurgeInterval = time.Hour
 	writeUntil := func(done func(snapshots int) bool) {
-		for !done(len(f.files("snapshot.*"))) {
-			f.write(1, all)
+		for !done(len(follower.files("snapshot.*"))) {
+			follower.write(1, allCommitted)
 		}
 	}
-	writeUntil(func(int) bool { return !f.purged.IsZero() })
+	writeUntil(func(int) bool { return !follower.lastPurgeAt.IsZero() })
 	writeUntil(func(n int) bool { return n == 5 }) // in the same hour
-	f.purged = f.purged.Add(-time.Hour)
+	follower.lastPurgeAt = follower.lastPurgeAt.Add(-time.Hour)
 	writeUntil(func(n int) bool { return n == 3 })
-	if _, found, err := f.load(); err != nil || found.Zxid != int64(f.last) {
+	if _, found, err := follower.load(); err != nil || found.Zxid != int64(follower.last) {
 		t.Errorf("after the purge: %+v, %v", found, err)
 	}
 }
@@ -102,7 +102,7 @@ func TestSnapshotOfRemovedTransactions(t *testing.T) {
 	if err := f.truncate(saved - 1); err != nil {
 		t.Fatal(err)
 	}
-	f.write(1, all)
+	f.write(1, allCommitted)
 	if _, err := os.Stat(filepath.Join(folder(f.Data), fmt.Sprintf("snapshot.%x", uint64(saved)))); err == nil || f.last != saved {
 		t.Errorf("after the removal, the last transaction is %s; files: %v", f.last, f.files("*"))
 	}

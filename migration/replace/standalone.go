@@ -48,11 +48,11 @@ type Options struct {
 	// State is set when the server can start: what its first snapshot contains. It is nil if the server copies that from others.
 	State *replica.State
 
-	kept    *history // what an earlier call of Ensemble has read
-	members string   // the content of membersPath in ZooKeeper's data
-	stamp   membersStamp
-	logged  logged
-	survey  *compatibilityScanner // of the history; nil before ZooKeeper's files are loaded
+	cachedHistory *history // what an earlier call of Ensemble has read
+	members       string   // the content of membersPath in ZooKeeper's data
+	stamp         membersStamp
+	logged        logged
+	survey        *compatibilityScanner // of the history; nil before ZooKeeper's files are loaded
 }
 
 // logged is how much ZooKeeper's log has after the newest snapshot.
@@ -65,7 +65,7 @@ func (l *logged) add(entry []byte) { l.records, l.bytes = l.records+1, l.bytes+i
 
 // Standalone takes the place of a ZooKeeper that has run alone and is stopped. Afterwards, the server can start.
 func (o *Options) Standalone() error {
-	if o.epochIsClosed() {
+	if o.epochIsFenced() {
 		return fmt.Errorf("%w: these files belonged to an ensemble that zabkeeper has replaced, and are outdated", ErrBoth)
 	}
 	began := time.Now()
@@ -83,7 +83,7 @@ func (o *Options) Standalone() error {
 	if err := o.startable(); err != nil && !exists(o.fenceFile()) {
 		return fmt.Errorf("ZooKeeper's data was not changed: %w", err)
 	}
-	if err := o.discard(); err != nil {
+	if err := o.discardEarlierRun(); err != nil {
 		return err
 	}
 	_, _ = rand.Read(o.Disk.Incarnation[:]) // never fails
@@ -95,7 +95,7 @@ func (o *Options) Standalone() error {
 	founding := record.Append(nil, 0, zxid.New(max(accepted, last.Epoch())+1, 0), record.Epoch, zab.AppendConfiguration(nil, cfg))
 	state.Apply(record.View(founding), nil)
 	user, _ := ownerOf(folder(o.Data))
-	err = o.create(state, accepted, o.close)
+	err = o.create(state, accepted, o.writeFence)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; run the server as the user who ran ZooKeeper (number %d), or give this one the directories", err, user)
 	}
@@ -145,10 +145,10 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 		return nil, files.Found{}, err
 	}
 	o.Log.Info().Str("from", folder(o.Data)).Msg("reading ZooKeeper's data")
-	var to *reader
+	var loader *reader
 	found, err := dir.Load(func() zookeeper.Receiver {
-		to = newReader(o.Log)
-		return to
+		loader = newReader(o.Log)
+		return loader
 	})
 	for _, skipped := range found.Skipped {
 		o.Log.Warn().Str("what", skipped).Msg("skipped, as ZooKeeper does")
@@ -160,30 +160,31 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 	if err != nil {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)
 	}
-	// Once the files are closed, or the ensemble counts on this server, it has to go on.
-	if err := errors.Join(to.survey.verdict(), found.CheckACLs()); err != nil && o.survey == nil && !o.epochIsClosed() && !exists(o.fenceFile()) {
+	// Once the files are fenced, or the ensemble depends on this server, it has to go on.
+	if err := errors.Join(loader.survey.verdict(), found.CheckACLs()); err != nil && o.survey == nil && !o.epochIsFenced() &&
+		!exists(o.fenceFile()) {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed: %w", err)
 	} else if err != nil {
 		o.Log.Error().Err(err).Msg("clients cannot use all znodes")
 	}
-	o.members, o.logged, o.survey = to.members, to.logged, to.survey
-	o.stamp = to.stamp
-	return newState(to.Tree()), found, nil
+	o.members, o.logged, o.survey = loader.members, loader.logged, loader.survey
+	o.stamp = loader.stamp
+	return newState(loader.Tree()), found, nil
 }
 
-// epochs returns the promises of a server whose history ends with last.
-func (o *Options) epochs(last zxid.Zxid) (d standin.Disk, err error) {
-	d.Last = last
+// epochs reads the accepted and the current epoch of a server whose history ends with last.
+func (o *Options) epochs(last zxid.Zxid) (disk standin.Disk, err error) {
+	disk.Last = last
 	text, err := o.readEpochFile(currentEpochFile, last.Epoch())
 	if err != nil {
-		return d, err
+		return disk, err
 	}
-	if _, err := d.ReadCurrentEpoch(text); err != nil {
-		return d, fmt.Errorf("%s in %s: %w", currentEpochFile, folder(o.Data), err)
+	if _, err := disk.ReadCurrentEpoch(text); err != nil {
+		return disk, fmt.Errorf("%s in %s: %w", currentEpochFile, folder(o.Data), err)
 	}
-	d.Accepted, err = o.acceptedEpoch()
-	d.Accepted = max(d.Accepted, d.Current)
-	return d, err
+	disk.Accepted, err = o.acceptedEpoch()
+	disk.Accepted = max(disk.Accepted, disk.Current)
+	return disk, err
 }
 
 // acceptedEpoch returns the highest epoch that ZooKeeper has promised; 0 if it has never been part of an ensemble.

@@ -44,7 +44,7 @@ func newReader(log zerolog.Logger) *reader {
 	return &reader{Loader: tree.NewLoader(), log: log, survey: &compatibilityScanner{large: map[string]bool{}, schemes: map[string]string{}}}
 }
 
-// reportEvery is a number of znodes.
+// reportEvery is the number of znodes between two progress messages.
 const reportEvery = 500_000
 
 // Node implements zookeeper.Receiver.
@@ -74,9 +74,9 @@ func (r *reader) Transaction(zxid int64, entry []byte) error {
 
 // compatibilityScanner notes what clients could not use after a replacement.
 type compatibilityScanner struct {
-	large   map[string]bool
-	schemes map[string]string
-	longACL string // a znode with such a list
+	large   map[string]bool   // the znodes with more than dataBytesMax bytes
+	schemes map[string]string // see Survey.Schemes
+	longACL string            // a znode whose access list has too many entries
 }
 
 func (s *compatibilityScanner) note(entry []byte) {

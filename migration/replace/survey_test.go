@@ -23,16 +23,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-var owned = wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "app:x"}})
+var digestACL = wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "app:x"}})
 
-// fuzzy returns a server for a snapshot that has /a, but not its ACL, and a log with these changes.
-func fuzzy(t *testing.T, changes ...zookeeper.Change) *Options {
+// withFuzzySnapshot returns a server for a snapshot that has /a, but not its ACL, and a log with these changes.
+func withFuzzySnapshot(t *testing.T, changes ...zookeeper.Change) *Options {
 	t.Helper()
-	o := stopped(t, vfs.OS{}, "3.9.6")
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	tree, _ := zookeeper.AppendNode(make([]byte, 8), &wire.MirrorNode{Path: []byte("/")}, -1) // no sessions, no ACLs
 	tree, _ = zookeeper.AppendNode(tree, &wire.MirrorNode{Path: []byte("/a"), Czxid: 2, Mzxid: 2, Pzxid: 2}, 7)
 	var snapshot bytes.Buffer
-	log := files.Log{FS: vfs.OS{}, Folder: folder(o.Data)}
+	log := files.Log{FS: vfs.OS{}, Folder: folder(opts.Data)}
 	err := errors.Join(os.RemoveAll(log.Folder), os.Mkdir(log.Folder, 0o750),
 		files.WriteTree(&snapshot, func(w io.Writer) error { return binary.Write(w, binary.BigEndian, zookeeper.AppendEnd(tree)) }),
 		os.WriteFile(filepath.Join(log.Folder, "snapshot.1"), snapshot.Bytes(), 0o600),
@@ -40,108 +40,108 @@ func fuzzy(t *testing.T, changes ...zookeeper.Change) *Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return o
+	return opts
 }
 
 func TestACLThatASnapshotLacks(t *testing.T) {
-	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: owned, Created: 1}
-	o := fuzzy(t, create)
-	if s, err := o.Rehearse([]zab.Member{o.Member}, ""); err != nil || s.Schemes["digest"] != "/a" {
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: digestACL, Created: 1}
+	opts := withFuzzySnapshot(t, create)
+	if s, err := opts.Rehearse([]zab.Member{opts.Member}, ""); err != nil || s.Schemes["digest"] != "/a" {
 		t.Errorf("got %+v, %v", s, err)
 	}
-	if err := o.Standalone(); err != nil {
+	if err := opts.Standalone(); err != nil {
 		t.Fatal(err)
 	}
-	if locked := slices.Collect(o.State.Tree.LockedNodes); locked != nil {
+	if locked := slices.Collect(opts.State.Tree.LockedNodes); locked != nil {
 		t.Errorf("%v have no ACL", locked)
 	}
 }
 
 // TestRefusalsChangeNothing: what clients could not use afterwards is named while ZooKeeper can still run.
 func TestRefusalsChangeNothing(t *testing.T) {
-	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: owned, Created: 1}
+	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: digestACL, Created: 1}
 	large := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a"), Data: make([]byte, dataBytesMax+1)}
 	for want, changes := range map[string][]zookeeper.Change{"nor in the log: /a;": nil, "read or write any more: /a;": {create, large}} {
-		o := fuzzy(t, changes...)
-		_, surveyed := o.Rehearse([]zab.Member{o.Member}, "")
-		for _, err := range []error{surveyed, o.Standalone()} {
-			if err == nil || !strings.Contains(err.Error(), want) || exists(o.fenceFile()) {
+		opts := withFuzzySnapshot(t, changes...)
+		_, rehearsalErr := opts.Rehearse([]zab.Member{opts.Member}, "")
+		for _, err := range []error{rehearsalErr, opts.Standalone()} {
+			if err == nil || !strings.Contains(err.Error(), want) || exists(opts.fenceFile()) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
 	}
-	o := fuzzy(t, create, large, zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a")})
-	if _, err := o.Rehearse([]zab.Member{o.Member}, ""); err != nil {
+	opts := withFuzzySnapshot(t, create, large, zookeeper.Change{Op: wire.OpSetData, Path: []byte("/a")})
+	if _, err := opts.Rehearse([]zab.Member{opts.Member}, ""); err != nil {
 		t.Errorf("a znode that was large: %v", err)
 	}
 }
 
 // TestClosedFilesWithALostACL: there is no way back, so the server starts, and names the znode.
 func TestClosedFilesWithALostACL(t *testing.T) {
-	o := fuzzy(t)
+	opts := withFuzzySnapshot(t)
 	var log bytes.Buffer
-	o.Log = zerolog.New(&log)
+	opts.Log = zerolog.New(&log)
 	crash := errors.New("a crash after the first snapshot and the fence")
 	interrupted := &datadir.Beginning{Fill: func(d *datadir.Dir) error {
-		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), o.close(), crash)
+		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), opts.writeFence(), crash)
 	}}
-	if err := datadir.Create(o.Disk.FS, o.Disk.Dir, datadir.Options{ServerID: 1}, interrupted); !errors.Is(err, crash) {
+	if err := datadir.Create(opts.Disk.FS, opts.Disk.Dir, datadir.Options{ServerID: 1}, interrupted); !errors.Is(err, crash) {
 		t.Fatal(err)
 	}
-	if err := o.Standalone(); err != nil || !strings.Contains(log.String(), "nor in the log: /a") {
+	if err := opts.Standalone(); err != nil || !strings.Contains(log.String(), "nor in the log: /a") {
 		t.Fatalf("got %v and %s", err, &log)
 	}
-	if locked := slices.Collect(o.State.Tree.LockedNodes); !slices.Equal(locked, []string{"/a"}) {
+	if locked := slices.Collect(opts.State.Tree.LockedNodes); !slices.Equal(locked, []string{"/a"}) {
 		t.Errorf("%v have no ACL", locked)
 	}
 }
 
 // TestLogsBelowData: ZooKeeper's files in the server's directory log are not in its way, and it never removes them.
 func TestLogsBelowData(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	o.Logs = filepath.Join(o.Data, "log")
-	text := filepath.Join(o.Logs, "log.1")
-	logs, _ := filepath.Glob(folder(o.Data) + "/log.*")
-	err := errors.Join(os.MkdirAll(o.logs(), 0o750), os.WriteFile(text, []byte("text"), 0o600))
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	opts.Logs = filepath.Join(opts.Data, "log")
+	text := filepath.Join(opts.Logs, "log.1")
+	logs, _ := filepath.Glob(folder(opts.Data) + "/log.*")
+	err := errors.Join(os.MkdirAll(opts.logs(), 0o750), os.WriteFile(text, []byte("text"), 0o600))
 	for _, log := range logs {
-		err = errors.Join(err, os.Rename(log, filepath.Join(o.logs(), filepath.Base(log))))
+		err = errors.Join(err, os.Rename(log, filepath.Join(opts.logs(), filepath.Base(log))))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time after the way back
-		if err := o.Standalone(); err != nil {
+		if err := opts.Standalone(); err != nil {
 			t.Fatal(err)
 		}
-		if state, _ := open(t, o); state.Tree.NodeCount() < 10 || !exists(text) {
+		if state, _ := open(t, opts); state.Tree.NodeCount() < 10 || !exists(text) {
 			t.Errorf("%d znodes; the text log exists: %t", state.Tree.NodeCount(), exists(text))
 		}
-		if err := errors.Join(os.Remove(o.fenceFile()), os.Remove(filepath.Join(o.Data, datadir.IdentityFile))); err != nil {
+		if err := errors.Join(os.Remove(opts.fenceFile()), os.Remove(filepath.Join(opts.Data, datadir.IdentityFile))); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
 func TestLogsInData(t *testing.T) {
-	o := stopped(t, vfs.OS{}, "3.9.6")
-	o.Logs = filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(o.Data, o.Logs); err != nil {
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	opts.Logs = filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(opts.Data, opts.Logs); err != nil {
 		t.Fatal(err)
 	}
-	dir, err := files.Find(o.Data, o.Logs)
+	dir, err := files.Find(opts.Data, opts.Logs)
 	if err == nil {
 		_, err = dir.Purge(3)
 	}
-	if kept, _ := filepath.Glob(folder(o.Data) + "/snapshot.*"); len(kept) != 3 || err != nil {
+	if kept, _ := filepath.Glob(folder(opts.Data) + "/snapshot.*"); len(kept) != 3 || err != nil {
 		t.Errorf("kept %v, %v", kept, err)
 	}
 }
 
 // TestNetworksAreAnnounced: the server must stop passing clients on before it acknowledges an access list that concerns them.
 func TestNetworksAreAnnounced(t *testing.T) {
-	s := idle(t)
+	s := idleStandIn(t)
 	var got Summary
-	s.e.Changed = func(now Summary) { got = now }
+	s.ensemble.Changed = func(now Summary) { got = now }
 	s.log = files.Log{FS: vfs.OS{}, Folder: t.TempDir()}
 	s.replaceState(newState(tree.New()), 0)
 	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), Created: 1,

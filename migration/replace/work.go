@@ -22,7 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// carryOut does a piece of disk work, in the order that Work demands. It runs beside the stand-in's goroutine.
+// carryOut does a piece of disk work, in the order that Work demands. It runs in a background goroutine.
 func (s *server) carryOut(w *standin.Work) error {
 	var err error
 	switch {
@@ -35,7 +35,7 @@ func (s *server) carryOut(w *standin.Work) error {
 		err = s.append(w.Append, w.Committed)
 	}
 	if err == nil {
-		err = s.promise(w)
+		err = s.writeEpochs(w)
 	}
 	if err != nil {
 		return fmt.Errorf("could not write ZooKeeper's files: %w", err)
@@ -48,11 +48,11 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 	if len(all) == 0 {
 		return nil
 	}
-	s.reading.Lock()
-	defer s.reading.Unlock()
-	l := tree.Resume(s.state.Tree, s.last)
+	s.historyMu.Lock()
+	defer s.historyMu.Unlock()
+	loader := tree.Resume(s.state.Tree, s.last)
 	for _, t := range all {
-		if err := l.Transaction(int64(t.Zxid), zookeeper.Outcome(t.Data)); err != nil {
+		if err := loader.Transaction(int64(t.Zxid), zookeeper.Outcome(t.Data)); err != nil {
 			return err
 		}
 		if err := s.log.Append(int64(t.Zxid), t.Data); err != nil {
@@ -65,7 +65,7 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 			s.survey.note(t.Data)
 		}
 	}
-	l.Tree()
+	loader.Tree()
 	s.announce(slices.ContainsFunc(all, func(t standin.Transaction) bool { return bytes.Contains(t.Data, schemeIP) }))
 	if err := s.log.Sync(); err != nil {
 		return err
@@ -94,24 +94,24 @@ func (s *server) truncate(last zxid.Zxid) error {
 	return err
 }
 
-// promise writes the epochs, first the one that this server accepts.
-func (s *server) promise(w *standin.Work) error {
+// writeEpochs writes the files acceptedEpoch and currentEpoch, in this order.
+func (s *server) writeEpochs(w *standin.Work) error {
 	accepted, current := strconv.AppendUint(nil, uint64(w.Disk.Accepted), 10), w.Disk.CurrentEpochFile()
 	if w.Joined {
 		current = w.Disk.JoinedFile()
-		if err := s.mark(); err != nil {
+		if err := s.markReplaced(); err != nil {
 			return err
 		}
 	}
 	for i, text := range [][]byte{accepted, current} {
-		if string(text) == s.written[i] {
+		if string(text) == s.epochFiles[i] {
 			continue
 		}
 		name := filepath.Join(folder(s.Data), []string{acceptedEpochFile, currentEpochFile}[i])
 		if err := vfs.WriteFile(s.fileSystemFor(folder(s.Data)), name, text); err != nil {
 			return err
 		}
-		s.written[i] = string(text)
+		s.epochFiles[i] = string(text)
 	}
 	return nil
 }
@@ -121,59 +121,59 @@ type history struct {
 	state *replica.State
 	last  zxid.Zxid
 
-	// Only of one that was received:
+	// These are only set in a history that was received:
 	file    *draft
 	members string // the content of membersPath
 	survey  *compatibilityScanner
 }
 
-// receiveTree stores a leader's tree beside ZooKeeper's snapshots, until the core takes it over.
+// receiveTree stores a leader's tree in a draft, until the core asks to install it.
 func (s *server) receiveTree(c *learner.Conversation, last int64) error {
-	f, err := s.newDraft()
+	draft, err := s.newDraft()
 	if err != nil {
 		return err
 	}
-	l := newReader(s.Log)
-	err = files.WriteTree(f, func(w io.Writer) error { return c.ReceiveTree(l, w) })
+	loader := newReader(s.Log)
+	err = files.WriteTree(draft, func(w io.Writer) error { return c.ReceiveTree(loader, w) })
 	if err == nil {
-		err = errors.Join(l.Copied(last), f.Sync())
+		err = errors.Join(loader.Copied(last), draft.Sync())
 	}
 	if err != nil {
-		return errors.Join(err, f.discard())
+		return errors.Join(err, draft.discard())
 	}
-	r := &history{newState(l.Tree()), zxid.Zxid(last), f, l.members, l.survey}
+	received := &history{newState(loader.Tree()), zxid.Zxid(last), draft, loader.members, loader.survey}
 	s.links.post(func(s *server) {
 		if s.received != nil { // from a connection that has ended
 			_ = s.received.file.discard()
 		}
-		s.received = r
+		s.received = received
 	})
 	return nil
 }
 
 // install replaces this server's history, in its files and in memory, by a tree that it has received.
-func (s *server) install(r *history) error {
+func (s *server) install(received *history) error {
 	s.abortSnapshot()
 	s.logged = logged{}
-	if err := errors.Join(s.log.Close(), r.file.keep(r.last)); err != nil {
+	if err := errors.Join(s.log.Close(), received.file.keep(received.last)); err != nil {
 		return err
 	}
 	own, err := s.Find()
-	if err == nil && s.last > r.last {
-		err = own.Undo(int64(r.last))
+	if err == nil && s.last > received.last {
+		err = own.Undo(int64(received.last))
 	}
 	if err != nil {
 		return err
 	}
-	s.survey = r.survey
-	s.replaceState(r.state, r.last)
-	s.members = r.members
+	s.survey = received.survey
+	s.replaceState(received.state, received.last)
+	s.members = received.members
 	return nil
 }
 
 func (s *server) replaceState(state *replica.State, last zxid.Zxid) {
-	s.reading.Lock()
-	defer s.reading.Unlock()
+	s.historyMu.Lock()
+	defer s.historyMu.Unlock()
 	s.state, s.last = state, last
 	s.announce(true)
 }
@@ -189,17 +189,18 @@ type Summary struct {
 // schemeIP is how a transaction spells that scheme.
 var schemeIP = wire.AppendString(nil, "ip")
 
-// announce tells rehearsals and Changed about the tree. A tree can have many access lists, so it only visits them if there may be other networks. reading is held.
-func (s *server) announce(otherNetworks bool) {
+// announce tells rehearsals and Changed about the tree. A tree can have many access lists, so announce only scans them if
+// networksMayDiffer is set. The caller holds historyMu.
+func (s *server) announce(networksMayDiffer bool) {
 	n := &requirements{bytes: s.state.Tree.DataBytes() + nodeBytes*int64(s.state.Tree.NodeCount())}
 	if s.survey != nil {
 		n.unusable = s.survey.verdict()
 	}
-	if s.requirements.Store(n); s.e.Changed == nil {
+	if s.requirements.Store(n); s.ensemble.Changed == nil {
 		return
 	}
-	if otherNetworks {
+	if networksMayDiffer {
 		s.networks = slices.Compact(slices.SortedFunc(s.state.Tree.Networks, netip.Prefix.Compare))
 	}
-	s.e.Changed(Summary{s.last, s.state.Tree.NodeCount(), s.networks})
+	s.ensemble.Changed(Summary{s.last, s.state.Tree.NodeCount(), s.networks})
 }

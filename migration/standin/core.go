@@ -21,7 +21,8 @@ type Options struct {
 	Cluster     [16]byte // the id of the new cluster, if this server founds it
 	// Settle is how long a majority waits for the other voters, so that they become founders, too.
 	Settle clock.Millis
-	// Patience is how long a leader waits for followers without getting a majority.
+	// Patience is how long a leader that has a majority waits for followers that still copy its history, so that they become
+	// founders, too.
 	Patience clock.Millis
 }
 
@@ -34,7 +35,7 @@ const (
 	Following
 	Leading
 	Ended   // it has left the ensemble
-	Lending // its history, to ZooKeepers
+	Lending // it leads only to pass its history on to ZooKeepers; see lender.go
 )
 
 // Step is how far a server has got with the leader of an epoch.
@@ -57,7 +58,7 @@ type Status struct {
 	Step        Step
 	Disk        Disk
 	Incarnation zab.Incarnation
-	// Behind says that it follows a ZooKeeper that does not count on it yet.
+	// Behind says that it follows a ZooKeeper and is not up to date yet.
 	Behind bool `json:",omitempty"`
 	// Obstacle says why it could not start without ZooKeeper; "" if it could.
 	Obstacle string `json:",omitempty"`
@@ -81,44 +82,44 @@ type Work struct {
 	Joined bool
 
 	step    Step     // that this server has reached afterwards
-	attempt uint64   // the connection to the ZooKeeper that asked for it
-	answers []Packet // to this ZooKeeper
+	attempt uint64   // identifies the connection to the ZooKeeper that asked for it
+	answers []Packet // sent to that ZooKeeper when the work is done
 }
 
 // Core is one stand-in.
 type Core struct {
-	opt    Options
-	now    clock.Millis
-	self   Status
-	peers  map[zxid.ServerID]*Status // of connected stand-ins
-	work   []Work
-	since  clock.Millis // the last change that others wait for; 0 if there was none
-	joined bool
-	taken  bool // the first piece of work is being done
+	options        Options
+	now            clock.Millis
+	self           Status
+	peers          map[zxid.ServerID]*Status // of connected stand-ins
+	work           []Work
+	waitingSince   clock.Millis // when this server began to wait for the others; 0 if it does not wait
+	joined         bool         // see Joined
+	workInProgress bool         // the caller is carrying out the first piece of work
 	// outdated says that the ensemble has other members than Options.
 	outdated bool
 
 	// While ZooKeepers run, too:
-	votes        map[zxid.ServerID]heard // since this server looks for a leader
-	ran          map[zxid.ServerID]bool  // that ran ZooKeeper when this server last heard of them; true for those that are connected
-	began        clock.Millis            // to look for a leader
+	votes        map[zxid.ServerID]receivedVote // received since this server began to look for a leader
+	ranZooKeeper map[zxid.ServerID]bool         // the servers that have voted as ZooKeepers; true while they are connected
+	lookingSince clock.Millis                   // when this server began to look for a leader
 	vote         Vote
 	votedAt      clock.Millis
-	link         *link // nil if this server joins or follows no ZooKeeper
-	attempts     uint64
+	link         *link      // nil if this server joins or follows no ZooKeeper
+	attempts     uint64     // connections to ZooKeepers so far; see Target
 	missingEpoch zxid.Epoch // the epoch whose leader has to send a copy
-	out          []Packet
-	backlog      int
+	outbox       []Packet   // see Packets
+	backlog      int        // see Backlog
 
-	committed zxid.Zxid
-	loan      *loan // nil unless it is Lending
-	sends     []Send
+	committed zxid.Zxid // see Work.Committed
+	loan      *loan     // nil unless it is Lending
+	sends     []Send    // see Sends
 }
 
 // New returns the Core of a server that has started with this disk.
 func New(o Options, d Disk) *Core {
-	c := &Core{opt: o, self: Status{Disk: d, Incarnation: o.Incarnation}, peers: make(map[zxid.ServerID]*Status),
-		votes: make(map[zxid.ServerID]heard), ran: make(map[zxid.ServerID]bool)}
+	c := &Core{options: o, self: Status{Disk: d, Incarnation: o.Incarnation}, peers: make(map[zxid.ServerID]*Status),
+		votes: make(map[zxid.ServerID]receivedVote), ranZooKeeper: make(map[zxid.ServerID]bool)}
 	c.vote = c.question()
 	return c
 }
@@ -137,8 +138,8 @@ func (c *Core) Work() *Work {
 	if len(c.work) == 0 {
 		return nil
 	}
-	if !c.taken { // otherwise, its caller reads it already
-		c.taken, c.work[0].Committed = true, c.committed
+	if !c.workInProgress { // otherwise, its caller reads it already
+		c.workInProgress, c.work[0].Committed = true, c.committed
 	}
 	return &c.work[0]
 }
@@ -165,7 +166,7 @@ func (c *Core) Lost(id zxid.ServerID) {
 // Tick advances the clock.
 func (c *Core) Tick(now clock.Millis) {
 	if c.now == 0 { // it has read its data before that
-		c.began = now
+		c.lookingSince = now
 	}
 	c.now = now
 	c.act()
@@ -174,12 +175,12 @@ func (c *Core) Tick(now clock.Millis) {
 // Done reports that a piece of work is on disk. digest is that of the tree with all transactions of the log.
 func (c *Core) Done(digest uint64) {
 	w := c.work[0]
-	c.work, c.taken = c.work[1:], false
+	c.work, c.workInProgress = c.work[1:], false
 	for _, t := range w.Append {
 		c.backlog -= len(t.Data)
 	}
-	if c.current(w.attempt) != nil {
-		c.out = append(c.out, w.answers...)
+	if c.openLink(w.attempt) != nil {
+		c.outbox = append(c.outbox, w.answers...)
 	}
 	c.self.Disk, c.self.Disk.Digest = w.Disk, digest
 	c.self.Step = max(c.self.Step, w.step)
@@ -194,7 +195,7 @@ func (c *Core) Done(digest uint64) {
 // This server then asks the leader for a copy.
 func (c *Core) Missing() {
 	epoch := c.self.Epoch
-	c.look()
+	c.becomeLooking()
 	c.missingEpoch = epoch
 	c.act()
 }
@@ -203,13 +204,13 @@ func (c *Core) Missing() {
 // reports work that was not begun because of an Obstacle.
 func (c *Core) Failed(last zxid.Zxid, digest uint64) {
 	c.self.Disk.Last, c.self.Disk.Digest = last, digest
-	c.look()
+	c.becomeLooking()
 	c.act()
 }
 
-// ended looks for a server that has already left for the new cluster.
-func (c *Core) ended() {
-	for _, m := range c.opt.Members {
+// detectFoundedCluster looks for a stand-in that has already left for the new cluster, and then does the same.
+func (c *Core) detectFoundedCluster() {
+	for _, m := range c.options.Members {
 		if s := c.peers[m.ID]; s != nil && s.Role == Ended && s.Disk.Founding != nil {
 			c.Exists(s.Disk.Founding.Cluster())
 			return
@@ -227,30 +228,30 @@ func (c *Core) Exists(cluster [16]byte) {
 		c.self.Role = Ended
 		return
 	}
-	c.look()
+	c.becomeLooking()
 	next := c.self.Disk
 	next.Founding = nil
-	c.do(Work{Disk: next, Joined: true})
+	c.queueWork(Work{Disk: next, Joined: true})
 }
 
 // Outdated says whether the ensemble has changed its members to others than those of Options. This server then still follows a
 // ZooKeeper that leads, because that one counts the majority. But it neither lends its history nor takes part in a founding: what
 // it takes for a majority may be none (rule count-current-members).
-func (c *Core) Outdated(is bool) { c.outdated = is }
+func (c *Core) Outdated(outdated bool) { c.outdated = outdated }
 
-// do queues disk work. Status shows it only when it is done.
-func (c *Core) do(w Work) { c.work = append(c.work, w) }
+// queueWork queues disk work. Status shows it only when it is done.
+func (c *Core) queueWork(w Work) { c.work = append(c.work, w) }
 
-// act does what the statuses of all servers allow.
+// act takes the next step, if the statuses of all servers allow one.
 func (c *Core) act() {
 	if len(c.work) > 0 || c.self.Role == Ended {
 		return
 	}
 	switch c.self.Role {
 	case Looking:
-		if c.ended(); len(c.work) == 0 && c.self.Role == Looking && !c.promise() {
+		if c.detectFoundedCluster(); len(c.work) == 0 && c.self.Role == Looking && !c.maybePromise() {
 			if c.seekZooKeeperLeader() {
-				c.since = 0
+				c.waitingSince = 0
 			} else {
 				c.maybeLead()
 			}
@@ -259,27 +260,28 @@ func (c *Core) act() {
 		switch {
 		case c.link == nil:
 			c.follow()
-		case c.link.ended != 0:
-			c.look()
+		case c.link.endedAt != 0:
+			c.becomeLooking()
 		default:
-			c.promise() // to stand-ins that found a cluster: a majority has left this ZooKeeper
+			c.maybePromise() // to stand-ins that found a cluster: a majority has left this ZooKeeper
 		}
 	case Leading:
-		if c.self.Step == Committed || !c.promise() { // to a leader of a later epoch
+		if c.self.Step == Committed || !c.maybePromise() { // to a leader of a later epoch
 			c.lead()
 		}
 	case Lending:
-		if !c.promise() {
+		if !c.maybePromise() {
 			c.lend()
 		}
 	case Ended:
 	}
 }
 
-func (c *Core) look() {
+// becomeLooking drops the current role, its connections and its queued work, and starts to look for a leader.
+func (c *Core) becomeLooking() {
 	c.self.Role, c.self.Leader, c.self.Epoch, c.self.Step = Looking, 0, 0, Begun
-	c.since, c.work, c.taken, c.backlog = 0, nil, false, 0
-	c.began, c.link, c.out, c.vote = c.now, nil, nil, c.question()
+	c.waitingSince, c.work, c.workInProgress, c.backlog = 0, nil, false, 0
+	c.lookingSince, c.link, c.outbox, c.vote = c.now, nil, nil, c.question()
 	clear(c.votes)
 	if c.loan != nil {
 		for _, b := range c.loan.borrowers {
@@ -292,7 +294,7 @@ func (c *Core) look() {
 // quorum reports whether the voters for which has is true are a majority. The Status of those that are not connected stand-ins is nil.
 func (c *Core) quorum(has func(zxid.ServerID, *Status) bool) bool {
 	var count quorum.Count
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		if m.Voter {
 			count.Add(m.Vote, has(m.ID, c.statusOf(m.ID)))
 		}
@@ -300,21 +302,22 @@ func (c *Core) quorum(has func(zxid.ServerID, *Status) bool) bool {
 	return count.Quorum()
 }
 
-// promise follows a leader of an epoch that this server has not promised to any other one (rule keep-promises-of-zookeeper).
-func (c *Core) promise() bool {
+// maybePromise follows a leading stand-in if its epoch is above all that this server has promised, and reports whether it has
+// found one (rule keep-promises-of-zookeeper).
+func (c *Core) maybePromise() bool {
 	if c.outdated || c.self.Obstacle != "" {
 		return false
 	}
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		s := c.peers[m.ID]
 		if s == nil || s.Role != Leading || s.Epoch <= c.self.Disk.Accepted {
 			continue
 		}
-		c.look()
+		c.becomeLooking()
 		c.self.Role, c.self.Leader, c.self.Epoch = Following, m.ID, s.Epoch
 		promised := c.self.Disk
 		promised.Accepted = s.Epoch
-		c.do(Work{Disk: promised, step: Promised})
+		c.queueWork(Work{Disk: promised, step: Promised})
 		return true
 	}
 	return false
@@ -323,7 +326,7 @@ func (c *Core) promise() bool {
 // maybeLead begins to lead if a majority of the voters are looking for a leader, and this one has the newest history
 // (rule newest-history-founds).
 func (c *Core) maybeLead() {
-	newest, highest := c.opt.Self, max(c.self.Disk.Accepted, c.self.Disk.Last.Epoch())
+	newest, highest := c.options.Self, max(c.self.Disk.Accepted, c.self.Disk.Last.Epoch())
 	best := &c.self
 	majority := c.quorum(func(id zxid.ServerID, s *Status) bool {
 		if !isLooking(id, s) {
@@ -336,64 +339,65 @@ func (c *Core) maybeLead() {
 		return true
 	})
 	if !majority {
-		c.since = 0
+		c.waitingSince = 0
 		return
 	}
-	if c.since == 0 {
-		c.since = c.now
+	if c.waitingSince == 0 {
+		c.waitingSince = c.now
 	}
-	if c.now-c.since < c.founderWait() || newest != c.opt.Self || !c.isVoter(c.opt.Self) || c.self.Obstacle != "" || highest >= zxid.EpochMax {
+	if c.now-c.waitingSince < c.founderWait() || newest != c.options.Self || !c.isVoter(c.options.Self) || c.self.Obstacle != "" ||
+		highest >= zxid.EpochMax {
 		return
 	}
-	c.look()
-	c.self.Role, c.self.Leader, c.self.Epoch = Leading, c.opt.Self, highest+1
+	c.becomeLooking()
+	c.self.Role, c.self.Leader, c.self.Epoch = Leading, c.options.Self, highest+1
 	promised := c.self.Disk
 	promised.Accepted = highest + 1
-	c.do(Work{Disk: promised, step: Promised})
+	c.queueWork(Work{Disk: promised, step: Promised})
 }
 
 // founderWait returns how long to wait for voters that could become founders, too. Those that run ZooKeeper only have a moment to say
 // that they lead.
 func (c *Core) founderWait() (wait clock.Millis) {
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		s := c.peers[m.ID]
 		switch {
-		case m.ID == c.opt.Self || !m.Voter || s != nil && s.Role == Looking:
+		case m.ID == c.options.Self || !m.Voter || s != nil && s.Role == Looking:
 		default:
-			if _, ran := c.ran[m.ID]; !ran || s != nil {
-				return c.opt.Settle
+			if _, ranZooKeeper := c.ranZooKeeper[m.ID]; !ranZooKeeper || s != nil {
+				return c.options.Settle
 			}
-			wait = max(wait, answerWithin)
+			wait = max(wait, answerTimeout)
 		}
 	}
 	return wait
 }
 
 func (c *Core) isVoter(id zxid.ServerID) bool {
-	return slices.ContainsFunc(c.opt.Members, func(m zab.Member) bool { return m.ID == id && m.Voter })
+	return slices.ContainsFunc(c.options.Members, func(m zab.Member) bool { return m.ID == id && m.Voter })
 }
 
 // follow does what the leader's status asks for (rules history-before-epoch, repeat-or-undo-a-founding).
 func (c *Core) follow() {
-	l := c.peers[c.self.Leader]
-	if l == nil || l.Role != Leading && l.Role != Ended || l.Epoch != c.self.Epoch {
-		c.look()
+	leader := c.peers[c.self.Leader]
+	if leader == nil || leader.Role != Leading && leader.Role != Ended || leader.Epoch != c.self.Epoch {
+		c.becomeLooking()
 		return
 	}
 	next := c.self.Disk
 	switch {
-	case c.self.Step == Promised && l.Step >= Accepted:
+	case c.self.Step == Promised && leader.Step >= Accepted:
 		// Logs alone do not show every difference (decision 13).
-		if next.Last != l.Disk.Last || next.Digest != l.Disk.Digest {
-			next.Last, next.Digest = l.Disk.Last, l.Disk.Digest
-			c.do(Work{Copy: c.self.Leader, Disk: next})
+		if next.Last != leader.Disk.Last || next.Digest != leader.Disk.Digest {
+			next.Last, next.Digest = leader.Disk.Last, leader.Disk.Digest
+			c.queueWork(Work{Copy: c.self.Leader, Disk: next})
 		}
-		next.Current, next.Founding = l.Epoch, l.Disk.Founding // also undoes a founding that did not succeed
-		c.do(Work{Disk: next, step: Accepted})
-	case c.self.Step == Accepted && l.Step >= Founded:
-		next.Founding = l.Disk.Founding
-		c.do(Work{Disk: next, step: Founded})
-	case c.self.Step == Founded && l.Step == Committed:
+		next.Current, next.Founding = leader.Epoch, leader.Disk.Founding // also undoes a founding that did not succeed
+		c.queueWork(Work{Disk: next, step: Accepted})
+	case c.self.Step == Accepted && leader.Step >= Founded:
+		next.Founding = leader.Disk.Founding
+		c.queueWork(Work{Disk: next, step: Founded})
+	case c.self.Step == Founded && leader.Step == Committed:
 		c.self.Role = Ended
 	}
 }
@@ -401,18 +405,18 @@ func (c *Core) follow() {
 // lead takes each step after a majority has taken the one before.
 func (c *Core) lead() {
 	majority, behind := c.majorityFollows()
-	if c.since == 0 {
-		c.since = c.now
+	if c.waitingSince == 0 {
+		c.waitingSince = c.now
 	}
 	if c.self.Step == Committed {
-		if behind == 0 || c.now-c.since > c.opt.Settle { // they know, or will learn it from the new cluster
+		if behind == 0 || c.now-c.waitingSince > c.options.Settle { // they know, or will learn it from the new cluster
 			c.self.Role = Ended
 		}
 		return
 	}
 	if !majority {
-		if behind == 0 && c.now-c.since > c.opt.Settle {
-			c.look() // in a new epoch, those that have been away can promise
+		if behind == 0 && c.now-c.waitingSince > c.options.Settle {
+			c.becomeLooking() // in a new epoch, servers that were disconnected can promise
 		}
 		return
 	}
@@ -420,29 +424,29 @@ func (c *Core) lead() {
 	switch c.self.Step {
 	case Promised:
 		if c.lags() {
-			c.look() // the newest server leads
+			c.becomeLooking() // the newest server leads
 			return
 		}
 		next.Current = c.self.Epoch
-		c.do(Work{Disk: next, step: Accepted})
+		c.queueWork(Work{Disk: next, step: Accepted})
 	case Accepted:
-		if next.Founding == nil && behind > 0 && c.now-c.since < c.opt.Patience {
+		if next.Founding == nil && behind > 0 && c.now-c.waitingSince < c.options.Patience {
 			return // they are copying the history, and become founders when they have it
 		}
 		if next.Founding == nil {
 			next.Founding = c.foundingRecord()
 		}
-		c.do(Work{Disk: next, step: Founded})
+		c.queueWork(Work{Disk: next, step: Founded})
 	case Founded:
 		c.self.Step = Committed
 	default:
 	}
-	c.since = 0
+	c.waitingSince = 0
 }
 
 // follows reports whether a server follows this one.
 func (c *Core) follows(s *Status) bool {
-	return s.Role == Following && s.Leader == c.opt.Self && s.Epoch == c.self.Epoch
+	return s.Role == Following && s.Leader == c.options.Self && s.Epoch == c.self.Epoch
 }
 
 // majorityFollows reports whether a majority, with this server, has got as far as this one, and how many followers have not. The
@@ -453,7 +457,7 @@ func (c *Core) majorityFollows() (majority bool, behind int) {
 		counts = c.self.Disk.Founding.isFounder
 	}
 	majority = c.quorum(func(id zxid.ServerID, s *Status) bool {
-		if id == c.opt.Self {
+		if id == c.options.Self {
 			return counts(id)
 		}
 		if s == nil || !c.follows(s) {
@@ -479,13 +483,13 @@ func (c *Core) lags() bool {
 
 // foundingRecord returns the founding record: the members, and the data directories of those that have the whole history.
 func (c *Core) foundingRecord() *Founding {
-	cfg := zab.Configuration{Cluster: c.opt.Cluster, Members: slices.Clone(c.opt.Members), Table: c.opt.Table}
+	cfg := zab.Configuration{Cluster: c.options.Cluster, Members: slices.Clone(c.options.Members), Table: c.options.Table}
 	for i := range cfg.Members {
 		m := &cfg.Members[i]
 		m.Incarnation = zab.Incarnation{}
 		s := c.peers[m.ID]
-		if m.ID == c.opt.Self {
-			m.Incarnation = c.opt.Incarnation
+		if m.ID == c.options.Self {
+			m.Incarnation = c.options.Incarnation
 		} else if s != nil && c.follows(s) && s.Step >= Accepted {
 			m.Incarnation = s.Incarnation
 		}

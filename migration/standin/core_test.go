@@ -58,23 +58,23 @@ func TestNewestLeads(t *testing.T) {
 	}
 }
 
-// TestHistoryComesFirst: with the leader's epoch, but without its history, a server would look newer than it is.
-func TestHistoryComesFirst(t *testing.T) {
-	c := started(Disk{Accepted: 4, Current: 4, Last: zxid.New(4, 500)})
+// TestHistoryIsCopiedBeforeTheEpoch: with the leader's epoch, but without its history, a server would look newer than it is.
+func TestHistoryIsCopiedBeforeTheEpoch(t *testing.T) {
+	core := started(Disk{Accepted: 4, Current: 4, Last: zxid.New(4, 500)})
 	leader := Status{Role: Leading, Epoch: 6, Step: Promised, Disk: Disk{Accepted: 6, Current: 5, Last: zxid.New(4, 400), Digest: 1}}
-	if !leader.Disk.newer(&c.self.Disk) || c.self.Disk.newer(&leader.Disk) {
+	if !leader.Disk.newer(&core.self.Disk) || core.self.Disk.newer(&leader.Disk) {
 		t.Error("the history of a later epoch is newer, even if it is shorter")
 	}
-	c.Hear(1, &leader)
-	finish(c)
+	core.Hear(1, &leader)
+	finish(core)
 	copied := leader
 	copied.Step, copied.Disk.Current = Accepted, 6
-	c.Hear(1, &copied)
-	if w := c.Work(); w == nil || w.Copy != 1 || w.Disk.Current != 4 {
+	core.Hear(1, &copied)
+	if w := core.Work(); w == nil || w.Copy != 1 || w.Disk.Current != 4 {
 		t.Fatalf("first, it does %+v", w)
 	}
-	finish(c)
-	if s := c.Status(); s.Step != Accepted || s.Disk.Current != 6 || s.Disk.Last != leader.Disk.Last {
+	finish(core)
+	if s := core.Status(); s.Step != Accepted || s.Disk.Current != 6 || s.Disk.Last != leader.Disk.Last {
 		t.Errorf("then it has %+v", s)
 	}
 }

@@ -17,7 +17,7 @@ type Disk struct {
 	Current  zxid.Epoch // the epoch whose leader's history it has
 	Last     zxid.Zxid  // ZooKeeper's last transaction
 	Digest   uint64     // of the tree
-	Founding *Founding  // nil while ZooKeeper's files are open
+	Founding *Founding  // nil until ZooKeeper's files are fenced
 }
 
 // Founding is the record with which a cluster begins.
@@ -45,7 +45,8 @@ func (f *Founding) isFounder(id zxid.ServerID) bool {
 	return err == nil && cfg.Member(id) != nil && cfg.Member(id).Incarnation != zab.Incarnation{}
 }
 
-// end returns what a ZooKeeper compares. The founding record is the first transaction of its epoch.
+// end returns the epoch and the last zxid, which ZooKeepers compare in elections. The founding record is the first transaction
+// of its epoch.
 func (d *Disk) end() (zxid.Epoch, zxid.Zxid) {
 	if d.Founding != nil {
 		return d.Current, d.Founding.Zxid() + 1
@@ -83,14 +84,14 @@ func (d *Disk) CurrentEpochFile() []byte {
 	if d.Founding == nil {
 		return strconv.AppendUint(nil, uint64(d.Current), 10)
 	}
-	return closed(d.Current, foundingKey+fmt.Sprintf("%d %x", d.Founding.Epoch, d.Founding.Config))
+	return fencedEpochFile(d.Current, foundingKey+fmt.Sprintf("%d %x", d.Founding.Epoch, d.Founding.Config))
 }
 
 // JoinedFile is CurrentEpochFile for a server that no longer needs this history: its own directory exists, or it joins a
 // cluster that others have founded.
-func (d *Disk) JoinedFile() []byte { return closed(d.Current, joinedKey) }
+func (d *Disk) JoinedFile() []byte { return fencedEpochFile(d.Current, joinedKey) }
 
-func closed(current zxid.Epoch, key string) []byte {
+func fencedEpochFile(current zxid.Epoch, key string) []byte {
 	return fmt.Appendf(nil, closedLine+"\n"+closedText+"epoch %d\n%s\n", current, current, key)
 }
 

@@ -1,9 +1,10 @@
-// Package standin decides how servers that have taken the places of ZooKeepers found a cluster of their own, without losing a
+// Package standin decides how servers that have replaced ZooKeepers found (bootstrap) a cluster of their own, without losing a
 // write that ZooKeeper has acknowledged.
 //
-// A stand-in has ZooKeeper's files and keeps ZooKeeper's promises. Stand-ins tell each other their Status, and act on what the
-// others tell. When a majority of the ensemble's voters are stand-ins, the one with the newest history leads the others through
-// four steps; each needs a majority, and is on disk before a server tells it:
+// A stand-in has ZooKeeper's files and keeps the promises that ZooKeeper made in them: it follows no leader of an epoch below
+// acceptedEpoch. Stand-ins tell each other their Status, and act on what the others tell. When a majority of the ensemble's
+// voters are stand-ins, the one with the newest history leads the others through four steps; each needs a majority, and is on
+// disk before a server reports it:
 //
 //	Promised   it follows no leader of this epoch or an earlier one any more
 //	Accepted   it has the leader's history, and then the leader's epoch

@@ -36,7 +36,7 @@ const (
 	InformAndActivate = zookeeper.InformAndActivate
 )
 
-// Transaction is one as a ZooKeeper has proposed it, and as its log has it.
+// Transaction is a transaction in the encoding of ZooKeeper's proposals and logs.
 type Transaction struct {
 	Zxid zxid.Zxid
 	Data []byte
@@ -51,17 +51,17 @@ type Target struct {
 // link is the connection to a ZooKeeper that leads, or has been elected.
 type link struct {
 	Target
-	vote   Vote // with which it was elected
-	ended  clock.Millis
-	epoch  zxid.Epoch // that it has offered; 0 before
-	joined bool       // it counts on this server's acknowledgements
-	open   []Packet   // acknowledgements of proposals before that, which may not be committed
-	ready  bool       // this server is up to date
+	vote         Vote         // with which it was elected
+	endedAt      clock.Millis // when the connection ended; 0 while it is open
+	epoch        zxid.Epoch   // that it has offered; 0 before
+	joined       bool         // it has sent NewLeader, and expects acknowledgements from now on
+	deferredAcks []Packet     // acknowledgements of uncommitted proposals, held back until then
+	ready        bool         // this server is up to date
 }
 
 // Target returns the connection that there should be.
 func (c *Core) Target() Target {
-	if c.link == nil || c.link.ended != 0 {
+	if c.link == nil || c.link.endedAt != 0 {
 		return Target{}
 	}
 	return c.link.Target
@@ -69,7 +69,7 @@ func (c *Core) Target() Target {
 
 // Leader returns the ZooKeeper that can serve this server's clients, because it leads; 0 if this server follows none.
 func (c *Core) Leader() zxid.ServerID {
-	if c.link == nil || !c.link.ready || c.link.ended != 0 || c.peers[c.link.Server] != nil {
+	if c.link == nil || !c.link.ready || c.link.endedAt != 0 || c.peers[c.link.Server] != nil {
 		return 0
 	}
 	return c.link.Server
@@ -77,8 +77,8 @@ func (c *Core) Leader() zxid.ServerID {
 
 // Packets returns what to send to the Target now, once.
 func (c *Core) Packets() []Packet {
-	out := c.out
-	c.out = nil
+	out := c.outbox
+	c.outbox = nil
 	return out
 }
 
@@ -87,16 +87,16 @@ func (c *Core) Backlog() int { return c.backlog }
 
 // connect opens a connection to the ZooKeeper of a vote, if there is none.
 func (c *Core) connect(v Vote) {
-	if l := c.link; l != nil && l.Server == v.Leader && (l.ended == 0 || c.now-l.ended < retryAfter) {
+	if l := c.link; l != nil && l.Server == v.Leader && (l.endedAt == 0 || c.now-l.endedAt < retryAfter) {
 		return
 	}
 	c.attempts++
-	c.link, c.out = &link{Target: Target{v.Leader, c.attempts}, vote: v}, nil
+	c.link, c.outbox = &link{Target: Target{v.Leader, c.attempts}, vote: v}, nil
 }
 
-// current returns the connection if it is still this one.
-func (c *Core) current(attempt uint64) *link {
-	if c.link == nil || c.link.Attempt != attempt || c.link.ended != 0 {
+// openLink returns the connection of this attempt, or nil if that has ended or was replaced.
+func (c *Core) openLink(attempt uint64) *link {
+	if c.link == nil || c.link.Attempt != attempt || c.link.endedAt != 0 {
 		return nil
 	}
 	return c.link
@@ -104,12 +104,12 @@ func (c *Core) current(attempt uint64) *link {
 
 // Connected reports that the connection is open.
 func (c *Core) Connected(attempt uint64) {
-	if c.current(attempt) == nil {
+	if c.openLink(attempt) == nil {
 		return
 	}
-	hello := zookeeper.LearnerInfo(c.opt.Theirs(c.opt.Self))
+	hello := zookeeper.LearnerInfo(c.options.Theirs(c.options.Self))
 	kind := FollowerInfo
-	if !c.isVoter(c.opt.Self) {
+	if !c.isVoter(c.options.Self) {
 		kind = ObserverInfo
 	}
 	c.send(Packet{Kind: kind, Zxid: int64(zxid.New(c.self.Disk.Accepted, 0)), Data: hello})
@@ -117,19 +117,19 @@ func (c *Core) Connected(attempt uint64) {
 
 // Disconnected reports that the connection has ended, or could not be opened.
 func (c *Core) Disconnected(attempt uint64) {
-	if l := c.current(attempt); l != nil {
+	if l := c.openLink(attempt); l != nil {
 		c.hangUp()
 		c.act()
 	}
 }
 
-func (c *Core) hangUp() { c.link.ended, c.out = max(c.now, 1), nil }
+func (c *Core) hangUp() { c.link.endedAt, c.outbox = max(c.now, 1), nil }
 
-func (c *Core) send(p Packet) { c.out = append(c.out, p) }
+func (c *Core) send(p Packet) { c.outbox = append(c.outbox, p) }
 
 // Receive handles a packet of the ZooKeeper that this server joins or follows.
 func (c *Core) Receive(attempt uint64, p Packet) {
-	l := c.current(attempt)
+	l := c.openLink(attempt)
 	if l == nil {
 		return
 	}
@@ -141,18 +141,18 @@ func (c *Core) Receive(attempt uint64, p Packet) {
 	c.act()
 }
 
-// onEpochOffer promises a new epoch to a ZooKeeper. If another leader may have the promise, this server follows, but does not count
-// (rule keep-promises-of-zookeeper).
+// onEpochOffer promises a new epoch to a ZooKeeper. If this server may have promised the same epoch to another leader, it
+// follows, but its promise is not counted (rule keep-promises-of-zookeeper).
 func (c *Core) onEpochOffer(epoch zxid.Epoch) {
-	d := c.plannedDisk()
-	if epoch < d.Accepted || c.self.Role != Looking || len(c.work) > 0 {
+	planned := c.plannedDisk()
+	if epoch < planned.Accepted || c.self.Role != Looking || len(c.work) > 0 {
 		c.hangUp()
-		c.link.ended += voteTTL // if this leader needs more followers, it must notice that it has too few
+		c.link.endedAt += voteTTL // if this leader needs more followers, it must notice that it has too few
 		return
 	}
-	current, last := d.end()
+	current, last := planned.end()
 	answer := Packet{Kind: AckEpoch, Zxid: int64(last), Data: binary.BigEndian.AppendUint32(nil, uint32(current))}
-	if epoch == d.Accepted {
+	if epoch == planned.Accepted {
 		answer.Data = binary.BigEndian.AppendUint32(nil, ^uint32(0))
 	}
 	if epoch == c.missingEpoch {
@@ -160,50 +160,51 @@ func (c *Core) onEpochOffer(epoch zxid.Epoch) {
 	}
 	c.link.epoch = epoch
 	c.self.Role, c.self.Leader, c.self.Epoch = Following, c.link.Server, epoch
-	d.Accepted = epoch
-	c.reply(Work{Disk: d}, answer)
+	planned.Accepted = epoch
+	c.reply(Work{Disk: planned}, answer)
 }
 
 // handle handles all later packets. It returns false if this server should leave the leader.
-func (c *Core) handle(l *link, p *Packet) bool {
-	d := c.plannedDisk()
-	answer := Packet{Kind: Acknowledge, Zxid: p.Zxid}
-	switch p.Kind {
+func (c *Core) handle(leader *link, packet *Packet) bool {
+	planned := c.plannedDisk()
+	answer := Packet{Kind: Acknowledge, Zxid: packet.Zxid}
+	switch packet.Kind {
 	case Ping:
-		c.send(Packet{Kind: Ping, Zxid: p.Zxid, Data: []byte{}})
+		c.send(Packet{Kind: Ping, Zxid: packet.Zxid, Data: []byte{}})
 	case Diff:
-		return d.Founding == nil && l.epoch != c.missingEpoch // no ZooKeeper has the record, so it must be removed
+		return planned.Founding == nil && leader.epoch != c.missingEpoch // no ZooKeeper has the record, so it must be removed
 	case Truncate, Snapshot:
 		// If all of the log is from this leader, it stays (rule keep-what-was-counted): the leader may have counted its end already,
 		// and sends that again.
-		if last := zxid.Zxid(p.Zxid); d.Last.Epoch() != l.epoch || last > d.Last {
-			d.Last, d.Founding = last, nil
-			c.do(Work{Truncate: p.Kind == Truncate, Snapshot: p.Kind == Snapshot, Disk: d})
+		if last := zxid.Zxid(packet.Zxid); planned.Last.Epoch() != leader.epoch || last > planned.Last {
+			planned.Last, planned.Founding = last, nil
+			c.queueWork(Work{Truncate: packet.Kind == Truncate, Snapshot: packet.Kind == Snapshot, Disk: planned})
 		}
 	case Proposal:
-		return c.onProposal(l, d, p)
+		return c.onProposal(leader, planned, packet)
 	case Inform, InformAndActivate: // what observers get instead of a proposal and its commit
-		if p.Kind == InformAndActivate {
-			p.Data = p.Data[min(8, len(p.Data)):] // the number of the next leader
+		if packet.Kind == InformAndActivate {
+			packet.Data = packet.Data[min(8, len(packet.Data)):] // the number of the next leader
 		}
-		c.committed = zxid.Zxid(p.Zxid)
-		return c.onProposal(l, d, p)
+		c.committed = zxid.Zxid(packet.Zxid)
+		return c.onProposal(leader, planned, packet)
 	case NewLeader: // the history is complete (rule history-before-epoch)
-		d.Current = l.epoch
-		c.reply(Work{Disk: d}, append([]Packet{answer}, l.open...)...)
-		l.joined, l.open = true, nil
+		planned.Current = leader.epoch
+		c.reply(Work{Disk: planned}, append([]Packet{answer}, leader.deferredAcks...)...)
+		leader.joined, leader.deferredAcks = true, nil
 	case UpToDate:
-		l.ready = true
-		if c.isVoter(c.opt.Self) {
-			c.vote = Vote{State: VoteFollowing, Leader: l.Server, Zxid: l.vote.Zxid, Round: l.vote.Round, Epoch: int64(l.epoch)}
+		leader.ready = true
+		if c.isVoter(c.options.Self) {
+			c.vote = Vote{State: VoteFollowing, Leader: leader.Server, Zxid: leader.vote.Zxid, Round: leader.vote.Round,
+				Epoch: int64(leader.epoch)}
 		}
-		c.send(Packet{Kind: Acknowledge, Zxid: int64(zxid.New(l.epoch, 0)), Data: nil})
+		c.send(Packet{Kind: Acknowledge, Zxid: int64(zxid.New(leader.epoch, 0)), Data: nil})
 	case Commit:
-		if len(l.open) > 0 && l.open[0].Zxid <= p.Zxid {
-			l.open = l.open[1:]
+		if len(leader.deferredAcks) > 0 && leader.deferredAcks[0].Zxid <= packet.Zxid {
+			leader.deferredAcks = leader.deferredAcks[1:]
 		}
-		if l.ready { // before that, a majority may not have what the leader sends (rule snapshots-are-committed)
-			c.committed = zxid.Zxid(p.Zxid)
+		if leader.ready { // before that, a majority may not have what the leader sends (rule snapshots-are-committed)
+			c.committed = zxid.Zxid(packet.Zxid)
 		}
 	default: // all of the log counts, whether it is committed or not
 	}
@@ -211,39 +212,39 @@ func (c *Core) handle(l *link, p *Packet) bool {
 }
 
 // onProposal appends a transaction to the log, and acknowledges it when it is on disk (rule acknowledge-what-is-on-disk).
-func (c *Core) onProposal(l *link, d Disk, p *Packet) bool {
-	z := zxid.Zxid(p.Zxid)
-	answers := []Packet{{Kind: Acknowledge, Zxid: p.Zxid}}
-	if !c.isVoter(c.opt.Self) {
+func (c *Core) onProposal(leader *link, planned Disk, packet *Packet) bool {
+	proposed := zxid.Zxid(packet.Zxid)
+	answers := []Packet{{Kind: Acknowledge, Zxid: packet.Zxid}}
+	if !c.isVoter(c.options.Self) {
 		answers = nil
 	}
-	if !l.joined { // the leader first expects the acknowledgement of the history
-		l.open, answers = append(l.open, answers...), nil
+	if !leader.joined { // the leader first expects the acknowledgement of the history
+		leader.deferredAcks, answers = append(leader.deferredAcks, answers...), nil
 	}
-	if z <= d.Last { // sent again
-		c.reply(Work{Disk: d}, answers...)
+	if proposed <= planned.Last { // sent again
+		c.reply(Work{Disk: planned}, answers...)
 		return true
 	}
-	if z != d.Last+1 && (z.Epoch() == d.Last.Epoch() || z.Counter() != 1) {
+	if proposed != planned.Last+1 && (proposed.Epoch() == planned.Last.Epoch() || proposed.Counter() != 1) {
 		return false // this would leave a gap
 	}
-	d.Last = z
-	c.backlog += len(p.Data)
-	t := Transaction{z, p.Data}
-	if n := len(c.work) - 1; n > 0 || n == 0 && !c.taken {
-		if w := &c.work[n]; len(w.Append) > 0 && w.attempt == l.Attempt {
-			w.Append, w.Disk, w.answers = append(w.Append, t), d, append(w.answers, answers...)
+	planned.Last = proposed
+	c.backlog += len(packet.Data)
+	t := Transaction{proposed, packet.Data}
+	if n := len(c.work) - 1; n > 0 || n == 0 && !c.workInProgress {
+		if w := &c.work[n]; len(w.Append) > 0 && w.attempt == leader.Attempt {
+			w.Append, w.Disk, w.answers = append(w.Append, t), planned, append(w.answers, answers...)
 			return true
 		}
 	}
-	c.reply(Work{Append: []Transaction{t}, Disk: d}, answers...)
+	c.reply(Work{Append: []Transaction{t}, Disk: planned}, answers...)
 	return true
 }
 
 // reply does disk work, and then answers the ZooKeeper that asked for it.
 func (c *Core) reply(w Work, answers ...Packet) {
 	w.attempt, w.answers = c.link.Attempt, answers
-	c.do(w)
+	c.queueWork(w)
 }
 
 // plannedDisk returns what the disk has when all work is done.

@@ -27,19 +27,19 @@ func epochOf(e zxid.Epoch) int64 { return int64(zxid.New(e, 0)) }
 // TestPromiseToZooKeeper: a leader only counts the promise of an epoch that no other leader may have, and only if it is on disk.
 func TestPromiseToZooKeeper(t *testing.T) {
 	log := Disk{Accepted: 5, Current: 4, Last: zxid.New(4, 9)}
-	c, k := joining(t, log)
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(4)})
-	if c.Target().Server != 0 {
+	core, attempt := joining(t, log)
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(4)})
+	if core.Target().Server != 0 {
 		t.Error("it follows a leader of an earlier epoch")
 	}
 	for epoch, want := range map[zxid.Epoch]int32{5: -1, 6: 4} {
-		c, k = joining(t, log)
-		c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(epoch)})
-		if sent := c.Packets(); len(sent) > 0 {
+		core, attempt = joining(t, log)
+		core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(epoch)})
+		if sent := core.Packets(); len(sent) > 0 {
 			t.Errorf("epoch %d: it sends %v before the promise is on disk", epoch, sent)
 		}
-		finish(c)
-		sent := c.Packets()
+		finish(core)
+		sent := core.Packets()
 		if len(sent) != 1 || int32(binary.BigEndian.Uint32(sent[0].Data)) != want || sent[0].Zxid != int64(log.Last) {
 			t.Errorf("epoch %d: got %v, want the current epoch %d", epoch, sent, want)
 		}
@@ -48,54 +48,56 @@ func TestPromiseToZooKeeper(t *testing.T) {
 
 // TestFollowerAcknowledges: the history first, and nothing that is not on disk.
 func TestFollowerAcknowledges(t *testing.T) {
-	c, k := joining(t, Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 1)})
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
-	finish(c)
-	c.Packets()
-	propose := func(z zxid.Zxid) { c.Receive(k, Packet{Kind: Proposal, Zxid: int64(z), Data: make([]byte, 10)}) }
-	c.Receive(k, Packet{Kind: Diff})
-	propose(zxid.New(5, 2))
-	c.Receive(k, Packet{Kind: Commit, Zxid: int64(zxid.New(5, 2))})
-	propose(zxid.New(6, 1)) // which the leader has not committed
-	c.Receive(k, Packet{Kind: NewLeader, Zxid: epochOf(6)})
-	if sent := c.Packets(); len(sent) > 0 || c.Backlog() != 20 {
-		t.Errorf("it sends %v before anything is on disk; %d bytes are not", sent, c.Backlog())
+	core, attempt := joining(t, Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 1)})
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
+	finish(core)
+	core.Packets()
+	propose := func(z zxid.Zxid) {
+		core.Receive(attempt, Packet{Kind: Proposal, Zxid: int64(z), Data: make([]byte, 10)})
 	}
-	finish(c)
+	core.Receive(attempt, Packet{Kind: Diff})
+	propose(zxid.New(5, 2))
+	core.Receive(attempt, Packet{Kind: Commit, Zxid: int64(zxid.New(5, 2))})
+	propose(zxid.New(6, 1)) // which the leader has not committed
+	core.Receive(attempt, Packet{Kind: NewLeader, Zxid: epochOf(6)})
+	if sent := core.Packets(); len(sent) > 0 || core.Backlog() != 20 {
+		t.Errorf("it sends %v before anything is on disk; %d bytes are not", sent, core.Backlog())
+	}
+	finish(core)
 	zxids := func() (all []zxid.Zxid) {
-		for _, p := range c.Packets() {
+		for _, p := range core.Packets() {
 			all = append(all, zxid.Zxid(p.Zxid))
 		}
 		return all
 	}
-	if got := zxids(); !slices.Equal(got, []zxid.Zxid{zxid.New(6, 0), zxid.New(6, 1)}) || c.Backlog() != 0 {
+	if got := zxids(); !slices.Equal(got, []zxid.Zxid{zxid.New(6, 0), zxid.New(6, 1)}) || core.Backlog() != 0 {
 		t.Errorf("it acknowledges %v", got)
 	}
-	if d := c.self.Disk; d.Current != 6 || d.Last != zxid.New(6, 1) {
+	if d := core.self.Disk; d.Current != 6 || d.Last != zxid.New(6, 1) {
 		t.Errorf("its disk has %+v", d)
 	}
-	if propose(zxid.New(6, 3)); c.Target().Server != 0 {
+	if propose(zxid.New(6, 3)); core.Target().Server != 0 {
 		t.Error("its log would have a gap")
 	}
 }
 
 // TestCommitted: what a leader commits before it is established may be lost with it.
 func TestCommitted(t *testing.T) {
-	c, k := joining(t, Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 1)})
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
-	finish(c)
+	core, attempt := joining(t, Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 1)})
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
+	finish(core)
 	write := func(z zxid.Zxid) (committed zxid.Zxid) {
-		c.Receive(k, Packet{Kind: Proposal, Zxid: int64(z), Data: make([]byte, 10)})
-		committed = c.Work().Committed
-		finish(c)
-		c.Receive(k, Packet{Kind: Commit, Zxid: int64(z)})
+		core.Receive(attempt, Packet{Kind: Proposal, Zxid: int64(z), Data: make([]byte, 10)})
+		committed = core.Work().Committed
+		finish(core)
+		core.Receive(attempt, Packet{Kind: Commit, Zxid: int64(z)})
 		return committed
 	}
-	c.Receive(k, Packet{Kind: Diff})
+	core.Receive(attempt, Packet{Kind: Diff})
 	write(zxid.New(5, 2))
-	c.Receive(k, Packet{Kind: NewLeader, Zxid: epochOf(6)})
-	finish(c)
-	c.Receive(k, Packet{Kind: UpToDate})
+	core.Receive(attempt, Packet{Kind: NewLeader, Zxid: epochOf(6)})
+	finish(core)
+	core.Receive(attempt, Packet{Kind: UpToDate})
 	if got := write(zxid.New(6, 1)); got != 0 {
 		t.Errorf("%s is committed before the leader is established", got)
 	}
@@ -108,11 +110,11 @@ func TestCommitted(t *testing.T) {
 func TestKeepsWhatWasCounted(t *testing.T) {
 	for _, p := range []Packet{{Kind: Truncate}, {Kind: Snapshot}} {
 		for epoch, want := range map[zxid.Epoch]zxid.Zxid{6: zxid.New(6, 9), 7: zxid.New(6, 4)} {
-			c, k := joining(t, Disk{Accepted: 6, Current: 6, Last: zxid.New(6, 9)})
-			c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(epoch)})
+			c, attempt := joining(t, Disk{Accepted: 6, Current: 6, Last: zxid.New(6, 9)})
+			c.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(epoch)})
 			finish(c)
 			p.Zxid = int64(zxid.New(6, 4))
-			c.Receive(k, p)
+			c.Receive(attempt, p)
 			if finish(c); c.self.Disk.Last != want || c.Target().Server != 1 {
 				t.Errorf("%v in epoch %d: its log ends with %s, want %s; it follows %d", p.Kind, epoch, c.self.Disk.Last, want,
 					c.Target().Server)
@@ -124,21 +126,21 @@ func TestKeepsWhatWasCounted(t *testing.T) {
 // TestMissingEnd: a server that lacks the transaction with which its log should end asks for a copy, and changes nothing before.
 func TestMissingEnd(t *testing.T) {
 	log := Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 9)}
-	c, k := joining(t, log)
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
-	finish(c)
-	c.Receive(k, Packet{Kind: Truncate, Zxid: int64(zxid.New(4, 3))})
-	if w := c.Work(); w == nil || !w.Truncate {
+	core, attempt := joining(t, log)
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
+	finish(core)
+	core.Receive(attempt, Packet{Kind: Truncate, Zxid: int64(zxid.New(4, 3))})
+	if w := core.Work(); w == nil || !w.Truncate {
 		t.Fatalf("got %+v", w)
 	}
-	c.Missing()
-	c.HearVote(1, Vote{State: VoteLeading, Leader: 1})
-	k = c.Target().Attempt
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
-	if finish(c); c.self.Disk.Last != log.Last {
-		t.Errorf("its disk has %+v", c.self.Disk)
+	core.Missing()
+	core.HearVote(1, Vote{State: VoteLeading, Leader: 1})
+	attempt = core.Target().Attempt
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(6)})
+	if finish(core); core.self.Disk.Last != log.Last {
+		t.Errorf("its disk has %+v", core.self.Disk)
 	}
-	if sent := c.Packets(); len(sent) != 1 || sent[0].Zxid != 0 || binary.BigEndian.Uint32(sent[0].Data) != ^uint32(0) {
+	if sent := core.Packets(); len(sent) != 1 || sent[0].Zxid != 0 || binary.BigEndian.Uint32(sent[0].Data) != ^uint32(0) {
 		t.Errorf("it sends %+v", sent)
 	}
 }
@@ -148,10 +150,10 @@ func TestLenderKeepsRules(t *testing.T) {
 	lending := func() *Core {
 		c := started(Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 7)})
 		c.Tick(1)
-		c.Tick(1 + answerWithin)
+		c.Tick(1 + answerTimeout)
 		c.HearVote(1, Vote{Leader: 1, Epoch: 4, Round: 3})
 		c.HearVote(1, c.Vote())
-		c.Tick(1 + answerWithin + joinAfter)
+		c.Tick(1 + answerTimeout + joinAfter)
 		if c.Status().Role != Lending {
 			t.Fatalf("it does not lead: %+v, vote %+v", c.Status(), c.Vote())
 		}
@@ -180,13 +182,13 @@ func TestRecordAndZooKeeper(t *testing.T) {
 	cfg := zab.Configuration{Cluster: [16]byte{1}, Members: []zab.Member{{ID: 3, Voter: true, Incarnation: zab.Incarnation{3}}}}
 	closed := Disk{Accepted: 5, Current: 5, Last: zxid.New(4, 7), Founding: &Founding{Epoch: 5, Config: zab.AppendConfiguration(nil, &cfg)}}
 	for _, kind := range []PacketKind{Truncate, Diff} {
-		c, k := joining(t, closed)
-		c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(7)})
+		c, attempt := joining(t, closed)
+		c.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(7)})
 		finish(c)
 		if sent := c.Packets(); len(sent) != 1 || sent[0].Zxid != int64(zxid.New(5, 1)) {
 			t.Errorf("the record is not the end of its log: %+v", sent)
 		}
-		c.Receive(k, Packet{Kind: kind, Zxid: int64(closed.Last)})
+		c.Receive(attempt, Packet{Kind: kind, Zxid: int64(closed.Last)})
 		finish(c)
 		if open := c.self.Disk.Founding == nil; open != (kind == Truncate) || open != (c.Target().Server != 0) {
 			t.Errorf("after packet %d: %+v, connected to %+v", kind, c.self.Disk, c.Target())
@@ -194,11 +196,11 @@ func TestRecordAndZooKeeper(t *testing.T) {
 	}
 	c := started(closed)
 	c.Tick(1)
-	c.Tick(1 + answerWithin)
+	c.Tick(1 + answerTimeout)
 	for id := range zxid.ServerID(3) {
 		c.HearVote(id+1, Vote{Leader: 1, Epoch: 4, Round: 3})
 	}
-	if c.Tick(1 + answerWithin + joinAfter); c.Vote() != c.question() {
+	if c.Tick(1 + answerTimeout + joinAfter); c.Vote() != c.question() {
 		t.Errorf("it wants to lead a ZooKeeper: %+v", c.Vote())
 	}
 	if s := c.Situation(); !strings.HasPrefix(s.Next, "start zabkeeper on server 3") {
@@ -206,79 +208,79 @@ func TestRecordAndZooKeeper(t *testing.T) {
 	}
 }
 
-// TestOutdatedMembers: of two servers with the members of yesterday, none founds a cluster beside the ensemble or leads it, but both
+// TestOutdatedMembers: of two servers with an outdated list of members, neither founds a second cluster or leads the ensemble, but both
 // follow its leader.
 func TestOutdatedMembers(t *testing.T) {
-	c := started(Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 7)})
-	c.Outdated(true)
-	c.Tick(1)
-	c.Hear(3, &Status{Disk: Disk{Accepted: 5, Current: 5}})
-	c.Tick(5000)
-	c.Tick(10_000)
-	c.Hear(3, &Status{Role: Leading, Epoch: 6, Step: Promised})
-	if s := c.Status(); s.Role != Looking || c.Work() != nil {
+	core := started(Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 7)})
+	core.Outdated(true)
+	core.Tick(1)
+	core.Hear(3, &Status{Disk: Disk{Accepted: 5, Current: 5}})
+	core.Tick(5000)
+	core.Tick(10_000)
+	core.Hear(3, &Status{Role: Leading, Epoch: 6, Step: Promised})
+	if s := core.Status(); s.Role != Looking || core.Work() != nil {
 		t.Errorf("it takes part in a founding: %+v", s)
 	}
-	c.HearVote(1, Vote{Leader: 1, Epoch: 4, Round: 3})
-	if c.Vote() != c.question() {
-		t.Errorf("it wants to lead ZooKeepers: %+v", c.Vote())
+	core.HearVote(1, Vote{Leader: 1, Epoch: 4, Round: 3})
+	if core.Vote() != core.question() {
+		t.Errorf("it wants to lead ZooKeepers: %+v", core.Vote())
 	}
-	if c.HearVote(1, Vote{State: VoteLeading, Leader: 1}); c.Target().Server != 1 {
+	if core.HearVote(1, Vote{State: VoteLeading, Leader: 1}); core.Target().Server != 1 {
 		t.Error("it does not follow the leader")
 	}
 }
 
 func TestSituation(t *testing.T) {
-	c, k := joining(t, Disk{Accepted: 1, Current: 1})
-	c.Receive(k, Packet{Kind: LeaderInfo, Zxid: epochOf(2)})
+	core, attempt := joining(t, Disk{Accepted: 1, Current: 1})
+	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(2)})
 	for _, kind := range []PacketKind{Diff, NewLeader, UpToDate} {
-		c.Receive(k, Packet{Kind: kind, Zxid: epochOf(2)})
+		core.Receive(attempt, Packet{Kind: kind, Zxid: epochOf(2)})
 	}
-	finish(c)
+	finish(core)
 	check := func(tolerates bool, next string) {
 		t.Helper()
-		if s := c.Situation(); s.Leader != 1 || s.Tolerates != tolerates || s.Next != next {
+		if s := core.Situation(); s.Leader != 1 || s.Tolerates != tolerates || s.Next != next {
 			t.Errorf("got %+v, want %q", s, next)
 		}
 	}
 	check(false, "start server 3 before you stop another one")
-	c.HearVote(3, Vote{State: VoteFollowing, Leader: 1})
+	core.HearVote(3, Vote{State: VoteFollowing, Leader: 1})
 	check(true, "replace ZooKeeper on server 3")
 	for _, s := range []Status{{}, {Role: Following, Leader: 1, Behind: true}} {
-		c.Hear(3, &s)
+		core.Hear(3, &s)
 		check(false, "wait until server 3 follows the leader")
 	}
-	c.Hear(3, &Status{Role: Following, Leader: 1, Obstacle: "no keytab"})
+	core.Hear(3, &Status{Role: Following, Leader: 1, Obstacle: "no keytab"})
 	check(true, "stop no ZooKeeper, because server 3 could not continue without one: no keytab")
-	c.Hear(3, &Status{Role: Following, Leader: 1})
+	core.Hear(3, &Status{Role: Following, Leader: 1})
 	check(true, "replace ZooKeeper on server 1, the leader; the other servers then continue without ZooKeeper")
-	c.Disconnected(k)
-	if s := c.Situation(); s.Leader != 0 || s.Tolerates {
+	core.Disconnected(attempt)
+	if s := core.Situation(); s.Leader != 0 || s.Tolerates {
 		t.Errorf("without a leader: %+v", s)
 	}
 }
 
 // TestObserver: it has to know the tree, because access lists decide which clients it may proxy.
 func TestObserver(t *testing.T) {
-	c := started(Disk{Accepted: 1, Current: 1, Last: zxid.New(1, 1)})
-	c.opt.Members[1].Voter = false
-	c.HearVote(1, Vote{State: VoteLeading, Leader: 1})
-	k := c.Target().Attempt
-	if c.Connected(k); c.Leader() != 0 || c.Packets()[0].Kind != ObserverInfo {
+	core := started(Disk{Accepted: 1, Current: 1, Last: zxid.New(1, 1)})
+	core.options.Members[1].Voter = false
+	core.HearVote(1, Vote{State: VoteLeading, Leader: 1})
+	attempt := core.Target().Attempt
+	if core.Connected(attempt); core.Leader() != 0 || core.Packets()[0].Kind != ObserverInfo {
 		t.Fatal("it serves clients before it has joined the leader as an observer")
 	}
 	for _, kind := range []PacketKind{LeaderInfo, Diff, NewLeader, UpToDate} {
-		c.Receive(k, Packet{Kind: kind, Zxid: epochOf(2)})
+		core.Receive(attempt, Packet{Kind: kind, Zxid: epochOf(2)})
 	}
-	finish(c)
-	c.Packets()
-	c.Receive(k, Packet{Kind: Inform, Zxid: epochOf(2) + 1, Data: []byte("a")})
-	c.Receive(k, Packet{Kind: InformAndActivate, Zxid: epochOf(2) + 2, Data: []byte("12345678b")})
-	if w := c.Work(); w == nil || len(w.Append) != 2 || string(w.Append[1].Data) != "b" || w.Committed != w.Disk.Last {
+	finish(core)
+	core.Packets()
+	core.Receive(attempt, Packet{Kind: Inform, Zxid: epochOf(2) + 1, Data: []byte("a")})
+	core.Receive(attempt, Packet{Kind: InformAndActivate, Zxid: epochOf(2) + 2, Data: []byte("12345678b")})
+	if w := core.Work(); w == nil || len(w.Append) != 2 || string(w.Append[1].Data) != "b" || w.Committed != w.Disk.Last {
 		t.Fatalf("it writes %+v", w)
 	}
-	if finish(c); len(c.Packets()) > 0 || c.Leader() != 1 || c.Vote() != c.question() {
-		t.Errorf("it acknowledges or votes (%+v), or has the leader %d", c.Vote(), c.Leader())
+	if finish(core); len(core.Packets()) > 0 || core.Leader() != 1 || core.Vote() != core.question() {
+		t.Errorf("it acknowledges or votes (%+v), or has the leader %d", core.Vote(), core.Leader())
 	}
 }
 

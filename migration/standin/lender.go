@@ -13,10 +13,10 @@ import (
 // epoch in which it proposes nothing. Afterwards, the ZooKeepers have everything, and one of them leads (rule lend-the-history).
 
 const (
-	// lendWithin is how long a server waits for the next answer.
-	lendWithin clock.Millis = 5000
-	// applyWithin is how long ZooKeepers have to take into memory what is on their disks.
-	applyWithin clock.Millis = 100
+	// lendTimeout is how long a server waits for the next answer.
+	lendTimeout clock.Millis = 5000
+	// applyTime is how long ZooKeepers have to take into memory what is on their disks.
+	applyTime clock.Millis = 100
 )
 
 // Send is something to send on a connection that another server has opened to this one's quorum port.
@@ -27,12 +27,12 @@ type Send struct {
 	Close   bool // at once, also while something is being sent; there is nothing else to send then
 }
 
-// loan is what a server does as a lender.
+// loan is the state of a server while it lends its history.
 type loan struct {
-	epoch     zxid.Epoch // 0 before a majority has connected
-	borrowers []*borrower
-	progress  clock.Millis // when something has last happened
-	complete  clock.Millis // when all that had the history had applied it; 0 before
+	epoch          zxid.Epoch // 0 before a majority has connected
+	borrowers      []*borrower
+	lastProgressAt clock.Millis // when something has last happened
+	completedAt    clock.Millis // when all that had the history had applied it; 0 before
 }
 
 // borrower is a server that gets the history.
@@ -42,20 +42,20 @@ type borrower struct {
 	accepted zxid.Epoch
 	last     zxid.Zxid
 	stage    stage
-	promised bool // this epoch to this server, and to no other one
+	promised bool // it has promised the epoch to this server, and to no other one
 }
 
-// stage is how far a borrower is.
+// stage is how far a borrower has got in ZooKeeper's handshake.
 type stage uint8
 
 const (
 	connected stage = iota
-	offered         // the epoch
-	answered        // has the last transaction of its log
-	copying
-	copied
-	serving // has been told that it is up to date
-	applied
+	offered         // it was sent the epoch
+	answered        // it has sent the last zxid of its log
+	copying         // it was sent the history
+	copied          // it has acknowledged the history
+	serving         // has been told that it is up to date
+	applied         // it has acknowledged that it is up to date
 )
 
 // Sends returns what to send to the borrowers now, once.
@@ -75,7 +75,7 @@ func (c *Core) Gone(link uint64) {
 
 // ReceiveFrom handles a packet on a connection to this server's quorum port.
 func (c *Core) ReceiveFrom(link uint64, p Packet) {
-	if c.loan == nil || !c.borrow(link, &p) {
+	if c.loan == nil || !c.handleBorrower(link, &p) {
 		c.sends = append(c.sends, Send{Link: link, Close: true})
 		c.Gone(link)
 		return
@@ -83,71 +83,72 @@ func (c *Core) ReceiveFrom(link uint64, p Packet) {
 	c.act()
 }
 
-// borrow returns false if the connection should end.
-func (c *Core) borrow(link uint64, p *Packet) bool {
-	l := c.loan
-	l.progress = c.now
-	i := slices.IndexFunc(l.borrowers, func(b *borrower) bool { return b.link == link })
+// handleBorrower handles a packet of a borrower. It returns false if the connection should end.
+func (c *Core) handleBorrower(link uint64, packet *Packet) bool {
+	lending := c.loan
+	lending.lastProgressAt = c.now
+	i := slices.IndexFunc(lending.borrowers, func(b *borrower) bool { return b.link == link })
 	if i < 0 {
-		if p.Kind != FollowerInfo || len(p.Data) < 8 {
+		if packet.Kind != FollowerInfo || len(packet.Data) < 8 {
 			return false
 		}
-		b := &borrower{link: link, id: c.opt.Ours(int64(binary.BigEndian.Uint64(p.Data))), accepted: zxid.Zxid(p.Zxid).Epoch()}
-		l.borrowers = append(l.borrowers, b)
-		return b.id != c.opt.Self && c.isVoter(b.id)
+		b := &borrower{link: link, id: c.options.Ours(int64(binary.BigEndian.Uint64(packet.Data))),
+			accepted: zxid.Zxid(packet.Zxid).Epoch()}
+		lending.borrowers = append(lending.borrowers, b)
+		return b.id != c.options.Self && c.isVoter(b.id)
 	}
-	switch b := l.borrowers[i]; {
-	case p.Kind == AckEpoch && b.stage == offered && len(p.Data) >= 4:
-		current, last := binary.BigEndian.Uint32(p.Data), zxid.Zxid(p.Zxid)
+	switch b := lending.borrowers[i]; {
+	case packet.Kind == AckEpoch && b.stage == offered && len(packet.Data) >= 4:
+		current, last := binary.BigEndian.Uint32(packet.Data), zxid.Zxid(packet.Zxid)
 		epoch, end := c.self.Disk.end()
 		b.stage, b.last, b.promised = answered, last, current != ^uint32(0)
 		return !b.promised || zxid.Epoch(current) < epoch || zxid.Epoch(current) == epoch && last <= end
-	case p.Kind == Acknowledge && b.stage == copying:
+	case packet.Kind == Acknowledge && b.stage == copying:
 		b.stage = copied
-	case p.Kind == Acknowledge && b.stage == serving:
+	case packet.Kind == Acknowledge && b.stage == serving:
 		b.stage = applied
 	default:
 	}
 	return true
 }
 
-// majorityReached reports whether a majority, with this server, has reached this stage.
-func (c *Core) majorityReached(far func(*borrower) bool) bool {
+// majorityReached reports whether a majority, with this server, has got so far that hasReached is true.
+func (c *Core) majorityReached(hasReached func(*borrower) bool) bool {
 	return c.quorum(func(id zxid.ServerID, _ *Status) bool {
-		return id == c.opt.Self || slices.ContainsFunc(c.loan.borrowers, func(b *borrower) bool { return b.id == id && far(b) })
+		return id == c.options.Self || slices.ContainsFunc(c.loan.borrowers, func(b *borrower) bool { return b.id == id && hasReached(b) })
 	})
 }
 
 // lend takes each step when a majority has taken the one before.
 func (c *Core) lend() {
-	l, next := c.loan, c.self.Disk
+	lending, next := c.loan, c.self.Disk
 	reached := c.majorityReached(func(*borrower) bool { return true })
-	if slices.ContainsFunc(l.borrowers, func(b *borrower) bool { return b.stage == copying }) {
-		l.progress = c.now // a large tree takes its time
+	if slices.ContainsFunc(lending.borrowers, func(b *borrower) bool { return b.stage == copying }) {
+		lending.lastProgressAt = c.now // a large tree takes its time
 	}
-	if c.now-l.progress > lendWithin || l.complete != 0 && c.now-l.complete >= applyWithin {
-		c.look()
+	if c.now-lending.lastProgressAt > lendTimeout || lending.completedAt != 0 && c.now-lending.completedAt >= applyTime {
+		c.becomeLooking()
 		return
 	}
 	if reached && c.self.Step == Begun {
-		for _, b := range l.borrowers {
-			l.epoch = max(l.epoch, b.accepted)
+		for _, b := range lending.borrowers {
+			lending.epoch = max(lending.epoch, b.accepted)
 		}
-		l.epoch = max(l.epoch, next.Accepted, next.Last.Epoch()) + 1
-		next.Accepted, c.self.Epoch = l.epoch, l.epoch
-		c.do(Work{Disk: next, step: Promised})
+		lending.epoch = max(lending.epoch, next.Accepted, next.Last.Epoch()) + 1
+		next.Accepted, c.self.Epoch = lending.epoch, lending.epoch
+		c.queueWork(Work{Disk: next, step: Promised})
 	}
 	if c.self.Step == Promised && c.majorityReached(func(b *borrower) bool { return b.stage >= copied }) {
-		next.Current = l.epoch
-		c.do(Work{Disk: next, step: Accepted})
+		next.Current = lending.epoch
+		c.queueWork(Work{Disk: next, step: Accepted})
 	}
-	promised, all := c.majorityReached(func(b *borrower) bool { return b.promised }), c.self.Step == Accepted
-	for _, b := range l.borrowers {
+	promised, allApplied := c.majorityReached(func(b *borrower) bool { return b.promised }), c.self.Step == Accepted
+	for _, b := range lending.borrowers {
 		c.advance(b, promised)
-		all = all && (b.stage < copied || b.stage == applied)
+		allApplied = allApplied && (b.stage < copied || b.stage == applied)
 	}
-	if all && l.complete == 0 {
-		l.complete = c.now
+	if allApplied && lending.completedAt == 0 {
+		lending.completedAt = c.now
 	}
 }
 

@@ -19,7 +19,7 @@ func (n Numbering) Theirs(id zxid.ServerID) int64 {
 	return int64(id)
 }
 
-// Ours is the inverse of Theirs. It returns 0 for numbers that no member can have. Observers vote for such a one.
+// Ours is the inverse of Theirs. It returns 0 for numbers that no member can have. Observers vote for such a number.
 func (n Numbering) Ours(number int64) zxid.ServerID {
 	switch {
 	case number == 0:

@@ -12,38 +12,38 @@ type Situation struct {
 	ZooKeepers []zxid.ServerID
 	Missing    []zxid.ServerID // that this server cannot reach
 	Leader     zxid.ServerID   // the ZooKeeper that this server follows; 0 for none
-	Tolerates  bool            // that any one more server fails
-	Next       string          // a sentence
+	Tolerates  bool            // a majority remains if any one more server fails
+	Next       string          // what the operator should do next
 }
 
 // Situation describes the ensemble as this server sees it.
-func (c *Core) Situation() (s Situation) {
-	s.Leader = c.Leader()
+func (c *Core) Situation() (situation Situation) {
+	situation.Leader = c.Leader()
 	next := zxid.ServerID(0) // the ZooKeeper to replace next: observers first, because they need a ZooKeeper that leads
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		switch {
-		case m.ID == c.opt.Self || c.peers[m.ID] != nil:
-			s.Replaced = append(s.Replaced, m.ID)
-		case c.ran[m.ID] || m.ID == s.Leader:
-			s.ZooKeepers = append(s.ZooKeepers, m.ID)
-			if m.ID != s.Leader && (next == 0 || !m.Voter && c.isVoter(next)) {
+		case m.ID == c.options.Self || c.peers[m.ID] != nil:
+			situation.Replaced = append(situation.Replaced, m.ID)
+		case c.ranZooKeeper[m.ID] || m.ID == situation.Leader:
+			situation.ZooKeepers = append(situation.ZooKeepers, m.ID)
+			if m.ID != situation.Leader && (next == 0 || !m.Voter && c.isVoter(next)) {
 				next = m.ID
 			}
 		default:
-			s.Missing = append(s.Missing, m.ID)
+			situation.Missing = append(situation.Missing, m.ID)
 		}
 	}
-	s.Tolerates = s.Leader != 0 && c.toleratesOneFailure()
-	s.Next = c.advice(&s, next)
-	return s
+	situation.Tolerates = situation.Leader != 0 && c.toleratesOneFailure()
+	situation.Next = c.advice(&situation, next)
+	return situation
 }
 
 // advice names a ZooKeeper to replace only if this server's vote counts, and all that run zabkeeper could go on without ZooKeeper.
-func (c *Core) advice(s *Situation, next zxid.ServerID) string {
+func (c *Core) advice(situation *Situation, next zxid.ServerID) string {
 	behind := zxid.ServerID(0)
-	for _, id := range s.Replaced {
+	for _, id := range situation.Replaced {
 		if why := c.statusOf(id).Obstacle; why != "" {
-			return fmt.Sprintf("stop no ZooKeeper, because server %d could not continue without one: %s", c.opt.Theirs(id), why)
+			return fmt.Sprintf("stop no ZooKeeper, because server %d could not continue without one: %s", c.options.Theirs(id), why)
 		}
 		if behind == 0 && c.isVoter(id) && !c.counts(id) {
 			behind = id
@@ -51,24 +51,26 @@ func (c *Core) advice(s *Situation, next zxid.ServerID) string {
 	}
 	switch waits := c.waitsFor(); {
 	case waits != 0:
-		return fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble", c.opt.Theirs(waits))
-	case s.Leader == 0 && len(s.Missing) > 0:
-		return fmt.Sprintf("the servers have no leader; start server %d", c.opt.Theirs(s.Missing[0]))
-	case s.Leader == 0:
+		return fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble",
+			c.options.Theirs(waits))
+	case situation.Leader == 0 && len(situation.Missing) > 0:
+		return fmt.Sprintf("the servers have no leader; start server %d", c.options.Theirs(situation.Missing[0]))
+	case situation.Leader == 0:
 		return "wait: the servers are looking for a leader"
 	case behind != 0:
-		return fmt.Sprintf("wait until server %d follows the leader", c.opt.Theirs(behind))
-	case !s.Tolerates && len(s.Missing) > 0:
-		return fmt.Sprintf("start server %d before you stop another one", c.opt.Theirs(s.Missing[0]))
+		return fmt.Sprintf("wait until server %d follows the leader", c.options.Theirs(behind))
+	case !situation.Tolerates && len(situation.Missing) > 0:
+		return fmt.Sprintf("start server %d before you stop another one", c.options.Theirs(situation.Missing[0]))
 	case next != 0:
-		return fmt.Sprintf("replace ZooKeeper on server %d", c.opt.Theirs(next))
+		return fmt.Sprintf("replace ZooKeeper on server %d", c.options.Theirs(next))
 	}
-	return fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper", c.opt.Theirs(s.Leader))
+	return fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper",
+		c.options.Theirs(situation.Leader))
 }
 
 // statusOf returns nil unless the server is this one, or a connected stand-in.
 func (c *Core) statusOf(id zxid.ServerID) *Status {
-	if id == c.opt.Self {
+	if id == c.options.Self {
 		return &c.self
 	}
 	return c.peers[id]
@@ -79,12 +81,12 @@ func (c *Core) counts(id zxid.ServerID) bool {
 	if s := c.statusOf(id); s != nil {
 		return s.Role == Following && s.Leader == c.Leader() && !s.Behind
 	}
-	return c.ran[id] || id == c.Leader()
+	return c.ranZooKeeper[id] || id == c.Leader()
 }
 
 // toleratesOneFailure reports whether a majority remains if any one voter fails.
 func (c *Core) toleratesOneFailure() bool {
-	for _, failed := range c.opt.Members {
+	for _, failed := range c.options.Members {
 		if !c.quorum(func(id zxid.ServerID, _ *Status) bool { return id != failed.ID && c.counts(id) }) {
 			return false
 		}
@@ -99,8 +101,8 @@ func (c *Core) waitsFor() zxid.ServerID {
 	if f == nil || c.self.Role == Ended {
 		return 0
 	}
-	for _, m := range c.opt.Members {
-		if m.ID != c.opt.Self && c.peers[m.ID] == nil && f.isFounder(m.ID) {
+	for _, m := range c.options.Members {
+		if m.ID != c.options.Self && c.peers[m.ID] == nil && f.isFounder(m.ID) {
 			return m.ID
 		}
 	}

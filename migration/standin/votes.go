@@ -32,14 +32,14 @@ const (
 	joinAfter clock.Millis = 200
 	// retryAfter is the time between two connections to a ZooKeeper.
 	retryAfter clock.Millis = 100
-	// answerWithin is how long a ZooKeeper has to say that it leads, before stand-ins found a cluster without it.
-	answerWithin clock.Millis = 300
+	// answerTimeout is how long a ZooKeeper has to say that it leads, before stand-ins found a cluster without it.
+	answerTimeout clock.Millis = 300
 	// voteTTL is how long a vote counts. ZooKeepers repeat theirs when they are asked, which is once a second.
 	voteTTL clock.Millis = 3500
 )
 
-// heard is a vote of a ZooKeeper, and when it came.
-type heard struct {
+// receivedVote is a vote of a ZooKeeper, and when it came.
+type receivedVote struct {
 	Vote
 	at clock.Millis
 }
@@ -50,7 +50,7 @@ func Question(self zxid.ServerID) Vote {
 	return Vote{State: VoteLooking, Leader: self, Zxid: -1, Epoch: -1}
 }
 
-func (c *Core) question() Vote { return Question(c.opt.Self) }
+func (c *Core) question() Vote { return Question(c.options.Self) }
 
 // Vote returns what to tell the ZooKeepers: on a new connection, after each change, once a second while it is looking, and as the
 // answer to each that is looking while this server is not.
@@ -58,93 +58,94 @@ func (c *Core) Vote() Vote { return c.vote }
 
 // HearVote handles the vote of a ZooKeeper.
 func (c *Core) HearVote(from zxid.ServerID, v Vote) {
-	c.votes[from], c.ran[from] = heard{v, c.now}, true
+	c.votes[from], c.ranZooKeeper[from] = receivedVote{v, c.now}, true
 	c.act()
 }
 
 // LostVoter reports that the connection to a ZooKeeper's election port has ended.
 func (c *Core) LostVoter(from zxid.ServerID) {
 	delete(c.votes, from)
-	c.ran[from] = false
+	c.ranZooKeeper[from] = false
 	c.act()
 }
 
 // seekZooKeeperLeader looks for a ZooKeeper to follow, and reports whether this server has one, or may have one soon.
 func (c *Core) seekZooKeeperLeader() bool {
-	v := c.leaderVote()
-	if !c.isVoter(c.opt.Self) && (v.Leader == 0 || c.peers[v.Leader] != nil) { // only voters borrow a history
+	vote := c.leaderVote()
+	if !c.isVoter(c.options.Self) && (vote.Leader == 0 || c.peers[vote.Leader] != nil) { // only voters borrow a history
 		c.link = nil
 		return false
 	}
-	if v.Leader != 0 {
+	if vote.Leader != 0 {
 		c.vote = c.question()
-		c.connect(v)
+		c.connect(vote)
 		return true
 	}
 	if !c.outdated && c.quorum(isLooking) { // stand-ins need no ZooKeeper (rule found-without-zookeepers)
 		c.vote, c.link = c.question(), nil
 		return false
 	}
-	if v = c.elect(); v.Leader == 0 {
+	if vote = c.elect(); vote.Leader == 0 {
 		c.vote, c.link = c.question(), nil
 		return true
 	}
-	if v != c.vote {
-		c.vote, c.votedAt = v, c.now
+	if vote != c.vote {
+		c.vote, c.votedAt = vote, c.now
 	}
 	switch {
-	case v.Leader == c.opt.Self:
+	case vote.Leader == c.options.Self:
 		c.offerHistory()
-	case c.peers[v.Leader] == nil && c.now-c.votedAt >= joinAfter:
-		c.connect(v)
+	case c.peers[vote.Leader] == nil && c.now-c.votedAt >= joinAfter:
+		c.connect(vote)
 	}
 	return true
 }
 
-// leaderVote returns the vote of a server that leads ZooKeepers already, or one for server 0.
+// leaderVote returns the vote of a server that leads ZooKeepers already, or the zero Vote if there is none.
 func (c *Core) leaderVote() Vote {
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		if s := c.peers[m.ID]; s != nil {
 			if s.Role == Lending && !c.self.Disk.newer(&s.Disk) {
 				return Vote{State: VoteLeading, Leader: m.ID}
 			}
-		} else if v, is := c.votes[m.ID]; is && m.Voter && v.State == VoteLeading && v.Leader == m.ID && c.now-v.at < voteTTL {
+		} else if v, ok := c.votes[m.ID]; ok && m.Voter && v.State == VoteLeading && v.Leader == m.ID && c.now-v.at < voteTTL {
 			return v.Vote
 		}
 	}
 	return Vote{}
 }
 
-// elect returns the vote for the best server that could lead, or one for server 0. A ZooKeeper must have all that this server has.
-// If none does, the newest stand-in lends its history.
+// elect returns the vote for the best server that could lead, or the zero Vote if there is none yet. A ZooKeeper must have all
+// that this server has. If none does, the newest stand-in lends its history.
 func (c *Core) elect() (best Vote) {
-	if c.now-c.began < voteCollectionTime {
+	if c.now-c.lookingSince < voteCollectionTime {
 		return best
 	}
-	own, round := c.candidacy(c.opt.Self, &c.self), int64(1)
-	for _, m := range c.opt.Members {
-		v, is := c.votes[m.ID]
-		if !is || !m.Voter || v.State != VoteLooking || c.now-v.at > voteTTL {
+	own, round := c.candidacy(c.options.Self, &c.self), int64(1)
+	for _, m := range c.options.Members {
+		v, ok := c.votes[m.ID]
+		if !ok || !m.Voter || v.State != VoteLooking || c.now-v.at > voteTTL {
 			continue
 		}
 		round = max(round, v.Round)
-		if c.peers[v.Leader] != nil || v.Leader == c.opt.Self {
+		if c.peers[v.Leader] != nil || v.Leader == c.options.Self {
 			continue
 		}
-		if (v.Epoch > own.Epoch || v.Epoch == own.Epoch && v.Zxid >= own.Zxid) && (best.Leader == 0 || v.compare(&best, c.opt.Numbering) > 0) {
+		if (v.Epoch > own.Epoch || v.Epoch == own.Epoch && v.Zxid >= own.Zxid) &&
+			(best.Leader == 0 || v.compare(&best, c.options.Numbering) > 0) {
 			best = v.Vote
 		}
 	}
-	if best.Leader != 0 || c.outdated || c.now-c.began < answerWithin || !c.hasLookingMajority(func(v Vote) bool { return v.State == VoteLooking }) {
+	if best.Leader != 0 || c.outdated || c.now-c.lookingSince < answerTimeout || !c.hasLookingMajority(func(v Vote) bool { return v.State == VoteLooking }) {
 		return best
 	}
-	// A ZooKeeper cannot store a founding record, so who has one waits for stand-ins.
+	// A ZooKeeper cannot store a founding record, so a server that has one waits for stand-ins.
 	if c.self.Disk.Founding == nil {
 		best = own
 	}
-	for _, m := range c.opt.Members {
+	for _, m := range c.options.Members {
 		if s := c.peers[m.ID]; s != nil && m.Voter && s.Role == Looking && s.Disk.Founding == nil {
-			if v := c.candidacy(m.ID, s); best.Leader == 0 || v.compare(&best, c.opt.Numbering) > 0 {
+			if v := c.candidacy(m.ID, s); best.Leader == 0 || v.compare(&best, c.options.Numbering) > 0 {
 				best = v
 			}
 		}
@@ -159,14 +160,14 @@ func (c *Core) candidacy(id zxid.ServerID, s *Status) Vote {
 	return Vote{Leader: id, Epoch: int64(epoch), Zxid: int64(last)}
 }
 
-// hasLookingMajority reports whether a majority is looking for a leader, of whom the ZooKeepers vote like this.
-func (c *Core) hasLookingMajority(like func(Vote) bool) bool {
+// hasLookingMajority reports whether a majority is looking for a leader. A ZooKeeper only counts if its vote matches.
+func (c *Core) hasLookingMajority(matches func(Vote) bool) bool {
 	return c.quorum(func(id zxid.ServerID, s *Status) bool {
 		if s != nil {
 			return s.Role == Looking && s.Disk.Founding == nil
 		}
-		v, is := c.votes[id]
-		return is && c.now-v.at < voteTTL && like(v.Vote)
+		v, ok := c.votes[id]
+		return ok && c.now-v.at < voteTTL && matches(v.Vote)
 	})
 }
 
@@ -176,9 +177,9 @@ func (c *Core) offerHistory() {
 	if c.now-c.votedAt < joinAfter || !c.hasLookingMajority(func(v Vote) bool { return v == vote }) {
 		return
 	}
-	c.look()
-	c.self.Role, c.self.Leader = Lending, c.opt.Self
-	c.loan = &loan{progress: c.now}
+	c.becomeLooking()
+	c.self.Role, c.self.Leader = Lending, c.options.Self
+	c.loan = &loan{lastProgressAt: c.now}
 	c.vote = vote
 	c.vote.State = VoteLeading
 }

@@ -16,9 +16,9 @@ import (
 )
 
 var (
-	walks   = flag.Int("walks", 500, "the number of random walks")
-	first   = flag.Uint64("first", 0, "the seed of the first one")
-	narrate = flag.Bool("narrate", false, "print what each server does")
+	walks     = flag.Int("walks", 500, "the number of random walks")
+	firstSeed = flag.Uint64("first", 0, "the seed of the first one")
+	narrate   = flag.Bool("narrate", false, "print what each server does")
 )
 
 // program is what a machine runs.
@@ -43,8 +43,8 @@ type machine struct {
 	lastSent          Status
 	voted             Vote
 	conn              *conn   // to a ZooKeeper
-	snapshot          []entry // the last one that has arrived
-	bound             bool    // its data directory is that of a founder
+	snapshot          []entry // the last snapshot that has arrived
+	isFounder         bool    // its data directory is that of a founder
 }
 
 func (m *machine) disk(t *testing.T) (d Disk, joined bool) {
@@ -80,28 +80,28 @@ func (m *machine) epochs() (accepted, current int, ok bool) {
 
 // world is an ensemble in which an operator replaces servers, and puts some back, while all of them fail at random.
 type world struct {
-	t           *testing.T
-	r           *rand.Rand
-	now         clock.Millis
-	machines    []*machine
-	links       map[[2]int][]*Status // between stand-ins: what is under way; nil if there is no connection
-	polls       map[[2]int][]Vote    // on ZooKeeper's election ports
-	conns       []*conn              // to quorum ports
-	opened      uint64
-	loans       int
-	off         int       // a machine that stays off; -1 for none
-	committed   []entry   // acknowledged to ZooKeeper's clients
-	founding    *Founding // of the cluster that exists
-	faultRarity int       // how rarely something fails
-	settle      clock.Millis
-	side        []int // of a divided network
+	t             *testing.T
+	random        *rand.Rand
+	now           clock.Millis
+	machines      []*machine
+	links         map[[2]int][]*Status // between stand-ins: the statuses in flight; nil if there is no connection
+	votesInFlight map[[2]int][]Vote    // the votes in flight between ZooKeeper's election ports
+	conns         []*conn              // to quorum ports
+	opened        uint64               // connections so far, for their ids
+	loans         int                  // how often a stand-in has sent a ZooKeeper its tree
+	staysOff      int                  // a machine that stays off; -1 for none
+	committed     []entry              // acknowledged to ZooKeeper's clients
+	founding      *Founding            // of the cluster that exists
+	faultRarity   int                  // how rarely something fails
+	settle        clock.Millis
+	side          []int // each machine's side of a network partition
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, r: rand.New(rand.NewPCG(seed, 0)), now: 1, links: map[[2]int][]*Status{}, polls: map[[2]int][]Vote{}}
-	w.faultRarity, w.settle = 1+w.r.IntN(12), []clock.Millis{3000, 100_000}[w.r.IntN(2)]
-	w.side, w.off = make([]int, 5), -1
-	for i := range []int{3, 3, 5}[w.r.IntN(3)] {
+	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), now: 1, links: map[[2]int][]*Status{}, votesInFlight: map[[2]int][]Vote{}}
+	w.faultRarity, w.settle = 1+w.random.IntN(12), []clock.Millis{3000, 100_000}[w.random.IntN(2)]
+	w.side, w.staysOff = make([]int, 5), -1
+	for i := range []int{3, 3, 5}[w.random.IntN(3)] {
 		w.machines = append(w.machines, &machine{id: zxid.ServerID(i + 1), accepted: []byte("0"), current: []byte("0")})
 	}
 	for i := range w.machines {
@@ -142,21 +142,22 @@ func (w *world) majority() int { return len(w.machines)/2 + 1 }
 
 // start runs a stand-in on a machine.
 func (w *world) start(i int) {
-	m := w.machines[i]
-	d, joined := m.disk(w.t)
+	machine := w.machines[i]
+	disk, joined := machine.disk(w.t)
 	if joined {
-		m.runs = zabkeeper
+		machine.runs = zabkeeper
 		return
 	}
-	o := Options{Self: m.id, Settle: w.settle, Patience: 3 * w.settle, Incarnation: zab.Incarnation{byte(m.id), byte(w.r.IntN(256)), 1}}
-	binary.BigEndian.PutUint64(o.Cluster[:], w.r.Uint64())
+	o := Options{Self: machine.id, Settle: w.settle, Patience: 3 * w.settle,
+		Incarnation: zab.Incarnation{byte(machine.id), byte(w.random.IntN(256)), 1}}
+	binary.BigEndian.PutUint64(o.Cluster[:], w.random.Uint64())
 	for _, other := range w.machines {
 		o.Members = append(o.Members, zab.Member{ID: other.id, Voter: true})
 	}
-	w.trace(i, "starts as a stand-in with %+v", d)
-	m.runs, m.core = standIn, New(o, d)
-	m.lastSent, m.voted = m.core.Status(), m.core.Vote()
-	m.core.Tick(w.now)
+	w.trace(i, "starts as a stand-in with %+v", disk)
+	machine.runs, machine.core = standIn, New(o, disk)
+	machine.lastSent, machine.voted = machine.core.Status(), machine.core.Vote()
+	machine.core.Tick(w.now)
 }
 
 func (w *world) trace(i int, format string, args ...any) {
@@ -190,16 +191,16 @@ func (w *world) cut(i, j int) {
 				to.core.Lost(from)
 			}
 		}
-		if _, is := w.polls[l]; is {
-			delete(w.polls, l)
+		if _, is := w.votesInFlight[l]; is {
+			delete(w.votesInFlight, l)
 			if to.runs == standIn {
 				to.core.LostVoter(from)
 			}
 		}
 	}
-	for _, k := range slices.Clone(w.conns) {
-		if k.from == i && k.to == j || k.from == j && k.to == i {
-			w.hangUp(k)
+	for _, connection := range slices.Clone(w.conns) {
+		if connection.from == i && connection.to == j || connection.from == j && connection.to == i {
+			w.hangUp(connection)
 		}
 	}
 }
@@ -211,58 +212,59 @@ func (w *world) connect(from, to int, attempt uint64) *conn {
 		return nil
 	}
 	w.opened++
-	k := &conn{from: from, to: to, attempt: attempt, id: w.opened}
-	w.conns = append(w.conns, k)
-	return k
+	connection := &conn{from: from, to: to, attempt: attempt, id: w.opened}
+	w.conns = append(w.conns, connection)
+	return connection
 }
 
-func (w *world) hangUp(k *conn) {
-	i := slices.Index(w.conns, k)
+func (w *world) hangUp(connection *conn) {
+	i := slices.Index(w.conns, connection)
 	if i < 0 {
 		return
 	}
 	w.conns = slices.Delete(w.conns, i, i+1)
-	switch m := w.machines[k.from]; {
-	case m.runs == zooKeeper && m.zk.conn == k:
+	switch m := w.machines[connection.from]; {
+	case m.runs == zooKeeper && m.zk.conn == connection:
 		m.zk.conn = nil
 		m.zk.look()
-	case m.runs == standIn && m.conn == k:
+	case m.runs == standIn && m.conn == connection:
 		m.conn = nil
-		m.core.Disconnected(k.attempt)
+		m.core.Disconnected(connection.attempt)
 	}
-	if m := w.machines[k.to]; m.runs == standIn {
-		m.core.Gone(k.id)
+	if m := w.machines[connection.to]; m.runs == standIn {
+		m.core.Gone(connection.id)
 	}
 }
 
 // connectElection connects two election ports. At least one of the servers is a ZooKeeper.
 func (w *world) connectElection(i, j int) {
 	a, b := w.machines[i], w.machines[j]
-	if _, is := w.polls[[2]int{i, j}]; is || i == j || w.side[i] != w.side[j] || a.runs != zooKeeper || b.runs != zooKeeper && b.runs != standIn {
+	if _, is := w.votesInFlight[[2]int{i, j}]; is || i == j || w.side[i] != w.side[j] || a.runs != zooKeeper ||
+		b.runs != zooKeeper && b.runs != standIn {
 		return
 	}
-	w.polls[[2]int{i, j}] = []Vote{a.zk.vote}
+	w.votesInFlight[[2]int{i, j}] = []Vote{a.zk.vote}
 	if b.runs == standIn {
-		w.polls[[2]int{j, i}] = []Vote{b.core.Vote()}
+		w.votesInFlight[[2]int{j, i}] = []Vote{b.core.Vote()}
 	} else {
-		w.polls[[2]int{j, i}] = []Vote{b.zk.vote}
+		w.votesInFlight[[2]int{j, i}] = []Vote{b.zk.vote}
 	}
 }
 
-func (w *world) poll(from, to int, v Vote) {
-	if q, is := w.polls[[2]int{from, to}]; is {
-		w.polls[[2]int{from, to}] = append(q, v)
+func (w *world) sendVote(from, to int, v Vote) {
+	if q, is := w.votesInFlight[[2]int{from, to}]; is {
+		w.votesInFlight[[2]int{from, to}] = append(q, v)
 	}
 }
 
-// tell sends what a stand-in has to say, and ends it if it has ended.
-func (w *world) tell(i int) {
-	m := w.machines[i]
-	if m.runs != standIn {
+// flushOutput sends a stand-in's status, votes and packets, and ends it if it has ended.
+func (w *world) flushOutput(i int) {
+	machine := w.machines[i]
+	if machine.runs != standIn {
 		return
 	}
-	if s := m.core.Status(); s != m.lastSent {
-		m.lastSent = s
+	if s := machine.core.Status(); s != machine.lastSent {
+		machine.lastSent = s
 		w.trace(i, "tells %+v", s)
 		for j := range w.machines {
 			if q := w.links[[2]int{i, j}]; q != nil {
@@ -270,109 +272,109 @@ func (w *world) tell(i int) {
 			}
 		}
 	}
-	if v := m.core.Vote(); v != m.voted {
-		m.voted = v
+	if v := machine.core.Vote(); v != machine.voted {
+		machine.voted = v
 		w.trace(i, "votes %+v", v)
 		for j := range w.machines {
-			w.poll(i, j, v)
+			w.sendVote(i, j, v)
 		}
 	}
-	target := m.core.Target()
-	if k := m.conn; k != nil && k.attempt != target.Attempt {
-		m.conn = nil
-		w.hangUp(k)
+	target := machine.core.Target()
+	if connection := machine.conn; connection != nil && connection.attempt != target.Attempt {
+		machine.conn = nil
+		w.hangUp(connection)
 	}
-	if m.conn == nil && target.Server != 0 {
-		if m.conn = w.connect(i, w.index(target.Server), target.Attempt); m.conn == nil {
-			m.core.Disconnected(target.Attempt)
+	if machine.conn == nil && target.Server != 0 {
+		if machine.conn = w.connect(i, w.index(target.Server), target.Attempt); machine.conn == nil {
+			machine.core.Disconnected(target.Attempt)
 		} else {
-			m.core.Connected(target.Attempt)
+			machine.core.Connected(target.Attempt)
 		}
 	}
-	for _, p := range m.core.Packets() {
-		m.conn.up = append(m.conn.up, packet{Packet: p})
+	for _, p := range machine.core.Packets() {
+		machine.conn.up = append(machine.conn.up, packet{Packet: p})
 	}
-	for _, s := range m.core.Sends() {
-		if at := slices.IndexFunc(w.conns, func(k *conn) bool { return k.id == s.Link }); at >= 0 {
-			w.lend(m, w.conns[at], &s)
+	for _, s := range machine.core.Sends() {
+		if at := slices.IndexFunc(w.conns, func(connection *conn) bool { return connection.id == s.Link }); at >= 0 {
+			w.lend(machine, w.conns[at], &s)
 		}
 	}
-	if m.core.Status().Role == Ended && w.r.IntN(4) == 0 {
+	if machine.core.Status().Role == Ended && w.random.IntN(4) == 0 {
 		w.leave(i)
 	}
 }
 
-func (w *world) lend(m *machine, k *conn, s *Send) {
+func (w *world) lend(m *machine, connection *conn, s *Send) {
 	if s.Copy {
 		w.loans++
 		last, _ := m.end()
-		k.down = append(k.down, packet{Packet{Kind: Snapshot, Zxid: int64(last), Data: nil}, slices.Clone(m.log)})
+		connection.down = append(connection.down, packet{Packet{Kind: Snapshot, Zxid: int64(last), Data: nil}, slices.Clone(m.log)})
 	}
 	for _, p := range s.Packets {
-		k.down = append(k.down, packet{Packet: p})
+		connection.down = append(connection.down, packet{Packet: p})
 	}
 	if s.Close {
-		w.hangUp(k)
+		w.hangUp(connection)
 	}
 }
 
 // leave checks the invariant: the new cluster has every write that ZooKeeper has acknowledged, and is the only one.
 func (w *world) leave(i int) {
-	m := w.machines[i]
-	d := m.core.Status().Disk
-	if !m.core.Joined() {
+	machine := w.machines[i]
+	disk := machine.core.Status().Disk
+	if !machine.core.Joined() {
 		if w.founding == nil {
-			w.founding = d.Founding
+			w.founding = disk.Founding
 		}
-		if !bytes.Equal(w.founding.Config, d.Founding.Config) || w.founding.Epoch != d.Founding.Epoch {
-			w.t.Fatalf("server %d is in another cluster", m.id)
+		if !bytes.Equal(w.founding.Config, disk.Founding.Config) || w.founding.Epoch != disk.Founding.Epoch {
+			w.t.Fatalf("server %d is in another cluster", machine.id)
 		}
-		if len(m.log) < len(w.committed) || !slices.Equal(m.log[:len(w.committed)], w.committed) {
-			w.t.Fatalf("server %d has %v", m.id, difference(m.log, w.committed))
+		if len(machine.log) < len(w.committed) || !slices.Equal(machine.log[:len(w.committed)], w.committed) {
+			w.t.Fatalf("server %d has %v", machine.id, difference(machine.log, w.committed))
 		}
-		if d.Founding.Zxid() <= d.Last || d.Accepted < d.Founding.Epoch {
-			w.t.Fatalf("the new cluster continues with %v, but clients have seen %v", d.Founding.Zxid(), d.Last)
+		if disk.Founding.Zxid() <= disk.Last || disk.Accepted < disk.Founding.Epoch {
+			w.t.Fatalf("the new cluster continues with %v, but clients have seen %v", disk.Founding.Zxid(), disk.Last)
 		}
-		m.bound = d.Founding.isFounder(m.id)
+		machine.isFounder = disk.Founding.isFounder(machine.id)
 	}
-	if _, _, ok := m.epochs(); ok {
-		w.t.Fatalf("server %d serves clients, and ZooKeeper can start there", m.id)
+	if _, _, ok := machine.epochs(); ok {
+		w.t.Fatalf("server %d serves clients, and ZooKeeper can start there", machine.id)
 	}
-	m.runs = zabkeeper
+	machine.runs = zabkeeper
 	w.isolate(i)
 }
 
 // work carries out a piece of disk work, or only a part of it if the server crashes.
 func (w *world) work(i int, crash bool) {
-	m := w.machines[i]
-	todo := m.core.Work()
+	machine := w.machines[i]
+	todo := machine.core.Work()
 	if todo == nil {
 		return
 	}
-	if s := m.core.self; s.Obstacle != "" && todo.Disk.Founding != nil {
-		m.core.Failed(s.Disk.Last, s.Disk.Digest)
+	if s := machine.core.self; s.Obstacle != "" && todo.Disk.Founding != nil {
+		machine.core.Failed(s.Disk.Last, s.Disk.Digest)
 		return
 	}
-	if !w.history(m, todo, crash) || crash && w.r.IntN(2) == 0 {
+	if !w.updateLog(machine, todo, crash) || crash && w.random.IntN(2) == 0 {
 		return
 	}
-	m.accepted = strconv.AppendUint(nil, uint64(todo.Disk.Accepted), 10)
-	if crash && w.r.IntN(2) == 0 {
+	machine.accepted = strconv.AppendUint(nil, uint64(todo.Disk.Accepted), 10)
+	if crash && w.random.IntN(2) == 0 {
 		return
 	}
-	m.current = todo.Disk.CurrentEpochFile()
+	machine.current = todo.Disk.CurrentEpochFile()
 	if todo.Joined {
-		m.current = todo.Disk.JoinedFile()
+		machine.current = todo.Disk.JoinedFile()
 	}
 	if crash {
 		return
 	}
-	_, digest := m.end()
-	m.core.Done(digest)
+	_, digest := machine.end()
+	machine.core.Done(digest)
 }
 
-// history changes the log. It returns false if the server crashes or fails.
-func (w *world) history(m *machine, todo *Work, crash bool) bool {
+// updateLog does the part of the work that changes the log. It returns false if the server crashes or fails.
+func (w *world) updateLog(m *machine, todo *Work, crash bool) bool {
 	if todo.Copy != 0 {
 		from := w.machines[todo.Copy-1]
 		last, digest := from.end()
@@ -380,12 +382,12 @@ func (w *world) history(m *machine, todo *Work, crash bool) bool {
 			m.core.Failed(m.core.self.Disk.Last, m.core.self.Disk.Digest)
 			return false
 		}
-		if crash && w.r.IntN(2) == 0 {
+		if crash && w.random.IntN(2) == 0 {
 			return false
 		}
 		m.log, m.base = slices.Clone(from.log), len(from.log)
 	}
-	if crash && w.r.IntN(2) == 0 {
+	if crash && w.random.IntN(2) == 0 {
 		return false
 	}
 	if todo.Snapshot {
@@ -404,7 +406,7 @@ func (w *world) history(m *machine, todo *Work, crash bool) bool {
 		m.log = m.log[:end]
 	}
 	for _, t := range todo.Append {
-		if crash && w.r.IntN(3) == 0 {
+		if crash && w.random.IntN(3) == 0 {
 			return false
 		}
 		m.log = append(m.log, entry{t.Zxid, binary.BigEndian.Uint64(t.Data)})
@@ -414,9 +416,9 @@ func (w *world) history(m *machine, todo *Work, crash bool) bool {
 
 // togglePartition divides the network, or makes it whole again.
 func (w *world) togglePartition() {
-	whole := w.r.IntN(2) == 0
+	whole := w.random.IntN(2) == 0
 	for i := range w.machines {
-		if w.side[i] = w.r.IntN(2); whole {
+		if w.side[i] = w.random.IntN(2); whole {
 			w.side[i] = 0
 		}
 	}
@@ -430,95 +432,98 @@ func (w *world) togglePartition() {
 }
 
 func (w *world) step(chaos bool) {
-	i, j := w.r.IntN(len(w.machines)), w.r.IntN(len(w.machines))
-	m := w.machines[i]
-	if chaos = chaos && w.r.IntN(4*w.faultRarity) == 0; chaos && w.r.IntN(4) == 0 {
-		w.now += clock.Millis(w.r.IntN(500))
+	i, j := w.random.IntN(len(w.machines)), w.random.IntN(len(w.machines))
+	machine := w.machines[i]
+	if chaos = chaos && w.random.IntN(4*w.faultRarity) == 0; chaos && w.random.IntN(4) == 0 {
+		w.now += clock.Millis(w.random.IntN(500))
 	}
-	switch p := w.r.IntN(100); {
-	case chaos && p < 6 && m.runs != zabkeeper:
+	switch roll := w.random.IntN(100); {
+	case chaos && roll < 6 && machine.runs != zabkeeper:
 		w.stop(i)
-	case chaos && p < 8:
+	case chaos && roll < 8:
 		w.cut(i, j)
-	case chaos && p < 9:
+	case chaos && roll < 9:
 		w.togglePartition()
-	case chaos && p < 11 && m.runs == standIn:
-		m.core.Obstacle("a full disk")
-	case !chaos && p == 99 && m.runs == standIn:
-		m.core.Obstacle("")
-	case chaos && p < 15 && m.runs == nothing:
-		if _, _, ok := m.epochs(); ok {
+	case chaos && roll < 11 && machine.runs == standIn:
+		machine.core.Obstacle("a full disk")
+	case !chaos && roll == 99 && machine.runs == standIn:
+		machine.core.Obstacle("")
+	case chaos && roll < 15 && machine.runs == nothing:
+		if _, _, ok := machine.epochs(); ok {
 			w.startZooKeeper(i) // an operator puts it back
 		}
-	case p < 3 && m.runs == nothing && w.off != i:
+	case roll < 3 && machine.runs == nothing && w.staysOff != i:
 		w.start(i)
-	case p < 25 && i != j && w.links[[2]int{i, j}] == nil && w.side[i] == w.side[j] && m.runs == standIn && w.machines[j].runs == standIn:
-		s := m.core.Status()
+	case roll < 25 && i != j && w.links[[2]int{i, j}] == nil && w.side[i] == w.side[j] && machine.runs == standIn &&
+		w.machines[j].runs == standIn:
+		s := machine.core.Status()
 		w.links[[2]int{i, j}] = []*Status{&s}
-	case p < 25:
+	case roll < 25:
 		w.connectElection(i, j)
-	case p < 30 && m.runs == zabkeeper && w.side[i] == w.side[j] && w.machines[j].runs == standIn && w.founding != nil:
+	case roll < 30 && machine.runs == zabkeeper && w.side[i] == w.side[j] && w.machines[j].runs == standIn && w.founding != nil:
 		w.machines[j].core.Exists(w.founding.Cluster())
-		w.tell(j)
-	case p < 40:
-		w.now += clock.Millis(w.r.IntN(int(w.settle / 150)))
+		w.flushOutput(j)
+	case roll < 40:
+		w.now += clock.Millis(w.random.IntN(int(w.settle / 150)))
 		w.tick(i)
-	case p < 60 && m.runs == standIn:
+	case roll < 60 && machine.runs == standIn:
 		w.work(i, false)
 	default:
 		w.deliver(i, j)
 	}
-	w.tell(i)
+	w.flushOutput(i)
 }
 
 func (w *world) tick(i int) {
 	switch m := w.machines[i]; m.runs {
 	case standIn:
 		m.core.Tick(w.now)
-		if m.core.Vote().State == VoteLooking && w.r.IntN(4) == 0 { // it asks again
+		if m.core.Vote().State == VoteLooking && w.random.IntN(4) == 0 { // it asks again
 			for j := range w.machines {
-				w.poll(i, j, m.core.Vote())
+				w.sendVote(i, j, m.core.Vote())
 			}
 		}
 	case zooKeeper:
-		if m.zk.tick(); w.r.IntN(2) == 0 {
+		if m.zk.tick(); w.random.IntN(2) == 0 {
 			m.zk.write()
 		}
 	default:
 	}
 }
 
-// deliver delivers what is under way from one server to another.
+// deliver delivers what is in flight from one server to another.
 func (w *world) deliver(i, j int) {
 	to, l := w.machines[j], [2]int{i, j}
 	if q := w.links[l]; len(q) > 0 && to.runs == standIn {
 		w.links[l] = q[1:]
 		to.core.Hear(w.machines[i].id, q[0])
-		w.tell(j)
+		w.flushOutput(j)
 	}
-	if q := w.polls[l]; len(q) > 0 {
-		if w.polls[l] = q[1:]; to.runs == zooKeeper {
-			to.zk.hear(i, q[0])
+	if q := w.votesInFlight[l]; len(q) > 0 {
+		if w.votesInFlight[l] = q[1:]; to.runs == zooKeeper {
+			to.zk.receiveVote(i, q[0])
 		} else if to.core.HearVote(w.machines[i].id, q[0]); q[0].State == VoteLooking && to.core.Vote().State != VoteLooking {
-			w.poll(j, i, to.core.Vote())
+			w.sendVote(j, i, to.core.Vote())
 		}
-		w.tell(j)
+		w.flushOutput(j)
 	}
-	for _, k := range slices.Clone(w.conns) {
-		for n := w.r.IntN(4); n > 0 && k.from == i && k.to == j && len(k.up) > 0 && slices.Contains(w.conns, k); n-- {
-			p := k.up[0]
-			k.up = k.up[1:]
+	for _, connection := range slices.Clone(w.conns) {
+		for n := w.random.IntN(4); n > 0 && connection.from == i && connection.to == j && len(connection.up) > 0 &&
+			slices.Contains(w.conns, connection); n-- {
+			p := connection.up[0]
+			connection.up = connection.up[1:]
 			if to.runs == standIn {
 				w.trace(j, "is asked %d %x by %d", p.Kind, p.Zxid, i+1)
-				to.core.ReceiveFrom(k.id, p.Packet)
-				w.tell(j)
+				to.core.ReceiveFrom(connection.id, p.Packet)
+				w.flushOutput(j)
 			} else {
-				to.zk.serve(k, &p.Packet)
+				to.zk.serve(connection, &p.Packet)
 			}
 		}
-		for n := w.r.IntN(4); n > 0 && k.from == j && k.to == i && len(k.down) > 0 && slices.Contains(w.conns, k); n-- {
-			p := k.down[0]
-			if k.down = k.down[1:]; to.runs == zooKeeper {
+		for n := w.random.IntN(4); n > 0 && connection.from == j && connection.to == i && len(connection.down) > 0 &&
+			slices.Contains(w.conns, connection); n-- {
+			p := connection.down[0]
+			if connection.down = connection.down[1:]; to.runs == zooKeeper {
 				to.zk.receive(p)
 				continue
 			}
@@ -526,8 +531,8 @@ func (w *world) deliver(i, j int) {
 				to.snapshot = p.history
 			}
 			w.trace(j, "gets %d %x from %d", p.Kind, p.Zxid, i+1)
-			to.core.Receive(k.attempt, p.Packet)
-			w.tell(j)
+			to.core.Receive(connection.attempt, p.Packet)
+			w.flushOutput(j)
 		}
 	}
 }
@@ -538,7 +543,7 @@ func (w *world) advise() {
 		if m.runs != standIn || m.core.Status().Disk.Founding == nil {
 			continue
 		}
-		w.off = -1
+		w.staysOff = -1
 		for i, other := range w.machines {
 			if other.runs == zooKeeper && m.core.Status().Disk.Founding.isFounder(other.id) {
 				w.stop(i)
@@ -548,17 +553,17 @@ func (w *world) advise() {
 	}
 }
 
-// serves checks that a leader accepts writes, or the new cluster exists, soon after the last failure.
-func (w *world) serves() {
-	if i := w.r.IntN(len(w.machines)); w.r.IntN(3) > 0 && w.machines[i].runs != zabkeeper {
+// checkLiveness checks that a leader accepts writes, or the new cluster exists, soon after the last failure.
+func (w *world) checkLiveness() {
+	if i := w.random.IntN(len(w.machines)); w.random.IntN(3) > 0 && w.machines[i].runs != zabkeeper {
 		w.stop(i)
-		w.off = i
+		w.staysOff = i
 	}
 	for i, m := range w.machines {
-		if w.off == i {
+		if w.staysOff == i {
 			continue
 		}
-		if _, _, ok := m.epochs(); ok && m.runs == nothing && w.r.IntN(2) == 0 {
+		if _, _, ok := m.epochs(); ok && m.runs == nothing && w.random.IntN(2) == 0 {
 			w.startZooKeeper(i)
 		} else if m.runs == nothing {
 			w.start(i)
@@ -588,7 +593,7 @@ func (w *world) serves() {
 func TestRandomWalk(t *testing.T) {
 	founded, writes, loans := 0, 0, 0
 	for n := range uint64(*walks) {
-		seed := *first + n
+		seed := *firstSeed + n
 		w := newWorld(t, seed)
 		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w.t = t
@@ -601,35 +606,36 @@ func TestRandomWalk(t *testing.T) {
 			}
 			w.side = make([]int, 5)
 			if w.settle < 10_000 { // otherwise a server may be slower than all time limits
-				w.serves()
-				w.off = -1
+				w.checkLiveness()
+				w.staysOff = -1
 			}
 			for i, m := range w.machines {
 				if m.runs == zooKeeper {
 					w.stop(i)
 				}
 			}
-			bound, left := 0, 0
+			founders, left := 0, 0
 			for n := 0; n < 100_000 && left < len(w.machines); n++ {
 				w.step(false)
-				bound, left = 0, 0
+				founders, left = 0, 0
 				for _, m := range w.machines {
 					if m.runs == zabkeeper {
 						left++
 					}
-					if m.bound {
-						bound++
+					if m.isFounder {
+						founders++
 					}
 				}
 			}
-			if left < len(w.machines) || bound < w.majority() {
+			if left < len(w.machines) || founders < w.majority() {
 				for _, m := range w.machines {
 					if m.runs == standIn {
 						s := m.core.Status()
-						t.Logf("server %d: %+v, work %+v, peers %d, since %d, now %d", m.id, s, m.core.Work(), len(m.core.peers), m.core.since, w.now)
+						t.Logf("server %d: %+v, work %+v, peers %d, since %d, now %d", m.id, s, m.core.Work(), len(m.core.peers),
+							m.core.waitingSince, w.now)
 					}
 				}
-				t.Errorf("%d of %d servers have left the ensemble, %d with a vote", left, len(w.machines), bound)
+				t.Errorf("%d of %d servers have left the ensemble, %d with a vote", left, len(w.machines), founders)
 			}
 		}) {
 			return

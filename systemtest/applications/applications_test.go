@@ -23,12 +23,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-var chosen = flag.String("applications", "", "run these programs of versions.txt, separated by commas, or 'all'")
+var chosenApplications = flag.String("applications", "", "run these programs of versions.txt, separated by commas, or 'all'")
 
 // table has a line for each program and kind of servers. It is printed last.
 var table = tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 
-const noFigures = "\t\t\t\t" // for its last columns
+const noFigures = "\t\t\t\t" // the empty last columns of a line without results
 
 func TestMain(m *testing.M) { processes.Main(m, func() { _ = table.Flush() }) }
 
@@ -44,29 +44,29 @@ type work interface {
 
 // application is a program of versions.txt.
 type application struct {
-	name  string
-	after int // how many steps follow each change of the servers
-	// start starts it with the jars it needs, or the directory of its Python programs, and the addresses of the coordination servers.
+	name             string
+	stepsAfterChange int // how many steps follow each change of the servers
+	// start starts the application. jars is its class path, or the directory of its Python programs; servers is its connect string.
 	start  func(t *testing.T, jars, servers string) work
 	secure bool // the servers demand TLS and a login
 	chroot bool // its connect string ends with a path
 }
 
 var applications = []application{
-	{name: "Kafka", after: 10, start: startKafka},
-	{name: "Kafka-TLS", after: 10, start: startSecureKafka, secure: true},
-	{name: "SolrCloud", after: 10, start: startSolr, chroot: true},
-	{name: "HDFS", after: 2, start: startHDFS}, // a step takes seconds
-	{name: "BookKeeper", after: 10, start: startBookKeeper},
-	{name: "HBase", after: 2, start: startHBase}, // a step takes seconds
-	{name: "Flink", after: 10, start: startFlink, chroot: true},
-	{name: "Pulsar", after: 10, start: startPulsar, chroot: true},
-	{name: "Helix", after: 10, start: startHelix},
-	{name: "Dubbo", after: 10, start: startDubbo},
-	{name: "Patroni", after: 2, start: startPatroni}, // a step takes seconds
-	{name: "tooz", after: 10, start: startTooz},
-	{name: "ClickHouse", after: 10, start: startClickHouse},
-	{name: "Celery", after: 10, start: startCelery},
+	{name: "Kafka", stepsAfterChange: 10, start: startKafka},
+	{name: "Kafka-TLS", stepsAfterChange: 10, start: startSecureKafka, secure: true},
+	{name: "SolrCloud", stepsAfterChange: 10, start: startSolr, chroot: true},
+	{name: "HDFS", stepsAfterChange: 2, start: startHDFS}, // a step takes seconds
+	{name: "BookKeeper", stepsAfterChange: 10, start: startBookKeeper},
+	{name: "HBase", stepsAfterChange: 2, start: startHBase}, // a step takes seconds
+	{name: "Flink", stepsAfterChange: 10, start: startFlink, chroot: true},
+	{name: "Pulsar", stepsAfterChange: 10, start: startPulsar, chroot: true},
+	{name: "Helix", stepsAfterChange: 10, start: startHelix},
+	{name: "Dubbo", stepsAfterChange: 10, start: startDubbo},
+	{name: "Patroni", stepsAfterChange: 2, start: startPatroni}, // a step takes seconds
+	{name: "tooz", stepsAfterChange: 10, start: startTooz},
+	{name: "ClickHouse", stepsAfterChange: 10, start: startClickHouse},
+	{name: "Celery", stepsAfterChange: 10, start: startCelery},
 }
 
 // TestApplications runs each program with both kinds of servers. docs/migrate/compatibility.md has what it prints. With -short, it runs
@@ -74,10 +74,10 @@ var applications = []application{
 //
 // covers: P06
 func TestApplications(t *testing.T) {
-	if *chosen == "" {
+	if *chosenApplications == "" {
 		t.Skip("takes minutes and downloads programs; 'make applications' runs them")
 	}
-	names := strings.Split(*chosen, ",")
+	names := strings.Split(*chosenApplications, ",")
 	for _, name := range names {
 		if name != "all" && name != "Teams" && !slices.ContainsFunc(applications, func(a application) bool { return a.name == name }) {
 			t.Errorf("no application is called %q", name)
@@ -92,10 +92,10 @@ func TestApplications(t *testing.T) {
 			kinds = append(kinds, compatibility.ZooKeeper)
 		}
 	}
-	identity = newIdentity(t)
+	credentialsDir = newCredentials(t)
 	fmt.Fprintln(table, "PROGRAM\tSERVERS\tRESULT\tMEMORY OF A SERVER\tLONGEST STEP\tLEADER KILLED\tROLLING RESTART")
 	for _, a := range applications {
-		if *chosen != "all" && !slices.Contains(names, a.name) {
+		if *chosenApplications != "all" && !slices.Contains(names, a.name) {
 			continue
 		}
 		installed, version, err := install(a.name)
@@ -105,7 +105,7 @@ func TestApplications(t *testing.T) {
 			continue
 		}
 		if testing.Short() {
-			a.after = min(a.after, 2)
+			a.stepsAfterChange = min(a.stepsAfterChange, 2)
 		}
 		for _, kind := range kinds {
 			var result string
@@ -115,8 +115,8 @@ func TestApplications(t *testing.T) {
 					processes.Must(t, processes.Binary, "create", chroot, "--server", addresses)
 					addresses += chroot
 				}
-				r := &run{T: t, servers: servers, after: a.after, work: a.start(t, installed, addresses)}
-				result = r.all()
+				r := &run{T: t, servers: servers, stepsAfterChange: a.stepsAfterChange, work: a.start(t, installed, addresses)}
+				result = r.runScenario()
 			})
 			switch {
 			case !ok:
@@ -131,7 +131,7 @@ func TestApplications(t *testing.T) {
 
 // TestDownload only fetches the chosen programs, so that TestApplications need not wait for that.
 func TestDownload(t *testing.T) {
-	for name := range strings.SplitSeq(*chosen, ",") {
+	for name := range strings.SplitSeq(*chosenApplications, ",") {
 		if name == "" || name == "all" {
 			t.Skip("-applications names no program")
 		}
@@ -189,15 +189,15 @@ func install(name string) (where, version string, err error) {
 // run is one application at work while its coordination servers fail.
 type run struct {
 	*testing.T
-	servers []*compatibility.Server
-	work    work
-	after   int // how many steps follow each change of the servers
-	steps   int
-	memory  int64 // the most that a coordination server had
+	servers          []*compatibility.Server
+	work             work
+	stepsAfterChange int // how many steps follow each change of the servers
+	steps            int
+	memory           int64 // the highest resident memory of any coordination server, in bytes
 }
 
-// all goes through the scenario, and returns the last columns of the table.
-func (r *run) all() string {
+// runScenario kills the leader and restarts all servers, and returns the last columns of the table.
+func (r *run) runScenario() string {
 	before := r.during(func() {})
 	var leader *compatibility.Server
 	killed := r.during(func() {
@@ -208,11 +208,11 @@ func (r *run) all() string {
 		})
 		leader.Kill()
 	})
-	restarted := r.during(func() { r.begin(leader) })
+	restarted := r.during(func() { r.startServer(leader) })
 	for _, s := range r.servers {
 		restarted = max(restarted, r.during(func() {
 			s.End(10 * time.Second)
-			r.begin(s)
+			r.startServer(s)
 		}))
 	}
 	found, err := r.work.check(r.steps)
@@ -222,7 +222,7 @@ func (r *run) all() string {
 	return fmt.Sprintf("%s\t%d MiB\t%.1f s\t%.1f s\t%.1f s", found, r.memory>>20, before.Seconds(), killed.Seconds(), restarted.Seconds())
 }
 
-func (r *run) begin(s *compatibility.Server) {
+func (r *run) startServer(s *compatibility.Server) {
 	r.Helper()
 	if err := s.Start(); err != nil {
 		r.Fatal(err)
@@ -237,9 +237,9 @@ func (r *run) during(change func()) time.Duration {
 	var longest time.Duration
 	worked := make(chan error, 1)
 	go func() {
-		for after := 0; after < r.after; r.steps++ {
+		for stepsAfter := 0; stepsAfter < r.stepsAfterChange; r.steps++ {
 			if changed.Load() {
-				after++
+				stepsAfter++
 			}
 			begin := time.Now()
 			if err := r.work.step(r.steps); err != nil {

@@ -27,14 +27,14 @@ hbase.master.info.port=-1
 hbase.regionserver.info.port=-1
 `
 
-// hbase loses a region server at the end. The other one must recover its rows from the log.
+// hbase kills a region server before the check. The other one must recover its rows from the log.
 type hbase struct {
 	work
-	lost *process.Process
+	victim *process.Process
 }
 
 func (h hbase) check(n int) (string, error) {
-	h.lost.Kill()
+	h.victim.Kill()
 	return h.work.check(n)
 }
 

@@ -32,18 +32,18 @@ func startJava(t *testing.T, jars string, args ...string) *process.Process {
 func startProgram(t *testing.T, name string, command ...string) *process.Process {
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "log")
-	p, err := process.Start(exec.Command(command[0], command[1:]...), log)
+	proc, err := process.Start(exec.Command(command[0], command[1:]...), log)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ended := p.Ended()
-		p.Kill()
+		ended := proc.Ended()
+		proc.Kill()
 		if t.Failed() {
-			t.Logf("%s (ended before the test: %v):\n%s", name, ended, p.LogTail())
+			t.Logf("%s (ended before the test: %v):\n%s", name, ended, proc.LogTail())
 		}
 	})
-	return p
+	return proc
 }
 
 // runJava runs a program in Java to its end. args begin with its main class.

@@ -27,7 +27,8 @@ zookeeper.set.acl=true
 func startKafka(t *testing.T, jars, servers string) work { return startBrokers(t, jars, servers, "") }
 
 func startSecureKafka(t *testing.T, jars, servers string) work {
-	return startBrokers(t, jars, servers, fmt.Sprintf(secureBroker, identity), "-Djava.security.auth.login.config="+identity+"/jaas.conf")
+	return startBrokers(t, jars, servers, fmt.Sprintf(secureBroker, credentialsDir),
+		"-Djava.security.auth.login.config="+credentialsDir+"/jaas.conf")
 }
 
 // startBrokers starts three brokers that need ZooKeeper.

@@ -30,10 +30,10 @@ Client {
 };
 `
 
-// identity is a directory with the certificate of all programs, own.pem, that of its authority, and the logins.
-var identity string
+// credentialsDir is a directory with the certificate of all programs, own.pem, that of its authority, and the logins.
+var credentialsDir string
 
-func newIdentity(t *testing.T) (dir string) {
+func newCredentials(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	request := certificates.Request{File: "own.pem", Name: "localhost", Hosts: []string{"localhost", "127.0.0.1"}}
@@ -49,7 +49,7 @@ func newIdentity(t *testing.T) (dir string) {
 // demandLogin has three servers demand a certificate and a login from clients. It returns their addresses.
 func demandLogin(t *testing.T, c *compatibility.Configuration) (addresses string) {
 	t.Helper()
-	c.Lines += fmt.Sprintf(secureServer, identity)
+	c.Lines += fmt.Sprintf(secureServer, credentialsDir)
 	c.JAAS = logins
 	c.SecurePorts = processes.FreePorts(t, compatibility.EnsembleSize)
 	for _, port := range c.SecurePorts {

@@ -22,19 +22,19 @@ write = ["sasl:kafka"]
 write = ["sasl:search"]
 `
 
-// teams are Kafka and a program with Curator's recipes, on one cluster with a closed root.
+// teams are Kafka and a program with Curator's recipes, on one cluster whose access rules deny access to the root.
 type teams struct {
 	*testing.T
 	cluster        *processes.Cluster
 	servers        string
-	rules          string // the file
+	rulesFile      string // the file
 	kafka, curator work
 	steps          int
 }
 
 // TestApplicationsSideBySide has both teams work through a change of their passwords and the loss of the leader.
 func TestApplicationsSideBySide(t *testing.T) {
-	if *chosen != "all" && !slices.Contains(strings.Split(*chosen, ","), "Teams") {
+	if *chosenApplications != "all" && !slices.Contains(strings.Split(*chosenApplications, ","), "Teams") {
 		t.Skip("takes minutes and downloads Kafka; 'make applications ONLY=Teams' runs it")
 	}
 	kafkaJars, _, err := install("Kafka")
@@ -42,10 +42,10 @@ func TestApplicationsSideBySide(t *testing.T) {
 		t.Fatal(err)
 	}
 	curatorJars := processes.Compile(t, processes.NeedJavaClients(t), "Work.java", "CuratorTeamWork.java")
-	s := &teams{T: t, rules: write(t, "access.toml", teamRules)}
+	s := &teams{T: t, rulesFile: write(t, "access.toml", teamRules)}
 	s.cluster = processes.NewWith(t, 3, s.settings("first", ""))
 	s.servers = strings.Join(s.cluster.Addresses(), ",")
-	if _, err := s.as("admin", "admin").Create(t.Context(), "/teams", nil, client.CreateOptions{}); err != nil {
+	if _, err := s.connectAs("admin", "admin").Create(t.Context(), "/teams", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -68,21 +68,21 @@ func TestApplicationsSideBySide(t *testing.T) {
 	for _, user := range []string{"kafka", "search"} {
 		processes.Eventually(t, "the log names "+user, func() bool { return s.logged("sasl:"+user, "still uses an old password") })
 	}
-	s.loseLeader() // their clients log in again, with the old passwords
+	s.restartLeader() // their clients log in again, with the old passwords
 
 	s.stopCurator()
 	startCurator("second")
 	for i, b := range brokers {
 		b.End(time.Minute)
 		startJava(t, kafkaJars, s.login("kafka", "second"), "kafka.Kafka", files[i])
-		watcher := s.as("kafka", "second")
+		watcher := s.connectAs("kafka", "second")
 		processes.Eventually(t, "the broker is back", func() bool {
 			_, _, err := watcher.Get(t.Context(), fmt.Sprint("/kafka/brokers/ids/", i))
 			return err == nil
 		})
 	}
 	s.reload(s.settings("second", ""))
-	s.loseLeader()
+	s.restartLeader()
 
 	for _, w := range []work{s.kafka, s.curator} {
 		found, err := w.check(s.steps)
@@ -94,14 +94,14 @@ func TestApplicationsSideBySide(t *testing.T) {
 	if s.logged("sasl:kafka", "has refused") || s.logged("", "no longer valid") {
 		t.Error("a broker was refused, or a client has kept its old password")
 	}
-	if _, _, err := s.as("kafka", "second").Get(t.Context(), "/teams/search/count"); !errors.Is(err, client.ErrNoAuth) {
+	if _, _, err := s.connectAs("kafka", "second").Get(t.Context(), "/teams/search/count"); !errors.Is(err, client.ErrNoAuth) {
 		t.Errorf("Kafka's user reads Curator's znode: %v", err)
 	}
 }
 
-// settings returns those of the servers, with the same passwords for both teams.
+// settings returns the settings of the servers, with the same passwords for both teams.
 func (s *teams) settings(password, old string) string {
-	text := fmt.Sprintf("access_file = %q\n[sasl]\nsuper_users = ['admin']\nusers = { admin = 'admin', kafka = %q, search = %[2]q }\n", s.rules, password)
+	text := fmt.Sprintf("access_file = %q\n[sasl]\nsuper_users = ['admin']\nusers = { admin = 'admin', kafka = %q, search = %[2]q }\n", s.rulesFile, password)
 	if old != "" {
 		text += fmt.Sprintf("old_passwords = { kafka = %q, search = %[1]q }\n", old)
 	}
@@ -114,7 +114,7 @@ func (s *teams) login(user, password string) string {
 	return "-Djava.security.auth.login.config=" + write(s.T, "jaas.conf", fmt.Sprintf(section, user, password))
 }
 
-func (s *teams) as(user, password string) *client.Client {
+func (s *teams) connectAs(user, password string) *client.Client {
 	return processes.Connect(s.T, client.Options{Servers: s.cluster.Addresses(), SASL: &client.SASL{User: user, Password: password}})
 }
 
@@ -144,8 +144,8 @@ func (s *teams) reload(settings string) {
 	}
 }
 
-// loseLeader kills the leader, has the teams work without it, and starts it again.
-func (s *teams) loseLeader() {
+// restartLeader kills the leader, has the teams work without it, and starts it again.
+func (s *teams) restartLeader() {
 	leader := s.cluster.AwaitLeader()
 	leader.Kill()
 	s.work()

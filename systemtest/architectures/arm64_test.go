@@ -30,11 +30,11 @@ func TestARM64(t *testing.T) {
 	for i := range specs {
 		specs[i].Command = []string{qemu}
 	}
-	c := processes.Prepare(t, specs, "snapshot_count = 150\n")
-	c.Program = program
-	c.StartAll()
+	cluster := processes.Prepare(t, specs, "snapshot_count = 150\n")
+	cluster.Program = program
+	cluster.StartAll()
 
-	k := c.Connect(t)
+	k := cluster.Connect(t)
 	ctx, stop := context.WithCancel(t.Context())
 	var acknowledged []string
 	var count atomic.Int32
@@ -55,17 +55,17 @@ func TestARM64(t *testing.T) {
 		processes.Eventually(t, "writes go on", func() bool { return count.Load() >= want })
 	}
 	moreWrites()
-	c.AwaitLeader().Kill()
+	cluster.AwaitLeader().Kill()
 	moreWrites()
-	c.StartAll()
+	cluster.StartAll()
 	moreWrites()
-	processes.KillTogether(c.Servers...)
+	processes.KillTogether(cluster.Servers...)
 	stop()
 	writer.Wait()
-	c.StartAll()
+	cluster.StartAll()
 
-	for _, s := range c.Servers {
-		reader := processes.Connect(t, client.Options{Servers: []string{s.Client}})
+	for _, server := range cluster.Servers {
+		reader := processes.Connect(t, client.Options{Servers: []string{server.Client}})
 		var names []string
 		processes.Eventually(t, "a server lists its znodes", func() bool {
 			err := reader.Sync(t.Context(), "/")
@@ -76,7 +76,7 @@ func TestARM64(t *testing.T) {
 		})
 		for _, name := range acknowledged {
 			if !slices.Contains(names, name) {
-				t.Fatalf("server %d has lost %s, one of %d acknowledged znodes", s.ID, name, len(acknowledged))
+				t.Fatalf("server %d has lost %s, one of %d acknowledged znodes", server.ID, name, len(acknowledged))
 			}
 		}
 	}

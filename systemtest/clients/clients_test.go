@@ -24,7 +24,7 @@ func TestKazoo(t *testing.T) {
 	serve(t, command(t, python, "kazoo_work.py", strings.Join(c.Addresses(), ",")), restarts(c))
 }
 
-// restarts are the requests of a program that asks for servers to be killed and started again.
+// restarts returns the handlers for a program that asks serve to kill servers and start them again.
 func restarts(c *processes.Cluster) map[string]func(string) {
 	return map[string]func(string){
 		"kill": func(address string) { c.ServerAt(address).Kill() },
@@ -85,8 +85,8 @@ func TestZkCli(t *testing.T) {
 //
 // covers: P05, G11
 func TestGoZookeeper(t *testing.T) {
-	c := processes.New(t, 3)
-	conn, _, err := zk.Connect(c.Addresses(), 6*time.Second, zk.WithLogger(silent))
+	cluster := processes.New(t, 3)
+	conn, _, err := zk.Connect(cluster.Addresses(), 6*time.Second, zk.WithLogger(silent))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestGoZookeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	session := conn.SessionID()
-	c.ServerAt(conn.Server()).Kill()
+	cluster.ServerAt(conn.Server()).Kill()
 	var stat *zk.Stat
 	processes.Eventually(t, "the client has connected to another server", func() bool {
 		_, stat, err = conn.Get("/live")

@@ -75,7 +75,7 @@ func deployedPrograms(t *testing.T) map[string][]string {
 }
 
 // TestDeployedApplications: applications on another machine, with a chroot, reach only a load balancer of servers with classic lines.
-// They keep both through two rolling restarts and an expired session.
+// They keep their chroot and the balancer's address through two rolling restarts and an expired session.
 func TestDeployedApplications(t *testing.T) {
 	t.Parallel()
 	network.Need(t)
@@ -83,11 +83,11 @@ func TestDeployedApplications(t *testing.T) {
 	space := network.NewNamespaces(t, 1, false)
 	servers := compatibility.NewEnsemble(t, compatibility.Zabkeeper, compatibility.Configuration{Places: compatibility.SamePorts})
 	balancer := startBalancer(t, space.ClientHost(), servers)
-	k := processes.Connect(t, client.Options{Servers: []string{servers[0].Address, servers[1].Address, servers[2].Address},
+	session := processes.Connect(t, client.Options{Servers: []string{servers[0].Address, servers[1].Address, servers[2].Address},
 		SessionTimeout: 30 * time.Second})
 	var all []deployed
 	for chroot, program := range programs {
-		if _, err := k.Create(t.Context(), chroot, nil, client.CreateOptions{}); err != nil {
+		if _, err := session.Create(t.Context(), chroot, nil, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		args := slices.Concat(space.Enter(1), program, []string{balancer + chroot})
@@ -102,7 +102,7 @@ func TestDeployedApplications(t *testing.T) {
 				t.Fatalf("%s cannot create %s: %v, %q", a.chroot, path, err, a.out.Text())
 			}
 			processes.Eventually(t, path+" is below "+a.chroot, func() bool {
-				_, _, err := k.Get(t.Context(), a.chroot+path)
+				_, _, err := session.Get(t.Context(), a.chroot+path)
 				return err == nil
 			})
 		}
@@ -117,7 +117,7 @@ func TestDeployedApplications(t *testing.T) {
 		}
 		work(fmt.Sprint("/after-restart-", round))
 	}
-	expire(t, k, all, "/after-restart-1")
+	expire(t, session, all, "/after-restart-1")
 	work("/after-expiry")
 }
 

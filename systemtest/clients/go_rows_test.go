@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// goRows uses go-zookeeper and collects what it returns.
+// goRows exercises rows of the feature table with go-zookeeper, and records the results as lines of text.
 type goRows struct {
 	t           *testing.T
 	zk, another *zk.Conn
@@ -168,7 +168,7 @@ func (g *goRows) acls() {
 func (g *goRows) sessions(r *relays) {
 	_, err := g.zk.Create(goRoot+"/live", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
 	g.must(err)
-	_, _, comes, err := g.zk.ExistsW(goRoot + "/comes")
+	_, _, created, err := g.zk.ExistsW(goRoot + "/comes")
 	g.must(err)
 	id := g.zk.SessionID()
 	r.drop()
@@ -182,7 +182,7 @@ func (g *goRows) sessions(r *relays) {
 	g.record("C08", g.zk.SessionID() == id, g.stat(stat, err))
 	_, err = g.another.Create(goRoot+"/comes", nil, 0, zk.WorldACL(zk.PermAll))
 	g.must(err)
-	g.record("W11", g.event(comes))
+	g.record("W11", g.event(created))
 	_, _, gone, err := g.another.ExistsW(goRoot + "/live")
 	g.must(err)
 	g.zk.Close()

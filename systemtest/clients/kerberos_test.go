@@ -141,16 +141,16 @@ func (k *kdc) ticket(t *testing.T, key, principal, target string, flags ...int) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	cl := krbclient.NewWithKeytab(principal, realm, keys, conf)
-	if err := cl.Login(); err != nil {
+	login := krbclient.NewWithKeytab(principal, realm, keys, conf)
+	if err := login.Login(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cl.Destroy)
-	tkt, session, err := cl.GetServiceTicket(target)
+	t.Cleanup(login.Destroy)
+	serviceTicket, session, err := login.GetServiceTicket(target)
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := spnego.NewKRB5TokenAPREQ(cl, tkt, session, flags, nil)
+	token, err := spnego.NewKRB5TokenAPREQ(login, serviceTicket, session, flags, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,33 +165,33 @@ func (k *kdc) ticket(t *testing.T, key, principal, target string, flags ...int) 
 //
 // covers: A17
 func TestKerberosTokens(t *testing.T) {
-	k := startKDC(t)
-	m, err := kerberos.New(kerberos.Options{Keytab: k.keytab("server"), Principal: service + "@" + realm})
+	kdc := startKDC(t)
+	m, err := kerberos.New(kerberos.Options{Keytab: kdc.keytab("server"), Principal: service + "@" + realm})
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused := func(what string, c sasl.Conversation, token []byte) {
+	refused := func(what string, conversation sasl.Conversation, token []byte) {
 		t.Helper()
-		if answer, err := c.Respond(token); err == nil || answer != nil {
+		if answer, err := conversation.Respond(token); err == nil || answer != nil {
 			t.Errorf("%s: got %x, %v", what, answer, err)
 		}
-		if _, ok := c.Name(); ok {
+		if _, ok := conversation.Name(); ok {
 			t.Errorf("%s: logged in", what)
 		}
 	}
-	ticket := k.ticket(t, "bob", "bob", service)
-	c := m.Begin()
-	offer, err := c.Respond(ticket)
+	ticket := kdc.ticket(t, "bob", "bob", service)
+	conversation := m.Begin()
+	offer, err := conversation.Respond(ticket)
 	if err != nil || !m.Takes(ticket) || len(offer) < 20 {
 		t.Fatalf("%x, %v", offer, err)
 	}
-	refused("an unsigned choice", c, offer)
-	refused("a token after a refusal", c, ticket)
+	refused("an unsigned choice", conversation, offer)
+	refused("a token after a refusal", conversation, ticket)
 	refused("the same ticket again", m.Begin(), ticket)
 	refused("no ticket", m.Begin(), []byte{0x60, 0x03, 0x06, 0x01, 0x2a})
 	refused("nothing", m.Begin(), nil)
-	refused("a ticket for another service", m.Begin(), k.ticket(t, "bob", "bob", "other/localhost"))
-	damaged := k.ticket(t, "bob", "bob", service)
+	refused("a ticket for another service", m.Begin(), kdc.ticket(t, "bob", "bob", "other/localhost"))
+	damaged := kdc.ticket(t, "bob", "bob", service)
 	damaged[len(damaged)-5] ^= 1
 	refused("a damaged ticket", m.Begin(), damaged)
 	for i := range ticket { // every truncation
@@ -199,16 +199,16 @@ func TestKerberosTokens(t *testing.T) {
 	}
 
 	// A client may ask the server to prove its identity. The proof comes before the offer.
-	c = m.Begin()
-	proof, err := c.Respond(k.ticket(t, "host", "eve/host.example.org", service, gssapi.ContextFlagMutual))
+	conversation = m.Begin()
+	proof, err := conversation.Respond(kdc.ticket(t, "host", "eve/host.example.org", service, gssapi.ContextFlagMutual))
 	var rep spnego.KRB5Token
 	if err != nil || rep.Unmarshal(proof) != nil || !rep.IsAPRep() {
 		t.Errorf("the proof: %x, %v", proof, err)
 	}
-	if offer, err = c.Respond(nil); err != nil || len(offer) < 20 {
+	if offer, err = conversation.Respond(nil); err != nil || len(offer) < 20 {
 		t.Errorf("the offer: %x, %v", offer, err)
 	}
-	_, err = kerberos.New(kerberos.Options{Keytab: k.keytab("bob"), Principal: service + "@" + realm})
+	_, err = kerberos.New(kerberos.Options{Keytab: kdc.keytab("bob"), Principal: service + "@" + realm})
 	if err == nil || !strings.Contains(err.Error(), "has no key of") {
 		t.Errorf("the wrong keytab: %v", err)
 	}

@@ -54,24 +54,24 @@ func TestZkCliLogsIn(t *testing.T) {
 //
 // covers: A19
 func TestOwnClientLogsIn(t *testing.T) {
-	c := processes.NewWith(t, 3, "enforce_auth = [\"sasl\"]\n"+users)
+	cluster := processes.NewWith(t, 3, "enforce_auth = [\"sasl\"]\n"+users)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	bob := processes.Connect(t, client.Options{Servers: c.Addresses(), SASL: &client.SASL{User: "bob", Password: "pw"}})
+	bob := processes.Connect(t, client.Options{Servers: cluster.Addresses(), SASL: &client.SASL{User: "bob", Password: "pw"}})
 	if _, err := bob.Create(ctx, "/go", []byte("x"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
 		t.Fatal(err)
 	}
-	c.ServerAt(bob.Server()).Kill()
+	cluster.ServerAt(bob.Server()).Kill()
 	processes.Eventually(t, "bob reads his node through another server", func() bool {
 		data, _, err := bob.Get(ctx, "/go")
 		return err == nil && string(data) == "x"
 	})
-	wrong := client.Options{Servers: c.Addresses(), SASL: &client.SASL{User: "bob", Password: "wrong"}}
+	wrong := client.Options{Servers: cluster.Addresses(), SASL: &client.SASL{User: "bob", Password: "wrong"}}
 	if _, err := client.Dial(ctx, wrong); !errors.Is(err, client.ErrAuthFailed) {
 		t.Errorf("a wrong password: %v", err)
 	}
 
-	servers := strings.Join(c.Addresses(), ",")
+	servers := strings.Join(cluster.Addresses(), ",")
 	out, err := processes.Run("cli", "--auth", "sasl:bob:pw", servers, "get", "/go")
 	if err != nil || strings.TrimSpace(out) != "x" {
 		t.Errorf("cli --auth: %v\n%s", err, out)

@@ -22,7 +22,7 @@ const zkCli = "/usr/share/zookeeper/bin/zkCli.sh"
 // silent drops what go-zookeeper logs.
 var silent = log.New(io.Discard, "", 0)
 
-// command is a program that is killed after two minutes.
+// command returns a command that is killed after two minutes.
 func command(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -10,17 +10,17 @@ import (
 
 // readOnlyServer starts three servers, creates /seen and kills two of them. The third serves read-only
 // clients.
-func readOnlyServer(t *testing.T) (c *processes.Cluster, left *processes.Server) {
+func readOnlyServer(t *testing.T) (c *processes.Cluster, survivor *processes.Server) {
 	t.Helper()
 	c = processes.NewWith(t, 3, "read_only_mode = true\n")
 	if _, err := c.Connect(t).Create(t.Context(), "/seen", []byte("here"), client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	c.Settle()
-	left = c.Servers[0]
+	survivor = c.Servers[0]
 	processes.KillTogether(c.Servers[1:]...)
-	processes.Eventually(t, "the server is read-only", func() bool { return left.Word("isro") == "ro" })
-	return c, left
+	processes.Eventually(t, "the server is read-only", func() bool { return survivor.Word("isro") == "ro" })
+	return c, survivor
 }
 
 // TestKazooReadsWithoutALeader checks rows R01, R02 and R03 with kazoo.
@@ -28,8 +28,8 @@ func readOnlyServer(t *testing.T) (c *processes.Cluster, left *processes.Server)
 // covers: R01, R02, R03
 func TestKazooReadsWithoutALeader(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
-	c, left := readOnlyServer(t)
-	serve(t, command(t, python, "kazoo_read_only.py", left.Client), map[string]func(string){
+	c, survivor := readOnlyServer(t)
+	serve(t, command(t, python, "kazoo_read_only.py", survivor.Client), map[string]func(string){
 		"start": func(string) { c.Start(c.Servers[1]) },
 	})
 }
@@ -38,13 +38,13 @@ func TestKazooReadsWithoutALeader(t *testing.T) {
 //
 // covers: R01, R02
 func TestShellsReadWithoutALeader(t *testing.T) {
-	_, left := readOnlyServer(t)
-	cmd := command(t, processes.Binary, "cli", "-r", left.Client)
+	_, survivor := readOnlyServer(t)
+	cmd := command(t, processes.Binary, "cli", "-r", survivor.Client)
 	cmd.Stdin = strings.NewReader("get /seen\ncreate /new x\n")
 	out, _ := cmd.CombinedOutput()
 	wantAll(t, string(out), "here", "read-only")
 
 	processes.NeedProgram(t, zkCli)
-	wantAll(t, typeInto(t, command(t, zkCli, "-r", "-server", left.Client), "get /seen", "create /new x", "ls /"),
+	wantAll(t, typeInto(t, command(t, zkCli, "-r", "-server", survivor.Client), "get /seen", "create /new x", "ls /"),
 		"here", "Not a read-only call", "[seen, zookeeper]")
 }

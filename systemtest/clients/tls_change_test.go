@@ -21,32 +21,32 @@ func writeDuring(t *testing.T, o client.Options, change func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	o.SessionTimeout = 20 * time.Second
-	k := processes.Connect(t, o)
-	session := k.SessionID()
-	if _, err := k.Create(ctx, "/during", nil, client.CreateOptions{}); err != nil {
+	conn := processes.Connect(t, o)
+	session := conn.SessionID()
+	if _, err := conn.Create(ctx, "/during", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	over, written := make(chan struct{}), make(chan []string, 1)
+	changed, written := make(chan struct{}), make(chan []string, 1)
 	go func() {
 		var names []string
 		for i := 0; ctx.Err() == nil; i++ {
 			select {
-			case <-over:
+			case <-changed:
 				written <- names
 				return
 			default:
 			}
 			name := strconv.Itoa(i)
 			o := client.CreateOptions{Mode: client.ModeEphemeral}
-			if _, err := k.Create(ctx, "/during/"+name, nil, o); err == nil {
+			if _, err := conn.Create(ctx, "/during/"+name, nil, o); err == nil {
 				names = append(names, name)
 			}
 		}
 	}()
 	change()
-	close(over)
+	close(changed)
 	names := <-written
-	children, err := k.Children(ctx, "/during")
+	children, err := conn.Children(ctx, "/during")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func writeDuring(t *testing.T, o client.Options, change func()) {
 			t.Errorf("the acknowledged write of /during/%s was lost", name)
 		}
 	}
-	if k.SessionID() != session || len(names) == 0 {
+	if conn.SessionID() != session || len(names) == 0 {
 		t.Errorf("the session was lost, or no write succeeded (%d did)", len(names))
 	}
 }
@@ -82,11 +82,11 @@ func restartAll(c *processes.Cluster) {
 func TestFromPlainToTLS(t *testing.T) {
 	files := makeCertificates(t)
 	c := processes.New(t, 3)
-	with := fmt.Sprintf("certificate = %q\ntrusted = %q\n", filepath.Join(files, "server-1.pem"),
+	tlsFiles := fmt.Sprintf("certificate = %q\ntrusted = %q\n", filepath.Join(files, "server-1.pem"),
 		filepath.Join(files, "ca.pem"))
 	writeDuring(t, client.Options{Servers: c.Addresses()}, func() {
 		for _, step := range []string{"unified = true\n", "unified = true\nenabled = true\n", "enabled = true\n"} {
-			c.Configure("[server_tls]\n" + step + with)
+			c.Configure("[server_tls]\n" + step + tlsFiles)
 			restartAll(c)
 		}
 	})
@@ -112,23 +112,23 @@ func TestNewAuthority(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	with := fmt.Sprintf("certificate = %q\ntrusted = %q\n", filepath.Join(files, "server-1.pem"),
+	tlsFiles := fmt.Sprintf("certificate = %q\ntrusted = %q\n", filepath.Join(files, "server-1.pem"),
 		filepath.Join(files, "ca.pem"))
-	c := processes.NewWith(t, 3, "[tls]\nunified = true\nclients = \"need\"\n"+with+"[server_tls]\nenabled = true\n"+
-		with)
+	cluster := processes.NewWith(t, 3, "[tls]\nunified = true\nclients = \"need\"\n"+tlsFiles+"[server_tls]\nenabled = true\n"+
+		tlsFiles)
 	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(files, "client.pem"),
 		Trusted: filepath.Join(files, "ca.pem")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeDuring(t, client.Options{Servers: c.Addresses(), Dialer: k.Dial}, func() {
+	writeDuring(t, client.Options{Servers: cluster.Addresses(), Dialer: k.Dial}, func() {
 		before, after := read(files, "ca.pem"), read(renewed, "ca.pem")
 		replace("ca.pem", append(before, after...))
-		restartAll(c)
+		restartAll(cluster)
 		replace("server-1.pem", read(renewed, "server-1.pem"))
 		replace("client.pem", read(renewed, "client.pem"))
-		restartAll(c)
+		restartAll(cluster)
 		replace("ca.pem", after)
-		restartAll(c)
+		restartAll(cluster)
 	})
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// secured starts three servers that speak TLS to each other. Clients may use TLS. The certificates are in stores of
-// openssl and keytool, in dir.
+// secured starts three servers that speak TLS to each other. Clients may use TLS. The certificates are in key stores that
+// openssl and keytool have made in dir.
 func secured(t *testing.T) (c *processes.Cluster, dir string) {
 	t.Helper()
 	keytool, openssl := processes.NeedProgram(t, "keytool"), processes.NeedProgram(t, "openssl")
@@ -74,12 +74,12 @@ k.stop()
 func TestClientsWithTLS(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
 	jars := processes.NeedJavaClients(t)
-	c, dir := secured(t)
-	servers := strings.Join(c.Addresses(), ",")
+	cluster, dir := secured(t)
+	servers := strings.Join(cluster.Addresses(), ",")
 	t.Run("kazoo", func(t *testing.T) { mustFinish(t, command(t, python, "-c", kazooSecure, servers, dir)) })
 	t.Run("C", func(t *testing.T) {
 		files := strings.Join([]string{dir + "/ca.pem", dir + "/client.pem", dir + "/client.pem", "none"}, ",")
-		serve(t, command(t, cClient(t), servers, files), restarts(c))
+		serve(t, command(t, cClient(t), servers, files), restarts(cluster))
 	})
 	t.Run("Java", func(t *testing.T) {
 		args := append(secureJava(dir), "org.apache.zookeeper.ZooKeeperMain", "-waitforconnection", "-timeout", "30000",
@@ -87,7 +87,7 @@ func TestClientsWithTLS(t *testing.T) {
 		shell := command(t, "java", java(jars, args...)...)
 		wantAll(t, typeInto(t, shell, "create /java data", "whoami"), "Created /java", "CN=client")
 	})
-	t.Run("Curator", func(t *testing.T) { testCurator(t, c, secureJava(dir)...) })
+	t.Run("Curator", func(t *testing.T) { testCurator(t, cluster, secureJava(dir)...) })
 	t.Run("go-zookeeper", func(t *testing.T) {
 		k, err := certificates.New(certificates.Options{Certificate: dir + "/client.pem", Trusted: dir + "/ca.pem"})
 		if err != nil {
@@ -98,7 +98,7 @@ func TestClientsWithTLS(t *testing.T) {
 			defer cancel()
 			return k.Dial(ctx, network, address)
 		}
-		z, _, err := zk.Connect(c.Addresses(), 20*time.Second, zk.WithLogger(silent), zk.WithDialer(dial))
+		z, _, err := zk.Connect(cluster.Addresses(), 20*time.Second, zk.WithLogger(silent), zk.WithDialer(dial))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -119,8 +119,8 @@ func TestClientsWithTLS(t *testing.T) {
 		wantAll(t, out, "x509: CN=client")
 	})
 	t.Run("without TLS, while a server restarts", func(t *testing.T) {
-		k := c.Connect(t)
-		c.Restart(c.AwaitLeader())
+		k := cluster.Connect(t)
+		cluster.Restart(cluster.AwaitLeader())
 		if _, err := k.Create(t.Context(), "/plain", nil, client.CreateOptions{}); err != nil {
 			t.Error(err)
 		}

@@ -123,10 +123,10 @@ func TestAdminServer(t *testing.T) {
 		equal(t, path, got, want)
 	}
 	// Zabbix's template "Zookeeper by HTTP" reads these values of monitor.
-	values, known := ask(t, own.port, "monitor"), ask(t, theirs.port, "monitor")
+	values, reference := ask(t, own.port, "monitor"), ask(t, theirs.port, "monitor")
 	for _, name := range strings.Fields(zabbixNames) {
-		if shape(values[name]) != shape(known[name]) {
-			t.Errorf("monitor: %s is %v, ZooKeeper has %v", name, values[name], known[name])
+		if shape(values[name]) != shape(reference[name]) {
+			t.Errorf("monitor: %s is %v, ZooKeeper has %v", name, values[name], reference[name])
 		}
 	}
 	checkShedding(t, own)
@@ -178,9 +178,9 @@ func checkShedding(t *testing.T, s withAdmin) {
 func TestAdminServerCopiesTrees(t *testing.T) {
 	s := newWithAdmin(t, Zabkeeper)
 	const take, put = "/commands/snapshot", "/commands/restore"
-	u := connect(t, s.Server)
-	u.mustCreate("/kept", "one", wire.FlagPersistent)
-	equal(t, "setACL", u.setACL("/", -1, ownedByLoopback), wire.OK)
+	session := connect(t, s.Server)
+	session.mustCreate("/kept", "one", wire.FlagPersistent)
+	equal(t, "setACL", session.setACL("/", -1, ownedByLoopback), wire.OK)
 	for _, authorization := range []string{"", "nonesuch x"} {
 		for method, path := range map[string]string{http.MethodGet: take, http.MethodPost: put} {
 			if status, text := overHTTP(t, method, s.port, path, authorization, ""); status != http.StatusUnauthorized {
@@ -192,8 +192,8 @@ func TestAdminServerCopiesTrees(t *testing.T) {
 	if status != http.StatusOK || !strings.HasPrefix(snapshot, "ZKSN") {
 		t.Fatalf("snapshot: status %d: %.100q", status, snapshot)
 	}
-	u.set("/kept", "two", -1)
-	u.mustCreate("/later", "", wire.FlagPersistent)
+	session.set("/kept", "two", -1)
+	session.mustCreate("/later", "", wire.FlagPersistent)
 	for _, damaged := range []string{"", "nonsense", snapshot[:len(snapshot)-1], strings.Replace(snapshot, "one", "eno", 1)} {
 		status, text := overHTTP(t, http.MethodPost, s.port, put, "ip", damaged)
 		if status != http.StatusInternalServerError || !strings.Contains(text, "damaged") {
@@ -205,11 +205,11 @@ func TestAdminServerCopiesTrees(t *testing.T) {
 	if status != http.StatusOK || !strings.Contains(text, `"last_zxid" : `) {
 		t.Fatalf("restore: status %d: %s", status, text)
 	}
-	u = connect(t, s.Server)
-	equal(t, "after", u.children("/"), []string{"kept", "zookeeper"})
-	data, _ := u.get("/kept")
+	session = connect(t, s.Server)
+	equal(t, "after", session.children("/"), []string{"kept", "zookeeper"})
+	data, _ := session.get("/kept")
 	equal(t, "data", string(data), "one")
-	equal(t, "setACL", u.setACL("/", -1, wire.WorldAnyone(wire.PermRead)), wire.OK)
+	equal(t, "setACL", session.setACL("/", -1, wire.WorldAnyone(wire.PermRead)), wire.OK)
 	if status, text := overHTTP(t, http.MethodGet, s.port, take, "ip", ""); status != http.StatusForbidden {
 		t.Errorf("without permissions on the root node: status %d: %s", status, text)
 	}

@@ -16,22 +16,22 @@ import (
 // covers: I04
 func TestAuditLog(t *testing.T) {
 	t.Parallel()
-	s := New(t, Zabkeeper, Configuration{Lines: "audit.enable=true\n"})
+	server := New(t, Zabkeeper, Configuration{Lines: "audit.enable=true\n"})
 	ctx := t.Context()
-	k := processes.Connect(t, zab.Options{Servers: []string{s.Address}})
-	if err := k.AddAuth(ctx, "digest", []byte("bob:secret")); err != nil {
+	session := processes.Connect(t, zab.Options{Servers: []string{server.Address}})
+	if err := session.AddAuth(ctx, "digest", []byte("bob:secret")); err != nil {
 		t.Fatal(err)
 	}
-	_, _ = k.Create(ctx, "/p", nil, zab.CreateOptions{})
-	_, _ = k.Create(ctx, "/p", nil, zab.CreateOptions{}) // exists
-	_, _ = k.Create(ctx, "/e-", nil, zab.CreateOptions{Mode: zab.ModeEphemeralSequential})
-	_, _ = k.SetACL(ctx, "/p", zab.OpenACL(), zab.AnyVersion)
+	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{})
+	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{}) // exists
+	_, _ = session.Create(ctx, "/e-", nil, zab.CreateOptions{Mode: zab.ModeEphemeralSequential})
+	_, _ = session.SetACL(ctx, "/p", zab.OpenACL(), zab.AnyVersion)
 	var ops zab.Ops
 	ops.Set("/p", []byte("line\nsession=0x0"), zab.AnyVersion)
 	ops.Delete("/p", zab.AnyVersion)
-	_, _ = k.Multi(ctx, &ops)
-	_ = k.Delete(ctx, "/p\tresult=success", zab.AnyVersion)
-	_ = k.Close(ctx)
+	_, _ = session.Multi(ctx, &ops)
+	_ = session.Delete(ctx, "/p\tresult=success", zab.AnyVersion)
+	_ = session.Close(ctx)
 
 	const bob = "session=S user=127.0.0.1,bob ip=127.0.0.1 operation="
 	want := []string{
@@ -46,7 +46,7 @@ func TestAuditLog(t *testing.T) {
 	}
 	var got []string
 	processes.Eventually(t, fmt.Sprintf("the audit log has %d lines", len(want)), func() bool {
-		b, _ := os.ReadFile(filepath.Join(s.server.Data, "zookeeper_audit.log"))
+		b, _ := os.ReadFile(filepath.Join(server.server.Data, "zookeeper_audit.log"))
 		got = strings.Split(strings.TrimSpace(string(b)), "\n")
 		return len(got) >= len(want)
 	})

@@ -9,30 +9,30 @@ import (
 )
 
 // renaming maps the ids (zxids or sessions) of one server one-to-one to those of the other.
-type renaming struct{ forth, back map[int64]int64 }
+type renaming struct{ forward, backward map[int64]int64 }
 
 func newRenaming() renaming {
-	return renaming{forth: map[int64]int64{}, back: map[int64]int64{}}
+	return renaming{forward: map[int64]int64{}, backward: map[int64]int64{}}
 }
 
 // fits reports whether a may correspond to b.
 func (r *renaming) fits(a, b int64) bool {
-	forth, known := r.forth[a]
-	back, knownBack := r.back[b]
-	return !known && !knownBack || known && knownBack && forth == b && back == a
+	mapped, known := r.forward[a]
+	mappedBack, knownBack := r.backward[b]
+	return !known && !knownBack || known && knownBack && mapped == b && mappedBack == a
 }
 
-func (r *renaming) learn(a, b int64) { r.forth[a], r.back[b] = b, a }
+func (r *renaming) learn(a, b int64) { r.forward[a], r.backward[b] = b, a }
 
 // comparison compares the transcripts of one program on two servers.
 type comparison struct {
 	zxids, sessions renaming
-	times           [2]map[int64]int64
-	lastReply       [2]int64
-	tolerated       map[string]int // how often a difference was intended, by reason
+	times           [2]map[int64]int64 // for ZooKeeper and zabkeeper: the time of each zxid
+	lastReply       [2]int64           // for ZooKeeper and zabkeeper: the zxid of the last reply
+	tolerated       map[string]int     // how often a difference was intended, by reason
 }
 
-// difference is the first place where two transcripts differ.
+// difference is the first point at which two transcripts differ.
 type difference struct {
 	step      int
 	slot      int
@@ -56,12 +56,12 @@ func compare(program []step, reference, ours [][]observation, tolerated map[stri
 				sortEvents(a)
 				sortEvents(b)
 			}
-			if d := c.observations(&program[i], a, b); d != nil {
+			if d := c.compareObservations(&program[i], a, b); d != nil {
 				d.step, d.slot = i, slot
 				return d
 			}
 		}
-		if why := c.numbers(&program[i], reference[i], ours[i]); why != "" {
+		if why := c.checkZxids(&program[i], reference[i], ours[i]); why != "" {
 			return &difference{step: i, slot: program[i].slot, why: why}
 		}
 	}
@@ -93,7 +93,7 @@ func sortEvents(all []observation) {
 	}
 }
 
-func (c *comparison) observations(s *step, a, b []observation) *difference {
+func (c *comparison) compareObservations(s *step, a, b []observation) *difference {
 	for len(a) > 0 || len(b) > 0 {
 		if len(a) > 0 && len(b) > 0 && c.equal(&a[0], &b[0]) {
 			a, b = a[1:], b[1:]
@@ -141,18 +141,18 @@ func (c *comparison) equal(a, b *observation) bool {
 			sessions.learn(x.id, y.id)
 		}
 	}
-	for from, to := range zxids.forth {
+	for from, to := range zxids.forward {
 		c.zxids.learn(from, to)
 	}
-	for from, to := range sessions.forth {
+	for from, to := range sessions.forward {
 		c.sessions.learn(from, to)
 	}
 	return true
 }
 
-// numbers checks each server's numbers: a transaction has one time, the zxids of replies never decrease,
+// checkZxids checks each server's zxids on their own: a transaction has one time, the zxids of replies never decrease,
 // and an event carries the zxid of the write that caused it.
-func (c *comparison) numbers(s *step, reference, ours []observation) string {
+func (c *comparison) checkZxids(s *step, reference, ours []observation) string {
 	for side, all := range [][]observation{reference, ours} {
 		written := map[int64]bool{}
 		for i := range all {
@@ -174,14 +174,14 @@ func (c *comparison) numbers(s *step, reference, ours []observation) string {
 				c.times[side][z] = ms
 			}
 		}
-		if why := eventZxids(s, side, all, written); why != "" {
+		if why := checkEventZxids(s, side, all, written); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-func eventZxids(s *step, side int, all []observation, written map[int64]bool) string {
+func checkEventZxids(s *step, side int, all []observation, written map[int64]bool) string {
 	for i := range all {
 		if all[i].what != "event" {
 			continue

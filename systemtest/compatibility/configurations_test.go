@@ -26,9 +26,9 @@ func TestPublishedConfigurations(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no files: %v", err)
 	}
-	var z *settingsServer
+	var server *settingsServer
 	if *everySetting != "" {
-		z = newSettingsServer(t)
+		server = newSettingsServer(t)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".cfg"), func(t *testing.T) {
@@ -39,16 +39,16 @@ func TestPublishedConfigurations(t *testing.T) {
 			first, _, _ := strings.Cut(string(text), "\n")
 			refused, isRefused := strings.CutPrefix(first, "# refused: ")
 			warned, _ := strings.CutPrefix(first, "# warns: ")
-			if z != nil && strings.Contains(string(text), "dataDir") { // the embedded ZooKeeper adds it
-				t.Logf("ZooKeeper: %s", z.serves(t, string(text)))
+			if server != nil && strings.Contains(string(text), "dataDir") { // the embedded ZooKeeper adds it
+				t.Logf("ZooKeeper: %s", server.serves(t, string(text)))
 			}
-			c := prepareEnsemble(t, string(text))
-			one := c.Servers[0]
+			cluster := prepareEnsemble(t, string(text))
+			one := cluster.Servers[0]
 			if out, err := processes.Run("config", "check", "--zoocfg", one.ZooCfg); (err != nil) != isRefused {
 				t.Errorf("config check: %v: %s", err, out)
 			}
-			for _, s := range c.Servers {
-				c.Start(s)
+			for _, s := range cluster.Servers {
+				cluster.Start(s)
 			}
 			if isRefused {
 				one.Wait()
@@ -57,9 +57,9 @@ func TestPublishedConfigurations(t *testing.T) {
 				}
 				return
 			}
-			c.AwaitServing(c.Servers...)
+			cluster.AwaitServing(cluster.Servers...)
 			leaders := 0
-			for _, s := range c.Servers {
+			for _, s := range cluster.Servers {
 				if mode := s.Mode(); mode == "leader" || mode == "standalone" {
 					leaders++
 				}
@@ -116,14 +116,14 @@ func prepareEnsemble(t *testing.T, text string) *processes.Cluster {
 	if !strings.Contains(text, "admin.serverPort") { // ZooKeeper's servers start even if another program uses the port
 		text += fmt.Sprintf("admin.serverAddress=127.0.0.1\nadmin.serverPort=%d\n", processes.FreePorts(t, 1)[0])
 	}
-	c := processes.Empty(t)
+	cluster := processes.Empty(t)
 	text = serverLine.ReplaceAllStringFunc(text, func(line string) string {
 		m := serverLine.FindStringSubmatch(line)
 		id, err := strconv.Atoi(m[1])
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := c.Add(id, processes.Loopback(t, 1)[0])
+		s := cluster.Add(id, processes.Loopback(t, 1)[0])
 		if err := s.WriteMyID(); err != nil {
 			t.Fatal(err)
 		}
@@ -133,34 +133,34 @@ func prepareEnsemble(t *testing.T, text string) *processes.Cluster {
 		}
 		return line
 	})
-	if len(c.Servers) == 0 {
-		c.Add(1, processes.Loopback(t, 1)[0])
+	if len(cluster.Servers) == 0 {
+		cluster.Add(1, processes.Loopback(t, 1)[0])
 	}
-	for _, s := range c.Servers {
+	for _, s := range cluster.Servers {
 		if err := writeOwnFiles(t, s, text); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return c
+	return cluster
 }
 
 // writeOwnFiles writes the zoo.cfg of one server, with its own ports and directories. If the text names a dynamic file,
 // the lines of the servers go there.
-func writeOwnFiles(t *testing.T, s *processes.Server, text string) error {
+func writeOwnFiles(t *testing.T, server *processes.Server, text string) error {
 	t.Helper()
-	text = clientLine.ReplaceAllString(text, fmt.Sprintf("clientPort=%d", s.Ports[2]))
-	text = dataLine.ReplaceAllString(text, "dataDir="+s.Data)
-	text = logLine.ReplaceAllString(text, "dataLogDir="+filepath.Join(s.Dir, "log"))
+	text = clientLine.ReplaceAllString(text, fmt.Sprintf("clientPort=%d", server.Ports[2]))
+	text = dataLine.ReplaceAllString(text, "dataDir="+server.Data)
+	text = logLine.ReplaceAllString(text, "dataLogDir="+filepath.Join(server.Dir, "log"))
 	text = portLine.ReplaceAllStringFunc(text, func(line string) string {
 		key, _, _ := strings.Cut(line, "=")
 		return fmt.Sprintf("%s=%d", key, processes.FreePorts(t, 1)[0])
 	})
 	if !dynamicLine.MatchString(text) {
-		return s.WriteZooCfg(text)
+		return server.WriteZooCfg(text)
 	}
-	dynamic := filepath.Join(s.Dir, "zoo.cfg.dynamic")
+	dynamic := filepath.Join(server.Dir, "zoo.cfg.dynamic")
 	servers := strings.Join(wholeServerLine.FindAllString(text, -1), "\n")
 	text = wholeServerLine.ReplaceAllString(text, "")
 	text = dynamicLine.ReplaceAllString(text, "${1}"+dynamic)
-	return errors.Join(s.WriteZooCfg(text), os.WriteFile(dynamic, []byte(servers), 0o600))
+	return errors.Join(server.WriteZooCfg(text), os.WriteFile(dynamic, []byte(servers), 0o600))
 }

@@ -92,18 +92,18 @@ var aclRows = []row{
 		equal(t, "expanded", u.acl(path+"/a"), []string{"31 digest:" + bobDigest})
 	}},
 	{"A07", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		for _, bad := range [][]wire.ACL{{}, {aclEntry(31, "nonesuch", "x")}, {aclEntry(31, "world", "bob")},
 			{aclEntry(31, "digest", "a:b:c")}, {aclEntry(31, "digest", "nocolon")}, {aclEntry(31, "ip", "1.2.3.4/33")},
 			{aclEntry(31, "ip", "1.2.3")}, {aclEntry(31, "super", "")}, {wire.WorldAnyone(31), aclEntry(31, "", "")},
 			{aclEntry(31, "sasl", "x")}} {
-			equal(t, fmt.Sprint("setACL ", bad), u.setACL(path, -1, bad...), wire.ErrInvalidACL)
+			equal(t, fmt.Sprint("setACL ", bad), session.setACL(path, -1, bad...), wire.ErrInvalidACL)
 		}
-		equal(t, "null", u.do(wire.OpCreate, createRecord(path+"/a", "", 0, wire.ACLs{})).Err, wire.ErrInvalidACL)
-		u.mustCreateFor(path+"/b", wire.WorldAnyone(31), aclEntry(1, "digest", bobDigest), wire.WorldAnyone(31),
+		equal(t, "null", session.do(wire.OpCreate, createRecord(path+"/a", "", 0, wire.ACLs{})).Err, wire.ErrInvalidACL)
+		session.mustCreateFor(path+"/b", wire.WorldAnyone(31), aclEntry(1, "digest", bobDigest), wire.WorldAnyone(31),
 			aclEntry(2, "digest", bobDigest))
-		equal(t, "duplicates", u.acl(path+"/b"), []string{"31 world:anyone", "1 digest:" + bobDigest,
+		equal(t, "duplicates", session.acl(path+"/b"), []string{"31 world:anyone", "1 digest:" + bobDigest,
 			"2 digest:" + bobDigest})
 	}},
 	{"A08", "", func(t *testing.T, s *Server) {

@@ -89,7 +89,7 @@ func (u *user) login(name, password string) wire.ErrorCode {
 }
 
 func checkLogin(t *testing.T, s *Server) {
-	u, bob, super := connect(t, s), connect(t, s), connect(t, s)
+	session, bob, super := connect(t, s), connect(t, s), connect(t, s)
 	conversation := sasl.NewDigestMD5Client("bob", "pw")
 	token, err := conversation.First()
 	if err != nil {
@@ -102,25 +102,25 @@ func checkLogin(t *testing.T, s *Server) {
 		}
 	}
 	equal(t, "ids", identities(bob), map[string]int{"ip:127.0.0.1": 1, "sasl:bob": 1})
-	path := createRowRoot(t, u)
-	u.mustCreateFor(path+"/a", aclEntry(31, "sasl", "bob"))
-	equal(t, "another", u.read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
+	path := createRowRoot(t, session)
+	session.mustCreateFor(path+"/a", aclEntry(31, "sasl", "bob"))
+	equal(t, "another", session.read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
 	equal(t, "bob", bob.read(wire.OpGetData, path+"/a", false), wire.OK)
 	bob.mustCreateFor(path+"/b", aclEntry(31, "auth", ""))
 	equal(t, "expanded", bob.acl(path+"/b"), []string{"31 sasl:bob"})
 	equal(t, "after a reconnect", bob.reconnect().read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
 	for id, want := range map[string]wire.ErrorCode{"": wire.OK, "a b": wire.OK, "a/b@c": wire.OK, "a/b/c": wire.OK,
 		"a@b@c": wire.ErrInvalidACL, "a@b/c": wire.ErrInvalidACL} {
-		equal(t, "id "+id, u.setACL(path, -1, wire.WorldAnyone(31), aclEntry(31, "sasl", id)), want)
+		equal(t, "id "+id, session.setACL(path, -1, wire.WorldAnyone(31), aclEntry(31, "sasl", id)), want)
 	}
-	u.mustCreateFor(path+"/none", wire.WorldAnyone(0))
+	session.mustCreateFor(path+"/none", wire.WorldAnyone(0))
 	equal(t, "the login of the super user", super.login("super", "secret"), wire.OK)
 	equal(t, "the super user", super.read(wire.OpGetData, path+"/none", false), wire.OK)
 	equal(t, "ids of the super user", identities(super), map[string]int{"ip:127.0.0.1": 1, "sasl:super": 1,
 		"super:": 1})
 }
 
-func checkLoginRefusals(t *testing.T, s *Server) {
+func checkLoginRefusals(t *testing.T, server *Server) {
 	change := func(old, with string) func(string) string {
 		return func(answer string) string { return strings.Replace(answer, old, with, 1) }
 	}
@@ -133,26 +133,26 @@ func checkLoginRefusals(t *testing.T, s *Server) {
 		"no client nonce":  change("cnonce=", "other="),
 		"nothing":          func(string) string { return "" },
 	} {
-		u := connect(t, s)
-		_, code := u.token([]byte(change(u.answerTo("bob", "pw"))))
+		session := connect(t, server)
+		_, code := session.token([]byte(change(session.answerTo("bob", "pw"))))
 		equal(t, what, code, wire.ErrAuthFailed)
-		u.wantClosed()
+		session.wantClosed()
 	}
-	u := connect(t, s)
-	equal(t, "a wrong password", u.login("bob", "wrong"), wire.ErrAuthFailed)
-	u.wantClosed()
-	u = connect(t, s)
-	equal(t, "bob", u.login("bob", "pw"), wire.OK)
-	_, code := u.token([]byte{})
+	session := connect(t, server)
+	equal(t, "a wrong password", session.login("bob", "wrong"), wire.ErrAuthFailed)
+	session.wantClosed()
+	session = connect(t, server)
+	equal(t, "bob", session.login("bob", "pw"), wire.OK)
+	_, code := session.token([]byte{})
 	equal(t, "a second login", code, wire.ErrAuthFailed)
-	u.wantClosed()
-	u = connect(t, s)
-	equal(t, "an auth request", u.auth("sasl", "bob:pw"), wire.ErrAuthFailed)
-	u.wantClosed()
+	session.wantClosed()
+	session = connect(t, server)
+	equal(t, "an auth request", session.auth("sasl", "bob:pw"), wire.ErrAuthFailed)
+	session.wantClosed()
 	for _, body := range [][]byte{{0xff, 0xff, 0xff, 0xff}, {0, 0, 0, 9, 1}} {
-		u = connect(t, s)
-		u.send(wire.OpSASL, body)
-		u.wantClosed()
+		session = connect(t, server)
+		session.send(wire.OpSASL, body)
+		session.wantClosed()
 	}
 }
 
@@ -179,21 +179,21 @@ func checkAllowedFailure(t *testing.T, s *Server) {
 	equal(t, "another attempt", fmt.Sprint(token == nil, code), fmt.Sprint(true, wire.OK))
 }
 
-func checkEnsemble(t *testing.T, s *Server) {
+func checkEnsemble(t *testing.T, server *Server) {
 	for _, name := range []string{"alpha", "beta", ""} {
-		u := connect(t, s)
+		u := connect(t, server)
 		equal(t, name, u.auth("ensemble", name), wire.OK)
 		equal(t, "ids", identities(u), map[string]int{"ip:127.0.0.1": 1})
 	}
 	for _, name := range []string{"gamma", "alpha,beta"} {
-		u := connect(t, s)
+		u := connect(t, server)
 		p := wire.AuthPacket{Scheme: []byte("ensemble"), Auth: []byte(name)}
 		if err := u.conn.Request(wire.XidAuth, wire.OpAuth, p.Append(nil)); err != nil {
 			t.Fatal(err)
 		}
 		u.wantClosed()
 	}
-	u := connect(t, s)
+	u := connect(t, server)
 	equal(t, "in an ACL", u.setACL("/", -1, aclEntry(31, "ensemble", "alpha")), wire.ErrInvalidACL)
 }
 
@@ -212,24 +212,24 @@ func refusedUntilAuthenticated(t *testing.T, s *Server) {
 	}
 }
 
-func checkEnforcement(t *testing.T, s *Server) {
-	refusedUntilAuthenticated(t, s)
-	u := connect(t, s)
-	equal(t, "an address is not enough", u.auth("ip", ""), wire.OK)
-	equal(t, "refused", u.read(wire.OpExists, "/", false), wire.ErrSessionClosedRequireSASLAuth)
-	u.wantClosed()
-	u = connect(t, s)
+func checkEnforcement(t *testing.T, server *Server) {
+	refusedUntilAuthenticated(t, server)
+	session := connect(t, server)
+	equal(t, "an address is not enough", session.auth("ip", ""), wire.OK)
+	equal(t, "refused", session.read(wire.OpExists, "/", false), wire.ErrSessionClosedRequireSASLAuth)
+	session.wantClosed()
+	session = connect(t, server)
 	two := AppendRequest(AppendRequest(nil, 1, wire.OpExists, watchRecord("/", false)), 2, wire.OpExists,
 		watchRecord("/", false))
-	if err := u.conn.Write(two); err != nil {
+	if err := session.conn.Write(two); err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "the first of two", u.receive().Err, wire.ErrSessionClosedRequireSASLAuth)
-	u.wantClosed()
-	u = connect(t, s)
-	equal(t, "digest", u.auth("digest", "anybody:x"), wire.OK)
-	equal(t, "admitted", u.read(wire.OpExists, "/", false), wire.OK)
-	equal(t, "after a reconnect", u.reconnect().read(wire.OpExists, "/", false), wire.ErrSessionClosedRequireSASLAuth)
+	equal(t, "the first of two", session.receive().Err, wire.ErrSessionClosedRequireSASLAuth)
+	session.wantClosed()
+	session = connect(t, server)
+	equal(t, "digest", session.auth("digest", "anybody:x"), wire.OK)
+	equal(t, "admitted", session.read(wire.OpExists, "/", false), wire.OK)
+	equal(t, "after a reconnect", session.reconnect().read(wire.OpExists, "/", false), wire.ErrSessionClosedRequireSASLAuth)
 }
 
 func checkRequiredLogin(t *testing.T, s *Server) {
@@ -247,17 +247,17 @@ func checkRequiredLogin(t *testing.T, s *Server) {
 }
 
 func checkSkipACL(t *testing.T, s *Server) {
-	u := connect(t, s)
-	u.auth("digest", "anybody:x")
-	path := createRowRoot(t, u)
-	u.mustCreateFor(path+"/a", wire.WorldAnyone(0))
-	for what, got := range attempts(u, path+"/a") {
+	session := connect(t, s)
+	session.auth("digest", "anybody:x")
+	path := createRowRoot(t, session)
+	session.mustCreateFor(path+"/a", wire.WorldAnyone(0))
+	for what, got := range attempts(session, path+"/a") {
 		if got == wire.ErrNoAuth {
 			t.Errorf("%s is refused", what)
 		}
 	}
-	equal(t, "getACL", u.acl(path+"/a"), []string{"0 world:anyone"})
-	equal(t, "the form is checked", u.setACL(path+"/a", -1, aclEntry(31, "nonesuch", "x")), wire.ErrInvalidACL)
-	equal(t, "setACL", u.setACL(path+"/a", -1, aclEntry(31, "digest", bobDigest)), wire.OK)
-	equal(t, "a node of another user", u.read(wire.OpGetData, path+"/a", false), wire.OK)
+	equal(t, "getACL", session.acl(path+"/a"), []string{"0 world:anyone"})
+	equal(t, "the form is checked", session.setACL(path+"/a", -1, aclEntry(31, "nonesuch", "x")), wire.ErrInvalidACL)
+	equal(t, "setACL", session.setACL(path+"/a", -1, aclEntry(31, "digest", bobDigest)), wire.OK)
+	equal(t, "a node of another user", session.read(wire.OpGetData, path+"/a", false), wire.OK)
 }

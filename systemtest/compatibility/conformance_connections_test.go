@@ -50,20 +50,20 @@ func wantRefused(t *testing.T, s *Server, req *wire.ConnectRequest) {
 
 var connectionRows = []row{
 	{"C01", "", func(t *testing.T, s *Server) {
-		c := dial(t, s)
+		conn := dial(t, s)
 		for _, b := range framed(newSession().Append(nil)) {
-			if err := c.Write([]byte{b}); err != nil {
+			if err := conn.Write([]byte{b}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if b, err := c.ReadFrame(); err != nil || len(b) != 37 {
+		if b, err := conn.ReadFrame(); err != nil || len(b) != 37 {
 			t.Fatalf("answer %x, %v", b, err)
 		}
 		two := AppendRequest(AppendRequest(nil, 1, wire.OpExists, watchRecord("/", false)), 2, wire.OpPing, nil)
 		for _, cut := range []int{1, 3, 9, len(two) - 1, len(two)} {
-			_, _ = c.Write(two[:cut]), c.Write(two[cut:])
+			_, _ = conn.Write(two[:cut]), conn.Write(two[cut:])
 			for _, want := range []int32{1, wire.XidPing} {
-				if r, err := c.ReadReply(); err != nil || r.Xid != want || r.Err != wire.OK {
+				if r, err := conn.ReadReply(); err != nil || r.Xid != want || r.Err != wire.OK {
 					t.Fatalf("cut at %d: got %+v, %v; want xid %d", cut, r, err, want)
 				}
 			}
@@ -105,21 +105,21 @@ var connectionRows = []row{
 		}
 	}},
 	{"C06", "", func(t *testing.T, s *Server) {
-		c := dial(t, s)
+		conn := dial(t, s)
 		auth, watches := wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("a:b")},
 			wire.SetWatches{Data: wire.NewStrings("/")}
 		b := framed(newSession().Append(nil))
 		b = AppendRequest(b, wire.XidAuth, wire.OpAuth, auth.Append(nil))
 		b = AppendRequest(b, wire.XidSetWatches, wire.OpSetWatches, watches.Append(nil))
 		b = AppendRequest(b, 1, wire.OpGetData, watchRecord("/", false))
-		if err := c.Write(b); err != nil {
+		if err := conn.Write(b); err != nil {
 			t.Fatal(err)
 		}
-		if b, err := c.ReadFrame(); err != nil || len(b) != 37 {
+		if b, err := conn.ReadFrame(); err != nil || len(b) != 37 {
 			t.Fatalf("answer %x, %v", b, err)
 		}
 		for _, want := range []int32{wire.XidAuth, wire.XidSetWatches, 1} {
-			r, err := c.ReadReply()
+			r, err := conn.ReadReply()
 			if err != nil || r.Xid != want || r.Err != wire.OK {
 				t.Fatalf("got %+v, %v; want xid %d", r, err, want)
 			}
@@ -176,22 +176,22 @@ var connectionRows = []row{
 			t.Errorf("closed after %v, want 2 s", d)
 		}
 	}},
-	{"C14", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
+	{"C14", "", func(t *testing.T, server *Server) {
+		u := connect(t, server)
 		path := createRowRoot(t, u)
 		body := setRecord(path, "", -1)
-		room := wire.FrameBytesMax - wire.RequestHeaderBytes - len(body)
-		equal(t, "a frame of the longest length", u.do(wire.OpSetData, append(body, make([]byte, room)...)).Err, wire.OK)
+		padding := wire.FrameBytesMax - wire.RequestHeaderBytes - len(body)
+		equal(t, "a frame of the longest length", u.do(wire.OpSetData, append(body, make([]byte, padding)...)).Err, wire.OK)
 		// The server may close the connection as soon as it has read the length.
-		_ = u.conn.Request(u.xid+1, wire.OpSetData, append(body, make([]byte, room+1)...))
+		_ = u.conn.Request(u.xid+1, wire.OpSetData, append(body, make([]byte, padding+1)...))
 		u.wantClosed()
-		v := connect(t, s)
+		v := connect(t, server)
 		_ = v.conn.Write([]byte{0xff, 0xff, 0xff, 0xff})
 		v.wantClosed()
-		c := dial(t, s)
+		c := dial(t, server)
 		_ = c.Write([]byte{0x80, 0, 0, 0})
 		wantClosed(t, "a negative length", c)
-		w := connect(t, s)
+		w := connect(t, server)
 		_ = w.conn.Send([]byte{0, 0, 0, 1, 0, 0, 0})
 		w.wantClosed()
 	}},
@@ -230,8 +230,8 @@ var connectionRows = []row{
 		equal(t, "createTTL without a TTL flag", u.do(wire.OpCreateTTL, ttlRecord("/t", 0, -1)).Err, wire.ErrBadArguments)
 	}},
 	{"C17", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		const n = 10_000
 		go func() {
 			var b []byte
@@ -249,22 +249,22 @@ var connectionRows = []row{
 					b = AppendRequest(b, i+1, wire.OpGetChildren, watchRecord("/zookeeper", false))
 				}
 			}
-			_ = u.conn.Write(b)
+			_ = session.conn.Write(b)
 		}()
 		for i := range int32(n) {
-			if r := u.receive(); r.Xid != i+1 || r.Err != wire.OK {
+			if r := session.receive(); r.Xid != i+1 || r.Err != wire.OK {
 				t.Fatalf("reply %d: got xid %d, %v", i+1, r.Xid, r.Err)
 			}
 			if i%5 == 1 {
 				var d wire.DataResponse
-				body := wire.NewReader(u.last.Body)
+				body := wire.NewReader(session.last.Body)
 				if d.Decode(&body); string(d.Data) != fmt.Sprint(i-1) {
 					t.Fatalf("read %d: got %q, want the value of the previous write", i, d.Data)
 				}
 			}
 		}
 		for _, xid := range []int32{0, -77, -9} {
-			u.doWithXid(xid, wire.OpExists, watchRecord("/", false))
+			session.doWithXid(xid, wire.OpExists, watchRecord("/", false))
 		}
 	}},
 }

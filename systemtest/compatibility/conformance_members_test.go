@@ -32,25 +32,25 @@ var memberRows = []row{
 		u.wantClosed()
 		equal(t, "children", v.children(path), []string{})
 	}},
-	{"O03", "", func(t *testing.T, s *Server) {
-		writer := connect(t, s)
+	{"O03", "", func(t *testing.T, server *Server) {
+		writer := connect(t, server)
 		path := createRowRoot(t, writer)
-		if len(s.members) > 0 {
-			s = Several(s.members) // so that the reader does not catch up with the writer
+		if len(server.members) > 0 {
+			server = Several(server.members) // so that the reader does not catch up with the writer
 		}
-		u := connect(t, s)
-		u.do(wire.OpSync, pathRecord(path))
+		session := connect(t, server)
+		session.do(wire.OpSync, pathRecord(path))
 		last := -1
 		for i := range 60 {
 			writer.set(path, strconv.Itoa(i), -1)
-			u = u.resume(s)
-			before := u.seen
+			session = session.resume(server)
+			before := session.highestZxid
 			got := -1
-			if data, _ := u.get(path); len(data) > 0 {
+			if data, _ := session.get(path); len(data) > 0 {
 				got, _ = strconv.Atoi(string(data))
 			}
-			if got < last || u.last.Zxid < before {
-				t.Fatalf("read %d at 0x%x after %d at 0x%x", got, u.last.Zxid, last, before)
+			if got < last || session.last.Zxid < before {
+				t.Fatalf("read %d at 0x%x after %d at 0x%x", got, session.last.Zxid, last, before)
 			}
 			last = got
 		}

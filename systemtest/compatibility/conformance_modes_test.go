@@ -23,7 +23,7 @@ var limitSetups = []setup{
 		[]row{{"L07", "", checkTimeouts}}},
 }
 
-func checkThirdConnection(t *testing.T, s *Server) {
+func checkThirdConnection(t *testing.T, server *Server) {
 	// Connections of earlier four-letter words may still be open.
 	var open []*RawConn
 	t.Cleanup(func() {
@@ -33,7 +33,7 @@ func checkThirdConnection(t *testing.T, s *Server) {
 	})
 	processes.Eventually(t, "two connections are accepted", func() bool {
 		for len(open) < 2 {
-			c, err := Dial(s.Address)
+			c, err := Dial(server.Address)
 			if err != nil {
 				return false // the server may close the connection while the client opens it
 			}
@@ -45,11 +45,11 @@ func checkThirdConnection(t *testing.T, s *Server) {
 		}
 		return true
 	})
-	wantShut(t, s, "the third connection")
+	wantNewConnectionClosed(t, server, "the third connection")
 }
 
-// wantShut checks that the server closes a new connection, perhaps already while the client opens it.
-func wantShut(t *testing.T, s *Server, what string) {
+// wantNewConnectionClosed checks that the server closes a new connection, perhaps already while the client opens it.
+func wantNewConnectionClosed(t *testing.T, s *Server, what string) {
 	t.Helper()
 	c, err := Dial(s.Address)
 	if err != nil {
@@ -87,7 +87,7 @@ func checkTokens(t *testing.T, s *Server) {
 			t.Errorf("connection %d: %v", i+1, err)
 		}
 	}
-	wantShut(t, s, "a connection without a token")
+	wantNewConnectionClosed(t, s, "a connection without a token")
 }
 
 func checkLarge(t *testing.T, s *Server) {
@@ -147,42 +147,42 @@ func TestConformanceOfLocalSessions(t *testing.T) {
 	}
 }
 
-func checkLocalSessions(t *testing.T, s, other *Server, upgrade bool) {
-	u := connect(t, s)
-	if l, g := mntr(s, "local_sessions"), mntr(s, "global_sessions"); l != "1" || g != "0" {
+func checkLocalSessions(t *testing.T, server, other *Server, upgrade bool) {
+	session := connect(t, server)
+	if l, g := mntr(server, "local_sessions"), mntr(server, "global_sessions"); l != "1" || g != "0" {
 		t.Errorf("%s local and %s global sessions", l, g)
 	}
-	if !strings.Contains(s.Word("dump"), "Local Session") {
-		t.Errorf("dump: %s", s.Word("dump"))
+	if !strings.Contains(server.Word("dump"), "Local Session") {
+		t.Errorf("dump: %s", server.Word("dump"))
 	}
-	u.mustCreate("/plain", "", 0)
+	session.mustCreate("/plain", "", 0)
 	// Another server does not know the session.
-	resp, err := dial(t, other).Connect(u.session())
+	resp, err := dial(t, other).Connect(session.session())
 	if err != nil || resp.SessionID != 0 {
 		t.Errorf("a local session on another server: %+v, %v", resp, err)
 	}
 	if !upgrade {
 		for _, op := range []wire.OpCode{wire.OpCreate, wire.OpCreate2} {
-			r := u.do(op, createRecord("/live", "", wire.FlagEphemeral, openACL))
+			r := session.do(op, createRecord("/live", "", wire.FlagEphemeral, openACL))
 			if r.Err != wire.ErrEphemeralOnLocalSession {
 				t.Errorf("%v: %v", op, r.Err)
 			}
 		}
-		if r := u.do(wire.OpCloseSession, nil); r.Err != wire.OK {
+		if r := session.do(wire.OpCloseSession, nil); r.Err != wire.OK {
 			t.Errorf("close: %v", r.Err)
 		}
-		processes.Eventually(t, "the session has ended", func() bool { return mntr(s, "local_sessions") == "0" })
+		processes.Eventually(t, "the session has ended", func() bool { return mntr(server, "local_sessions") == "0" })
 		return
 	}
-	if _, code := u.create("/live", "", wire.FlagEphemeral); code != wire.OK {
+	if _, code := session.create("/live", "", wire.FlagEphemeral); code != wire.OK {
 		t.Errorf("create -e: %v", code)
 	}
-	global := func() bool { return mntr(s, "local_sessions") == "0" && mntr(s, "global_sessions") == "1" }
+	global := func() bool { return mntr(server, "local_sessions") == "0" && mntr(server, "global_sessions") == "1" }
 	processes.Eventually(t, "the session is global", global)
-	u.conn.Close()
-	v := attach(t, other, u.session())
-	if v.resp.SessionID != u.resp.SessionID || v.stat("/live").EphemeralOwner != u.resp.SessionID {
-		t.Errorf("session 0x%x moved, and is now 0x%x", u.resp.SessionID, v.resp.SessionID)
+	session.conn.Close()
+	v := attach(t, other, session.session())
+	if v.resp.SessionID != session.resp.SessionID || v.stat("/live").EphemeralOwner != session.resp.SessionID {
+		t.Errorf("session 0x%x moved, and is now 0x%x", session.resp.SessionID, v.resp.SessionID)
 	}
 }
 
@@ -195,52 +195,52 @@ func TestConformanceOfReadOnlyMode(t *testing.T) {
 	ensembles(t, lines, checkReadOnlyMode)
 }
 
-func checkReadOnlyMode(t *testing.T, s *Server, others ...*Server) {
-	global := connect(t, s)
+func checkReadOnlyMode(t *testing.T, server *Server, others ...*Server) {
+	global := connect(t, server)
 	global.mustCreate("/live", "", wire.FlagEphemeral)
-	if w := s.Word("isro"); w != "rw" {
+	if w := server.Word("isro"); w != "rw" {
 		t.Errorf("isro: %q", w)
 	}
 	for _, o := range others {
 		o.Kill()
 	}
-	processes.Eventually(t, "the server is read-only", func() bool { return s.Word("isro") == "ro" })
+	processes.Eventually(t, "the server is read-only", func() bool { return server.Word("isro") == "ro" })
 	wantClosed(t, "a connection from before the loss of the leader", global.conn)
 	readOnly := newSession()
 	readOnly.ReadOnly = true
-	if w := s.Word("srvr"); !strings.Contains(w, "READ-ONLY mode; serving only read-only clients\n") ||
+	if w := server.Word("srvr"); !strings.Contains(w, "READ-ONLY mode; serving only read-only clients\n") ||
 		!strings.Contains(w, "Mode: read-only\n") {
 		t.Errorf("srvr: %q", w)
 	}
-	c := dial(t, s)
-	_ = c.Send(newSession().Append(nil))
-	wantClosed(t, "a client that is not read-only", c)
-	u := attach(t, s, readOnly)
-	if !u.resp.ReadOnly {
-		t.Errorf("answer %+v", u.resp)
+	conn := dial(t, server)
+	_ = conn.Send(newSession().Append(nil))
+	wantClosed(t, "a client that is not read-only", conn)
+	session := attach(t, server, readOnly)
+	if !session.resp.ReadOnly {
+		t.Errorf("answer %+v", session.resp)
 	}
-	u.stat("/live")
+	session.stat("/live")
 	for _, op := range []wire.OpCode{wire.OpCreate, wire.OpDelete, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 		wire.OpReconfig, wire.OpSync, wire.OpCheck} {
-		if r := u.do(op, pathRecord("/live")); r.Err != wire.ErrNotReadOnly {
+		if r := session.do(op, pathRecord("/live")); r.Err != wire.ErrNotReadOnly {
 			t.Errorf("%v: %v", op, r.Err)
 		}
 	}
-	back := global.session()
-	back.ReadOnly = true
-	c = dial(t, s)
-	_ = c.Send(back.Append(nil))
-	wantClosed(t, "a global session", c)
+	resumeGlobal := global.session()
+	resumeGlobal.ReadOnly = true
+	conn = dial(t, server)
+	_ = conn.Send(resumeGlobal.Append(nil))
+	wantClosed(t, "a global session", conn)
 
 	if err := others[0].Start(); err != nil {
 		t.Fatal(err)
 	}
-	processes.Eventually(t, "a server leads", func() bool { return s.Word("isro") == "rw" })
-	wantClosed(t, "the read-only connection", u.conn)
-	v := attach(t, s, readOnly)
+	processes.Eventually(t, "a server leads", func() bool { return server.Word("isro") == "rw" })
+	wantClosed(t, "the read-only connection", session.conn)
+	v := attach(t, server, readOnly)
 	if v.resp.ReadOnly {
 		t.Errorf("answer %+v", v.resp)
 	}
 	v.mustCreate("/new", "", 0)
-	attach(t, s, back).stat("/live")
+	attach(t, server, resumeGlobal).stat("/live")
 }

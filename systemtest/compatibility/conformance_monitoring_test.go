@@ -49,22 +49,22 @@ var monitoringRows = []row{
 			}
 		}
 	}},
-	{"F05", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
+	{"F05", "", func(t *testing.T, server *Server) {
+		u := connect(t, server)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
-		wantLines(t, s, "dump", `SessionTracker dump:`, `(Global )?Session( Sets |s)\(\d+\)(/\(\d+\))?:`,
+		wantLines(t, server, "dump", `SessionTracker dump:`, `(Global )?Session( Sets |s)\(\d+\)(/\(\d+\))?:`,
 			`ephemeral nodes dump:`, `Sessions with Ephemerals \(\d+\):`, `0x[0-9a-f]+:`,
 			`\t`+regexp.QuoteMeta(path)+`/e`, `Connections dump:`,
 			`\tip: /127\.0\.0\.1:\d+ sessionId: 0x[0-9a-f]+`)
-		wantLines(t, s, "conf", `clientPort=\d+`, `secureClientPort=-1`, `dataDir=[^\n]+`, `dataDirSize=\d+`,
+		wantLines(t, server, "conf", `clientPort=\d+`, `secureClientPort=-1`, `dataDir=[^\n]+`, `dataDirSize=\d+`,
 			`dataLogDir=[^\n]+`, `dataLogSize=\d+`, `tickTime=300`, `maxClientCnxns=0`, `minSessionTimeout=600`,
 			`maxSessionTimeout=30000`, `serverId=\d+`)
-		wantLines(t, s, "envi", `Environment:`, `zookeeper\.version=3\.[^\n]*`, `host\.name=[^\n]+`,
+		wantLines(t, server, "envi", `Environment:`, `zookeeper\.version=3\.[^\n]*`, `host\.name=[^\n]+`,
 			`java\.version=[^\n]+`, `os\.name=[^\n]+`, `os\.arch=[^\n]+`, `os\.version=[^\n]+`, `user\.name=[^\n]+`,
 			`user\.home=[^\n]+`, `user\.dir=[^\n]+`)
-		wantLines(t, s, "dirs", `datadir_size: \d+`, `logdir_size: \d+`)
-		wantLines(t, s, "cons", ` /127\.0\.0\.1:\d+\[\d+\]\(queued=\d+,recved=\d+,sent=\d+,`+
+		wantLines(t, server, "dirs", `datadir_size: \d+`, `logdir_size: \d+`)
+		wantLines(t, server, "cons", ` /127\.0\.0\.1:\d+\[\d+\]\(queued=\d+,recved=\d+,sent=\d+,`+
 			`sid=0x[0-9a-f]+,lop=[A-Z0-9]+,est=\d+,to=\d+,lcxid=0x[0-9a-f]+,`+
 			`lzxid=0x[0-9a-f]+,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)`)
 	}},

@@ -77,20 +77,20 @@ var multiRows = []row{
 		equal(t, "empty multiRead", fmt.Sprintf("%x", u.do(wire.OpMultiRead, multiRecord()).Body), "ffffffff01ffffffff")
 	}},
 	{"M08", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		read := op{wire.OpGetData, watchRecord(path, false)}
 		for _, bad := range []op{read, {wire.OpSetACL, pathVersion(path, 1)}, {99, nil}, {wire.OpMulti, nil},
 			{wire.OpExists, watchRecord(path, false)}} {
-			equal(t, fmt.Sprint("multi with ", bad.code), u.multi(wire.OpMulti, creating(path+"/a"), bad),
+			equal(t, fmt.Sprint("multi with ", bad.code), session.multi(wire.OpMulti, creating(path+"/a"), bad),
 				[]string{"MARSHALLINGERROR"})
 		}
 		for _, bad := range []op{creating(path + "/a"), {wire.OpExists, watchRecord(path, false)},
 			{wire.OpCheck, pathVersion(path, -1)}} {
-			equal(t, fmt.Sprint("multiRead with ", bad.code), u.multi(wire.OpMultiRead, read, bad),
+			equal(t, fmt.Sprint("multiRead with ", bad.code), session.multi(wire.OpMultiRead, read, bad),
 				[]string{"MARSHALLINGERROR"})
 		}
-		equal(t, "children", u.children(path), []string{})
+		equal(t, "children", session.children(path), []string{})
 	}},
 	{"M09", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -106,7 +106,7 @@ var multiRows = []row{
 		u.wantEvents()
 	}},
 	{"M10", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
+		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/a", "0", 0)
 		u.mustCreate(path+"/b", "0", 0)
@@ -118,7 +118,7 @@ var multiRows = []row{
 			}
 		})
 		for range 300 {
-			got := v.multi(wire.OpMultiRead, op{wire.OpGetData, watchRecord(path+"/a", false)},
+			got := other.multi(wire.OpMultiRead, op{wire.OpGetData, watchRecord(path+"/a", false)},
 				op{wire.OpGetData, watchRecord(path+"/b", false)})
 			if len(got) != 2 || got[0] != got[1] {
 				t.Errorf("half of a multi: %q", got)

@@ -47,9 +47,9 @@ var nodeRows = []row{
 		}
 	}},
 	{"D04", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
-		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
+		session.mustCreate(path+"/e", "", wire.FlagEphemeral)
 		for _, c := range []struct {
 			path  string
 			flags wire.CreateFlags
@@ -59,17 +59,17 @@ var nodeRows = []row{
 			{"x", 0, wire.ErrBadArguments}, {"", 0, wire.ErrBadArguments}, {path + "/", 0, wire.ErrBadArguments},
 			{path + "/e/x", 0, wire.ErrNoChildrenForEphemerals}, {path + "/e/x", wire.FlagEphemeral,
 				wire.ErrNoChildrenForEphemerals}} {
-			if _, got := u.create(c.path, "", c.flags); got != c.want {
+			if _, got := session.create(c.path, "", c.flags); got != c.want {
 				t.Errorf("create %q with flags %d: got %v, want %v", c.path, c.flags, got, c.want)
 			}
 		}
 	}},
 	{"D05", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
-		u.mustCreate(path+"/a", "", 0)
-		u.mustCreate(path+"/a/b", "", 0)
-		u.setACL(path+"/a", -1, wire.WorldAnyone(wire.PermAll&^(wire.PermCreate|wire.PermDelete)))
+		session := connect(t, s)
+		path := createRowRoot(t, session)
+		session.mustCreate(path+"/a", "", 0)
+		session.mustCreate(path+"/a/b", "", 0)
+		session.setACL(path+"/a", -1, wire.WorldAnyone(wire.PermAll&^(wire.PermCreate|wire.PermDelete)))
 		bad := wire.NewACLs(aclEntry(31, "nonesuch", ""))
 		for _, c := range []struct {
 			path string
@@ -78,11 +78,11 @@ var nodeRows = []row{
 		}{{path + "//b", openACL, wire.ErrNoNode}, {path + "/./b", openACL, wire.ErrNoNode},
 			{path + "/a/b", openACL, wire.ErrNoAuth}, {path + "/no/x", bad, wire.ErrInvalidACL},
 			{"x", bad, wire.ErrBadArguments}} {
-			if got := u.do(wire.OpCreate, createRecord(c.path, "", 0, c.acl)).Err; got != c.want {
+			if got := session.do(wire.OpCreate, createRecord(c.path, "", 0, c.acl)).Err; got != c.want {
 				t.Errorf("create %q: got %v, want %v", c.path, got, c.want)
 			}
 		}
-		equal(t, "delete of a missing child", u.delete(path+"/a/x", -1), wire.ErrNoAuth)
+		equal(t, "delete of a missing child", session.delete(path+"/a/x", -1), wire.ErrNoAuth)
 	}},
 	{"D06", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -152,19 +152,19 @@ var nodeRows = []row{
 		u.wantEvents("DataChanged " + path)
 	}},
 	{"D12", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		for _, name := range []string{"b", "a", "c"} {
-			u.mustCreate(path+"/"+name, "", 0)
+			session.mustCreate(path+"/"+name, "", 0)
 		}
-		equal(t, "names", u.children(path), []string{"a", "b", "c"})
-		reply := u.do(wire.OpGetChildren2, watchRecord(path, false))
+		equal(t, "names", session.children(path), []string{"a", "b", "c"})
+		reply := session.do(wire.OpGetChildren2, watchRecord(path, false))
 		var c wire.StringsResponse
 		r := wire.NewReader(reply.Body)
-		if c.DecodeStat(&r); !r.OK() || len(r.Rest()) > 0 || c.Names.Len() != 3 || c.Stat != u.stat(path) {
+		if c.DecodeStat(&r); !r.OK() || len(r.Rest()) > 0 || c.Names.Len() != 3 || c.Stat != session.stat(path) {
 			t.Errorf("getChildren2: %+v", c)
 		}
-		equal(t, "missing", u.read(wire.OpGetChildren, path+"/x", false), wire.ErrNoNode)
+		equal(t, "missing", session.read(wire.OpGetChildren, path+"/x", false), wire.ErrNoNode)
 	}},
 	{"D13", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -176,28 +176,28 @@ var nodeRows = []row{
 		u.delete(path+"/big", -1)
 	}},
 	{"D14", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		const wide, deep = 20_000, 1000
 		go func() {
 			var b []byte
 			for i := range int32(wide) {
 				b = AppendRequest(b, i+1, wire.OpCreate, createRecord(fmt.Sprintf("%s/%d", path, i), "", 0, openACL))
 			}
-			_ = u.conn.Write(b)
+			_ = session.conn.Write(b)
 		}()
 		for range wide {
-			if r := u.receive(); r.Err != wire.OK {
+			if r := session.receive(); r.Err != wire.OK {
 				t.Fatal(r.Err)
 			}
 		}
-		equal(t, "children", len(u.children(path)), wide)
+		equal(t, "children", len(session.children(path)), wide)
 		p := path + "/0"
 		for range deep {
 			p += "/d"
-			u.mustCreate(p, "", 0)
+			session.mustCreate(p, "", 0)
 		}
-		equal(t, "the deepest", u.read(wire.OpExists, p, false), wire.OK)
+		equal(t, "the deepest", session.read(wire.OpExists, p, false), wire.OK)
 	}},
 	{"D16", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -226,7 +226,7 @@ var nodeRows = []row{
 		equal(t, "missing", u.do(wire.OpGetAllChildrenNumber, pathRecord(path+"/x")).Err, wire.ErrNoNode)
 	}},
 	{"D18", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
+		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		for _, name := range []string{"/a", "/ab", "/b"} {
 			u.mustCreate(path+name, "", wire.FlagEphemeral)
@@ -240,8 +240,8 @@ var nodeRows = []row{
 			}
 			equal(t, fmt.Sprintf("prefix %q", prefix), got, want)
 		}
-		v.do(wire.OpGetEphemerals, pathRecord(""))
-		equal(t, "of another session", v.strings(), []string{})
+		other.do(wire.OpGetEphemerals, pathRecord(""))
+		equal(t, "of another session", other.strings(), []string{})
 	}},
 	{"D19", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -304,18 +304,18 @@ var statRows = []row{
 		equal(t, "cversion and children", fmt.Sprint(stat.Cversion, stat.NumChildren), "7 3")
 	}},
 	{"T03", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
-		u.mustCreate(path+"/a", "", 0)
-		equal(t, "after create", u.stat(path).Pzxid, u.stat(path+"/a").Czxid)
-		p := u.stat(path).Pzxid
-		u.set(path, "x", -1)
-		u.set(path+"/a", "x", -1)
-		u.mustCreate(path+"/a/b", "", 0)
-		equal(t, "after other changes", u.stat(path).Pzxid, p)
-		u.delete(path+"/a/b", -1)
-		reply := u.do(wire.OpDelete, pathVersion(path+"/a", -1))
-		equal(t, "after delete", u.stat(path).Pzxid, reply.Zxid)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
+		session.mustCreate(path+"/a", "", 0)
+		equal(t, "after create", session.stat(path).Pzxid, session.stat(path+"/a").Czxid)
+		p := session.stat(path).Pzxid
+		session.set(path, "x", -1)
+		session.set(path+"/a", "x", -1)
+		session.mustCreate(path+"/a/b", "", 0)
+		equal(t, "after other changes", session.stat(path).Pzxid, p)
+		session.delete(path+"/a/b", -1)
+		reply := session.do(wire.OpDelete, pathVersion(path+"/a", -1))
+		equal(t, "after delete", session.stat(path).Pzxid, reply.Zxid)
 	}},
 	{"T04", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -432,21 +432,21 @@ var sequenceRows = []row{
 		equal(t, "next", u.mustCreate(path+"/n-", "", 2), path+"/n-0000000001")
 	}},
 	{"E01", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
 		for i := range 20 {
-			v.mustCreate(fmt.Sprintf("%s/%d", path, i), "", wire.FlagEphemeral)
-			u.read(wire.OpExists, fmt.Sprintf("%s/%d", path, i), true)
+			other.mustCreate(fmt.Sprintf("%s/%d", path, i), "", wire.FlagEphemeral)
+			session.read(wire.OpExists, fmt.Sprintf("%s/%d", path, i), true)
 		}
-		v.do(wire.OpCloseSession, nil)
-		equal(t, "children", u.children(path), []string{})
-		got := u.events()
+		other.do(wire.OpCloseSession, nil)
+		equal(t, "children", session.children(path), []string{})
+		got := session.events()
 		slices.Sort(got)
 		if len(got) != 20 || !strings.HasPrefix(got[0], "Deleted ") {
 			t.Errorf("events %q", got)
 		}
-		if stat := u.stat(path); stat.Cversion != 40 || stat.Pzxid != v.last.Zxid {
-			t.Errorf("%+v, want all children deleted at 0x%x", stat, v.last.Zxid)
+		if stat := session.stat(path); stat.Cversion != 40 || stat.Pzxid != other.last.Zxid {
+			t.Errorf("%+v, want all children deleted at 0x%x", stat, other.last.Zxid)
 		}
 	}},
 	{"E02", "", func(t *testing.T, s *Server) {
@@ -479,9 +479,9 @@ var sequenceRows = []row{
 		u.reconnect().do(wire.OpCloseSession, nil)
 		v.mustCreate(path, "", wire.FlagEphemeral)
 	}},
-	{"E05", "", func(t *testing.T, s *Server) {
-		path := createRowRoot(t, connect(t, s))
-		v := connect(t, s)
+	{"E05", "", func(t *testing.T, server *Server) {
+		path := createRowRoot(t, connect(t, server))
+		other := connect(t, server)
 		const n = 10_000
 		go func() {
 			var b []byte
@@ -489,17 +489,17 @@ var sequenceRows = []row{
 				b = AppendRequest(b, i+1, wire.OpCreate, createRecord(fmt.Sprintf("%s/%d", path, i), "",
 					wire.FlagEphemeral, openACL))
 			}
-			_ = v.conn.Write(b)
+			_ = other.conn.Write(b)
 		}()
 		for range n {
-			if r := v.receive(); r.Err != wire.OK {
+			if r := other.receive(); r.Err != wire.OK {
 				t.Fatal(r.Err)
 			}
 		}
-		u := connect(t, s) // only now, because it sends no pings, and a busy ZooKeeper can take longer than its timeout
+		u := connect(t, server) // only now, because it sends no pings, and a busy ZooKeeper can take longer than its timeout
 		equal(t, "before", u.stat(path).NumChildren, n)
-		v.xid = n
-		v.do(wire.OpCloseSession, nil)
+		other.xid = n
+		other.do(wire.OpCloseSession, nil)
 		equal(t, "after", u.stat(path).NumChildren, 0)
 	}},
 }

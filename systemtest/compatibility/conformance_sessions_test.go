@@ -11,8 +11,8 @@ import (
 
 var sessionRows = []row{
 	{"S01", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		// A busy machine can delay a ping too, but not in every try.
 		processes.Eventually(t, "each ping is answered within a tick, while another session has 5,000 writes", func() bool {
 			load, slowest := connect(t, s), time.Duration(0)
@@ -25,18 +25,18 @@ var sessionRows = []row{
 			}()
 			for range 20 {
 				begin := time.Now()
-				if r := u.doWithXid(wire.XidPing, wire.OpPing, nil); r.Err != wire.OK || len(r.Body) != 0 {
+				if r := session.doWithXid(wire.XidPing, wire.OpPing, nil); r.Err != wire.OK || len(r.Body) != 0 {
 					t.Fatalf("ping: %v, %d bytes", r.Err, len(r.Body))
 				}
 				slowest = max(slowest, time.Since(begin))
 			}
 			return slowest <= TickMs*time.Millisecond
 		})
-		r := u.do(wire.OpExists, watchRecord("/", false))
-		if err := u.conn.Request(77, wire.OpPing, nil); err != nil {
+		r := session.do(wire.OpExists, watchRecord("/", false))
+		if err := session.conn.Request(77, wire.OpPing, nil); err != nil {
 			t.Fatal(err)
 		}
-		if p := u.receive(); p.Xid != wire.XidPing || p.Zxid < r.Zxid {
+		if p := session.receive(); p.Xid != wire.XidPing || p.Zxid < r.Zxid {
 			t.Errorf("a ping with xid 77: got %+v", p.ReplyHeader)
 		}
 	}},
@@ -77,8 +77,8 @@ var sessionRows = []row{
 		u.wantClosed()
 		wantRefused(t, s, u.session())
 	}},
-	{"S05b", "may answer requests after a closeSession with an error", func(t *testing.T, s *Server) {
-		u := connect(t, s)
+	{"S05b", "may answer requests after a closeSession with an error", func(t *testing.T, server *Server) {
+		u := connect(t, server)
 		path := createRowRoot(t, u)
 		b := AppendRequest(nil, 1, wire.OpCloseSession, nil)
 		b = AppendRequest(b, 2, wire.OpExists, watchRecord("/", false))
@@ -88,7 +88,7 @@ var sessionRows = []row{
 		}
 		equal(t, "reply", u.receive().Xid, 1)
 		u.wantClosed()
-		equal(t, "children", connect(t, s).children(path), []string{})
+		equal(t, "children", connect(t, server).children(path), []string{})
 	}},
 	{"S06", "", func(t *testing.T, s *Server) {
 		u := connectFor(t, s, 5000)
@@ -117,8 +117,8 @@ var sessionRows = []row{
 		equal(t, "the second connection", v.read(wire.OpExists, "/", false), wire.OK)
 	}},
 	{"O01", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		var b []byte
 		const n = 500
 		for i := range int32(n) {
@@ -128,11 +128,11 @@ var sessionRows = []row{
 			b = AppendRequest(b, 4*i+3, wire.OpSync, pathRecord(p))
 			b = AppendRequest(b, 4*i+4, wire.OpDelete, pathVersion(p, -1))
 		}
-		if err := u.conn.Write(b); err != nil {
+		if err := session.conn.Write(b); err != nil {
 			t.Fatal(err)
 		}
 		for i := range int32(4 * n) {
-			if r := u.receive(); r.Xid != i+1 || r.Err != wire.OK {
+			if r := session.receive(); r.Xid != i+1 || r.Err != wire.OK {
 				t.Fatalf("reply %d: got xid %d, %v", i+1, r.Xid, r.Err)
 			}
 		}
@@ -155,34 +155,34 @@ var sessionRows = []row{
 //
 // covers: S08, Q05, O05
 func TestRestart(t *testing.T) {
-	s := New(t, Zabkeeper, Configuration{})
-	u := connectFor(t, s, MaxSessionMs)
-	path := createRowRoot(t, u)
-	u.mustCreate(path+"/e", "x", wire.FlagEphemeral)
-	u.mustCreate(path+"/ttl", "", 0)
+	server := New(t, Zabkeeper, Configuration{})
+	session := connectFor(t, server, MaxSessionMs)
+	path := createRowRoot(t, session)
+	session.mustCreate(path+"/e", "x", wire.FlagEphemeral)
+	session.mustCreate(path+"/ttl", "", 0)
 	for i := range 20 {
-		equal(t, "name", u.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), fmt.Sprintf("%s/s-%010d", path,
+		equal(t, "name", session.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), fmt.Sprintf("%s/s-%010d", path,
 			i+2))
 	}
-	u.delete(path+"/s-0000000021", -1)
+	session.delete(path+"/s-0000000021", -1)
 	// The server removes an empty container at the next check, which is a day away, and not when it starts.
-	u.do(wire.OpCreateContainer, createRecord(path+"/container", "", wire.FlagContainer, openACL))
-	u.mustCreate(path+"/container/x", "", 0)
-	u.delete(path+"/container/x", -1)
-	before, children := u.stat(path), u.children(path)
+	session.do(wire.OpCreateContainer, createRecord(path+"/container", "", wire.FlagContainer, openACL))
+	session.mustCreate(path+"/container/x", "", 0)
+	session.delete(path+"/container/x", -1)
+	before, children := session.stat(path), session.children(path)
 	for range 3 {
-		s.Kill()
-		if err := s.Start(); err != nil {
+		server.Kill()
+		if err := server.Start(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	v := u.reconnect()
+	v := session.reconnect()
 	equal(t, "Stat", v.stat(path), before)
 	equal(t, "children", v.children(path), children)
-	equal(t, "owner", v.stat(path+"/e").EphemeralOwner, u.resp.SessionID)
+	equal(t, "owner", v.stat(path+"/e").EphemeralOwner, session.resp.SessionID)
 	equal(t, "next name", v.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), path+"/s-0000000023")
 	v.do(wire.OpCloseSession, nil)
-	if code := connect(t, s).read(wire.OpExists, path+"/e", false); code != wire.ErrNoNode {
+	if code := connect(t, server).read(wire.OpExists, path+"/e", false); code != wire.ErrNoNode {
 		t.Errorf("the ephemeral after closeSession: %v", code)
 	}
 }

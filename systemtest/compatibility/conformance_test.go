@@ -11,16 +11,16 @@ import (
 // row is one row of the feature table as a check against a server.
 type row struct {
 	id string
-	// later says what the installed ZooKeeper does not do yet, or does wrong. Such a row is checked
+	// zooKeeperLacks says what the installed ZooKeeper does not do yet, or does wrong. Such a row is checked
 	// against zabkeeper alone.
-	later string
-	check func(t *testing.T, s *Server)
+	zooKeeperLacks string
+	check          func(t *testing.T, s *Server)
 }
 
 // run checks the row against these servers.
 func (r row) run(t *testing.T, servers ...*Server) {
 	for _, s := range servers {
-		if r.later == "" || s.Name != ZooKeeper {
+		if r.zooKeeperLacks == "" || s.Name != ZooKeeper {
 			t.Run(s.Name, func(t *testing.T) { r.check(t, s) })
 		}
 	}

@@ -49,19 +49,19 @@ var watchRows = []row{
 		v.wantEvents("Created " + path)
 	}},
 	{"W03", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
-		u.mustCreate(path+"/a", "", 0)
-		v.read(wire.OpGetChildren, path, true)
-		u.set(path+"/a", "x", -1)
-		u.mustCreate(path+"/a/b", "", 0)
-		u.set(path, "x", -1)
-		v.wantEvents()
-		u.mustCreate(path+"/c", "", 0)
-		v.wantEvents("ChildrenChanged " + path)
-		v.read(wire.OpGetChildren2, path, true)
-		u.delete(path+"/c", -1)
-		v.wantEvents("ChildrenChanged " + path)
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
+		session.mustCreate(path+"/a", "", 0)
+		other.read(wire.OpGetChildren, path, true)
+		session.set(path+"/a", "x", -1)
+		session.mustCreate(path+"/a/b", "", 0)
+		session.set(path, "x", -1)
+		other.wantEvents()
+		session.mustCreate(path+"/c", "", 0)
+		other.wantEvents("ChildrenChanged " + path)
+		other.read(wire.OpGetChildren2, path, true)
+		session.delete(path+"/c", -1)
+		other.wantEvents("ChildrenChanged " + path)
 	}},
 	{"W04", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
@@ -82,22 +82,22 @@ var watchRows = []row{
 		equal(t, "events before the reply", u.received, []string{"Created " + path + "/a", "ChildrenChanged " + path})
 	}},
 	{"W06", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
 		for i := range 200 {
-			v.read(wire.OpGetData, path, true)
-			v.received = nil
-			u.send(wire.OpSetData, setRecord(path, fmt.Sprint(i), -1))
+			other.read(wire.OpGetData, path, true)
+			other.received = nil
+			session.send(wire.OpSetData, setRecord(path, fmt.Sprint(i), -1))
 			for {
-				data, _ := v.get(path)
+				data, _ := other.get(path)
 				if string(data) == fmt.Sprint(i) {
 					break
 				}
 			}
-			if len(v.received) != 1 {
+			if len(other.received) != 1 {
 				t.Fatalf("round %d: the client read the change before it got the event", i)
 			}
-			u.receive()
+			session.receive()
 		}
 	}},
 	{"W07", "", func(t *testing.T, s *Server) {
@@ -109,21 +109,21 @@ var watchRows = []row{
 		v.wantEvents("Created "+path+"/a", "ChildrenChanged "+path)
 	}},
 	{"W08", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
-		u.mustCreateFor(path+"/locked", wire.WorldAnyone(31&^wire.PermRead))
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
+		session.mustCreateFor(path+"/locked", wire.WorldAnyone(31&^wire.PermRead))
 		for _, p := range []string{path + "/a", path + "/locked"} {
 			for _, code := range []wire.OpCode{wire.OpGetData, wire.OpGetChildren, wire.OpGetChildren2} {
-				if v.read(code, p, true) == wire.OK {
+				if other.read(code, p, true) == wire.OK {
 					t.Errorf("%v %s succeeds", code, p)
 				}
 			}
 		}
-		u.mustCreate(path+"/a", "", 0)
-		u.mustCreate(path+"/locked/x", "", 0)
-		u.set(path+"/locked", "x", -1)
-		u.delete(path+"/a", -1)
-		v.wantEvents()
+		session.mustCreate(path+"/a", "", 0)
+		session.mustCreate(path+"/locked/x", "", 0)
+		session.set(path+"/locked", "x", -1)
+		session.delete(path+"/a", -1)
+		other.wantEvents()
 	}},
 	{"W09", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -144,49 +144,49 @@ var watchRows = []row{
 		w.wantEvents()
 	}},
 	{"W11", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
 		for _, name := range []string{"/gone", "/changed", "/same", "/parent", "/quiet"} {
-			u.mustCreate(path+name, "", 0)
+			session.mustCreate(path+name, "", 0)
 		}
-		since := u.last.Zxid
-		u.delete(path+"/gone", -1)
-		u.set(path+"/changed", "x", -1)
-		u.mustCreate(path+"/new", "", 0)
-		u.mustCreate(path+"/parent/x", "", 0)
-		code := v.setWatches(since, []string{path + "/gone", path + "/changed", path + "/same"},
+		since := session.last.Zxid
+		session.delete(path+"/gone", -1)
+		session.set(path+"/changed", "x", -1)
+		session.mustCreate(path+"/new", "", 0)
+		session.mustCreate(path+"/parent/x", "", 0)
+		code := other.setWatches(since, []string{path + "/gone", path + "/changed", path + "/same"},
 			[]string{path + "/new", path + "/absent"}, []string{path + "/gone", path + "/parent", path + "/quiet"})
 		equal(t, "reply", code, wire.OK)
-		equal(t, "events before the reply", v.received, []string{"Deleted " + path + "/gone",
+		equal(t, "events before the reply", other.received, []string{"Deleted " + path + "/gone",
 			"DataChanged " + path + "/changed", "Created " + path + "/new", "Deleted " + path + "/gone",
 			"ChildrenChanged " + path + "/parent"})
-		for _, z := range v.zxids {
+		for _, z := range other.zxids {
 			equal(t, "zxid of an event for an old change", z, -1)
 		}
-		v.received, v.zxids = nil, nil
-		u.set(path+"/same", "x", -1)
-		u.mustCreate(path+"/absent", "", 0)
-		u.mustCreate(path+"/quiet/x", "", 0)
-		u.set(path+"/changed", "y", -1)
-		u.set(path+"/new", "y", -1)
-		v.wantEvents("DataChanged "+path+"/same", "Created "+path+"/absent", "ChildrenChanged "+path+"/quiet")
+		other.received, other.zxids = nil, nil
+		session.set(path+"/same", "x", -1)
+		session.mustCreate(path+"/absent", "", 0)
+		session.mustCreate(path+"/quiet/x", "", 0)
+		session.set(path+"/changed", "y", -1)
+		session.set(path+"/new", "y", -1)
+		other.wantEvents("DataChanged "+path+"/same", "Created "+path+"/absent", "ChildrenChanged "+path+"/quiet")
 	}},
 	{"W12", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
 		const frames, perFrame = 20, 5000
 		for f := range frames {
 			var list []string
 			for i := range perFrame {
 				list = append(list, fmt.Sprintf("%s/%d-%d", path, f, i))
 			}
-			if code := v.setWatches(0, nil, list); code != wire.OK {
+			if code := other.setWatches(0, nil, list); code != wire.OK {
 				t.Fatal(code)
 			}
 		}
-		u.mustCreate(path+"/0-0", "", 0)
-		u.mustCreate(path+"/19-4999", "", 0)
-		v.wantEvents("Created "+path+"/0-0", "Created "+path+"/19-4999")
+		session.mustCreate(path+"/0-0", "", 0)
+		session.mustCreate(path+"/19-4999", "", 0)
+		other.wantEvents("Created "+path+"/0-0", "Created "+path+"/19-4999")
 	}},
 	{"W13", "sends -1 before 3.9.0", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
@@ -198,22 +198,22 @@ var watchRows = []row{
 		equal(t, "zxid of the event", v.zxids, []int64{want})
 	}},
 	{"W20", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
-		u.auth("digest", "bob:pw")
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
+		session.auth("digest", "bob:pw")
 		only := aclEntry(31, "digest", bobDigest)
-		v.read(wire.OpExists, path+"/a", true)
-		v.read(wire.OpGetChildren, path, true)
-		u.mustCreateFor(path+"/a", only)
-		v.wantEvents("ChildrenChanged " + path)
-		v.addWatch(path, wire.WatchRecursive)
-		u.addWatch(path, wire.WatchRecursive)
-		u.set(path+"/a", "x", -1)
-		u.wantEvents("DataChanged " + path + "/a")
-		v.wantEvents()
-		v.auth("digest", "bob:pw")
-		u.delete(path+"/a", -1)
-		v.wantEvents("Deleted " + path + "/a")
+		other.read(wire.OpExists, path+"/a", true)
+		other.read(wire.OpGetChildren, path, true)
+		session.mustCreateFor(path+"/a", only)
+		other.wantEvents("ChildrenChanged " + path)
+		other.addWatch(path, wire.WatchRecursive)
+		session.addWatch(path, wire.WatchRecursive)
+		session.set(path+"/a", "x", -1)
+		session.wantEvents("DataChanged " + path + "/a")
+		other.wantEvents()
+		other.auth("digest", "bob:pw")
+		session.delete(path+"/a", -1)
+		other.wantEvents("Deleted " + path + "/a")
 	}},
 	{"W22", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -234,32 +234,32 @@ var watchRows = []row{
 
 var watchListRows = []row{
 	{"W14", "", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		check, remove := wire.OpCheckWatches, wire.OpRemoveWatches
 		for _, kind := range []int32{1, 2, 3} {
-			equal(t, "check, none", u.do(check, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
-			equal(t, "remove, none", u.do(remove, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
+			equal(t, "check, none", session.do(check, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
+			equal(t, "remove, none", session.do(remove, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
 		}
-		equal(t, "type 0", u.do(remove, modeRecord(path, 0)).Err, wire.ErrMarshalling)
-		equal(t, "type 6", u.do(check, modeRecord(path, 6)).Err, wire.ErrMarshalling)
-		u.read(wire.OpGetData, path, true)
-		u.read(wire.OpGetChildren, path, true)
-		equal(t, "check data", u.do(check, modeRecord(path, 2)).Err, wire.OK)
-		equal(t, "remove data", u.do(remove, modeRecord(path, 2)).Err, wire.OK)
-		equal(t, "check data again", u.do(check, modeRecord(path, 2)).Err, wire.ErrNoWatcher)
-		u.set(path, "x", -1)
-		u.wantEvents()
-		equal(t, "check any", u.do(check, modeRecord(path, 3)).Err, wire.OK)
-		equal(t, "of the parent", u.do(remove, modeRecord("/", 3)).Err, wire.ErrNoWatcher)
-		equal(t, "remove any", u.do(remove, modeRecord(path, 3)).Err, wire.OK)
-		u.mustCreate(path+"/x", "", 0)
-		u.wantEvents()
+		equal(t, "type 0", session.do(remove, modeRecord(path, 0)).Err, wire.ErrMarshalling)
+		equal(t, "type 6", session.do(check, modeRecord(path, 6)).Err, wire.ErrMarshalling)
+		session.read(wire.OpGetData, path, true)
+		session.read(wire.OpGetChildren, path, true)
+		equal(t, "check data", session.do(check, modeRecord(path, 2)).Err, wire.OK)
+		equal(t, "remove data", session.do(remove, modeRecord(path, 2)).Err, wire.OK)
+		equal(t, "check data again", session.do(check, modeRecord(path, 2)).Err, wire.ErrNoWatcher)
+		session.set(path, "x", -1)
+		session.wantEvents()
+		equal(t, "check any", session.do(check, modeRecord(path, 3)).Err, wire.OK)
+		equal(t, "of the parent", session.do(remove, modeRecord("/", 3)).Err, wire.ErrNoWatcher)
+		equal(t, "remove any", session.do(remove, modeRecord(path, 3)).Err, wire.OK)
+		session.mustCreate(path+"/x", "", 0)
+		session.wantEvents()
 	}},
 	{"W15", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
+		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
-		v.addWatch(path+"/a", wire.WatchPersistent)
+		other.addWatch(path+"/a", wire.WatchPersistent)
 		for range 2 {
 			u.mustCreate(path+"/a", "", 0)
 			u.set(path+"/a", "x", -1)
@@ -268,39 +268,39 @@ var watchListRows = []row{
 			u.delete(path+"/a/b", -1)
 			u.delete(path+"/a", -1)
 			a := path + "/a"
-			v.wantEvents("Created "+a, "DataChanged "+a, "ChildrenChanged "+a, "ChildrenChanged "+a, "Deleted "+a)
+			other.wantEvents("Created "+a, "DataChanged "+a, "ChildrenChanged "+a, "ChildrenChanged "+a, "Deleted "+a)
 		}
 	}},
 	{"W16", "", func(t *testing.T, s *Server) {
-		u, v := connect(t, s), connect(t, s)
-		path := createRowRoot(t, u)
-		v.addWatch(path, wire.WatchRecursive)
-		u.mustCreate(path+"/a", "", 0)
-		u.mustCreate(path+"/a/b", "", 0)
-		u.set(path+"/a/b", "x", -1)
-		u.set(path, "x", -1)
-		u.delete(path+"/a/b", -1)
-		v.wantEvents("Created "+path+"/a", "Created "+path+"/a/b", "DataChanged "+path+"/a/b", "DataChanged "+path,
+		session, other := connect(t, s), connect(t, s)
+		path := createRowRoot(t, session)
+		other.addWatch(path, wire.WatchRecursive)
+		session.mustCreate(path+"/a", "", 0)
+		session.mustCreate(path+"/a/b", "", 0)
+		session.set(path+"/a/b", "x", -1)
+		session.set(path, "x", -1)
+		session.delete(path+"/a/b", -1)
+		other.wantEvents("Created "+path+"/a", "Created "+path+"/a/b", "DataChanged "+path+"/a/b", "DataChanged "+path,
 			"Deleted "+path+"/a/b")
-		equal(t, "a mode that does not exist", v.do(wire.OpAddWatch, modeRecord(path, 2)).Err, wire.ErrMarshalling)
-		equal(t, "remove", v.do(wire.OpRemoveWatches, modeRecord(path, 3)).Err, wire.OK)
-		u.set(path, "y", -1)
-		v.wantEvents()
+		equal(t, "a mode that does not exist", other.do(wire.OpAddWatch, modeRecord(path, 2)).Err, wire.ErrMarshalling)
+		equal(t, "remove", other.do(wire.OpRemoveWatches, modeRecord(path, 3)).Err, wire.OK)
+		session.set(path, "y", -1)
+		other.wantEvents()
 	}},
 	{"W17", "replaces the mode with that of the last registration before 3.9.0", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
-		u.addWatch(path, wire.WatchPersistent)
-		u.addWatch(path, wire.WatchRecursive)
-		u.read(wire.OpGetData, path, true)
-		u.read(wire.OpGetChildren, path, true)
-		u.mustCreate(path+"/x", "", 0)
-		u.wantEvents("Created "+path+"/x", "ChildrenChanged "+path)
-		u.set(path, "x", -1)
-		u.wantEvents("DataChanged " + path)
-		u.set(path, "y", -1)
-		u.mustCreate(path+"/y", "", 0)
-		u.wantEvents("DataChanged "+path, "Created "+path+"/y", "ChildrenChanged "+path)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
+		session.addWatch(path, wire.WatchPersistent)
+		session.addWatch(path, wire.WatchRecursive)
+		session.read(wire.OpGetData, path, true)
+		session.read(wire.OpGetChildren, path, true)
+		session.mustCreate(path+"/x", "", 0)
+		session.wantEvents("Created "+path+"/x", "ChildrenChanged "+path)
+		session.set(path, "x", -1)
+		session.wantEvents("DataChanged " + path)
+		session.set(path, "y", -1)
+		session.mustCreate(path+"/y", "", 0)
+		session.wantEvents("DataChanged "+path, "Created "+path+"/y", "ChildrenChanged "+path)
 	}},
 	{"W18", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
@@ -315,19 +315,19 @@ var watchListRows = []row{
 			"Created "+path+"/absent")
 	}},
 	{"W19", "does not have these types before 3.9.0", func(t *testing.T, s *Server) {
-		u := connect(t, s)
-		path := createRowRoot(t, u)
+		session := connect(t, s)
+		path := createRowRoot(t, session)
 		for _, kind := range []int32{4, 5} {
-			equal(t, "none", u.do(wire.OpRemoveWatches, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
+			equal(t, "none", session.do(wire.OpRemoveWatches, modeRecord(path, kind)).Err, wire.ErrNoWatcher)
 		}
-		u.addWatch(path, wire.WatchPersistent)
-		u.addWatch(path, wire.WatchRecursive)
-		equal(t, "persistent", u.do(wire.OpRemoveWatches, modeRecord(path, 4)).Err, wire.OK)
-		u.mustCreate(path+"/x", "", 0)
-		u.wantEvents("Created " + path + "/x")
-		equal(t, "recursive", u.do(wire.OpRemoveWatches, modeRecord(path, 5)).Err, wire.OK)
-		u.mustCreate(path+"/y", "", 0)
-		u.wantEvents()
+		session.addWatch(path, wire.WatchPersistent)
+		session.addWatch(path, wire.WatchRecursive)
+		equal(t, "persistent", session.do(wire.OpRemoveWatches, modeRecord(path, 4)).Err, wire.OK)
+		session.mustCreate(path+"/x", "", 0)
+		session.wantEvents("Created " + path + "/x")
+		equal(t, "recursive", session.do(wire.OpRemoveWatches, modeRecord(path, 5)).Err, wire.OK)
+		session.mustCreate(path+"/y", "", 0)
+		session.wantEvents()
 	}},
 	{"W21", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)

@@ -17,25 +17,25 @@ var wordRows = []row{
 			equal(t, "without users", fmt.Sprint(answer == nil, code), fmt.Sprint(true, wire.OK))
 		}
 	}},
-	{"F09", "", func(t *testing.T, s *Server) {
-		equal(t, "gtmk", s.Word("gtmk"), "306")
+	{"F09", "", func(t *testing.T, server *Server) {
+		equal(t, "gtmk", server.Word("gtmk"), "306")
 		for _, mask := range []int64{-5, 0, 1 << 40, 306} {
 			want := strconv.FormatInt(mask, 10)
-			equal(t, "stmk", s.Word("stmk"+string(wire.AppendLong(nil, mask))), want)
-			equal(t, "gtmk", s.Word("gtmk"), want)
+			equal(t, "stmk", server.Word("stmk"+string(wire.AppendLong(nil, mask))), want)
+			equal(t, "gtmk", server.Word("gtmk"), want)
 		}
-		equal(t, "stmk without a mask", s.Word("stmk"), "")
+		equal(t, "stmk without a mask", server.Word("stmk"), "")
 
-		u := connect(t, s)
+		u := connect(t, server)
 		path := createRowRoot(t, u)
 		for range 300 {
 			u.set(path, "x", -1)
 		}
 		last, lines := uint64(0), 0
-		for line := range strings.Lines(s.Word("hash")) {
+		for line := range strings.Lines(server.Word("hash")) {
 			zxid, digest, ok := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
 			z, err := strconv.ParseUint(zxid, 16, 64)
-			if _, wrong := strconv.ParseInt(digest, 10, 64); !ok || err != nil || wrong != nil || z%128 != 0 ||
+			if _, digestErr := strconv.ParseInt(digest, 10, 64); !ok || err != nil || digestErr != nil || z%128 != 0 ||
 				z <= last {
 				t.Errorf("hash: line %q after zxid 0x%x", line, last)
 			}

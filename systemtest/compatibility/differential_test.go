@@ -31,13 +31,13 @@ func TestMain(m *testing.M) { processes.Main(m) }
 // pair holds the two servers that are compared.
 type pair struct {
 	reference, ours *Server
-	seen            map[string]int // how often zabkeeper gave each answer
+	answerCounts    map[string]int // how often zabkeeper gave each answer
 }
 
 // TestDifferential compares zabkeeper with ZooKeeper.
 func TestDifferential(t *testing.T) {
 	p := &pair{reference: New(t, ZooKeeper, Configuration{}),
-		ours: New(t, Zabkeeper, Configuration{}), seen: map[string]int{}}
+		ours: New(t, Zabkeeper, Configuration{}), answerCounts: map[string]int{}}
 	tolerated := map[string]int{}
 	begin := time.Now()
 	count, failures := 0, 0
@@ -62,8 +62,8 @@ func TestDifferential(t *testing.T) {
 		}
 	}
 	t.Logf("%d sequences compared in %s", count, time.Since(begin).Round(time.Second))
-	for _, what := range slices.Sorted(maps.Keys(p.seen)) {
-		t.Logf("%6d times: %s", p.seen[what], what)
+	for _, what := range slices.Sorted(maps.Keys(p.answerCounts)) {
+		t.Logf("%6d times: %s", p.answerCounts[what], what)
 	}
 	for _, d := range intendedDifferences {
 		t.Logf("%6d times: %s", tolerated[d.reason], d.reason)
@@ -109,9 +109,9 @@ func (p *pair) run(program []step, tolerated map[string]int) outcome {
 	for i := range out.ours {
 		for j := range out.ours[i] {
 			if o := &out.ours[i][j]; o.what == "reply" {
-				p.seen[o.req.op.String()+" "+o.reply.Err.Name()]++
+				p.answerCounts[o.req.op.String()+" "+o.reply.Err.Name()]++
 			} else {
-				p.seen[o.what]++
+				p.answerCounts[o.what]++
 			}
 		}
 	}

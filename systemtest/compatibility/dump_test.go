@@ -10,7 +10,7 @@ import (
 func (e *execution) dump(slot int) {
 	c := &e.clients[slot]
 	if c.conn == nil {
-		e.open(slot, c.session, c.password, c.ended, 30000)
+		e.open(slot, c.session, c.password, c.zxidAtDisconnect, 30000)
 	}
 	e.becomeSuper(slot)
 	for _, path := range []string{"/", "/zookeeper", "/zookeeper/quota"} {
@@ -40,7 +40,7 @@ func (e *execution) ask(slot int, op wire.OpCode, body []byte, text string) *Rep
 	}
 	c.pending = append(c.pending, &request{xid: 5, op: op, body: body, text: text})
 	if err := c.conn.Request(5, op, body); err != nil {
-		e.lost(slot, err)
+		e.connectionEnded(slot, err)
 		return nil
 	}
 	for len(c.pending) > 0 {
@@ -48,15 +48,15 @@ func (e *execution) ask(slot int, op wire.OpCode, body []byte, text string) *Rep
 			return nil
 		}
 	}
-	return &e.seen[len(e.seen)-1].reply
+	return &e.observed[len(e.observed)-1].reply
 }
 
 // tree returns path and every path below it, parents first.
 func (e *execution) tree(slot int, path string) []string {
-	noted := len(e.seen)
+	observedBefore := len(e.observed)
 	p := wire.PathWatchRequest{Path: []byte(path)}
 	reply := e.ask(slot, wire.OpGetChildren, p.Append(nil), "list")
-	e.seen = e.seen[:min(noted, len(e.seen))]
+	e.observed = e.observed[:min(observedBefore, len(e.observed))]
 	if reply == nil || reply.Err != wire.OK {
 		return nil
 	}

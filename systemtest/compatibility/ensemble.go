@@ -43,19 +43,19 @@ func Zabkeepers(dir string, ports []int, c Configuration) ([]*Server, error) {
 	return newMembers(Zabkeeper, dir, ports, c)
 }
 
-// Places says how the server lines of an ensemble name the servers' addresses.
+// Places selects which addresses the server lines of an ensemble have.
 type Places int
 
 // The kinds of Places.
 const (
-	OneAddress Places = iota
-	TwoAddresses
-	AnywhereForItself // the servers are at 127.0.0.1 to 3, and each writes 0.0.0.0 for itself, as in many containers
-	SamePorts         // the servers are at 127.0.0.1 to 3 and have the same port for clients, as ZooKeeper 3.4 needs it
+	OneAddress        Places = iota // all servers are at 127.0.0.1, with different ports
+	TwoAddresses                    // each server is at 127.0.0.1 and 127.0.0.2 (multiAddress.enabled)
+	AnywhereForItself               // the servers are at 127.0.0.1 to 3, and each writes 0.0.0.0 for itself, as in many containers
+	SamePorts                       // the servers are at 127.0.0.1 to 3 and have the same port for clients, as ZooKeeper 3.4 needs it
 )
 
-// server returns the line of server i in the zoo.cfg of server reader.
-func (c *Configuration) server(i, reader int, ports []int) string {
+// serverLine returns the line of server i in the zoo.cfg of server reader.
+func (c *Configuration) serverLine(i, reader int, ports []int) string {
 	if c.Places == SamePorts {
 		return fmt.Sprintf("server.%d=127.0.0.%d:%d:%d\n", c.Numbers[i], i+1, ports[1], ports[2])
 	}
@@ -98,34 +98,34 @@ func startEnsemble(kind, dir string, ports []int, c Configuration) (servers []*S
 	return servers, nil
 }
 
-func newMembers(kind, dir string, ports []int, c Configuration) (servers []*Server, err error) {
-	if c.Numbers == nil {
-		c.Numbers = []int{1, 2, 3}
+func newMembers(kind, dir string, ports []int, configuration Configuration) (servers []*Server, err error) {
+	if configuration.Numbers == nil {
+		configuration.Numbers = []int{1, 2, 3}
 	}
-	if c.Places == TwoAddresses {
-		c.Java = append(slices.Clip(c.Java), "-Dzookeeper.multiAddress.enabled=true") // 3.8.0 ignores it in zoo.cfg
+	if configuration.Places == TwoAddresses {
+		configuration.Java = append(slices.Clip(configuration.Java), "-Dzookeeper.multiAddress.enabled=true") // 3.8.0 ignores it in zoo.cfg
 	}
-	for i := range c.Numbers {
-		own := c
-		own.number = c.Numbers[i]
-		if c.SecurePorts != nil {
-			own.Lines += fmt.Sprintf("secureClientPort=%d\n", c.SecurePorts[i])
+	for i := range configuration.Numbers {
+		memberConfig := configuration
+		memberConfig.number = configuration.Numbers[i]
+		if configuration.SecurePorts != nil {
+			memberConfig.Lines += fmt.Sprintf("secureClientPort=%d\n", configuration.SecurePorts[i])
 		}
-		if c.AdminPorts != nil {
-			own.Lines += fmt.Sprintf(adminLines, c.AdminPorts[i])
+		if configuration.AdminPorts != nil {
+			memberConfig.Lines += fmt.Sprintf(adminLines, configuration.AdminPorts[i])
 		}
-		for j := range c.Numbers {
-			own.members += c.server(j, i, ports)
+		for j := range configuration.Numbers {
+			memberConfig.members += configuration.serverLine(j, i, ports)
 		}
 		port := ports[3*i]
-		if c.Places == SamePorts {
-			own.Host, port = fmt.Sprintf("127.0.0.%d", i+1), ports[0]
+		if configuration.Places == SamePorts {
+			memberConfig.Host, port = fmt.Sprintf("127.0.0.%d", i+1), ports[0]
 		}
-		if c.Machines != nil {
-			own.machine = c.Machines[i]
-			own.Host = own.machine.Host
+		if configuration.Machines != nil {
+			memberConfig.machine = configuration.Machines[i]
+			memberConfig.Host = memberConfig.machine.Host
 		}
-		s, err := newServer(kind, filepath.Join(dir, strconv.Itoa(i+1)), port, own)
+		s, err := newServer(kind, filepath.Join(dir, strconv.Itoa(i+1)), port, memberConfig)
 		if err != nil {
 			return nil, err
 		}
@@ -148,8 +148,8 @@ func (s *Server) next() string {
 	return s.members[int(s.connections.Add(1)-1)%len(s.members)].Address
 }
 
-// reached remembers the zxid of a reply.
-func (s *Server) reached(zxid int64) {
+// noteZxid raises latest to the zxid of a reply.
+func (s *Server) noteZxid(zxid int64) {
 	for now := s.latest.Load(); len(s.members) > 0 && zxid > now; now = s.latest.Load() {
 		if s.latest.CompareAndSwap(now, zxid) {
 			return

@@ -47,18 +47,18 @@ func leaderFirst(t *testing.T, all []*Server) []*Server {
 func TestLeaderIsKilled(t *testing.T) {
 	t.Parallel() // it mostly waits
 	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{}))
-	u := connectFor(t, all[0], 20_000)
-	path := createRowRoot(t, u)
+	session := connectFor(t, all[0], 20_000)
+	path := createRowRoot(t, session)
 	for i := range 50 {
-		equal(t, "name", u.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), fmt.Sprintf("%s/s-%010d", path, i))
+		equal(t, "name", session.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), fmt.Sprintf("%s/s-%010d", path, i))
 	}
 	const timeoutMs = 3000
 	silent := connectFor(t, all[0], timeoutMs)
 	silent.mustCreate(path+"/silent", "", wire.FlagEphemeral)
-	begin := time.Now() // the leader has heard from the session before
+	begin := time.Now() // the session's last request was before this
 	all[0].Kill()
-	u.conn.Close()
-	v := u.resume(all[1], all[2])
+	session.conn.Close()
+	v := session.resume(all[1], all[2])
 	equal(t, "name", v.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), path+"/s-0000000051")
 	equal(t, "children", len(v.children(path)), 52)
 	processes.Eventually(t, "the silent session has expired", func() bool {
@@ -77,18 +77,18 @@ func TestLeaderIsKilled(t *testing.T) {
 func TestMinority(t *testing.T) {
 	t.Parallel() // it mostly waits
 	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{}))
-	for _, left := range []int{0, 1} { // the leader, and then a follower
-		u := connectFor(t, all[left], 30_000)
-		path := u.mustCreate("/"+fmt.Sprint(left), "before", 0)
+	for _, survivor := range []int{0, 1} { // the leader, and then a follower
+		session := connectFor(t, all[survivor], 30_000)
+		path := session.mustCreate("/"+fmt.Sprint(survivor), "before", 0)
 		for i, s := range all {
-			if i != left {
+			if i != survivor {
 				s.Kill()
 			}
 		}
-		u.send(wire.OpSetData, setRecord(path, "never answered", -1))
-		u.wantClosed()
+		session.send(wire.OpSetData, setRecord(path, "never answered", -1))
+		session.wantClosed()
 		for {
-			c := dial(t, all[left])
+			c := dial(t, all[survivor])
 			_ = c.Send(newSession().Append(nil))
 			if _, err := c.ReadFrame(); ending(err) == "closed" {
 				break
@@ -96,8 +96,8 @@ func TestMinority(t *testing.T) {
 			c.Close()
 		}
 		startAll(t, all)
-		u = u.resume(all...)
-		data, _ := u.get(path)
+		session = session.resume(all...)
+		data, _ := session.get(path)
 		if got := string(data); got != "before" && got != "never answered" {
 			t.Errorf("read %q", got)
 		}
@@ -111,37 +111,37 @@ func TestMinority(t *testing.T) {
 // covers: S08, Q05, O05, O08, G12
 func TestEnsembleRestarts(t *testing.T) {
 	all := NewEnsemble(t, Zabkeeper, Configuration{})
-	u := connectFor(t, all[0], MaxSessionMs)
-	path := createRowRoot(t, u)
-	u.mustCreate(path+"/e", "", wire.FlagEphemeral)
+	session := connectFor(t, all[0], MaxSessionMs)
+	path := createRowRoot(t, session)
+	session.mustCreate(path+"/e", "", wire.FlagEphemeral)
 	for i := range 20 {
-		u.mustCreate(path+"/s-", fmt.Sprint(i), wire.FlagPersistentSequential)
+		session.mustCreate(path+"/s-", fmt.Sprint(i), wire.FlagPersistentSequential)
 	}
-	u.delete(path+"/s-0000000020", -1)
-	before := u.stat(path)
+	session.delete(path+"/s-0000000020", -1)
+	before := session.stat(path)
 	for _, s := range all {
 		s.Kill()
 	}
 	startAll(t, all)
-	u = u.resume(all...)
-	equal(t, "Stat", u.stat(path), before)
-	equal(t, "owner", u.stat(path+"/e").EphemeralOwner, u.resp.SessionID)
-	equal(t, "next name", u.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), path+"/s-0000000021")
+	session = session.resume(all...)
+	equal(t, "Stat", session.stat(path), before)
+	equal(t, "owner", session.stat(path+"/e").EphemeralOwner, session.resp.SessionID)
+	equal(t, "next name", session.mustCreate(path+"/s-", "", wire.FlagPersistentSequential), path+"/s-0000000021")
 	for i, s := range all {
 		s.Kill()
-		u.conn.Close()
-		u = u.resume(all[(i+1)%3], all[(i+2)%3])
-		equal(t, "a write while a server is down", u.mustCreate(path+"/s-", "", wire.FlagPersistentSequential),
+		session.conn.Close()
+		session = session.resume(all[(i+1)%3], all[(i+2)%3])
+		equal(t, "a write while a server is down", session.mustCreate(path+"/s-", "", wire.FlagPersistentSequential),
 			fmt.Sprintf("%s/s-%010d", path, 22+i))
 		if err := s.Start(); err != nil {
 			t.Fatal(err)
 		}
-		u.conn.Close()
-		u = u.resume(s) // once it has caught up
-		equal(t, "the write on the restarted server", u.read(wire.OpExists, fmt.Sprintf("%s/s-%010d", path, 22+i),
+		session.conn.Close()
+		session = session.resume(s) // once it has caught up
+		equal(t, "the write on the restarted server", session.read(wire.OpExists, fmt.Sprintf("%s/s-%010d", path, 22+i),
 			false), wire.OK)
 	}
-	equal(t, "owner", u.stat(path+"/e").EphemeralOwner, u.resp.SessionID)
+	equal(t, "owner", session.stat(path+"/e").EphemeralOwner, session.resp.SessionID)
 }
 
 // TestObserver checks that an observer serves reads and forwards writes, that writes do not need it, and
@@ -152,28 +152,28 @@ func TestObserver(t *testing.T) {
 	all := NewEnsemble(t, Zabkeeper, Configuration{Observers: 1})
 	observer := all[2]
 	equal(t, "mode", observer.mode(), "observer")
-	u, v := connect(t, observer), connect(t, all[0])
-	path := createRowRoot(t, u)
-	u.read(wire.OpGetData, path, true)
-	v.do(wire.OpSync, pathRecord(path))
-	equal(t, "a write by a voter", v.set(path, "voter", 0), wire.OK)
-	u.do(wire.OpSync, pathRecord(path))
-	data, _ := u.get(path)
+	session, other := connect(t, observer), connect(t, all[0])
+	path := createRowRoot(t, session)
+	session.read(wire.OpGetData, path, true)
+	other.do(wire.OpSync, pathRecord(path))
+	equal(t, "a write by a voter", other.set(path, "voter", 0), wire.OK)
+	session.do(wire.OpSync, pathRecord(path))
+	data, _ := session.get(path)
 	equal(t, "read", string(data), "voter")
-	equal(t, "events", u.received, []string{"DataChanged " + path})
-	equal(t, "a write by the observer", u.set(path, "observer", 1), wire.OK)
+	equal(t, "events", session.received, []string{"DataChanged " + path})
+	equal(t, "a write by the observer", session.set(path, "observer", 1), wire.OK)
 	observer.Kill()
-	equal(t, "a write without the observer", v.set(path, "without", 2), wire.OK)
+	equal(t, "a write without the observer", other.set(path, "without", 2), wire.OK)
 	if err := observer.Start(); err != nil {
 		t.Fatal(err)
 	}
-	u = u.resume(observer)
-	u.do(wire.OpSync, pathRecord(path))
-	data, _ = u.get(path)
+	session = session.resume(observer)
+	session.do(wire.OpSync, pathRecord(path))
+	data, _ = session.get(path)
 	equal(t, "read after its return", string(data), "without")
 	all[1].Kill()
-	u.send(wire.OpSetData, setRecord(path, "never answered", -1))
-	u.wantClosed()
+	session.send(wire.OpSetData, setRecord(path, "never answered", -1))
+	session.wantClosed()
 }
 
 // TestConfigurationNode checks what /zookeeper/config says about an ensemble.

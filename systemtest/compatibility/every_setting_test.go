@@ -35,11 +35,11 @@ const comparedVersion = "3.9.6"
 func TestEverySetting(t *testing.T) {
 	z := newSettingsServer(t)
 	c := &settingsComparison{t: t, zooKeeper: z}
-	c.plain = [2]string{c.observe(0, nil), c.observe(1, nil)}
-	if c.plain[0] != c.plain[1] {
-		t.Errorf("without any setting:\nZooKeeper: %s\nzabkeeper: %s", c.plain[0], c.plain[1])
+	c.baseline = [2]string{c.observe(0, nil), c.observe(1, nil)}
+	if c.baseline[0] != c.baseline[1] {
+		t.Errorf("without any setting:\nZooKeeper: %s\nzabkeeper: %s", c.baseline[0], c.baseline[1])
 	}
-	c.all()
+	c.compareAll()
 	t.Logf("compared %d values of %d settings in %d files", c.values, len(c.names), c.compared)
 	t.Logf("differ as intended: %s", strings.Join(c.intended, ", "))
 }
@@ -59,16 +59,16 @@ func missingLines(text, other string) string {
 const firstLines = "dataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n" +
 	"DigestAuthenticationProvider.superDigest=" + superDigest + "\n4lw.commands.whitelist=*\n"
 
-// written is a setting with a value, as an operator writes it.
-type written struct {
+// assignment is a setting with a value, as an operator writes it.
+type assignment struct {
 	*config.ZooKeeperSetting
 	value string // it can contain more lines
 }
 
-func (w written) String() string { return w.name() + "=" + strings.ReplaceAll(w.value, "\n", "; ") }
+func (w assignment) String() string { return w.name() + "=" + strings.ReplaceAll(w.value, "\n", "; ") }
 
 // name returns a full name for settings like authProvider.1.
-func (w written) name() string {
+func (w assignment) name() string {
 	if strings.HasSuffix(w.Name, ".") {
 		return w.Name + "1"
 	}
@@ -79,28 +79,30 @@ func (w written) name() string {
 type settingsComparison struct {
 	t         *testing.T
 	zooKeeper *settingsServer
-	plain     [2]string // what clients see of ZooKeeper and of this server without any of the settings
-	compared  int       // files
-	values    int
-	names     map[string]bool
-	intended  []string // differences
+	baseline  [2]string       // what clients see of ZooKeeper and of this server without any of the settings
+	compared  int             // how many files were compared
+	values    int             // how many values were compared
+	names     map[string]bool // the settings that were compared
+	intended  []string        // the settings with an intended difference
 }
 
-// all compares the values that the flag chooses. Most settings change nothing that a client sees. So one file has a value
+// compareAll compares the values that the flag chooses. Most settings change nothing that a client sees. So one file has a value
 // of each of them, and only if the servers do not behave as without them, the file is split.
-func (c *settingsComparison) all() {
+func (c *settingsComparison) compareAll() {
 	chosen := regexp.MustCompile(*everySetting)
 	c.names = map[string]bool{}
-	var together [][]written // each with different settings
-	for _, s := range config.ZooKeeperSettings() {
-		for i, value := range valuesOf(&s) {
-			w := written{&s, value}
-			visible := s.Refuses(value) || !s.ReadsAlike(value) || slices.Contains(visibleSettings, s.Name) || strings.Contains(value, "\n")
+	var together [][]assignment // each with different settings
+	for _, setting := range config.ZooKeeperSettings() {
+		for i, value := range valuesOf(&setting) {
+			w := assignment{&setting, value}
+			visible := setting.Refuses(value) || !setting.ReadsAlike(value) || slices.Contains(visibleSettings, setting.Name) ||
+				strings.Contains(value, "\n")
 			switch {
-			case *everySetting == "" && (i > 0 || visible || s.Differs) && !slices.Contains(misleadingValues, w.String()), !chosen.MatchString(s.Name):
+			case *everySetting == "" && (i > 0 || visible || setting.Differs) &&
+				!slices.Contains(misleadingValues, w.String()), !chosen.MatchString(setting.Name):
 				continue
 			case visible:
-				c.compare([]written{w})
+				c.compare([]assignment{w})
 			default:
 				for len(together) <= i {
 					together = append(together, nil)
@@ -108,7 +110,7 @@ func (c *settingsComparison) all() {
 				together[i] = append(together[i], w)
 			}
 			c.values++
-			c.names[s.Name] = true
+			c.names[setting.Name] = true
 		}
 	}
 	for _, file := range together {
@@ -119,7 +121,7 @@ func (c *settingsComparison) all() {
 }
 
 // compare starts both servers with some settings.
-func (c *settingsComparison) compare(settings []written) {
+func (c *settingsComparison) compare(settings []assignment) {
 	c.t.Helper()
 	c.compared++
 	began, own := time.Now(), make(chan string)
@@ -129,7 +131,7 @@ func (c *settingsComparison) compare(settings []written) {
 		c.t.Logf("%v: %v", time.Since(began).Round(time.Millisecond), settings)
 	}
 	switch {
-	case len(settings) > 1 && seen != c.plain:
+	case len(settings) > 1 && seen != c.baseline:
 		half := len(settings) / 2
 		c.compare(settings[:half])
 		c.compare(settings[half:])
@@ -143,7 +145,7 @@ func (c *settingsComparison) compare(settings []written) {
 }
 
 // observe returns what a client sees of ZooKeeper, or of this server if which is 1.
-func (c *settingsComparison) observe(which int, settings []written) string {
+func (c *settingsComparison) observe(which int, settings []assignment) string {
 	c.t.Helper()
 	port, dir := processes.FreePorts(c.t, 1)[0], memoryDir(c.t)
 	defer os.RemoveAll(dir)
@@ -168,7 +170,7 @@ func (c *settingsComparison) observe(which int, settings []written) string {
 	return c.zooKeeper.observe(c.t, file, options, address)
 }
 
-// settingsServer is a JVM with one ZooKeeper after the other.
+// settingsServer is a JVM that runs one ZooKeeper after the other, which is faster than a JVM for each.
 type settingsServer struct {
 	classes, jars string
 	starts        int // since the JVM began
@@ -258,8 +260,8 @@ func startOwn(t *testing.T, file string, options []string, address string) *proc
 	return p
 }
 
-// silent is the answer of a server that accepts connections and does not answer.
-const silent = "no answer"
+// noAnswer is the observation of a server that accepts connections and does not answer.
+const noAnswer = "no answer"
 
 // observe returns what clients see of a server's settings.
 func observe(t *testing.T, address string) string {
@@ -270,13 +272,13 @@ func observe(t *testing.T, address string) string {
 	ask := func(word string) string {
 		answer, err := zabclient.FourLetterWord(ctx, address, word)
 		if err != nil {
-			return silent
+			return noAnswer
 		}
 		return answer
 	}
 	conf := ask("conf")
-	if conf == silent {
-		return silent
+	if conf == noAnswer {
+		return noAnswer
 	}
 	for line := range strings.Lines(conf) {
 		if !strings.HasPrefix(line, "data") && !strings.HasPrefix(line, "clientPort=") {

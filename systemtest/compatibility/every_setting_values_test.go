@@ -6,14 +6,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
-// misleadingValues are values whose words say something else than what ZooKeeper does.
+// misleadingValues are values that ZooKeeper reads differently from what they seem to say.
 var misleadingValues = []string{"skipACL=true", "skipACL=yes", "skipACL=YES", "enforceQuota=yes", "enforceQuota=TRUE",
 	"DigestAuthenticationProvider.enabled=yes", "extendedTypesEnabled=1", "jute.maxbuffer=0x400000", "jute.maxbuffer=abc",
 	"maxClientCnxns=0x10", "minSessionTimeout=7", "minSessionTimeout=-1", "maxSessionTimeout=010",
 	"tickTime=7.5", "snapCount=abc", "readonlymode.enabled=yes", "localSessionsEnabled=yes", "initLimit=abc",
 	"autopurge.snapRetainCount=-1", "4lw.commands.whitelist=ruok,stat"}
 
-// visibleSettings are those of which clients see many values. They are compared alone.
+// visibleSettings are those for which many values change what clients see. Each is compared in a file of its own.
 var visibleSettings = []string{"4lw.commands.whitelist", "tickTime", "minSessionTimeout", "maxSessionTimeout", "maxClientCnxns",
 	"maxCnxns", "jute.maxbuffer", "extendedTypesEnabled", "skipACL", "DigestAuthenticationProvider.enabled",
 	"DigestAuthenticationProvider.digestAlg", "clientPortListenBacklog", "db.autocreate",
@@ -48,7 +48,7 @@ var specialValues = map[string][]string{
 	"enforce.auth.schemes": {"digest", "digest\nenforce.auth.enabled=true", "ip\nenforce.auth.enabled=true",
 		"nonesuch\nenforce.auth.enabled=true"},
 	"largeRequestMaxBytes": {"7", "0x10", "-1", "abc", "1000\nlargeRequestThreshold=100"},
-	// Of a class, an existing one:
+	// These name a class, which must exist:
 	"audit.impl.class":            {"org.apache.zookeeper.audit.Slf4jAuditLogger"},
 	"serverCnxnFactory":           {"org.apache.zookeeper.server.NettyServerCnxnFactory"},
 	"watchManagerName":            {"org.apache.zookeeper.server.watch.WatchManagerOptimized"},

@@ -25,20 +25,20 @@ type observation struct {
 
 // client is one slot while a program runs.
 type client struct {
-	conn     *RawConn
-	session  int64
-	password []byte
-	seen     int64 // the highest zxid on the session's connections
-	ended    int64 // seen at the end of the last connection
-	pending  []*request
+	conn             *RawConn
+	session          int64
+	password         []byte
+	highestZxid      int64 // the highest zxid that the session has received
+	zxidAtDisconnect int64 // highestZxid at the end of the last connection
+	pending          []*request
 }
 
 // execution runs one program on one server.
 type execution struct {
-	server  *Server
-	restart bool // stepRestart restarts the server; otherwise it only closes the connections
-	clients [slots]client
-	seen    []observation // in the current step
+	server   *Server
+	restart  bool // stepRestart restarts the server; otherwise it only closes the connections
+	clients  [slots]client
+	observed []observation // in the current step
 }
 
 // run carries out a program, and returns the observations of every step.
@@ -47,74 +47,74 @@ func run(server *Server, restart bool, program []step) ([][]observation, error) 
 	transcript := make([][]observation, 0, len(program))
 	var err error
 	for i := range program {
-		e.seen = nil
+		e.observed = nil
 		if err = e.step(&program[i]); err != nil {
 			break
 		}
-		transcript = append(transcript, e.seen)
+		transcript = append(transcript, e.observed)
 	}
-	e.leave()
+	e.cleanUp()
 	return transcript, err
 }
 
-// leave removes everything that the program created, including sessions.
-func (e *execution) leave() {
+// cleanUp removes everything that the program created, including sessions.
+func (e *execution) cleanUp() {
 	for i := range e.clients {
-		c := &e.clients[i]
-		if c.conn == nil && c.session != 0 {
-			e.open(i, c.session, c.password, 0, 20000)
+		session := &e.clients[i]
+		if session.conn == nil && session.session != 0 {
+			e.open(i, session.session, session.password, 0, 20000)
 		}
-		if i == controlSlot && c.conn == nil {
+		if i == controlSlot && session.conn == nil {
 			e.open(i, 0, make([]byte, 16), 0, 30000)
 		}
 		if i == controlSlot {
 			e.clean()
 		}
-		if c.conn != nil {
-			_ = c.conn.Request(1, wire.OpCloseSession, nil)
+		if session.conn != nil {
+			_ = session.conn.Request(1, wire.OpCloseSession, nil)
 			for {
-				if r, err := c.conn.ReadReply(); err != nil || r.Xid == 1 {
+				if r, err := session.conn.ReadReply(); err != nil || r.Xid == 1 {
 					break
 				}
 			}
-			c.conn.Close()
+			session.conn.Close()
 		}
 	}
 }
 
-func (e *execution) note(o observation) { e.seen = append(e.seen, o) }
+func (e *execution) note(o observation) { e.observed = append(e.observed, o) }
 
 func (e *execution) step(s *step) error {
-	c := &e.clients[s.slot]
+	session := &e.clients[s.slot]
 	switch s.kind {
 	case stepConnect:
 		e.hangUp(s.slot)
 		e.open(s.slot, 0, make([]byte, 16), 0, s.timeoutMs)
 	case stepReconnect:
 		e.hangUp(s.slot)
-		e.open(s.slot, c.session, c.password, c.ended, s.timeoutMs)
-	case stepSteal:
+		e.open(s.slot, session.session, session.password, session.zxidAtDisconnect, s.timeoutMs)
+	case stepMoveSession:
 		e.moveSession(s)
 	case stepWrongPassword:
 		e.hangUp(s.slot)
-		wrong := slices.Clone(c.password)
+		wrong := slices.Clone(session.password)
 		if len(wrong) > 0 {
 			wrong[0] ^= 1
 		}
-		e.try(s.slot, &wire.ConnectRequest{TimeoutMs: s.timeoutMs, SessionID: c.session, Password: wrong, HasReadOnly: true})
-	case stepFuture:
+		e.try(s.slot, &wire.ConnectRequest{TimeoutMs: s.timeoutMs, SessionID: session.session, Password: wrong, HasReadOnly: true})
+	case stepFutureZxid:
 		e.hangUp(s.slot)
-		e.try(s.slot, &wire.ConnectRequest{LastZxidSeen: 1 << 62, TimeoutMs: s.timeoutMs, SessionID: c.session,
-			Password: c.password, HasReadOnly: true})
+		e.try(s.slot, &wire.ConnectRequest{LastZxidSeen: 1 << 62, TimeoutMs: s.timeoutMs, SessionID: session.session,
+			Password: session.password, HasReadOnly: true})
 	case stepProbe:
 		e.try(s.slot, &wire.ConnectRequest{TimeoutMs: s.timeoutMs, SessionID: s.session,
-			Password: s.password, HasReadOnly: !s.short})
+			Password: s.password, HasReadOnly: !s.omitsReadOnly})
 	case stepDrop:
 		e.hangUp(s.slot)
 	case stepExpire:
 		e.hangUp(s.slot)
-		if c.session != 0 {
-			e.open(s.slot, c.session, c.password, c.ended, MinSessionMs)
+		if session.session != 0 {
+			e.open(s.slot, session.session, session.password, session.zxidAtDisconnect, MinSessionMs)
 			e.hangUp(s.slot)
 			time.Sleep((MinSessionMs + 3*TickMs) * time.Millisecond)
 		}
@@ -147,7 +147,7 @@ func (e *execution) awaitEnd(slot int, unanswered bool) {
 		return
 	}
 	_, err := c.conn.ReadReplyWithin(e.timeout(unanswered))
-	e.lost(slot, err)
+	e.connectionEnded(slot, err)
 }
 
 // timeout is short only for answers that ZooKeeper may never send.
@@ -177,7 +177,7 @@ func (e *execution) hangUp(slot int) {
 		c.conn.Close()
 		c.conn, c.pending = nil, nil
 	}
-	c.ended = c.seen
+	c.zxidAtDisconnect = c.highestZxid
 }
 
 // open connects the slot to a session; 0 stands for a new one.
@@ -189,7 +189,7 @@ func (e *execution) open(slot int, session int64, password []byte, seen int64, t
 	}
 	c := &e.clients[slot]
 	if session == 0 {
-		c.seen, c.ended = 0, 0
+		c.highestZxid, c.zxidAtDisconnect = 0, 0
 	}
 	c.conn, c.session, c.password = conn, resp.SessionID, resp.Password[:]
 }
@@ -239,8 +239,8 @@ func (e *execution) moveSession(s *step) {
 	c := &e.clients[s.slot]
 	old := c.conn
 	c.conn = nil
-	c.ended = c.seen
-	e.open(s.slot, c.session, c.password, c.ended, s.timeoutMs)
+	c.zxidAtDisconnect = c.highestZxid
+	e.open(s.slot, c.session, c.password, c.zxidAtDisconnect, s.timeoutMs)
 	if old == nil {
 		return
 	}
@@ -267,8 +267,8 @@ func ending(err error) string {
 
 // send writes all requests of a step together, and reads the replies.
 func (e *execution) send(s *step) {
-	c := &e.clients[s.slot]
-	if c.conn == nil {
+	session := &e.clients[s.slot]
+	if session.conn == nil {
 		e.note(observation{slot: s.slot, what: "not connected"})
 		return
 	}
@@ -278,16 +278,16 @@ func (e *execution) send(s *step) {
 		body := r.body
 		if r.relative == relativeSeen && len(body) >= 8 {
 			body = slices.Clone(body)
-			binary.BigEndian.PutUint64(body, uint64(c.ended))
+			binary.BigEndian.PutUint64(body, uint64(session.zxidAtDisconnect))
 		}
 		out = AppendRequest(out, r.xid, r.op, body)
-		c.pending = append(c.pending, r)
+		session.pending = append(session.pending, r)
 	}
-	if err := c.conn.Write(out); err != nil {
-		e.lost(s.slot, err)
+	if err := session.conn.Write(out); err != nil {
+		e.connectionEnded(s.slot, err)
 		return
 	}
-	for len(c.pending) > 0 && e.read(s.slot) {
+	for len(session.pending) > 0 && e.read(s.slot) {
 	}
 }
 
@@ -300,7 +300,7 @@ func (e *execution) barrier(slot int) {
 	}
 	c.pending = append(c.pending, &pingRequest)
 	if err := c.conn.Request(wire.XidPing, wire.OpPing, nil); err != nil {
-		e.lost(slot, err)
+		e.connectionEnded(slot, err)
 		return
 	}
 	for len(c.pending) > 0 && e.read(slot) {
@@ -311,27 +311,27 @@ var pingRequest = request{xid: wire.XidPing, op: wire.OpPing, text: "barrier"}
 
 // read reads one reply or event. It reports whether the connection is still open.
 func (e *execution) read(slot int) bool {
-	c := &e.clients[slot]
-	r, err := c.conn.ReadReplyWithin(e.timeout(c.pending[0].tags&tagUnanswered != 0))
+	session := &e.clients[slot]
+	r, err := session.conn.ReadReplyWithin(e.timeout(session.pending[0].tags&tagUnanswered != 0))
 	if err != nil {
-		e.lost(slot, err)
+		e.connectionEnded(slot, err)
 		return false
 	}
-	c.seen = max(c.seen, r.Zxid)
+	session.highestZxid = max(session.highestZxid, r.Zxid)
 	if r.Xid == wire.XidEvent {
 		e.note(observation{slot: slot, what: "event", reply: r})
 		return true
 	}
-	req := c.pending[0]
-	c.pending = c.pending[1:]
+	req := session.pending[0]
+	session.pending = session.pending[1:]
 	if req != &pingRequest || r.Xid != wire.XidPing || r.Err != wire.OK {
 		e.note(observation{slot: slot, what: "reply", reply: r, req: req})
 	}
 	return true
 }
 
-// lost records that a connection has ended.
-func (e *execution) lost(slot int, err error) {
+// connectionEnded records that a connection has ended.
+func (e *execution) connectionEnded(slot int, err error) {
 	e.note(observation{slot: slot, what: ending(err)})
 	e.hangUp(slot)
 }

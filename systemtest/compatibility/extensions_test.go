@@ -14,33 +14,33 @@ import (
 // TestExtensionsAgainstZooKeeper checks that the client library finds out that ZooKeeper has no extensions
 // without losing its connection, returns ErrUnsupported, and falls back where it can.
 func TestExtensionsAgainstZooKeeper(t *testing.T) {
-	s, ctx := New(t, ZooKeeper, Configuration{}), t.Context()
-	c := processes.Connect(t, zab.Options{Servers: []string{s.Address}})
-	if set, err := c.Extensions(ctx); set != 0 || err != nil {
+	server, ctx := New(t, ZooKeeper, Configuration{}), t.Context()
+	conn := processes.Connect(t, zab.Options{Servers: []string{server.Address}})
+	if set, err := conn.Extensions(ctx); set != 0 || err != nil {
 		t.Errorf("extensions: got %b, %v, want none", set, err)
 	}
-	if _, err := c.Create(ctx, "/x", nil, zab.CreateOptions{}); err != nil {
+	if _, err := conn.Create(ctx, "/x", nil, zab.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	var want []string
 	for i := range 30 {
 		want = append(want, fmt.Sprintf("n%02d", i))
-		if _, err := c.Create(ctx, "/x/"+want[i], []byte("data"), zab.CreateOptions{}); err != nil {
+		if _, err := conn.Create(ctx, "/x/"+want[i], []byte("data"), zab.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	session := c.SessionID()
-	_, _, get := c.Linearizable().Get(ctx, "/x")
-	_, parents := c.Create(ctx, "/y/z", nil, zab.CreateOptions{Parents: true})
-	_, recursive := c.DeleteRecursive(ctx, "/x", zab.AnyVersion, 0)
-	_, multi := c.Multi(ctx, new(zab.Ops).Check("/x", 0).CheckNotExists("/y"))
+	session := conn.SessionID()
+	_, _, get := conn.Linearizable().Get(ctx, "/x")
+	_, parents := conn.Create(ctx, "/y/z", nil, zab.CreateOptions{Parents: true})
+	_, recursive := conn.DeleteRecursive(ctx, "/x", zab.AnyVersion, 0)
+	_, multi := conn.Multi(ctx, new(zab.Ops).Check("/x", 0).CheckNotExists("/y"))
 	for i, err := range []error{get, parents, recursive, multi} {
 		if !errors.Is(err, zab.ErrUnsupported) {
 			t.Errorf("call %d: got %v, want %v", i, err, zab.ErrUnsupported)
 		}
 	}
 	var got []string
-	for child, err := range c.AllChildren(ctx, "/x", zab.PageOptions{Limit: 7, Stats: true}) {
+	for child, err := range conn.AllChildren(ctx, "/x", zab.PageOptions{Limit: 7, Stats: true}) {
 		if err != nil || child.Stat.DataLength != 4 {
 			t.Fatalf("got %+v, %v", child, err)
 		}
@@ -49,14 +49,14 @@ func TestExtensionsAgainstZooKeeper(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("pages: got %v, want %v", got, want)
 	}
-	if done, err := c.DeleteAll(ctx, "/x", 0); err != nil || done != (zab.Deleted{Nodes: 31}) {
+	if done, err := conn.DeleteAll(ctx, "/x", 0); err != nil || done != (zab.Deleted{Nodes: 31}) {
 		t.Errorf("delete all: got %+v, %v", done, err)
 	}
-	if c.SessionID() != session || c.State() != zab.StateConnected {
-		t.Errorf("got session 0x%x, %v, want 0x%x and connected", c.SessionID(), c.State(), session)
+	if conn.SessionID() != session || conn.State() != zab.StateConnected {
+		t.Errorf("got session 0x%x, %v, want 0x%x and connected", conn.SessionID(), conn.State(), session)
 	}
 	// Without extensions the client itself enforces its limit for replies.
-	limited := processes.Connect(t, zab.Options{Servers: []string{s.Address}, ReplyBytesMax: wire.ReplyLimitMin})
+	limited := processes.Connect(t, zab.Options{Servers: []string{server.Address}, ReplyBytesMax: wire.ReplyLimitMin})
 	if _, _, err := limited.Get(ctx, "/"); err != nil {
 		t.Errorf("with a limit for replies: %v", err)
 	}

@@ -13,22 +13,22 @@ import (
 // alone, because ZooKeeper may check the next requests against the old ACL.
 func (g *generator) request(slot int, alone bool) request {
 	var r request
-	switch k := g.IntN(100); {
-	case k < 22:
+	switch roll := g.IntN(100); {
+	case roll < 22:
 		r = g.create()
-	case k < 30:
+	case roll < 30:
 		r = g.delete()
-	case k < 40:
+	case roll < 40:
 		r = g.setData()
-	case k < 45 && alone:
+	case roll < 45 && alone:
 		r = g.setACL()
-	case k < 62:
+	case roll < 62:
 		r = g.read(slot)
-	case k < 72:
+	case roll < 72:
 		r = g.multi()
-	case k < 76:
+	case roll < 76:
 		r = g.multiRead()
-	case k < 88:
+	case roll < 88:
 		r = g.watchRequest(slot)
 	default:
 		r = g.plain()
@@ -50,7 +50,7 @@ func (g *generator) request(slot int, alone bool) request {
 	return r
 }
 
-func (g *generator) createRecord() (op wire.OpCode, c wire.CreateRequest, text string) {
+func (g *generator) createRecord() (op wire.OpCode, request wire.CreateRequest, text string) {
 	ops := []wire.OpCode{wire.OpCreate, wire.OpCreate, wire.OpCreate2, wire.OpCreate2, wire.OpCreateContainer,
 		wire.OpCreateTTL}
 	op = ops[g.IntN(len(ops))]
@@ -64,7 +64,7 @@ func (g *generator) createRecord() (op wire.OpCode, c wire.CreateRequest, text s
 		flags = []wire.CreateFlags{4, 4, 4, 0}[g.IntN(4)]
 	case wire.OpCreateTTL:
 		flags = []wire.CreateFlags{5, 5, 6}[g.IntN(3)]
-		c.TTLMs = []int64{20_000_000, 1<<40 - 1, 1 << 40, 0, -1, math.MinInt64, math.MaxInt64}[g.IntN(7)]
+		request.TTLMs = []int64{20_000_000, 1<<40 - 1, 1 << 40, 0, -1, math.MinInt64, math.MaxInt64}[g.IntN(7)]
 	}
 	if g.IntN(25) == 0 && op != wire.OpCreateTTL {
 		flags = []wire.CreateFlags{7, -1, 5, 6, 8, math.MaxInt32}[g.IntN(6)]
@@ -72,10 +72,10 @@ func (g *generator) createRecord() (op wire.OpCode, c wire.CreateRequest, text s
 	if flags.Sequential() {
 		path = g.sequentialPath(path)
 	}
-	c.Path, c.Data, c.Flags = []byte(path), g.data(), flags
+	request.Path, request.Data, request.Flags = []byte(path), g.data(), flags
 	var acl string
-	c.ACL, acl = g.acl(path)
-	return op, c, fmt.Sprintf("%s %q %q flags %d ttl %d %s", op, path, c.Data, flags, c.TTLMs, acl)
+	request.ACL, acl = g.acl(path)
+	return op, request, fmt.Sprintf("%s %q %q flags %d ttl %d %s", op, path, request.Data, flags, request.TTLMs, acl)
 }
 
 // sequentialPath returns a path below the base: the number is appended to the last name.
@@ -152,24 +152,24 @@ func (g *generator) plain() request {
 		return request{op: wire.OpWhoAmI, text: "whoAmI"}
 	case 2:
 		paths := []string{"", " ", "/", " / ", base, base + "/a", base + "/e", "d"}
-		p := wire.PathRequest{Path: []byte(paths[g.IntN(len(paths))])}
+		record := wire.PathRequest{Path: []byte(paths[g.IntN(len(paths))])}
 		if g.IntN(8) == 0 {
-			p.Path = nil
+			record.Path = nil
 		}
-		return request{op: wire.OpGetEphemerals, body: p.Append(nil), text: fmt.Sprintf("getEphemerals %q", p.Path)}
+		return request{op: wire.OpGetEphemerals, body: record.Append(nil), text: fmt.Sprintf("getEphemerals %q", record.Path)}
 	case 3:
-		p := wire.PathRequest{Path: []byte(g.anyPath())}
-		return request{op: wire.OpGetAllChildrenNumber, body: p.Append(nil),
-			text: fmt.Sprintf("getAllChildrenNumber %q", p.Path)}
+		record := wire.PathRequest{Path: []byte(g.anyPath())}
+		return request{op: wire.OpGetAllChildrenNumber, body: record.Append(nil),
+			text: fmt.Sprintf("getAllChildrenNumber %q", record.Path)}
 	case 4:
-		p := wire.PathRequest{Path: []byte(g.anyPath())}
-		return request{op: wire.OpSync, body: p.Append(nil), text: fmt.Sprintf("sync %q", p.Path)}
+		record := wire.PathRequest{Path: []byte(g.anyPath())}
+		return request{op: wire.OpSync, body: record.Append(nil), text: fmt.Sprintf("sync %q", record.Path)}
 	case 5:
-		p := wire.ReconfigRequest{Joining: []byte("server.2=x"), ConfigID: -1}
-		return request{op: wire.OpReconfig, body: p.Append(nil), text: "reconfig"}
+		record := wire.ReconfigRequest{Joining: []byte("server.2=x"), ConfigID: -1}
+		return request{op: wire.OpReconfig, body: record.Append(nil), text: "reconfig"}
 	}
-	p := wire.PathRequest{Path: []byte(g.anyPath())}
-	return request{op: wire.OpGetACL, body: p.Append(nil), text: fmt.Sprintf("getACL %q", p.Path)}
+	record := wire.PathRequest{Path: []byte(g.anyPath())}
+	return request{op: wire.OpGetACL, body: record.Append(nil), text: fmt.Sprintf("getACL %q", record.Path)}
 }
 
 func (g *generator) watchRequest(slot int) request {

@@ -13,12 +13,12 @@ import (
 // generator creates a program from a seed.
 type generator struct {
 	*rand.Rand
-	seed    uint64
-	xid     int32
-	batches bool // several requests at once
-	restart bool
-	live    [slots]bool // the slot is connected, as far as the generator knows
-	ended   [slots]bool // the slot's session was closed
+	seed      uint64 // also decides watchMode
+	xid       int32
+	batches   bool        // several requests at once
+	restart   bool        // the program restarts the server once
+	connected [slots]bool // the slot is connected, as far as the generator knows
+	ended     [slots]bool // the slot's session was closed
 }
 
 // newProgram returns the steps of a seed. Some seeds send requests one at a time, others in batches, and some
@@ -75,19 +75,19 @@ func (g *generator) finalSteps() []step {
 
 // prologue creates the base and connects all clients.
 func (g *generator) prologue() []step {
-	p := []step{{kind: stepConnect, slot: controlSlot, timeoutMs: 30000}}
+	steps := []step{{kind: stepConnect, slot: controlSlot, timeoutMs: 30000}}
 	auth := wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte(SuperPassword)}
 	create := wire.CreateRequest{Path: []byte(base), Data: []byte("base"), ACL: openACL}
-	p = append(p, step{kind: stepSend, slot: controlSlot, requests: []request{
+	steps = append(steps, step{kind: stepSend, slot: controlSlot, requests: []request{
 		{xid: -4, op: wire.OpAuth, body: auth.Append(nil), text: "auth super"}}})
-	p = append(p, step{kind: stepSend, slot: controlSlot, requests: []request{
+	steps = append(steps, step{kind: stepSend, slot: controlSlot, requests: []request{
 		{xid: 1, op: wire.OpCreate, body: create.Append(nil), text: "create base"}}})
 	if g.IntN(4) == 0 {
-		p = append(p, g.quota()...)
+		steps = append(steps, g.quota()...)
 	}
 	for s := range controlSlot {
-		p = append(p, step{kind: stepConnect, slot: s, timeoutMs: 20000})
-		g.live[s] = true
+		steps = append(steps, step{kind: stepConnect, slot: s, timeoutMs: 20000})
+		g.connected[s] = true
 	}
 	// Without some initial nodes most requests would fail.
 	for _, name := range []string{"/a", "/b", "/a/a", "/a/b", "/b/s1", "/s1", "/s1/a", "/a/a/b"} {
@@ -95,12 +95,12 @@ func (g *generator) prologue() []step {
 			path := base + name
 			acl, text := g.acl(path)
 			c := wire.CreateRequest{Path: []byte(path), Data: g.data(), ACL: acl}
-			p = append(p, step{kind: stepSend, slot: g.IntN(controlSlot), requests: []request{
+			steps = append(steps, step{kind: stepSend, slot: g.IntN(controlSlot), requests: []request{
 				{xid: g.nextXid(), op: wire.OpCreate2, body: c.Append(nil), text: fmt.Sprintf("create2 %q %s", path,
 					text)}}})
 		}
 	}
-	return p
+	return steps
 }
 
 // quota sets quotas below the base. They never reach a hard limit, because ZooKeeper checks those without the
@@ -130,14 +130,14 @@ func (g *generator) quota() []step {
 
 func (g *generator) step() []step {
 	s := g.IntN(controlSlot)
-	if !g.live[s] {
-		return g.revive(s)
+	if !g.connected[s] {
+		return g.reconnectSteps(s)
 	}
 	if g.IntN(14) == 0 {
 		return g.sessionStep(s)
 	}
 	if g.IntN(60) == 0 {
-		g.live[s] = false
+		g.connected[s] = false
 		r := g.closingRequest()
 		r.ends = true
 		return []step{{kind: stepSend, slot: s, requests: []request{r}}}
@@ -156,21 +156,22 @@ func (g *generator) step() []step {
 	return []step{{kind: stepSend, slot: s, requests: requests}}
 }
 
-func (g *generator) revive(s int) []step {
-	g.live[s] = true
+// reconnectSteps returns the steps for a slot that is not connected. Some of them are attempts that must fail.
+func (g *generator) reconnectSteps(s int) []step {
+	g.connected[s] = true
 	switch {
 	case g.ended[s] && g.IntN(3) == 0: // refused, because the session has ended
-		g.live[s] = false
+		g.connected[s] = false
 		return []step{{kind: stepReconnect, slot: s, timeoutMs: 20000}}
 	case g.ended[s]:
 		g.ended[s] = false
 		return []step{{kind: stepConnect, slot: s, timeoutMs: 20000}}
 	case g.IntN(6) == 0:
-		g.live[s] = false
+		g.connected[s] = false
 		return []step{{kind: stepWrongPassword, slot: s, timeoutMs: 20000}}
 	case g.IntN(8) == 0:
-		g.live[s] = false
-		return []step{{kind: stepFuture, slot: s, timeoutMs: 20000}}
+		g.connected[s] = false
+		return []step{{kind: stepFutureZxid, slot: s, timeoutMs: 20000}}
 	}
 	steps := []step{{kind: stepReconnect, slot: s, timeoutMs: 15000 + g.Int32N(20000)}}
 	if g.IntN(2) == 0 {
@@ -182,10 +183,10 @@ func (g *generator) revive(s int) []step {
 func (g *generator) sessionStep(s int) []step {
 	switch g.IntN(8) {
 	case 0, 1, 2:
-		g.live[s] = false
+		g.connected[s] = false
 		return []step{{kind: stepDrop, slot: s}}
 	case 3:
-		steps := []step{{kind: stepSteal, slot: s, timeoutMs: 20000}}
+		steps := []step{{kind: stepMoveSession, slot: s, timeoutMs: 20000}}
 		return append(steps, step{kind: stepSend, slot: s, requests: []request{g.setWatches(s)}})
 	case 4:
 		passwords := [][]byte{nil, {}, {1, 2}, make([]byte, 16), make([]byte, 40)}
@@ -193,9 +194,9 @@ func (g *generator) sessionStep(s int) []step {
 		sessions := []int64{0, 0, 0, 0x1234, -1, math.MinInt64}
 		return []step{{kind: stepProbe, slot: s, timeoutMs: timeouts[g.IntN(len(timeouts))],
 			session: sessions[g.IntN(len(sessions))], password: passwords[g.IntN(len(passwords))],
-			short: g.IntN(2) == 0}}
+			omitsReadOnly: g.IntN(2) == 0}}
 	default:
-		g.live[s], g.ended[s] = false, true
+		g.connected[s], g.ended[s] = false, true
 		requests := []request{{xid: g.nextXid(), op: wire.OpCloseSession, text: "closeSession"}}
 		if g.batches {
 			requests = append([]request{g.request(s, false)}, requests...)

@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// grownMax is how much a server's memory may grow during an attack. Bounded buffers need far less; memory for every
+// memoryGrowthMax is how many bytes a server's memory may grow during an attack. Bounded buffers need far less; memory for every
 // socket, or for an announced length, would need far more.
-const grownMax = 256 << 20
+const memoryGrowthMax = 256 << 20
 
 func residentBytes(t *testing.T, s *Server) int64 {
 	t.Helper()
@@ -25,14 +25,14 @@ func residentBytes(t *testing.T, s *Server) int64 {
 	return use.Resident
 }
 
-// attack is something that no real client does. It calls serving at its peak.
+// attack is something that no real client does. At its peak it calls serving, which checks that the server still serves others.
 type attack struct {
 	name string
 	run  func(t *testing.T, s *Server, serving func())
 }
 
-// dials opens n connections and writes b on each.
-func dials(t *testing.T, s *Server, n int, b []byte) []*RawConn {
+// dialMany opens n connections and writes b on each.
+func dialMany(t *testing.T, s *Server, n int, b []byte) []*RawConn {
 	t.Helper()
 	all := make([]*RawConn, n)
 	for i := range all {
@@ -62,7 +62,7 @@ var refusedLengths = []uint32{wire.FrameBytesMax + 1, 1 << 24, 0x7fffffff, 0x800
 var attacks = []attack{
 	{"refused lengths before a session", func(t *testing.T, s *Server, serving func()) {
 		for _, n := range refusedLengths {
-			all := dials(t, s, 100, frameStart(n, make([]byte, 1000)...))
+			all := dialMany(t, s, 100, frameStart(n, make([]byte, 1000)...))
 			for _, c := range all {
 				wantClosed(t, fmt.Sprintf("length %x", n), c)
 			}
@@ -82,7 +82,7 @@ var attacks = []attack{
 		serving()
 	}},
 	{"announced and never sent", func(t *testing.T, s *Server, serving func()) {
-		all := dials(t, s, 1000, frameStart(wire.FrameBytesMax, 0, 0, 0, 0))
+		all := dialMany(t, s, 1000, frameStart(wire.FrameBytesMax, 0, 0, 0, 0))
 		for range 200 {
 			u := connect(t, s)
 			_ = u.conn.Write(frameStart(wire.FrameBytesMax, 0, 0, 0, 1))
@@ -116,7 +116,7 @@ var attacks = []attack{
 	{"half-open connections", func(t *testing.T, s *Server, serving func()) {
 		hello := framed(newSession().Append(nil))
 		for _, cut := range []int{0, 1, 4, 10, len(hello) - 1, len(hello)} {
-			for _, c := range dials(t, s, 50, hello[:cut]) {
+			for _, c := range dialMany(t, s, 50, hello[:cut]) {
 				_ = c.nc.Conn.(*net.TCPConn).CloseWrite()
 				defer c.Close()
 			}
@@ -130,7 +130,7 @@ var attacks = []attack{
 		serving()
 	}},
 	{"5,000 idle sockets", func(t *testing.T, s *Server, serving func()) {
-		all := dials(t, s, 5000, nil)
+		all := dialMany(t, s, 5000, nil)
 		serving()
 		for _, c := range all {
 			wantClosed(t, "a silent connection", c)
@@ -140,7 +140,7 @@ var attacks = []attack{
 	{"garbage handshakes", func(t *testing.T, s *Server, serving func()) {
 		for _, b := range [][]byte{{0, 0, 0, 0}, {0, 0, 0, 1, 7}, framed(make([]byte, 44)), framed(make([]byte, 28)),
 			framed(make([]byte, 1<<19))} {
-			hangUpAll(dials(t, s, 20, b))
+			hangUpAll(dialMany(t, s, 20, b))
 		}
 		serving()
 	}},
@@ -148,7 +148,7 @@ var attacks = []attack{
 		for _, word := range []string{"xxxx", "RUOK", "GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc",
 			"stmk\x00\x00", "ruok" + strings.Repeat("ruok", 10_000), "oper", "oper" + strings.Repeat("x", 200_000),
 			"    ", "\r\n\r\n", "srvr\x00srvr"} {
-			all := dials(t, s, 20, []byte(word))
+			all := dialMany(t, s, 20, []byte(word))
 			for i, c := range all {
 				if i%2 == 0 { // the others hang up at once
 					for _, err := c.ReadFrame(); err == nil; _, err = c.ReadFrame() {
@@ -159,11 +159,11 @@ var attacks = []attack{
 		}
 		serving()
 	}},
-	{"huge passwords", func(t *testing.T, s *Server, serving func()) {
+	{"huge passwords", func(t *testing.T, server *Server, serving func()) {
 		const others = 44 - 16 + 1
 		for _, id := range []int64{0, 0x4711} {
 			for range 20 {
-				c := dial(t, s)
+				c := dial(t, server)
 				resp, err := c.Connect(&wire.ConnectRequest{TimeoutMs: 5000, SessionID: id,
 					Password: make([]byte, wire.FrameBytesMax-others), HasReadOnly: true})
 				if err != nil || (resp.SessionID != 0) != (id == 0) {
@@ -172,7 +172,7 @@ var attacks = []attack{
 				c.Close()
 			}
 		}
-		all := dials(t, s, 100, framed(append(make([]byte, 24), 0x7f, 0xff, 0xff, 0xff)))
+		all := dialMany(t, server, 100, framed(append(make([]byte, 24), 0x7f, 0xff, 0xff, 0xff)))
 		for _, c := range all {
 			wantClosed(t, "a password that is missing", c)
 		}
@@ -196,9 +196,9 @@ var attacks = []attack{
 }
 
 // attackWithRecords sends every operation with truncated bodies, and with bodies that contain wrong lengths.
-func attackWithRecords(t *testing.T, s *Server, serving func()) {
-	u := connect(t, s)
-	path := createRowRoot(t, u)
+func attackWithRecords(t *testing.T, server *Server, serving func()) {
+	session := connect(t, server)
+	path := createRowRoot(t, session)
 	bodies := [][]byte{createRecord(path, "data", 0, openACL), ttlRecord(path, 5, 7), setRecord(path, "data", 1),
 		pathVersion(path, 0), watchRecord(path, true), modeRecord(path, 1), multiRecord(creating(path+"/a"),
 			op{wire.OpCheck, pathVersion(path, 3)}), multiRecord(op{wire.OpGetData, watchRecord(path, true)}),
@@ -218,19 +218,19 @@ func attackWithRecords(t *testing.T, s *Server, serving func()) {
 			for cut := range body {
 				out = AppendRequest(out, int32(cut+1), code, body[:cut])
 			}
-			if err := u.conn.Write(out); err != nil { // the server closed the connection after the last body
-				u = connect(t, s)
-				_ = u.conn.Write(out)
+			if err := session.conn.Write(out); err != nil { // the server closed the connection after the last body
+				session = connect(t, server)
+				_ = session.conn.Write(out)
 			}
-			_ = u.conn.Request(wire.XidPing, wire.OpPing, nil)
+			_ = session.conn.Request(wire.XidPing, wire.OpPing, nil)
 			for {
-				r, err := u.conn.ReadReply()
+				r, err := session.conn.ReadReply()
 				if err != nil && ending(err) != "closed" {
 					t.Fatalf("operation %d: %v", code, err)
 				}
 				if err != nil {
-					u.conn.Close()
-					u = connect(t, s)
+					session.conn.Close()
+					session = connect(t, server)
 					break
 				}
 				if r.Xid == wire.XidPing {
@@ -247,35 +247,35 @@ func attackWithRecords(t *testing.T, s *Server, serving func()) {
 //
 // covers: C13, C14, C15, C16
 func TestHostileFrames(t *testing.T) {
-	s := New(t, Zabkeeper, Configuration{})
-	u := connectFor(t, s, MaxSessionMs)
-	path := createRowRoot(t, u)
-	before := residentBytes(t, s)
+	server := New(t, Zabkeeper, Configuration{})
+	session := connectFor(t, server, MaxSessionMs)
+	path := createRowRoot(t, session)
+	before := residentBytes(t, server)
 	for _, a := range attacks {
 		t.Run(a.name, func(t *testing.T) {
-			a.run(t, s, func() {
-				v := *u
+			a.run(t, server, func() {
+				v := *session
 				v.t = t
 				data := fmt.Sprint("during ", a.name)
 				equal(t, "a write", v.set(path, data, -1), wire.OK)
 				got, _ := v.get(path)
 				equal(t, "a read", string(got), data)
-				equal(t, "a new session", connect(t, s).read(wire.OpExists, path, false), wire.OK)
-				*u = v
-				if grown := residentBytes(t, s) - before; grown > grownMax {
+				equal(t, "a new session", connect(t, server).read(wire.OpExists, path, false), wire.OK)
+				*session = v
+				if grown := residentBytes(t, server) - before; grown > memoryGrowthMax {
 					t.Errorf("the server holds %d MiB more than before", grown>>20)
 				} else {
 					t.Logf("%d MiB more than before", grown>>20)
 				}
 			})
 		})
-		u.t = t
+		session.t = t
 	}
-	equal(t, "the server runs", s.Running(), true)
-	s.Kill()
-	if err := s.Start(); err != nil {
+	equal(t, "the server runs", server.Running(), true)
+	server.Kill()
+	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
-	data, _ := u.reconnect().get(path)
+	data, _ := session.reconnect().get(path)
 	equal(t, "after a restart", string(data), "during "+attacks[len(attacks)-1].name)
 }

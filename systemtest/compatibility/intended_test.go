@@ -31,42 +31,44 @@ type intendedDifference struct {
 	applies func(s *step, a, b *observation) (skipA, skipB int)
 }
 
-func both(ok bool) (int, int) {
+// skipBothIf returns the result of applies for a difference that explains one observation of each server.
+func skipBothIf(ok bool) (int, int) {
 	if ok {
 		return 1, 1
 	}
 	return 0, 0
 }
 
-func replies(a, b *observation) bool {
+// areRepliesToSameRequest reports whether both observations exist and answer the same request.
+func areRepliesToSameRequest(a, b *observation) bool {
 	return a != nil && b != nil && a.what == "reply" && b.what == "reply" && a.req == b.req &&
 		a.reply.Xid == b.reply.Xid
 }
 
 var intendedDifferences = []intendedDifference{
 	{"create2 in a multi returns a Stat, as in 3.8.2", func(_ *step, a, b *observation) (int, int) {
-		return both(replies(a, b) && a.req.op == wire.OpMulti && equalWithoutStat(a, b))
+		return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpMulti && equalWithoutStat(a, b))
 	}},
 	{"the reply to a refused multiRead has no empty list of results", func(_ *step, a, b *observation) (int, int) {
-		return both(replies(a, b) && a.req.op == wire.OpMultiRead && a.reply.Err == wire.ErrMarshalling &&
+		return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpMultiRead && a.reply.Err == wire.ErrMarshalling &&
 			b.reply.Err == wire.ErrMarshalling && len(b.reply.Body) == 0)
 	}},
 	{"exists needs READ, as in 3.8.4", func(_ *step, a, b *observation) (int, int) {
-		return both(replies(a, b) && a.req.op == wire.OpExists && a.reply.Err == wire.OK &&
+		return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpExists && a.reply.Err == wire.OK &&
 			b.reply.Err == wire.ErrNoAuth)
 	}},
 	{"checkWatches sees only its own connection's watches, as in 3.9.0", func(_ *step, a, b *observation) (int, int) {
-		return both(replies(a, b) && a.req.op == wire.OpCheckWatches && a.reply.Err == wire.OK &&
+		return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpCheckWatches && a.reply.Err == wire.OK &&
 			b.reply.Err == wire.ErrNoWatcher)
 	}},
 	{"in a multi, a TTL flag without a time to live fails only its operation, with error -8",
 		func(_ *step, a, b *observation) (int, int) {
-			return both(replies(a, b) && a.req.tags&tagMisplacedTTL != 0 && a.reply.Err == wire.ErrMarshalling &&
+			return skipBothIf(areRepliesToSameRequest(a, b) && a.req.tags&tagMisplacedTTL != 0 && a.reply.Err == wire.ErrMarshalling &&
 				b.reply.Err == wire.OK)
 		}},
 	{"text is UTF-8; ZooKeeper echoes a character beyond the basic plane as two surrogates",
 		func(_ *step, a, b *observation) (int, int) {
-			return both(replies(a, b) && a.req.op == wire.OpSync && bytes.ContainsRune(a.req.body, '\U0001F600') &&
+			return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpSync && bytes.ContainsRune(a.req.body, '\U0001F600') &&
 				a.reply.Err == b.reply.Err && bytes.ContainsRune(b.reply.Body, '\U0001F600'))
 		}},
 	{"requests after a closeSession get no reply; ZooKeeper sometimes still refuses them",
@@ -80,13 +82,13 @@ var intendedDifferences = []intendedDifference{
 		}},
 	{"a moved session's old connection is closed; ZooKeeper may forget it", func(s *step, a, b *observation) (int,
 		int) {
-		return both(s.kind == stepSteal && a != nil && b != nil && a.what == "old connection silent" &&
+		return skipBothIf(s.kind == stepMoveSession && a != nil && b != nil && a.what == "old connection silent" &&
 			b.what == "old connection closed")
 	}},
 	{"clients cannot delete containers", func(_ *step, a, b *observation) (int, int) {
 		refused := b != nil && b.what == "reply" && b.req.tags&tagUnanswered != 0 &&
 			b.reply.Err == wire.ErrUnimplemented
-		return both(refused && a != nil && a.what == "reply")
+		return skipBothIf(refused && a != nil && a.what == "reply")
 	}},
 	{"the refused deleteContainer has a reply", func(_ *step, a, b *observation) (int, int) {
 		if b != nil && b.what == "reply" && b.req.tags&tagUnanswered != 0 && b.reply.Err == wire.ErrUnimplemented &&
@@ -96,7 +98,7 @@ var intendedDifferences = []intendedDifference{
 		return 0, 0
 	}},
 	{"after deleteContainer the server closes the connection", func(s *step, a, b *observation) (int, int) {
-		return both(s.has(wire.OpDeleteContainer) && a != nil && b != nil && a.what == "silent" && b.what == "closed")
+		return skipBothIf(s.has(wire.OpDeleteContainer) && a != nil && b != nil && a.what == "silent" && b.what == "closed")
 	}},
 }
 

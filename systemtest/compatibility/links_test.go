@@ -109,7 +109,7 @@ func TestLinkWithoutAutocreate(t *testing.T) {
 	}
 }
 
-// TestLinkWithAnotherFileName: ZOOCFG leads neither away from the server's data, nor to another installation.
+// TestLinkWithAnotherFileName: ZOOCFG in a shell file must not make a link miss the server's data, or use another installation.
 func TestLinkWithAnotherFileName(t *testing.T) {
 	i := newInstallation(t)
 	i.write("conf/zoo.cfg", fmt.Sprintf("dataDir=%s/data\nclientPort=1\n", i.dir))
@@ -151,7 +151,7 @@ func TestLinkStopsAfterAnUpgrade(t *testing.T) {
 	}
 }
 
-// TestLinkRunsShellFiles: the server that start leaves running has what only bash can find out, and stop needs none of it.
+// TestLinkRunsShellFiles: the server that start leaves running gets settings that only bash can compute, and stop works without them.
 func TestLinkRunsShellFiles(t *testing.T) {
 	t.Parallel()
 	i := newInstallation(t)

@@ -24,30 +24,30 @@ const quotaBase = "/zookeeper/quota" + base
 type stepKind int
 
 const (
-	stepConnect   stepKind = iota // a new session
-	stepReconnect                 // the slot's session, on a new connection
-	stepSteal                     // the same, while the old connection is open
+	stepConnect     stepKind = iota // a new session
+	stepReconnect                   // the slot's session, on a new connection
+	stepMoveSession                 // the same, while the old connection is open
 	stepWrongPassword
-	stepFuture  // reconnect with a zxid that no server has reached
-	stepProbe   // a handshake with any values; a new session is closed at once
-	stepDrop    // close the connection, keep the session
-	stepExpire  // let the slot's session expire
-	stepSend    // requests, all at once
-	stepRestart // restart zabkeeper, and close the connections to ZooKeeper
-	stepKill    // kill both servers and start them
-	stepDump    // read everything below the base, as the super user
+	stepFutureZxid // reconnect with a zxid that no server has reached
+	stepProbe      // a handshake with any values; a new session is closed at once
+	stepDrop       // close the connection, keep the session
+	stepExpire     // let the slot's session expire
+	stepSend       // requests, all at once
+	stepRestart    // restart zabkeeper, and close the connections to ZooKeeper
+	stepKill       // kill both servers and start them
+	stepDump       // read everything below the base, as the super user
 )
 
 // step is one step of a program. Session ids and zxids depend on the server, and are filled in when it runs.
 type step struct {
-	kind      stepKind
-	slot      int
-	timeoutMs int32
-	session   int64  // of stepProbe
-	password  []byte // of stepProbe
-	short     bool   // stepProbe sends no read-only byte
-	requests  []request
-	unordered bool // events may arrive in any order
+	kind          stepKind
+	slot          int
+	timeoutMs     int32
+	session       int64  // of stepProbe
+	password      []byte // of stepProbe
+	omitsReadOnly bool   // stepProbe sends no read-only byte
+	requests      []request
+	unordered     bool // events may arrive in any order
 }
 
 type relativeZxid int
@@ -79,8 +79,8 @@ const (
 )
 
 func (s *step) String() string {
-	names := map[stepKind]string{stepConnect: "connect", stepReconnect: "reconnect", stepSteal: "steal",
-		stepWrongPassword: "wrong password", stepFuture: "future zxid", stepProbe: "probe", stepDrop: "drop",
+	names := map[stepKind]string{stepConnect: "connect", stepReconnect: "reconnect", stepMoveSession: "steal",
+		stepWrongPassword: "wrong password", stepFutureZxid: "future zxid", stepProbe: "probe", stepDrop: "drop",
 		stepExpire: "expire", stepRestart: "restart", stepKill: "kill and start", stepDump: "dump"}
 	if s.kind != stepSend {
 		return fmt.Sprintf("client %d: %s %d", s.slot, names[s.kind], s.timeoutMs)

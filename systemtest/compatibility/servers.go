@@ -49,13 +49,13 @@ const (
 // processes.Server with the settings that comparisons need.
 type Server struct {
 	*process.Process
-	Name    string            // its kind
-	Address string            // for clients
-	server  *processes.Server // its files and its command; the process is also in the embedded field
-	within  time.Duration     // it must serve
+	Name         string            // its kind
+	Address      string            // for clients
+	server       *processes.Server // its files and its command; the process is also in the embedded field
+	startTimeout time.Duration     // how long it may take until it serves
 
-	members     []*Server // of Several
-	connections atomic.Int64
+	members     []*Server    // of Several
+	connections atomic.Int64 // opened so far, to choose the next member
 	latest      atomic.Int64 // the highest zxid in a reply of any member
 }
 
@@ -68,7 +68,7 @@ type Configuration struct {
 	Flags     []string // for zabkeeper
 	Jars      string   // ZooKeeper's class path; empty for Debian's
 	Observers int      // how many servers of an ensemble are observers: the last ones
-	Logs      bool     // in a dataLogDir, "logs" next to "data"
+	Logs      bool     // keep the logs in a dataLogDir, "logs" next to "data"
 	// Numbers are those of an ensemble's servers; nil for 1, 2 and 3.
 	Numbers []int
 	// SecurePorts are where an ensemble's servers accept clients with TLS; nil for nowhere.
@@ -145,25 +145,25 @@ func Java(jars string, flags ...string) []string { return processes.Java(jars, f
 // quickJava saves a short-lived JVM much processor time. These tests do not measure speed.
 var quickJava = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
 
-func newServer(kind, dir string, port int, c Configuration) (*Server, error) {
-	spec := processes.Spec{Host: cmp.Or(c.Host, "127.0.0.1"), Ports: [3]int{2: port}, Command: c.machine.Command}
-	s := processes.NewServer(c.number, dir, spec)
-	s.Log = filepath.Join(dir, "log")
-	if err := writeConfiguration(s, c); err != nil {
+func newServer(kind, dir string, port int, configuration Configuration) (*Server, error) {
+	spec := processes.Spec{Host: cmp.Or(configuration.Host, "127.0.0.1"), Ports: [3]int{2: port}, Command: configuration.machine.Command}
+	server := processes.NewServer(configuration.number, dir, spec)
+	server.Log = filepath.Join(dir, "log")
+	if err := writeConfiguration(server, configuration); err != nil {
 		return nil, err
 	}
-	s.Args = s.ZabkeeperArgs(processes.Binary, append([]string{"--log-level", "warn"}, c.Flags...)...)
+	server.Args = server.ZabkeeperArgs(processes.Binary, append([]string{"--log-level", "warn"}, configuration.Flags...)...)
 	if kind == ZooKeeper {
 		// The servers do not remove containers and TTL nodes while answers are compared. Syncs are off:
 		// these tests never cut the power.
 		flags := slices.Concat(quickJava, []string{"-Xmx3g", "-Dzookeeper.forceSync=no",
-			"-Dznode.container.checkIntervalMs=86400000", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, c.Java)
-		if c.JAAS != "" {
+			"-Dznode.container.checkIntervalMs=86400000", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, configuration.Java)
+		if configuration.JAAS != "" {
 			flags = append(flags, "-Djava.security.auth.login.config="+filepath.Join(dir, jaasName))
 		}
-		s.Args = s.ZooKeeperArgs(c.Jars, flags...)
+		server.Args = server.ZooKeeperArgs(configuration.Jars, flags...)
 	}
-	return &Server{Name: kind, Address: s.Client, server: s, within: cmp.Or(c.StartTime, time.Minute)}, nil
+	return &Server{Name: kind, Address: server.Client, server: server, startTimeout: cmp.Or(configuration.StartTime, time.Minute)}, nil
 }
 
 // jaasName is the file with the users.
@@ -188,29 +188,30 @@ znode.container.checkIntervalMs=86400000
 // adminLines enable the admin server at a port.
 const adminLines = "admin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort=%d\n"
 
-func writeConfiguration(s *processes.Server, c Configuration) error {
-	text := fmt.Sprintf(configuration, TickMs, MinSessionMs, MaxSessionMs, s.Data, s.Ports[2], s.Host, superDigest) + c.Lines
-	if c.Logs {
-		text += "dataLogDir=" + filepath.Join(s.Dir, "logs") + "\n"
+func writeConfiguration(server *processes.Server, config Configuration) error {
+	text := fmt.Sprintf(configuration, TickMs, MinSessionMs, MaxSessionMs, server.Data, server.Ports[2], server.Host,
+		superDigest) + config.Lines
+	if config.Logs {
+		text += "dataLogDir=" + filepath.Join(server.Dir, "logs") + "\n"
 	}
-	if c.JAAS != "" {
+	if config.JAAS != "" {
 		text += "java.security.auth.login.config=" + jaasName + "\n"
 	}
-	dynamic := filepath.Join(s.Dir, "zoo.cfg.dynamic")
-	if c.Dynamic {
+	dynamic := filepath.Join(server.Dir, "zoo.cfg.dynamic")
+	if config.Dynamic {
 		text += "dynamicConfigFile=" + dynamic + "\n"
 	} else {
-		text += c.members
+		text += config.members
 	}
-	err := s.WriteZooCfg(text)
-	if c.Dynamic {
-		err = errors.Join(err, os.WriteFile(dynamic, []byte(c.members), 0o644))
+	err := server.WriteZooCfg(text)
+	if config.Dynamic {
+		err = errors.Join(err, os.WriteFile(dynamic, []byte(config.members), 0o644))
 	}
-	if c.JAAS != "" {
-		err = errors.Join(err, os.WriteFile(filepath.Join(s.Dir, jaasName), []byte(c.JAAS), 0o600))
+	if config.JAAS != "" {
+		err = errors.Join(err, os.WriteFile(filepath.Join(server.Dir, jaasName), []byte(config.JAAS), 0o600))
 	}
-	if c.members != "" {
-		err = errors.Join(err, s.WriteMyID())
+	if config.members != "" {
+		err = errors.Join(err, server.WriteMyID())
 	}
 	return err
 }
@@ -233,7 +234,7 @@ func (s *Server) Launch() error {
 }
 
 func (s *Server) await() error {
-	if err := s.Await(context.Background(), s.within, func() bool { return s.mode() != "" }); err != nil {
+	if err := s.Await(context.Background(), s.startTimeout, func() bool { return s.mode() != "" }); err != nil {
 		s.Kill()
 		return fmt.Errorf("%s does not serve: %w", s.Name, err)
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// remaining is a difference between two views that stays.
-type remaining struct {
-	questions string // a regular expression
+// acceptedDifference is a known difference between two views, which the comparison ignores.
+type acceptedDifference struct {
+	questions string // a regular expression for the keys of a view
 	text      string // a regular expression for what is removed from both answers
 	why       string
 }
@@ -20,7 +20,7 @@ type remaining struct {
 const everything = `(?s).+`
 
 // remainingDifferences must agree with tools/coverage/differences.txt, which describes them for operators.
-var remainingDifferences = []remaining{
+var remainingDifferences = []acceptedDifference{
 	// The answers of servers.
 	{`srvr|stat$`, `(^(Warning|Waiting): .*\n)+\z`,
 		"Datadog reads the lines before these by position, and stops there."},
@@ -81,7 +81,7 @@ var remainingDifferences = []remaining{
 }
 
 // missingMetrics returns the difference that the manual's table of missing metrics describes.
-func missingMetrics(t *testing.T) remaining {
+func missingMetrics(t *testing.T) acceptedDifference {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operate/monitoring.md")
 	if err != nil {
@@ -95,7 +95,7 @@ func missingMetrics(t *testing.T) remaining {
 			names = append(names, strings.ReplaceAll(name[1], "*", `\w*`))
 		}
 	}
-	return remaining{`mntr|monitor`, `^(zk_)?((avg|min|max|cnt|sum|p\d+)_)?(N_)?(` + strings.Join(names, "|") + `)\s.*\n`,
+	return acceptedDifference{`mntr|monitor`, `^(zk_)?((avg|min|max|cnt|sum|p\d+)_)?(N_)?(` + strings.Join(names, "|") + `)\s.*\n`,
 		"They describe parts that zabkeeper does not have. Datadog and Telegraf report the metrics that they find."}
 }
 

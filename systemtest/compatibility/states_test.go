@@ -27,17 +27,17 @@ type setUp struct {
 	ownLine  bool // its one server has a server line
 	readOnly bool
 	secure   bool // it has a port for TLS, whose certificate is due for renewal
-	c        Configuration
+	config   Configuration
 }
 
 var setUps = []setUp{
 	{name: "standalone", single: true},
 	{name: "standalone with a server line", always: true, single: true, ownLine: true},
-	{name: "classic lines", always: true, c: Configuration{Places: SamePorts}},
+	{name: "classic lines", always: true, config: Configuration{Places: SamePorts}},
 	{name: "ports in the lines", always: true, readOnly: true},
-	{name: "an observer", c: Configuration{Observers: 1}},
-	{name: "dynamic file", c: Configuration{Dynamic: true, Lines: "reconfigEnabled=true\n"}},
-	{name: "dynamic file with classic lines", c: Configuration{Dynamic: true, Places: SamePorts, Lines: "reconfigEnabled=true\n"}},
+	{name: "an observer", config: Configuration{Observers: 1}},
+	{name: "dynamic file", config: Configuration{Dynamic: true, Lines: "reconfigEnabled=true\n"}},
+	{name: "dynamic file with classic lines", config: Configuration{Dynamic: true, Places: SamePorts, Lines: "reconfigEnabled=true\n"}},
 	{name: "TLS and a warning", secure: true},
 }
 
@@ -51,30 +51,30 @@ func referenceJars(t *testing.T) string {
 	return processes.Prepared(t, "./zookeeper_jars.sh", newestZooKeeper) + ":" + processes.ZooKeeperJars
 }
 
-// stage is a set-up with its ports. Both kinds of servers use them, one after the other, so that their answers can be equal.
-type stage struct {
+// testbed is a set-up with its ports. Both kinds of servers use them, one after the other, so that their answers can be equal.
+type testbed struct {
 	*testing.T
 	setUp
 	ports []int
 	tls   string // the directory with the certificates
 }
 
-func newStage(t *testing.T, s setUp, jars string) *stage {
+func newTestbed(t *testing.T, s setUp, jars string) *testbed {
 	t.Helper()
 	ports := processes.FreePorts(t, EnsemblePorts+2*EnsembleSize)
-	st := &stage{T: t, setUp: s, ports: ports[:EnsemblePorts]}
-	st.c.Jars = jars
-	st.c.Lines += "initLimit=100\nsyncLimit=20\n"
-	st.c.AdminPorts = ports[EnsemblePorts:][:EnsembleSize]
+	st := &testbed{T: t, setUp: s, ports: ports[:EnsemblePorts]}
+	st.config.Jars = jars
+	st.config.Lines += "initLimit=100\nsyncLimit=20\n"
+	st.config.AdminPorts = ports[EnsemblePorts:][:EnsembleSize]
 	if s.single {
-		st.c.Lines += fmt.Sprintf(adminLines, st.c.AdminPorts[0])
+		st.config.Lines += fmt.Sprintf(adminLines, st.config.AdminPorts[0])
 	}
 	if s.ownLine {
-		st.c.Lines += fmt.Sprintf("server.1=localhost:%d:%d\n", st.ports[1], st.ports[2])
+		st.config.Lines += fmt.Sprintf("server.1=localhost:%d:%d\n", st.ports[1], st.ports[2])
 	}
 	if s.readOnly {
-		st.c.Lines += "readonlymode.enabled=true\n"
-		st.c.Java = []string{"-Dreadonlymode.enabled=true"}
+		st.config.Lines += "readonlymode.enabled=true\n"
+		st.config.Java = []string{"-Dreadonlymode.enabled=true"}
 	}
 	if s.secure {
 		st.tls = t.TempDir()
@@ -82,24 +82,24 @@ func newStage(t *testing.T, s setUp, jars string) *stage {
 		if err := certificates.Make(st.tls, 10*time.Minute, own); err != nil { // it has been valid for an hour already
 			t.Fatal(err)
 		}
-		st.c.SecurePorts = ports[EnsemblePorts+EnsembleSize:]
-		st.c.Lines += fmt.Sprintf(tlsLines, st.c.SecurePorts[0], st.tls) + "secureClientPortAddress=127.0.0.1\n"
+		st.config.SecurePorts = ports[EnsemblePorts+EnsembleSize:]
+		st.config.Lines += fmt.Sprintf(tlsLines, st.config.SecurePorts[0], st.tls) + "secureClientPortAddress=127.0.0.1\n"
 	}
 	return st
 }
 
 // start starts the servers of a kind in a directory.
-func (st *stage) start(kind, dir string) (all []*Server) {
+func (st *testbed) start(kind, dir string) (all []*Server) {
 	st.Helper()
 	st.Cleanup(func() { killAll(all) })
 	var err error
 	if st.single {
 		var s *Server
-		if s, err = newServer(kind, filepath.Join(dir, "1"), st.ports[0], st.c); err == nil {
+		if s, err = newServer(kind, filepath.Join(dir, "1"), st.ports[0], st.config); err == nil {
 			all, err = []*Server{s}, s.Start()
 		}
 	} else {
-		all, err = startEnsemble(kind, dir, st.ports, st.c)
+		all, err = startEnsemble(kind, dir, st.ports, st.config)
 	}
 	if err != nil {
 		st.Fatal(err)
@@ -114,22 +114,22 @@ func killAll(all []*Server) {
 }
 
 // viewOf takes servers of a kind through all states.
-func (st *stage) viewOf(kind string) view {
+func (st *testbed) viewOf(kind string) view {
 	all := st.start(kind, memoryDir(st))
 	defer killAll(all)
 	v := view{}
 	if st.secure && kind == Zabkeeper && !strings.Contains(all[0].Word("srvr"), "Warning: ") {
 		st.Error("the server does not warn of its certificate")
 	}
-	st.lookAtSettings(v, "healthy", all[0])
+	st.querySettings(v, "healthy", all[0])
 	seen := map[string]bool{}
 	for _, s := range all {
 		if mode := s.mode(); !seen[mode] {
 			seen[mode] = true
-			st.lookAtWork(v, mode, s)
+			st.queryUnderUse(v, mode, s)
 		}
 	}
-	st.lookAtZnodes(v, "healthy", all[0]) // last, so that this server has seen all sessions end before it is left alone
+	st.queryZnodes(v, "healthy", all[0]) // last, so that this server has seen all sessions end before it is left alone
 	if st.single {
 		return v
 	}
@@ -139,8 +139,8 @@ func (st *stage) viewOf(kind string) view {
 	}
 	killAll(all[1:])
 	processes.Eventually(st, kind+" has noticed that it is alone", func() bool { return all[0].Word("isro") == answer })
-	st.lookAtSettings(v, state, all[0])
-	st.lookAtFigures(v, state, all[0])
+	st.querySettings(v, state, all[0])
+	st.queryFigures(v, state, all[0])
 	return v
 }
 
@@ -153,7 +153,7 @@ func TestStates(t *testing.T) {
 		}
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			st := newStage(t, s, jars)
+			st := newTestbed(t, s, jars)
 			compareViews(t, st.viewOf(ZooKeeper), st.viewOf(Zabkeeper))
 		})
 	}
@@ -164,31 +164,31 @@ func TestStatesDuringReplacement(t *testing.T) {
 	if !*allStates {
 		t.Skip("too slow for CI, and downloads ZooKeeper; 'make states' runs it")
 	}
-	st := newStage(t, setUp{c: Configuration{Places: SamePorts}}, referenceJars(t))
+	testbed := newTestbed(t, setUp{config: Configuration{Places: SamePorts}}, referenceJars(t))
 	dir := memoryDir(t)
-	old := st.start(ZooKeeper, dir)
-	place := slices.IndexFunc(old, func(s *Server) bool { return s.mode() == "follower" })
+	old := testbed.start(ZooKeeper, dir)
+	followerIndex := slices.IndexFunc(old, func(s *Server) bool { return s.mode() == "follower" })
 	leader := old[slices.IndexFunc(old, func(s *Server) bool { return s.mode() == "leader" })]
 	look := func(s *Server) view {
 		processes.Eventually(t, "the leader has two followers", func() bool {
 			return strings.Contains(leader.Word("mntr"), "zk_synced_followers\t2\n")
 		})
 		v := view{}
-		st.lookAtSettings(v, "stand-in", s)
-		st.lookAtZnodes(v, "stand-in", s)
-		st.lookAtWork(v, "stand-in", s)
-		st.lookAtSettings(v, "its leader", leader)
+		testbed.querySettings(v, "stand-in", s)
+		testbed.queryZnodes(v, "stand-in", s)
+		testbed.queryUnderUse(v, "stand-in", s)
+		testbed.querySettings(v, "its leader", leader)
 		return v
 	}
-	theirs := look(old[place])
-	old[place].Kill()
-	replacing, err := Zabkeepers(dir, st.ports, st.c)
+	theirs := look(old[followerIndex])
+	old[followerIndex].Kill()
+	replacing, err := Zabkeepers(dir, testbed.ports, testbed.config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(replacing[place].Kill)
-	if err := replacing[place].Start(); err != nil {
+	t.Cleanup(replacing[followerIndex].Kill)
+	if err := replacing[followerIndex].Start(); err != nil {
 		t.Fatal(err)
 	}
-	compareViews(t, theirs, look(replacing[place]))
+	compareViews(t, theirs, look(replacing[followerIndex]))
 }

@@ -19,7 +19,7 @@ import (
 // view has what programs see, by state and question, such as "leader: mntr" or "no quorum: /commands/ruok".
 type view map[string]string
 
-// The answers about settings are compared with their numbers. In figures, only the form of a number counts.
+// The answers about settings are compared with their numbers. In statistics ("figures"), only the format of a number is compared.
 var (
 	settingWords    = strings.Fields("ruok isro conf gtmk")
 	settingCommands = strings.Fields("configuration get_trace_mask is_read_only ruok voting_view")
@@ -58,34 +58,34 @@ func masked(text string, masks []mask) string {
 	return text
 }
 
-func (st *stage) lookAtSettings(v view, state string, s *Server) {
-	st.look(v, state, s, settingWords, settingCommands, settingMasks)
+func (st *testbed) querySettings(v view, state string, s *Server) {
+	st.queryAll(v, state, s, settingWords, settingCommands, settingMasks)
 	if st.secure {
 		v[state+" with TLS: conf"] = masked(st.wordWithTLS(s, "conf"), settingMasks)
 	}
 }
 
-func (st *stage) lookAtFigures(v view, state string, s *Server) {
-	st.look(v, state, s, figureWords, figureCommands, figureMasks)
+func (st *testbed) queryFigures(v view, state string, s *Server) {
+	st.queryAll(v, state, s, figureWords, figureCommands, figureMasks)
 	if st.secure {
 		v[state+" with TLS: srvr"] = masked(st.wordWithTLS(s, "srvr"), figureMasks)
 	}
 	if *allStates {
-		v[state+": zkServer.sh status"] = newScripts(st.T, s.Name, st.c.Jars).run("", "zkServer.sh", "status", s.server.ZooCfg)
+		v[state+": zkServer.sh status"] = newScripts(st.T, s.Name, st.config.Jars).run("", "zkServer.sh", "status", s.server.ZooCfg)
 	}
 }
 
-// lookAtWork looks at the figures of a server that has a session, an ephemeral znode and a watch.
-func (st *stage) lookAtWork(v view, state string, s *Server) {
+// queryUnderUse looks at the figures of a server that has a session, an ephemeral znode and a watch.
+func (st *testbed) queryUnderUse(v view, state string, s *Server) {
 	u := connect(st.T, s)
 	u.mustCreate("/owned", "", wire.FlagEphemeral)
 	u.read(wire.OpGetData, "/owned", true)
-	st.lookAtFigures(v, state, s)
+	st.queryFigures(v, state, s)
 	u.do(wire.OpCloseSession, nil)
 }
 
-// lookAtZnodes adds /zookeeper and its children.
-func (st *stage) lookAtZnodes(v view, state string, s *Server) {
+// queryZnodes adds /zookeeper and its children.
+func (st *testbed) queryZnodes(v view, state string, s *Server) {
 	u := connect(st.T, s)
 	for _, path := range []string{"/zookeeper", "/zookeeper/quota", "/zookeeper/config"} {
 		data, stat := u.get(path)
@@ -95,16 +95,16 @@ func (st *stage) lookAtZnodes(v view, state string, s *Server) {
 	u.do(wire.OpCloseSession, nil)
 }
 
-func (st *stage) look(v view, state string, s *Server, words, commands []string, masks []mask) {
+func (st *testbed) queryAll(v view, state string, s *Server, words, commands []string, masks []mask) {
 	for _, command := range commands {
 		path := "/commands/" + command
-		status, text := overHTTP(st.T, http.MethodGet, st.c.AdminPorts[max(0, s.server.ID-1)], path, "", "")
+		status, text := overHTTP(st.T, http.MethodGet, st.config.AdminPorts[max(0, s.server.ID-1)], path, "", "")
 		v[state+": "+path] = fmt.Sprintf("status %d\n%s", status, sortedLines(masked(flatJSON(text), masks), 0))
 	}
 	for _, word := range words {
 		answer := masked(s.Word(word), masks)
 		switch word {
-		case "mntr": // only the version and the state have their places
+		case "mntr": // only the version and the state have a fixed position
 			answer = sortedLines(answer, 2)
 		case "stat", "cons", "dump":
 			answer = sortedLists(answer)
@@ -155,7 +155,7 @@ func flatten(b *strings.Builder, path string, value any) {
 	}
 }
 
-func (st *stage) wordWithTLS(s *Server, word string) string {
+func (st *testbed) wordWithTLS(s *Server, word string) string {
 	file := filepath.Join(st.tls, "own.pem")
 	own, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
@@ -163,7 +163,7 @@ func (st *stage) wordWithTLS(s *Server, word string) string {
 	}
 	var c *tls.Conn
 	processes.Eventually(st, "the port for TLS is open", func() bool {
-		c, err = tls.Dial("tcp", fmt.Sprint("127.0.0.1:", st.c.SecurePorts[s.server.ID-1]),
+		c, err = tls.Dial("tcp", fmt.Sprint("127.0.0.1:", st.config.SecurePorts[s.server.ID-1]),
 			&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
 		return err == nil
 	})

@@ -26,15 +26,15 @@ var tlsSettings = []string{"", "ssl.clientAuth=need", "ssl.clientAuth=WANT", "ss
 	"ssl.ciphersuites=TLS_AES_128_GCM_SHA256", "ssl.hostnameVerification=false", "ssl.clientHostnameVerification=false",
 	"ssl.handshakeDetectionTimeoutMillis=100", "client.portUnification=true", "ssl.authProvider=x509", "fips-mode=false"}
 
-// only12 matches values with which ZooKeeper refuses TLS 1.3. This server always accepts it.
-var only12 = regexp.MustCompile(`=(TLSv1\.2|TLS_ECDHE.*)$`)
+// onlyTLS12 matches values with which ZooKeeper refuses TLS 1.3. This server always accepts it.
+var onlyTLS12 = regexp.MustCompile(`=(TLSv1\.2|TLS_ECDHE.*)$`)
 
 // TestTLSSettings compares which clients get a connection with TLS.
 func TestTLSSettings(t *testing.T) {
 	if *everySetting == "" {
 		t.Skip("it needs -settings")
 	}
-	z := newSettingsServer(t)
+	server := newSettingsServer(t)
 	for _, setting := range tlsSettings {
 		var seen [2]string
 		for which := range seen {
@@ -51,14 +51,14 @@ func TestTLSSettings(t *testing.T) {
 				p := startOwn(t, file, nil, address)
 				seen[which] = whoConnects(t, dir, ports[1])
 				p.Kill()
-			} else if refused := z.start(t, file); refused != "" {
+			} else if refused := server.start(t, file); refused != "" {
 				t.Errorf("%s: ZooKeeper %s", setting, refused)
 			} else {
 				seen[which] = whoConnects(t, dir, ports[1])
-				z.stop()
+				server.stop()
 			}
 		}
-		if only12.MatchString(setting) {
+		if onlyTLS12.MatchString(setting) {
 			seen[0], _, _ = strings.Cut(seen[0], "TLS 1.3")
 			seen[1], _, _ = strings.Cut(seen[1], "TLS 1.3")
 		}

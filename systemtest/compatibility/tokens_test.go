@@ -89,22 +89,22 @@ func (t *tokens) acl(list wire.ACLs) {
 }
 
 // tokensOf takes an observation apart.
-func tokensOf(o *observation) tokens {
+func tokensOf(observed *observation) tokens {
 	t := tokens{times: map[int64]int64{}}
-	t.add("%s", o.what)
-	switch o.what {
+	t.add("%s", observed.what)
+	switch observed.what {
 	case "connected":
-		t.session("session", o.resp.SessionID)
-		t.add("timeout %d protocol %d read-only %v password %v bytes %d", o.resp.TimeoutMs, o.resp.ProtocolVersion,
-			o.resp.ReadOnly, o.resp.Password != [wire.PasswordBytes]byte{}, o.size)
+		t.session("session", observed.resp.SessionID)
+		t.add("timeout %d protocol %d read-only %v password %v bytes %d", observed.resp.TimeoutMs, observed.resp.ProtocolVersion,
+			observed.resp.ReadOnly, observed.resp.Password != [wire.PasswordBytes]byte{}, observed.size)
 	case "event":
 		var ev wire.WatcherEvent
-		r := wire.NewReader(o.reply.Body)
+		r := wire.NewReader(observed.reply.Body)
 		ev.Decode(&r)
 		t.add("%s", eventText(&ev))
 		t.end(&r)
 	case "reply":
-		t.reply(o)
+		t.reply(observed)
 	}
 	return t
 }
@@ -120,18 +120,18 @@ func (t *tokens) end(r *wire.Reader) {
 	}
 }
 
-func (t *tokens) reply(o *observation) {
-	t.add("to %s xid %d err %s", o.req.op, o.reply.Xid, o.reply.Err.Name())
-	r := wire.NewReader(o.reply.Body)
+func (t *tokens) reply(observed *observation) {
+	t.add("to %s xid %d err %s", observed.req.op, observed.reply.Xid, observed.reply.Err.Name())
+	r := wire.NewReader(observed.reply.Body)
 	switch {
-	case o.renewsWatches():
-	case o.reply.Zxid <= 0:
-		t.add("zxid %d", o.reply.Zxid)
-	case o.writes():
-		t.zxid("zxid", o.reply.Zxid)
+	case observed.renewsWatches():
+	case observed.reply.Zxid <= 0:
+		t.add("zxid %d", observed.reply.Zxid)
+	case observed.writes():
+		t.zxid("zxid", observed.reply.Zxid)
 	}
-	if o.reply.Err == wire.OK {
-		t.body(o.req.op, &r)
+	if observed.reply.Err == wire.OK {
+		t.body(observed.req.op, &r)
 	}
 	t.end(&r)
 }
@@ -207,13 +207,13 @@ func (t *tokens) whoAmI(r *wire.Reader) {
 func (t *tokens) multi(r *wire.Reader) {
 	m := wire.NewMultiReader(r.Rest())
 	for {
-		var h wire.MultiHeader
-		h.Decode(&m.Reader)
-		t.add("[%d %v %d]", h.Type, h.Done, h.Err)
-		if h.Done || !m.OK() {
+		var header wire.MultiHeader
+		header.Decode(&m.Reader)
+		t.add("[%d %v %d]", header.Type, header.Done, header.Err)
+		if header.Done || !m.OK() {
 			break
 		}
-		switch h.Type {
+		switch header.Type {
 		case wire.OpCreate2:
 			var stat wire.Stat
 			t.buffer("path", m.Buffer())
@@ -223,7 +223,7 @@ func (t *tokens) multi(r *wire.Reader) {
 			t.add("%s", wire.ErrorCode(m.Int()).Name())
 		case wire.OpDelete, wire.OpCheck:
 		case wire.OpCreate, wire.OpSetData, wire.OpGetData, wire.OpGetChildren:
-			t.body(h.Type, &m.Reader)
+			t.body(header.Type, &m.Reader)
 		default:
 			m.Fail()
 		}

@@ -9,18 +9,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// user is a session. The test ends if a request gets no reply.
+// user is a session on a raw connection. The test ends if a request gets no reply.
 type user struct {
-	t        *testing.T
-	s        *Server
-	seen     int64 // the highest zxid of a reply
-	conn     *RawConn
-	resp     wire.ConnectResponse
-	xid      int32
-	last     Reply    // the last reply
-	received []string // events, such as "Created /a"
-	zxids    []int64  // of the events
-	closed   bool
+	t           *testing.T
+	server      *Server
+	highestZxid int64 // the highest zxid of a reply
+	conn        *RawConn
+	resp        wire.ConnectResponse
+	xid         int32
+	last        Reply    // the last reply
+	received    []string // events, such as "Created /a"
+	zxids       []int64  // of the events
+	closed      bool
 }
 
 // connect opens a session.
@@ -41,7 +41,7 @@ func attach(t *testing.T, s *Server, req *wire.ConnectRequest) *user {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
-	u := &user{t: t, s: s, conn: conn}
+	u := &user{t: t, server: s, conn: conn}
 	if u.resp, err = conn.Connect(req); err != nil {
 		t.Fatalf("connect: %v", err)
 	}
@@ -60,7 +60,7 @@ func (u *user) session() *wire.ConnectRequest {
 // reconnect moves u's session to another connection.
 func (u *user) reconnect() *user {
 	u.t.Helper()
-	return attach(u.t, u.s, u.session())
+	return attach(u.t, u.server, u.session())
 }
 
 // resume moves u's session to one of these servers, as soon as one accepts it. A server that lags behind
@@ -72,25 +72,25 @@ func (u *user) resume(servers ...*Server) *user {
 		s = Several(servers)
 	}
 	req := u.session()
-	req.LastZxidSeen = u.seen
-	v := &user{t: u.t, s: u.s, xid: u.xid, seen: u.seen}
+	req.LastZxidSeen = u.highestZxid
+	other := &user{t: u.t, server: u.server, xid: u.xid, highestZxid: u.highestZxid}
 	processes.Eventually(u.t, "a server accepts the session", func() bool {
 		conn, err := Dial(s.next())
 		if err != nil {
 			return false
 		}
-		if v.resp, err = conn.Connect(req); err != nil {
+		if other.resp, err = conn.Connect(req); err != nil {
 			conn.Close()
 			return false
 		}
-		v.conn = conn
+		other.conn = conn
 		return true
 	})
-	u.t.Cleanup(v.conn.Close)
-	if v.resp.SessionID == 0 {
+	u.t.Cleanup(other.conn.Close)
+	if other.resp.SessionID == 0 {
 		u.t.Fatal("the session was lost")
 	}
-	return v
+	return other
 }
 
 func (u *user) send(op wire.OpCode, body []byte) int32 {
@@ -112,8 +112,8 @@ func (u *user) receive() Reply {
 		}
 		if r.Xid != wire.XidEvent {
 			u.last = r
-			u.seen = max(u.seen, r.Zxid)
-			u.s.reached(r.Zxid)
+			u.highestZxid = max(u.highestZxid, r.Zxid)
+			u.server.noteZxid(r.Zxid)
 			return r
 		}
 		var ev wire.WatcherEvent
@@ -145,7 +145,7 @@ func (u *user) do(op wire.OpCode, body []byte) Reply {
 // written through another server.
 func (u *user) catchUp() {
 	u.t.Helper()
-	if u.seen >= u.s.latest.Load() {
+	if u.highestZxid >= u.server.latest.Load() {
 		return
 	}
 	const xid = 1<<31 - 2

@@ -53,13 +53,13 @@ var changes = []struct {
 func TestChangesOfLeader(t *testing.T) {
 	t.Parallel()
 	network.Need(t)
-	ws, chosen, each := startLibraries(t), layouts[:1], len(changes)
+	libraries, chosen, each := startLibraries(t), layouts[:1], len(changes)
 	if *changesFlag > 0 {
 		chosen, each = layouts, (*changesFlag+len(layouts)-1)/len(layouts)
 	}
 	for _, l := range chosen {
 		t.Run(l.name, func(t *testing.T) {
-			r := start(t, ws, l, processes.Binary)
+			r := start(t, libraries, l, processes.Binary)
 			for i := range each {
 				r.change(i)
 			}
@@ -78,8 +78,8 @@ func TestUpgrade(t *testing.T) {
 		old = releases.Program(t, releases.Last(t))
 	}
 	r := start(t, startLibraries(t), layouts[0], old)
-	each := max(*changesFlag/len(r.c.Servers), 2)
-	for n, s := range r.c.Servers {
+	each := max(*changesFlag/len(r.cluster.Servers), 2)
+	for n, s := range r.cluster.Servers {
 		r.programs[s] = processes.Binary
 		r.step("upgrade", s, (*run).terminate)
 		for i := range each {
@@ -101,7 +101,7 @@ func (r *run) kill(s *processes.Server) {
 
 func (r *run) isolate(s *processes.Server) {
 	r.allowDisruption(s, true)
-	r.net.Set(network.Around(s.ID, len(r.c.Servers))...)
+	r.net.Set(network.Around(s.ID, len(r.cluster.Servers))...)
 	r.awaitOthers(s)
 	r.net.Set()
 }
@@ -113,13 +113,13 @@ func (r *run) freeze(s *processes.Server) {
 	s.Signal(syscall.SIGCONT)
 }
 
-// terminate leaves the server's own clients in no doubt: what they get no answer to is not carried out.
+// terminate stops a server with SIGTERM. Its own clients know every outcome: a request that gets no answer is not carried out.
 func (r *run) terminate(s *processes.Server) {
 	r.allowDisruption(s, false)
 	before := len(s.ReadLog())
 	s.End(time.Minute)
 	if log := s.ReadLog()[before:]; strings.Contains(log, outOfTime) && !strings.Contains(log, "closed early") {
-		r.Logf("%s: the drain ran out of time; is the machine overloaded?", r.doing)
+		r.Logf("%s: the drain ran out of time; is the machine overloaded?", r.currentStep)
 		r.allowDisruption(s, true)
 	}
 	r.awaitOthers(s)
@@ -128,7 +128,7 @@ func (r *run) terminate(s *processes.Server) {
 
 func (r *run) handOver(s *processes.Server) {
 	epoch := s.Zxid() >> 32
-	successor := r.c.Servers[s.ID%r.voters]
+	successor := r.cluster.Servers[s.ID%r.voters]
 	command := append(r.net.Enter(s.ID), processes.Binary, "cli", s.Client, "elect-leader", "--to", strconv.Itoa(successor.ID))
 	r.await("the leader hands over", func() bool {
 		_, err := processes.Command("", command...) // it refuses while the successor is not in sync

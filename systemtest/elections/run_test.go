@@ -28,26 +28,27 @@ type layout struct {
 	roundTrip         time.Duration
 }
 
-// run is a cluster with witnesses on all servers.
+// run is a cluster with witnesses on all servers. A witness is a client that reports every disruption; see witness_test.go.
 type run struct {
 	*testing.T
 	layout
-	c            *processes.Cluster
+	cluster      *processes.Cluster
 	net          *network.Namespaces
-	programs     map[*processes.Server]string // from their next start on
+	programs     map[*processes.Server]string // the binary that each server runs at its next start
 	certificates string
 	dial         dialer
 	load         *history.Load
-	ws           *witnesses
+	libraries    *witnesses
 	all, active  []*witness
-	doing        string // the current step, for messages
-	steps        map[string]int
+	currentStep  string         // the current step, for messages
+	steps        map[string]int // how often each kind of step was done
 }
 
-func start(t *testing.T, ws *witnesses, l layout, program string) *run {
+func start(t *testing.T, libraries *witnesses, l layout, program string) *run {
 	t.Helper()
-	r := &run{T: t, layout: l, ws: ws, programs: map[*processes.Server]string{}, steps: map[string]int{}, doing: "start",
-		net: network.NewNamespaces(t, l.voters+l.observers, l.roundTrip > 0)}
+	r := &run{T: t, layout: l, libraries: libraries, programs: map[*processes.Server]string{}, steps: map[string]int{},
+		currentStep: "start",
+		net:         network.NewNamespaces(t, l.voters+l.observers, l.roundTrip > 0)}
 	r.dial = func(ctx context.Context, address string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
@@ -61,21 +62,21 @@ func start(t *testing.T, ws *witnesses, l layout, program string) *run {
 	if l.tls {
 		settings += r.encrypt(specs)
 	}
-	r.c = processes.Prepare(t, specs, settings)
+	r.cluster = processes.Prepare(t, specs, settings)
 	t.Cleanup(r.keepLogs)
-	for _, s := range r.c.Servers {
+	for _, s := range r.cluster.Servers {
 		r.programs[s] = program
 		r.launch(s)
 	}
-	r.c.AwaitServing(r.c.Servers...)
+	r.cluster.AwaitServing(r.cluster.Servers...)
 	r.await("the queue is created", func() bool {
-		out, err := processes.Run("cli", r.c.Servers[0].Client, "create", "/queue")
+		out, err := processes.Run("cli", r.cluster.Servers[0].Client, "create", "/queue")
 		return err == nil || strings.Contains(out, "exists")
 	})
-	r.load = history.Start(r.c.Addresses(), history.Options{Clients: 10, Pace: 100 * time.Millisecond, Seed: 1, Dial: r.dial})
+	r.load = history.Start(r.cluster.Addresses(), history.Options{Clients: 10, Pace: 100 * time.Millisecond, Seed: 1, Dial: r.dial})
 	t.Cleanup(func() {
 		r.load.Stop()
-		for _, s := range r.c.Servers {
+		for _, s := range r.cluster.Servers {
 			r.allowDisruption(s, true)
 		}
 		r.stopWitnesses(r.all)
@@ -106,34 +107,35 @@ func (r *run) encrypt(specs []processes.Spec) string {
 }
 
 func (r *run) launch(s *processes.Server) {
-	r.c.Program = r.programs[s]
-	r.c.Start(s)
+	r.cluster.Program = r.programs[s]
+	r.cluster.Start(s)
 }
 
 // change makes the ith change of leader.
 func (r *run) change(i int) {
 	c := changes[i%len(changes)]
-	r.step(c.name, r.c.AwaitLeader(), c.run)
+	r.step(c.name, r.cluster.AwaitLeader(), c.run)
 }
 
 // step does something to a server, and waits until there are working witnesses on all servers again.
 func (r *run) step(name string, s *processes.Server, do func(*run, *processes.Server)) {
 	r.steps[name]++
-	r.doing = fmt.Sprintf("%s %d, of server %d at %s", name, r.steps[name], s.ID, time.Now().Format("15:04:05.000"))
-	if name == "upgrade" || slices.ContainsFunc(r.c.Servers, func(s *processes.Server) bool { return r.programs[s] != processes.Binary }) {
-		for _, s := range r.c.Servers {
+	r.currentStep = fmt.Sprintf("%s %d, of server %d at %s", name, r.steps[name], s.ID, time.Now().Format("15:04:05.000"))
+	if name == "upgrade" || slices.ContainsFunc(r.cluster.Servers, func(s *processes.Server) bool { return r.programs[s] != processes.Binary }) {
+		for _, s := range r.cluster.Servers {
 			r.allowDisruption(s, true)
 		}
 	}
 	do(r, s)
-	r.c.AwaitServing(r.c.Servers...)
+	r.cluster.AwaitServing(r.cluster.Servers...)
 	r.replaceWitnesses()
 }
 
-// allowDisruption allows the witnesses of a server to notice what happens next.
+// allowDisruption lets the witnesses of a server report errors from now on. With inDoubt, the outcome of their last write may
+// also be unknown.
 func (r *run) allowDisruption(s *processes.Server, inDoubt bool) {
-	r.ws.mu.Lock()
-	defer r.ws.mu.Unlock()
+	r.libraries.mu.Lock()
+	defer r.libraries.mu.Unlock()
 	for _, w := range r.all {
 		if w.server == s && (!w.ended || slices.Contains(r.active, w)) {
 			w.excused, w.inDoubt = true, w.inDoubt || inDoubt
@@ -144,13 +146,13 @@ func (r *run) allowDisruption(s *processes.Server, inDoubt bool) {
 // await is processes.Eventually that fails as soon as a witness has seen what it should not.
 func (r *run) await(what string, holds func() bool) {
 	r.Helper()
-	processes.Eventually(r, r.doing+": "+what, func() bool {
-		r.ws.mu.Lock()
-		failures := r.ws.failures
-		r.ws.failures = nil
-		r.ws.mu.Unlock()
+	processes.Eventually(r, r.currentStep+": "+what, func() bool {
+		r.libraries.mu.Lock()
+		failures := r.libraries.failures
+		r.libraries.failures = nil
+		r.libraries.mu.Unlock()
 		if len(failures) > 0 {
-			r.Fatalf("%s:\n%s", r.doing, strings.Join(failures, "\n"))
+			r.Fatalf("%s:\n%s", r.currentStep, strings.Join(failures, "\n"))
 		}
 		return holds()
 	})
@@ -160,7 +162,7 @@ func (r *run) await(what string, holds func() bool) {
 func (r *run) awaitOthers(without *processes.Server) {
 	r.Helper()
 	r.await("another server leads", func() bool {
-		return slices.ContainsFunc(r.c.Servers, func(s *processes.Server) bool { return s != without && s.Mode() == "leader" })
+		return slices.ContainsFunc(r.cluster.Servers, func(s *processes.Server) bool { return s != without && s.Mode() == "leader" })
 	})
 	r.awaitRounds()
 }
@@ -170,8 +172,8 @@ func (r *run) awaitRounds() {
 	r.Helper()
 	goals := map[*witness]int{}
 	r.await("all witnesses work", func() bool {
-		r.ws.mu.Lock()
-		defer r.ws.mu.Unlock()
+		r.libraries.mu.Lock()
+		defer r.libraries.mu.Unlock()
 		done := true
 		for _, w := range r.active {
 			if goals[w] == 0 {
@@ -192,45 +194,45 @@ func (r *run) replaceWitnesses() {
 		}
 		return w.excused
 	})
-	for _, s := range r.c.Servers {
+	for _, s := range r.cluster.Servers {
 		if !slices.ContainsFunc(r.active, func(w *witness) bool { return w.server == s }) {
-			started := r.ws.start(s, r.certificates, r.dial)
+			started := r.libraries.start(s, r.certificates, r.dial)
 			r.all, r.active = append(r.all, started...), append(r.active, started...)
 		}
 	}
 	r.awaitRounds()
 }
 
-func (r *run) stopWitnesses(ws []*witness) {
-	for _, w := range ws {
+func (r *run) stopWitnesses(stopped []*witness) {
+	for _, w := range stopped {
 		w.stop()
 	}
 }
 
 // finish stops all clients, and compares what they saw with what the servers have.
 func (r *run) finish() {
-	r.doing = "end"
+	r.currentStep = "end"
 	r.stopWitnesses(r.active)
-	h := r.load.Stop()
+	recorded := r.load.Stop()
 	r.await("all witnesses end", func() bool {
-		r.ws.mu.Lock()
-		defer r.ws.mu.Unlock()
+		r.libraries.mu.Lock()
+		defer r.libraries.mu.Unlock()
 		return !slices.ContainsFunc(r.all, func(w *witness) bool { return !w.ended })
 	})
 	r.checkWrites()
-	if err := h.Check(r.c.Addresses()); err != nil {
+	if err := recorded.Check(r.cluster.Addresses()); err != nil {
 		r.Error(err)
 	}
-	r.c.SameHistories()
-	if err := h.CheckAgainst(r.c.History(r.c.Servers[0], "--output=json")); err != nil {
+	r.cluster.SameHistories()
+	if err := recorded.CheckAgainst(r.cluster.History(r.cluster.Servers[0], "--output=json")); err != nil {
 		r.Error(err)
 	}
-	r.Logf("%v; history: %+v", r.steps, h.Traffic())
+	r.Logf("%v; history: %+v", r.steps, recorded.Traffic())
 }
 
 // checkWrites checks that every acknowledged write was carried out once, and no other unless its outcome was in doubt.
 func (r *run) checkWrites() {
-	c := processes.Connect(r, client.Options{Servers: r.c.Addresses()}).Linearizable()
+	c := processes.Connect(r, client.Options{Servers: r.cluster.Addresses()}).Linearizable()
 	names, _, err := c.Children(r.Context(), "/queue")
 	if err != nil {
 		r.Fatal(err)
@@ -266,8 +268,8 @@ func (r *run) logWitnesses() {
 	if !r.Failed() {
 		return
 	}
-	r.ws.mu.Lock()
-	defer r.ws.mu.Unlock()
+	r.libraries.mu.Lock()
+	defer r.libraries.mu.Unlock()
 	for _, w := range r.active {
 		r.Logf("%s on server %d has worked %d rounds; excused: %t, ended: %t", w.name, w.server.ID, w.counted, w.excused, w.ended)
 	}
@@ -277,7 +279,7 @@ func (r *run) keepLogs() {
 	if *keepFlag == "" || !r.Failed() {
 		return
 	}
-	for _, s := range r.c.Servers {
+	for _, s := range r.cluster.Servers {
 		if err := os.WriteFile(filepath.Join(*keepFlag, fmt.Sprintf("%s.%d.log", r.name, s.ID)), []byte(s.ReadLog()), 0o644); err != nil {
 			r.Error(err)
 		}

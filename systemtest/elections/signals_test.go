@@ -23,8 +23,8 @@ func TestDrainEnds(t *testing.T) {
 	for name, again := range map[string]bool{"by itself": false, "at a second signal": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := processes.NewWith(t, 2, "[timing]\nfollow_timeout = \"9s\"\nquorum_timeout = \"8s\"\n")
-			leader := c.AwaitLeader()
+			cluster := processes.NewWith(t, 2, "[timing]\nfollow_timeout = \"9s\"\nquorum_timeout = \"8s\"\n")
+			leader := cluster.AwaitLeader()
 			nc, err := net.Dial("tcp", leader.Client)
 			if err != nil {
 				t.Fatal(err)
@@ -35,7 +35,7 @@ func TestDrainEnds(t *testing.T) {
 			if _, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
 				t.Fatal(err)
 			}
-			c.Followers()[0].Signal(syscall.SIGSTOP)
+			cluster.Followers()[0].Signal(syscall.SIGSTOP)
 			processes.Eventually(t, "a write waits", func() bool {
 				_, err := conn.Write(frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))
 				return err == nil && len(processes.Status(leader.Client, "Outstanding")) > 1

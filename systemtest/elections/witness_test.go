@@ -31,9 +31,9 @@ type witness struct {
 	stop   func()
 
 	// Guarded by witnesses.mu:
-	created, counted int      // acknowledged rounds
-	noticed          []string // what it has seen since it was excused
-	excused          bool     // something happens to its own server
+	created, counted int      // the rounds whose create, and whose set, was acknowledged
+	noticed          []string // the problems that it has reported since it was excused
+	excused          bool     // its own server is disrupted, so it may report problems
 	inDoubt          bool     // its last write may have been carried out without an answer
 	ended            bool
 }
@@ -79,33 +79,34 @@ func (ws *witnesses) run(t *testing.T, library, program string, args ...string) 
 	reading.Go(func() {
 		for lines.Scan() {
 			name, text, _ := strings.Cut(lines.Text(), " ")
-			ws.hear(name, text)
+			ws.handleReport(name, text)
 		}
 		_ = cmd.Wait() // the end of the test kills it
 	})
 }
 
 // start starts a witness of each library on a server. tls is a directory with certificates, or empty.
-func (ws *witnesses) start(s *processes.Server, tls string, dial dialer) (started []*witness) {
+func (ws *witnesses) start(server *processes.Server, tls string, dial dialer) (started []*witness) {
 	for _, library := range []string{"kazoo", "curator", "go"} {
 		ws.mu.Lock()
-		w := &witness{name: fmt.Sprintf("%s%d", library, len(ws.byName)), server: s}
+		w := &witness{name: fmt.Sprintf("%s%d", library, len(ws.byName)), server: server}
 		ws.byName[w.name] = w
 		ws.mu.Unlock()
 		if program := ws.programs[library]; program != nil {
-			fmt.Fprintln(program, "start", w.name, s.Client, tls)
+			fmt.Fprintln(program, "start", w.name, server.Client, tls)
 			w.stop = sync.OnceFunc(func() { fmt.Fprintln(program, "stop", w.name) })
 		} else {
 			ctx, stop := context.WithCancel(context.Background())
 			w.stop = stop
-			go goWitness(ctx, w.name, s.Client, dial, func(text string) { ws.hear(w.name, text) })
+			go goWitness(ctx, w.name, server.Client, dial, func(text string) { ws.handleReport(w.name, text) })
 		}
 		started = append(started, w)
 	}
 	return started
 }
 
-func (ws *witnesses) hear(name, text string) {
+// handleReport handles a line of output of a witness.
+func (ws *witnesses) handleReport(name, text string) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w := ws.byName[name]

@@ -1,4 +1,5 @@
-// Package entrances_test tries every way to the data at every socket on which the programs listen, under each policy.
+// Package entrances_test tries every way of reaching the data, at every socket on which the programs listen, under each
+// security policy.
 package entrances_test
 
 import (
@@ -31,7 +32,7 @@ type policy struct {
 const optionalTLS = "unified = true\nclients = \"want\""
 
 var policies = map[string]policy{
-	"none": {settings: "operator_proof = false", tls: optionalTLS, open: map[string]string{ // which shows that the ways can work
+	"none": {settings: "operator_proof = false", tls: optionalTLS, open: map[string]string{ // this shows that the probes can succeed
 		"client_port":      "read,copy,oper,top,tls read,tls copy,tls oper,tls top",
 		"tls.address":      "tls read,tls copy,tls oper,tls top",
 		"admin.address":    "page,dump,snapshot,restore,tls page,tls dump,tls snapshot,tls restore",
@@ -50,7 +51,7 @@ var policies = map[string]policy{
 		causes: []string{"only the super user and operators"}},
 }
 
-// protectSecret closes the secret, and lets the outsider take the open root.
+// protectSecret restricts the secret to its owner. It then lets the outsider make itself the administrator of the open root znode.
 func protectSecret(s *site) {
 	_, err := s.owner.SetACL(s.Context(), "/secret", client.CreatorACL(), client.AnyVersion)
 	s.must(err)
@@ -70,14 +71,14 @@ func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
 	}
 	_, table, _ := strings.Cut(string(manual), "\n## Ports\n")
 	table, _, _ = strings.Cut(table, "\n## ")
-	for name, p := range policies {
+	for name, policy := range policies {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, p.settings, p.tls)
-			if s.startHelpers(p.tls == optionalTLS); p.prepare != nil {
-				p.prepare(s)
+			site := newSite(t, policy.settings, policy.tls)
+			if site.startHelpers(policy.tls == optionalTLS); policy.prepare != nil {
+				policy.prepare(site)
 			}
-			sockets := s.sockets()
+			sockets := site.sockets()
 			for address, endpoint := range sockets {
 				if endpoint == "" || !strings.Contains(table, "`"+endpoint+"`") {
 					t.Errorf("docs/operate/security.md does not list the endpoint %q at %s", endpoint, address)
@@ -87,37 +88,38 @@ func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
 			processes.Eventually(t, "the logs name the causes of the refusals", func() bool {
 				var all sync.WaitGroup
 				for address, endpoint := range sockets {
-					all.Go(func() { s.walk(address, endpoint, strings.Split(p.open[endpoint], ",")) })
+					all.Go(func() { site.tryProbes(address, endpoint, strings.Split(policy.open[endpoint], ",")) })
 				}
 				all.Wait()
-				log := s.read("server.log")
-				return !slices.ContainsFunc(p.causes, func(cause string) bool { return !strings.Contains(log, cause) }) &&
-					strings.Contains(s.read("lead.log"), "is not the address of a server in the ensemble's file")
+				log := site.read("server.log")
+				return !slices.ContainsFunc(policy.causes, func(cause string) bool { return !strings.Contains(log, cause) }) &&
+					strings.Contains(site.read("lead.log"), "is not the address of a server in the ensemble's file")
 			})
 		})
 	}
 }
 
-// walk tries all probes at an address. A port that does not understand a probe may be silent, so those that must fail get little time.
-func (s *site) walk(address, endpoint string, open []string) {
+// tryProbes tries all probes at an address. A port that does not understand a probe may be silent, so those that must fail get
+// little time.
+func (s *site) tryProbes(address, endpoint string, open []string) {
 	var all sync.WaitGroup
 	for prefix, who := range map[string]outsider{"": {}, "tls ": {&tls.Config{InsecureSkipVerify: true}}} { //nolint:gosec // an outsider
-		for _, way := range slices.Sorted(maps.Keys(probes)) {
+		for _, probeName := range slices.Sorted(maps.Keys(probes)) {
 			try := func(limit time.Duration) bool {
 				ctx, cancel := context.WithTimeout(s.Context(), limit)
 				defer cancel()
-				return probes[way](who, ctx, address)
+				return probes[probeName](who, ctx, address)
 			}
 			all.Go(func() {
-				if !slices.Contains(open, prefix+way) {
+				if !slices.Contains(open, prefix+probeName) {
 					if try(3 * time.Second) {
-						s.Errorf("%s at %s: an outsider can %q", endpoint, address, prefix+way)
+						s.Errorf("%s at %s: an outsider can %q", endpoint, address, prefix+probeName)
 					}
 					return
 				}
 				for end := time.Now().Add(time.Minute); !try(time.Minute); time.Sleep(50 * time.Millisecond) {
 					if time.Now().After(end) {
-						s.Errorf("%s at %s: %q does not work", endpoint, address, prefix+way)
+						s.Errorf("%s at %s: %q does not work", endpoint, address, prefix+probeName)
 						return
 					}
 				}
@@ -127,11 +129,11 @@ func (s *site) walk(address, endpoint string, open []string) {
 	all.Wait()
 }
 
-// TestAuthorizedClientsAreAdmitted checks the other side of the rules, where they are strictest.
+// TestAuthorizedClientsAreAdmitted checks that the strictest policy still admits those who are authorized.
 func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, `enforce_auth = ["sasl"]`, "required = true\nclients = \"need\"")
-	admin := s.address("admin.address")
+	site := newSite(t, `enforce_auth = ["sasl"]`, "required = true\nclients = \"need\"")
+	admin := site.address("admin.address")
 	for _, c := range []struct{ path, login, want string }{
 		{"/api/subtree?path=/secret", "sasl owner:password", secret},
 		{"/commands/dump", "sasl owner:password", secretName},
@@ -139,7 +141,7 @@ func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 		{"/commands/snapshot", "digest " + superLogin, secret},
 		{"/commands/snapshot", "x509", "only clients that have logged in"},
 	} {
-		if got := fetch(t.Context(), s.keeper.Dial, http.MethodGet, admin+c.path, c.login); !strings.Contains(got, c.want) {
+		if got := fetch(t.Context(), site.keeper.Dial, http.MethodGet, admin+c.path, c.login); !strings.Contains(got, c.want) {
 			t.Errorf("%s as %s: %.200q", c.path, c.login, got)
 		}
 	}
@@ -148,25 +150,27 @@ func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 			t.Errorf("%s without anything: %.200q", path, got)
 		}
 	}
-	if got, err := client.Ask(t.Context(), s.keeper.Dial, s.address("client_port"), "oper conf\n"); !strings.Contains(got, "dataDir=") {
+	if got, err := client.Ask(t.Context(), site.keeper.Dial, site.address("client_port"), "oper conf\n"); !strings.Contains(got,
+		"dataDir=") {
 		t.Errorf("the server's user is no operator: %q, %v", got, err)
 	}
 
-	s.write("open.toml", "")
-	s.start("open guest", "would serve", "serve", "--join", s.address("client_port"), "--data", s.path("guest"), "--config", s.path("open.toml"))
-	s.logs("open guest", `enforce_auth = ["sasl"] and tls.required = true and tls.clients = "need"`)
+	site.write("open.toml", "")
+	site.start("open guest", "would serve", "serve", "--join", site.address("client_port"), "--data", site.path("guest"), "--config",
+		site.path("open.toml"))
+	site.logs("open guest", `enforce_auth = ["sasl"] and tls.required = true and tls.clients = "need"`)
 }
 
 // TestThePageTrustsOnlyTheClientPortsCA uses a zoo.cfg, whose admin server has the certificates of the servers.
 func TestThePageTrustsOnlyTheClientPortsCA(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "", optionalTLS) // for its certificates
-	processes.Must(t, processes.Binary, "cert", "--nodes", s.path("nodes"), "--dir", s.path("other"))
-	other, err := certificates.New(certificates.Options{Certificate: s.path("other/client.pem"), Trusted: s.path("other/ca.pem")})
-	s.must(err)
-	admin := s.open("admin.address")
-	s.write("zoo.cfg", strings.ReplaceAll(`dataDir=DIR/zoo
-secureClientPort=`+port(s.open("client_port"))+`
+	site := newSite(t, "", optionalTLS) // for its certificates
+	processes.Must(t, processes.Binary, "cert", "--nodes", site.path("nodes"), "--dir", site.path("other"))
+	other, err := certificates.New(certificates.Options{Certificate: site.path("other/client.pem"), Trusted: site.path("other/ca.pem")})
+	site.must(err)
+	admin := site.open("admin.address")
+	site.write("zoo.cfg", strings.ReplaceAll(`dataDir=DIR/zoo
+secureClientPort=`+port(site.open("client_port"))+`
 secureClientPortAddress=127.0.0.1
 ssl.keyStore.location=DIR/tls/server-1.pem
 ssl.trustStore.location=DIR/tls/ca.pem
@@ -176,8 +180,8 @@ admin.enableServer=true
 admin.forceHttps=true
 admin.needClientAuth=true
 admin.serverAddress=127.0.0.1
-admin.serverPort=`+port(admin)+"\n", "DIR", s.dir))
-	s.start("zoo", "serving the web page", "serve", "--zoocfg", s.path("zoo.cfg"))
+admin.serverPort=`+port(admin)+"\n", "DIR", site.dir))
+	site.start("zoo", "serving the web page", "serve", "--zoocfg", site.path("zoo.cfg"))
 	if got := fetch(t.Context(), other.Dial, http.MethodGet, admin+"/api/node?path=/", ""); !strings.Contains(got, "a certificate that it trusts") {
 		t.Errorf("with a certificate that the client port refuses: %.200q", got)
 	}

@@ -49,8 +49,8 @@ func TestOutsider(t *testing.T) {
 		t.Fatal(err)
 	}
 	ports := processes.FreePorts(t, 2)
-	a := &team{T: t, admin: fmt.Sprint("127.0.0.1:", ports[0]), metrics: fmt.Sprint("127.0.0.1:", ports[1])}
-	c := processes.NewWith(t, 1, fmt.Sprintf(`access_file = %q
+	teamA := &team{T: t, admin: fmt.Sprint("127.0.0.1:", ports[0]), metrics: fmt.Sprint("127.0.0.1:", ports[1])}
+	cluster := processes.NewWith(t, 1, fmt.Sprintf(`access_file = %q
 super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
 operators = []
 four_letter_words = ["*"]
@@ -62,13 +62,13 @@ address = %q
 write = true
 snapshot = true
 restore = true
-`, rules, a.metrics, a.admin))
-	a.server = c.Servers[0]
-	a.member = processes.Connect(t, client.Options{Servers: c.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
-	a.fill()
-	a.tryWords()
-	a.tryRoutes()
-	a.tryOperations()
+`, rules, teamA.metrics, teamA.admin))
+	teamA.server = cluster.Servers[0]
+	teamA.member = processes.Connect(t, client.Options{Servers: cluster.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
+	teamA.fill()
+	teamA.tryWords()
+	teamA.tryRoutes()
+	teamA.tryOperations()
 }
 
 func (a *team) must(_ any, err error) {
@@ -191,8 +191,8 @@ func long(n int64) []byte   { return wire.AppendLong(nil, n) }
 
 var yes, no = []byte{1}, []byte{0}
 
-// records returns the bodies of all kinds of requests about a path. Most operations find most of them malformed.
-func records(path string) [][]byte {
+// requestBodies returns the bodies of all kinds of requests about a path. Most operations find most of them malformed.
+func requestBodies(path string) [][]byte {
 	acl := wire.NewACLs(wire.WorldAnyone(wire.PermAll)).Append(nil)
 	var all [][]byte
 	for _, rest := range [][]byte{
@@ -210,8 +210,9 @@ func records(path string) [][]byte {
 	return all
 }
 
-// aboutNoZnode are the operations that show and change no znode of a team even for its members.
-var aboutNoZnode = []wire.OpCode{wire.OpPing, wire.OpSync, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit, wire.OpCloseSession,
+// withoutZnodeAccess are the operations that show and change no znode of a team even for its members.
+var withoutZnodeAccess = []wire.OpCode{wire.OpPing, wire.OpSync, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit,
+	wire.OpCloseSession,
 	wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpGetEphemerals, wire.OpReconfig, wire.OpMirror}
 
 // requests returns bodies for an operation. Those that contain other operations get each of them.
@@ -221,10 +222,10 @@ func requests(op wire.OpCode, operations []wire.OpCode, path string) (all [][]by
 		return [][]byte{slices.Concat(long(0), paths, paths, paths, paths, paths)}
 	}
 	if op != wire.OpMulti && op != wire.OpMultiRead && op != wire.OpLinearizable {
-		return records(path)
+		return requestBodies(path)
 	}
 	for _, inner := range operations {
-		for _, record := range records(path) {
+		for _, record := range requestBodies(path) {
 			if op == wire.OpLinearizable {
 				all = append(all, slices.Concat(number(int32(inner)), record))
 				continue
@@ -253,7 +254,7 @@ func (a *team) tryOperations() {
 		if found := a.try(op, operations, "eve:pw"); found != "" {
 			a.Errorf("%s by an outsider: %s", op, found)
 		}
-		if !slices.Contains(aboutNoZnode, op) && a.try(op, operations, teamLogin) == "" {
+		if !slices.Contains(withoutZnodeAccess, op) && a.try(op, operations, teamLogin) == "" {
 			a.Errorf("%s does nothing for a member either; add its record to this test", op)
 		}
 		a.fill()
@@ -296,7 +297,7 @@ func succeeded(op wire.OpCode, reply []byte) bool {
 	if op == wire.OpMulti || op == wire.OpMultiRead {
 		return !bytes.HasPrefix(reply, number(int32(wire.OpError)))
 	}
-	return op.Class() != wire.ClassWatch && op != wire.OpLinearizable && !slices.Contains(aboutNoZnode, op)
+	return op.Class() != wire.ClassWatch && op != wire.OpLinearizable && !slices.Contains(withoutZnodeAccess, op)
 }
 
 // rawClient sends any bytes as a request.

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { processes.Main(m) }
 
-// site is a server with every port open, and the commands that listen.
+// site is a server with every port open, together with the other commands that listen on a port.
 type site struct {
 	*testing.T
 	dir       string

@@ -15,20 +15,20 @@ import (
 )
 
 // newTeam starts a server with teamRule and an admin port. configure replaces its further settings.
-func newTeam(t *testing.T, more string) (a *team, configure func(more string)) {
+func newTeam(t *testing.T, more string) (teamA *team, configure func(more string)) {
 	rules := filepath.Join(t.TempDir(), "access.toml")
 	if err := os.WriteFile(rules, []byte(teamRule), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a = &team{T: t, admin: fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])}
+	teamA = &team{T: t, admin: fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])}
 	settings := func(more string) string {
-		return fmt.Sprintf("access_file = %q\nfour_letter_words = ['*']\n%s\n[admin]\naddress = %q\n", rules, more, a.admin)
+		return fmt.Sprintf("access_file = %q\nfour_letter_words = ['*']\n%s\n[admin]\naddress = %q\n", rules, more, teamA.admin)
 	}
 	c := processes.NewWith(t, 1, settings(more))
-	a.server = c.Servers[0]
-	a.member = processes.Connect(t, client.Options{Servers: c.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
-	a.fill()
-	return a, func(more string) { c.Configure(settings(more)) }
+	teamA.server = c.Servers[0]
+	teamA.member = processes.Connect(t, client.Options{Servers: c.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
+	teamA.fill()
+	return teamA, func(more string) { c.Configure(settings(more)) }
 }
 
 const superDigest = "super_digest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='\n"
@@ -71,20 +71,20 @@ func TestOnlyOperatorsLetServersIn(t *testing.T) {
 
 func TestPageFollowsTheSuperUsersPassword(t *testing.T) {
 	t.Parallel()
-	a, configure := newTeam(t, superDigest)
+	teamA, configure := newTeam(t, superDigest)
 	login := "digest " + base64.StdEncoding.EncodeToString([]byte(superLogin)) // as the page sends it
 	routes := []string{"/commands/dump", "/api/children?path=" + teamRoot}
 	for _, route := range routes {
-		if answer := a.request("GET", a.admin+route, login); !strings.Contains(answer, teamSecret) {
+		if answer := teamA.request("GET", teamA.admin+route, login); !strings.Contains(answer, teamSecret) {
 			t.Errorf("%s answers the super user with %q", route, answer)
 		}
 	}
 
 	configure("")
-	a.server.Signal(syscall.SIGHUP)
-	processes.Eventually(t, "the server reloads", func() bool { return strings.Contains(a.server.ReadLog(), "settings reloaded") })
+	teamA.server.Signal(syscall.SIGHUP)
+	processes.Eventually(t, "the server reloads", func() bool { return strings.Contains(teamA.server.ReadLog(), "settings reloaded") })
 	for _, route := range routes {
-		if answer := a.request("GET", a.admin+route, login); strings.Contains(answer, teamSecret) {
+		if answer := teamA.request("GET", teamA.admin+route, login); strings.Contains(answer, teamSecret) {
 			t.Errorf("%s still accepts the removed password: %q", route, answer)
 		}
 	}

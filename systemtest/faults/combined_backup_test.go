@@ -17,7 +17,7 @@ import (
 func (o *operator) startBackup() {
 	o.Helper()
 	args := []string{"backup", "create", "--continuous", "--every", "45s", "--keep", "2", "--tls", o.certificates,
-		o.backups, o.c.Servers[0].Client}
+		o.backups, o.cluster.Servers[0].Client}
 	var err error
 	o.backup, err = process.Start(exec.Command(processes.Binary, append(args, o.credentials()...)...), filepath.Join(o.TempDir(), "backup.log"))
 	if err != nil {
@@ -53,19 +53,19 @@ func (o *operator) restartBackup() {
 func (o *operator) compareWithBackup() {
 	o.Helper()
 	now := time.Now().UTC().Format(time.RFC3339Nano)
-	aside := processes.New(o, 1)
-	restored := aside.Servers[0]
+	scratchCluster := processes.New(o, 1)
+	restored := scratchCluster.Servers[0]
 	o.retry("the restore", func() error { // it is refused until a quorum has confirmed that the backup covers that time
 		o.wantBackupRunning()
 		_, err := processes.Run("backup", "restore", "--at", now, o.backups, restored.Client)
 		return err
 	})
-	out, err := processes.Run("diff", "--numbers", strings.Join(clientAddresses(o.c.Servers), ","), restored.Client)
+	out, err := processes.Run("diff", "--numbers", strings.Join(clientAddresses(o.cluster.Servers), ","), restored.Client)
 	if err != nil {
 		o.Fatalf("the cluster differs from its backup as of %s: %.3000s", now, out)
 	}
 	o.Logf("restored the backup: %s", strings.TrimSpace(out))
-	aside.Drop(restored)
+	scratchCluster.Drop(restored)
 	if err := os.RemoveAll(restored.Data); err != nil {
 		o.Fatal(err)
 	}

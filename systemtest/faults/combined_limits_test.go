@@ -20,7 +20,7 @@ const (
 	leakPath      = "/" + leakName
 )
 
-// fillOrFree changes between a tree with free memory and a full one. The other operations thus meet both.
+// fillOrFree fills the tree up to its limit, or frees it again, so that the other operations run in both states.
 func (o *operator) fillOrFree() {
 	if o.full {
 		deleted := func() bool { return !slices.Contains(o.children("/"), leakName) }

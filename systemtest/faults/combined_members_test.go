@@ -42,7 +42,7 @@ func (o *operator) votersAre(servers []*processes.Server) func() bool {
 }
 
 func (o *operator) growOrShrink() {
-	if len(o.c.Planned) > 0 {
+	if len(o.cluster.Planned) > 0 {
 		o.grow()
 	} else {
 		o.shrink()
@@ -52,13 +52,13 @@ func (o *operator) growOrShrink() {
 // grow starts servers with tokens on the spare machines, and makes them voters in one step.
 func (o *operator) grow() {
 	args := []string{"node", "add", "--timeout", "20s"}
-	for len(o.c.Planned) > 0 {
-		o.c.Planned[0].Env = []string{o.invite()}
-		p := o.c.Join()
-		o.c.AwaitServing(p)
+	for len(o.cluster.Planned) > 0 {
+		o.cluster.Planned[0].Env = []string{o.invite()}
+		p := o.cluster.Join()
+		o.cluster.AwaitServing(p)
 		args = append(args, p.Client)
 	}
-	o.runUntilAchieved(o.votersAre(o.c.Servers), args...)
+	o.runUntilAchieved(o.votersAre(o.cluster.Servers), args...)
 }
 
 // invite returns the variable that holds a new token.
@@ -80,29 +80,29 @@ func (o *operator) invite() string {
 
 // shrink removes the servers on the spare machines, and prepares those for new servers.
 func (o *operator) shrink() {
-	leaving := slices.Clone(o.c.Servers[o.s.voters:])
+	leaving := slices.Clone(o.cluster.Servers[o.scenario.voters:])
 	args := []string{"node", "remove", "--timeout", "20s"}
 	for _, p := range leaving {
 		args = append(args, strconv.Itoa(p.ID))
 	}
-	o.runUntilAchieved(o.votersAre(o.c.Servers[:o.s.voters]), args...)
+	o.runUntilAchieved(o.votersAre(o.cluster.Servers[:o.scenario.voters]), args...)
 	for _, p := range leaving {
-		o.c.Drop(p)
+		o.cluster.Drop(p)
 		if err := os.RemoveAll(p.Data); err != nil {
 			o.Fatal(err)
 		}
 	}
 	for _, spec := range o.spares {
 		spec.Data = filepath.Join(o.TempDir(), "data") // a joined server also keeps files next to its directory
-		o.c.PlanAt(spec)
+		o.cluster.PlanAt(spec)
 	}
 }
 
 // demoteAndPromote makes the leader an observer, and then a voter again.
 func (o *operator) demoteAndPromote() {
-	leader := o.c.AwaitLeader()
-	others := slices.DeleteFunc(slices.Clone(o.c.Servers), func(p *processes.Server) bool { return p == leader })
+	leader := o.cluster.AwaitLeader()
+	others := slices.DeleteFunc(slices.Clone(o.cluster.Servers), func(p *processes.Server) bool { return p == leader })
 	o.runUntilAchieved(o.votersAre(others), "node", "add", "--timeout", "20s", "--observer", leader.Client)
-	o.c.AwaitServing(o.c.Servers...)
-	o.runUntilAchieved(o.votersAre(o.c.Servers), "node", "add", "--timeout", "20s", leader.Client)
+	o.cluster.AwaitServing(o.cluster.Servers...)
+	o.runUntilAchieved(o.votersAre(o.cluster.Servers), "node", "add", "--timeout", "20s", leader.Client)
 }

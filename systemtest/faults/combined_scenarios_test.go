@@ -66,17 +66,17 @@ type operator struct {
 // its check do not grow with the duration.
 func everythingAtOnce(f *fixture) {
 	o := &operator{fixture: f, backups: f.TempDir()}
-	o.session = processes.Connect(f, client.Options{Servers: f.c.Addresses(), SessionTimeout: 40 * time.Second})
+	o.session = processes.Connect(f, client.Options{Servers: f.cluster.Addresses(), SessionTimeout: 40 * time.Second})
 	o.startBackup()
 	f.Cleanup(o.endBackup)
 	f.afterCheck = o.compareWithBackup
 	operations := []func(){o.growOrShrink, o.demoteAndPromote, o.fillOrFree, o.renewCertificates, o.restartBackup}
 	for {
-		for _, i := range f.r.Perm(len(operations)) {
+		for _, i := range f.random.Perm(len(operations)) {
 			operations[i]()
-			f.c.AwaitServing(f.c.Servers...)
+			f.cluster.AwaitServing(f.cluster.Servers...)
 			o.injectFault(faultsBetween, "no operation", 6*time.Second)
-			f.c.AwaitServing(f.c.Servers...)
+			f.cluster.AwaitServing(f.cluster.Servers...)
 		}
 		if f.timeIsUp() || f.Failed() {
 			return
@@ -93,11 +93,11 @@ func everythingAtOnce(f *fixture) {
 // injectFault injects one of these faults for a random time, up to the longest. The fault completes its last repetition.
 func (o *operator) injectFault(faults []fault, during string, longest time.Duration) {
 	o.Helper()
-	chosen := faults[o.r.IntN(len(faults))]
-	o.Logf("%s %d servers, full tree: %v; %s during %s", time.Now().UTC().Format(time.TimeOnly), len(o.c.Servers), o.full,
+	chosen := faults[o.random.IntN(len(faults))]
+	o.Logf("%s %d servers, full tree: %v; %s during %s", time.Now().UTC().Format(time.TimeOnly), len(o.cluster.Servers), o.full,
 		chosen.name, during)
 	end := o.deadline
-	o.deadline = time.Now().Add(longest/3 + time.Duration(o.r.Int64N(int64(longest*2/3))))
+	o.deadline = time.Now().Add(longest/3 + time.Duration(o.random.Int64N(int64(longest*2/3))))
 	chosen.run(o.fixture)
 	o.deadline = end
 }
@@ -105,7 +105,7 @@ func (o *operator) injectFault(faults []fault, during string, longest time.Durat
 // underFault does work while a fault strikes, and returns its error. The work runs in another goroutine.
 func (o *operator) underFault(what string, work func() error) error {
 	o.Helper()
-	delay := time.Duration(o.r.Int64N(int64(time.Second)))
+	delay := time.Duration(o.random.Int64N(int64(time.Second)))
 	done := make(chan error, 1)
 	time.AfterFunc(delay, func() { done <- work() })
 	o.injectFault(faultsDuring, what, 3*time.Second)
@@ -114,7 +114,7 @@ func (o *operator) underFault(what string, work func() error) error {
 
 // command returns a command of the program, with the servers' present addresses and the operator's credentials.
 func (o *operator) command(args ...string) []string {
-	return slices.Concat(args, o.credentials(), []string{"--server", strings.Join(clientAddresses(o.c.Servers), ",")})
+	return slices.Concat(args, o.credentials(), []string{"--server", strings.Join(clientAddresses(o.cluster.Servers), ",")})
 }
 
 // runUntilAchieved runs a command under a fault. If the command reports success, it must have had its effect. Otherwise it is repeated.

@@ -32,7 +32,7 @@ func useTLSAndLittleMemory(f *fixture, specs []processes.Spec) {
 		f.Fatal(err)
 	}
 	// The backup follows the cluster from the clients' machine, so it needs a server's certificate for that address.
-	processes.Must(f, processes.Binary, "cert", "--nodes", nodes, "--dir", f.certificates, "--host", f.spaces.ClientHost())
+	processes.Must(f, processes.Binary, "cert", "--nodes", nodes, "--dir", f.certificates, "--host", f.namespaces.ClientHost())
 	dialer := tls.Dialer{Config: f.clientTLS()}
 	f.dial = func(ctx context.Context, address string) (net.Conn, error) {
 		return dialer.DialContext(ctx, "tcp", address)
@@ -72,7 +72,7 @@ func (o *operator) renewCertificates() {
 	if err != nil {
 		o.Fatal(err)
 	}
-	for _, p := range o.c.Servers {
+	for _, p := range o.cluster.Servers {
 		file := filepath.Join(o.certificates, fmt.Sprintf("server-%d.pem", p.ID))
 		renewed, err := tls.LoadX509KeyPair(file, file)
 		if err != nil {

@@ -30,12 +30,12 @@ func TestKillCycles(t *testing.T) {
 	for i := range *clustersFlag {
 		t.Run(fmt.Sprintf("cluster %d", i+1), func(t *testing.T) {
 			t.Parallel()
-			f := &fixture{T: t, s: &scenario{voters: 3}, r: rand.New(rand.NewPCG(*seedFlag, uint64(i)))}
+			f := &fixture{T: t, scenario: &scenario{voters: 3}, random: rand.New(rand.NewPCG(*seedFlag, uint64(i)))}
 			f.prepare()
 			cycle(f, (*cyclesFlag+*clustersFlag-1) / *clustersFlag, func(n int) []*processes.Server {
 				victims := []*processes.Server{f.anyServer()}
 				if n%4 == 3 {
-					victims = f.c.Servers
+					victims = f.cluster.Servers
 				}
 				processes.KillTogether(victims...)
 				f.pause(0, 400*time.Millisecond) // the others continue
@@ -58,15 +58,15 @@ func TestPowerCycles(t *testing.T) {
 	for i := range *clustersFlag {
 		t.Run(fmt.Sprintf("cluster %d", i+1), func(t *testing.T) {
 			t.Parallel()
-			f := &fixture{T: t, s: &scenario{voters: 3, disk: image, megabytes: 384},
-				r: rand.New(rand.NewPCG(*seedFlag, uint64(i)))}
+			f := &fixture{T: t, scenario: &scenario{voters: 3, disk: image, megabytes: 384},
+				random: rand.New(rand.NewPCG(*seedFlag, uint64(i)))}
 			f.prepare()
-			cycle(f, (cycles+*clustersFlag-1) / *clustersFlag * len(f.c.Servers), func(int) []*processes.Server {
-				f.powerOff(f.c.Servers...)
+			cycle(f, (cycles+*clustersFlag-1) / *clustersFlag * len(f.cluster.Servers), func(int) []*processes.Server {
+				f.powerOff(f.cluster.Servers...)
 				for _, d := range f.disks {
 					d.RestorePower()
 				}
-				return f.c.Servers
+				return f.cluster.Servers
 			})
 		})
 	}
@@ -77,25 +77,25 @@ func TestPowerCycles(t *testing.T) {
 func cycle(f *fixture, servers int, fault func(n int) []*processes.Server) {
 	f.Helper()
 	begin := time.Now()
-	w := startWriters(f.T, f.c, 1)
+	w := startWriters(f.T, f.cluster, 1)
 	cycles := 0
 	for ; f.faults < servers; cycles++ {
 		before := w.answered()
 		processes.Eventually(f, "writes are acknowledged",
-			func() bool { return w.answered() > before+int64(10+f.r.IntN(40)) })
+			func() bool { return w.answered() > before+int64(10+f.random.IntN(40)) })
 		victims := fault(cycles)
 		newest := w.newest()
 		f.faults += len(victims)
 		for _, p := range victims {
-			f.c.Start(p)
+			f.cluster.Start(p)
 		}
-		f.c.AwaitServing(victims...)
+		f.cluster.AwaitServing(victims...)
 		processes.Eventually(f, "a restarted server has the last acknowledged writes",
-			func() bool { return holds(f.T, victims[0], newest) })
+			func() bool { return hasZnodes(f.T, victims[0], newest) })
 	}
-	f.c.AwaitServing(f.c.Servers...)
-	w.finish(f.c)
-	f.c.SameHistories()
+	f.cluster.AwaitServing(f.cluster.Servers...)
+	w.finish(f.cluster)
+	f.cluster.SameHistories()
 	line := fmt.Sprintf("%s: %d servers stopped in %d cycles, %.0f s; %d acknowledged writes, none lost", f.Name(),
 		f.faults, cycles, time.Since(begin).Seconds(), w.answered())
 	f.Log(line)
@@ -104,19 +104,19 @@ func cycle(f *fixture, servers int, fault func(n int) []*processes.Server) {
 
 // newest returns the last acknowledged node of every worker.
 func (w *writers) newest() (paths []string) {
-	for _, l := range w.workers {
-		if n := l.acknowledged.Load(); n > 0 {
-			paths = append(paths, l.child(n-1))
+	for _, worker := range w.workers {
+		if n := worker.acknowledged.Load(); n > 0 {
+			paths = append(paths, worker.child(n-1))
 		}
 	}
 	return paths
 }
 
-// holds reports whether a server has these nodes. It returns false while the server does not answer. If a node is
+// hasZnodes reports whether a server has these nodes. It returns false while the server does not answer. If a node is
 // missing after a sync, the test ends.
-func holds(t *testing.T, p *processes.Server, paths []string) bool {
+func hasZnodes(t *testing.T, server *processes.Server, paths []string) bool {
 	t.Helper()
-	conn := connect(t, p.Client)
+	conn := connect(t, server.Client)
 	defer conn.Close()
 	if _, err := conn.Sync("/"); err != nil {
 		return false
@@ -127,8 +127,8 @@ func holds(t *testing.T, p *processes.Server, paths []string) bool {
 			return false
 		}
 		if !exists {
-			t.Fatalf("server %d: the acknowledged write of %s was lost; the server's log ends with\n%s", p.ID, path,
-				p.LastLines(10))
+			t.Fatalf("server %d: the acknowledged write of %s was lost; the server's log ends with\n%s", server.ID, path,
+				server.LastLines(10))
 		}
 	}
 	return true

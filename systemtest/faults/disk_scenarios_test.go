@@ -44,7 +44,7 @@ func (f *fixture) cutPower(servers ...*processes.Server) {
 	f.pause(0, 500*time.Millisecond)
 	for _, p := range servers {
 		f.disks[p.ID-1].RestorePower()
-		f.c.Start(p)
+		f.cluster.Start(p)
 	}
 }
 
@@ -83,14 +83,14 @@ func stopped(p *processes.Server) bool {
 
 func powerCuts(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		all := f.c.Servers
-		order := f.r.Perm(len(all))
+		all := f.cluster.Servers
+		order := f.random.Perm(len(all))
 		var victims []*processes.Server
 		for _, k := range order[:[]int{1, 2, 3}[i%3]] {
 			victims = append(victims, all[k])
 		}
 		f.cutPower(victims...)
-		f.c.AwaitServing(all...)
+		f.cluster.AwaitServing(all...)
 		f.pause(time.Second, 2*time.Second)
 	}
 }
@@ -98,7 +98,7 @@ func powerCuts(f *fixture) {
 // fullDisk fills the disk of the leader, and then of a follower. A server that ends must log the reason.
 func fullDisk(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
+		p := f.cluster.AwaitLeader()
 		if i%2 == 1 {
 			p = f.follower()
 		}
@@ -121,23 +121,23 @@ func fullDisk(f *fixture) {
 // reason.
 func failingSyncs(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
+		server := f.cluster.AwaitLeader()
 		if i%2 == 1 {
-			p = f.follower()
+			server = f.follower()
 		}
-		begin := len(p.ReadLog())
+		begin := len(server.ReadLog())
 		fail, repair := f.failSyncs, func() {}
 		if i%3 == 2 {
-			fail, repair = f.fillThinDisk, func() { f.repair(p) }
+			fail, repair = f.fillThinDisk, func() { f.repair(server) }
 		}
-		stop := fail(p)
+		stop := fail(server)
 		f.faults++
-		processes.Eventually(f, "the server whose syncs fail has ended", p.Ended)
-		p.Kill()
+		processes.Eventually(f, "the server whose syncs fail has ended", server.Ended)
+		server.Kill()
 		stop()
-		logged := p.ReadLog()[begin:]
+		logged := server.ReadLog()[begin:]
 		if !slices.ContainsFunc(diskErrors, func(e string) bool { return strings.Contains(logged, e) }) {
-			f.Errorf("server %d ended on a failed sync, but did not log that:\n%s", p.ID, p.LastLines(5))
+			f.Errorf("server %d ended on a failed sync, but did not log that:\n%s", server.ID, server.LastLines(5))
 		}
 		f.pause(0, time.Second)
 		repair()
@@ -156,7 +156,7 @@ func (f *fixture) failSyncs(p *processes.Server) (stop func()) {
 
 // fillThinDisk fills the file system below a server's thin disk, so that syncs of new blocks fail.
 func (f *fixture) fillThinDisk(p *processes.Server) (stop func()) {
-	stop = disks.Fill(f, f.below[p.ID-1])
+	stop = disks.Fill(f, f.thinBackings[p.ID-1])
 	f.overwrite(p.Ended)
 	return stop
 }
@@ -166,12 +166,12 @@ func (f *fixture) overwrite(until func() bool) {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	c := f.c.Connect(f)
+	c := f.cluster.Connect(f)
 	const path = "/overwritten"
 	data := make([]byte, 64<<10)
 	for ctx.Err() == nil && !until() {
 		for i := range data {
-			data[i] = byte(f.r.Uint32())
+			data[i] = byte(f.random.Uint32())
 		}
 		_, err := c.Set(ctx, path, data, client.AnyVersion)
 		if errors.Is(err, client.ErrNoNode) {
@@ -189,7 +189,7 @@ func (f *fixture) overwrite(until func() bool) {
 func (f *fixture) repair(p *processes.Server) {
 	f.Helper()
 	f.disks[p.ID-1].Repair()
-	f.c.Start(p)
+	f.cluster.Start(p)
 	processes.Eventually(f, "the server serves or has ended", func() bool { return p.Mode() != "" || p.Ended() })
 	if !p.Ended() {
 		return
@@ -201,8 +201,8 @@ func (f *fixture) repair(p *processes.Server) {
 func slowSyncs(f *fixture) {
 	disks.Need(f)
 	for i := 0; !f.timeIsUp(); i++ {
-		by := []time.Duration{200 * time.Millisecond, 2 * time.Second, 500 * time.Millisecond, time.Second}[i%4]
-		stop := disks.SlowSyncs(f, f.c.AwaitLeader().PID(), by)
+		delay := []time.Duration{200 * time.Millisecond, 2 * time.Second, 500 * time.Millisecond, time.Second}[i%4]
+		stop := disks.SlowSyncs(f, f.cluster.AwaitLeader().PID(), delay)
 		f.faults++
 		f.pause(3*time.Second, 5*time.Second)
 		stop()
@@ -215,7 +215,7 @@ func slowSyncs(f *fixture) {
 func wipedDirectories(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
 		if i%3 == 2 {
-			f.wipe(f.c.AwaitLeader())
+			f.wipe(f.cluster.AwaitLeader())
 		} else {
 			p := f.follower()
 			f.wantSameLeader("a follower was wiped", func() { f.wipe(p) })
@@ -227,24 +227,24 @@ func wipedDirectories(f *fixture) {
 func (f *fixture) wipe(p *processes.Server) {
 	f.Helper()
 	votes := f.startWiped(p)
-	f.c.AwaitServing(p)
+	f.cluster.AwaitServing(p)
 	processes.Eventually(f, "the wiped server votes again", votes)
 }
 
 // startWiped kills a server, empties its directory and starts it. votes reports whether the server votes again, which
 // requires a new configuration record.
-func (f *fixture) startWiped(p *processes.Server) (votes func() bool) {
+func (f *fixture) startWiped(server *processes.Server) (votes func() bool) {
 	f.Helper()
-	p.Kill()
+	server.Kill()
 	f.faults++
-	if err := os.RemoveAll(p.Data); err != nil {
+	if err := os.RemoveAll(server.Data); err != nil {
 		f.Fatal(err)
 	}
-	last := f.c.LastZxid()
-	begin := len(p.ReadLog())
-	f.c.Start(p)
+	last := f.cluster.LastZxid()
+	begin := len(server.ReadLog())
+	f.cluster.Start(server)
 	return func() bool {
-		for line := range strings.Lines(p.ReadLog()[begin:]) {
+		for line := range strings.Lines(server.ReadLog()[begin:]) {
 			var entry struct{ Message, Zxid string }
 			if json.Unmarshal([]byte(line), &entry) == nil && entry.Message == "configuration committed" {
 				if z, err := strconv.ParseUint(strings.TrimPrefix(entry.Zxid, "0x"), 16, 64); err == nil && z > last {

@@ -24,12 +24,12 @@ const (
 )
 
 // These limits hold for a cluster in a local network with the default settings. The test checks them only after
-// failoversToJudge failovers.
+// failoversForLimits failovers.
 const (
-	killedMedianMax  = 800 * time.Millisecond
-	killed99Max      = 1500 * time.Millisecond
-	isolatedMax      = 2 * time.Second
-	failoversToJudge = 20
+	killedMedianMax    = 800 * time.Millisecond
+	killed99Max        = 1500 * time.Millisecond
+	isolatedMax        = 2 * time.Second
+	failoversForLimits = 20
 	// After several short connections the client library waits before it reconnects. betweenFailovers prevents that.
 	betweenFailovers = 1500 * time.Millisecond
 )
@@ -46,7 +46,7 @@ func TestFailover(t *testing.T) {
 		n.Set(network.Around(p.ID, len(c.Servers))...)
 		return func() { n.Set() }
 	})
-	if *failoversFlag < failoversToJudge {
+	if *failoversFlag < failoversForLimits {
 		return
 	}
 	if p50, p99 := quantile(killed, 50), quantile(killed, 99); p50 >= killedMedianMax || p99 >= killed99Max {
@@ -60,25 +60,25 @@ func TestFailover(t *testing.T) {
 func measureFailover(t *testing.T, what string, links bool, fault func(c *processes.Cluster, n network.Network,
 	leader *processes.Server) (end func())) []time.Duration {
 	t.Helper()
-	f := &fixture{T: t, s: &scenario{voters: 3}}
+	f := &fixture{T: t, scenario: &scenario{voters: 3}}
 	if links {
-		f.s.link = cuttable
+		f.scenario.link = cuttable
 	}
 	f.prepare()
-	probe := startProbe(t, f.c.Addresses())
+	probe := startProbe(t, f.cluster.Addresses())
 	var times []time.Duration
 	for range *failoversFlag {
 		processes.Eventually(t, "writes are acknowledged",
 			func() bool { return probe.answeredSince(time.Now().Add(-200 * time.Millisecond)) })
-		p := f.c.AwaitLeader()
-		end := fault(f.c, f.net, p)
+		p := f.cluster.AwaitLeader()
+		end := fault(f.cluster, f.net, p)
 		begin := time.Now()
-		probe.watch(begin)
+		probe.startMeasuring(begin)
 		processes.Eventually(t, what+": a write is acknowledged", func() bool { return probe.first() > 0 })
 		times = append(times, probe.first())
 		end()
-		f.c.AwaitServing(f.c.Servers...)
-		f.c.AwaitLeader()
+		f.cluster.AwaitServing(f.cluster.Servers...)
+		f.cluster.AwaitLeader()
 		<-time.After(betweenFailovers)
 	}
 	probe.stop()
@@ -102,10 +102,10 @@ type probe struct {
 	wg     sync.WaitGroup
 	c      *client.Client
 
-	mu     sync.Mutex
-	last   time.Time // the start of the last acknowledged write
-	since  time.Time // the start of the measurement
-	answer time.Duration
+	mu            sync.Mutex
+	last          time.Time     // the start of the last acknowledged write
+	since         time.Time     // the start of the measurement
+	firstAckDelay time.Duration // see first
 }
 
 func startProbe(t *testing.T, addresses []string) *probe {
@@ -153,15 +153,15 @@ func (p *probe) write(ctx context.Context) {
 	if begin.After(p.last) {
 		p.last = begin
 	}
-	if p.answer == 0 && !p.since.IsZero() && begin.After(p.since) {
-		p.answer = time.Since(p.since)
+	if p.firstAckDelay == 0 && !p.since.IsZero() && begin.After(p.since) {
+		p.firstAckDelay = time.Since(p.since)
 	}
 }
 
-func (p *probe) watch(since time.Time) {
+func (p *probe) startMeasuring(since time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.since, p.answer = since, 0
+	p.since, p.firstAckDelay = since, 0
 }
 
 // first returns the time from the start of the measurement to the first acknowledged write that began later, or 0 if
@@ -169,7 +169,7 @@ func (p *probe) watch(since time.Time) {
 func (p *probe) first() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.answer
+	return p.firstAckDelay
 }
 
 func (p *probe) answeredSince(t time.Time) bool {

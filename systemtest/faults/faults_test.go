@@ -24,10 +24,10 @@ const foundingZxid = `"0x100000000"`
 // TestEmptiedDirectory empties a follower's data directory. The follower gets the data from the leader, and does not
 // vote before it has them.
 func TestEmptiedDirectory(t *testing.T) {
-	c := processes.New(t, 3)
-	w := startWriters(t, c, 2)
+	cluster := processes.New(t, 3)
+	w := startWriters(t, cluster, 2)
 	processes.Eventually(t, "some writes were acknowledged", func() bool { return w.answered() > 2000 })
-	leader, followers := c.AwaitLeader(), c.Followers()
+	leader, followers := cluster.AwaitLeader(), cluster.Followers()
 	victim, other := followers[0], followers[1]
 	// Without the other follower the leader has no quorum. The empty server must not count.
 	victim.Kill()
@@ -35,7 +35,7 @@ func TestEmptiedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.Kill()
-	c.Start(victim)
+	cluster.Start(victim)
 	processes.Eventually(t, "the leader has stepped down, and the empty server has no leader", func() bool {
 		return leader.Mode() == "" && victim.Mode() == ""
 	})
@@ -44,8 +44,8 @@ func TestEmptiedDirectory(t *testing.T) {
 			t.Fatal("an empty server counted for a quorum")
 		}
 	}
-	c.Start(other)
-	c.AwaitServing(c.Servers...)
+	cluster.Start(other)
+	cluster.AwaitServing(cluster.Servers...)
 	// A new configuration record lets the server vote again. Then the cluster survives the loss of another one.
 	processes.Eventually(t, "the emptied server votes again", func() bool {
 		for line := range strings.Lines(victim.ReadLog()) {
@@ -56,10 +56,10 @@ func TestEmptiedDirectory(t *testing.T) {
 		return false
 	})
 	other.Kill()
-	c.AwaitServing(leader, victim)
-	c.Start(other)
-	c.AwaitServing(c.Servers...)
-	w.finish(c)
+	cluster.AwaitServing(leader, victim)
+	cluster.Start(other)
+	cluster.AwaitServing(cluster.Servers...)
+	w.finish(cluster)
 }
 
 // TestSnapshotForAFollower makes the servers write snapshots and trim their logs often. A follower with an empty
@@ -67,16 +67,16 @@ func TestEmptiedDirectory(t *testing.T) {
 //
 // covers: O08
 func TestSnapshotForAFollower(t *testing.T) {
-	c := processes.NewWith(t, 3, "snapshot_count = 1000\nsnapshot_bytes = 1048576\nsnapshots_kept = 1\n"+
+	cluster := processes.NewWith(t, 3, "snapshot_count = 1000\nsnapshot_bytes = 1048576\nsnapshots_kept = 1\n"+
 		"segment_bytes = 1048576\n")
-	w := startWriters(t, c, 2)
-	leader, victim := c.AwaitLeader(), c.Followers()[0]
+	w := startWriters(t, cluster, 2)
+	leader, victim := cluster.AwaitLeader(), cluster.Followers()[0]
 	trimmed := func() bool {
 		names, _ := filepath.Glob(filepath.Join(leader.Data, "log", "log.*"))
 		return len(names) > 0 && filepath.Base(names[0]) != "log.0000000000000000"
 	}
 	// Overwriting one node makes the log grow, but not the tree: with a larger tree snapshots would be less frequent.
-	overwriter := connect(t, c.Addresses()...)
+	overwriter := connect(t, cluster.Addresses()...)
 	defer overwriter.Close()
 	if _, err := overwriter.Create("/overwritten", nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestSnapshotForAFollower(t *testing.T) {
 		before := strings.Count(victim.ReadLog(), "snapshot from the leader installed")
 		victim.Kill()
 		prepare()
-		c.Start(victim)
+		cluster.Start(victim)
 		ready := func() bool { return victim.Mode() != "" || victim.Ended() }
 		processes.Eventually(t, "the server serves or has ended", ready)
 		if victim.Ended() {
@@ -111,15 +111,15 @@ func TestSnapshotForAFollower(t *testing.T) {
 			if err := os.RemoveAll(victim.Data); err != nil {
 				t.Fatal(err)
 			}
-			c.Start(victim)
+			cluster.Start(victim)
 		}
-		c.AwaitServing(victim)
+		cluster.AwaitServing(victim)
 		if got := strings.Count(victim.ReadLog(), "snapshot from the leader installed"); got != before+1 {
 			t.Errorf("the server has installed %d snapshots, want %d", got, before+1)
 		}
 	}
-	w.finish(c)
-	c.SameHistories()
+	w.finish(cluster)
+	cluster.SameHistories()
 }
 
 // damageSnapshots flips a bit in every snapshot of a server.
@@ -146,12 +146,12 @@ func damageSnapshots(t *testing.T, p *processes.Server) {
 //
 // covers: I03
 func TestCorruption(t *testing.T) {
-	c := processes.New(t, 3)
-	w := startWriters(t, c, 2)
+	cluster := processes.New(t, 3)
+	w := startWriters(t, cluster, 2)
 	processes.Eventually(t, "some writes were acknowledged", func() bool { return w.answered() > 2000 })
-	victim := c.Servers[0]
-	w.finish(c)
-	c.Settle()
+	victim := cluster.Servers[0]
+	w.finish(cluster)
+	cluster.Settle()
 	victim.Kill()
 	name := newestLog(t, victim)
 	b, err := os.ReadFile(name)
@@ -163,7 +163,7 @@ func TestCorruption(t *testing.T) {
 	if err := os.WriteFile(name, b, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c.Start(victim)
+	cluster.Start(victim)
 	victim.Wait()
 	if log := victim.ReadLog(); !strings.Contains(log, filepath.Base(name)) || !strings.Contains(log, "at byte") {
 		t.Errorf("the server does not name the file and the offset:\n%s", victim.LastLines(3))
@@ -171,8 +171,8 @@ func TestCorruption(t *testing.T) {
 	if err := os.RemoveAll(victim.Data); err != nil {
 		t.Fatal(err)
 	}
-	c.Start(victim)
-	c.AwaitServing(victim)
+	cluster.Start(victim)
+	cluster.AwaitServing(victim)
 	w.check(victim)
 
 	victim.Kill()
@@ -186,8 +186,8 @@ func TestCorruption(t *testing.T) {
 	if err := os.WriteFile(name, b, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c.Start(victim)
-	c.AwaitServing(victim)
+	cluster.Start(victim)
+	cluster.AwaitServing(victim)
 	w.check(victim)
 	if !strings.Contains(victim.ReadLog(), "incomplete write") {
 		t.Errorf("the server does not report the torn end of its log:\n%s", victim.LastLines(5))

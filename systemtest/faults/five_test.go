@@ -18,24 +18,24 @@ import (
 //
 // covers: O06, O07
 func TestFiveServers(t *testing.T) {
-	c := processes.New(t, 5)
-	w := startWriters(t, c, 2)
+	cluster := processes.New(t, 5)
+	w := startWriters(t, cluster, 2)
 	progress := func(what string) {
 		t.Helper()
 		before := w.answered()
 		processes.Eventually(t, what, func() bool { return w.answered() > before+20 })
 	}
 	progress("writes are acknowledged")
-	first := c.AwaitLeader()
+	first := cluster.AwaitLeader()
 	first.Kill()
-	second := c.AwaitLeader()
+	second := cluster.AwaitLeader()
 	progress("writes continue with the second leader")
 	second.Kill()
-	third := c.AwaitLeader()
+	third := cluster.AwaitLeader()
 	progress("writes continue with the third leader")
 	third.Kill()
 	var left []*processes.Server
-	for _, p := range c.Servers {
+	for _, p := range cluster.Servers {
 		if p.Running() {
 			left = append(left, p)
 		}
@@ -56,11 +56,11 @@ func TestFiveServers(t *testing.T) {
 	if w.answered() != before {
 		t.Error("a write was acknowledged without a quorum")
 	}
-	c.Start(first)
+	cluster.Start(first)
 	progress("writes continue when one server is back")
-	c.StartAll()
-	w.finish(c)
-	c.SameHistories()
+	cluster.StartAll()
+	w.finish(cluster)
+	cluster.SameHistories()
 }
 
 // wantNoServer checks that a client of a server without a quorum gets an error in time.
@@ -76,36 +76,36 @@ func wantNoServer(t *testing.T, p *processes.Server) {
 // TestCalledElections requests elections from the servers under load, and then chooses the leader. No
 // acknowledged write is lost.
 func TestCalledElections(t *testing.T) {
-	c := processes.New(t, 5)
-	w := startWriters(t, c, 2)
+	cluster := processes.New(t, 5)
+	w := startWriters(t, cluster, 2)
 	for i := range 10 {
 		before := w.answered()
 		processes.Eventually(t, "writes are acknowledged", func() bool { return w.answered() > before+20 })
-		epoch := c.LastZxid() >> 32
+		epoch := cluster.LastZxid() >> 32
 		processes.Eventually(t, "there was another election", func() bool {
 			// A server that has just lost its leader refuses, and the request may get lost: then the test repeats it.
-			out, err := processes.Run("cli", c.Servers[i%5].Client, "start")
+			out, err := processes.Run("cli", cluster.Servers[i%5].Client, "start")
 			if err == nil && !strings.Contains(out, " leads epoch ") {
 				t.Fatalf("start printed %q", out)
 			}
 			for begin := time.Now(); time.Since(begin) < 2*time.Second; time.Sleep(20 * time.Millisecond) {
-				if c.LastZxid()>>32 > epoch {
+				if cluster.LastZxid()>>32 > epoch {
 					return true
 				}
 			}
 			return false
 		})
 	}
-	c.AwaitServing(c.Servers...)
-	chosen := c.Servers[0]
-	if chosen == c.Leader() {
-		chosen = c.Servers[1]
+	cluster.AwaitServing(cluster.Servers...)
+	chosen := cluster.Servers[0]
+	if chosen == cluster.Leader() {
+		chosen = cluster.Servers[1]
 	}
 	processes.Eventually(t, "the chosen server leads", func() bool {
 		// A server that is still looking for the leader refuses.
-		_, _ = processes.Run("cli", c.Servers[2].Client, "elect-leader", "--to", strconv.Itoa(chosen.ID))
-		return c.Leader() == chosen
+		_, _ = processes.Run("cli", cluster.Servers[2].Client, "elect-leader", "--to", strconv.Itoa(chosen.ID))
+		return cluster.Leader() == chosen
 	})
-	w.finish(c)
-	c.SameHistories()
+	w.finish(cluster)
+	cluster.SameHistories()
 }

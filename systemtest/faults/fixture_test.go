@@ -27,16 +27,16 @@ const followTimeout = 600 * time.Millisecond
 // fixture is a cluster with a network, disks and load, in which a scenario injects faults.
 type fixture struct {
 	*testing.T
-	s        *scenario
-	c        *processes.Cluster
-	net      network.Network     // nil on plain loopback
-	spaces   *network.Namespaces // net, if it is one
-	disks    []*disks.Image      // by server; empty if the servers use plain directories
-	r        *rand.Rand
-	below    []string // the file systems below thin disks, by server
-	hosts    string   // the servers' /etc/hosts, if they have their own
-	deadline time.Time
-	faults   int // injected so far
+	scenario     *scenario
+	cluster      *processes.Cluster
+	net          network.Network     // nil on plain loopback
+	namespaces   *network.Namespaces // net, if it is one
+	disks        []*disks.Image      // by server; empty if the servers use plain directories
+	random       *rand.Rand
+	thinBackings []string // the file systems below thin disks, by server
+	hosts        string   // the servers' /etc/hosts, if they have their own
+	deadline     time.Time
+	faults       int // injected so far
 
 	spares       []processes.Spec // machines on which servers can join
 	certificates string           // the directory that 'zabkeeper cert' wrote; empty without TLS
@@ -54,34 +54,36 @@ func (f *fixture) timeIsUp() bool { return !time.Now().Before(f.deadline) }
 
 // pause waits for a random time: how long a fault lasts, or how much time the servers have to recover.
 func (f *fixture) pause(least, most time.Duration) {
-	<-time.After(least + time.Duration(f.r.Int64N(int64(most-least)+1)))
+	<-time.After(least + time.Duration(f.random.Int64N(int64(most-least)+1)))
 }
 
 // follower returns a random voter that does not lead.
 func (f *fixture) follower() *processes.Server {
 	f.Helper()
-	leader := f.c.AwaitLeader()
+	leader := f.cluster.AwaitLeader()
 	for {
-		if p := f.c.Servers[f.r.IntN(f.s.voters)]; p != leader {
+		if p := f.cluster.Servers[f.random.IntN(f.scenario.voters)]; p != leader {
 			return p
 		}
 	}
 }
 
-func (f *fixture) anyServer() *processes.Server { return f.c.Servers[f.r.IntN(len(f.c.Servers))] }
+func (f *fixture) anyServer() *processes.Server {
+	return f.cluster.Servers[f.random.IntN(len(f.cluster.Servers))]
+}
 
 // epoch is the epoch of the last transaction that any server has applied.
-func (f *fixture) epoch() int { return int(f.c.LastZxid() >> 32) }
+func (f *fixture) epoch() int { return int(f.cluster.LastZxid() >> 32) }
 
 // wantSameLeader injects a fault that does not affect the leader. The leader and its epoch must stay.
 func (f *fixture) wantSameLeader(what string, fault func()) {
 	f.Helper()
-	leader, before := f.c.AwaitLeader(), f.epoch()
+	leader, before := f.cluster.AwaitLeader(), f.epoch()
 	report := f.electionReporter()
 	fault()
-	if after := f.epoch(); after != before || f.c.Leader() != leader {
+	if after := f.epoch(); after != before || f.cluster.Leader() != leader {
 		now := "no server"
-		if p := f.c.Leader(); p != nil {
+		if p := f.cluster.Leader(); p != nil {
 			now = "server " + strconv.Itoa(p.ID)
 		}
 		report("%s: server %d led in epoch %d; now %s leads, and the epoch is %d", what, leader.ID, before, now, after)
@@ -92,7 +94,7 @@ func (f *fixture) wantSameLeader(what string, fault func()) {
 // that it was not running for a while, the machine is overloaded, and the function only logs the election.
 func (f *fixture) electionReporter() (report func(format string, args ...any)) {
 	lengths := map[*processes.Server]int{}
-	for _, p := range f.c.Servers {
+	for _, p := range f.cluster.Servers {
 		lengths[p] = len(p.ReadLog())
 	}
 	return func(format string, args ...any) {
@@ -109,28 +111,28 @@ func (f *fixture) electionReporter() (report func(format string, args ...any)) {
 }
 
 // restart kills a server, and starts it again after a random time.
-func (f *fixture) restart(p *processes.Server, away time.Duration) {
+func (f *fixture) restart(p *processes.Server, downtimeMax time.Duration) {
 	f.Helper()
 	p.Kill()
 	f.faults++
-	f.pause(0, away)
-	f.c.Start(p)
+	f.pause(0, downtimeMax)
+	f.cluster.Start(p)
 }
 
 // heal ends all faults, and waits until all servers serve.
 func (f *fixture) heal() {
 	f.Helper()
-	if f.spaces != nil {
-		f.spaces.Lose(0)
+	if f.namespaces != nil {
+		f.namespaces.Lose(0)
 	}
 	if f.net != nil {
 		f.net.Set()
 	}
-	for _, p := range f.c.Servers {
+	for _, p := range f.cluster.Servers {
 		p.Signal(syscall.SIGCONT)
 	}
-	f.c.StartAll()
-	f.c.AwaitLeader()
+	f.cluster.StartAll()
+	f.cluster.AwaitLeader()
 }
 
 // cut cuts connections for a random time.
@@ -142,9 +144,9 @@ func (f *fixture) cut(least, most time.Duration, cuts ...network.Cut) {
 	f.net.Set()
 }
 
-// keep copies the logs and histories of all servers out of the test's directory, if the test has failed or -keep is
+// saveLogs copies the logs and histories of all servers out of the test's directory, if the test has failed or -keep is
 // set.
-func (f *fixture) keep(seed uint64) {
+func (f *fixture) saveLogs(seed uint64) {
 	dir := *keepFlag
 	if dir == "" && !f.Failed() {
 		return
@@ -152,12 +154,12 @@ func (f *fixture) keep(seed uint64) {
 	if dir == "" {
 		dir = filepath.Join(os.TempDir(), "zabkeeper-failed")
 	}
-	dir = filepath.Join(dir, fmt.Sprintf("scenario-%02d-seed-%d", f.s.number, seed))
+	dir = filepath.Join(dir, fmt.Sprintf("scenario-%02d-seed-%d", f.scenario.number, seed))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		f.Error(err)
 		return
 	}
-	for _, p := range f.c.Servers {
+	for _, p := range f.cluster.Servers {
 		history, _ := processes.Run("history", "--output=json", p.Data)
 		for name, text := range map[string]string{"log": p.ReadLog(), "history": history} {
 			file := filepath.Join(dir, fmt.Sprintf("server-%d.%s", p.ID, name))

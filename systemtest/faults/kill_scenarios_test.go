@@ -26,7 +26,7 @@ func killScenarios() []scenario {
 func killLeader(f *fixture) {
 	for !f.timeIsUp() {
 		next := time.Now().Add(3 * time.Second)
-		f.restart(f.c.AwaitLeader(), 2*time.Second)
+		f.restart(f.cluster.AwaitLeader(), 2*time.Second)
 		<-time.After(time.Until(next))
 	}
 }
@@ -41,13 +41,13 @@ func killAny(f *fixture) {
 
 func killAll(f *fixture) {
 	for !f.timeIsUp() {
-		processes.KillTogether(f.c.Servers...)
-		f.faults += len(f.c.Servers)
-		for _, i := range f.r.Perm(len(f.c.Servers)) {
-			f.c.Start(f.c.Servers[i])
+		processes.KillTogether(f.cluster.Servers...)
+		f.faults += len(f.cluster.Servers)
+		for _, i := range f.random.Perm(len(f.cluster.Servers)) {
+			f.cluster.Start(f.cluster.Servers[i])
 			f.pause(0, 300*time.Millisecond)
 		}
-		f.c.AwaitServing(f.c.Servers...)
+		f.cluster.AwaitServing(f.cluster.Servers...)
 		f.pause(2*time.Second, 4*time.Second)
 	}
 }
@@ -56,7 +56,7 @@ func killAll(f *fixture) {
 // leaves leaders too little processor time, or so little memory that the kernel kills them.
 func stopLeader(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
+		p := f.cluster.AwaitLeader()
 		f.faults++
 		if *tierFlag > 1 && i%3 == 2 {
 			f.starve(p, i%2 == 0)
@@ -78,7 +78,7 @@ func (f *fixture) starve(p *processes.Server, ofMemory bool) {
 		processes.Eventually(f, "the kernel has killed the server", p.Ended)
 		stop()
 		p.Kill()
-		f.c.Start(p)
+		f.cluster.Start(p)
 	} else {
 		stop := groups.SlowDown(f, p.PID(), 10)
 		f.pause(2*time.Second, 4*time.Second)
@@ -91,21 +91,21 @@ func (f *fixture) starve(p *processes.Server, ofMemory bool) {
 // election, that of a follower none.
 func rollingRestart(f *fixture) {
 	for !f.timeIsUp() {
-		for _, p := range f.c.Servers {
+		for _, server := range f.cluster.Servers {
 			restart := func() {
-				p.Signal(syscall.SIGTERM)
-				p.Wait()
-				p.Kill()
+				server.Signal(syscall.SIGTERM)
+				server.Wait()
+				server.Kill()
 				f.faults++
-				f.c.Start(p)
-				f.c.AwaitServing(p)
+				f.cluster.Start(server)
+				f.cluster.AwaitServing(server)
 			}
 			before, report := f.epoch(), f.electionReporter()
-			if p == f.c.AwaitLeader() {
+			if server == f.cluster.AwaitLeader() {
 				restart()
-				f.c.AwaitLeader()
+				f.cluster.AwaitLeader()
 				if after := f.epoch(); after > before+1 {
-					report("the restart of the leader, server %d, raised the epoch from %d to %d", p.ID, before, after)
+					report("the restart of the leader, server %d, raised the epoch from %d to %d", server.ID, before, after)
 				}
 			} else {
 				f.wantSameLeader("a follower restarted", restart)
@@ -117,7 +117,7 @@ func rollingRestart(f *fixture) {
 
 // killOnlyServer stops a cluster of one, which has only its disk to recover from.
 func killOnlyServer(f *fixture) {
-	p := f.c.Servers[0]
+	p := f.cluster.Servers[0]
 	for i := 0; !f.timeIsUp(); i++ {
 		if len(f.disks) > 0 && i%2 == 1 {
 			f.powerOff(p)
@@ -126,15 +126,15 @@ func killOnlyServer(f *fixture) {
 			p.Kill()
 		}
 		f.faults++
-		f.c.Start(p)
-		f.c.AwaitServing(p)
+		f.cluster.Start(p)
+		f.cluster.AwaitServing(p)
 		f.pause(500*time.Millisecond, 2*time.Second)
 	}
 }
 
 // pausesOfThree kills two of five servers, and pauses the others one after another.
 func pausesOfThree(f *fixture) {
-	leader, followers := f.c.AwaitLeader(), f.c.Followers()
+	leader, followers := f.cluster.AwaitLeader(), f.cluster.Followers()
 	processes.KillTogether(followers[:2]...)
 	up := append(followers[2:], leader)
 	for i := 0; !f.timeIsUp(); i++ {

@@ -15,18 +15,18 @@ func linkScenarios() []scenario {
 		{number: 8, name: "hub, chain and ring", tier: 2, voters: 5, link: cuttable, run: partialPartitions},
 		{number: 9, name: "a flapping link", tier: 1, voters: 3, link: cuttable, run: flapping},
 		{number: 10, name: "30 % of packets lost, 50 ms of delay", tier: 2, voters: 3,
-			clients: 60, link: late, run: lossAndDelay},
+			clients: 60, link: delayable, run: lossAndDelay},
 		{number: 11, name: "leader_port alone is blocked", tier: 1, voters: 3, link: cuttable, run: leaderPortBlocked},
-		{number: 24, name: "observers behind a slow link", tier: 2, voters: 3, observers: 2, link: late, run: farObservers},
+		{number: 24, name: "observers behind a slow link", tier: 2, voters: 3, observers: 2, link: delayable, run: farObservers},
 	}
 }
 
 // isolateLeader cuts leaders off from the other servers, and in namespaces sometimes also from clients.
 func isolateLeader(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
-		cuts := network.Around(p.ID, len(f.c.Servers))
-		if f.spaces != nil && i%2 == 1 {
+		p := f.cluster.AwaitLeader()
+		cuts := network.Around(p.ID, len(f.cluster.Servers))
+		if f.namespaces != nil && i%2 == 1 {
 			cuts = append(cuts, network.Cut{From: network.Clients, To: p.ID})
 		}
 		f.cut(time.Second, 3*time.Second, cuts...)
@@ -36,7 +36,7 @@ func isolateLeader(f *fixture) {
 
 func oneWay(f *fixture) {
 	var cuts []network.Cut
-	n := len(f.c.Servers)
+	n := len(f.cluster.Servers)
 	for a := 1; a <= n; a++ {
 		for b := 1; b <= n; b++ {
 			for _, port := range []network.Port{network.BothPorts, network.ServerPort, network.LeaderPort} {
@@ -46,7 +46,7 @@ func oneWay(f *fixture) {
 			}
 		}
 	}
-	f.r.Shuffle(len(cuts), func(i, j int) { cuts[i], cuts[j] = cuts[j], cuts[i] })
+	f.random.Shuffle(len(cuts), func(i, j int) { cuts[i], cuts[j] = cuts[j], cuts[i] })
 	for i := 0; !f.timeIsUp(); i++ {
 		f.cut(1200*time.Millisecond, 1800*time.Millisecond, cuts[i%len(cuts)])
 		f.pause(300*time.Millisecond, 800*time.Millisecond)
@@ -55,9 +55,9 @@ func oneWay(f *fixture) {
 
 // partialPartitions cuts links so that only some servers can reach a majority.
 func partialPartitions(f *fixture) {
-	n := len(f.c.Servers)
+	n := len(f.cluster.Servers)
 	for i := 0; !f.timeIsUp(); i++ {
-		at := f.r.Perm(n) // the position of each server
+		at := f.random.Perm(n) // the position of each server
 		hub := func(a, b int) bool { return at[a-1] == 0 || at[b-1] == 0 }
 		chain := func(a, b int) bool { d := at[a-1] - at[b-1]; return d == 1 || d == -1 }
 		ring := func(a, b int) bool { d := (at[a-1] - at[b-1] + n) % n; return d == 1 || d == n-1 }
@@ -69,12 +69,12 @@ func partialPartitions(f *fixture) {
 // flapping cuts and heals the links of a follower every 200 ms, and restarts it. The leader must stay.
 func flapping(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		leader, p := f.c.AwaitLeader(), f.follower()
+		leader, server := f.cluster.AwaitLeader(), f.follower()
 		f.wantSameLeader("a link of a follower flapped", func() {
 			for range 10 {
-				cuts := network.Between(p.ID, leader.ID)
+				cuts := network.Between(server.ID, leader.ID)
 				if i%2 == 1 {
-					cuts = network.Around(p.ID, len(f.c.Servers))
+					cuts = network.Around(server.ID, len(f.cluster.Servers))
 				}
 				f.cut(200*time.Millisecond, 200*time.Millisecond, cuts...)
 				f.pause(200*time.Millisecond, 200*time.Millisecond)
@@ -82,8 +82,8 @@ func flapping(f *fixture) {
 			f.pause(500*time.Millisecond, 500*time.Millisecond)
 		})
 		f.wantSameLeader("a follower returned", func() {
-			f.restart(p, time.Second)
-			f.c.AwaitServing(p)
+			f.restart(server, time.Second)
+			f.cluster.AwaitServing(server)
 			f.pause(500*time.Millisecond, 500*time.Millisecond)
 		})
 	}
@@ -92,25 +92,25 @@ func flapping(f *fixture) {
 // lossAndDelay loses packets, with breaks in which the servers can recover.
 func lossAndDelay(f *fixture) {
 	for !f.timeIsUp() {
-		for id := range f.c.Servers {
-			f.spaces.Delay(id+1, 25*time.Millisecond)
+		for id := range f.cluster.Servers {
+			f.namespaces.Delay(id+1, 25*time.Millisecond)
 		}
 		f.pause(time.Second, 2*time.Second)
-		f.spaces.Lose(30)
+		f.namespaces.Lose(30)
 		f.faults++
 		f.pause(2*time.Second, 4*time.Second)
-		f.spaces.Lose(0)
+		f.namespaces.Lose(0)
 		f.pause(2*time.Second, 3*time.Second)
 	}
-	for id := range f.c.Servers {
-		f.spaces.Delay(id+1, 0)
+	for id := range f.cluster.Servers {
+		f.namespaces.Delay(id+1, 0)
 	}
 }
 
 func leaderPortBlocked(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
-		cuts := network.Around(p.ID, len(f.c.Servers))
+		p := f.cluster.AwaitLeader()
+		cuts := network.Around(p.ID, len(f.cluster.Servers))
 		if i%2 == 1 {
 			cuts = network.Between(p.ID, f.follower().ID)
 		}
@@ -124,12 +124,12 @@ func leaderPortBlocked(f *fixture) {
 
 // farObservers delays, cuts off and restarts observers. The leader must stay.
 func farObservers(f *fixture) {
-	n := len(f.c.Servers)
-	for id := f.s.voters + 1; id <= n; id++ {
-		f.spaces.Delay(id, 100*time.Millisecond)
+	n := len(f.cluster.Servers)
+	for id := f.scenario.voters + 1; id <= n; id++ {
+		f.namespaces.Delay(id, 100*time.Millisecond)
 	}
 	for i := 0; !f.timeIsUp(); i++ {
-		p := f.c.Servers[f.s.voters+i%f.s.observers]
+		p := f.cluster.Servers[f.scenario.voters+i%f.scenario.observers]
 		f.wantSameLeader("an observer was cut off or restarted", func() {
 			if i%3 == 0 {
 				f.restart(p, time.Second)
@@ -139,7 +139,7 @@ func farObservers(f *fixture) {
 			f.pause(time.Second, 2*time.Second)
 		})
 	}
-	for id := f.s.voters + 1; id <= n; id++ {
-		f.spaces.Delay(id, 0)
+	for id := f.scenario.voters + 1; id <= n; id++ {
+		f.namespaces.Delay(id, 0)
 	}
 }

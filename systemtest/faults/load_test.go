@@ -12,8 +12,8 @@ import (
 
 // startLoad starts clients that know all servers, including the planned ones.
 func (f *fixture) startLoad() {
-	f.load = history.Start(f.c.Addresses(), history.Options{
-		Clients: cmp.Or(f.s.clients, *clientsFlag),
+	f.load = history.Start(f.cluster.Addresses(), history.Options{
+		Clients: cmp.Or(f.scenario.clients, *clientsFlag),
 		Seed:    f.seed + f.loads<<48,
 		Dial:    f.dial,
 	})
@@ -37,12 +37,12 @@ func (f *fixture) stopLoad() *history.History {
 func (f *fixture) check(h *history.History) {
 	f.Helper()
 	begin := time.Now()
-	if err := h.Check(clientAddresses(f.c.Servers)); err != nil {
+	if err := h.Check(clientAddresses(f.cluster.Servers)); err != nil {
 		f.Error(err)
 	}
 	checked := time.Now()
-	f.c.SameHistories()
-	if err := h.CheckAgainst(f.c.History(f.c.Servers[0], "--output=json")); err != nil {
+	f.cluster.SameHistories()
+	if err := h.CheckAgainst(f.cluster.History(f.cluster.Servers[0], "--output=json")); err != nil {
 		f.Error(err)
 	}
 	f.Logf("checked in %.1f s, histories compared in %.1f s", checked.Sub(begin).Seconds(), time.Since(checked).Seconds())

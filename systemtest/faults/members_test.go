@@ -13,25 +13,25 @@ import (
 //
 // covers: G06
 func TestGrowAndShrink(t *testing.T) {
-	c := processes.New(t, 1)
-	c.Plan(4)
-	w := startWriters(t, c, 2)
+	cluster := processes.New(t, 1)
+	cluster.Plan(4)
+	w := startWriters(t, cluster, 2)
 	for range 2 {
-		a, b := c.Join(), c.Join()
-		c.AwaitServing(a, b)
-		voters(t, c, len(c.Servers), "node", "add", a.Client, b.Client)
+		a, b := cluster.Join(), cluster.Join()
+		cluster.AwaitServing(a, b)
+		voters(t, cluster, len(cluster.Servers), "node", "add", a.Client, b.Client)
 	}
-	for len(c.Servers) > 1 {
-		n := len(c.Servers)
-		leader := c.AwaitLeader()
-		voters(t, c, n-1, "node", "remove", "--server", strings.Join(c.Addresses(), ","), fmt.Sprint(leader.ID))
+	for len(cluster.Servers) > 1 {
+		n := len(cluster.Servers)
+		leader := cluster.AwaitLeader()
+		voters(t, cluster, n-1, "node", "remove", "--server", strings.Join(cluster.Addresses(), ","), fmt.Sprint(leader.ID))
 		processes.Eventually(t, "the removed server has closed its clients' connections",
 			func() bool { return leader.Mode() == "" })
-		c.Drop(leader)
+		cluster.Drop(leader)
 		before := w.answered()
 		processes.Eventually(t, "writes continue", func() bool { return w.answered() > before })
 	}
-	w.finish(c)
+	w.finish(cluster)
 }
 
 // voters runs a command that changes the membership, and checks how many voters there are then.

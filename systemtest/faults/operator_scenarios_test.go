@@ -28,9 +28,9 @@ func operatorScenarios() []scenario {
 
 // growUnderKill changes the membership while servers are killed.
 func growUnderKill(f *fixture) {
-	f.c.Plan(2)
-	a, b := f.c.Join(), f.c.Join()
-	f.c.AwaitServing(a, b)
+	f.cluster.Plan(2)
+	a, b := f.cluster.Join(), f.cluster.Join()
+	f.cluster.AwaitServing(a, b)
 	change := func(args ...string) {
 		f.Helper()
 		done := make(chan error, 1)
@@ -38,21 +38,21 @@ func growUnderKill(f *fixture) {
 			_, err := processes.Run(args...)
 			done <- err
 		}()
-		p := f.c.Servers[f.r.IntN(3)]
+		p := f.cluster.Servers[f.random.IntN(3)]
 		f.restart(p, 200*time.Millisecond)
 		if err := <-done; err != nil {
 			f.Error(err)
 		}
-		f.c.AwaitServing(f.c.Servers[:3]...)
+		f.cluster.AwaitServing(f.cluster.Servers[:3]...)
 	}
 	for !f.timeIsUp() {
 		change("node", "add", a.Client, b.Client)
 		f.pause(500*time.Millisecond, time.Second)
-		change("node", "remove", "--server", strings.Join(f.c.Addresses()[:3], ","), fmt.Sprint(a.ID), fmt.Sprint(b.ID))
+		change("node", "remove", "--server", strings.Join(f.cluster.Addresses()[:3], ","), fmt.Sprint(a.ID), fmt.Sprint(b.ID))
 		f.pause(500*time.Millisecond, time.Second)
 	}
-	f.c.Drop(a)
-	f.c.Drop(b)
+	f.cluster.Drop(a)
+	f.cluster.Drop(b)
 }
 
 // counterLimit is the zxid counter at which the servers of shortCounters start a new epoch.
@@ -71,9 +71,9 @@ func shortCounters(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const is = "DefaultCounterLimit  = 0xF000_0000"
-	if strings.Count(string(b), is) != 1 {
-		t.Fatalf("%s does not contain %q once", source, is)
+	const original = "DefaultCounterLimit  = 0xF000_0000"
+	if strings.Count(string(b), original) != 1 {
+		t.Fatalf("%s does not contain %q once", source, original)
 	}
 	dir := t.TempDir()
 	changed := filepath.Join(dir, "options.go")
@@ -81,7 +81,7 @@ func shortCounters(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.Replace(string(b), is, fmt.Sprintf("DefaultCounterLimit = %d", counterLimit), 1)
+	text := strings.Replace(string(b), original, fmt.Sprintf("DefaultCounterLimit = %d", counterLimit), 1)
 	for file, content := range map[string]string{changed: text, filepath.Join(dir, "overlay.json"): string(overlay)} {
 		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
@@ -100,10 +100,10 @@ func shortCounters(t *testing.T) string {
 // countersEnd waits for new epochs, and restarts a follower or the leader. Without a restart the leader must stay.
 func countersEnd(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
-		leader, before := f.c.AwaitLeader(), f.epoch()
+		leader, before := f.cluster.AwaitLeader(), f.epoch()
 		report := f.electionReporter()
 		processes.Eventually(f, "there were two new epochs", func() bool { return f.epoch() >= before+2 })
-		if now := f.c.AwaitLeader(); now != leader {
+		if now := f.cluster.AwaitLeader(); now != leader {
 			report("after epoch %d, server %d became the leader in place of %d", before, now.ID, leader.ID)
 		}
 		p := f.follower()
@@ -111,7 +111,7 @@ func countersEnd(f *fixture) {
 			p = leader
 		}
 		f.restart(p, 2*time.Second)
-		f.c.AwaitServing(p)
+		f.cluster.AwaitServing(p)
 	}
 }
 
@@ -121,7 +121,7 @@ func operatorMistakes(f *fixture) {
 	for i := 0; !f.timeIsUp(); i++ {
 		p := f.follower()
 		f.wantSameLeader("a second server had the number of a follower", func() {
-			twin := f.c.Twin(p)
+			twin := f.cluster.Twin(p)
 			f.faults++
 			f.pause(time.Second, 2*time.Second)
 			if mode := twin.Mode(); mode != "" {
@@ -129,7 +129,7 @@ func operatorMistakes(f *fixture) {
 			}
 			twin.Kill()
 			_ = os.RemoveAll(twin.Data)
-			f.c.AwaitServing(p)
+			f.cluster.AwaitServing(p)
 		})
 		f.swapDirectories()
 	}
@@ -137,26 +137,26 @@ func operatorMistakes(f *fixture) {
 
 func (f *fixture) swapDirectories() {
 	f.Helper()
-	q := f.c.Followers()
-	swap := func() { q[0].Data, q[1].Data = q[1].Data, q[0].Data }
-	for _, p := range q {
+	followers := f.cluster.Followers()
+	swap := func() { followers[0].Data, followers[1].Data = followers[1].Data, followers[0].Data }
+	for _, p := range followers {
 		p.Signal(syscall.SIGTERM)
 		p.Wait()
 		p.Kill()
 	}
 	swap()
 	f.faults++
-	for _, p := range q {
+	for _, p := range followers {
 		f.wantRefusal(p, "wrong data directory")
 	}
 	swap()
 	if len(f.disks) > 0 {
-		f.disks[q[0].ID-1].ReadOnly(true)
-		f.wantRefusal(q[0], "read-only file system")
-		f.disks[q[0].ID-1].ReadOnly(false)
+		f.disks[followers[0].ID-1].ReadOnly(true)
+		f.wantRefusal(followers[0], "read-only file system")
+		f.disks[followers[0].ID-1].ReadOnly(false)
 		f.faults++
 	}
-	f.c.StartAll()
+	f.cluster.StartAll()
 	f.pause(500*time.Millisecond, time.Second)
 }
 
@@ -164,7 +164,7 @@ func (f *fixture) swapDirectories() {
 func (f *fixture) wantRefusal(p *processes.Server, want string) {
 	f.Helper()
 	begin := len(p.ReadLog())
-	f.c.Start(p)
+	f.cluster.Start(p)
 	processes.Eventually(f, "a server that cannot use its directory ends", p.Ended)
 	p.Kill()
 	if logged := p.ReadLog()[begin:]; !strings.Contains(logged, want) {

@@ -31,16 +31,16 @@ func persistentScenarios() []scenario {
 		{number: 29, name: "names stop resolving, kill the leader", tier: 1, run: killWithoutNames, change: useNames},
 	}
 	for i := range all {
-		all[i].voters, all[i].link, all[i].light = 3, late, true
+		all[i].voters, all[i].link, all[i].light = 3, delayable, true
 	}
 	return all
 }
 
 // shape sets all links until the returned function is called.
 func (f *fixture) shape(l network.Link) (undo func()) {
-	f.spaces.Shape(network.Everywhere(l))
+	f.namespaces.Shape(network.Everywhere(l))
 	f.faults++
-	return func() { f.spaces.Shape(network.Everywhere(network.Link{})) }
+	return func() { f.namespaces.Shape(network.Everywhere(network.Link{})) }
 }
 
 // write creates znodes with data that does not compress, all at once, and waits until they are acknowledged.
@@ -48,10 +48,10 @@ func (f *fixture) write(count, bytes int) {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(f.Context(), 2*time.Minute)
 	defer cancel()
-	c := processes.Connect(f, client.Options{Servers: f.c.Addresses(), SessionTimeout: 40 * time.Second})
+	c := processes.Connect(f, client.Options{Servers: f.cluster.Addresses(), SessionTimeout: 40 * time.Second})
 	var all sync.WaitGroup
 	for range count {
-		path, data := fmt.Sprintf("/written-%x", f.r.Uint64()), make([]byte, bytes)
+		path, data := fmt.Sprintf("/written-%x", f.random.Uint64()), make([]byte, bytes)
 		_, _ = rand.NewChaCha8([32]byte([]byte(fmt.Sprintf("%32s", path)))).Read(data) // never fails
 		all.Go(func() {
 			for {
@@ -72,10 +72,10 @@ func (f *fixture) write(count, bytes int) {
 // replaceLeader kills the leader, and waits until the others commit.
 func (f *fixture) replaceLeader() (killed *processes.Server) {
 	f.Helper()
-	killed = f.c.AwaitLeader()
+	killed = f.cluster.AwaitLeader()
 	killed.Kill()
 	f.faults++
-	f.c.AwaitLeader()
+	f.cluster.AwaitLeader()
 	f.write(1, 1)
 	return killed
 }
@@ -85,8 +85,8 @@ func killFarLeader(f *fixture) {
 	for !f.timeIsUp() {
 		killed := f.replaceLeader()
 		f.wantSameLeader("a far server returned", func() {
-			f.c.Start(killed)
-			f.c.AwaitServing(killed)
+			f.cluster.Start(killed)
+			f.cluster.AwaitServing(killed)
 		})
 	}
 }
@@ -99,8 +99,8 @@ func largeValuesOnNarrowLinks(f *fixture) {
 			p := f.follower()
 			p.Kill()
 			f.write(2, 1_000_000)
-			f.c.Start(p)
-			f.c.AwaitServing(p)
+			f.cluster.Start(p)
+			f.cluster.AwaitServing(p)
 		})
 	}
 }
@@ -109,18 +109,18 @@ func largeValuesOnNarrowLinks(f *fixture) {
 func hangingDisk(f *fixture) {
 	disks.Need(f)
 	for i := 0; i < 2 || !f.timeIsUp(); i++ {
-		p := f.c.AwaitLeader()
+		server := f.cluster.AwaitLeader()
 		if i%2 == 1 {
-			p = f.follower()
+			server = f.follower()
 		}
-		resume := disks.HangSyncs(f, p.PID())
+		resume := disks.HangSyncs(f, server.PID())
 		f.faults++
 		for range 4 {
 			f.write(3, 1_000_000)
 		}
-		processes.Eventually(f, "the server with the hanging disk serves no clients", func() bool { return p.Mode() == "" })
+		processes.Eventually(f, "the server with the hanging disk serves no clients", func() bool { return server.Mode() == "" })
 		resume()
-		f.c.AwaitServing(p)
+		f.cluster.AwaitServing(server)
 		f.pause(5*time.Second, 10*time.Second)
 	}
 }
@@ -158,11 +158,11 @@ func killWithoutNames(f *fixture) {
 		f.pause(cached, cached)
 		killed := f.replaceLeader()
 		processes.Eventually(f, "the leader logs the trouble", func() bool {
-			return strings.Contains(f.c.AwaitLeader().ReadLog(), "using its last known address")
+			return strings.Contains(f.cluster.AwaitLeader().ReadLog(), "using its last known address")
 		})
 		err = errors.Join(err, os.WriteFile(f.hosts, names, 0o644))
-		f.c.Start(killed)
-		f.c.AwaitServing(killed)
+		f.cluster.Start(killed)
+		f.cluster.AwaitServing(killed)
 	}
 	if err != nil {
 		f.Error(err)

@@ -31,16 +31,16 @@ var (
 	clientsFlag = flag.Int("clients", 20, "how many clients each scenario has")
 )
 
-// perSecondLeast is the least load for a useful run.
-const perSecondLeast = 100
+// perSecondMin is the least load for a useful run.
+const perSecondMin = 100
 
 // linkKind is the kind of network that a scenario needs.
 type linkKind int
 
 const (
-	loopback linkKind = iota
-	cuttable          // proxies in tier 1, namespaces in tier 2
-	late              // namespaces on a switch
+	loopback  linkKind = iota
+	cuttable           // proxies in tier 1, namespaces in tier 2
+	delayable          // namespaces on a switch that can delay frames
 )
 
 // diskKind is the kind of disk that a scenario needs.
@@ -49,7 +49,7 @@ type diskKind int
 const (
 	directory diskKind = iota
 	image              // a file system in a file; in tier 1 a directory
-	thin               // a file system with less space than it promises
+	thin               // a thin-provisioned disk, with less space than it claims
 )
 
 // scenario is a fault, repeated under load for the duration.
@@ -89,7 +89,7 @@ func TestScenario(t *testing.T) {
 		}
 		t.Run(fmt.Sprintf("%02d %s", s.number, s.name), func(t *testing.T) {
 			t.Parallel()
-			play(t, &s)
+			runScenario(t, &s)
 		})
 	}
 }
@@ -120,17 +120,17 @@ func duration() time.Duration {
 	return 8 * time.Second
 }
 
-// play runs one scenario: it starts load, injects faults, heals them, and checks everything.
-func play(t *testing.T, s *scenario) {
+// runScenario runs one scenario: it starts load, injects faults, heals them, and checks everything.
+func runScenario(t *testing.T, s *scenario) {
 	seed := *seedFlag<<16 + scenarioRuns.Add(1)
-	f := &fixture{T: t, s: s, seed: seed, r: rand.New(rand.NewPCG(seed, uint64(s.number)))}
+	f := &fixture{T: t, scenario: s, seed: seed, random: rand.New(rand.NewPCG(seed, uint64(s.number)))}
 	res := &result{number: s.number, name: s.name}
 	t.Cleanup(func() {
 		res.conclude(t)
 		results.add(res)
 	})
 	f.prepare()
-	t.Cleanup(func() { f.keep(seed) })
+	t.Cleanup(func() { f.saveLogs(seed) })
 	before := f.epoch()
 	f.deadline = time.Now().Add(duration())
 	f.startLoad()
@@ -141,10 +141,10 @@ func play(t *testing.T, s *scenario) {
 	}()
 	s.run(f)
 	f.heal()
-	h := f.stopLoad()
+	recorded := f.stopLoad()
 	res.faults, res.elections, res.traffic = f.faults, f.epoch()-before, f.traffic
 	t.Logf("seed %d: %d faults, %d elections, %+v", seed, res.faults, res.elections, res.traffic)
-	least := perSecondLeast
+	least := perSecondMin
 	if s.light {
 		least = 1
 	}
@@ -154,7 +154,7 @@ func play(t *testing.T, s *scenario) {
 	if f.faults == 0 {
 		t.Error("void: there was no fault")
 	}
-	f.check(h)
+	f.check(recorded)
 }
 
 // result is a row of the final table.
@@ -164,7 +164,7 @@ type result struct {
 	faults    int
 	elections int
 	traffic   history.Traffic
-	void      bool
+	void      bool // there was too little load for the run to count
 	verdict   string
 }
 
@@ -230,12 +230,12 @@ func (f *fixture) addDisk() string {
 	f.Helper()
 	disks.Need(f)
 	var d *disks.Image
-	if f.s.disk == thin {
+	if f.scenario.disk == thin {
 		var below string
-		d, below = disks.NewThin(f, 2*f.s.megabytes, f.s.megabytes)
-		f.below = append(f.below, below)
+		d, below = disks.NewThin(f, 2*f.scenario.megabytes, f.scenario.megabytes)
+		f.thinBackings = append(f.thinBackings, below)
 	} else {
-		d = disks.NewImage(f, f.s.megabytes)
+		d = disks.NewImage(f, f.scenario.megabytes)
 	}
 	f.disks = append(f.disks, d)
 	return d.Dir
@@ -244,40 +244,40 @@ func (f *fixture) addDisk() string {
 // prepare starts the servers with the network and disks of the scenario.
 func (f *fixture) prepare() {
 	f.Helper()
-	members := f.s.voters + f.s.observers
-	n := members + f.s.spares
+	members := f.scenario.voters + f.scenario.observers
+	n := members + f.scenario.spares
 	var specs []processes.Spec
 	switch {
-	case f.s.link == loopback:
+	case f.scenario.link == loopback:
 		specs = processes.Loopback(f, n)
-	case *tierFlag > 1 || f.s.link == late:
+	case *tierFlag > 1 || f.scenario.link == delayable:
 		network.Need(f)
-		f.spaces = network.NewNamespaces(f, n, f.s.link == late)
-		f.net, specs = f.spaces, f.spaces.Specs()
+		f.namespaces = network.NewNamespaces(f, n, f.scenario.link == delayable)
+		f.net, specs = f.namespaces, f.namespaces.Specs()
 	default:
 		p := network.NewProxies(f, n)
 		f.net, specs = p, p.Specs()
 	}
 	for i := range specs {
-		if i >= f.s.voters {
+		if i >= f.scenario.voters {
 			specs[i].Words = "role=observer"
 		}
-		if f.s.disk != directory && *tierFlag > 1 {
+		if f.scenario.disk != directory && *tierFlag > 1 {
 			specs[i].Data = filepath.Join(f.addDisk(), "data")
 		}
 	}
-	if f.s.change != nil {
-		f.s.change(f, specs)
+	if f.scenario.change != nil {
+		f.scenario.change(f, specs)
 	}
 	// All clients have the same address.
-	f.c = processes.Prepare(f, specs[:members], strings.TrimLeft("max_client_connections = 0\n"+f.s.settings, "\n"))
+	f.cluster = processes.Prepare(f, specs[:members], strings.TrimLeft("max_client_connections = 0\n"+f.scenario.settings, "\n"))
 	f.spares = specs[members:]
-	f.c.PlanAt(f.spares...)
+	f.cluster.PlanAt(f.spares...)
 	if *programFlag != "" {
-		f.c.Program = *programFlag
+		f.cluster.Program = *programFlag
 	}
-	if f.s.program != nil {
-		f.c.Program = f.s.program(f.T)
+	if f.scenario.program != nil {
+		f.cluster.Program = f.scenario.program(f.T)
 	}
-	f.c.StartAll()
+	f.cluster.StartAll()
 }

@@ -41,7 +41,7 @@ func bigState(f *fixture) {
 		begin := len(p.ReadLog())
 		votes := f.startWiped(p)
 		f.pause(200*time.Millisecond, 1500*time.Millisecond)
-		leader := f.c.AwaitLeader()
+		leader := f.cluster.AwaitLeader()
 		f.restart(leader, 500*time.Millisecond)
 		processes.Within(f, 5*time.Minute, "the wiped server serves", func() bool { return p.Mode() != "" })
 		processes.Within(f, 5*time.Minute, "the wiped server votes again", votes)
@@ -57,14 +57,14 @@ func fill(f *fixture, megabytes int) {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
-	c := processes.Connect(f, client.Options{Servers: f.c.Addresses(), SessionTimeout: 30 * time.Second})
+	c := processes.Connect(f, client.Options{Servers: f.cluster.Addresses(), SessionTimeout: 30 * time.Second})
 	if _, err := c.Create(ctx, "/big", nil, client.CreateOptions{}); err != nil {
 		f.Fatal(err)
 	}
 	data := make([]byte, bigNode)
 	for i := range megabytes << 20 / bigNode {
 		for k := range data {
-			data[k] = byte(f.r.Uint32()) // random data does not compress
+			data[k] = byte(f.random.Uint32()) // random data does not compress
 		}
 		for {
 			_, err := c.Create(ctx, fmt.Sprintf("/big/%d", i), data, client.CreateOptions{})
@@ -95,9 +95,9 @@ func reconnectStorm(f *fixture) {
 		wg.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			o := client.Options{Servers: f.c.Addresses(), SessionTimeout: 40 * time.Second}
+			options := client.Options{Servers: f.cluster.Addresses(), SessionTimeout: 40 * time.Second}
 			up := false
-			o.OnState = func(s client.StateChange) {
+			options.OnState = func(s client.StateChange) {
 				if now := s.State == client.StateConnected; now != up {
 					up = now
 					connected.Add(map[bool]int64{true: 1, false: -1}[now])
@@ -107,7 +107,7 @@ func reconnectStorm(f *fixture) {
 				}
 			}
 			var err error
-			if clients[i], err = client.Dial(ctx, o); err != nil {
+			if clients[i], err = client.Dial(ctx, options); err != nil {
 				f.Error(err)
 			}
 		})
@@ -116,7 +116,7 @@ func reconnectStorm(f *fixture) {
 	f.deadline = time.Now().Add(duration())
 	all := func() bool { return connected.Load() == int64(len(clients)) }
 	for i := 0; !f.timeIsUp() && !f.Failed(); i++ {
-		p := f.c.AwaitLeader()
+		p := f.cluster.AwaitLeader()
 		if i%2 == 1 {
 			p = f.anyServer()
 		}
@@ -125,7 +125,7 @@ func reconnectStorm(f *fixture) {
 		processes.Eventually(f, "all clients have reconnected", all)
 		f.Logf("%d clients had reconnected %v after server %d was killed", len(clients),
 			time.Since(begin).Round(time.Millisecond), p.ID)
-		f.c.AwaitServing(p)
+		f.cluster.AwaitServing(p)
 	}
 	if n := expired.Load(); n > 0 {
 		f.Errorf("%d sessions expired", n)

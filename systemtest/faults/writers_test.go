@@ -30,7 +30,7 @@ type writers struct {
 // worker creates the children of one node, one after another.
 type worker struct {
 	path         string
-	acknowledged atomic.Int64 // the children with smaller numbers
+	acknowledged atomic.Int64 // how many children were acknowledged; they are numbered from 0
 }
 
 const workersPerConnection = 8
@@ -45,22 +45,22 @@ func connect(t *testing.T, addresses ...string) *zk.Conn {
 }
 
 // startWriters starts writers with several connections.
-func startWriters(t *testing.T, c *processes.Cluster, connections int) *writers {
+func startWriters(t *testing.T, cluster *processes.Cluster, connections int) *writers {
 	t.Helper()
 	w := &writers{t: t}
-	first := connect(t, c.Addresses()...)
+	first := connect(t, cluster.Addresses()...)
 	for i := range connections {
 		for j := range workersPerConnection {
-			l := &worker{path: fmt.Sprintf("/worker-%d-%d", i, j)}
-			if _, err := first.Create(l.path, nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
+			worker := &worker{path: fmt.Sprintf("/worker-%d-%d", i, j)}
+			if _, err := first.Create(worker.path, nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
 				t.Fatal(err)
 			}
-			w.workers = append(w.workers, l)
+			w.workers = append(w.workers, worker)
 		}
 	}
 	first.Close()
 	for i := range connections {
-		conn := connect(t, c.Addresses()...)
+		conn := connect(t, cluster.Addresses()...)
 		var workers sync.WaitGroup
 		for j := range workersPerConnection {
 			workers.Go(func() { w.write(conn, w.workers[i*workersPerConnection+j]) })
@@ -73,23 +73,23 @@ func startWriters(t *testing.T, c *processes.Cluster, connections int) *writers 
 	return w
 }
 
-func (w *writers) write(conn *zk.Conn, l *worker) {
+func (w *writers) write(conn *zk.Conn, worker *worker) {
 	for !w.stop.Load() {
-		_, err := conn.Create(l.child(l.acknowledged.Load()), nil, 0, zk.WorldACL(zk.PermAll))
+		_, err := conn.Create(worker.child(worker.acknowledged.Load()), nil, 0, zk.WorldACL(zk.PermAll))
 		if err == nil || errors.Is(err, zk.ErrNodeExists) { // after a lost reply the node exists
-			l.acknowledged.Add(1)
+			worker.acknowledged.Add(1)
 		} else {
 			time.Sleep(2 * time.Millisecond) // while the client library reconnects
 		}
 	}
 }
 
-func (l *worker) child(number int64) string { return fmt.Sprintf("%s/%08d", l.path, number) }
+func (worker *worker) child(number int64) string { return fmt.Sprintf("%s/%08d", worker.path, number) }
 
 // answered returns how many writes the servers have acknowledged so far.
 func (w *writers) answered() (n int64) {
-	for _, l := range w.workers {
-		n += l.acknowledged.Load()
+	for _, worker := range w.workers {
+		n += worker.acknowledged.Load()
 	}
 	return n
 }
@@ -106,34 +106,34 @@ func (w *writers) finish(c *processes.Cluster) {
 }
 
 // check checks that a server has all acknowledged writes, created in order.
-func (w *writers) check(p *processes.Server) {
+func (w *writers) check(server *processes.Server) {
 	w.t.Helper()
-	conn := connect(w.t, p.Client)
+	conn := connect(w.t, server.Client)
 	defer conn.Close()
-	processes.Eventually(w.t, fmt.Sprintf("server %d answers a sync", p.ID), func() bool {
+	processes.Eventually(w.t, fmt.Sprintf("server %d answers a sync", server.ID), func() bool {
 		_, err := conn.Sync("/") // fails during an election, which an overloaded machine may cause
 		return err == nil
 	})
-	for _, l := range w.workers {
-		children, _, err := conn.Children(l.path)
+	for _, worker := range w.workers {
+		children, _, err := conn.Children(worker.path)
 		if err != nil {
-			w.t.Fatalf("server %d: %s: %v", p.ID, l.path, err)
+			w.t.Fatalf("server %d: %s: %v", server.ID, worker.path, err)
 		}
 		slices.Sort(children)
-		last, acknowledged := int64(0), l.acknowledged.Load()
+		last, acknowledged := int64(0), worker.acknowledged.Load()
 		for n := range acknowledged {
-			if int(n) >= len(children) || l.path+"/"+children[n] != l.child(n) {
-				w.t.Fatalf("server %d: the acknowledged write of %s was lost", p.ID, l.child(n))
+			if int(n) >= len(children) || worker.path+"/"+children[n] != worker.child(n) {
+				w.t.Fatalf("server %d: the acknowledged write of %s was lost", server.ID, worker.child(n))
 			}
 			if n%max(1, acknowledged/50) != 0 {
 				continue // a sample is enough for the order
 			}
-			_, stat, err := conn.Get(l.child(n))
+			_, stat, err := conn.Get(worker.child(n))
 			if err != nil {
-				w.t.Fatalf("server %d: %v", p.ID, err)
+				w.t.Fatalf("server %d: %v", server.ID, err)
 			}
 			if stat.Czxid <= last {
-				w.t.Fatalf("server %d: %s was created at 0x%x, an earlier one at 0x%x", p.ID, l.child(n), stat.Czxid, last)
+				w.t.Fatalf("server %d: %s was created at 0x%x, an earlier one at 0x%x", server.ID, worker.child(n), stat.Czxid, last)
 			}
 			last = stat.Czxid
 		}

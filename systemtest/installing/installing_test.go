@@ -23,9 +23,9 @@ func TestMain(m *testing.M) {
 	processes.Main(m)
 }
 
-// inside runs a script in its own mount namespace, with an overlay on this machine's file system. All changes disappear
+// inOverlay runs a script in its own mount namespace, with an overlay on this machine's file system. All changes disappear
 // at the end.
-const inside = `set -e
+const inOverlay = `set -e
 mount -t tmpfs none "$1"
 mkdir "$1/changes" "$1/work" "$1/root"
 mount -t overlay none -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/root"
@@ -53,8 +53,8 @@ ls -d /var/lib/zabkeeper/log
 ! test -e /usr/bin/zabkeeper
 `
 
-// wanted is the output of steps.
-const wanted = `root zabkeeper 640
+// stepsOutput is the output of steps.
+const stepsOutput = `root zabkeeper 640
 /var/lib/zabkeeper:/usr/sbin/nologin
 OK: 1 server
        zabkeeper-serve - Run a server
@@ -95,25 +95,25 @@ func packageOf(t *testing.T, dir, kind string) string {
 
 func TestPackages(t *testing.T) {
 	dir := buildPackages(t)
-	for kind, with := range map[string][]string{
+	for kind, variables := range map[string][]string{
 		"deb": {"INSTALL=dpkg --install", "REMOVE=dpkg --remove"},
 		"rpm": {"INSTALL=rpm --upgrade --force --nodeps", "REMOVE=rpm --erase"},
 	} {
 		t.Run(kind, func(t *testing.T) {
-			command, _, _ := strings.Cut(strings.TrimPrefix(with[0], "INSTALL="), " ")
+			command, _, _ := strings.Cut(strings.TrimPrefix(variables[0], "INSTALL="), " ")
 			processes.NeedProgram(t, command)
-			c := exec.Command("unshare", "--mount", "--pid", "--fork", "sh", "-c", inside, "sh", t.TempDir(), dir, steps)
-			c.Env = append(append(os.Environ(), with...), "PACKAGE="+filepath.Base(packageOf(t, dir, kind)), "LC_ALL=C.UTF-8",
+			c := exec.Command("unshare", "--mount", "--pid", "--fork", "sh", "-c", inOverlay, "sh", t.TempDir(), dir, steps)
+			c.Env = append(append(os.Environ(), variables...), "PACKAGE="+filepath.Base(packageOf(t, dir, kind)), "LC_ALL=C.UTF-8",
 				"MANWIDTH=80")
 			out, err := c.Output()
-			var kept strings.Builder
+			var relevant strings.Builder
 			for line := range strings.Lines(string(out)) { // without the messages of dpkg
-				if strings.Contains(wanted, line) {
-					kept.WriteString(line)
+				if strings.Contains(stepsOutput, line) {
+					relevant.WriteString(line)
 				}
 			}
-			if err != nil || kept.String() != wanted {
-				t.Errorf("%v: got\n%s\nwant\n%s", err, out, wanted)
+			if err != nil || relevant.String() != stepsOutput {
+				t.Errorf("%v: got\n%s\nwant\n%s", err, out, stepsOutput)
 				if failed, ok := err.(*exec.ExitError); ok {
 					t.Logf("%s", failed.Stderr)
 				}

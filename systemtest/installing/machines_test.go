@@ -34,9 +34,9 @@ type machine struct {
 	manager   *exec.Cmd // systemd-nspawn
 }
 
-// boot gives the container a control group of its own, because systemd expects one. In the hybrid of cgroups v1 and v2,
-// systemd-nspawn does not create it in both.
-const boot = `for tree in /sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd; do
+// bootScript boots a machine. It gives the container a control group of its own, because systemd expects one. In the hybrid of
+// cgroups v1 and v2, systemd-nspawn does not create it in both.
+const bootScript = `for tree in /sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd; do
 	if test -e $tree/cgroup.procs; then
 		mkdir -p "$tree/$2/payload" "$tree/$2/supervisor"
 		echo $$ >"$tree/$2/cgroup.procs"
@@ -67,7 +67,7 @@ var sweep = sync.OnceFunc(func() {
 	for _, group := range append(groups, unified...) {
 		if name := filepath.Base(group); processes.Abandoned(name, namesPrefix) {
 			_, _ = processes.Command("", "sh", "-ec", killMachine, "sh", name)
-			_, _ = processes.Command("", "sh", "-ec", removeMachine, "sh", name) // or the next time
+			_, _ = processes.Command("", "sh", "-ec", removeMachine, "sh", name) // if this fails, the next run tries again
 		}
 	}
 })
@@ -95,7 +95,7 @@ func newMachine(t *testing.T, name string, directories, enter []string, argument
 
 func (m *machine) boot() {
 	m.Helper()
-	command := slices.Concat(m.enter, []string{"sh", "-ec", boot, "sh", m.root, m.name}, m.arguments)
+	command := slices.Concat(m.enter, []string{"sh", "-ec", bootScript, "sh", m.root, m.name}, m.arguments)
 	m.manager = exec.Command(command[0], command[1:]...)
 	m.manager.Stderr = os.Stderr
 	if err := m.manager.Start(); err != nil {
@@ -122,12 +122,12 @@ func (m *machine) shutDown() {
 	if out, err := processes.Command("", "kill", "-s", "RTMIN+4", m.systemd()); err != nil { // power off
 		m.Errorf("%v: %s", err, out)
 	}
-	last := time.AfterFunc(time.Minute, func() {
+	timeout := time.AfterFunc(time.Minute, func() {
 		m.Errorf("%s does not shut down", m.root)
 		_, _ = processes.Command("", "kill", "-KILL", m.systemd())
 	})
-	defer last.Stop()
-	_ = m.manager.Wait() // the machine's own status
+	defer timeout.Stop()
+	_ = m.manager.Wait() // its exit status is the machine's, and does not matter
 }
 
 // run runs a command on the machine, and returns its output.
@@ -173,8 +173,8 @@ func (m *machine) reboot() {
 // secret is what 'openssl rand -hex 32' printed.
 const secret = "5d0c6a7b1f5e0c2f9a3e4b6d8c7a9f1e2d3c4b5a69788796a5b4c3d2e1f00f1e"
 
-// configure is what README.md, docs/operate/installing.md and docs/operate/certificates.md tell people to do on every machine.
-const configure = `
+// configureScript is what README.md, docs/operate/installing.md and docs/operate/certificates.md tell people to do on every machine.
+const configureScript = `
 dpkg --install /opt/zabkeeper.deb
 systemctl enable --now zabkeeper
 cat >>/etc/zabkeeper/server.toml <<END
@@ -200,7 +200,7 @@ func newServer(t *testing.T, id int, enter []string, debian, packaged, table str
 	if err := os.WriteFile(filepath.Join(m.root, "etc/zabkeeper/nodes.txt"), []byte(table), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	m.run(configure)
+	m.run(configureScript)
 	return m
 }
 
@@ -225,7 +225,7 @@ func TestMachines(t *testing.T) {
 	}
 	stop := keepWriting(t, addresses)
 
-	// The sandbox must not hide from the server that root is at its machine.
+	// Despite systemd's sandbox, the server must recognize root on its own machine as an operator.
 	machines[0].run("zabkeeper node invite --server " + addresses[0])
 
 	for _, interrupt := range []func(*machine){(*machine).moveLog, (*machine).upgrade, (*machine).reboot} {
@@ -243,9 +243,9 @@ func TestMachines(t *testing.T) {
 // keepWriting changes a znode of a session until the returned function is called, which reports an error if a write or the session is lost.
 func keepWriting(t *testing.T, addresses []string) (stop func()) {
 	t.Helper()
-	k := processes.Connect(t, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
-	session := k.SessionID()
-	if _, err := k.Create(t.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	conn := processes.Connect(t, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
+	session := conn.SessionID()
+	if _, err := conn.Create(t.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
 	written := make(chan int)
@@ -253,7 +253,7 @@ func keepWriting(t *testing.T, addresses []string) (stop func()) {
 	go func() {
 		n := 0
 		for ctx.Err() == nil {
-			if _, err := k.Set(ctx, "/here", []byte(strconv.Itoa(n)), client.AnyVersion); err == nil {
+			if _, err := conn.Set(ctx, "/here", []byte(strconv.Itoa(n)), client.AnyVersion); err == nil {
 				n++
 			}
 		}
@@ -263,10 +263,10 @@ func keepWriting(t *testing.T, addresses []string) (stop func()) {
 		t.Helper()
 		end()
 		n := <-written
-		stat, found, err := k.Exists(t.Context(), "/here")
-		if err != nil || !found || k.SessionID() != session || int(stat.Version) < n {
+		stat, found, err := conn.Exists(t.Context(), "/here")
+		if err != nil || !found || conn.SessionID() != session || int(stat.Version) < n {
 			t.Errorf("after %d writes in session %x, session %x has version %d of the node: %v, %v", n, session,
-				k.SessionID(), stat.Version, found, err)
+				conn.SessionID(), stat.Version, found, err)
 		}
 		t.Logf("%d writes", n)
 	}

@@ -10,10 +10,10 @@ import (
 
 // command is a command of a page.
 type command struct {
-	line  int // of the page
-	text  string
-	shown []string // the output that the page shows
-	seen  bool     // by readers of the page
+	line    int // of the page
+	text    string
+	shown   []string // the output that the page shows
+	visible bool     // readers of the page see it; false for a command in a comment
 }
 
 // block is a code block of a page, or a comment with commands.
@@ -21,19 +21,19 @@ type block struct {
 	line     int
 	language string
 	comment  bool
-	file     string // that the reader shall write, from title="…"
+	file     string // the file that the reader is told to write, from title="…"
 	lines    []string
 	next     int // the line after the block
 }
 
 var (
 	codeFence = regexp.MustCompile("^( *)```+ *([a-z]*)(?:.*title=\"([^\"]+)\")?")
-	// program begins an untagged block of commands.
-	program = regexp.MustCompile(`^(sudo |zabkeeper |bin/zabkeeper |\./|make |go |curl |printf |echo |openssl |export |gunzip |docker |helm |kubectl |kill |ZABKEEPER_)`)
+	// commandStart matches the first line of a block without a language if that block has commands.
+	commandStart = regexp.MustCompile(`^(sudo |zabkeeper |bin/zabkeeper |\./|make |go |curl |printf |echo |openssl |export |gunzip |docker |helm |kubectl |kill |ZABKEEPER_)`)
 )
 
-// hidden begins a comment with commands that prepare what the page assumes.
-const hidden = "<!-- test:"
+// hiddenPrefix begins a comment with commands that prepare what the page assumes.
+const hiddenPrefix = "<!-- test:"
 
 // blocks returns the code blocks of a page in their order.
 func blocks(page string) (all []block) {
@@ -41,7 +41,7 @@ func blocks(page string) (all []block) {
 	for i := 0; i < len(lines); i++ {
 		b := block{line: i + 1}
 		start := i
-		if rest, found := strings.CutPrefix(lines[i], hidden); found {
+		if rest, found := strings.CutPrefix(lines[i], hiddenPrefix); found {
 			b.language, b.comment = "sh", true
 			text, _, _ := strings.Cut(strings.Join(append([]string{rest}, lines[i+1:]...), "\n"), "-->")
 			b.lines = strings.Split(text, "\n")
@@ -75,15 +75,15 @@ func (b *block) isShell() bool {
 	case "":
 		for _, line := range b.lines {
 			if line != "" && !strings.HasPrefix(line, "#") {
-				return strings.HasPrefix(line, "$ ") || program.MatchString(line)
+				return strings.HasPrefix(line, "$ ") || commandStart.MatchString(line)
 			}
 		}
 	}
 	return false
 }
 
-// complete reports whether bash would run a text, and not wait for the rest of a command.
-func complete(text string) bool {
+// isCompleteCommand reports whether bash would run a text, and not wait for the rest of a command.
+func isCompleteCommand(text string) bool {
 	out, err := exec.Command("bash", "-n", "-c", text).CombinedOutput()
 	return err == nil && len(out) == 0
 }
@@ -91,17 +91,17 @@ func complete(text string) bool {
 // commands returns the commands of a block.
 func (b *block) commands() (all []command) {
 	prompt := strings.HasPrefix(strings.TrimSpace(strings.Join(b.lines, "\n")), "$ ")
-	open := false // the last command is not complete
+	incomplete := false // the last command is not complete
 	for i, line := range b.lines {
 		text, begins := strings.CutPrefix(line, "$ ")
 		switch {
-		case open:
+		case incomplete:
 			last := &all[len(all)-1]
 			last.text += "\n" + line
-			open = !complete(last.text)
+			incomplete = !isCompleteCommand(last.text)
 		case begins || !prompt && strings.TrimSpace(line) != "" && !strings.HasPrefix(line, "#"):
-			all = append(all, command{line: b.line + i, text: text, seen: !b.comment})
-			open = !complete(text)
+			all = append(all, command{line: b.line + i, text: text, visible: !b.comment})
+			incomplete = !isCompleteCommand(text)
 		case prompt && len(all) > 0:
 			last := &all[len(all)-1]
 			last.shown = append(last.shown, line)
@@ -113,8 +113,8 @@ func (b *block) commands() (all []command) {
 // variableText is what may differ from the page: numbers, addresses, times, identities.
 var variableText = regexp.MustCompile(`(0x)?[0-9][0-9a-f]*(\.[0-9]+)?|…|\s+`)
 
-// pattern matches a line that a page shows.
-func pattern(line string) *regexp.Regexp {
+// linePattern returns a regular expression for a line of output that a page shows.
+func linePattern(line string) *regexp.Regexp {
 	var b strings.Builder
 	end := 0
 	for _, m := range variableText.FindAllStringIndex(line, -1) {
@@ -132,14 +132,14 @@ func pattern(line string) *regexp.Regexp {
 	return regexp.MustCompile(b.String() + regexp.QuoteMeta(line[end:]))
 }
 
-// missing returns the first shown line that the output lacks, or that comes too early.
-func missing(shown []string, output string) string {
+// firstMissingLine returns the first shown line that the output lacks, or that comes too early.
+func firstMissingLine(shown []string, output string) string {
 	lines := strings.Split(output, "\n")
 	for _, want := range shown {
 		if strings.TrimSpace(want) == "" {
 			continue
 		}
-		p := pattern(strings.TrimSpace(want))
+		p := linePattern(strings.TrimSpace(want))
 		for len(lines) > 0 && !p.MatchString(lines[0]) {
 			lines = lines[1:]
 		}
@@ -174,7 +174,7 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-func TestMissing(t *testing.T) {
+func TestFirstMissingLine(t *testing.T) {
 	const output = "1 10.0.0.1:2181  leader 0x300000041\n\nlater"
 	for shown, want := range map[string]string{
 		"1 127.0.0.1:35723 leader 0x100000003": "",
@@ -182,7 +182,7 @@ func TestMissing(t *testing.T) {
 		"1 … 0x1|later":                        "",
 		"follower":                             "follower",
 	} {
-		if got := missing(strings.Split(shown, "|"), output); got != want {
+		if got := firstMissingLine(strings.Split(shown, "|"), output); got != want {
 			t.Errorf("%q: missing %q, want %q", shown, got, want)
 		}
 	}

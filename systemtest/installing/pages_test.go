@@ -14,11 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// notRunnable says which commands of the pages this test cannot run, why, and how many there are. If a page needs another one, first
-// try to run it.
+// notRunnable says which commands of the pages this test cannot run, why, and how many there are. Before you raise a limit for
+// a new command, try to make that command run here.
 var notRunnable = []struct {
 	why      string
-	most     int
+	limit    int
 	commands *regexp.Regexp
 }{
 	{"needs a container engine or Kubernetes", 7, regexp.MustCompile(`^(docker|helm|kubectl) `)},
@@ -31,16 +31,16 @@ var notRunnable = []struct {
 // longRunning are commands that run until a person stops them. Readers run them in another terminal.
 var longRunning = regexp.MustCompile(`^(ZABKEEPER_\S+ |sudo -u \S+ )?zabkeeper (serve|balance|follow|watch|elect /|bench --workload failover|.* --(watch|every|continuous)\b)[^&|]*(#.*)?$|^go run ./examples`)
 
-// quoted is what a command of the page hands on.
+// quoted matches text in single quotes, which a command only passes on, for example to ssh.
 var quoted = regexp.MustCompile(`'[^']*'`)
 
-// started is what a server prints when a person who started it goes on.
+// started matches the output of a server after which a reader would type the next command.
 var started = regexp.MustCompile(`serving clients|not serving yet|zabkeeper: |^{"address":`)
 
 // polled are commands that a reader repeats until they show what the page shows, because servers need a moment.
 var polled = regexp.MustCompile(`^(ssh \S+ )?(zabkeeper (status|node list|ls|get|elect --list|backup verify|diff)|(bin/)?zabkeeper history|messages |curl [^-]|promtool)`)
 
-// pollTimeout is the time for that. An alert takes a minute.
+// pollTimeout is how long such a command is repeated. An alert takes a minute.
 const pollTimeout = 5 * time.Minute
 
 // measuring are commands that measure for a while. For this test a moment is enough.
@@ -58,12 +58,12 @@ func TestPages(t *testing.T) {
 	})
 	pages = slices.Insert(pages, 0, longest)
 	skipped := make([]atomic.Int64, len(notRunnable))
-	var run atomic.Int64
+	var commandsRun atomic.Int64
 	t.Cleanup(func() {
-		t.Logf("%d commands ran", run.Load())
+		t.Logf("%d commands ran", commandsRun.Load())
 		for i, e := range notRunnable {
-			if n := skipped[i].Load(); n > int64(e.most) {
-				t.Errorf("%d commands did not run, because each of them %s; there were %d", n, e.why, e.most)
+			if n := skipped[i].Load(); n > int64(e.limit) {
+				t.Errorf("%d commands did not run, because each of them %s; there were %d", n, e.why, e.limit)
 			} else {
 				t.Logf("%d commands did not run, because each of them %s", n, e.why)
 			}
@@ -78,7 +78,7 @@ func TestPages(t *testing.T) {
 			t.Parallel()
 			r := reader{T: t, page: page, text: string(text), skipped: skipped}
 			r.read(blocks(r.text))
-			run.Add(int64(r.run))
+			commandsRun.Add(int64(r.commandsRun))
 		})
 	}
 }
@@ -97,27 +97,27 @@ func pagesOfManual(t *testing.T) []string {
 	return slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "index.md" })
 }
 
-// reader follows a page.
+// reader plays a person who follows a page: it types the commands, and compares their output.
 type reader struct {
 	*testing.T
-	page    string
-	text    string
-	release string           // whose page it is; empty for today's
-	leftOut []*regexp.Regexp // commands of that page whose differences are accepted
-	session *session
-	skipped []atomic.Int64
-	run     int
-	later   []result // of commands in other terminals
+	page        string
+	text        string
+	release     string           // whose page it is; empty for today's
+	leftOut     []*regexp.Regexp // commands of that page whose differences are accepted
+	session     *session
+	skipped     []atomic.Int64 // for each entry of notRunnable, how many commands it has matched
+	commandsRun int            // how many visible commands were typed
+	background  []result       // of commands in other terminals
 }
 
 // result is the output of a command.
 type result struct {
 	command
-	output string
+	output string // the file with the output
 }
 
 func (r *reader) read(all []block) {
-	defer r.explain()
+	defer r.logOtherTerminals()
 	for i, b := range all {
 		if !b.isShell() {
 			r.write(b)
@@ -130,7 +130,7 @@ func (r *reader) read(all []block) {
 			}
 		}
 	}
-	for _, c := range r.later {
+	for _, c := range r.background {
 		r.awaitOutput(c.command, c.output, len(c.shown))
 	}
 }
@@ -151,23 +151,23 @@ func commandsAt(all []block, i int) []command {
 func (r *reader) awaitOutput(c command, output string, lines int) {
 	r.Helper()
 	processes.Within(r, startTimeout, fmt.Sprintf("%s:%d: %s prints what the page shows", r.page, c.line, c.text), func() bool {
-		return missing(c.shown[:lines], text(r.session, output)) == ""
+		return firstMissingLine(c.shown[:lines], readOutput(r.session, output)) == ""
 	})
 }
 
-// starts waits until a server that a command starts in the background is ready, or has ended.
-func (r *reader) starts(c command, output string) {
+// awaitServerStart waits until a server that a command starts in the background is ready, or has ended.
+func (r *reader) awaitServerStart(c command, output string) {
 	r.Helper()
 	if strings.Contains(quoted.ReplaceAllString(c.text, ""), "zabkeeper serve") {
-		processes.Within(r, startTimeout, c.text+" has started", func() bool { return started.MatchString(text(r.session, output)) })
+		processes.Within(r, startTimeout, c.text+" has started", func() bool { return started.MatchString(readOutput(r.session, output)) })
 	}
 }
 
-// explain logs what commands in other terminals have printed.
-func (r *reader) explain() {
-	for _, c := range r.later {
+// logOtherTerminals logs, after a failure, what commands in other terminals have printed.
+func (r *reader) logOtherTerminals() {
+	for _, c := range r.background {
 		if r.Failed() {
-			r.Logf("%s:%d: %s\n%s", r.page, c.line, c.text, text(r.session, c.output))
+			r.Logf("%s:%d: %s\n%s", r.page, c.line, c.text, readOutput(r.session, c.output))
 		}
 	}
 }
@@ -193,14 +193,14 @@ func (r *reader) write(b block) {
 	}
 	r.start()
 	if status, output := r.session.enter("mkdir -p $(dirname "+b.file+"); cat >>"+b.file+" <<'END OF FILE'\n"+strings.Join(b.lines, "\n")+"\nEND OF FILE", false); status != 0 {
-		r.Errorf("%s:%d: %s", r.page, b.line, text(r.session, output))
+		r.Errorf("%s:%d: %s", r.page, b.line, readOutput(r.session, output))
 	}
 }
 
 // do types a command, and checks its output.
 func (r *reader) do(c command) {
-	if c.seen {
-		r.run++
+	if c.visible {
+		r.commandsRun++
 	}
 	begin := time.Now()
 	defer func() {
@@ -210,26 +210,27 @@ func (r *reader) do(c command) {
 	}()
 	if longRunning.MatchString(quoted.ReplaceAllString(c.text, "")) {
 		_, output := r.session.enter(c.text, true)
-		r.later = append(r.later, result{c, output})
+		r.background = append(r.background, result{c, output})
 		if len(c.shown) > 0 {
 			r.awaitOutput(c, output, 1)
 		}
-		r.starts(c, output)
+		r.awaitServerStart(c, output)
 		return
 	}
 	c.text = measuring.ReplaceAllString(c.text, "$0 --duration 100ms ")
 	status, output := r.session.enterWithRetry(c.text)
-	r.starts(c, output)
+	r.awaitServerStart(c, output)
 	// A command may fail if the page shows how.
 	differs := func() bool {
-		return missing(c.shown, text(r.session, output)) != "" || status != 0 && len(c.shown) == 0
+		return firstMissingLine(c.shown, readOutput(r.session, output)) != "" || status != 0 && len(c.shown) == 0
 	}
 	for differs() && polled.MatchString(c.text) && time.Since(begin) < pollTimeout {
 		time.Sleep(100 * time.Millisecond)
 		status, output = r.session.enter(c.text, false)
 	}
 	if differs() {
-		printed := text(r.session, output)
-		r.Errorf("%s:%d: %s\nexit status %d, and the output lacks %q:\n%s", r.page, c.line, c.text, status, missing(c.shown, printed), printed)
+		printed := readOutput(r.session, output)
+		r.Errorf("%s:%d: %s\nexit status %d, and the output lacks %q:\n%s", r.page, c.line, c.text, status,
+			firstMissingLine(c.shown, printed), printed)
 	}
 }

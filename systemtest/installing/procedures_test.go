@@ -58,7 +58,7 @@ func TestSecuredCluster(t *testing.T) {
 		t.Helper()
 		status, output := r.session.enter(commands, false)
 		if status != 0 || t.Failed() {
-			t.Fatalf("%s\nexit status %d:\n%s", commands, status, text(r.session, output))
+			t.Fatalf("%s\nexit status %d:\n%s", commands, status, readOutput(r.session, output))
 		}
 	}
 	r.read(section(t, tutorial, "Install it"))

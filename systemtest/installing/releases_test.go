@@ -17,7 +17,7 @@ import (
 
 const firstCluster = "docs/first-cluster.md"
 
-var manual = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
+var manualPage = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
 
 func needMachines(t *testing.T) {
 	t.Helper()
@@ -39,12 +39,12 @@ func TestPagesOfReleases(t *testing.T) {
 	needMachines(t)
 	later := map[string][][]string{}
 	for _, version := range releases.Compared(t) {
-		for page, text := range releases.Files(t, version, manual) {
+		for page, text := range releases.Files(t, version, manualPage) {
 			if later[page] == nil {
 				later[page] = [][]string{stepsOf(todaysVersionOf(t, page))}
 			}
 			steps := stepsOf(text)
-			if page == firstCluster || page == procedures || slices.ContainsFunc(later[page], func(have []string) bool { return within(steps, have) }) {
+			if page == firstCluster || page == procedures || slices.ContainsFunc(later[page], func(have []string) bool { return isSubsequence(steps, have) }) {
 				continue
 			}
 			later[page] = append(later[page], steps)
@@ -94,7 +94,7 @@ func stepsOf(page string) (steps []string) {
 			}
 			steps = append(steps, c.text)
 			for _, line := range c.shown {
-				steps = append(steps, pattern(strings.TrimSpace(line)).String())
+				steps = append(steps, linePattern(strings.TrimSpace(line)).String())
 			}
 		}
 	}
@@ -111,8 +111,8 @@ func runsElsewhere(c command) bool {
 	return false
 }
 
-// within reports whether all has the steps, in their order.
-func within(steps, all []string) bool {
+// isSubsequence reports whether all has the steps, in their order.
+func isSubsequence(steps, all []string) bool {
 	for _, step := range steps {
 		i := slices.Index(all, step)
 		if i < 0 {
@@ -180,13 +180,13 @@ func TestUpgradeOfPackages(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			old := filepath.Base(releases.Package(t, version))
-			page := releases.Files(t, version, manual)[firstCluster]
+			page := releases.Files(t, version, manualPage)[firstCluster]
 			r := readerOf(t, version, firstCluster, page)
 			r.start()
 			must := func(commands string) {
 				t.Helper()
 				if status, output := r.session.enter(commands, false); status != 0 || t.Failed() {
-					t.Fatalf("%s\nexit status %d:\n%s", commands, status, text(r.session, output))
+					t.Fatalf("%s\nexit status %d:\n%s", commands, status, readOutput(r.session, output))
 				}
 			}
 			must("mv bin/packages bin/todays && mkdir bin/packages && cp bin/releases/" + old + " bin/packages")

@@ -20,7 +20,7 @@ type session struct {
 	shell    *exec.Cmd
 	in       io.Writer
 	statuses *bufio.Reader
-	typed    int
+	typed    int // how many commands were entered
 }
 
 // open opens a shell in a directory of the machine.
@@ -57,20 +57,20 @@ func (s *session) enter(command string, otherTerminal bool) (status int, output 
 	if otherTerminal {
 		command = "bash -c " + quote(command) + " &"
 	}
-	late := time.AfterFunc(commandTimeout, s.close)
-	defer late.Stop()
+	timeout := time.AfterFunc(commandTimeout, s.close)
+	defer timeout.Stop()
 	_, err := fmt.Fprintf(s.in, "eval %s </dev/null >%s 2>&1; echo $?\n", quote(command), name)
 	if err == nil {
 		_, err = fmt.Fscanln(s.statuses, &status)
 	}
 	if err != nil {
-		s.Fatalf("%s: the shell has ended, or the command took more than %v: %v\n%s", command, commandTimeout, err, text(s, output))
+		s.Fatalf("%s: the shell has ended, or the command took more than %v: %v\n%s", command, commandTimeout, err, readOutput(s, output))
 	}
 	return status, output
 }
 
-// text returns what a command has printed until now.
-func text(s *session, output string) string {
+// readOutput returns what a command has printed until now.
+func readOutput(s *session, output string) string {
 	s.Helper()
 	b, err := os.ReadFile(output)
 	if err != nil {

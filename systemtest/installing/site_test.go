@@ -19,11 +19,11 @@ import (
 // host is a machine that starts in a moment, because it boots nothing: it has its own network, processes and files, and scripts in
 // place of systemctl and journalctl.
 type host struct {
-	t    *testing.T
-	name string
-	root string // its files, as this process sees them
-	init string // the ID of its first process
-	env  []string
+	t       *testing.T
+	name    string
+	root    string // its files, as this process sees them
+	initPID string // the ID of its first process
+	env     []string
 }
 
 // home is the directory in which commands run on every host. It starts empty.
@@ -68,12 +68,12 @@ const journalctl = `#!/bin/sh
 cat /run/$2.log
 `
 
-func newHost(t *testing.T, name string, cable []string) *host {
+func newHost(t *testing.T, name string, enterNetwork []string) *host {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "files"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	command := slices.Concat(cable, []string{"unshare", "--mount", "--pid", "--fork", "--kill-child",
+	command := slices.Concat(enterNetwork, []string{"unshare", "--mount", "--pid", "--fork", "--kill-child",
 		"sh", "-c", hostScript, "sh", filepath.Join(dir, "files"), processes.Binary})
 	p, err := process.Start(exec.Command(command[0], command[1:]...), filepath.Join(dir, "log"))
 	if err != nil {
@@ -85,8 +85,8 @@ func newHost(t *testing.T, name string, cable []string) *host {
 		if p.Ended() {
 			t.Fatalf("%s: %s", name, p.LogTail())
 		}
-		h.init = strings.Join(childrenOf(strconv.Itoa(p.PID())), "")
-		h.root = "/proc/" + h.init + "/root"
+		h.initPID = strings.Join(childrenOf(strconv.Itoa(p.PID())), "")
+		h.root = "/proc/" + h.initPID + "/root"
 		_, err := os.Stat(h.root + "/run/host-is-up")
 		return err == nil
 	})
@@ -103,7 +103,7 @@ func childrenOf(pid string) []string {
 // try runs a command in the host's home directory.
 func (h *host) try(command string) (string, error) {
 	return processes.Command("", slices.Concat(
-		[]string{"nsenter", "--net", "--mount", "--pid", "--root", "--wd", "--target", h.init},
+		[]string{"nsenter", "--net", "--mount", "--pid", "--root", "--wd", "--target", h.initPID},
 		[]string{"env", "-i", "HOME=" + home, "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, h.env,
 		[]string{"bash", "-o", "pipefail", "-ec", "cd; " + command})...)
 }
@@ -145,7 +145,7 @@ func (h *host) signalServer(name string) {
 // serverPID returns the server's process ID outside the host.
 func (h *host) serverPID() int {
 	h.t.Helper()
-	for _, pid := range childrenOf(h.init) {
+	for _, pid := range childrenOf(h.initPID) {
 		if command, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.HasPrefix(string(command), "zabkeeper\x00serve") {
 			n, _ := strconv.Atoi(pid) // the kernel has written it
 			return n
@@ -155,12 +155,12 @@ func (h *host) serverPID() int {
 	return 0
 }
 
-// site is the cluster of first-cluster.md, and the reader's machine at 10.0.0.7, whose commands use TLS.
+// site is the cluster of first-cluster.md, and the machine of the page's reader at 10.0.0.7, whose commands use TLS.
 type site struct {
-	servers map[int]*host
-	desk    *host
-	files   map[string]string // that the page writes, by name
-	spare   []string          // runs a program at 10.0.0.4, where no machine is yet
+	servers     map[int]*host
+	workstation *host
+	files       map[string]string // that the page writes, by name
+	spare       []string          // a command that runs a program at 10.0.0.4, where no machine is yet
 }
 
 // siteChanges are where a site differs from the page.
@@ -188,15 +188,16 @@ func newSite(t *testing.T, changes siteChanges) *site {
 		}
 	}
 
-	cables := network.Apart(t, "10.0.0.7/24", "10.0.0.1/24", "10.0.0.2/24", "10.0.0.3/24", "10.0.0.4/24")
-	s := &site{desk: newHost(t, "the reader's machine", cables[0]), servers: map[int]*host{}, files: files, spare: cables[4]}
-	s.desk.write(home+"/nodes.txt", files["nodes.txt"])
-	s.desk.run("zabkeeper cert --nodes nodes.txt --dir tls --client admin,client")
+	enterNetworks := network.Apart(t, "10.0.0.7/24", "10.0.0.1/24", "10.0.0.2/24", "10.0.0.3/24", "10.0.0.4/24")
+	s := &site{workstation: newHost(t, "the reader's machine", enterNetworks[0]), servers: map[int]*host{}, files: files,
+		spare: enterNetworks[4]}
+	s.workstation.write(home+"/nodes.txt", files["nodes.txt"])
+	s.workstation.run("zabkeeper cert --nodes nodes.txt --dir tls --client admin,client")
 	for _, line := range exports.FindAllStringSubmatch(page, -1) {
-		s.desk.env = append(s.desk.env, strings.Fields(strings.ReplaceAll(line[1], "$PWD", home))...)
+		s.workstation.env = append(s.workstation.env, strings.Fields(strings.ReplaceAll(line[1], "$PWD", home))...)
 	}
 	for n := 1; n <= 3; n++ {
-		s.servers[n] = s.setUpServer(t, n, cables[n])
+		s.servers[n] = s.setUpServer(t, n, enterNetworks[n])
 	}
 	for _, h := range s.servers {
 		h.run("systemctl start zabkeeper")
@@ -205,12 +206,12 @@ func newSite(t *testing.T, changes siteChanges) *site {
 }
 
 // setUpServer returns a new machine for server n, with the node table and the certificate that the reader has now.
-func (s *site) setUpServer(t *testing.T, n int, cable []string) *host {
-	h := newHost(t, fmt.Sprintf("server %d", n), cable)
+func (s *site) setUpServer(t *testing.T, n int, enterNetwork []string) *host {
+	h := newHost(t, fmt.Sprintf("server %d", n), enterNetwork)
 	h.write("/etc/zabkeeper/server.toml", s.files["cluster.toml"])
-	h.write("/etc/zabkeeper/nodes.txt", s.desk.read(home+"/nodes.txt"))
-	h.write("/etc/zabkeeper/ca.pem", s.desk.read(home+"/tls/ca.pem"))
-	h.write("/etc/zabkeeper/server.pem", s.desk.read(fmt.Sprintf("%s/tls/server-%d.pem", home, n)))
+	h.write("/etc/zabkeeper/nodes.txt", s.workstation.read(home+"/nodes.txt"))
+	h.write("/etc/zabkeeper/ca.pem", s.workstation.read(home+"/tls/ca.pem"))
+	h.write("/etc/zabkeeper/server.pem", s.workstation.read(fmt.Sprintf("%s/tls/server-%d.pem", home, n)))
 	for _, unit := range []string{"zabkeeper.service", "zabkeeper-backup.service"} {
 		h.write("/etc/systemd/system/"+unit, s.files[unit])
 	}

@@ -52,7 +52,7 @@ func mayStop(e *entry) {
 	toolsCauseNoWarning(e)
 	e.follow(e.servers[2])
 	e.follow(e.servers[2])
-	e.healthy()
+	e.awaitHealthy()
 	e.servers[3].run("systemctl stop zabkeeper")
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.NoSpare, 0}, diagnosis.ServerDown)
 	e.follow(e.servers[2])
@@ -64,8 +64,8 @@ func toolsCauseNoWarning(e *entry) {
 	for _, h := range e.servers {
 		before[h] = len(h.log())
 	}
-	e.healthy()
-	e.desk.run("zabkeeper create /app; zabkeeper word srvr; zabkeeper status --nodes nodes.txt --may-stop 1; zabkeeper node list")
+	e.awaitHealthy()
+	e.workstation.run("zabkeeper create /app; zabkeeper word srvr; zabkeeper status --nodes nodes.txt --may-stop 1; zabkeeper node list")
 	e.servers[1].run("zabkeeper top --once; zabkeeper word mntr; zabkeeper status --local; zabkeeper get /app; curl -sS localhost:7000/metrics")
 	logged := ""
 	for h, length := range before {
@@ -82,7 +82,7 @@ func noSpare(e *entry) {
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.NoSpare, 0}, diagnosis.ServerDown)
 	e.follow(e.servers[1])
 	e.servers[3].run("systemctl start zabkeeper")
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func serverDown(e *entry) {
@@ -91,13 +91,13 @@ func serverDown(e *entry) {
 	if out := e.follow(e.servers[1]); !strings.Contains(out, " leads epoch ") {
 		e.Errorf("on the machine of the server that is down, status does not find the others:\n%s", out)
 	}
-	e.healthy()
+	e.awaitHealthy()
 
 	e.servers[2].signalServer("STOP")
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.NoAnswer, 2}, diagnosis.NoSpare)
 	e.follow(e.servers[1])
 	e.servers[2].signalServer("CONT")
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func noLeader(e *entry) {
@@ -105,9 +105,9 @@ func noLeader(e *entry) {
 	e.servers[3].signalServer("KILL")
 	e.follow(e.servers[1])
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.NoLeader, 0}, diagnosis.ServerDown, diagnosis.NoService)
-	e.logged(e.servers[1], diagnosis.NoService)
+	e.awaitLogged(e.servers[1], diagnosis.NoService)
 	e.follow(e.servers[2])
-	e.desk.run("zabkeeper create /works")
+	e.workstation.run("zabkeeper create /works")
 }
 
 // firewall drops what servers send to each other.
@@ -120,9 +120,9 @@ func cutOff(e *entry) {
 	e.servers[2].run("nft -f firewall")
 	e.follow(e.servers[1])
 	e.awaitDiagnosis(e.servers[2], cause{diagnosis.NoService, 2}, diagnosis.NoSpare)
-	e.logged(e.servers[2], diagnosis.NoService)
+	e.awaitLogged(e.servers[2], diagnosis.NoService)
 	e.servers[2].run("nft delete table inet firewall")
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func membersDiffer(e *entry) {
@@ -134,7 +134,7 @@ func membersDiffer(e *entry) {
 	e.follow(h)
 	h.write("/etc/zabkeeper/nodes.txt", table)
 	e.follow(h)
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func rulesDiffer(e *entry) {
@@ -151,31 +151,31 @@ func rulesDiffer(e *entry) {
 	e.follow(e.servers[1])
 	addRules(e.servers[2])
 	e.follow(e.servers[2])
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func replacedRuns(e *entry) {
 	lost := e.servers[3]
 	lost.signalServer("KILL")
-	e.desk.run("sed -i '/^3 /s/10.0.0.3/10.0.0.4/' nodes.txt; zabkeeper cert --nodes nodes.txt --dir tls")
+	e.workstation.run("sed -i '/^3 /s/10.0.0.3/10.0.0.4/' nodes.txt; zabkeeper cert --nodes nodes.txt --dir tls")
 	e.servers[3] = e.setUpServer(e.T, 3, e.spare)
 	for _, h := range e.servers {
-		h.write("/etc/zabkeeper/nodes.txt", e.desk.read(home+"/nodes.txt"))
+		h.write("/etc/zabkeeper/nodes.txt", e.workstation.read(home+"/nodes.txt"))
 	}
 	e.servers[3].run("systemctl start zabkeeper")
-	e.find(e.desk, "zabkeeper node replace --server 10.0.0.1:2181 10.0.0.4:2181", "(has taken its place)")
+	e.find(e.workstation, "zabkeeper node replace --server 10.0.0.1:2181 10.0.0.4:2181", "(has taken its place)")
 
 	lost.run("systemctl start zabkeeper")
 	e.find(e.servers[1], "zabkeeper status", `(?s)(replaced_runs.*the former server 3 still runs.*10\.0\.0\.3)`)
-	if out, err := e.desk.try("zabkeeper ls --timeout 2s --server 10.0.0.3:2181 /"); err == nil {
+	if out, err := e.workstation.try("zabkeeper ls --timeout 2s --server 10.0.0.3:2181 /"); err == nil {
 		e.Errorf("the replaced server serves clients:\n%s", out)
 	}
 }
 
 // keepSetting writes from the reader's machine until the test ends. A disk is only judged while there are writes.
 func keepSetting(e *entry) {
-	e.desk.run("zabkeeper create /app")
-	e.desk.background("while sleep 0.1; do echo set /app x; done | zabkeeper cli")
+	e.workstation.run("zabkeeper create /app")
+	e.workstation.background("while sleep 0.1; do echo set /app x; done | zabkeeper cli")
 }
 
 func stuckDisk(e *entry) {
@@ -183,9 +183,9 @@ func stuckDisk(e *entry) {
 	resume := disks.HangSyncs(e, e.servers[2].serverPID())
 	e.follow(e.servers[1])
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.DiskStuck, 2}, diagnosis.NoSpare, diagnosis.NoService)
-	e.logged(e.servers[2], diagnosis.DiskStuck)
+	e.awaitLogged(e.servers[2], diagnosis.DiskStuck)
 	resume()
-	e.healthy()
+	e.awaitHealthy()
 }
 
 // fullDisks fills two disks until all writes wait, which must not look like stuck disks.
@@ -193,17 +193,17 @@ func fullDisks(e *entry) {
 	for _, n := range []int{2, 3} {
 		e.servers[n].run("mount -o remount,size=20m /var/lib; cat /dev/zero >/var/lib/other || true")
 	}
-	e.desk.run("head -c 300000 /dev/urandom >value; zabkeeper create /app")
-	e.desk.background("while sleep 0.1; do zabkeeper set /app --file value || true; done")
+	e.workstation.run("head -c 300000 /dev/urandom >value; zabkeeper create /app")
+	e.workstation.background("while sleep 0.1; do zabkeeper set /app --file value || true; done")
 	effects := []diagnosis.Code{diagnosis.DiskFull, diagnosis.WritesWait, diagnosis.NoSpare, diagnosis.NoService, diagnosis.NoLeader}
 	e.find(e.servers[1], "zabkeeper status", "(the disk is full, and writes have waited)")
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.DiskFull, 2}, effects...)
 	e.follow(e.servers[2])
-	e.logged(e.servers[2], diagnosis.DiskFull)
+	e.awaitLogged(e.servers[2], diagnosis.DiskFull)
 	for _, n := range []int{2, 3} {
 		e.servers[n].run("rm /var/lib/other; mount -o remount,size=400m /var/lib")
 	}
-	e.healthy()
+	e.awaitHealthy()
 }
 
 // sessionOf returns the session that owns the only child of a znode, and that child.
@@ -213,28 +213,29 @@ func sessionOf(e *entry, parent string) (session, child string) {
 }
 
 func leak(e *entry) {
-	e.desk.background("zabkeeper lock /locks/job -- sleep 600")
+	e.workstation.background("zabkeeper lock /locks/job -- sleep 600")
 	session, _ := sessionOf(e, "/locks/job")
-	e.desk.background("sleep 600 | zabkeeper cli")
-	e.desk.run(`zabkeeper create -p /app/jobs
+	e.workstation.background("sleep 600 | zabkeeper cli")
+	e.workstation.run(`zabkeeper create -p /app/jobs
 		for i in $(seq 120); do echo create /app/jobs/$i $(printf %020000d 0); done | zabkeeper cli 10.0.0.1:2181 || true`)
 	e.awaitDiagnosis(e.servers[2], cause{diagnosis.MemoryFull, 1}, diagnosis.MemoryLow, diagnosis.MemoryFull)
-	e.logged(e.servers[1], diagnosis.MemoryFull)
-	if metrics := e.desk.run("curl -sS 10.0.0.1:7000/metrics"); strings.Contains(metrics, "jobs") || strings.Contains(metrics, "10.0.0.7") ||
+	e.awaitLogged(e.servers[1], diagnosis.MemoryFull)
+	if metrics := e.workstation.run("curl -sS 10.0.0.1:7000/metrics"); strings.Contains(metrics, "jobs") ||
+		strings.Contains(metrics, "10.0.0.7") ||
 		!strings.Contains(metrics, `trouble{code="memory_full"`) {
 		e.Errorf("the metrics must name the trouble, but no deep path and no client:\n%s", metrics)
 	}
 	e.follow(e.servers[1])
-	e.actual = []string{exampleSession, session}
+	e.substitutions = []string{exampleSession, session}
 	e.follow(e.servers[1])
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func largeZnode(e *entry) {
-	e.desk.run("head -c 900000 /dev/zero >value; zabkeeper create --server 10.0.0.1:2181 /large --file value")
+	e.workstation.run("head -c 900000 /dev/zero >value; zabkeeper create --server 10.0.0.1:2181 /large --file value")
 	e.awaitDiagnosis(e.servers[2], cause{diagnosis.LargeZnode, 1})
 	e.find(e.servers[2], "zabkeeper status", "(a request for /large had)")
-	e.logged(e.servers[1], diagnosis.LargeZnode)
+	e.awaitLogged(e.servers[1], diagnosis.LargeZnode)
 }
 
 func slowRequests(e *entry) {
@@ -246,11 +247,11 @@ func slowRequests(e *entry) {
 }
 
 func expiredSession(e *entry) {
-	holder := e.desk.background("exec zabkeeper lock --session-timeout 4s /locks/job -- sleep 600")
+	holder := e.workstation.background("exec zabkeeper lock --session-timeout 4s /locks/job -- sleep 600")
 	session, _ := sessionOf(e, "/locks/job")
-	e.desk.run("kill -KILL " + holder)
+	e.workstation.run("kill -KILL " + holder)
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.SessionsExpired, 0})
-	e.actual = []string{exampleSession, session}
+	e.substitutions = []string{exampleSession, session}
 	var leader *host
 	processes.Eventually(e, "a server has logged the expiry", func() bool {
 		for _, h := range e.servers {
@@ -267,21 +268,21 @@ func expiredSession(e *entry) {
 }
 
 func heldLock(e *entry) {
-	e.desk.background("zabkeeper lock --name nightly-job /locks/job -- sleep 600")
+	e.workstation.background("zabkeeper lock --name nightly-job /locks/job -- sleep 600")
 	session, child := sessionOf(e, "/locks/job")
-	e.healthy()
+	e.awaitHealthy()
 	if out := e.follow(e.servers[1]); !strings.Contains(out, "nightly-job") {
 		e.Errorf("the list does not name the holder:\n%s", out)
 	}
-	e.actual = []string{exampleSession, session, "CHILD", child}
+	e.substitutions = []string{exampleSession, session, "CHILD", child}
 	e.follow(e.servers[1])
 	e.follow(e.servers[1])
 	e.servers[1].run("zabkeeper lock --timeout 30s /locks/job -- true")
 }
 
 func deletedZnode(e *entry) {
-	e.desk.run("zabkeeper create -p /app/config; zabkeeper delete /app/config")
-	e.healthy()
+	e.workstation.run("zabkeeper create -p /app/config; zabkeeper delete /app/config")
+	e.awaitHealthy()
 	e.follow(e.servers[2])
 }
 
@@ -302,14 +303,14 @@ func pauses(e *entry) {
 	}
 	e.follow(e.servers[1])
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.Pauses, 2})
-	e.logged(h, diagnosis.Pauses)
+	e.awaitLogged(h, diagnosis.Pauses)
 }
 
 func manyConnections(e *entry) {
-	e.desk.background("zabkeeper bench --workload get --nodes 1 --connections 88 --rate 10 --duration 10m 10.0.0.1:2181")
+	e.workstation.background("zabkeeper bench --workload get --nodes 1 --connections 88 --rate 10 --duration 10m 10.0.0.1:2181")
 	e.awaitDiagnosis(e.servers[2], cause{diagnosis.FilesLow, 1})
 	e.follow(e.servers[1])
-	e.healthy()
+	e.awaitHealthy()
 }
 
 func oldBackups(e *entry) {
@@ -317,10 +318,10 @@ func oldBackups(e *entry) {
 	h.run("systemctl start zabkeeper-backup")
 	e.find(h, "zabkeeper backup verify /backups", "(OK)")
 	h.run("systemctl stop zabkeeper-backup")
-	e.healthy()
-	e.actual = []string{"2h", "1ms"}
+	e.awaitHealthy()
+	e.substitutions = []string{"2h", "1ms"}
 	before := h.run("zabkeeper backup list /backups")
-	e.desk.run("zabkeeper create /new")
+	e.workstation.run("zabkeeper create /new")
 	e.follow(h)
 	processes.Eventually(e, "there is a new backup", func() bool {
 		now, err := h.try("zabkeeper backup list /backups")
@@ -329,27 +330,28 @@ func oldBackups(e *entry) {
 }
 
 func expiringCertificate(e *entry) {
-	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.desk.read(home+"/tls/server-2.pem")) }
+	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.workstation.read(home+"/tls/server-2.pem")) }
 	request := certificates.Request{File: "server-2.pem", Name: "server-2", Hosts: []string{"10.0.0.2"}}
-	if err := certificates.Make(e.desk.root+home+"/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
+	if err := certificates.Make(e.workstation.root+home+"/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
 		e.Fatal(err)
 	}
 	renew()
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.CertificateExpires, 2})
 	e.follow(e.servers[1])
-	e.follow(e.desk)
+	e.follow(e.workstation)
 	renew()
-	e.healthy()
+	e.awaitHealthy()
 }
 
-// requiredTLS has begun with a healthy verdict, so the page and the commands on a server's machine have found their own way to use TLS.
+// requiredTLS starts after a healthy verdict, so the web page and the commands on a server's machine already use TLS without
+// any flags.
 func requiredTLS(e *entry) {
 	e.servers[1].run("zabkeeper top --once; zabkeeper word srvr; zabkeeper status --local; zabkeeper status --may-stop 2; zabkeeper ls /")
-	e.find(e.desk, "timeout 20 zabkeeper balance --nodes nodes.txt --listen 10.0.0.7:2181", "(the servers require TLS)")
-	e.desk.env = nil
-	e.follow(e.desk)
-	e.follow(e.desk)
+	e.find(e.workstation, "timeout 20 zabkeeper balance --nodes nodes.txt --listen 10.0.0.7:2181", "(the servers require TLS)")
+	e.workstation.env = nil
+	e.follow(e.workstation)
+	e.follow(e.workstation)
 	for flags, evidence := range map[string]string{"--ca tls/ca.pem": "requires a certificate", "--tls": "unknown authority"} {
-		e.find(e.desk, fmt.Sprintf("zabkeeper status %s 10.0.0.1:2181", flags), "(?s)(tls_failed.*"+evidence+")")
+		e.find(e.workstation, fmt.Sprintf("zabkeeper status %s 10.0.0.1:2181", flags), "(?s)(tls_failed.*"+evidence+")")
 	}
 }

@@ -32,11 +32,11 @@ func TestEveryTroubleHasATest(t *testing.T) {
 	}
 }
 
-// sitesAtOnce is how many clusters run side by side. They mostly wait.
+// sitesAtOnce is how many clusters run at the same time. They mostly wait.
 const sitesAtOnce = 7
 
-// TestTroubleshooting causes each problem of troubleshooting.md on a cluster of its own, and types the commands of its entry. It does
-// not run beside the other tests, because a machine that they overload has real problems.
+// TestTroubleshooting causes each problem of troubleshooting.md on a cluster of its own, and types the commands of its entry.
+// It does not run in parallel with the other tests, because a machine that they overload has real problems.
 func TestTroubleshooting(t *testing.T) {
 	network.Need(t)
 	for _, program := range []string{"unshare", "curl", "strace"} {
@@ -51,7 +51,7 @@ func TestTroubleshooting(t *testing.T) {
 			defer func() { <-slots }()
 			t.Run(trouble.heading, func(t *testing.T) {
 				e := &entry{T: t, site: newSite(t, trouble.changes), blocks: section(t, page, trouble.heading)}
-				e.healthy()
+				e.awaitHealthy()
 				trouble.test(e)
 				if len(e.blocks) > 0 {
 					t.Errorf("the test has not typed %q", e.blocks[0].lines)
@@ -66,8 +66,8 @@ func TestTroubleshooting(t *testing.T) {
 type entry struct {
 	*testing.T
 	*site
-	blocks []block  // that have not been typed
-	actual []string // pairs: an example of the page, and what the reader types instead
+	blocks        []block  // that have not been typed
+	substitutions []string // pairs: an example of the page, and what the reader types instead
 }
 
 // eventually repeats check until it returns no complaint.
@@ -94,10 +94,10 @@ func (e *entry) follow(h *host) (output string) {
 		e.Fatal("the page has no more commands")
 	}
 	for _, c := range e.blocks[0].commands() {
-		text := strings.NewReplacer(e.actual...).Replace(c.text)
+		text := strings.NewReplacer(e.substitutions...).Replace(c.text)
 		e.eventually(func() string {
 			out, err := h.try(text)
-			lacks := missing(c.shown, out)
+			lacks := firstMissingLine(c.shown, out)
 			if lacks == "" && (err == nil || len(c.shown) > 0) {
 				output += out
 				return ""
@@ -113,7 +113,7 @@ func (e *entry) follow(h *host) (output string) {
 	return output
 }
 
-// cause is a code and the server that has it; 0 for the cluster, or for any server.
+// cause is a diagnosis code and the server that it concerns; 0 for the cluster, or for any server.
 type cause struct {
 	code   diagnosis.Code
 	server uint32
@@ -128,14 +128,14 @@ func (e *entry) awaitDiagnosis(h *host, want cause, effects ...diagnosis.Code) {
 		command string
 	}{
 		{h, "zabkeeper status --timeout 1s -o json"},
-		{e.desk, "zabkeeper status --timeout 1s -o json"},
+		{e.workstation, "zabkeeper status --timeout 1s -o json"},
 		{h, "curl -sS localhost:8080/api/cluster"},
 	} {
 		e.eventually(func() string {
 			out, _ := way.at.try(way.command) // status fails if there is no leader
 			var answer struct{ Verdict diagnosis.Verdict }
 			_ = json.NewDecoder(strings.NewReader(out)).Decode(&answer) // then the verdict is empty
-			if !names(answer.Verdict, want, effects) {
+			if !verdictMatches(answer.Verdict, want, effects) {
 				return fmt.Sprintf("%s: %s\nwant %v, and at most %v beside it; got %s", way.at.name, way.command, want, effects, out)
 			}
 			return ""
@@ -143,7 +143,8 @@ func (e *entry) awaitDiagnosis(h *host, want cause, effects ...diagnosis.Code) {
 	}
 }
 
-func names(v diagnosis.Verdict, want cause, effects []diagnosis.Code) bool {
+// verdictMatches reports whether a verdict names the cause, and otherwise only notices and the given effects.
+func verdictMatches(v diagnosis.Verdict, want cause, effects []diagnosis.Code) bool {
 	found := want.code == "" && v.Level == diagnosis.OK
 	for _, f := range v.Findings {
 		switch {
@@ -156,14 +157,14 @@ func names(v diagnosis.Verdict, want cause, effects []diagnosis.Code) bool {
 	return found
 }
 
-// healthy waits until nothing is wrong.
-func (e *entry) healthy() {
+// awaitHealthy waits until nothing is wrong.
+func (e *entry) awaitHealthy() {
 	e.Helper()
 	e.awaitDiagnosis(e.servers[1], cause{})
 }
 
-// logged waits until a server's log has a code with its next step.
-func (e *entry) logged(h *host, code diagnosis.Code) {
+// awaitLogged waits until a server's log has a code with its next step.
+func (e *entry) awaitLogged(h *host, code diagnosis.Code) {
 	e.Helper()
 	want := fmt.Sprintf(`"code":%q,"next":%q`, code, code.Entry().Next)
 	processes.Eventually(e, "the log of "+h.name+" has "+want, func() bool { return strings.Contains(h.log(), want) })

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 )
 
-// addresses gives the reader's machine the addresses and names of servers in the pages.
-const addresses = `
+// addAddresses is a script that gives the reader's machine the addresses and names of servers in the pages.
+const addAddresses = `
 names() { # PREFIX SUBNET
 	for i in 1 2 3; do
 		ip address add $2.$i/32 dev lo
@@ -25,8 +25,8 @@ printf '%s 10.0.0.%s 7101 7201 2181\n' 1 1 2 2 3 3 >/root/zabkeeper/nodes.txt
 printf 'tickTime=2000\ndataDir=/var/lib/zk\nclientPort=2181\n' >/root/zabkeeper/zoo.cfg
 `
 
-// programs of the reader, and of ZooKeeper.
-const programs = `
+// installPrograms is a script that installs the programs that the pages assume, such as sudo and zkCli.sh.
+const installPrograms = `
 install /dev/stdin /usr/local/bin/sudo <<'END' # for root
 #!/bin/sh
 if [ "$1" = -u ]; then
@@ -47,15 +47,15 @@ for own in backup.sh reload.sh mailer; do
 done
 `
 
-// installed does what the package does.
-const installed = `
+// installPackageFiles is a script that does what the package does.
+const installPackageFiles = `
 cp -a /root/zabkeeper/bin/root/. /
 install -D -m 640 /root/zabkeeper/bin/server.toml /etc/zabkeeper/server.toml
 /root/zabkeeper/packaging/after-install.sh
 `
 
-// keys lets the reader connect to the servers.
-const keys = `
+// makeSSHKeys is a script that lets the reader connect to the servers.
+const makeSSHKeys = `
 rm -rf /root/.ssh
 mkdir -m 700 /root/.ssh
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
@@ -82,12 +82,12 @@ func (r *reader) start() {
 				networks = append(networks, spare+"/24")
 			}
 		}
-		cables := network.Apart(r, networks...)
-		m = newMachine(r.T, name, []string{"/"}, cables[0], append(arguments, "--", "--unit=basic.target")...)
-		m.run(keys)
+		enterNetworks := network.Apart(r, networks...)
+		m = newMachine(r.T, name, []string{"/"}, enterNetworks[0], append(arguments, "--", "--unit=basic.target")...)
+		m.run(makeSSHKeys)
 		key := m.run("cat /root/.ssh/id_ed25519.pub")
-		for i, cable := range cables[1:] {
-			server := newMachine(r.T, name+string(rune('1'+i)), []string{debian(r.T)}, cable)
+		for i, enterNetwork := range enterNetworks[1:] {
+			server := newMachine(r.T, name+string(rune('1'+i)), []string{debian(r.T)}, enterNetwork)
 			server.run("echo 127.0.0.1 localhost >>/etc/hosts") // as an installer would
 			if err := os.MkdirAll(filepath.Join(server.root, "root/.ssh"), 0o700); err != nil {
 				r.Fatal(err)
@@ -98,11 +98,11 @@ func (r *reader) start() {
 		}
 	} else {
 		m = newMachine(r.T, name, []string{"/"}, nil, append(arguments, "--private-network", "--", "--unit=basic.target")...)
-		m.run(addresses)
+		m.run(addAddresses)
 	}
-	m.run(programs)
+	m.run(installPrograms)
 	if !strings.Contains(r.text, "sudo dpkg -i") {
-		m.run(installed)
+		m.run(installPackageFiles)
 	}
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
 		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")

@@ -63,19 +63,19 @@ func startApplications(t *testing.T, programs map[string][]string, servers []str
 
 func startProgram(t *testing.T, name string, args []string) application {
 	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	var complaints strings.Builder
-	cmd.Stderr = &complaints
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	in, out := processes.Pipes(t, cmd)
 	t.Cleanup(func() {
 		_ = cmd.Wait()
-		if text := complaints.String(); t.Failed() && text != "" {
+		if text := stderr.String(); t.Failed() && text != "" {
 			t.Logf("%s has printed:\n%s", name, text[max(0, len(text)-2000):])
 		}
 	})
 	answers := bufio.NewReader(out)
 	return func(command string) (string, error) {
-		hangs := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Signal(os.Kill) })
-		defer hangs.Stop()
+		killTimer := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Signal(os.Kill) })
+		defer killTimer.Stop()
 		if _, err := io.WriteString(in, command+"\n"); err != nil {
 			return "", fmt.Errorf("the program has crashed: %w", err)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// session is the least of a ZooKeeper client. It sends no pings.
+// session is a minimal ZooKeeper client. It sends no pings.
 type session struct {
 	net.Conn
 	in *bufio.Reader
@@ -58,14 +58,14 @@ func (s *session) exchange(frames []byte, answers int) (last []byte, err error) 
 type leaker struct {
 	what, from, server string
 	refused            atomic.Int64
-	// once leaks a little.
-	once func(ctx context.Context) (refused bool)
+	// leakOnce leaks a little, and reports whether the server has refused that.
+	leakOnce func(ctx context.Context) (refused bool)
 }
 
-// run leaks until enough is set. The connections stay open until ctx ends.
-func (l *leaker) run(ctx context.Context, enough *atomic.Bool) {
-	for ctx.Err() == nil && !enough.Load() {
-		if l.once(ctx) {
+// run leaks until stop is set. The connections stay open until ctx ends.
+func (l *leaker) run(ctx context.Context, stopRequested *atomic.Bool) {
+	for ctx.Err() == nil && !stopRequested.Load() {
+		if l.leakOnce(ctx) {
 			l.refused.Add(1)
 			pause(ctx)
 		}
@@ -83,7 +83,7 @@ func pause(ctx context.Context) {
 func requesting(what, from, server string, op wire.OpCode, batch int, body func(n int) []byte) *leaker {
 	var s *session
 	n := 0
-	return &leaker{what: what, from: from, server: server, once: func(ctx context.Context) bool {
+	return &leaker{what: what, from: from, server: server, leakOnce: func(ctx context.Context) bool {
 		var err error
 		if s == nil {
 			if s, err = open(from, server); err != nil {
@@ -128,7 +128,7 @@ func leakWatches(from, server string) *leaker {
 
 // leakSessions opens sessions and forgets them. They end when they expire.
 func leakSessions(from, server string) *leaker {
-	return &leaker{what: "sessions", from: from, server: server, once: func(ctx context.Context) bool {
+	return &leaker{what: "sessions", from: from, server: server, leakOnce: func(ctx context.Context) bool {
 		s, err := open(from, server)
 		if err != nil {
 			return true

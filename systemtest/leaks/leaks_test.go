@@ -46,13 +46,13 @@ func TestLeaks(t *testing.T) {
 	if *duration == 0 {
 		settings += "sessions_bytes_max = 3000000\n" // thousands of sessions take long on a busy machine
 	}
-	c := processes.Prepare(t, specs, settings)
-	c.StartAll()
-	if log := c.Servers[0].ReadLog(); !strings.Contains(log, `"memory_mb":256,`) {
+	cluster := processes.Prepare(t, specs, settings)
+	cluster.StartAll()
+	if log := cluster.Servers[0].ReadLog(); !strings.Contains(log, `"memory_mb":256,`) {
 		t.Fatalf("the server does not know that it has 256 MiB:\n%s", log)
 	}
 	var bystanders []*client.Client
-	for _, s := range c.Servers {
+	for _, s := range cluster.Servers {
 		bystanders = append(bystanders, processes.Connect(t, client.Options{Servers: []string{s.Client}, SessionTimeout: 40 * time.Second}))
 	}
 	for _, path := range []string{"/app", "/app/jobs", "/others"} {
@@ -60,9 +60,9 @@ func TestLeaks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first := c.Followers()[0]
+	first := cluster.Followers()[0]
 	leakers := []*leaker{leakZnodes(znodesFrom, first.Client, 20_000), leakWatches(watchesFrom, first.Client), leakSessions(sessionsFrom, first.Client)}
-	for _, s := range c.Servers {
+	for _, s := range cluster.Servers {
 		if s != first && *duration > 0 {
 			leakers = append(leakers, leakZnodes(znodesFrom, s.Client, 900), leakWatches(watchesFrom, s.Client), leakSessions(sessionsFrom, s.Client))
 		}
@@ -72,12 +72,12 @@ func TestLeaks(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
-	var enough atomic.Bool
+	var stopLeaking atomic.Bool
 	for _, l := range leakers {
-		running.Go(func() { l.run(ctx, &enough) })
+		running.Go(func() { l.run(ctx, &stopLeaking) })
 	}
 	work := func() {
-		for i, s := range c.Servers {
+		for i, s := range cluster.Servers {
 			if !s.Running() {
 				t.Fatalf("server %d has ended", s.ID)
 			}
@@ -108,11 +108,11 @@ func TestLeaks(t *testing.T) {
 	}
 
 	subtree, watcher, opener := findCauses(t, first.Client)
-	enough.Store(true) // a client that goes on would leak again, until it is slowed or repaired
+	stopLeaking.Store(true) // a client that keeps running would leak again, until it is slowed or repaired
 	running.Wait()
-	operator(t, "deleteall", "--server", first.Client, subtree)
+	runOperatorCommand(t, "deleteall", "--server", first.Client, subtree)
 	for _, address := range []string{watcher, opener} {
-		if out := operator(t, "top", "end", address, first.Client); !ended.MatchString(out) {
+		if out := runOperatorCommand(t, "top", "end", address, first.Client); !endedSome.MatchString(out) {
 			t.Errorf("top end %s: %s", address, out)
 		}
 	}
@@ -122,9 +122,9 @@ func TestLeaks(t *testing.T) {
 			return strings.Contains(text, "state_bytes") && !strings.Contains(text, "state_near_limit")
 		})
 	}
-	operator(t, "create", "--server", first.Client, "/app/room", strings.Repeat("x", 50_000))
+	runOperatorCommand(t, "create", "--server", first.Client, "/app/room", strings.Repeat("x", 50_000))
 	work()
-	for _, s := range c.Servers {
+	for _, s := range cluster.Servers {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
 		t.Logf("server %d: at most %s resident", s.ID, strings.TrimSpace(client.Line(string(status), "VmHWM:")))
 	}
@@ -134,7 +134,7 @@ func TestLeaks(t *testing.T) {
 func findCauses(t *testing.T, server string) (subtree, watcher, opener string) {
 	t.Helper()
 	var report top.Report
-	out := operator(t, "top", server, "--once", "-o", "json", "--timeout", "30s")
+	out := runOperatorCommand(t, "top", server, "--once", "-o", "json", "--timeout", "30s")
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Addresses) == 0 {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -151,7 +151,7 @@ func findCauses(t *testing.T, server string) (subtree, watcher, opener string) {
 	return subtree, watcher, opener
 }
 
-var ended = regexp.MustCompile(`Ended [1-9]`)
+var endedSome = regexp.MustCompile(`Ended [1-9]`)
 
 var nearLimit = regexp.MustCompile(`state_near_limit\{client="(hidden)?",key="tree",subtree="/app"\}`)
 
@@ -166,18 +166,18 @@ func scrape(port int) string {
 }
 
 // useLock does what a lock does: it creates an ephemeral znode, watches it, and deletes it. It fails if the session has ended.
-func useLock(ctx context.Context, k *client.Client, prefix string) error {
+func useLock(ctx context.Context, session *client.Client, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	path, err := k.Create(ctx, prefix, nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	path, err := session.Create(ctx, prefix, nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {
 		return err
 	}
-	_, _, events, err := k.GetW(ctx, path)
+	_, _, events, err := session.GetW(ctx, path)
 	if err != nil {
 		return err
 	}
-	if err := k.Delete(ctx, path, -1); err != nil {
+	if err := session.Delete(ctx, path, -1); err != nil {
 		return err
 	}
 	select {
@@ -188,7 +188,7 @@ func useLock(ctx context.Context, k *client.Client, prefix string) error {
 	}
 }
 
-func operator(t *testing.T, args ...string) string {
+func runOperatorCommand(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := processes.Run(args...)
 	if err != nil {

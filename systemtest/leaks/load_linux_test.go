@@ -30,10 +30,10 @@ const (
 	leakedSessionsMax = 3000
 	// tables is the number of parents below loadPath.
 	tables = 50
-	// herdWatches is how many watches each client of a crowd renews.
+	// herdWatches is how many watches each client of the herd renews.
 	herdWatches = 200
-	// stirBytes is an eighth of what makes a snapshot due.
-	stirBytes = 4 << 20
+	// churnBytes is an eighth of what makes a snapshot due.
+	churnBytes = 4 << 20
 )
 
 var openACL = wire.NewACLs(wire.WorldAnyone(wire.PermAll))
@@ -48,8 +48,8 @@ type load struct {
 	value   []byte // every value is a part of it
 	writers []*writer
 	leakers []*writer
-	herd    []*writer
-	znodes  int // how many of those of fill are used again
+	herd    []*writer // clients that connect at the same moment; see stampede
+	znodes  int       // how many of the znodes that fill has created are rewritten and read later
 }
 
 func newLoad(t *testing.T, w workload, c *processes.Cluster, servers []string, secure *tls.Config) *load {
@@ -65,7 +65,7 @@ func newLoad(t *testing.T, w workload, c *processes.Cluster, servers []string, s
 	for i := range w.writers {
 		l.writers = append(l.writers, l.newWriter("127.0.0.1", i))
 	}
-	for i := range w.crowd {
+	for i := range w.herdSize {
 		l.herd = append(l.herd, l.newWriter("127.0.0.1", i))
 	}
 	first := l.writers[0]
@@ -85,7 +85,7 @@ func newLoad(t *testing.T, w workload, c *processes.Cluster, servers []string, s
 }
 
 func (l *load) newWriter(from string, number int) *writer {
-	return &writer{l: l, from: from, server: l.servers[number%len(l.servers)], random: rand.New(rand.NewPCG(l.seed, uint64(number+1)))}
+	return &writer{load: l, from: from, server: l.servers[number%len(l.servers)], random: rand.New(rand.NewPCG(l.seed, uint64(number+1)))}
 }
 
 // runConcurrently lets clients work at the same time.
@@ -136,7 +136,7 @@ func (l *load) fill() {
 	l.topUp()
 }
 
-// topUp creates ever smaller znodes until the tree has no room for any of them.
+// topUp creates ever smaller znodes until the tree has no capacity for any of them.
 func (l *load) topUp() {
 	for _, size := range []int{250_000, 5000, 100} {
 		request := &wire.CreateRequest{Path: []byte(loadPath + "/rest-"), Data: l.value[:size], ACL: openACL,
@@ -173,10 +173,11 @@ func (l *load) storm() {
 	})
 }
 
-// stir logs some megabytes, and changes the parents of all znodes of fill. A snapshot that is being written then has them out of order.
-func (l *load) stir() {
+// churn writes some megabytes to the log, and changes the parents of all znodes of fill. A snapshot that is being written then
+// has them out of order.
+func (l *load) churn() {
 	l.runConcurrently(l.writers[:1], func(w *writer) error {
-		for len(w.batch) < stirBytes {
+		for len(w.batch) < churnBytes {
 			w.add(wire.OpSetData, &wire.SetDataRequest{Path: []byte(loadPath), Data: l.value[:l.workload.storm], Version: -1})
 		}
 		for table := range int64(tables) {
@@ -187,7 +188,7 @@ func (l *load) stir() {
 	})
 }
 
-// stampede lets a crowd connect at the same moment, renew its watches, and read: all the same large value and list, and each a
+// stampede lets the herd connect at the same moment, renew its watches, and read: all the same large value and list, and each a
 // znode of its own.
 func (l *load) stampede() {
 	var watched []string
@@ -201,7 +202,7 @@ func (l *load) stampede() {
 		w.add(wire.OpGetData, &wire.PathWatchRequest{Path: l.znodePath(1 + w.random.Int64N(int64(l.znodes)))})
 		w.add(wire.OpCloseSession, nil)
 		_, err := w.exchange()
-		if err != nil && !l.sessions && !l.watches { // a leak can leave no room for it
+		if err != nil && !l.sessions && !l.watches { // a leak can use up the capacity that it needs
 			return fmt.Errorf("a client of the crowd was not served: %w", err)
 		}
 		return nil
@@ -250,7 +251,7 @@ func (l *load) close() {
 
 // writer is a client that sends batches of requests. It reconnects as libraries do, but sends no pings.
 type writer struct {
-	l            *load
+	load         *load
 	from, server string
 	random       *rand.Rand
 	conn         *frames.Conn // nil while it is not connected
@@ -260,7 +261,7 @@ type writer struct {
 }
 
 func (w *writer) value(s sizes) []byte {
-	return w.l.value[w.random.IntN(allSizes.most):][:min(s.random(w.random), allSizes.most)]
+	return w.load.value[w.random.IntN(allSizes.most):][:min(s.random(w.random), allSizes.most)]
 }
 
 func (w *writer) add(op wire.OpCode, body frames.Record) {
@@ -272,7 +273,7 @@ func (w *writer) hasBatch() bool { return w.requests >= batchRequests || len(w.b
 
 // untilRefused sends the requests that add makes until a limit refuses one. It gives up at twice the server's memory.
 func (w *writer) untilRefused(add func()) error {
-	for sent := 0; sent < 2*w.l.memoryMB<<20; {
+	for sent := 0; sent < 2*w.load.memoryMB<<20; {
 		for !w.hasBatch() {
 			add()
 		}
@@ -287,7 +288,7 @@ func (w *writer) untilRefused(add func()) error {
 
 // flush sends the batch, again if the connection breaks, and reports whether a limit has refused a request.
 func (w *writer) flush() (refused bool, err error) {
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); pause(w.l.t.Context()) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); pause(w.load.t.Context()) {
 		refused, err = w.exchange()
 		if err == nil {
 			w.batch = w.batch[:0]
@@ -295,7 +296,7 @@ func (w *writer) flush() (refused bool, err error) {
 			return refused, nil
 		}
 		w.disconnect()
-		if s := w.l.cluster.ServerAt(w.server); !s.Running() {
+		if s := w.load.cluster.ServerAt(w.server); !s.Running() {
 			return false, fmt.Errorf("server %d has died under load: %w", s.ID, err)
 		}
 	}
@@ -332,8 +333,8 @@ func (w *writer) connect() error {
 	if err != nil {
 		return err
 	}
-	if w.l.secure != nil {
-		nc = tls.Client(nc, w.l.secure)
+	if w.load.secure != nil {
+		nc = tls.Client(nc, w.load.secure)
 	}
 	w.conn = frames.New(nc, 4096)
 	_ = nc.SetDeadline(time.Now().Add(sessionTimeout))

@@ -28,20 +28,20 @@ var (
 
 // workload is what a seed decides.
 type workload struct {
-	seed     uint64
-	memoryMB int
-	writers  int
-	sizes    sizes    // of the values that fill the tree
-	rounds   []change // each rewrites all of them
-	storm    int      // the size of a value that all writers write and read at the same moment
-	random   bool     // values cannot be compressed
-	secure   bool     // with TLS
-	watches  bool     // a client leaks watches
-	sessions bool     // a client leaks sessions
-	absence  bool     // a follower is away during the rounds
-	padding  int      // makes all paths longer
-	crowd    int      // clients that act at the same moment
-	dense    bool     // the tree is full of tiny znodes with long paths
+	seed         uint64
+	memoryMB     int
+	writers      int
+	sizes        sizes    // of the values that fill the tree
+	rounds       []change // each rewrites all of them
+	storm        int      // the size of a value that all writers write and read at the same moment
+	random       bool     // values cannot be compressed
+	secure       bool     // with TLS
+	watches      bool     // a client leaks watches
+	sessions     bool     // a client leaks sessions
+	followerDown bool     // a follower is down during the rounds
+	padding      int      // makes all paths longer
+	herdSize     int      // how many clients connect at the same moment
+	dense        bool     // the tree is full of tiny znodes with long paths
 }
 
 // sizes is a range of bytes.
@@ -77,15 +77,15 @@ func (c change) of(s sizes) sizes {
 func randomWorkload(seed uint64) workload {
 	r := rand.New(rand.NewPCG(seed, 0))
 	w := workload{
-		seed:     seed,
-		memoryMB: randomMemory(r),
-		writers:  min(500, sizes{1, 700}.random(r)),
-		storm:    min(allSizes.most, sizes{20_000, 2_000_000}.random(r)),
-		random:   r.IntN(5) == 0,
-		secure:   r.IntN(3) == 0,
-		watches:  r.IntN(2) == 0,
-		sessions: r.IntN(3) == 0,
-		absence:  r.IntN(2) == 0,
+		seed:         seed,
+		memoryMB:     randomMemory(r),
+		writers:      min(500, sizes{1, 700}.random(r)),
+		storm:        min(allSizes.most, sizes{20_000, 2_000_000}.random(r)),
+		random:       r.IntN(5) == 0,
+		secure:       r.IntN(3) == 0,
+		watches:      r.IntN(2) == 0,
+		sessions:     r.IntN(3) == 0,
+		followerDown: r.IntN(2) == 0,
 	}
 	a, b := allSizes.random(r), allSizes.random(r)
 	w.sizes = sizes{min(a, b), max(a, b)}
@@ -96,7 +96,7 @@ func randomWorkload(seed uint64) workload {
 		w.rounds = append(w.rounds, []change{vary, vary, shrink, grow}[r.IntN(4)])
 	}
 	w.padding = sizes{1, 300}.random(r)
-	w.crowd = sizes{50, 800}.random(r)
+	w.herdSize = sizes{50, 800}.random(r)
 	if r.IntN(10) == 0 && w.memoryMB == 256 { // a larger server would take minutes
 		w.dense = true
 		w.sizes = sizes{65, 70} // shorter values would use up the reserve for small znodes, and their writers be disconnected
@@ -121,8 +121,9 @@ func randomMemory(r *rand.Rand) (megabytes int) {
 	}
 }
 
-// TestWorkloads drives three servers to their memory limits, with a workload that a seed determines. It judges processes, not
-// counters: no server may die, and after the cure the recipes of real libraries must work without a restart.
+// TestWorkloads drives three servers to their memory limits, with a workload that a seed determines. It checks processes, not
+// metrics: no server may die, and once the operator has deleted the load, the recipes of real libraries must work without a
+// restart.
 func TestWorkloads(t *testing.T) {
 	programs := buildApplications(t)
 	for seed := *firstSeed; seed < *firstSeed+*workloads; seed++ {
@@ -136,75 +137,75 @@ func TestWorkloads(t *testing.T) {
 }
 
 func (w workload) run(t *testing.T, programs map[string][]string) {
-	c, secure := w.startCluster(t)
-	defer w.judgeServers(t, c)
-	admin := processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: sessionTimeout})
+	cluster, secure := w.startCluster(t)
+	defer w.checkServers(t, cluster)
+	admin := processes.Connect(t, client.Options{Servers: cluster.Addresses(), SessionTimeout: sessionTimeout})
 	config := createConfig(t, admin)
-	apps := startApplications(t, programs, c.Addresses())
+	apps := startApplications(t, programs, cluster.Addresses())
 	apps.mustRun("begin early")
-	followers := c.Followers()
-	away := followers[0]
-	staying := []string{c.AwaitLeader().Client, followers[1].Client}
-	l := newLoad(t, w, c, staying, secure)
-	defer l.close()
+	followers := cluster.Followers()
+	restarted := followers[0]
+	staying := []string{cluster.AwaitLeader().Client, followers[1].Client}
+	load := newLoad(t, w, cluster, staying, secure)
+	defer load.close()
 
-	l.fill()
-	l.leak()
+	load.fill()
+	load.leak()
 	apps.mustRun("begin late")
 	config.change()
-	if w.absence {
-		w.judgeServer(t, away)
-		away.Kill()
+	if w.followerDown {
+		w.checkServer(t, restarted)
+		restarted.Kill()
 	}
 	for _, how := range w.rounds {
-		l.rewrite(how.of(w.sizes))
-		l.topUp()
+		load.rewrite(how.of(w.sizes))
+		load.topUp()
 		config.change()
 	}
-	l.storm()
-	l.stampede()
-	if w.absence {
-		c.Start(away)
-		l.storm()
-		c.AwaitServing(away)
-		t.Logf("the follower has installed a snapshot: %v", strings.Contains(away.ReadLog(), "snapshot from the leader installed"))
+	load.storm()
+	load.stampede()
+	if w.followerDown {
+		cluster.Start(restarted)
+		load.storm()
+		cluster.AwaitServing(restarted)
+		t.Logf("the follower has installed a snapshot: %v", strings.Contains(restarted.ReadLog(), "snapshot from the leader installed"))
 	}
-	w.startFromBusySnapshot(t, l, away)
+	w.startFromBusySnapshot(t, load, restarted)
 	config.change()
 
-	l.close()
-	operator(t, "deleteall", "--server", strings.Join(c.Addresses(), ","), "--timeout", "50s", loadPath)
-	cured := time.Now()
+	load.close()
+	runOperatorCommand(t, "deleteall", "--server", strings.Join(cluster.Addresses(), ","), "--timeout", "50s", loadPath)
+	deletedAt := time.Now()
 	apps.mustRun("resign")
-	apps.await(config.version, cured.Add(*recoverWithin)) // no change after the cure has helped the caches
+	apps.await(config.version, deletedAt.Add(*recoverWithin)) // the caches must catch up without a further change
 	config.change()
-	apps.await(config.version, cured.Add(*recoverWithin))
-	t.Logf("all recipes work %v after the cure", time.Since(cured).Round(time.Millisecond))
+	apps.await(config.version, deletedAt.Add(*recoverWithin))
+	t.Logf("all recipes work %v after the cure", time.Since(deletedAt).Round(time.Millisecond))
 }
 
 // startFromBusySnapshot checks that a server can start with the tree that it has accepted, also if that changed during its snapshot.
-func (w workload) startFromBusySnapshot(t *testing.T, l *load, s *processes.Server) {
+func (w workload) startFromBusySnapshot(t *testing.T, l *load, server *processes.Server) {
 	restart := func() {
-		w.judgeServer(t, s)
-		s.Kill()
-		l.cluster.Start(s)
-		l.cluster.AwaitServing(s)
+		w.checkServer(t, server)
+		server.Kill()
+		l.cluster.Start(server)
+		l.cluster.AwaitServing(server)
 	}
 	restart() // the first snapshot after a start is due soon, whatever the size of the tree
-	written := func() int { return strings.Count(s.ReadLog(), "snapshot written") }
+	written := func() int { return strings.Count(server.ReadLog(), "snapshot written") }
 	before := written()
 	deadline := time.Now().Add(2 * time.Minute)
 	for ; written() == before; pause(t.Context()) {
-		if !s.Running() || time.Now().After(deadline) {
-			t.Fatalf("server %d has written no snapshot under load", s.ID)
+		if !server.Running() || time.Now().After(deadline) {
+			t.Fatalf("server %d has written no snapshot under load", server.ID)
 		}
-		l.stir()
+		l.churn()
 	}
 	restart()
 }
 
 // startCluster starts three servers that die if they take more than their memory. secure is nil without TLS.
-func (w workload) startCluster(t *testing.T) (c *processes.Cluster, secure *tls.Config) {
+func (w workload) startCluster(t *testing.T) (cluster *processes.Cluster, secure *tls.Config) {
 	specs := processes.Loopback(t, 3)
 	for i := range specs {
 		if groups.Available() {
@@ -217,7 +218,7 @@ func (w workload) startCluster(t *testing.T) (c *processes.Cluster, secure *tls.
 	settings := "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 2097152\nsnapshot_bytes = 33554432\n"
 	if w.secure {
 		dir := t.TempDir()
-		operator(t, "cert", "--dir", dir)
+		runOperatorCommand(t, "cert", "--dir", dir)
 		settings += fmt.Sprintf("[tls]\nunified = true\nclients = 'none'\ncertificate = %q\n", filepath.Join(dir, "server-1.pem"))
 		authority, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 		if err != nil {
@@ -226,38 +227,38 @@ func (w workload) startCluster(t *testing.T) (c *processes.Cluster, secure *tls.
 		secure = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 		secure.RootCAs.AppendCertsFromPEM(authority)
 	}
-	c = processes.Prepare(t, specs, settings)
-	c.StartAll()
-	if log := c.Servers[0].ReadLog(); !strings.Contains(log, fmt.Sprintf(`"memory_mb":%d,`, w.memoryMB)) {
+	cluster = processes.Prepare(t, specs, settings)
+	cluster.StartAll()
+	if log := cluster.Servers[0].ReadLog(); !strings.Contains(log, fmt.Sprintf(`"memory_mb":%d,`, w.memoryMB)) {
 		t.Fatalf("the server does not know that it has %d MiB:\n%s", w.memoryMB, log)
 	}
-	return c, secure
+	return cluster, secure
 }
 
-func (w workload) judgeServers(t *testing.T, c *processes.Cluster) {
+func (w workload) checkServers(t *testing.T, c *processes.Cluster) {
 	for _, s := range c.Servers {
-		w.judgeServer(t, s)
+		w.checkServer(t, s)
 	}
 }
 
-// judgeServer checks that a server runs. Without a control group, it also compares the peak of the resident size with the limit.
-func (w workload) judgeServer(t *testing.T, s *processes.Server) {
-	if !s.Running() {
-		t.Errorf("server %d has died", s.ID)
+// checkServer checks that a server runs. Without a control group, it also compares the peak of the resident size with the limit.
+func (w workload) checkServer(t *testing.T, server *processes.Server) {
+	if !server.Running() {
+		t.Errorf("server %d has died", server.ID)
 		return
 	}
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", server.PID()))
 	kilobytes, err := strconv.Atoi(strings.Trim(client.Line(string(status), "VmHWM:"), " \tkB"))
 	if err != nil {
-		t.Errorf("server %d has no resident size: %v", s.ID, err)
+		t.Errorf("server %d has no resident size: %v", server.ID, err)
 	}
 	peak := kilobytes >> 10
 	if groups.Available() {
-		t.Logf("server %d lives in a control group of %d MiB; its peak was %d MiB", s.ID, w.memoryMB, peak)
+		t.Logf("server %d lives in a control group of %d MiB; its peak was %d MiB", server.ID, w.memoryMB, peak)
 		return
 	}
-	t.Logf("server %d has no control group, only ulimit -d of %d MiB; its peak was %d MiB", s.ID, w.memoryMB, peak)
+	t.Logf("server %d has no control group, only ulimit -d of %d MiB; its peak was %d MiB", server.ID, w.memoryMB, peak)
 	if peak > w.memoryMB {
-		t.Errorf("server %d has taken more than its memory", s.ID)
+		t.Errorf("server %d has taken more than its memory", server.ID)
 	}
 }

@@ -19,7 +19,7 @@ func TestCertificateOfANewMember(t *testing.T) {
 		if err := certificates.Make(dir, 365*24*time.Hour, []certificates.Request{request}); err != nil {
 			t.Fatal(err)
 		}
-		h.serve("--id", number, h.list(table...), "--tls", dir)
+		h.serve("--id", number, h.nodesFlag(table...), "--tls", dir)
 	}
 	for i, number := range []string{"1", "2", "3"} {
 		start(hosts[i], number, hosts[:3]...)

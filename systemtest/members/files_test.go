@@ -40,29 +40,29 @@ func zooCfg(s *site, m *processes.Server, all []*processes.Server) {
 
 // container has the variables of the official image. As in many compose files, a server writes 0.0.0.0 for itself. It then learns
 // its address from the others, so one that has moved must know it.
-func container(_ *site, m *processes.Server, all []*processes.Server) {
+func container(_ *site, member *processes.Server, all []*processes.Server) {
 	var servers []string
 	for _, o := range all {
 		host := o.Host
-		if o == m && m.Host != movedTo {
+		if o == member && member.Host != movedTo {
 			host = "0.0.0.0"
 		}
 		servers = append(servers, fmt.Sprintf("server.%d=%s:%d:%d;%d", o.ID, host, o.Ports[1], o.Ports[0], o.Ports[2]))
 	}
-	m.Args = []string{processes.Binary, "container"}
-	m.Env = []string{fmt.Sprint("ZOO_MY_ID=", m.ID), "ZOO_SERVERS=" + strings.Join(servers, " "),
-		"ZOO_DATA_DIR=" + m.Data, "ZOO_DATA_LOG_DIR=" + m.Dir + "/log", "ZOO_CONF_DIR=" + m.Dir + "/conf"}
+	member.Args = []string{processes.Binary, "container"}
+	member.Env = []string{fmt.Sprint("ZOO_MY_ID=", member.ID), "ZOO_SERVERS=" + strings.Join(servers, " "),
+		"ZOO_DATA_DIR=" + member.Data, "ZOO_DATA_LOG_DIR=" + member.Dir + "/log", "ZOO_CONF_DIR=" + member.Dir + "/conf"}
 }
 
 // movedTo is the new address of server 3.
 const movedTo = "127.0.0.33"
 
-// site has machines whose servers belong together, and a client that writes all the time.
+// site has the machines of one cluster, and a client that writes all the time.
 type site struct {
 	*testing.T
 	configStyle configStyle
 	cluster     *processes.Cluster
-	k           *client.Client
+	writer      *client.Client
 	session     int64
 	written     atomic.Int32
 }
@@ -92,7 +92,7 @@ func (s *site) writeTable(m *processes.Server, all []*processes.Server) (file st
 	return s.write(m, "nodes.txt", text)
 }
 
-// restart ends a server in order if it runs, starts it, and waits until it serves.
+// restart stops a server gracefully if it runs, starts it, and waits until it serves.
 func (s *site) restart(m *processes.Server) {
 	s.Helper()
 	m.End(time.Minute)
@@ -123,13 +123,13 @@ func (s *site) awaitMembers(all ...*processes.Server) {
 		}
 	}()
 	processes.Eventually(s, fmt.Sprintf("%d members", len(all)), func() bool {
-		text, _, err := s.k.GetConfig(s.Context())
-		members, unread := wire.ParseEnsemble(string(text))
+		text, _, err := s.writer.GetConfig(s.Context())
+		members, parseErr := wire.ParseEnsemble(string(text))
 		got = ""
 		for _, m := range members {
 			got += fmt.Sprintf("%d %s:%d %s\n", m.Number, m.QuorumAddress(), m.ElectionPort, m.ClientAddress())
 		}
-		if err != nil || unread != nil || got != want {
+		if err != nil || parseErr != nil || got != want {
 			return false
 		}
 		for _, m := range all {
@@ -144,16 +144,16 @@ func (s *site) awaitMembers(all ...*processes.Server) {
 // writeAlways opens a session that all servers may serve, and writes in it until the test ends.
 func (s *site) writeAlways(addresses []string) (stop func()) {
 	s.Helper()
-	s.k = processes.Connect(s, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
-	s.session = s.k.SessionID()
-	if _, err := s.k.Create(s.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	s.writer = processes.Connect(s, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
+	s.session = s.writer.SessionID()
+	if _, err := s.writer.Create(s.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		s.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(s.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for ctx.Err() == nil {
-			if _, err := s.k.Set(ctx, "/here", nil, client.AnyVersion); err == nil {
+			if _, err := s.writer.Set(ctx, "/here", nil, client.AnyVersion); err == nil {
 				s.written.Add(1)
 			}
 		}
@@ -178,42 +178,43 @@ func TestEditedFiles(t *testing.T) {
 			if err := os.Chmod(filepath.Dir(t.TempDir()), 0o755); err != nil { // a container's server is another user
 				t.Fatal(err)
 			}
-			var m []*processes.Server
+			var members []*processes.Server
 			var addresses []string
 			for i := range 5 {
-				m = append(m, s.newMachine(i+1, fmt.Sprintf("127.0.0.%d", i+1)))
-				addresses = append(addresses, m[i].Client)
+				members = append(members, s.newMachine(i+1, fmt.Sprintf("127.0.0.%d", i+1)))
+				addresses = append(addresses, members[i].Client)
 			}
 			moved := s.newMachine(3, movedTo)
-			s.configure(m[0])
+			s.configure(members[0])
 			defer s.writeAlways(append(addresses, moved.Client))()
 			s.awaitWrites()
 
-			s.configure(m[:3]...)
-			s.awaitMembers(m[:3]...)
-			s.configure(m...)
-			s.awaitMembers(m...)
-			m[0].Kill() // without the first two, the new ones must vote
-			m[1].Kill()
+			s.configure(members[:3]...)
+			s.awaitMembers(members[:3]...)
+			s.configure(members...)
+			s.awaitMembers(members...)
+			members[0].Kill() // without the first two, the new ones must vote
+			members[1].Kill()
 			s.awaitWrites()
-			m[2].End(time.Minute)
-			m[2] = moved
-			s.configure(m...)
-			s.awaitMembers(m...)
-			s.configure(m[:3]...)
-			s.awaitMembers(m[:3]...)
-			m[3].Kill()
-			m[4].Kill()
+			members[2].End(time.Minute)
+			members[2] = moved
+			s.configure(members...)
+			s.awaitMembers(members...)
+			s.configure(members[:3]...)
+			s.awaitMembers(members[:3]...)
+			members[3].Kill()
+			members[4].Kill()
 
-			for _, down := range m[:3] {
+			for _, down := range members[:3] {
 				down.Kill()
 				s.awaitWrites()
-				s.configure(m[:3]...)
-				s.awaitMembers(m[:3]...)
+				s.configure(members[:3]...)
+				s.awaitMembers(members[:3]...)
 			}
 			written := s.written.Load() // before the read, because the client still writes
-			if stat, found, err := s.k.Exists(t.Context(), "/here"); err != nil || !found || s.k.SessionID() != s.session || stat.Version < written-1 {
-				t.Errorf("session %x became %x; the node: %v, %v", s.session, s.k.SessionID(), found, err)
+			if stat, found, err := s.writer.Exists(t.Context(), "/here"); err != nil || !found || s.writer.SessionID() != s.session ||
+				stat.Version < written-1 {
+				t.Errorf("session %x became %x; the node: %v, %v", s.session, s.writer.SessionID(), found, err)
 			}
 		})
 	}
@@ -234,19 +235,19 @@ func TestHostIsRenamed(t *testing.T) {
 		}
 		s.cluster.WriteZooCfg(m, text)
 	}
-	var m []*processes.Server
+	var members []*processes.Server
 	for i := range 3 {
-		m = append(m, s.newMachine(i+1, fmt.Sprintf("127.0.0.%d", i+1)))
+		members = append(members, s.newMachine(i+1, fmt.Sprintf("127.0.0.%d", i+1)))
 	}
-	for _, founder := range m {
-		s.configStyle(s, founder, m)
+	for _, founder := range members {
+		s.configStyle(s, founder, members)
 		s.cluster.Start(founder)
 	}
-	s.cluster.AwaitServing(m...)
-	s.k = processes.Connect(t, client.Options{Servers: []string{m[0].Client}, SessionTimeout: 40 * time.Second})
-	s.awaitMembers(m...)
+	s.cluster.AwaitServing(members...)
+	s.writer = processes.Connect(t, client.Options{Servers: []string{members[0].Client}, SessionTimeout: 40 * time.Second})
+	s.awaitMembers(members...)
 
-	m[2].Host = movedTo
-	s.configure(m...)
-	s.awaitMembers(m...)
+	members[2].Host = movedTo
+	s.configure(members...)
+	s.awaitMembers(members...)
 }

@@ -44,8 +44,8 @@ func (h *host) awaitServing() {
 	h.cluster.AwaitServing(h.Server)
 }
 
-// list writes the node table of these hosts, and returns the flag that names it.
-func (h *host) list(all ...*host) string {
+// nodesFlag writes the node table of these hosts, and returns the flag that names it.
+func (h *host) nodesFlag(all ...*host) string {
 	h.t.Helper()
 	text := ""
 	for i, o := range all {
@@ -67,6 +67,7 @@ func (h *host) joinFlags(member *host, more ...string) []string {
 	return append([]string{"--join", member.Client, "--host", h.Host, ports}, more...)
 }
 
+// lose simulates the loss of the machine: it kills the server and deletes its disk.
 func (h *host) lose() {
 	h.t.Helper()
 	h.Kill()
@@ -93,7 +94,7 @@ func (h *host) refusesToJoin(flags []string, why string) {
 	}
 }
 
-// trio is a cluster of three voters, of which the third is lost.
+// trio is a cluster of three voters, of which the tests destroy the third.
 type trio struct {
 	one, two, three *host
 	// spare is the machine that replaces the third.
@@ -107,7 +108,7 @@ func newTrio(t *testing.T) *trio {
 
 func (c *trio) foundWithLists() {
 	for i, h := range []*host{c.one, c.two, c.three} {
-		h.serve(fmt.Sprint("--id=", i+1), h.list(c.one, c.two, c.three))
+		h.serve(fmt.Sprint("--id=", i+1), h.nodesFlag(c.one, c.two, c.three))
 	}
 	c.one.cluster.AwaitServing(c.one.Server, c.two.Server, c.three.Server)
 }
@@ -135,13 +136,13 @@ func TestLostMachineIsReplaced(t *testing.T) {
 		found, replace func(*trio)
 	}{
 		"from a list": {(*trio).foundWithLists, func(c *trio) {
-			c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+			c.spare.serve("--id=3", c.spare.nodesFlag(c.one, c.two, c.spare))
 			c.replace()
 		}},
 		"all lists are edited": {(*trio).foundWithLists, func(c *trio) {
-			c.one.list(c.one, c.two, c.spare)
-			c.two.list(c.one, c.two, c.spare)
-			c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+			c.one.nodesFlag(c.one, c.two, c.spare)
+			c.two.nodesFlag(c.one, c.two, c.spare)
+			c.spare.serve("--id=3", c.spare.nodesFlag(c.one, c.two, c.spare))
 			processes.Eventually(c.one.t, "server 1 may stop", func() bool {
 				_, err := processes.Run("status", "--may-stop=1", "--server", c.one.Client)
 				return err == nil
@@ -164,11 +165,11 @@ func TestLostMachineIsReplaced(t *testing.T) {
 			t.Parallel()
 			c := newTrio(t)
 			configStyle.found(c)
-			k := processes.Connect(t, client.Options{Servers: []string{c.one.Client}, SessionTimeout: 40 * time.Second})
+			session := processes.Connect(t, client.Options{Servers: []string{c.one.Client}, SessionTimeout: 40 * time.Second})
 			create := func(path string) {
 				processes.Eventually(t, path+" is written", func() bool {
-					_, _ = k.Create(t.Context(), path, nil, client.CreateOptions{}) // its answer may be lost with a leader
-					_, exists, _ := k.Exists(t.Context(), path)
+					_, _ = session.Create(t.Context(), path, nil, client.CreateOptions{}) // its answer may be lost with a leader
+					_, exists, _ := session.Exists(t.Context(), path)
 					return exists
 				})
 			}
@@ -183,39 +184,41 @@ func TestLostMachineIsReplaced(t *testing.T) {
 			if listed := run(t, "ls", "--server", c.spare.Client, "/"); !strings.Contains(listed, "before") {
 				t.Errorf("the new server has:\n%s", listed)
 			}
-			if members, _, err := k.GetConfig(t.Context()); err != nil || !strings.Contains(string(members), "server.3="+c.spare.Host) {
+			if members, _, err := session.GetConfig(t.Context()); err != nil ||
+				!strings.Contains(string(members), "server.3="+c.spare.Host) {
 				t.Errorf("the members are:\n%s%v", members, err)
 			}
 		})
 	}
 }
 
-// TestLostMachineReturns: a machine boots again after it was replaced. The members refuse it, and its replacement keeps its place.
+// TestLostMachineReturns: a machine boots again after it was replaced. The members refuse it, and its replacement stays a member.
 func TestLostMachineReturns(t *testing.T) {
 	t.Parallel()
 	for role, refusal := range map[string]string{"voter": "has gone to another data directory", "observer": "is already connected"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			c := newTrio(t)
-			c.three.observes = role == "observer"
-			c.spare.observes = c.three.observes
+			trio := newTrio(t)
+			trio.three.observes = role == "observer"
+			trio.spare.observes = trio.three.observes
 			// A new cluster does not wait for observers, but must know the data directory of this one.
-			c.three.serve("--id=3", c.three.list(c.one, c.two, c.three))
-			c.three.awaitAnswer()
-			c.one.serve("--id=1", c.one.list(c.one, c.two, c.three))
-			c.two.serve("--id=2", c.two.list(c.one, c.two, c.three))
-			c.three.awaitServing()
-			c.three.End(time.Minute) // after a kill, its disk might not say yet that it has had the vote
-			c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
-			c.replace()
+			trio.three.serve("--id=3", trio.three.nodesFlag(trio.one, trio.two, trio.three))
+			trio.three.awaitAnswer()
+			trio.one.serve("--id=1", trio.one.nodesFlag(trio.one, trio.two, trio.three))
+			trio.two.serve("--id=2", trio.two.nodesFlag(trio.one, trio.two, trio.three))
+			trio.three.awaitServing()
+			trio.three.End(time.Minute) // after a kill, its disk might not say yet that it has had the vote
+			trio.spare.serve("--id=3", trio.spare.nodesFlag(trio.one, trio.two, trio.spare))
+			trio.replace()
 
-			c.three.serve("--id=3", c.three.list(c.one, c.two, c.three))
-			processes.Eventually(t, "the former server is refused", func() bool { return strings.Contains(c.three.ReadLog(), refusal) })
-			c.spare.awaitServing()
-			if mode := c.three.Mode(); mode != "" {
+			trio.three.serve("--id=3", trio.three.nodesFlag(trio.one, trio.two, trio.three))
+			processes.Eventually(t, "the former server is refused", func() bool { return strings.Contains(trio.three.ReadLog(), refusal) })
+			trio.spare.awaitServing()
+			if mode := trio.three.Mode(); mode != "" {
 				t.Errorf("the former server serves clients as %s", mode)
 			}
-			if status, _ := processes.Run("status", "--server", c.one.Client); role == "voter" && !strings.Contains(status, "replaced_runs") {
+			if status, _ := processes.Run("status", "--server", trio.one.Client); role == "voter" &&
+				!strings.Contains(status, "replaced_runs") {
 				t.Errorf("status does not name the former server:\n%s", status)
 			}
 		})
@@ -227,7 +230,7 @@ func TestReplaceLeavesARunningMember(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t)
 	c.foundWithLists()
-	c.spare.serve("--id=3", c.spare.list(c.one, c.two, c.spare))
+	c.spare.serve("--id=3", c.spare.nodesFlag(c.one, c.two, c.spare))
 	c.spare.awaitAnswer()
 	_, err := processes.Run("node", "replace", "--timeout=1m", "--server", c.one.Client, c.spare.Client)
 	if err == nil || !strings.Contains(err.Error(), "server 3 still runs") {

@@ -33,20 +33,20 @@ func run(t *testing.T, args ...string) string {
 // TestWithoutANodeTable gives one server without a node table a continuous backup and two other members, by commands.
 func TestWithoutANodeTable(t *testing.T) {
 	t.Parallel()
-	c := processes.Empty(t)
+	cluster := processes.Empty(t)
 	for i, spec := range processes.Loopback(t, 3) {
-		c.Add(i+1, spec)
+		cluster.Add(i+1, spec)
 	}
-	addresses := c.Addresses()
-	first := c.Servers[0]
+	addresses := cluster.Addresses()
+	first := cluster.Servers[0]
 	first.Args = []string{processes.Binary, "serve", "--data", first.Data, "--client-address", first.Client}
-	c.Start(first)
-	c.AwaitServing(first)
+	cluster.Start(first)
+	cluster.AwaitServing(first)
 	if list := run(t, "node", "list", "--server", addresses[0]); !strings.Contains(list, addresses[0]+"  voter   standalone") {
 		t.Errorf("the list of a standalone server:\n%s", list)
 	}
 
-	k := processes.Connect(t, client.Options{Servers: addresses})
+	session := processes.Connect(t, client.Options{Servers: addresses})
 	folder := t.TempDir()
 	backup := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, addresses[0])
 	archive, err := process.Start(backup, filepath.Join(t.TempDir(), "backup.log"))
@@ -55,7 +55,7 @@ func TestWithoutANodeTable(t *testing.T) {
 	}
 	t.Cleanup(archive.Kill)
 	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(run(t, "backup", "list", folder), folder) })
-	if _, err := k.Create(t.Context(), "/later", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/later", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	archive.Signal(syscall.SIGTERM)
@@ -64,19 +64,19 @@ func TestWithoutANodeTable(t *testing.T) {
 		t.Errorf("the backup lacks a write:\n%s\n%s", shown, archive.LogTail())
 	}
 
-	for _, s := range c.Servers[1:] {
+	for _, s := range cluster.Servers[1:] {
 		ports := fmt.Sprintf("%d,%d,%d", s.Ports[0], s.Ports[1], s.Ports[2])
 		s.Args = []string{processes.Binary, "serve", "--join", first.Client, "--data", s.Data, "--ports", ports}
-		c.Start(s)
-		c.AwaitServing(s)
+		cluster.Start(s)
+		cluster.AwaitServing(s)
 	}
 	if list := run(t, "node", "add", "--server", addresses[0], addresses[1], addresses[2]); !strings.Contains(list, "3 voters") {
 		t.Fatalf("after node add:\n%s", list)
 	}
 	first.End(time.Minute)
-	if _, err := k.Create(t.Context(), "/without-the-first", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/without-the-first", nil, client.CreateOptions{}); err != nil {
 		t.Error(err)
 	}
-	c.Start(first)
+	cluster.Start(first)
 	processes.Eventually(t, "the first server follows, still without a table", func() bool { return first.Mode() == "follower" })
 }

@@ -96,7 +96,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		for lines.Scan() && !strings.Contains(lines.Text(), "turning clients away now") {
 			t.Log(lines.Text())
 		}
-		time.Sleep(time.Duration(m.r.IntN(300)) * time.Millisecond)
+		time.Sleep(time.Duration(m.random.IntN(300)) * time.Millisecond)
 		_ = first.Process.Signal(end)
 		t.Logf("ended the command with %q", end)
 		for lines.Scan() {

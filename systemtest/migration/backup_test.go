@@ -33,23 +33,23 @@ func run(t *testing.T, c *processes.Cluster, args ...string) string {
 // the time between two writes.
 func TestBackup(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	k := connect(t, c.Addresses()...)
-	fill(t, k, 5000)
-	if _, err := k.Create(t.Context(), "/session", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	cluster := newCluster(t)
+	session := connect(t, cluster.Addresses()...)
+	fill(t, session, 5000)
+	if _, err := session.Create(t.Context(), "/session", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()
-	made := run(t, c, "backup", "create", folder, c.Addresses()[0])
+	made := run(t, cluster, "backup", "create", folder, cluster.Addresses()[0])
 	t.Log(made)
-	kept, _, _ := strings.Cut(made, " ")
-	t.Log(run(t, c, "backup", "verify", kept))
-	if list := run(t, c, "backup", "list", folder); !strings.Contains(list, kept) {
-		t.Errorf("the list lacks %s:\n%s", kept, list)
+	backupDir, _, _ := strings.Cut(made, " ")
+	t.Log(run(t, cluster, "backup", "verify", backupDir))
+	if list := run(t, cluster, "backup", "list", folder); !strings.Contains(list, backupDir) {
+		t.Errorf("the list lacks %s:\n%s", backupDir, list)
 	}
 
 	other := newCluster(t)
-	t.Log(run(t, c, "backup", "restore", "--wait", "0", kept, other.Addresses()[0]))
+	t.Log(run(t, cluster, "backup", "restore", "--wait", "0", backupDir, other.Addresses()[0]))
 	restored := connect(t, other.Addresses()...)
 	if _, ok, err := restored.Exists(t.Context(), "/session"); ok || err != nil {
 		t.Errorf("an ephemeral node has outlived its session: %v", err)
@@ -57,36 +57,36 @@ func TestBackup(t *testing.T) {
 	if _, ok, err := restored.Exists(t.Context(), "/data/0004999"); !ok || err != nil {
 		t.Errorf("the last write before the backup is missing: %v", err)
 	}
-	if err := k.Delete(t.Context(), "/session", client.AnyVersion); err != nil {
+	if err := session.Delete(t.Context(), "/session", client.AnyVersion); err != nil {
 		t.Fatal(err)
 	}
 
-	if _, err := k.Create(t.Context(), "/first", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/first", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(20 * time.Millisecond) // the times of transactions are in ms
 	between := time.Now().Format(time.RFC3339Nano)
 	time.Sleep(20 * time.Millisecond)
-	if _, err := k.Create(t.Context(), "/second", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/second", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	leader := c.AwaitLeader()
-	if out, err := processes.Run("backup", "restore", "--at", between, leader.Data, c.Addresses()[0]); err == nil {
+	leader := cluster.AwaitLeader()
+	if out, err := processes.Run("backup", "restore", "--at", between, leader.Data, cluster.Addresses()[0]); err == nil {
 		t.Errorf("a cluster in use was replaced without a word: %s", out)
 	}
-	t.Log(run(t, c, "backup", "restore", "--replace", "--at", between, leader.Data, c.Addresses()[0]))
-	k = connect(t, c.Addresses()...)
-	if _, ok, err := k.Exists(t.Context(), "/first"); !ok || err != nil {
+	t.Log(run(t, cluster, "backup", "restore", "--replace", "--at", between, leader.Data, cluster.Addresses()[0]))
+	session = connect(t, cluster.Addresses()...)
+	if _, ok, err := session.Exists(t.Context(), "/first"); !ok || err != nil {
 		t.Errorf("the first write is gone: %v", err)
 	}
-	if _, ok, err := k.Exists(t.Context(), "/second"); ok || err != nil {
+	if _, ok, err := session.Exists(t.Context(), "/second"); ok || err != nil {
 		t.Errorf("the second write is there: %v", err)
 	}
-	if _, err := k.Create(t.Context(), "/third", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/third", nil, client.CreateOptions{}); err != nil {
 		t.Error(err)
 	}
 	folder = t.TempDir() // a folder holds one backup a second
-	if own := run(t, c, "backup", "create", "--data", leader.Data, folder); !strings.Contains(own, filepath.Base(folder)) {
+	if own := run(t, cluster, "backup", "create", "--data", leader.Data, folder); !strings.Contains(own, filepath.Base(folder)) {
 		t.Errorf("a backup of a data directory: %s", own)
 	}
 }
@@ -96,8 +96,8 @@ func TestBackup(t *testing.T) {
 func TestContinuousBackup(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	k := connect(t, c.Addresses()...)
-	fill(t, k, 1000)
+	session := connect(t, c.Addresses()...)
+	fill(t, session, 1000)
 	folder := t.TempDir()
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--every", "2s", folder, c.Addresses()[0])
 	command.Stderr = os.Stderr
@@ -112,7 +112,7 @@ func TestContinuousBackup(t *testing.T) {
 		})
 	}
 	create := func(path string) {
-		if _, err := k.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
+		if _, err := session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -149,39 +149,39 @@ func TestContinuousBackup(t *testing.T) {
 	}
 }
 
-// TestTheWayBack: a ZooKeeper starts from a backup and has every number.
+// TestTheWayBack: a ZooKeeper starts from a backup and has the same zxids, times and versions.
 func TestTheWayBack(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
-	c := newCluster(t)
-	k := connect(t, c.Addresses()...)
-	change(t, rand.New(rand.NewPCG(5, 5)), k, 2000)
-	paths, err := k.GetEphemerals(t.Context(), "/")
+	cluster := newCluster(t)
+	session := connect(t, cluster.Addresses()...)
+	change(t, rand.New(rand.NewPCG(5, 5)), session, 2000)
+	paths, err := session.GetEphemerals(t.Context(), "/")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range paths { // the session is ours, and ends on the way
-		if err := k.Delete(t.Context(), path, client.AnyVersion); err != nil {
+	for _, path := range paths { // the session is ours, and does not survive the export
+		if err := session.Delete(t.Context(), path, client.AnyVersion); err != nil {
 			t.Fatal(err)
 		}
 	}
-	kept, _, _ := strings.Cut(run(t, c, "backup", "create", t.TempDir(), c.Addresses()[0]), " ")
+	backupDir, _, _ := strings.Cut(run(t, cluster, "backup", "create", t.TempDir(), cluster.Addresses()[0]), " ")
 	dir := t.TempDir()
-	run(t, c, "backup", "zookeeper", kept, filepath.Join(dir, "data"))
+	run(t, cluster, "backup", "zookeeper", backupDir, filepath.Join(dir, "data"))
 	old, err := compatibility.StartZooKeeper(dir, processes.FreePorts(t, 1)[0], compatibility.Configuration{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(old.Kill)
-	checkSameTrees(t, k, connect(t, old.Address))
+	checkSameTrees(t, session, connect(t, old.Address))
 }
 
 // TestBackupLeavesNothing looks at the tree after a backup, and after one that was killed.
 func TestBackupLeavesNothing(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 1)
-	c.StartAll()
-	k := c.Connect(t)
+	cluster := processes.New(t, 1)
+	cluster.StartAll()
+	k := cluster.Connect(t)
 	left := func() []string {
 		names, err := k.Children(t.Context(), "/zookeeper/config")
 		if err != nil {
@@ -190,11 +190,11 @@ func TestBackupLeavesNothing(t *testing.T) {
 		return names
 	}
 	folder := t.TempDir()
-	run(t, c, "backup", "create", folder, c.Addresses()[0])
+	run(t, cluster, "backup", "create", folder, cluster.Addresses()[0])
 	if names := left(); len(names) > 0 {
 		t.Errorf("a backup has left %v", names)
 	}
-	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, c.Addresses()[0])
+	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, cluster.Addresses()[0])
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -208,10 +208,11 @@ func TestBackupLeavesNothing(t *testing.T) {
 // state after each write.
 func TestBackupInAFailingStore(t *testing.T) {
 	store := storetest.Start(t)
-	c := processes.New(t, 1)
-	c.StartAll()
-	k := c.Connect(t)
-	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--every", "2s", "--keep", "1", "s3://backups/test", c.Addresses()[0])
+	cluster := processes.New(t, 1)
+	cluster.StartAll()
+	session := cluster.Connect(t)
+	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--every", "2s", "--keep", "1", "s3://backups/test",
+		cluster.Addresses()[0])
 	output, err := command.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -234,9 +235,9 @@ func TestBackupInAFailingStore(t *testing.T) {
 		at      string
 		version int32
 	}
-	var states []state // by time; writes can have the same
+	var states []state // one for each time; several writes can have the same time
 	write := func() {
-		stat, err := k.Set(t.Context(), "/", nil, client.AnyVersion)
+		stat, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -263,8 +264,8 @@ func TestBackupInAFailingStore(t *testing.T) {
 		t.Errorf("the backup did not end in order: %v", err)
 	}
 	for _, s := range states {
-		run(t, c, "backup", "restore", "--replace", "--at", s.at, "s3://backups/test", c.Addresses()[0])
-		if stat, _, err := c.Connect(t).Exists(t.Context(), "/"); err != nil || stat.Version != s.version {
+		run(t, cluster, "backup", "restore", "--replace", "--at", s.at, "s3://backups/test", cluster.Addresses()[0])
+		if stat, _, err := cluster.Connect(t).Exists(t.Context(), "/"); err != nil || stat.Version != s.version {
 			t.Errorf("as of %s, the version is %d, want %d: %v", s.at, stat.Version, s.version, err)
 		}
 	}

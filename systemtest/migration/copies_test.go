@@ -35,7 +35,7 @@ func TestCopies(t *testing.T) {
 	for i := range *copies {
 		seed := *copySeed + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o := &original{r: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir()}
+			o := &original{random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir()}
 			if seed%2 == 0 || *soakWith != "" {
 				o.jars = jars(t, cmp.Or(*soakWith, newerZooKeeper))
 			}
@@ -46,7 +46,7 @@ func TestCopies(t *testing.T) {
 
 // original is an ensemble with random settings.
 type original struct {
-	r       *rand.Rand
+	random  *rand.Rand
 	dir     string
 	jars    string // the class path of its version; "" for Debian's
 	servers []*compatibility.Server
@@ -54,20 +54,21 @@ type original struct {
 }
 
 func (o *original) start(t *testing.T) {
-	c := compatibility.Configuration{Host: "127.0.0.2", Jars: o.jars, Logs: o.r.IntN(2) == 0,
-		Places: compatibility.Places(o.r.IntN(3)), Numbers: [][]int{{1, 2, 3}, {0, 1, 2}, {3, 250, 7}}[o.r.IntN(3)],
+	configuration := compatibility.Configuration{Host: "127.0.0.2", Jars: o.jars, Logs: o.random.IntN(2) == 0,
+		Places: compatibility.Places(o.random.IntN(3)), Numbers: [][]int{{1, 2, 3}, {0, 1, 2}, {3, 250, 7}}[o.random.IntN(3)],
 		Lines: fmt.Sprintf("initLimit=20\nsyncLimit=10\nreconfigEnabled=true\nmaxSessionTimeout=600000\nsnapCount=%d\n",
-			100+o.r.IntN(900)),
+			100+o.random.IntN(900)),
 		Java: slices.Concat(quickJava, []string{"-Dznode.container.checkIntervalMs=200", fmt.Sprintf("-Djute.maxbuffer=%d", longRequest),
-			fmt.Sprintf("-Dzookeeper.closeSessionTxn.enabled=%t", o.r.IntN(3) > 0)})}
-	if o.r.IntN(3) == 0 {
-		c.Lines += "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true\n"
+			fmt.Sprintf("-Dzookeeper.closeSessionTxn.enabled=%t", o.random.IntN(3) > 0)})}
+	if o.random.IntN(3) == 0 {
+		configuration.Lines += "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true\n"
 	}
-	t.Logf("servers %v, addresses: %v, dataLogDir: %t, %s, %s", c.Numbers, c.Places, c.Logs, c.Java[len(c.Java)-1],
-		strings.ReplaceAll(c.Lines, "\n", " "))
-	o.logs = c.Logs
+	t.Logf("servers %v, addresses: %v, dataLogDir: %t, %s, %s", configuration.Numbers, configuration.Places, configuration.Logs,
+		configuration.Java[len(configuration.Java)-1],
+		strings.ReplaceAll(configuration.Lines, "\n", " "))
+	o.logs = configuration.Logs
 	var err error
-	o.servers, err = compatibility.StartZooKeepers(o.dir, processes.FreePorts(t, compatibility.EnsemblePorts), c)
+	o.servers, err = compatibility.StartZooKeepers(o.dir, processes.FreePorts(t, compatibility.EnsemblePorts), configuration)
 	t.Cleanup(func() { kill(o.servers) })
 	if err != nil {
 		t.Fatal(err)
@@ -81,15 +82,15 @@ func (o *original) run(t *testing.T) {
 	var at atomic.Pointer[string] // where a session continues
 	at.Store(&o.servers[0].Address)
 	longLived := connectTo(t, &at)
-	w := newTraffic(t, o.r, o.servers)
+	w := newTraffic(t, o.random, o.servers)
 	if _, err := longLived.Create(t.Context(), "/lasting", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.k.Create(t.Context(), "/long", make([]byte, longRequest/2), client.CreateOptions{}); err != nil {
+	if _, err := w.session.Create(t.Context(), "/long", make([]byte, longRequest/2), client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	everything := func(steps int) {
-		change(t, o.r, w.k, steps)
+		change(t, o.random, w.session, steps)
 		w.multis(steps / 2)
 		w.endSessions(2)
 		w.reconfigure()
@@ -105,7 +106,7 @@ func (o *original) run(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = follow.Process.Kill() })
 	everything(*copySteps / 3)
-	if _, err := w.k.Create(t.Context(), "/followed", nil, client.CreateOptions{}); err != nil {
+	if _, err := w.session.Create(t.Context(), "/followed", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	k := connect(t, copied.Addresses()...)
@@ -172,10 +173,10 @@ func (o *original) importFiles(t *testing.T) string {
 	}
 	// In a slow start, the servers elect a second leader before the first transaction, and the log cannot show that there
 	// was none.
-	_, fromTheFirst := os.Stat(from + "/" + o.logFolder() + "/version-2/log.100000001")
-	snapshots, away := from+"/data/version-2/snapshot.*", t.TempDir()
-	if o.r.IntN(2) == 0 && fromTheFirst == nil {
-		t.Logf("import without %d snapshots", moveFiles(t, snapshots, away))
+	_, firstLogErr := os.Stat(from + "/" + o.logFolder() + "/version-2/log.100000001")
+	snapshots, asideDir := from+"/data/version-2/snapshot.*", t.TempDir()
+	if o.random.IntN(2) == 0 && firstLogErr == nil {
+		t.Logf("import without %d snapshots", moveFiles(t, snapshots, asideDir))
 	}
 	to := processes.NewWith(t, 1, clusterSettings).Addresses()[0]
 	args := []string{"import", filepath.Join(from, "data"), to}
@@ -185,7 +186,7 @@ func (o *original) importFiles(t *testing.T) string {
 	out, err := processes.Run(args...)
 	if err != nil && strings.Contains(err.Error(), "a log in between is missing") {
 		// A ZooKeeper server that catches up stores some transactions only in a snapshot.
-		if moveFiles(t, away+"/*", from+"/data/version-2") > 0 {
+		if moveFiles(t, asideDir+"/*", from+"/data/version-2") > 0 {
 			out, err = processes.Run(args...)
 		}
 	}

@@ -16,33 +16,33 @@ import (
 // TestFencedCopiesStartNoCluster: an old backup job has copied version-2 after the replacement, and all disks are lost.
 func TestFencedCopiesStartNoCluster(t *testing.T) {
 	t.Parallel()
-	c := processes.Empty(t)
+	cluster := processes.Empty(t)
 	for i, spec := range processes.Loopback(t, 3) {
-		c.Add(i+1, spec)
+		cluster.Add(i+1, spec)
 	}
 	fence := (&standin.Disk{Current: 5}).JoinedFile()
-	for _, s := range c.Servers {
-		c.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=%s\ninitLimit=10\nsyncLimit=5\n%s",
-			s.Data, s.Ports[2], s.Host, processes.ServerLines(c.Servers...)))
+	for _, s := range cluster.Servers {
+		cluster.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=%s\ninitLimit=10\nsyncLimit=5\n%s",
+			s.Data, s.Ports[2], s.Host, processes.ServerLines(cluster.Servers...)))
 		folder := filepath.Join(s.Data, "version-2")
 		err := os.CopyFS(folder, os.DirFS("../../migration/files/testdata/3.9.6"))
 		if err := errors.Join(err, os.WriteFile(filepath.Join(folder, "currentEpoch"), fence, 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		c.Start(s)
+		cluster.Start(s)
 	}
 	refuses := func(s *processes.Server) bool { return strings.Contains(s.ReadLog(), "so they start no new one") }
 	serves := func(s *processes.Server) bool { return s.Mode() != "" }
 	processes.Eventually(t, "the servers have met", func() bool {
-		return slices.ContainsFunc(c.Servers, refuses) || slices.ContainsFunc(c.Servers, serves)
+		return slices.ContainsFunc(cluster.Servers, refuses) || slices.ContainsFunc(cluster.Servers, serves)
 	})
-	if slices.ContainsFunc(c.Servers, serves) {
+	if slices.ContainsFunc(cluster.Servers, serves) {
 		t.Fatal("the servers have started an empty cluster")
 	}
 
 	// A restore needs a cluster, so the advice must lead to one.
-	processes.KillTogether(c.Servers...)
-	for _, s := range c.Servers {
+	processes.KillTogether(cluster.Servers...)
+	for _, s := range cluster.Servers {
 		folder := filepath.Join(s.Data, "version-2")
 		if advice := "move " + folder + " away"; !strings.Contains(s.ReadLog(), advice) {
 			t.Errorf("the log of server %d does not say: %s", s.ID, advice)
@@ -51,5 +51,5 @@ func TestFencedCopiesStartNoCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.StartAll()
+	cluster.StartAll()
 }

@@ -49,21 +49,22 @@ func TestFoundingTime(t *testing.T) {
 	if *foundingZnodes == 0 {
 		t.Skip("a measurement; set -founding-znodes")
 	}
-	p := newHosts(t, *foundingZnodes, compatibility.Configuration{Jars: jars(t, cmp.Or(*soakWith, newerZooKeeper)), Flags: []string{"--log-level", "info"}})
-	leader := p.leader()
-	for i := range p.old {
+	hosts := newHosts(t, *foundingZnodes, compatibility.Configuration{Jars: jars(t, cmp.Or(*soakWith, newerZooKeeper)),
+		Flags: []string{"--log-level", "info"}})
+	leader := hosts.leader()
+	for i := range hosts.old {
 		if i != leader {
-			p.swap(i)
+			hosts.swap(i)
 		}
 	}
-	k := connect(t, addresses(p.new)...)
+	k := connect(t, addresses(hosts.new)...)
 	write := func() bool { _, err := k.Set(t.Context(), "/p0", nil, client.AnyVersion); return err == nil }
 	processes.Eventually(t, "the ZooKeeper accepts writes", write)
-	p.old[leader].Kill()
+	hosts.old[leader].Kill()
 	began := time.Now()
 	processes.Eventually(t, "the new cluster accepts writes", write)
 	t.Logf("with %d znodes, clients waited for %d ms", *foundingZnodes, time.Since(began).Milliseconds())
-	for _, s := range slices.Delete(slices.Clone(p.new), leader, leader+1) {
+	for _, s := range slices.Delete(slices.Clone(hosts.new), leader, leader+1) {
 		t.Log(s.LogTail())
 	}
 }

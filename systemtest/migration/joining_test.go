@@ -28,8 +28,8 @@ func TestJoinAHandedOverCluster(t *testing.T) {
 // TestLeadRefusesACopy checks that ZooKeeper servers cannot follow a cluster that follows another ensemble itself.
 func TestLeadRefusesACopy(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	operator := dial(t, client.Options{Servers: c.Addresses(), ReadOnly: true})
+	cluster := newCluster(t)
+	operator := dial(t, client.Options{Servers: cluster.Addresses(), ReadOnly: true})
 	begun, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorBegin})
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestLeadRefusesACopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	ports := processes.FreePorts(t, 2)
-	out, err := processes.Run("lead", "--at", fmt.Sprintf("127.0.0.1:%d:%d", ports[0], ports[1]), file, c.Addresses()[0])
+	out, err := processes.Run("lead", "--at", fmt.Sprintf("127.0.0.1:%d:%d", ports[0], ports[1]), file, cluster.Addresses()[0])
 	if err == nil || !strings.Contains(err.Error()+out, "copy of another") {
 		t.Errorf("got %q, %v; want a refusal", out, err)
 	}

@@ -19,18 +19,18 @@ import (
 
 // load runs clients in three languages while the clusters change.
 type load struct {
-	programs []*program
-	workers  []worker
-	all      sync.WaitGroup
-	end      context.CancelFunc
-	asked    time.Time // the last call of pauses
-	answered int64     // acknowledged writes up to then
+	programs   []*program
+	workers    []worker
+	all        sync.WaitGroup
+	end        context.CancelFunc
+	measuredAt time.Time // when pauses was last called
+	answered   int64     // acknowledged writes up to then
 }
 
 // worker creates znodes one after another, and records the acknowledged ones. At the same time, it changes one znode at
 // a constant rate, without waiting for each answer.
 type worker struct {
-	k            *client.Client
+	session      *client.Client
 	created      []string
 	answered     atomic.Int64 // acknowledged writes of both kinds
 	maybeChanged atomic.Int64 // changes whose connection was lost before the answer
@@ -61,7 +61,7 @@ func (w *worker) change(ctx context.Context, path string) {
 					return
 				case <-tick.C:
 				}
-				if _, err := w.k.Set(ctx, path, []byte("some data of a usual length"), client.AnyVersion); err == nil {
+				if _, err := w.session.Set(ctx, path, []byte("some data of a usual length"), client.AnyVersion); err == nil {
 					w.answered.Add(1)
 				} else {
 					w.maybeChanged.Add(1)
@@ -76,7 +76,7 @@ func (w *worker) run(ctx context.Context, path string) {
 	tick := time.NewTicker(writeInterval())
 	defer tick.Stop()
 	for last := time.Now(); ctx.Err() == nil; <-tick.C {
-		created, err := w.k.Create(ctx, path+"/n-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
+		created, err := w.session.Create(ctx, path+"/n-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
 		switch {
 		case err == nil:
 			w.created = append(w.created, created)
@@ -109,14 +109,14 @@ func startLoad(t *testing.T, old, new []string) *load {
 	for i := range l.workers {
 		w, path := &l.workers[i], fmt.Sprintf("/worker%d", i)
 		if i < 2 {
-			w.k = connect(t, new...)
+			w.session = connect(t, new...)
 		} else {
-			w.k = dial(t, client.Options{Servers: new, SessionTimeout: sessionTimeout, Dialer: byName})
+			w.session = dial(t, client.Options{Servers: new, SessionTimeout: sessionTimeout, Dialer: byName})
 		}
-		if _, err := w.k.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
+		if _, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		_, err := w.k.Create(t.Context(), path+"-lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+		_, err := w.session.Create(t.Context(), path+"-lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,8 +136,8 @@ func (l *load) pauses(t *testing.T) string {
 		longest = max(longest, l.workers[i].longest.Swap(0))
 		answered += l.workers[i].answered.Load()
 	}
-	rate := float64(answered-l.answered) / now.Sub(l.asked).Seconds()
-	l.asked, l.answered = now, answered
+	rate := float64(answered-l.answered) / now.Sub(l.measuredAt).Seconds()
+	l.measuredAt, l.answered = now, answered
 	all := []string{fmt.Sprintf("Go %d ms", time.Duration(longest).Milliseconds())}
 	for _, p := range l.programs {
 		all = append(all, p.pause(t))
@@ -162,15 +162,15 @@ func lostWrites(acknowledged, children []string) (lost []string) {
 	return lost
 }
 
-// stop ends the load, and checks through k that nothing was lost.
-func (l *load) stop(t *testing.T, k *client.Client) {
+// stop ends the load, and checks through session that nothing was lost.
+func (l *load) stop(t *testing.T, session *client.Client) {
 	t.Helper()
 	l.end()
 	l.all.Wait()
 	for _, p := range l.programs {
 		p.stop(t)
 	}
-	if err := k.Sync(t.Context(), "/"); err != nil {
+	if err := session.Sync(t.Context(), "/"); err != nil {
 		t.Fatal(err)
 	}
 	answered := int64(0)
@@ -180,7 +180,7 @@ func (l *load) stop(t *testing.T, k *client.Client) {
 		if w.expired {
 			t.Errorf("worker %d lost its session", i)
 		}
-		names, err := k.Children(t.Context(), path)
+		names, err := session.Children(t.Context(), path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,18 +189,18 @@ func (l *load) stop(t *testing.T, k *client.Client) {
 			t.Errorf("%d acknowledged writes are lost, such as %s", len(lost), lost[0])
 		}
 		changed, maybe := w.answered.Load()-int64(len(w.created)), w.maybeChanged.Load()
-		stat, _, err := k.Exists(t.Context(), path)
+		stat, _, err := session.Exists(t.Context(), path)
 		if version := int64(stat.Version); err != nil || version < changed || version > changed+maybe {
 			t.Errorf("%s has version %d (%v), but %d changes were acknowledged, and %d had no answer",
 				path, version, err, changed, maybe)
 		}
-		if stat, ok, _ := k.Exists(t.Context(), path+"-lock"); !ok || stat.EphemeralOwner != w.k.SessionID() {
+		if stat, ok, _ := session.Exists(t.Context(), path+"-lock"); !ok || stat.EphemeralOwner != w.session.SessionID() {
 			t.Errorf("worker %d lost its lock", i)
 		}
 		if last := fmt.Sprintf("n-%010d", len(names)-1); names[len(names)-1] != last {
 			t.Errorf("the last of %d nodes is %s, want %s", len(names), names[len(names)-1], last)
 		}
-		_ = w.k.Close(t.Context()) // while the servers still run
+		_ = w.session.Close(t.Context()) // while the servers still run
 	}
 	t.Logf("Go: %d writes", answered)
 }

@@ -37,7 +37,7 @@ const (
 func TestMigrate(t *testing.T) {
 	t.Parallel()
 	for round := range *rounds {
-		m := move{r: rand.New(rand.NewPCG(rand.Uint64(), 0)), nodes: *nodes}
+		m := move{random: rand.New(rand.NewPCG(rand.Uint64(), 0)), nodes: *nodes}
 		if round%4 >= 2 {
 			m.version = newerZooKeeper
 		}
@@ -54,7 +54,7 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// victim is the server to kill during a migration.
+// victim says which server is killed during a migration.
 type victim int
 
 const (
@@ -63,8 +63,9 @@ const (
 	killAny             // one of the six, at any moment
 )
 
+// move is one round of TestMigrate.
 type move struct {
-	r       *rand.Rand
+	random  *rand.Rand
 	version string // of ZooKeeper
 	nodes   int
 	kill    victim
@@ -90,12 +91,12 @@ func (m *move) run(t *testing.T) {
 	switch m.kill {
 	case killNone:
 	case killAny:
-		defer killOne(t, m.r, old, new)()
+		defer killOne(t, m.random, old, new)()
 	case killAtTheEnd:
 		ending = func() {
 			oldLeader, newLeader := leaderOf(old), new.AwaitLeader()
-			time.Sleep(time.Duration(m.r.IntN(150)) * time.Millisecond)
-			if oldLeader == nil || m.r.IntN(2) == 0 {
+			time.Sleep(time.Duration(m.random.IntN(150)) * time.Millisecond)
+			if oldLeader == nil || m.random.IntN(2) == 0 {
 				killNew(t, new, newLeader)
 				return
 			}
@@ -185,9 +186,9 @@ func runMigrate(t *testing.T, old []*compatibility.Server, new *processes.Cluste
 }
 
 // fill creates n znodes below /data, many at a time.
-func fill(t *testing.T, k *client.Client, n int) {
+func fill(t *testing.T, session *client.Client, n int) {
 	t.Helper()
-	if _, err := k.Create(t.Context(), "/data", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/data", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	const perMulti = 500
@@ -201,7 +202,7 @@ func fill(t *testing.T, k *client.Client, n int) {
 			for i := first; i < min(n, first+perMulti); i++ {
 				ops.Create(fmt.Sprintf("/data/%07d", i), []byte("some data of a usual length"), client.CreateOptions{})
 			}
-			if _, err := k.Multi(t.Context(), &ops); err != nil {
+			if _, err := session.Multi(t.Context(), &ops); err != nil {
 				t.Error(err)
 			}
 		})

@@ -85,7 +85,7 @@ func acceptsWrites(t *testing.T, k *client.Client, path string) {
 
 // change runs random operations that ZooKeeper also has. There are only a few paths, so nodes are often created and
 // deleted.
-func change(t *testing.T, r *rand.Rand, k *client.Client, steps int) {
+func change(t *testing.T, r *rand.Rand, session *client.Client, steps int) {
 	t.Helper()
 	modes := []client.CreateMode{client.ModePersistent, client.ModeEphemeral, client.ModePersistentSequential,
 		client.ModeEphemeralSequential, client.ModeContainer, client.ModeTTL}
@@ -100,27 +100,27 @@ func change(t *testing.T, r *rand.Rand, k *client.Client, steps int) {
 			if o.Mode == client.ModeTTL {
 				o.TTL = time.Hour
 			}
-			_, _ = k.Create(t.Context(), path, []byte(strings.Repeat("x", r.IntN(200))), o)
+			_, _ = session.Create(t.Context(), path, []byte(strings.Repeat("x", r.IntN(200))), o)
 		case 4, 5:
-			_ = k.Delete(t.Context(), path, client.AnyVersion)
+			_ = session.Delete(t.Context(), path, client.AnyVersion)
 		case 6:
-			_, _ = k.Set(t.Context(), path, fmt.Append(nil, i), client.AnyVersion)
+			_, _ = session.Set(t.Context(), path, fmt.Append(nil, i), client.AnyVersion)
 		case 7:
 			id := client.ID{Scheme: "digest", ID: fmt.Sprintf("user%d:x", r.IntN(3))}
-			_, _ = k.SetACL(t.Context(), path, []client.ACL{{Perms: client.PermAll, ID: id}}, client.AnyVersion)
+			_, _ = session.SetACL(t.Context(), path, []client.ACL{{Perms: client.PermAll, ID: id}}, client.AnyVersion)
 		case 8:
 			quota := "/zookeeper/quota" + path[:2]
-			_, _ = k.Create(t.Context(), quota, nil, client.CreateOptions{})
+			_, _ = session.Create(t.Context(), quota, nil, client.CreateOptions{})
 			limits := fmt.Appendf(nil, "count=%d,bytes=-1", 50+i)
-			if _, err := k.Create(t.Context(), quota+"/zookeeper_limits", limits, client.CreateOptions{}); err != nil {
-				_ = k.Delete(t.Context(), quota+"/zookeeper_limits", client.AnyVersion)
+			if _, err := session.Create(t.Context(), quota+"/zookeeper_limits", limits, client.CreateOptions{}); err != nil {
+				_ = session.Delete(t.Context(), quota+"/zookeeper_limits", client.AnyVersion)
 			}
 		}
 		if r.IntN(20) == 0 {
 			var ops client.Ops
 			ops.Create(fmt.Sprintf("/m%d", i), []byte("multi"), client.CreateOptions{})
 			ops.Set("/", []byte(fmt.Sprint(i)), client.AnyVersion)
-			_, _ = k.Multi(t.Context(), &ops)
+			_, _ = session.Multi(t.Context(), &ops)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func jars(t *testing.T, version string) string {
 	}
 	maven.Lock()
 	defer maven.Unlock()
-	if known, is := classPaths[version]; is {
+	if known, ok := classPaths[version]; ok {
 		return known
 	}
 	cmd := exec.Command("../compatibility/zookeeper_jars.sh", version)
@@ -227,9 +227,9 @@ func TestFollow(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	old, new := newEnsembleIn(t, dir, ""), newCluster(t)
-	k := connect(t, addresses(old)...)
+	session := connect(t, addresses(old)...)
 	r := rand.New(rand.NewPCG(2, 2))
-	change(t, r, k, 500)
+	change(t, r, session, 500)
 	follow := exec.CommandContext(t.Context(), processes.Binary, "follow",
 		strings.Join(addresses(old), ","), strings.Join(new.Addresses(), ","))
 	var out strings.Builder
@@ -239,22 +239,22 @@ func TestFollow(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = follow.Process.Kill() })
 	feed := exec.Command(processes.Binary, "follow", "--json", addresses(old)[0])
-	fed, err := os.Create(filepath.Join(t.TempDir(), "feed"))
+	feedFile, err := os.Create(filepath.Join(t.TempDir(), "feed"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer fed.Close()
-	feed.Stdout = fed
+	defer feedFile.Close()
+	feed.Stdout = feedFile
 	if err := feed.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = feed.Process.Kill() })
 	for round := range 2 {
-		change(t, r, k, 500)
+		change(t, r, session, 500)
 		if round%2 == 0 {
 			if leader := leaderOf(old); leader != nil {
 				leader.Kill()
-				change(t, r, k, 200)
+				change(t, r, session, 200)
 				if err := leader.Start(); err != nil {
 					t.Fatal(err)
 				}
@@ -262,12 +262,12 @@ func TestFollow(t *testing.T) {
 		} else {
 			leader := new.AwaitLeader()
 			leader.Kill()
-			change(t, r, k, 200)
+			change(t, r, session, 200)
 			new.Start(leader)
 		}
 	}
 	copied := connect(t, new.Addresses()...)
-	last, err := k.Create(t.Context(), "/last", nil, client.CreateOptions{})
+	last, err := session.Create(t.Context(), "/last", nil, client.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -275,15 +275,15 @@ func TestFollow(t *testing.T) {
 		_, ok, err := copied.Exists(t.Context(), last)
 		return err == nil && ok
 	})
-	checkSameTrees(t, k, copied)
-	timesFed := func() int {
-		text, _ := os.ReadFile(fed.Name()) // otherwise, it has nothing
+	checkSameTrees(t, session, copied)
+	timesInFeed := func() int {
+		text, _ := os.ReadFile(feedFile.Name()) // otherwise, it has nothing
 		return strings.Count(string(text), `"path":"/last"`)
 	}
-	processes.Eventually(t, "the feed has the last write", func() bool { return timesFed() > 0 })
+	processes.Eventually(t, "the feed has the last write", func() bool { return timesInFeed() > 0 })
 	_ = feed.Process.Signal(os.Interrupt)
-	if err := feed.Wait(); err != nil || timesFed() != 1 {
-		t.Errorf("the feed has the last write %d times, and ended with the error %v", timesFed(), err)
+	if err := feed.Wait(); err != nil || timesInFeed() != 1 {
+		t.Errorf("the feed has the last write %d times, and ended with the error %v", timesInFeed(), err)
 	}
 	if _, err := copied.Create(t.Context(), "/own", nil, client.CreateOptions{}); !errors.Is(err, client.ErrNotReadOnly) {
 		t.Errorf("a write to the copy: %v", err)
@@ -294,8 +294,8 @@ func TestFollow(t *testing.T) {
 	}
 	t.Logf("%s", out.String())
 
-	change(t, r, k, 100)
-	if last, err = k.Create(t.Context(), "/very-last", nil, client.CreateOptions{}); err != nil {
+	change(t, r, session, 100)
+	if last, err = session.Create(t.Context(), "/very-last", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	kill(old)

@@ -43,33 +43,33 @@ type ensembleSpec struct {
 func randomSpec(r *rand.Rand) *ensembleSpec {
 	sometimes := func(oneIn int) bool { return r.IntN(oneIn) == 0 }
 	oneOf := func(all ...string) string { return all[r.IntN(len(all))] }
-	d := &ensembleSpec{Version: oneOf(newerZooKeeper, newerZooKeeper, olderZooKeeper), Relative: sometimes(3), Kerberos: sometimes(4),
+	spec := &ensembleSpec{Version: oneOf(newerZooKeeper, newerZooKeeper, olderZooKeeper), Relative: sometimes(3), Kerberos: sometimes(4),
 		Addresses: sometimes(3), Kill: sometimes(2), TLS: oneOf("", "", "", "per host", "per host", "shared"), Ports: "same"}
 	layouts := [][2]string{{"data", ""}, {"data", "data"}, {"data", "data/"}, {"data", "data/log"}, {"data", "data/txlog"},
 		{"data", "log"}, {"log/data", "log"}}
 	layout := layouts[r.IntN(len(layouts))]
-	d.Data, d.Log, d.Unified = layout[0], layout[1], sometimes(3) && d.TLS != ""
+	spec.Data, spec.Log, spec.Unified = layout[0], layout[1], sometimes(3) && spec.TLS != ""
 	for _, line := range []string{"digest.enabled=false", "snapshot.compression.method=" + oneOf("gz", "snappy"), "maxClientCnxns=4",
 		"admin.enableServer=true", "autopurge.purgeInterval=1", "reconfigEnabled=true"} {
 		if sometimes(3) {
-			d.Lines = append(d.Lines, line)
+			spec.Lines = append(spec.Lines, line)
 		}
 	}
 	if sometimes(8) {
-		return d
+		return spec
 	}
-	d.Numbers = [][]int{{1, 2, 3}, {0, 1, 2}, {0, 1, 2}, {3, 250, 7}}[r.IntN(4)]
-	d.Observer, d.AtOnce = sometimes(4), sometimes(6)
-	d.Ports, d.Quorum = oneOf("same", "in the lines"), oneOf("", "", "", "tls")
+	spec.Numbers = [][]int{{1, 2, 3}, {0, 1, 2}, {0, 1, 2}, {3, 250, 7}}[r.IntN(4)]
+	spec.Observer, spec.AtOnce = sometimes(4), sometimes(6)
+	spec.Ports, spec.Quorum = oneOf("same", "in the lines"), oneOf("", "", "", "tls")
 	switch r.IntN(24) {
 	case 0:
-		d.Ports = "in clientPort"
+		spec.Ports = "in clientPort"
 	case 1:
-		d.Quorum = "sasl"
+		spec.Quorum = "sasl"
 	case 2:
-		d.Lines = append(d.Lines, "leaderServes=no")
+		spec.Lines = append(spec.Lines, "leaderServes=no")
 	}
-	return d
+	return spec
 }
 
 func (d *ensembleSpec) has(line string) bool { return slices.Contains(d.Lines, line) }
@@ -132,7 +132,7 @@ DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=
 // setUp writes the files of all machines.
 func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 	t.Helper()
-	e := &randomEnsemble{ensembleSpec: d, t: t, dir: t.TempDir(), cluster: processes.Empty(t)}
+	ensemble := &randomEnsemble{ensembleSpec: d, t: t, dir: t.TempDir(), cluster: processes.Empty(t)}
 	numbers := slices.Clone(d.Numbers)
 	if d.Observer {
 		numbers = append(numbers, 9)
@@ -144,12 +144,12 @@ func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 			spec.Ports[2] = ports[4+i]
 		}
 		at := func(port int) string { return net.JoinHostPort(spec.Host, fmt.Sprint(port)) }
-		m := &machine{Server: e.cluster.Add(1, spec), secure: at(ports[2]), admin: at(ports[3])}
+		m := &machine{Server: ensemble.cluster.Add(1, spec), secure: at(ports[2]), admin: at(ports[3])}
 		m.Data = filepath.Join(m.Dir, d.Data)
 		if d.Unified {
 			m.secure = m.Client
 		}
-		if e.machines = append(e.machines, m); numbers == nil {
+		if ensemble.machines = append(ensemble.machines, m); numbers == nil {
 			break
 		}
 		m.ID = numbers[i]
@@ -162,15 +162,15 @@ func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 		}
 		lines += "\n"
 	}
-	e.write(e.dir+"/hosts", "127.0.0.1 localhost\n") // so that Java asks no name server
-	e.makeCertificates()
+	ensemble.write(ensemble.dir+"/hosts", "127.0.0.1 localhost\n") // so that Java asks no name server
+	ensemble.makeCertificates()
 	if d.Kerberos {
-		e.startKDC()
+		ensemble.startKDC()
 	}
-	for _, m := range e.machines {
-		e.configure(m, lines)
+	for _, m := range ensemble.machines {
+		ensemble.configure(m, lines)
 	}
-	return e
+	return ensemble
 }
 
 func (e *randomEnsemble) write(file, text string) {
@@ -367,7 +367,7 @@ func (e *randomEnsemble) await(m *machine, what string, holds func() bool) {
 		}
 		ok := holds()
 		if !ok {
-			time.Sleep(100 * time.Millisecond) // each question costs a JVM that starts some time
+			time.Sleep(100 * time.Millisecond) // each query slows down a JVM that is starting
 		}
 		return ok
 	})

@@ -34,7 +34,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-var ensembleSeeds = flag.String("ensembles", "14,31", "the seeds for TestDrawnEnsembles, such as 7 or 1-60,75")
+var ensembleSeeds = flag.String("ensembles", "14,31", "the seeds for TestRandomEnsembles, such as 7 or 1-60,75")
 
 // TestRandomEnsembles generates ensembles with all kinds of numbers, directories, ports and logins. With each zoo.cfg, it starts a new
 // cluster, asks 'config check', and replaces real ZooKeepers as the servers advise, while clients write. Either the check refuses, and
@@ -118,16 +118,16 @@ func (e *randomEnsemble) replace(r *rand.Rand) {
 		e.probe(next)
 		all.verify(fmt.Sprint("after server ", next.ID))
 	}
-	rest := slices.DeleteFunc(slices.Clone(e.machines), func(m *machine) bool { return m.replaced })
+	remaining := slices.DeleteFunc(slices.Clone(e.machines), func(m *machine) bool { return m.replaced })
 	all.during(func() {})
 	want := readTree(e.t, all.super)
-	for _, m := range rest {
+	for _, m := range remaining {
 		e.mustPass(m)
 	}
-	for _, m := range rest {
+	for _, m := range remaining {
 		e.stop(m)
 	}
-	for _, m := range rest {
+	for _, m := range remaining {
 		all.noteFuzzy(m)
 		e.startZabkeeper(m)
 	}
@@ -180,7 +180,7 @@ func (e *randomEnsemble) mustPass(m *machine) {
 		return !strings.Contains(output, "deadline exceeded")
 	})
 	last := !slices.ContainsFunc(e.machines, func(o *machine) bool { return o != m && !o.replaced })
-	if away := strings.Contains(output, "this server rejects"); away == ok || away != e.refusesSomeClients() && !last {
+	if rejects := strings.Contains(output, "this server rejects"); rejects == ok || rejects != e.refusesSomeClients() && !last {
 		e.t.Fatalf("server %d must turn clients away: %t; config check says: %s", m.ID, e.refusesSomeClients(), output)
 	}
 	if !ok {
@@ -315,7 +315,7 @@ func (e *randomEnsemble) keeper() *certificates.Keeper {
 	return k
 }
 
-// client returns one that knows these servers. Each plain one has its own address, as maxClientCnxns demands.
+// client returns a client that knows these servers. Each plain one has its own address, as maxClientCnxns demands.
 func (e *randomEnsemble) client(number int, secure bool, servers ...*machine) *client.Client {
 	e.t.Helper()
 	from := net.IPv4(127, 0, 0, byte(100+number))
@@ -341,19 +341,20 @@ func (e *randomEnsemble) client(number int, secure bool, servers ...*machine) *c
 // users are the clients of a random ensemble.
 type users struct {
 	*randomEnsemble
-	r           *rand.Rand
+	random      *rand.Rand
 	super       *client.Client
-	holders     map[string]*client.Client // each of an ephemeral znode that only it may read
+	holders     map[string]*client.Client // by the path of an ephemeral znode that the client owns
 	kazoo       *program
 	stopWriting func()
 	pause       time.Duration // the longest between two writes
-	fuzzy       int
+	fuzzy       int           // how many stopped ZooKeepers had a fuzzy snapshot; see noteFuzzy
 }
 
 // startClients connects clients of all kinds. Those that must not be turned away know only the server that is replaced first.
 func (e *randomEnsemble) startClients(r *rand.Rand, leader, first *machine) *users {
 	t := e.t
-	u := &users{randomEnsemble: e, r: r, super: e.client(1, false, append([]*machine{leader}, e.machines...)...), holders: map[string]*client.Client{}}
+	u := &users{randomEnsemble: e, random: r, super: e.client(1, false, append([]*machine{leader}, e.machines...)...),
+		holders: map[string]*client.Client{}}
 	create := func(k *client.Client, p string, mode client.CreateMode, scheme, id string) {
 		t.Helper()
 		acl := []client.ACL{{Perms: client.PermAll, ID: client.ID{Scheme: scheme, ID: id}}}
@@ -392,14 +393,14 @@ func (e *randomEnsemble) startClients(r *rand.Rand, leader, first *machine) *use
 }
 
 // write creates znodes all the time. stopWriting checks that none is lost.
-func (u *users) write(k *client.Client) {
+func (u *users) write(session *client.Client) {
 	ctx, cancel := context.WithCancel(u.t.Context())
 	var acknowledged []string
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		last := time.Now()
 		for pace := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-pace {
-			if p, err := k.Create(ctx, "/written/", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
+			if p, err := session.Create(ctx, "/written/", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
 				acknowledged, u.pause, last = append(acknowledged, path.Base(p)), max(u.pause, time.Since(last)), time.Now()
 			}
 		}
@@ -409,7 +410,7 @@ func (u *users) write(k *client.Client) {
 		cancel()
 		writing.Wait()
 		var names []string
-		err := retryOnConnectionLoss(u.t, func(ctx context.Context) (err error) { names, err = k.Children(ctx, "/written"); return err })
+		err := retryOnConnectionLoss(u.t, func(ctx context.Context) (err error) { names, err = session.Children(ctx, "/written"); return err })
 		if lost := lostWrites(acknowledged, names); err != nil || len(lost) > 0 {
 			u.t.Errorf("of %d acknowledged writes, %q are lost: %v", len(acknowledged), lost, err)
 		}
@@ -420,7 +421,7 @@ func (u *users) write(k *client.Client) {
 func (u *users) during(interrupt func()) {
 	var most, all sync.WaitGroup
 	for range 4 {
-		r := rand.New(rand.NewPCG(u.r.Uint64(), 0))
+		r := rand.New(rand.NewPCG(u.random.Uint64(), 0))
 		most.Add(1)
 		all.Go(func() {
 			for i := range 40 {
@@ -475,15 +476,16 @@ func (u *users) noteFuzzy(m *machine) {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	if o.is {
+	if o.found {
 		u.fuzzy++
 	}
 }
 
+// overlap is a Receiver that finds out whether a snapshot already has changes that the log repeats.
 type overlap struct {
 	files.Discard
 	newest int64
-	is     bool
+	found  bool
 }
 
 func (o *overlap) Node(n *wire.MirrorNode) error {
@@ -492,6 +494,6 @@ func (o *overlap) Node(n *wire.MirrorNode) error {
 }
 
 func (o *overlap) Transaction(zxid int64, _ []byte) error {
-	o.is = o.is || zxid <= o.newest
+	o.found = o.found || zxid <= o.newest
 	return nil
 }

@@ -70,17 +70,18 @@ func TestBackupsOfReleases(t *testing.T) {
 
 // archiveWith calls write while the cluster's own program makes a continuous backup.
 func archiveWith(t *testing.T, c *processes.Cluster, folder string, write func()) {
-	p, err := process.Start(exec.Command(c.Program, "backup", "create", "--continuous", folder, c.Addresses()[0]), filepath.Join(t.TempDir(), "log"))
+	proc, err := process.Start(exec.Command(c.Program, "backup", "create", "--continuous", folder, c.Addresses()[0]),
+		filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.Kill()
-	processes.Eventually(t, "the continuous backup has begun", func() bool { return strings.Contains(p.LogTail(), "up to") })
+	defer proc.Kill()
+	processes.Eventually(t, "the continuous backup has begun", func() bool { return strings.Contains(proc.LogTail(), "up to") })
 	write()
 	processes.Eventually(t, "the write is archived", func() bool {
 		out, _ := processes.Run("backup", "show", folder)
 		return strings.Contains(out, "/second")
 	})
-	p.Signal(syscall.SIGTERM)
-	p.Wait()
+	proc.Signal(syscall.SIGTERM)
+	proc.Wait()
 }

@@ -34,9 +34,9 @@ func TestReplaceStandalone(t *testing.T) {
 	}
 }
 
-func replaceStandalone(t *testing.T, c compatibility.Configuration) {
+func replaceStandalone(t *testing.T, configuration compatibility.Configuration) {
 	dir, ports := t.TempDir(), processes.FreePorts(t, 2)
-	old := startIn(t, compatibility.StartZooKeeper, dir, ports[0], c)
+	old := startIn(t, compatibility.StartZooKeeper, dir, ports[0], configuration)
 	k := connect(t, old.Address)
 	var at atomic.Pointer[string]
 	at.Store(&old.Address)
@@ -63,21 +63,21 @@ func replaceStandalone(t *testing.T, c compatibility.Configuration) {
 		t.Fatal(err)
 	}
 
-	new := startIn(t, compatibility.StartZabkeeper, dir, ports[0], c)
+	new := startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
 	if _, ok, err := longLived.Exists(t.Context(), first); !ok || err != nil {
 		t.Errorf("the session does not continue: %v", err)
 	}
-	reference := startIn(t, compatibility.StartZooKeeper, copied, ports[1], c)
+	reference := startIn(t, compatibility.StartZooKeeper, copied, ports[1], configuration)
 	checkSameTrees(t, connect(t, reference.Address), connect(t, new.Address))
 	reference.Kill()
 	sequence(n + 1)
 	new.Kill()
 
-	if _, err := compatibility.StartZooKeeper(dir, ports[0], c); err == nil ||
-		c.Jars == "" && !strings.Contains(err.Error(), "log.7fffffffffffffff") { // the other version has no logger
+	if _, err := compatibility.StartZooKeeper(dir, ports[0], configuration); err == nil ||
+		configuration.Jars == "" && !strings.Contains(err.Error(), "log.7fffffffffffffff") { // the other version has no logger
 		t.Errorf("ZooKeeper on closed files: %v", err)
 	}
-	again := startIn(t, compatibility.StartZabkeeper, dir, ports[0], c)
+	again := startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
 	sequence(n + 2)
 	again.Kill()
 
@@ -89,14 +89,15 @@ func replaceStandalone(t *testing.T, c compatibility.Configuration) {
 	if err := os.Remove(closing[0]); err != nil {
 		t.Fatal(err)
 	}
-	startIn(t, compatibility.StartZooKeeper, dir, ports[0], c).Kill()
-	if _, err := compatibility.StartZabkeeper(dir, ports[0], c); err == nil || !strings.Contains(err.Error(), "both ZooKeeper and zabkeeper have data here") {
+	startIn(t, compatibility.StartZooKeeper, dir, ports[0], configuration).Kill()
+	if _, err := compatibility.StartZabkeeper(dir, ports[0], configuration); err == nil ||
+		!strings.Contains(err.Error(), "both ZooKeeper and zabkeeper have data here") {
 		t.Errorf("after ZooKeeper has run again: %v", err)
 	}
 	if err := os.Remove(dir + "/data/identity"); err != nil {
 		t.Fatal(err)
 	}
-	startIn(t, compatibility.StartZabkeeper, dir, ports[0], c)
+	startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
 }
 
 // startIn starts a server that ends with the test.
@@ -128,20 +129,20 @@ func TestReplaceEnsemble(t *testing.T) {
 	}
 }
 
-func replaceEnsemble(t *testing.T, singly bool, c compatibility.Configuration) {
+func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Configuration) {
 	dir, ports := t.TempDir(), processes.FreePorts(t, compatibility.EnsemblePorts)
-	old, err := compatibility.StartZooKeepers(dir, ports, c)
+	old, err := compatibility.StartZooKeepers(dir, ports, configuration)
 	t.Cleanup(func() { kill(old) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	new, err := compatibility.Zabkeepers(dir, ports, c)
+	new, err := compatibility.Zabkeepers(dir, ports, configuration)
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := connect(t, addresses(old)...)
-	change(t, rand.New(rand.NewPCG(1, 1)), k, 300)
-	first, err := k.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	session := connect(t, addresses(old)...)
+	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)
+	first, err := session.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +152,7 @@ func replaceEnsemble(t *testing.T, singly bool, c compatibility.Configuration) {
 		waiting := startAll(t, new[:1])
 		processes.Eventually(t, "the first server waits for another one", func() bool { return new[0].Word("ruok") == "imok" })
 		for i := range 100 { // it does not disturb the other two
-			_, err := k.Set(t.Context(), "/", nil, client.AnyVersion)
+			_, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
 			if err != nil && (i > 0 || !errors.Is(err, client.ErrConnectionLoss)) {
 				t.Fatalf("the ZooKeepers do not accept write %d: %v", i, err)
 			}
@@ -167,11 +168,11 @@ func replaceEnsemble(t *testing.T, singly bool, c compatibility.Configuration) {
 		await(t, startAll(t, new[:2]))
 	}
 	await(t, startAll(t, new[2:])) // late, so it joins the cluster of the others
-	if _, ok, err := k.Exists(t.Context(), first); !ok || err != nil {
+	if _, ok, err := session.Exists(t.Context(), first); !ok || err != nil {
 		t.Errorf("the session does not continue: %v", err)
 	}
 	acknowledged := stop()
-	checkNoneMissing(t, k, acknowledged)
+	checkNoneMissing(t, session, acknowledged)
 	processes.Eventually(t, "the late server has a vote", func() bool {
 		return slices.ContainsFunc(new, func(s *compatibility.Server) bool {
 			return strings.Contains(s.Word("mntr"), "zk_synced_followers\t2\n")
@@ -180,11 +181,11 @@ func replaceEnsemble(t *testing.T, singly bool, c compatibility.Configuration) {
 	noDifference(t, "replacing ZooKeeper", new[0].Address, new[2].Address)
 	new[1].Kill()
 	processes.Eventually(t, "two of three servers accept writes", func() bool {
-		_, err := k.Set(t.Context(), "/", nil, client.AnyVersion)
+		_, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
 		return err == nil
 	})
 	kill(new)
-	debians := c
+	debians := configuration
 	debians.Jars = "" // it has a logger
 	back, err := compatibility.StartZooKeepers(dir, ports, debians)
 	kill(back)
@@ -214,7 +215,7 @@ func replaceEnsemble(t *testing.T, singly bool, c compatibility.Configuration) {
 			t.Fatalf("%s has %s, %v", file, text, err)
 		}
 	}
-	back, err = compatibility.StartZooKeepers(dir, ports, c)
+	back, err = compatibility.StartZooKeepers(dir, ports, configuration)
 	t.Cleanup(func() { kill(back) })
 	if err != nil {
 		t.Fatal(err)

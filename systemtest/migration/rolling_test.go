@@ -22,19 +22,19 @@ var smallJava = append([]string{"-Xmx128m"}, quickJava...)
 type hosts struct {
 	t        *testing.T
 	old, new []*compatibility.Server
-	runs     []*compatibility.Server // what runs in each place; only the test's own goroutine changes it
-	locks    []sync.Mutex            // for each place; held while its program ends and starts
-	orderly  bool                    // programs end on SIGTERM, and not on kill -9
+	running  []*compatibility.Server // what runs on each machine; only the test's own goroutine changes it
+	locks    []sync.Mutex            // for each machine; held while its program ends and starts
+	graceful bool                    // programs end on SIGTERM, and not on kill -9
 	failures sync.WaitGroup
 }
 
 // newHosts starts ZooKeepers that have a tree with this number of znodes.
-func newHosts(t *testing.T, znodes int, c compatibility.Configuration) *hosts {
+func newHosts(t *testing.T, znodes int, configuration compatibility.Configuration) *hosts {
 	t.Helper()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
-	size := max(len(c.Numbers), compatibility.EnsembleSize)
+	size := max(len(configuration.Numbers), compatibility.EnsembleSize)
 	dir, ports := t.TempDir(), processes.FreePorts(t, 3*size)
-	for i, m := range c.Machines {
+	for i, m := range configuration.Machines {
 		copy(ports[3*i:], []int{m.Ports[2], m.Ports[0], m.Ports[1]})
 	}
 	for i := range size {
@@ -45,16 +45,16 @@ func newHosts(t *testing.T, znodes int, c compatibility.Configuration) *hosts {
 			t.Fatal(err)
 		}
 	}
-	c.StartTime = 3 * time.Minute // reading a large tree takes long on a busy machine
-	if c.Java = smallJava; znodes > 100_000 {
-		c.Java = []string{"-Xmx1500m"}
+	configuration.StartTime = 3 * time.Minute // reading a large tree takes long on a busy machine
+	if configuration.Java = smallJava; znodes > 100_000 {
+		configuration.Java = []string{"-Xmx1500m"}
 	}
-	c.Lines += fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxSessionTimeout=%d\n", sessionTimeout.Milliseconds())
-	old, err := compatibility.StartZooKeepers(dir, ports, c)
-	p := &hosts{t: t, old: old, runs: slices.Clone(old), locks: make([]sync.Mutex, size)}
+	configuration.Lines += fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxSessionTimeout=%d\n", sessionTimeout.Milliseconds())
+	old, err := compatibility.StartZooKeepers(dir, ports, configuration)
+	p := &hosts{t: t, old: old, running: slices.Clone(old), locks: make([]sync.Mutex, size)}
 	t.Cleanup(func() { p.failures.Wait(); kill(p.old); kill(p.new) })
 	if err == nil {
-		p.new, err = compatibility.Zabkeepers(dir, ports, c)
+		p.new, err = compatibility.Zabkeepers(dir, ports, configuration)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -62,11 +62,11 @@ func newHosts(t *testing.T, znodes int, c compatibility.Configuration) *hosts {
 	return p
 }
 
-// swap replaces the program in one place by the other one, which then takes part.
+// swap replaces the program on machine i by the other one, and waits until that serves.
 func (p *hosts) swap(i int) {
 	p.t.Helper()
 	to := p.new[i]
-	if p.runs[i] == to {
+	if p.running[i] == to {
 		to = p.old[i]
 	}
 	began := time.Now()
@@ -84,20 +84,20 @@ func (p *hosts) swap(i int) {
 	p.t.Logf("server %d runs %s, after %d ms", i+1, to.Name, time.Since(began).Milliseconds())
 }
 
-// run ends the program in one place, and starts another one there.
+// run ends the program on machine i, and starts another one there.
 func (p *hosts) run(i int, s *compatibility.Server) error {
 	p.locks[i].Lock()
 	defer p.locks[i].Unlock()
-	if p.orderly {
-		p.runs[i].End(time.Minute)
+	if p.graceful {
+		p.running[i].End(time.Minute)
 	} else {
-		p.runs[i].Kill()
+		p.running[i].Kill()
 	}
-	p.runs[i] = s
+	p.running[i] = s
 	return s.Launch()
 }
 
-// leader returns the place of the ZooKeeper that leads.
+// leader returns the index of the ZooKeeper that leads.
 func (p *hosts) leader() int {
 	p.t.Helper()
 	leads := -1
@@ -117,70 +117,71 @@ func (p *hosts) leader() int {
 // acknowledged write is lost, and sessions continue.
 func TestReplaceOneByOne(t *testing.T) {
 	t.Parallel()
-	p := newHosts(t, 0, compatibility.Configuration{Jars: jars(t, newerZooKeeper), Logs: true, Lines: "snapCount=300\n",
+	hosts := newHosts(t, 0, compatibility.Configuration{Jars: jars(t, newerZooKeeper), Logs: true, Lines: "snapCount=300\n",
 		Flags: []string{"--log-level", "info"}, Host: "0.0.0.0", Places: compatibility.AnywhereForItself})
-	k := connect(t, addresses(p.old)...)
-	change(t, rand.New(rand.NewPCG(1, 1)), k, 300)
-	first, err := k.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	session := connect(t, addresses(hosts.old)...)
+	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)
+	first, err := session.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {
 		t.Fatal(err)
 	}
-	leader := p.leader()
-	place, other := (leader+1)%3, (leader+2)%3
-	acknowledged := p.putBack(place, other)
-	noDifference(t, "putting ZooKeeper back", p.old[leader].Address, p.old[place].Address)
+	leader := hosts.leader()
+	replaced, other := (leader+1)%3, (leader+2)%3
+	acknowledged := hosts.putBack(replaced, other)
+	noDifference(t, "putting ZooKeeper back", hosts.old[leader].Address, hosts.old[replaced].Address)
 
-	stop := writeUntil(t, addresses(p.old))
-	p.swap(place)
-	p.swap(other)
-	p.swap(leader)
+	stop := writeUntil(t, addresses(hosts.old))
+	hosts.swap(replaced)
+	hosts.swap(other)
+	hosts.swap(leader)
 	acknowledged = append(acknowledged, stop()...)
-	if _, ok, err := k.Exists(t.Context(), first); !ok || err != nil {
+	if _, ok, err := session.Exists(t.Context(), first); !ok || err != nil {
 		t.Errorf("the session does not continue: %v", err)
 	}
-	checkNoneMissing(t, k, acknowledged)
-	noDifference(t, "replacing all", p.new[leader].Address, p.new[place].Address)
+	checkNoneMissing(t, session, acknowledged)
+	noDifference(t, "replacing all", hosts.new[leader].Address, hosts.new[replaced].Address)
 }
 
 // TestReplaceOldVersion does the same with ZooKeeper 3.4, whose clients have fewer requests.
 func TestReplaceOldVersion(t *testing.T) {
 	t.Parallel()
-	p := newHosts(t, 0, compatibility.Configuration{Jars: jars(t, oldestZooKeeper), Places: compatibility.SamePorts, Lines: "snapCount=300\n"})
-	load := startLoads(t, addresses(p.old), []string{"kazoo", "/usr/bin/python3", "kazoo_load.py"})[0]
-	leader := p.leader()
-	place, other := (leader+1)%3, (leader+2)%3
-	p.swap(place)
-	if out, err := processes.Run("status", p.new[place].Address); err != nil {
+	hosts := newHosts(t, 0, compatibility.Configuration{Jars: jars(t, oldestZooKeeper), Places: compatibility.SamePorts,
+		Lines: "snapCount=300\n"})
+	load := startLoads(t, addresses(hosts.old), []string{"kazoo", "/usr/bin/python3", "kazoo_load.py"})[0]
+	leader := hosts.leader()
+	replaced, other := (leader+1)%3, (leader+2)%3
+	hosts.swap(replaced)
+	if out, err := processes.Run("status", hosts.new[replaced].Address); err != nil {
 		t.Errorf("a replaced server does not know who leads: %v\n%s", err, out)
 	}
-	p.old[other].Kill()
+	hosts.old[other].Kill()
 	t.Log("with the leader and zabkeeper:", load.pause(t))
-	p.old[leader].Kill() // the other one lacks what was written since, and gets it from zabkeeper
+	hosts.old[leader].Kill() // the other one lacks what was written since, and gets it from zabkeeper
 	for _, i := range []int{other, leader} {
-		if err := p.old[i].Start(); err != nil {
+		if err := hosts.old[i].Start(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	t.Log("after a failure of the leader:", load.pause(t))
-	for _, i := range []int{place, place, other, leader} {
-		p.swap(i)
+	for _, i := range []int{replaced, replaced, other, leader} {
+		hosts.swap(i)
 	}
 	t.Log(load.pause(t))
 	load.stop(t)
-	noDifference(t, "replacing all", p.new[leader].Address, p.new[place].Address)
+	noDifference(t, "replacing all", hosts.new[leader].Address, hosts.new[replaced].Address)
 }
 
 // putBack replaces a server under load, lets the leader and it continue alone for a moment, and puts ZooKeeper back. It returns
 // the paths whose creation was acknowledged.
-func (p *hosts) putBack(place, other int) (acknowledged []string) {
+func (p *hosts) putBack(replaced, other int) (acknowledged []string) {
 	p.t.Helper()
 	stop := writeUntil(p.t, addresses(p.old))
-	p.swap(place)
+	p.swap(replaced)
 	processes.Eventually(p.t, "the new follower writes a snapshot for ZooKeeper", func() bool {
-		return strings.Contains(p.new[place].LogTail(), "wrote a snapshot for ZooKeeper")
+		return strings.Contains(p.new[replaced].LogTail(), "wrote a snapshot for ZooKeeper")
 	})
 	p.old[other].Kill()
-	k := connect(p.t, p.new[place].Address) // which passes it on
+	k := connect(p.t, p.new[replaced].Address) // which passes it on
 	processes.Eventually(p.t, "the leader counts the votes of its new follower", func() bool {
 		path, err := k.Create(p.t.Context(), "/alone-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
 		acknowledged = append(acknowledged, path)
@@ -190,7 +191,7 @@ func (p *hosts) putBack(place, other int) (acknowledged []string) {
 	if err := p.old[other].Start(); err != nil {
 		p.t.Fatal(err)
 	}
-	p.swap(place)
+	p.swap(replaced)
 	return append(acknowledged, stop()...)
 }
 

@@ -41,8 +41,8 @@ func TestSecuredEnsemble(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := connect(t, addresses(old)...)
-	change(t, rand.New(rand.NewPCG(7, 7)), k, 300)
+	session := connect(t, addresses(old)...)
+	change(t, rand.New(rand.NewPCG(7, 7)), session, 300)
 	port := serveObservers(t, dir, old)
 
 	new := newCluster(t)
@@ -55,7 +55,7 @@ func TestSecuredEnsemble(t *testing.T) {
 	if err := follow.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Create(t.Context(), "/last", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/last", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	copied := connect(t, new.Addresses()...)
@@ -83,11 +83,11 @@ func TestSecuredEnsemble(t *testing.T) {
 func serveObservers(t *testing.T, dir string, old []*compatibility.Server) (port int) {
 	t.Helper()
 	port = processes.FreePorts(t, 1)[0]
-	for i, s := range old {
-		if !strings.Contains(s.Word("srvr"), "Mode: follower") {
+	for i, server := range old {
+		if !strings.Contains(server.Word("srvr"), "Mode: follower") {
 			continue
 		}
-		s.Kill()
+		server.Kill()
 		cfg, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(i+1), "zoo.cfg"), os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -97,7 +97,7 @@ func serveObservers(t *testing.T, dir string, old []*compatibility.Server) (port
 			err = cfg.Close()
 		}
 		if err == nil {
-			err = s.Start()
+			err = server.Start()
 		}
 		if err != nil {
 			t.Fatal(err)

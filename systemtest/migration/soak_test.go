@@ -29,8 +29,8 @@ func TestFollowForLong(t *testing.T) {
 		t.Skip("set -follow-for to run this test")
 	}
 	old, new := newEnsemble(t, *soakWith), newCluster(t)
-	k := connect(t, addresses(old)...)
-	fill(t, k, *nodes)
+	session := connect(t, addresses(old)...)
+	fill(t, session, *nodes)
 	follow := exec.Command(processes.Binary, "follow",
 		strings.Join(addresses(old), ","), strings.Join(new.Addresses(), ","))
 	if err := follow.Start(); err != nil {
@@ -46,11 +46,11 @@ func TestFollowForLong(t *testing.T) {
 	all.Go(func() {
 		r := rand.New(rand.NewPCG(9, 9))
 		for ctx.Err() == nil {
-			change(t, r, k, 20)
+			change(t, r, session, 20)
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
-	if _, err := k.Create(t.Context(), "/lag", nil, client.CreateOptions{}); err != nil {
+	if _, err := session.Create(t.Context(), "/lag", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	copied := connect(t, new.Addresses()...)
@@ -58,7 +58,7 @@ func TestFollowForLong(t *testing.T) {
 	all.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			data := fmt.Sprint(i)
-			if _, err := k.Set(ctx, "/lag", []byte(data), client.AnyVersion); err != nil {
+			if _, err := session.Set(ctx, "/lag", []byte(data), client.AnyVersion); err != nil {
 				continue
 			}
 			for began := time.Now(); ctx.Err() == nil; time.Sleep(time.Millisecond) {

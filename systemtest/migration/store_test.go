@@ -79,9 +79,9 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	const folder = "s3://backups/production"
-	c := processes.New(t, 1)
-	c.StartAll()
-	k := c.Connect(t)
+	cluster := processes.New(t, 1)
+	cluster.StartAll()
+	k := cluster.Connect(t)
 	create := func(path string, size int) {
 		data := make([]byte, size)
 		_, _ = rand.Read(data) // never fails
@@ -93,7 +93,7 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 		create(fmt.Sprint("/", i), 1_000_000)
 	}
 
-	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, c.Addresses()[0])
+	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, cluster.Addresses()[0])
 	p, err := process.Start(command, filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -106,17 +106,17 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 	if !command.ProcessState.Success() {
 		t.Fatalf("the backup did not end in order: %v\n%s", command.ProcessState, p.LogTail())
 	}
-	if all := run(t, c, "backup", "show", folder); !strings.Contains(all, `"/later"`) {
+	if all := run(t, cluster, "backup", "show", folder); !strings.Contains(all, `"/later"`) {
 		t.Error("the archive lacks the later write")
 	}
 
 	create("/last", 10)
-	run(t, c, "backup", "create", "--keep", "1", folder, c.Addresses()[0])
-	if list := run(t, c, "backup", "list", "--max-age", "1h", folder); strings.Count(list, folder) != 1 {
+	run(t, cluster, "backup", "create", "--keep", "1", folder, cluster.Addresses()[0])
+	if list := run(t, cluster, "backup", "list", "--max-age", "1h", folder); strings.Count(list, folder) != 1 {
 		t.Errorf("--keep 1 has left:\n%s", list)
 	}
-	run(t, c, "backup", "restore", "--replace", folder, c.Addresses()[0])
-	if names, err := c.Connect(t).Children(t.Context(), "/"); err != nil || len(names) != 23 {
+	run(t, cluster, "backup", "restore", "--replace", folder, cluster.Addresses()[0])
+	if names, err := cluster.Connect(t).Children(t.Context(), "/"); err != nil || len(names) != 23 {
 		t.Errorf("the restored cluster has %v, %v", names, err)
 	}
 	loser.mu.Lock()
@@ -127,7 +127,8 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 	}
 
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "mistyped")
-	if _, err := processes.Run("backup", "create", "--continuous", folder, c.Addresses()[0]); err == nil || !strings.Contains(err.Error(), "credentials") {
+	if _, err := processes.Run("backup", "create", "--continuous", folder, cluster.Addresses()[0]); err == nil ||
+		!strings.Contains(err.Error(), "credentials") {
 		t.Errorf("with wrong credentials: %v", err)
 	}
 }

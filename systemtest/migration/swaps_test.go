@@ -38,29 +38,29 @@ func TestSwaps(t *testing.T) {
 // swapRound is a round of TestSwaps.
 type swapRound struct {
 	seed    uint64
-	r       *rand.Rand
+	random  *rand.Rand
 	version string // of ZooKeeper
 	servers int
 	first   int  // the lowest number of a server
-	kill    bool // programs with kill -9, also those that are not replaced at the time
+	kill    bool // programs end by kill -9, and others than the one being replaced fail, too
 	swaps   int
 }
 
 func newSwapRound(seed uint64) *swapRound {
-	s := &swapRound{seed: seed, r: rand.New(rand.NewPCG(seed, 0)), version: newerZooKeeper, servers: 3, kill: seed%2 == 1}
+	round := &swapRound{seed: seed, random: rand.New(rand.NewPCG(seed, 0)), version: newerZooKeeper, servers: 3, kill: seed%2 == 1}
 	if seed/2%2 == 1 {
-		s.version = olderZooKeeper
+		round.version = olderZooKeeper
 	}
 	if seed/4%2 == 1 {
-		s.servers = 5
+		round.servers = 5
 	}
 	if seed/16%2 == 0 {
-		s.first = 1
+		round.first = 1
 	}
 	if seed%3 == 1 {
-		s.swaps = *swaps
+		round.swaps = *swaps
 	}
-	return s
+	return round
 }
 
 func (s *swapRound) run(t *testing.T) {
@@ -73,28 +73,28 @@ func (s *swapRound) run(t *testing.T) {
 		c.Machines = network.NewNamespaces(t, s.servers, false).Specs()
 	}
 	t.Logf("%d servers of ZooKeeper %s; kill -9: %v; programs to put back first: %d", s.servers, s.version, s.kill, s.swaps)
-	p := newHosts(t, *nodes, c)
-	p.orderly = !s.kill
-	all := addresses(p.old)
-	k := connect(t, all...)
+	hosts := newHosts(t, *nodes, c)
+	hosts.graceful = !s.kill
+	all := addresses(hosts.old)
+	session := connect(t, all...)
 	load := startLoad(t, all, all)
 	load.pauses(t)
 
-	s.swapSome(p, load)
+	s.swapSome(hosts, load)
 	began := time.Now()
 	for range s.servers {
-		s.swap(p, p.next(s.r), load)
+		s.swap(hosts, hosts.next(s.random), load)
 	}
-	p.failures.Wait()
+	hosts.failures.Wait()
 	processes.Eventually(t, "all servers have a vote", func() bool {
-		return slices.ContainsFunc(p.new, func(n *compatibility.Server) bool {
+		return slices.ContainsFunc(hosts.new, func(n *compatibility.Server) bool {
 			return strings.Contains(n.Word("mntr"), fmt.Sprintf("zk_synced_followers\t%d\n", s.servers-1))
 		})
 	})
 	t.Logf("all servers were replaced in %d ms; longest pauses: %s", time.Since(began).Milliseconds(), load.pauses(t))
-	load.stop(t, k)
-	for _, n := range p.new[1:] {
-		noDifference(t, "replacing all servers", p.new[0].Address, n.Address)
+	load.stop(t, session)
+	for _, n := range hosts.new[1:] {
+		noDifference(t, "replacing all servers", hosts.new[0].Address, n.Address)
 	}
 }
 
@@ -103,9 +103,9 @@ func (s *swapRound) swapSome(p *hosts, load *load) {
 	p.t.Helper()
 	replaced := make(map[int]bool) // less than half, so that the ensemble survives each failure
 	for range s.swaps {
-		i := s.r.IntN(s.servers)
+		i := s.random.IntN(s.servers)
 		for len(replaced) == s.servers/2 && !replaced[i] {
-			i = s.r.IntN(s.servers)
+			i = s.random.IntN(s.servers)
 		}
 		if s.swap(p, i, load); replaced[i] {
 			delete(replaced, i)
@@ -120,24 +120,24 @@ func (s *swapRound) swapSome(p *hosts, load *load) {
 	}
 }
 
-// swap replaces the program in one place. At the same time, any server may fail.
+// swap replaces the program on machine i. At the same time, any server may fail.
 func (s *swapRound) swap(p *hosts, i int, load *load) {
 	p.t.Helper()
 	if s.kill {
-		p.failSoon(s.r)
+		p.failSoon(s.random)
 	}
 	p.swap(i)
 	p.t.Logf("longest pauses: %s", load.pauses(p.t))
 }
 
-// failSoon kills the program in a random place within two seconds. It starts again at once, as a service does.
+// failSoon kills the program on a random machine within two seconds. It starts again at once, as a service does.
 func (p *hosts) failSoon(r *rand.Rand) {
-	i, delay := r.IntN(len(p.runs)), time.Duration(r.IntN(2000))*time.Millisecond
+	i, delay := r.IntN(len(p.running)), time.Duration(r.IntN(2000))*time.Millisecond
 	p.failures.Go(func() {
 		time.Sleep(delay)
 		p.locks[i].Lock()
 		defer p.locks[i].Unlock()
-		s := p.runs[i]
+		s := p.running[i]
 		mode := processes.Status(s.Address, "Mode")
 		s.Kill()
 		if err := s.Launch(); err != nil {
@@ -147,11 +147,11 @@ func (p *hosts) failSoon(r *rand.Rand) {
 	})
 }
 
-// next returns the place to replace next: the leader comes last.
+// next returns the index of the machine to replace next: the leader comes last.
 func (p *hosts) next(r *rand.Rand) int {
 	var left []int
-	for _, i := range r.Perm(len(p.runs)) {
-		if p.runs[i] == p.old[i] {
+	for _, i := range r.Perm(len(p.running)) {
+		if p.running[i] == p.old[i] {
 			left = append(left, i)
 		}
 	}

@@ -24,10 +24,10 @@ const longRequest = 4 << 20
 
 // traffic sends a ZooKeeper ensemble everything that clients can send.
 type traffic struct {
-	t   *testing.T
-	r   *rand.Rand
-	old []*compatibility.Server
-	k   *client.Client
+	t       *testing.T
+	random  *rand.Rand
+	old     []*compatibility.Server
+	session *client.Client
 
 	created  int
 	leaves   []string    // persistent znodes without children, from earlier multis
@@ -40,11 +40,11 @@ const longSessionTimeout = 5 * time.Minute
 
 func newTraffic(t *testing.T, r *rand.Rand, old []*compatibility.Server) *traffic {
 	t.Helper()
-	w := &traffic{t: t, r: r, old: old, failedAt: make(map[int]int),
-		k: dial(t, client.Options{Servers: addresses(old), SessionTimeout: longSessionTimeout,
+	w := &traffic{t: t, random: r, old: old, failedAt: make(map[int]int),
+		session: dial(t, client.Options{Servers: addresses(old), SessionTimeout: longSessionTimeout,
 			FrameBytesMax: longRequest})}
 	for _, path := range []string{"/multi", "/multi/always", "/sessions"} {
-		if _, err := w.k.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
+		if _, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -55,9 +55,9 @@ func newTraffic(t *testing.T, r *rand.Rand, old []*compatibility.Server) *traffi
 func (w *traffic) multis(n int) {
 	w.t.Helper()
 	for done := 0; done < n; {
-		steps, failing := 1+w.r.IntN(7), 0
-		if w.r.IntN(3) == 0 {
-			failing = 1 + w.r.IntN(steps)
+		steps, failing := 1+w.random.IntN(7), 0
+		if w.random.IntN(3) == 0 {
+			failing = 1 + w.random.IntN(steps)
 		}
 		var ops client.Ops
 		var stack []string // what this multi creates
@@ -69,7 +69,7 @@ func (w *traffic) multis(n int) {
 				stack, leaves = w.add(&ops, stack, leaves)
 			}
 		}
-		results, err := w.k.Multi(w.t.Context(), &ops)
+		results, err := w.session.Multi(w.t.Context(), &ops)
 		if errors.Is(err, client.ErrConnectionLoss) { // the server has left the ensemble
 			w.leaves = nil // they may have changed
 			continue
@@ -100,29 +100,29 @@ func randomMode(r *rand.Rand) client.CreateOptions {
 
 // add adds a step that succeeds.
 func (w *traffic) add(ops *client.Ops, stack, leaves []string) (newStack, newLeaves []string) {
-	data := []byte(strings.Repeat("x", w.r.IntN(100)))
+	data := []byte(strings.Repeat("x", w.random.IntN(100)))
 	last := "" // the newest, if it has no children
 	if n := len(stack); n > 0 && slices.Contains(leaves, stack[n-1]) {
 		last = stack[n-1]
 	}
-	switch kind := w.r.IntN(10); {
+	switch kind := w.random.IntN(10); {
 	case kind < 2 && last != "":
 		ops.Delete(last, client.AnyVersion)
 		return stack[:len(stack)-1], slices.DeleteFunc(leaves, func(s string) bool { return s == last })
 	case kind < 3 && len(leaves) > 0 && len(stack) == 0:
-		i := w.r.IntN(len(leaves))
+		i := w.random.IntN(len(leaves))
 		ops.Delete(leaves[i], client.AnyVersion)
 		return stack, slices.Delete(leaves, i, i+1)
 	case kind < 4 && len(leaves) > 0:
-		ops.Set(leaves[w.r.IntN(len(leaves))], data, client.AnyVersion)
+		ops.Set(leaves[w.random.IntN(len(leaves))], data, client.AnyVersion)
 	case kind < 5:
 		ops.Set("/multi", data, client.AnyVersion)
 	case kind < 6:
 		ops.Check("/multi", client.AnyVersion)
 	default:
 		w.created++
-		o, path := randomMode(w.r), fmt.Sprintf("/multi/%d", w.created)
-		if w.r.IntN(3) == 0 && last != "" {
+		o, path := randomMode(w.random), fmt.Sprintf("/multi/%d", w.created)
+		if w.random.IntN(3) == 0 && last != "" {
 			path = fmt.Sprintf("%s/%d", last, w.created)
 			leaves = slices.DeleteFunc(leaves, func(s string) bool { return s == last })
 		}
@@ -136,11 +136,11 @@ func (w *traffic) add(ops *client.Ops, stack, leaves []string) (newStack, newLea
 
 // addFailing adds a step that fails.
 func (w *traffic) addFailing(ops *client.Ops) {
-	switch w.r.IntN(9) {
+	switch w.random.IntN(9) {
 	case 0:
 		ops.Create("/multi", nil, client.CreateOptions{})
 	case 1:
-		ops.Create("/absent/x", nil, randomMode(w.r))
+		ops.Create("/absent/x", nil, randomMode(w.random))
 	case 2:
 		ops.Create("/multi/x", nil, client.CreateOptions{ACL: []client.ACL{}})
 	case 3:
@@ -164,11 +164,11 @@ func (w *traffic) endSessions(n int) {
 	for range n {
 		w.sessions++
 		var conn atomic.Pointer[net.Conn]
-		gone := false
-		k, err := client.Dial(w.t.Context(), client.Options{Servers: addresses(w.old), SessionTimeout: time.Second,
+		disconnected := false
+		session, err := client.Dial(w.t.Context(), client.Options{Servers: addresses(w.old), SessionTimeout: time.Second,
 			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
 				c, err := client.DefaultDialer(ctx, network, address)
-				if gone || err != nil {
+				if disconnected || err != nil {
 					return nil, errors.Join(err, net.ErrClosed)
 				}
 				conn.Store(&c)
@@ -178,7 +178,7 @@ func (w *traffic) endSessions(n int) {
 			w.t.Fatal(err)
 		}
 		parent := fmt.Sprintf("/sessions/%d", w.sessions)
-		if _, err := w.k.Create(w.t.Context(), parent, nil, client.CreateOptions{}); err != nil {
+		if _, err := w.session.Create(w.t.Context(), parent, nil, client.CreateOptions{}); err != nil {
 			w.t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(w.t.Context())
@@ -186,24 +186,24 @@ func (w *traffic) endSessions(n int) {
 		for i := range 10 {
 			all.Go(func() {
 				o := client.CreateOptions{Mode: client.ModeEphemeral}
-				_, _ = k.Create(ctx, fmt.Sprintf("%s/%d", parent, i), nil, o)
-				_, _ = k.Multi(ctx, new(client.Ops).Create(parent+"/in-multi", nil, o).Check(parent, int32(i%2)))
-				_ = k.Delete(ctx, fmt.Sprintf("%s/%d", parent, i), client.AnyVersion)
+				_, _ = session.Create(ctx, fmt.Sprintf("%s/%d", parent, i), nil, o)
+				_, _ = session.Multi(ctx, new(client.Ops).Create(parent+"/in-multi", nil, o).Check(parent, int32(i%2)))
+				_ = session.Delete(ctx, fmt.Sprintf("%s/%d", parent, i), client.AnyVersion)
 			})
 		}
-		if w.r.IntN(2) == 0 {
-			_ = k.Close(ctx)
+		if w.random.IntN(2) == 0 {
+			_ = session.Close(ctx)
 		} else {
-			gone = true
+			disconnected = true
 			_ = (*conn.Load()).Close()
 		}
 		cancel()
 		all.Wait()
-		_ = k.Close(ctx) // only ends the client
+		_ = session.Close(ctx) // only ends the client
 	}
 	processes.Eventually(w.t, "the ephemeral znodes of ended sessions are deleted", func() bool {
 		for i := range w.sessions {
-			if names, err := w.k.Children(w.t.Context(), fmt.Sprintf("/sessions/%d", i+1)); err != nil || len(names) > 0 {
+			if names, err := w.session.Children(w.t.Context(), fmt.Sprintf("/sessions/%d", i+1)); err != nil || len(names) > 0 {
 				return false
 			}
 		}
@@ -214,7 +214,7 @@ func (w *traffic) endSessions(n int) {
 // reconfigure removes a follower from the ensemble, and adds it again.
 func (w *traffic) reconfigure() {
 	w.t.Helper()
-	text, _, err := w.k.GetConfig(w.t.Context())
+	text, _, err := w.session.GetConfig(w.t.Context())
 	members, parseErr := wire.ParseEnsemble(string(text))
 	if err = errors.Join(err, parseErr); err != nil {
 		w.t.Fatal(err)
@@ -227,7 +227,7 @@ func (w *traffic) reconfigure() {
 		change := func(what string, c client.Reconfig) {
 			c.IfConfig = client.AnyConfig
 			processes.Eventually(w.t, what, func() bool {
-				_, _, err := w.k.Reconfig(w.t.Context(), c)
+				_, _, err := w.session.Reconfig(w.t.Context(), c)
 				return err == nil
 			})
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// Each of these tests changes the tree without events, while a watcher is away and keeps its session.
+// Each of these tests changes the tree without events, while a watcher is disconnected and keeps its session.
 
 // resyncsAndReplays checks that the watcher is told to read everything again, and that it gets missed events from then on.
 func resyncsAndReplays(t *testing.T, w *watching.Watcher, server string) {
@@ -42,8 +42,8 @@ func TestWatchAcrossARestore(t *testing.T) {
 // The server begins a new epoch, so its zxid is above the client's, although it lacks what the client has seen.
 func TestWatchAcrossARolledBackDisk(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 1)
-	server, copied := c.Servers[0], filepath.Join(t.TempDir(), "copy")
+	cluster := processes.New(t, 1)
+	server, copied := cluster.Servers[0], filepath.Join(t.TempDir(), "copy")
 	watching.Create(t, server.Client, "/app")
 	w := watching.Start(t, server.Client, "/app")
 	processes.Must(t, "cp", "-rL", server.Data, copied)
@@ -53,7 +53,7 @@ func TestWatchAcrossARolledBackDisk(t *testing.T) {
 	server.Kill()
 	processes.Must(t, "rm", "-r", server.Data)
 	processes.Must(t, "mv", copied, server.Data)
-	c.StartAll()
+	cluster.StartAll()
 	resyncsAndReplays(t, w, server.Client)
 }
 

@@ -36,7 +36,7 @@ type prometheus struct {
 }
 
 // start starts a Prometheus that watches a cluster and a standalone server.
-func start(t *testing.T, targets []string, alone string) *prometheus {
+func start(t *testing.T, targets []string, standaloneTarget string) *prometheus {
 	t.Helper()
 	processes.NeedProgram(t, "prometheus")
 	dir := t.TempDir()
@@ -45,7 +45,7 @@ func start(t *testing.T, targets []string, alone string) *prometheus {
 		t.Fatal(err)
 	}
 	rules = regexp.MustCompile(`(?m)^ *for: .*\n`).ReplaceAll(rules, nil) // alerts fire at once
-	settings := fmt.Sprintf(configuration, strings.Join(targets, "', '"), alone)
+	settings := fmt.Sprintf(configuration, strings.Join(targets, "', '"), standaloneTarget)
 	for name, text := range map[string]string{"alerts.yaml": string(rules), "prometheus.yml": settings} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -102,11 +102,11 @@ func TestPrometheus(t *testing.T) {
 		targets = append(targets, fmt.Sprintf("127.0.0.1:%d", port))
 		specs[i].Settings = fmt.Sprintf("http_address = %q\n", targets[i])
 	}
-	c := processes.Prepare(t, specs, "")
-	c.StartAll()
-	p := start(t, targets, standalone(t))
-	use(t, c.Addresses())
-	p.eventually("sum(up) == 4")
+	cluster := processes.Prepare(t, specs, "")
+	cluster.StartAll()
+	prometheus := start(t, targets, standalone(t))
+	use(t, cluster.Addresses())
+	prometheus.eventually("sum(up) == 4")
 
 	text, err := os.ReadFile(filepath.Join(files, "dashboard.json"))
 	if err != nil {
@@ -120,30 +120,30 @@ func TestPrometheus(t *testing.T) {
 	}
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
-			p.eventually(strings.NewReplacer("$job", "zabkeeper", "$__rate_interval", "1m").Replace(target.Expr))
+			prometheus.eventually(strings.NewReplacer("$job", "zabkeeper", "$__rate_interval", "1m").Replace(target.Expr))
 		}
 	}
-	for _, name := range strings.Fields(names39) {
-		p.eventually(name)
+	for _, name := range strings.Fields(metricsOfZooKeeper39) {
+		prometheus.eventually(name)
 	}
-	for _, name := range strings.Fields(counters310) {
-		p.eventually(name + "_total")
+	for _, name := range strings.Fields(countersOfZooKeeper310) {
+		prometheus.eventually(name + "_total")
 	}
-	p.eventually(`state_bytes{key="tree"} < state_bytes_max and growth_refused_total == 0`)
-	p.eventually(`0 < disk_free_bytes{key="log"} <= disk_size_bytes`)
+	prometheus.eventually(`state_bytes{key="tree"} < state_bytes_max and growth_refused_total == 0`)
+	prometheus.eventually(`0 < disk_free_bytes{key="log"} <= disk_size_bytes`)
 	// Alerts that fired while the servers started have ended. The disk of this machine may really be short of space.
-	p.eventually(`absent(ALERTS{alertstate="firing", alertname!="ZabkeeperDiskSpace"})`)
+	prometheus.eventually(`absent(ALERTS{alertstate="firing", alertname!="ZabkeeperDiskSpace"})`)
 
-	leader, followers := c.AwaitLeader(), c.Followers()
+	leader, followers := cluster.AwaitLeader(), cluster.Followers()
 	followers[0].Kill()
-	p.eventually(`ALERTS{alertname="ZabkeeperServerDown", alertstate="firing"}`)
-	p.eventually(`ALERTS{alertname="ZabkeeperNoSpareServer", alertstate="firing"}`)
+	prometheus.eventually(`ALERTS{alertname="ZabkeeperServerDown", alertstate="firing"}`)
+	prometheus.eventually(`ALERTS{alertname="ZabkeeperNoSpareServer", alertstate="firing"}`)
 	followers[1].Kill()
-	p.eventually(`ALERTS{alertname="ZabkeeperNoLeader", alertstate="firing"}`)
-	p.eventually(`ALERTS{alertname="ZabkeeperNotServing", alertstate="firing"}`)
+	prometheus.eventually(`ALERTS{alertname="ZabkeeperNoLeader", alertstate="firing"}`)
+	prometheus.eventually(`ALERTS{alertname="ZabkeeperNotServing", alertstate="firing"}`)
 	leader.Kill()
-	p.eventually(`ALERTS{alertname="ZabkeeperNoLeader", cluster="three"} and on (cluster) (sum by (cluster) (up) == 0)`)
-	p.eventually(`absent(ALERTS{cluster="one", alertname!="ZabkeeperDiskSpace"})`) // a busy machine misses some scrapes
+	prometheus.eventually(`ALERTS{alertname="ZabkeeperNoLeader", cluster="three"} and on (cluster) (sum by (cluster) (up) == 0)`)
+	prometheus.eventually(`absent(ALERTS{cluster="one", alertname!="ZabkeeperDiskSpace"})`) // a busy machine misses some scrapes
 }
 
 // standalone starts a standalone server and returns the address of its metrics.
@@ -179,8 +179,8 @@ func use(t *testing.T, addresses []string) {
 	}
 }
 
-// names39 are metrics that dashboards for ZooKeeper 3.6 to 3.9 query and zabkeeper has.
-const names39 = `
+// metricsOfZooKeeper39 are metrics that dashboards for ZooKeeper 3.6 to 3.9 query and zabkeeper has.
+const metricsOfZooKeeper39 = `
 	approximate_data_size avg_latency connection_drop_probability ephemerals_count global_sessions
 	last_client_response_size last_proposal_size leader_uptime learners local_sessions max_client_response_size
 	max_latency max_proposal_size min_client_response_size min_latency min_proposal_size num_alive_connections
@@ -198,8 +198,8 @@ const names39 = `
 	leader_unavailable_time{quantile="0.5"} fsynctime{quantile="0.5"} readlatency{quantile="0.99"}
 	jvm_memory_bytes_used{area="heap"} jvm_memory_bytes_max{area="heap"}`
 
-// counters310 are counters that ZooKeeper 3.10 exports with the suffix _total.
-const counters310 = `
+// countersOfZooKeeper310 are counters that ZooKeeper 3.10 exports with the suffix _total.
+const countersOfZooKeeper310 = `
 	bytes_received_count commit_count connection_drop_count connection_rejected connection_request_count diff_count
 	looking_count proposal_count revalidate_count snap_count stale_sessions_expired`
 

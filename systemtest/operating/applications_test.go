@@ -34,7 +34,7 @@ type application struct {
 	holder string
 	last   string // the last holder
 	token  int64
-	saw    string
+	saw    string   // the last value that it has seen
 	done   []string // puts and takes
 }
 

@@ -108,34 +108,36 @@ func TestBackupWithKeyStores(t *testing.T) {
 // TestBackupOutlivesItsCluster: the cluster of a continuous backup is lost, and an empty one answers at its addresses.
 func TestBackupOutlivesItsCluster(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
-	s.runCommand("create", "/kept")
-	log := background(t, "backup", "create", "--continuous", "--every", "2s", "--keep", "2", s.backups, s.Addresses()[0])
+	site := newSite(t, 1)
+	site.runCommand("create", "/kept")
+	log := background(t, "backup", "create", "--continuous", "--every", "2s", "--keep", "2", site.backups, site.Addresses()[0])
 	// linesWith waits for a message, and returns the names of the backups.
 	linesWith := func(text string) (names []string) {
 		t.Helper()
 		processes.Within(t, 2*time.Minute, "the backup says "+text, func() bool { return strings.Contains(log(), text) })
-		names, _ = filepath.Glob(s.backups + "/2*")
+		names, _ = filepath.Glob(site.backups + "/2*")
 		return names
 	}
 	linesWith("up to")
-	s.run("backup", "list", "--max-age", "1h", s.backups)
-	s.wipeServers(s.Servers...)
+	site.run("backup", "list", "--max-age", "1h", site.backups)
+	site.wipeServers(site.Servers...)
 	good := linesWith("not current")
-	if out, err := processes.Run("backup", "list", "--max-age", "1s", s.backups); err == nil {
+	if out, err := processes.Run("backup", "list", "--max-age", "1s", site.backups); err == nil {
 		t.Errorf("a backup is current without its cluster: %s", out)
 	}
-	s.StartAll()
-	if names := linesWith("another cluster"); !slices.Contains(names, good[len(good)-1]) || strings.Count(s.run("backup", "show", s.backups), "/kept") != 1 {
+	site.StartAll()
+	if names := linesWith("another cluster"); !slices.Contains(names, good[len(good)-1]) ||
+		strings.Count(site.run("backup", "show", site.backups), "/kept") != 1 {
 		t.Fatalf("the backups were %v, and are %v", good, names)
 	}
-	if out, err := processes.Run("backup", "restore", "--at", time.Now().Format(time.RFC3339), s.backups, s.Addresses()[0]); err == nil {
+	if out, err := processes.Run("backup", "restore", "--at", time.Now().Format(time.RFC3339), site.backups,
+		site.Addresses()[0]); err == nil {
 		t.Errorf("there is a state of the time without a cluster: %s", out)
 	}
-	s.runCommand("backup", "restore", s.backups)
-	s.runCommand("create", "/later")
+	site.runCommand("backup", "restore", site.backups)
+	site.runCommand("create", "/later")
 	processes.Eventually(t, "the restored cluster has a backup", func() bool {
-		out, _ := processes.Run("backup", "show", s.backups)
+		out, _ := processes.Run("backup", "show", site.backups)
 		return strings.Contains(out, "/kept") && strings.Contains(out, "/later")
 	})
 }
@@ -143,33 +145,33 @@ func TestBackupOutlivesItsCluster(t *testing.T) {
 // TestPathIsRestoredWhateverItsACLs: the operator does not know the application's password.
 func TestPathIsRestoredWhateverItsACLs(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
-	k := s.Connect(t)
-	if err := k.AddAuth(t.Context(), "digest", []byte("app:secret")); err != nil {
+	site := newSite(t, 1)
+	session := site.Connect(t)
+	if err := session.AddAuth(t.Context(), "digest", []byte("app:secret")); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"/app", "/app/key"} {
-		if _, err := k.Create(t.Context(), path, []byte("good"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
+		if _, err := session.Create(t.Context(), path, []byte("good"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	before := s.now()
-	if err := k.Delete(t.Context(), "/app/key", client.AnyVersion); err != nil {
+	before := site.now()
+	if err := session.Delete(t.Context(), "/app/key", client.AnyVersion); err != nil {
 		t.Fatal(err)
 	}
-	restore := []string{"backup", "restore", "--path", "/app", "--at", before, s.Servers[0].Data}
+	restore := []string{"backup", "restore", "--path", "/app", "--at", before, site.Servers[0].Data}
 	for _, flag := range []string{"--dry-run", "--dry-run=false"} {
-		if _, found, err := k.Exists(t.Context(), "/app/key"); found || err != nil {
+		if _, found, err := session.Exists(t.Context(), "/app/key"); found || err != nil {
 			t.Fatalf("before a restore with %s: %v, %v", flag, found, err)
 		}
-		if out := s.runCommand(append(restore, flag)...); !strings.Contains(out, "create 1") && !strings.Contains(out, "1 created") {
+		if out := site.runCommand(append(restore, flag)...); !strings.Contains(out, "create 1") && !strings.Contains(out, "1 created") {
 			t.Errorf("%s: %s", flag, out)
 		}
 	}
-	if data, _, err := k.Get(t.Context(), "/app/key"); string(data) != "good" {
+	if data, _, err := session.Get(t.Context(), "/app/key"); string(data) != "good" {
 		t.Errorf("the application reads %q, %v", data, err)
 	}
-	if _, _, err := s.Connect(t).Get(t.Context(), "/app/key"); !errors.Is(err, client.ErrNoAuth) {
+	if _, _, err := site.Connect(t).Get(t.Context(), "/app/key"); !errors.Is(err, client.ErrNoAuth) {
 		t.Errorf("another client: %v", err)
 	}
 }
@@ -199,29 +201,29 @@ func TestRestoreMustFit(t *testing.T) {
 // TestBackupOutlivesItsAddress: the server that a continuous backup was given is lost, and the next leader has to admit its follower.
 func TestBackupOutlivesItsAddress(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 3)
-	given := s.Followers()[0]
-	log := background(t, "backup", "create", "--continuous", s.backups, given.Client)
+	site := newSite(t, 3)
+	given := site.Followers()[0]
+	log := background(t, "backup", "create", "--continuous", site.backups, given.Client)
 	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(log(), "up to") })
-	rest := slices.DeleteFunc(s.Addresses(), func(address string) bool { return address == given.Client })
+	others := slices.DeleteFunc(site.Addresses(), func(address string) bool { return address == given.Client })
 	// A client with only that address, and a longer timeout than the backup's, shows when sessions that depend on it have expired.
-	doomed := processes.Connect(t, client.Options{Servers: []string{given.Client}, SessionTimeout: 15 * time.Second})
-	if _, err := doomed.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
+	canary := processes.Connect(t, client.Options{Servers: []string{given.Client}, SessionTimeout: 15 * time.Second})
+	if _, err := canary.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
 		t.Fatal(err)
 	}
 	given.Kill()
-	k := processes.Connect(t, client.Options{Servers: rest})
+	session := processes.Connect(t, client.Options{Servers: others})
 	processes.Eventually(t, "the sessions of the lost server have expired", func() bool {
-		_, found, err := k.Exists(t.Context(), "/doomed")
+		_, found, err := session.Exists(t.Context(), "/doomed")
 		return err == nil && !found
 	})
-	if invitations, err := k.Children(t.Context(), "/zookeeper/config"); err != nil || len(invitations) == 0 {
+	if invitations, err := session.Children(t.Context(), "/zookeeper/config"); err != nil || len(invitations) == 0 {
 		t.Fatalf("the follower's invitation has ended with the server: %v", err)
 	}
-	leader := s.AwaitLeader()
+	leader := site.AwaitLeader()
 	leader.Kill()
-	s.Start(leader)
-	s.awaitArchived(k, "/later")
+	site.Start(leader)
+	site.awaitArchived(session, "/later")
 }
 
 // awaitArchived creates a znode, and waits until the folder's newest state has it.

@@ -184,29 +184,30 @@ var disasters = []struct {
 func TestDisasters(t *testing.T) {
 	t.Parallel()
 	python, curator := processes.NeedPython(t, "kazoo"), curatorCommand(t)
-	s := newSite(t, 3)
+	site := newSite(t, 3)
 	for _, name := range []string{"go", "kazoo", "curator"} {
-		s.runCommand("create", "-p", "/app/"+name+"/data/config", "first")
+		site.runCommand("create", "-p", "/app/"+name+"/data/config", "first")
 	}
-	s.apps = []*application{startGo(t, "/app/go", s.Addresses()), startProgram(t, "/app/kazoo", s.Addresses(), python, "kazoo_application.py"),
-		startProgram(t, "/app/curator", s.Addresses(), curator...)}
+	site.apps = []*application{startGo(t, "/app/go", site.Addresses()),
+		startProgram(t, "/app/kazoo", site.Addresses(), python, "kazoo_application.py"),
+		startProgram(t, "/app/curator", site.Addresses(), curator...)}
 	for i, d := range disasters {
 		t.Log(time.Now().Format(time.TimeOnly), d.name)
-		s.set("good")
+		site.set("good")
 		done, waiting, next := fmt.Sprint("done", i), fmt.Sprint("waiting", i), fmt.Sprint("next", i)
-		for _, a := range s.apps {
+		for _, a := range site.apps {
 			a.do("put "+done, "put "+done)
 			a.do("put "+waiting, "put "+waiting)
 			a.do("take", "took "+done)
 			a.awaitNextHolder()
 		}
-		s.Settle()
-		d.run(s)
-		for _, a := range s.apps {
+		site.Settle()
+		d.run(site)
+		for _, a := range site.apps {
 			a.awaitValue("good")
 		}
-		s.set("new")
-		for _, a := range s.apps {
+		site.set("new")
+		for _, a := range site.apps {
 			a.do("put "+next, "put "+next)
 			a.do("take", "took "+waiting)
 			a.do("take", "took "+next)

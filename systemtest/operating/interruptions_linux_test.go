@@ -108,8 +108,8 @@ func commandNames(t *testing.T, parent ...string) (names []string) {
 func TestStatusZeroMeansDone(t *testing.T) {
 	t.Parallel()
 	c := processes.New(t, 1)
-	b := &commandBench{c: c, k: c.Connect(t), saved: filepath.Join(t.TempDir(), "saved")}
-	if _, err := b.k.Create(t.Context(), "/saved", nil, client.CreateOptions{}); err != nil {
+	b := &commandBench{cluster: c, session: c.Connect(t), saved: filepath.Join(t.TempDir(), "saved")}
+	if _, err := b.session.Create(t.Context(), "/saved", nil, client.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	processes.Must(t, processes.Binary, "backup", "create", b.saved, c.Addresses()[0])
@@ -128,18 +128,18 @@ func TestStatusZeroMeansDone(t *testing.T) {
 				checks.Go(b.interrupt(t, name+" "+args, connected, signal))
 			}
 		}
-		b.fillOutput(t, name+" "+args)
+		b.checkFullOutput(t, name+" "+args)
 	}
 	for name, args := range localCommands {
-		b.fillOutput(t, name+" "+args)
+		b.checkFullOutput(t, name+" "+args)
 	}
 }
 
 type commandBench struct {
-	c     *processes.Cluster
-	k     *client.Client
-	saved string
-	runs  int
+	cluster *processes.Cluster
+	session *client.Client
+	saved   string
+	runs    int
 }
 
 // command returns a command with a znode and a directory of its own.
@@ -147,10 +147,10 @@ func (b *commandBench) command(t *testing.T, line, server string) *exec.Cmd {
 	t.Helper()
 	b.runs++
 	path := fmt.Sprint("/run", b.runs)
-	if _, err := b.k.Create(t.Context(), path+"/a", nil, client.CreateOptions{Parents: true}); err != nil {
+	if _, err := b.session.Create(t.Context(), path+"/a", nil, client.CreateOptions{Parents: true}); err != nil {
 		t.Fatal(err)
 	}
-	line = strings.NewReplacer("$SERVER", server, "$P", path, "$SAVED", b.saved, "$DATA", b.c.Servers[0].Data).Replace(line)
+	line = strings.NewReplacer("$SERVER", server, "$P", path, "$SAVED", b.saved, "$DATA", b.cluster.Servers[0].Data).Replace(line)
 	// The tests may have inherited an ignored INT.
 	cmd := exec.CommandContext(t.Context(), "env", append([]string{"--default-signal", processes.Binary}, strings.Fields(line)...)...)
 	cmd.Dir = t.TempDir()
@@ -160,9 +160,10 @@ func (b *commandBench) command(t *testing.T, line, server string) *exec.Cmd {
 	return cmd
 }
 
-func (b *commandBench) fillOutput(t *testing.T, line string) {
+// checkFullOutput checks that a command fails if its output cannot be written.
+func (b *commandBench) checkFullOutput(t *testing.T, line string) {
 	t.Helper()
-	if out, err := b.command(t, line, b.c.Addresses()[0]).Output(); err != nil || len(out) == 0 {
+	if out, err := b.command(t, line, b.cluster.Addresses()[0]).Output(); err != nil || len(out) == 0 {
 		t.Logf("%s: nothing to lose: %v", line, err)
 		return
 	}
@@ -171,7 +172,7 @@ func (b *commandBench) fillOutput(t *testing.T, line string) {
 		t.Fatal(err)
 	}
 	defer full.Close()
-	cmd := b.command(t, line, b.c.Addresses()[0])
+	cmd := b.command(t, line, b.cluster.Addresses()[0])
 	cmd.Stdout = full
 	if cmd.Run() == nil {
 		t.Errorf("%s: status 0 with a full output", line)
@@ -181,8 +182,8 @@ func (b *commandBench) fillOutput(t *testing.T, line string) {
 // interrupt sends a signal to a command that waits for its server, or else takes the server away. check waits for the command's end.
 func (b *commandBench) interrupt(t *testing.T, line string, connected bool, signal os.Signal) (check func()) {
 	t.Helper()
-	s := startStall(t, b.c.Addresses()[0], connected)
-	cmd := b.command(t, line, s.address)
+	stall := startStall(t, b.cluster.Addresses()[0], connected)
+	cmd := b.command(t, line, stall.address)
 	var output strings.Builder
 	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
@@ -191,21 +192,21 @@ func (b *commandBench) interrupt(t *testing.T, line string, connected bool, sign
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	select {
-	case <-s.reached:
+	case <-stall.reached:
 	case <-ended:
 		if !connected {
 			t.Errorf("%s: it has asked no server: %s", line, &output)
 		}
-		s.end()
+		stall.end()
 		return func() {} // it needs no session there
 	}
 	if signal != nil {
 		_ = cmd.Process.Signal(signal) // it may have given up
 	} else {
-		s.end()
+		stall.end()
 	}
 	return func() {
-		defer s.end()
+		defer stall.end()
 		// Some commands wait for their server as long as it takes.
 		defer time.AfterFunc(12*time.Second, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }).Stop()
 		if <-ended == nil {
@@ -214,10 +215,10 @@ func (b *commandBench) interrupt(t *testing.T, line string, connected bool, sign
 	}
 }
 
-// stall relays to a server, but withholds everything, or everything from the first request of a session on.
+// stall is a relay to a server that stops forwarding: at once, or at the first request of a session.
 type stall struct {
 	address string
-	reached chan struct{} // closed when it has withheld something
+	reached chan struct{} // closed when a client has begun to wait for it
 	end     func()
 }
 

@@ -33,10 +33,10 @@ const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4="
 // machines are the servers' machines. The last one is for a server that joins. The test itself runs on another machine.
 type machines struct {
 	*network.Namespaces
-	t     *testing.T
-	dir   string
-	hosts []string
-	alone *process.Process // the standalone server
+	t                *testing.T
+	dir              string
+	hosts            []string
+	standaloneServer *process.Process // the standalone server
 }
 
 func (m *machines) start(id int, args ...string) *process.Process {
@@ -96,7 +96,7 @@ func (m *machines) container() {
 
 // standalone starts one server without a table of nodes.
 func (m *machines) standalone() {
-	m.alone = m.start(1, m.settings("--client-address", ":2181")...)
+	m.standaloneServer = m.start(1, m.settings("--client-address", ":2181")...)
 }
 
 func (m *machines) settings(more ...string) []string {
@@ -149,7 +149,7 @@ func TestOperators(t *testing.T) {
 
 func (m *machines) operate(super bool) {
 	t, at := m.t, net.JoinHostPort(m.hosts[0], "2181")
-	here := func(args ...string) string {
+	runLocally := func(args ...string) string {
 		t.Helper()
 		out, err := processes.Command("", slices.Concat(m.Enter(1), []string{processes.Binary}, args)...)
 		if err != nil {
@@ -157,7 +157,7 @@ func (m *machines) operate(super bool) {
 		}
 		return out
 	}
-	run := here
+	run := runLocally
 	if super {
 		run = func(args ...string) string {
 			t.Helper()
@@ -181,33 +181,33 @@ func (m *machines) operate(super bool) {
 	}
 
 	backups := t.TempDir()
-	here("backup", "create", backups, at) // only on its own machine, a standalone server has backups
+	runLocally("backup", "create", backups, at) // only on its own machine, a standalone server has backups
 	made, err := filepath.Glob(filepath.Join(backups, "20*"))
 	if err != nil || len(made) != 1 {
 		t.Fatalf("%v, %v", made, err)
 	}
 	empty := filepath.Join(m.dir, "empty")
-	here("backup", "zookeeper", made[0], empty)
+	runLocally("backup", "zookeeper", made[0], empty)
 	run("import", "--incomplete", empty, at) // a backup has no log
 
 	m.follow(super, zk.Address, at)
 	run("migrate", zk.Address, at)
 	check("migrate")
 
-	here("backup", "create", backups, at)
+	runLocally("backup", "create", backups, at)
 	run("backup", "restore", "--replace", backups, at)
 	check("restore")
 
-	if m.alone != nil { // it can only grow with ports for other servers
-		m.alone.Kill()
+	if m.standaloneServer != nil { // it can only grow with ports for other servers
+		m.standaloneServer.Kill()
 		m.start(1, m.settings("--id", "1", "--nodes", m.write("nodes", "1 "+m.hosts[0]+" 3888 2888 2181\n"))...)
 		processes.Eventually(t, "the server is back", func() bool { return processes.Status(at, "Mode") != "" })
 	}
 	token := strings.Fields(run("node", "invite", "--server", at))
-	joins := net.JoinHostPort(m.hosts[3], "2181")
+	joiner := net.JoinHostPort(m.hosts[3], "2181")
 	m.start(4, "--join", at, "--token", token[len(token)-1], "--data", filepath.Join(m.dir, "4"))
-	processes.Eventually(t, "the new server follows", func() bool { return processes.Status(joins, "Mode") != "" })
-	run("node", "add", joins, "--server", at)
+	processes.Eventually(t, "the new server follows", func() bool { return processes.Status(joiner, "Mode") != "" })
+	run("node", "add", joiner, "--server", at)
 	if list := run("node", "list", "--server", at); strings.Count(list, " voter ") < 2 || strings.Contains(list, "down") {
 		t.Errorf("after node add:\n%s", list)
 	}

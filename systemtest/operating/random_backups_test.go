@@ -36,9 +36,9 @@ type randomSite struct {
 	store   *storetest.Store // nil for a directory
 	staging *site
 
-	written   int // to /count
+	written   int // the last value written to /count
 	confirmed int // the highest count of which a command has said that it is backed up
-	// foreign are the backups of other clusters than the present one.
+	// foreign are the backups of other clusters than the current one.
 	foreign []string
 	// shared is set while the folder has a backup of the second cluster.
 	shared    bool
@@ -47,41 +47,41 @@ type randomSite struct {
 }
 
 // TestRandomBackups runs a random sequence of ordinary events. After each one, the newest confirmed write can be restored, or the command fails
-// and says why; and no backup of another cluster is gone.
+// and says why; and no backup of another cluster was deleted.
 //
 //	go test ./systemtest/operating -v -run RandomBackups -backup-seed 2 -backup-rounds 5
 func TestRandomBackups(t *testing.T) {
-	d := &randomSite{site: newSite(t, 3), staging: newSite(t, 1), random: rand.New(rand.NewPCG(*backupSeed, 0))}
+	site := &randomSite{site: newSite(t, 3), staging: newSite(t, 1), random: rand.New(rand.NewPCG(*backupSeed, 0))}
 	if *backupSeed%2 == 1 {
-		d.store = storetest.Start(t)
-		d.backups = "s3://backups/random"
+		site.store = storetest.Start(t)
+		site.backups = "s3://backups/random"
 	}
 	// A restore from its own folder gives the second cluster the higher zxids.
-	d.staging.run("create", "--server", d.staging.Addresses()[0], "/count", "0")
-	d.staging.run("backup", "create", d.staging.backups, d.staging.Addresses()[0])
-	d.staging.runCommand("backup", "restore", "--replace", d.staging.backups)
-	d.run("create", "--server", d.Addresses()[0], "/count", "0")
-	d.write()
-	d.backUp()
+	site.staging.run("create", "--server", site.staging.Addresses()[0], "/count", "0")
+	site.staging.run("backup", "create", site.staging.backups, site.staging.Addresses()[0])
+	site.staging.runCommand("backup", "restore", "--replace", site.staging.backups)
+	site.run("create", "--server", site.Addresses()[0], "/count", "0")
+	site.write()
+	site.backUp()
 
 	kinds := []struct {
 		name string
 		do   func()
 	}{
-		{"back up", d.backUp}, {"back up", d.backUp}, {"start or stop a continuous backup", d.toggleArchiver},
-		{"restore", d.restoreInPlace}, {"lose the cluster", d.loseCluster}, {"lose a server", d.loseServer},
-		{"the second cluster", d.backUpStaging}, {"a wrong clock", d.wrongClock}, {"a failing store", d.failingStore},
+		{"back up", site.backUp}, {"back up", site.backUp}, {"start or stop a continuous backup", site.toggleArchiver},
+		{"restore", site.restoreInPlace}, {"lose the cluster", site.loseCluster}, {"lose a server", site.loseServer},
+		{"the second cluster", site.backUpStaging}, {"a wrong clock", site.wrongClock}, {"a failing store", site.failingStore},
 	}
 	steps := slices.Repeat(kinds, *backupRounds)
-	d.random.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
-	if d.random.IntN(4) > 0 {
-		d.toggleArchiver()
+	site.random.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	if site.random.IntN(4) > 0 {
+		site.toggleArchiver()
 	}
 	for i, step := range steps {
 		t.Logf("seed %d, step %d: %s", *backupSeed, i, step.name)
-		d.write()
+		site.write()
 		step.do()
-		d.check()
+		site.check()
 	}
 }
 
@@ -205,19 +205,19 @@ func (d *randomSite) toggleArchiver() {
 		return
 	}
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--keep", "1", d.backups, d.Addresses()[0])
-	p, err := process.Start(command, filepath.Join(d.t.TempDir(), "log"))
+	proc, err := process.Start(command, filepath.Join(d.t.TempDir(), "log"))
 	if err != nil {
 		d.t.Fatal(err)
 	}
 	d.t.Cleanup(func() {
-		p.Kill()
+		proc.Kill()
 		if d.t.Failed() {
-			d.t.Logf("a continuous backup said:\n%s", p.LogTail())
+			d.t.Logf("a continuous backup said:\n%s", proc.LogTail())
 		}
 	})
-	d.archiver = p
+	d.archiver = proc
 	d.archiving = command
-	processes.Eventually(d.t, "the continuous backup has begun", func() bool { return strings.Contains(p.LogTail(), "up to") })
+	processes.Eventually(d.t, "the continuous backup has begun", func() bool { return strings.Contains(proc.LogTail(), "up to") })
 }
 
 func (d *randomSite) stopArchiver() {
@@ -309,9 +309,9 @@ func (d *randomSite) wrongClock() {
 		}
 		var z, ms int64
 		var cluster string
-		const mark = "/snap/current.%016x-%016x-%s"
-		if n, _ := fmt.Sscanf(rest, mark, &z, &ms, &cluster); n == 3 {
-			rest = fmt.Sprintf(mark, z, ms+off.Milliseconds(), cluster)
+		const proofFormat = "/snap/current.%016x-%016x-%s"
+		if n, _ := fmt.Sscanf(rest, proofFormat, &z, &ms, &cluster); n == 3 {
+			rest = fmt.Sprintf(proofFormat, z, ms+off.Milliseconds(), cluster)
 		}
 		return made.Add(off).Format(layout) + rest
 	})

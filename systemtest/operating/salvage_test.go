@@ -15,8 +15,8 @@ import (
 // TestSalvage follows the messages for a lone server with one bad bit in the 90th of 100 writes.
 func TestSalvage(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
-	server, k := s.Servers[0], s.Connect(t)
+	site := newSite(t, 1)
+	server, k := site.Servers[0], site.Connect(t)
 	const marker = "The quick brown fox"
 	for i := 1; i <= 100; i++ {
 		data := map[int]string{90: marker}[i]
@@ -27,7 +27,7 @@ func TestSalvage(t *testing.T) {
 	if err := k.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	damaged := s.copyData(server)
+	damaged := site.copyData(server)
 	for _, dir := range []string{server.Data, damaged} {
 		name := filepath.Join(dir, "log", "log.0000000000000000")
 		b, err := os.ReadFile(name)
@@ -40,21 +40,21 @@ func TestSalvage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.Start(server)
+	site.Start(server)
 	if server.Wait(); !strings.Contains(server.ReadLog(), "--salvage") {
 		t.Errorf("the server does not name the remedy: %s", server.LastLines(1))
 	}
-	s.wipeServers(server)
-	s.StartAll()
+	site.wipeServers(server)
+	site.StartAll()
 	if _, err := processes.Run("backup", "restore", damaged, server.Client); err == nil || !strings.Contains(err.Error(), "--salvage") {
 		t.Errorf("without the option: %v", err)
 	}
-	out := s.run("backup", "restore", "--salvage", damaged, server.Client)
+	out := site.run("backup", "restore", "--salvage", damaged, server.Client)
 	if !strings.Contains(out, "lost: 12 transactions") { // with the end of the session
 		t.Errorf("the report: %s", out)
 	}
 	t.Log(out)
-	if names, err := s.Connect(t).Children(t.Context(), "/"); err != nil || len(names) != 89+1 {
+	if names, err := site.Connect(t).Children(t.Context(), "/"); err != nil || len(names) != 89+1 {
 		t.Errorf("the root has %d children, want 89 and /zookeeper; %v", len(names), err)
 	}
 }

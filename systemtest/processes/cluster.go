@@ -89,22 +89,22 @@ func (c *Cluster) Add(id int, spec Spec) *Server {
 // Prepare writes the files of a cluster, and starts nothing. The settings are for all servers.
 func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 	t.Helper()
-	c := Empty(t)
+	cluster := Empty(t)
 	if settings != "" {
-		c.Configure(settings)
+		cluster.Configure(settings)
 	}
 	var table strings.Builder
 	for i, spec := range specs {
 		id := i + 1
 		fmt.Fprintf(&table, "%d %s %d %d %d %s\n", id, cmp.Or(spec.Name, spec.Host), spec.Ports[0], spec.Ports[1], spec.Ports[2], spec.Words)
-		s := c.serverFrom(id, spec)
+		s := cluster.serverFrom(id, spec)
 		if spec.Settings != "" {
-			s.settings = c.write(fmt.Sprintf("settings.%d.toml", id), spec.Settings+settings)
+			s.settings = cluster.write(fmt.Sprintf("settings.%d.toml", id), spec.Settings+settings)
 		}
-		c.Servers = append(c.Servers, s)
+		cluster.Servers = append(cluster.Servers, s)
 	}
-	c.table = c.write("nodes", table.String())
-	return c
+	cluster.table = cluster.write("nodes", table.String())
+	return cluster
 }
 
 // server returns a server that starts from the node table, or joins.
@@ -200,7 +200,7 @@ func (c *Cluster) Drop(s *Server) {
 
 // Twin starts a second process with the number of an existing server and its own directory, as an
 // operator may do by mistake.
-func (c *Cluster) Twin(s *Server) *Server {
+func (c *Cluster) Twin(server *Server) *Server {
 	c.t.Helper()
 	ports := FreePorts(c.t, 3)
 	text, err := os.ReadFile(c.table)
@@ -208,11 +208,11 @@ func (c *Cluster) Twin(s *Server) *Server {
 		c.t.Fatal(err)
 	}
 	rows := strings.Split(strings.TrimSpace(string(text)), "\n")
-	rows[s.ID-1] = fmt.Sprintf("%d 127.0.0.1 %d %d %d", s.ID, ports[0], ports[1], ports[2])
-	twin := c.server(s.ID, fmt.Sprintf("%d.twin", s.ID), "127.0.0.1", [3]int(ports))
-	twin.command, twin.settings = s.command, s.settings
+	rows[server.ID-1] = fmt.Sprintf("%d 127.0.0.1 %d %d %d", server.ID, ports[0], ports[1], ports[2])
+	twin := c.server(server.ID, fmt.Sprintf("%d.twin", server.ID), "127.0.0.1", [3]int(ports))
+	twin.command, twin.settings = server.command, server.settings
 	table := c.table
-	c.table = c.write(fmt.Sprintf("nodes.twin.%d", s.ID), strings.Join(rows, "\n")+"\n")
+	c.table = c.write(fmt.Sprintf("nodes.twin.%d", server.ID), strings.Join(rows, "\n")+"\n")
 	c.t.Cleanup(func() { twin.Kill() })
 	c.Start(twin)
 	c.table = table

@@ -83,9 +83,9 @@ func Command(input string, args ...string) (string, error) {
 // Pipes starts a program, and returns its input and output. The caller waits for its end.
 func Pipes(t testing.TB, cmd *exec.Cmd) (in io.WriteCloser, out io.Reader) {
 	t.Helper()
-	in, noInput := cmd.StdinPipe()
-	out, noOutput := cmd.StdoutPipe()
-	if err := errors.Join(noInput, noOutput, cmd.Start()); err != nil {
+	in, inputErr := cmd.StdinPipe()
+	out, outputErr := cmd.StdoutPipe()
+	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
 	return in, out
@@ -183,7 +183,8 @@ func Within(t testing.TB, limit time.Duration, what string, holds func() bool) {
 }
 
 // FreePorts returns n free ports of loopback. No other test gets them while this one runs, even if its servers are down: it holds
-// a UDP port for each, which the tests in other processes see. That has another number, because Kerberos needs both kinds.
+// a UDP port for each, which the tests in other processes see. The UDP port has another number than the TCP port, because a
+// Kerberos server needs both under the same number.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ports []int

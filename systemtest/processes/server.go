@@ -90,21 +90,21 @@ func (c *Cluster) Start(s *Server) {
 	}
 }
 
-// args returns the program that s runs next, and its arguments.
-func (c *Cluster) args(s *Server) []string {
-	if s.Args != nil {
-		return s.Args
+// args returns the program that a server runs next, and its arguments.
+func (c *Cluster) args(server *Server) []string {
+	if server.Args != nil {
+		return server.Args
 	}
-	if s.ZooCfg != "" {
-		return s.ZabkeeperArgs(c.Program)
+	if server.ZooCfg != "" {
+		return server.ZabkeeperArgs(c.Program)
 	}
-	args := []string{c.Program, "serve", "--id", strconv.Itoa(s.ID), "--data", s.Data}
-	if s.join == nil {
+	args := []string{c.Program, "serve", "--id", strconv.Itoa(server.ID), "--data", server.Data}
+	if server.join == nil {
 		args = append(args, "--nodes", c.table)
 	}
-	args = append(args, s.join...)
-	args = append(args, s.flags...)
-	if settings := cmp.Or(s.settings, c.settings); settings != "" {
+	args = append(args, server.join...)
+	args = append(args, server.flags...)
+	if settings := cmp.Or(server.settings, c.settings); settings != "" {
 		args = append(args, "--config", settings)
 	}
 	return args

@@ -16,9 +16,9 @@ import (
 // message.
 func TestChatProgram(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 3)
+	cluster := processes.New(t, 3)
 	const each = 60
-	hosts := strings.Join(c.Addresses(), ",")
+	hosts := strings.Join(cluster.Addresses(), ",")
 	names := []string{"anna", "bert", "çelik"}
 	var programs []*exec.Cmd
 	var inputs []io.WriteCloser
@@ -44,7 +44,7 @@ func TestChatProgram(t *testing.T) {
 			}
 		}
 		if n%20 == 10 {
-			c.Restart(c.Servers[n/20])
+			cluster.Restart(cluster.Servers[n/20])
 		}
 	}
 	for i, in := range inputs {

@@ -43,19 +43,19 @@ type visit struct {
 }
 
 // visits reads the history of a section, in the order of the entries.
-func visits(t *testing.T, k *client.Client, path string) []visit {
+func visits(t *testing.T, session *client.Client, path string) []visit {
 	t.Helper()
 	found := map[string]*visit{}
 	for _, kind := range []string{"enter", "record", "leave"} {
-		if err := k.Sync(t.Context(), path); err != nil {
+		if err := session.Sync(t.Context(), path); err != nil {
 			t.Fatal(err)
 		}
-		names, err := k.Children(t.Context(), path+"/"+kind)
+		names, err := session.Children(t.Context(), path+"/"+kind)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range names {
-			data, stat, err := k.Get(t.Context(), path+"/"+kind+"/"+name)
+			data, stat, err := session.Get(t.Context(), path+"/"+kind+"/"+name)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -127,8 +127,8 @@ func overlaps(all []visit) (problems []string) {
 	return problems
 }
 
-// TestOverlaps checks that overlaps finds errors.
-func TestOverlaps(t *testing.T) {
+// TestOverlapsFindsErrors checks that overlaps finds errors.
+func TestOverlapsFindsErrors(t *testing.T) {
 	good := []visit{{token: 1, enter: 2, record: 3, leave: 4}, {token: 3, enter: 6}}
 	if got := fmt.Sprint(overlaps(good)); got != "[]" {
 		t.Errorf("got %s for a good history", got)
@@ -147,13 +147,13 @@ func TestOverlaps(t *testing.T) {
 // -rounds 200.
 func TestExclusion(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 3)
+	cluster := processes.New(t, 3)
 	const path = "/section"
-	k := newSection(t, c, path)
+	session := newSection(t, cluster, path)
 	var all []*worker
 	running := make([]*worker, 4)
 	start := func(i int) {
-		running[i] = startWorker(t, c, path)
+		running[i] = startWorker(t, cluster, path)
 		all = append(all, running[i])
 	}
 	for i := range running {
@@ -163,7 +163,7 @@ func TestExclusion(t *testing.T) {
 	faults := map[string]int{}
 	for range *roundsFlag {
 		i := r.IntN(len(running))
-		w, server := running[i], c.Servers[r.IntN(len(c.Servers))]
+		w, server := running[i], cluster.Servers[r.IntN(len(cluster.Servers))]
 		pause := time.Duration(r.IntN(300)) * time.Millisecond
 		var what string
 		switch r.IntN(6) {
@@ -185,19 +185,19 @@ func TestExclusion(t *testing.T) {
 			what = "kill a server"
 			server.Kill()
 			time.Sleep(pause)
-			c.Start(server)
-			c.AwaitServing(server)
+			cluster.Start(server)
+			cluster.AwaitServing(server)
 		case 5:
 			what = "pause a server"
 			server.Signal(syscall.SIGSTOP)
-			time.Sleep(4 * pause) // up to twice the time after which the others give the server up
+			time.Sleep(4 * pause) // up to twice the time after which the others consider the server dead
 			server.Signal(syscall.SIGCONT)
-			c.AwaitServing(server)
+			cluster.AwaitServing(server)
 		}
 		faults[what]++
-		before := entries(t, k, path)
+		before := entries(t, session, path)
 		processes.Eventually(t, "a worker enters the section after: "+what, func() bool {
-			return entries(t, k, path) > before+2
+			return entries(t, session, path) > before+2
 		})
 	}
 	for _, w := range running {
@@ -206,9 +206,9 @@ func TestExclusion(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(faults)) {
 		t.Logf("%d times: %s", faults[what], what)
 	}
-	c.AwaitServing(c.Servers...)
-	checkHistory(t, k, path, all...)
-	c.SameHistories()
+	cluster.AwaitServing(cluster.Servers...)
+	checkHistory(t, session, path, all...)
+	cluster.SameHistories()
 }
 
 func entries(t *testing.T, k *client.Client, path string) int {
@@ -231,10 +231,10 @@ func TestHolderDies(t *testing.T) {
 		for _, server := range []string{"no server", "the leader", "a follower"} {
 			t.Run(phase+" and "+server, func(t *testing.T) {
 				t.Parallel()
-				c := processes.New(t, 3)
+				cluster := processes.New(t, 3)
 				const path = "/section"
-				k := newSection(t, c, path)
-				lock := recipes.NewLock(k, path+"/lock", recipes.LockOptions{})
+				session := newSection(t, cluster, path)
+				lock := recipes.NewLock(session, path+"/lock", recipes.LockOptions{})
 				var held *recipes.Held
 				if phase == "waiting" {
 					var err error
@@ -242,9 +242,9 @@ func TestHolderDies(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				victim := startWorker(t, c, path, workerStop+"="+phase)
+				victim := startWorker(t, cluster, path, workerStop+"="+phase)
 				victim.await(phase)
-				successors := []*worker{startWorker(t, c, path, workerOnce+"=1"), startWorker(t, c, path, workerOnce+"=1")}
+				successors := []*worker{startWorker(t, cluster, path, workerOnce+"=1"), startWorker(t, cluster, path, workerOnce+"=1")}
 				if phase != "asked" {
 					successors[0].await("waiting")
 					successors[1].await("waiting")
@@ -252,9 +252,9 @@ func TestHolderDies(t *testing.T) {
 				var down *processes.Server
 				switch server {
 				case "the leader":
-					down = c.AwaitLeader()
+					down = cluster.AwaitLeader()
 				case "a follower":
-					down = c.Followers()[0]
+					down = cluster.Followers()[0]
 				}
 				victim.kill()
 				if down != nil {
@@ -270,11 +270,11 @@ func TestHolderDies(t *testing.T) {
 					successor.await("written")
 				}
 				if down != nil {
-					c.Start(down)
-					c.AwaitServing(down)
+					cluster.Start(down)
+					cluster.AwaitServing(down)
 				}
 				want := map[string]int{"asked": 2, "waiting": 2, "inside": 3, "written": 3}[phase]
-				if all := checkHistory(t, k, path, append(successors, victim)...); len(all) != want {
+				if all := checkHistory(t, session, path, append(successors, victim)...); len(all) != want {
 					t.Errorf("got %d visits, %+v, want %d", len(all), all, want)
 				}
 			})
@@ -286,17 +286,17 @@ func TestHolderDies(t *testing.T) {
 // the lock, and the next one enters after it.
 func TestTwoServersOfFiveDie(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 5)
+	cluster := processes.New(t, 5)
 	const path = "/five"
-	k := newSection(t, c, path)
-	held, err := recipes.NewLock(k, path+"/lock", recipes.LockOptions{}).Acquire(t.Context())
+	session := newSection(t, cluster, path)
+	held, err := recipes.NewLock(session, path+"/lock", recipes.LockOptions{}).Acquire(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	successors := []*worker{startWorker(t, c, path, workerOnce+"=1"), startWorker(t, c, path, workerOnce+"=1")}
+	successors := []*worker{startWorker(t, cluster, path, workerOnce+"=1"), startWorker(t, cluster, path, workerOnce+"=1")}
 	successors[0].await("waiting")
 	successors[1].await("waiting")
-	processes.KillTogether(c.AwaitLeader(), c.Followers()[0])
+	processes.KillTogether(cluster.AwaitLeader(), cluster.Followers()[0])
 	if err := held.Release(t.Context()); err != nil {
 		t.Errorf("the holder lost its lock when two of five servers died: %v", err)
 	}
@@ -304,9 +304,9 @@ func TestTwoServersOfFiveDie(t *testing.T) {
 		<-successor.ended
 		successor.await("written")
 	}
-	c.StartAll()
-	if all := checkHistory(t, k, path, successors...); len(all) != 2 {
+	cluster.StartAll()
+	if all := checkHistory(t, session, path, successors...); len(all) != 2 {
 		t.Errorf("got visits %+v, want 2", all)
 	}
-	c.SameHistories()
+	cluster.SameHistories()
 }

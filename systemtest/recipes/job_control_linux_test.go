@@ -42,8 +42,8 @@ type shellUser struct {
 	t                    *testing.T
 	dir                  string
 	keyboard             *os.File
-	shell, front, holder *os.Process
-	cut                  func()
+	shell, front, holder *os.Process   // front is the lock command that was typed; holder is its child, which runs the job
+	cut                  func()        // cuts the lock off from its server
 	taken                chan struct{} // closed when the rival has the lock
 }
 
@@ -67,7 +67,7 @@ var jobControlSteps = map[string]func(*shellUser){
 var randomSteps = []string{"ctrl-z", "ctrl-z", "ctrl-z", "ctrl-z", "bg", "bg", "bg", "fg", "fg", "fg", "go away", "go away", "partition",
 	"partition", "ctrl-c", "kill job", "hang up", "kill shell", "kill lock", "term lock", "kill holder"}
 
-// TestRandomJobControl: whatever happens on the terminal, the rival gets the lock only when the job is gone, and no process stays.
+// TestRandomJobControl: whatever happens on the terminal, the rival gets the lock only when the job has ended, and no process is left.
 // JOB_SEQUENCES says how many random sequences run.
 func TestRandomJobControl(t *testing.T) {
 	t.Parallel()
@@ -79,11 +79,11 @@ func TestRandomJobControl(t *testing.T) {
 	c := processes.New(t, 1)
 	rival := c.Connect(t)
 	var all sync.WaitGroup
-	seats := make(chan struct{}, 20)
+	slots := make(chan struct{}, 20)
 	for seed := range sequences {
-		seats <- struct{}{}
+		slots <- struct{}{}
 		all.Go(func() {
-			defer func() { <-seats }()
+			defer func() { <-slots }()
 			t.Run(strconv.Itoa(seed), func(t *testing.T) { playSequence(t, c, rival, seed) })
 		})
 	}
@@ -111,7 +111,7 @@ func playSequence(t *testing.T, c *processes.Cluster, rival *client.Client, seed
 	s.awaitEnd()
 }
 
-// TestSuspendedJobKeepsItsLock, until its shell is gone.
+// TestSuspendedJobKeepsItsLock checks that a suspended job keeps its lock until its shell has ended.
 func TestSuspendedJobKeepsItsLock(t *testing.T) {
 	t.Parallel()
 	processes.NeedProgram(t, "flock")
@@ -165,15 +165,15 @@ func TestNestedLockEndsWithTheOuterOne(t *testing.T) {
 // newShellUser starts a shell on a new terminal, types a lock, and returns when its job runs.
 func newShellUser(t *testing.T, c *processes.Cluster, rival *client.Client, verb, path, job string) *shellUser {
 	t.Helper()
-	s := &shellUser{t: t, dir: t.TempDir(), taken: make(chan struct{})}
+	user := &shellUser{t: t, dir: t.TempDir(), taken: make(chan struct{})}
 	link := relay.Start(t, relay.AnyPort, c.Addresses()[0])
-	s.cut = link.Blackhole
-	s.startShell("JOB=" + guardedJobStart + job)
-	s.typeKeys(fmt.Sprintf("%s %s --server %s --session-timeout %v --grace 200ms %s sh -c \"$JOB\"\n",
+	user.cut = link.Blackhole
+	user.startShell("JOB=" + guardedJobStart + job)
+	user.typeKeys(fmt.Sprintf("%s %s --server %s --session-timeout %v --grace 200ms %s sh -c \"$JOB\"\n",
 		processes.Binary, verb, link.Address, jobSessionTimeout, path))
-	holder := awaitNumber(t, filepath.Join(s.dir, "holder"))
-	s.holder, _ = os.FindProcess(holder) // it cannot fail on Unix
-	s.front, _ = os.FindProcess(parentOf(t, holder))
+	holder := awaitNumber(t, filepath.Join(user.dir, "holder"))
+	user.holder, _ = os.FindProcess(holder) // it cannot fail on Unix
+	user.front, _ = os.FindProcess(parentOf(t, holder))
 
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)
@@ -182,13 +182,13 @@ func newShellUser(t *testing.T, c *processes.Cluster, rival *client.Client, verb
 		if err != nil {
 			return // awaitEnd fails
 		}
-		defer close(s.taken)
-		if s.jobExists() {
+		defer close(user.taken)
+		if user.jobExists() {
 			t.Error("the job exists beside the next holder")
 		}
 		_ = held.Release(t.Context()) // the path is not used again
 	})
-	return s
+	return user
 }
 
 func (s *shellUser) startShell(variable string) {

@@ -29,7 +29,7 @@ until [ -e crash ]; do sleep 0.05; done; kill -KILL $$`
 func TestLockEndsTheWholeJob(t *testing.T) {
 	t.Parallel()
 	c := processes.New(t, 1)
-	k := c.Connect(t)
+	session := c.Connect(t)
 	for _, test := range []struct {
 		how        string
 		onTerminal bool
@@ -51,7 +51,7 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 			var err error
 			switch test.how {
 			case "deleted":
-				_, err = k.DeleteAll(t.Context(), path, 10)
+				_, err = session.DeleteAll(t.Context(), path, 10)
 			case "crashed":
 				err = os.WriteFile(filepath.Join(dir, "crash"), nil, 0o600)
 			case "term":
@@ -126,7 +126,7 @@ func TestLockEndsProgramsBelowTimeout(t *testing.T) {
 func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 	t.Parallel()
 	c := processes.New(t, 1)
-	k := c.Connect(t)
+	session := c.Connect(t)
 	for _, wrapper := range []string{"timeout 600", "setsid"} {
 		for _, how := range []string{"deleted", "term", "kill", "ctrl-c"} {
 			t.Run(wrapper+" "+how, func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 				var err error
 				switch how {
 				case "deleted":
-					_, err = k.DeleteAll(t.Context(), path, 10)
+					_, err = session.DeleteAll(t.Context(), path, 10)
 				case "term":
 					err = cmd.Process.Signal(syscall.SIGTERM)
 				case "kill":
@@ -180,11 +180,11 @@ func awaitGuard(t *testing.T, orphan int) {
 	processes.Eventually(t, "the lock has reaped the orphan", func() bool { return state(orphan) == "" })
 }
 
-// TestKillComesBeforeTheNextHolder: a command that ignores TERM is gone when the next one starts, whatever --grace says.
+// TestKillComesBeforeTheNextHolder: a command that ignores TERM has ended when the next one starts, whatever --grace says.
 func TestKillComesBeforeTheNextHolder(t *testing.T) {
 	t.Parallel()
-	c, dir := processes.New(t, 1), t.TempDir()
-	link := relay.Start(t, relay.AnyPort, c.Addresses()[0])
+	cluster, dir := processes.New(t, 1), t.TempDir()
+	link := relay.Start(t, relay.AnyPort, cluster.Addresses()[0])
 	var output strings.Builder
 	// KILL comes a twentieth of the timeout before the deadline. A busy machine needs that to be a whole second.
 	cmd := exec.Command(processes.Binary, "lock", "--server", link.Address, "--session-timeout", "20s", "--grace", "1m", "/l", "sh", "-c", ignoresTERM)
@@ -195,7 +195,7 @@ func TestKillComesBeforeTheNextHolder(t *testing.T) {
 	defer cmd.Process.Kill()
 	pid := awaitNumber(t, filepath.Join(dir, "child"))
 	link.Blackhole()
-	held, err := recipes.NewLock(c.Connect(t), "/l", recipes.LockOptions{}).Acquire(t.Context())
+	held, err := recipes.NewLock(cluster.Connect(t), "/l", recipes.LockOptions{}).Acquire(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

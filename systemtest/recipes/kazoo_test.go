@@ -50,36 +50,36 @@ func startKazoo(t *testing.T, hosts string) *kazoo {
 		_ = cmd.Wait()
 		stop.Stop()
 	})
-	z := &kazoo{t, in, bufio.NewReader(out)}
-	z.expect("ready")
-	return z
+	python := &kazoo{t, in, bufio.NewReader(out)}
+	python.expect("ready")
+	return python
 }
 
-func (z *kazoo) expect(want string) {
-	z.t.Helper()
-	if got, err := z.out.ReadString('\n'); strings.TrimSpace(got) != want {
-		z.t.Fatalf("kazoo returned %q (%v), want %q", got, err, want)
+func (python *kazoo) expect(want string) {
+	python.t.Helper()
+	if got, err := python.out.ReadString('\n'); strings.TrimSpace(got) != want {
+		python.t.Fatalf("kazoo returned %q (%v), want %q", got, err, want)
 	}
 }
 
 // run evaluates an expression, which must have this result.
-func (z *kazoo) run(expression, want string) {
-	z.t.Helper()
-	if _, err := fmt.Fprintln(z.in, expression); err != nil {
-		z.t.Fatal(err)
+func (python *kazoo) run(expression, want string) {
+	python.t.Helper()
+	if _, err := fmt.Fprintln(python.in, expression); err != nil {
+		python.t.Fatal(err)
 	}
-	z.expect(want)
+	python.expect(want)
 }
 
 // TestKazoo checks that kazoo's recipes and zabkeeper's work together on the same paths.
 func TestKazoo(t *testing.T) {
 	t.Parallel()
 	c := processes.New(t, 1)
-	z := startKazoo(t, c.Addresses()[0])
-	k := c.Connect(t)
+	python := startKazoo(t, c.Addresses()[0])
+	session := c.Connect(t)
 	t.Run("lock", func(t *testing.T) {
-		lock := recipes.NewLock(k, "/lock", recipes.LockOptions{Identifier: "go"})
-		z.run(`d.setdefault("l", k.Lock("/lock", "python")).acquire()`, "True")
+		lock := recipes.NewLock(session, "/lock", recipes.LockOptions{Identifier: "go"})
+		python.run(`d.setdefault("l", k.Lock("/lock", "python")).acquire()`, "True")
 		if _, err := lock.TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v, want ErrTaken", err)
 		}
@@ -95,84 +95,84 @@ func TestKazoo(t *testing.T) {
 			names, err := lock.Contenders(t.Context())
 			return err == nil && slices.Equal(names, []string{"python", "go"})
 		})
-		z.run(`d["l"].contenders()`, "['python', 'go']")
-		z.run(`d["l"].release()`, "True")
+		python.run(`d["l"].contenders()`, "['python', 'go']")
+		python.run(`d["l"].release()`, "True")
 		held := <-got
-		z.run(`k.Lock("/lock").acquire(blocking=False)`, "False")
+		python.run(`k.Lock("/lock").acquire(blocking=False)`, "False")
 		if err := held.Release(t.Context()); err != nil {
 			t.Error(err)
 		}
-		z.run(`k.Lock("/lock").acquire(blocking=False)`, "True")
+		python.run(`k.Lock("/lock").acquire(blocking=False)`, "True")
 	})
 	t.Run("readers and writers", func(t *testing.T) {
-		lock := recipes.NewRWLock(k, "/rw", recipes.LockOptions{})
+		lock := recipes.NewRWLock(session, "/rw", recipes.LockOptions{})
 		held, err := lock.Read().Acquire(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		z.run(`k.WriteLock("/rw").acquire(blocking=False)`, "False")
-		z.run(`d.setdefault("r", k.ReadLock("/rw")).acquire(blocking=False)`, "True")
+		python.run(`k.WriteLock("/rw").acquire(blocking=False)`, "False")
+		python.run(`d.setdefault("r", k.ReadLock("/rw")).acquire(blocking=False)`, "True")
 		if err := held.Release(t.Context()); err != nil {
 			t.Error(err)
 		}
 		if _, err := lock.Write().TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v, want ErrTaken", err)
 		}
-		z.run(`d["r"].release()`, "True")
+		python.run(`d["r"].release()`, "True")
 	})
 	t.Run("semaphore", func(t *testing.T) {
-		semaphore := recipes.NewSemaphore(k, "/s", 2, recipes.LockOptions{Identifier: "go"})
+		semaphore := recipes.NewSemaphore(session, "/s", 2, recipes.LockOptions{Identifier: "go"})
 		held, err := semaphore.Acquire(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		z.run(`d.setdefault("s", k.Semaphore("/s", "python", max_leases=2)).acquire(blocking=False)`, "True")
-		z.run(`k.Semaphore("/s", max_leases=2).acquire(blocking=False)`, "False")
-		z.run(`k.Semaphore("/s", max_leases=3).acquire(blocking=False)`, "ValueError")
-		z.run(`sorted(d["s"].lease_holders())`, "['go', 'python']")
+		python.run(`d.setdefault("s", k.Semaphore("/s", "python", max_leases=2)).acquire(blocking=False)`, "True")
+		python.run(`k.Semaphore("/s", max_leases=2).acquire(blocking=False)`, "False")
+		python.run(`k.Semaphore("/s", max_leases=3).acquire(blocking=False)`, "ValueError")
+		python.run(`sorted(d["s"].lease_holders())`, "['go', 'python']")
 		if err := held.Release(t.Context()); err != nil {
 			t.Error(err)
 		}
-		z.run(`d["s"].release()`, "True")
+		python.run(`d["s"].release()`, "True")
 	})
 	t.Run("queue, counter, group, barrier", func(t *testing.T) {
-		queue := recipes.NewQueue(k, "/q")
+		queue := recipes.NewQueue(session, "/q")
 		if err := queue.Put(t.Context(), []byte("from go"), recipes.DefaultPriority); err != nil {
 			t.Fatal(err)
 		}
-		z.run(`k.Queue("/q").put(b"from python", 50)`, "None")
+		python.run(`k.Queue("/q").put(b"from python", 50)`, "None")
 		if data, err := queue.Take(t.Context()); string(data) != "from python" || err != nil {
 			t.Errorf("got %s, %v", data, err)
 		}
-		z.run(`k.Queue("/q").get()`, "b'from go'")
-		if n, err := recipes.NewCounter(k, "/n").Add(t.Context(), 5); n != 5 || err != nil {
+		python.run(`k.Queue("/q").get()`, "b'from go'")
+		if n, err := recipes.NewCounter(session, "/n").Add(t.Context(), 5); n != 5 || err != nil {
 			t.Errorf("got %d, %v", n, err)
 		}
-		z.run(`(k.Counter("/n") + 2).value`, "7")
-		if n, err := recipes.NewCounter(k, "/n").Add(t.Context(), 1); n != 8 || err != nil {
+		python.run(`(k.Counter("/n") + 2).value`, "7")
+		if n, err := recipes.NewCounter(session, "/n").Add(t.Context(), 1); n != 8 || err != nil {
 			t.Errorf("got %d, %v", n, err)
 		}
-		group := recipes.NewGroup(k, "/g", "go")
+		group := recipes.NewGroup(session, "/g", "go")
 		if err := group.Join(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		z.run(`k.Party("/g", "python").join()`, "None")
-		z.run(`sorted(k.Party("/g"))`, "['go', 'python']")
+		python.run(`k.Party("/g", "python").join()`, "None")
+		python.run(`sorted(k.Party("/g"))`, "['go', 'python']")
 		if members, _, err := group.Members(t.Context()); len(members) != 2 || err != nil {
 			t.Errorf("got %v, %v", members, err)
 		}
-		double := recipes.NewDoubleBarrier(k, "/b", 2, recipes.LockOptions{})
+		double := recipes.NewDoubleBarrier(session, "/b", 2, recipes.LockOptions{})
 		entered := make(chan error, 2)
 		go func() {
 			entered <- double.Enter(t.Context())
 			entered <- double.Leave(t.Context())
 		}()
-		z.run(`d.setdefault("b", k.DoubleBarrier("/b", 2)).enter()`, "None")
+		python.run(`d.setdefault("b", k.DoubleBarrier("/b", 2)).enter()`, "None")
 		// kazoo closes the barrier as soon as it begins to leave, so a participant that has not seen it open yet would wait for ever.
 		if err := <-entered; err != nil {
 			t.Fatal(err)
 		}
-		z.run(`d["b"].leave()`, "None")
+		python.run(`d["b"].leave()`, "None")
 		if err := <-entered; err != nil {
 			t.Error(err)
 		}

@@ -16,10 +16,10 @@ func todaysRecipes(c *client.Client) []recipe {
 	var o recipes.LockOptions
 	e := entryPoints{c}
 	return []recipe{
-		{name: "lock", locks: true, enter: trying(func(p string) tryer { return recipes.NewLock(c, p, o) })},
-		{name: "reader", locks: true, shared: true, enter: trying(func(p string) tryer { return recipes.NewRWLock(c, p, o).Read() })},
-		{name: "1 lease", locks: true, leases: 1, enter: trying(func(p string) tryer { return recipes.NewSemaphore(c, p, 1, o) })},
-		{name: "2 leases", locks: true, leases: 2, shared: true, enter: trying(func(p string) tryer { return recipes.NewSemaphore(c, p, 2, o) })},
+		{name: "lock", locks: true, enter: tryAcquireEntry(func(p string) tryAcquirer { return recipes.NewLock(c, p, o) })},
+		{name: "reader", locks: true, shared: true, enter: tryAcquireEntry(func(p string) tryAcquirer { return recipes.NewRWLock(c, p, o).Read() })},
+		{name: "1 lease", locks: true, leases: 1, enter: tryAcquireEntry(func(p string) tryAcquirer { return recipes.NewSemaphore(c, p, 1, o) })},
+		{name: "2 leases", locks: true, leases: 2, shared: true, enter: tryAcquireEntry(func(p string) tryAcquirer { return recipes.NewSemaphore(c, p, 2, o) })},
 		{name: "election", locks: true, enter: e.election},
 		{name: "group", enter: e.group},
 		{name: "queue", enter: e.queue},
@@ -30,18 +30,21 @@ func todaysRecipes(c *client.Client) []recipe {
 	}
 }
 
-type tryer interface {
+// tryAcquirer is a recipe that can be acquired without waiting.
+type tryAcquirer interface {
 	TryAcquire(context.Context) (*recipes.Held, error)
 }
 
-func trying(at func(path string) tryer) entry {
+// tryAcquireEntry returns an entry that tries to acquire the recipe at a path.
+func tryAcquireEntry(at func(path string) tryAcquirer) entry {
 	return func(ctx context.Context, path string) (func() error, error) {
 		held, err := at(path).TryAcquire(ctx)
 		return func() error { return errors.Join(held.Err(), held.Release(ctx)) }, err
 	}
 }
 
-type entryPoints struct{ c *client.Client }
+// entryPoints has an entry for each recipe that needs more than TryAcquire.
+type entryPoints struct{ session *client.Client }
 
 func wantEqual[T comparable](what string, got, want T) error {
 	if got != want {
@@ -53,7 +56,7 @@ func wantEqual[T comparable](what string, got, want T) error {
 func (e entryPoints) election(ctx context.Context, path string) (func() error, error) {
 	campaign, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	held, err := recipes.NewElection(e.c, path, recipes.LockOptions{Waiting: func(int) { giveUp(recipes.ErrTaken) }}).Campaign(campaign)
+	held, err := recipes.NewElection(e.session, path, recipes.LockOptions{Waiting: func(int) { giveUp(recipes.ErrTaken) }}).Campaign(campaign)
 	if err != nil {
 		return nil, errors.Join(err, context.Cause(campaign))
 	}
@@ -61,7 +64,7 @@ func (e entryPoints) election(ctx context.Context, path string) (func() error, e
 }
 
 func (e entryPoints) group(ctx context.Context, path string) (func() error, error) {
-	g := recipes.NewGroup(e.c, path, "member")
+	g := recipes.NewGroup(e.session, path, "member")
 	return func() error {
 		members, err := g.List(ctx)
 		return errors.Join(err, wantEqual("the number of members", len(members), 1), g.Leave(ctx))
@@ -69,7 +72,7 @@ func (e entryPoints) group(ctx context.Context, path string) (func() error, erro
 }
 
 func (e entryPoints) queue(ctx context.Context, path string) (func() error, error) {
-	q := recipes.NewQueue(e.c, path)
+	q := recipes.NewQueue(e.session, path)
 	return func() error {
 		n, lenErr := q.Len(ctx)
 		data, err := q.Take(ctx)
@@ -78,7 +81,7 @@ func (e entryPoints) queue(ctx context.Context, path string) (func() error, erro
 }
 
 func (e entryPoints) counter(ctx context.Context, path string) (func() error, error) {
-	counter := recipes.NewCounter(e.c, path)
+	counter := recipes.NewCounter(e.session, path)
 	_, err := counter.Add(ctx, 7)
 	if errors.Is(err, recipes.ErrNotANumber) {
 		err = errRefused
@@ -90,24 +93,24 @@ func (e entryPoints) counter(ctx context.Context, path string) (func() error, er
 }
 
 func (e entryPoints) barrier(ctx context.Context, path string) (func() error, error) {
-	b := recipes.NewBarrier(e.c, path)
+	b := recipes.NewBarrier(e.session, path)
 	return func() error { return errors.Join(b.Lift(ctx), b.Wait(ctx)) }, b.Raise(ctx)
 }
 
 func (e entryPoints) doubleBarrier(ctx context.Context, path string) (func() error, error) {
 	briefly, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	if recipes.NewDoubleBarrier(e.c, path, 2, recipes.LockOptions{}).Enter(briefly) == nil {
+	if recipes.NewDoubleBarrier(e.session, path, 2, recipes.LockOptions{}).Enter(briefly) == nil {
 		return nil, errors.New("a barrier for two has opened for one")
 	}
-	b := recipes.NewDoubleBarrier(e.c, path, 1, recipes.LockOptions{})
+	b := recipes.NewDoubleBarrier(e.session, path, 1, recipes.LockOptions{})
 	return func() error { return b.Leave(ctx) }, b.Enter(ctx)
 }
 
 func (e entryPoints) registration(ctx context.Context, at string) (func() error, error) {
 	registered, end := context.WithCancel(ctx)
 	ended := make(chan error, 1)
-	go func() { ended <- recipes.Register(registered, e.c, at, []byte(path.Base(at))) }()
+	go func() { ended <- recipes.Register(registered, e.session, at, []byte(path.Base(at))) }()
 	leave := func() error {
 		end()
 		<-ended
@@ -123,7 +126,7 @@ func (e entryPoints) registration(ctx context.Context, at string) (func() error,
 			return nil, err
 		case <-time.After(time.Millisecond):
 		}
-		if stat, _, _ := e.c.Exists(ctx, at); stat.EphemeralOwner != 0 {
+		if stat, _, _ := e.session.Exists(ctx, at); stat.EphemeralOwner != 0 {
 			return leave, nil
 		}
 	}

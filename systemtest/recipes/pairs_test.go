@@ -60,7 +60,7 @@ func tryPairs(t *testing.T, all []recipe, chosen func(first, second recipe) bool
 			t.Parallel()
 			for j, second := range all {
 				for n, at := range [][2]string{{"", ""}, {"", "/below"}, {"/below", ""}} {
-					want, promised := expect(first, second, at)
+					want, promised := promisedOutcome(first, second, at)
 					if !promised || !chosen(first, second) {
 						continue
 					}
@@ -81,8 +81,8 @@ func (r recipe) String() string {
 	return r.name
 }
 
-// expect returns what the manual promises for a pair, if anything.
-func expect(first, second recipe, at [2]string) (want outcome, promised bool) {
+// promisedOutcome returns what the manual promises for a pair, if anything.
+func promisedOutcome(first, second recipe, at [2]string) (want outcome, promised bool) {
 	upper := first
 	if at[0] != "" {
 		upper = second

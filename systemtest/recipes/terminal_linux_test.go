@@ -84,7 +84,8 @@ func TestEndedOrphanLeavesNoZombie(t *testing.T) {
 	processes.Eventually(t, "the orphan's process is gone", func() bool { return state(orphan) == "" })
 }
 
-// TestCtrlCEndsTheJobOfAScriptThatExitsAtOnce: the script may be faster than the lock, and its status does not tell of the signal.
+// TestCtrlCEndsTheJobOfAScriptThatExitsAtOnce: the script may be faster than the lock, and its status does not show that there
+// was a signal.
 func TestCtrlCEndsTheJobOfAScriptThatExitsAtOnce(t *testing.T) {
 	t.Parallel()
 	dir, user := startOnTerminal(t, `exec $WRAP sh -c 'trap "" HUP; trap "exit 0" INT

@@ -35,15 +35,15 @@ const sessionTimeout = 4 * time.Second
 func work() {
 	servers := strings.Split(os.Getenv(workerServers), ",")
 	for {
-		c, err := client.Dial(context.Background(), client.Options{Servers: servers, SessionTimeout: sessionTimeout})
+		session, err := client.Dial(context.Background(), client.Options{Servers: servers, SessionTimeout: sessionTimeout})
 		if err != nil {
 			fmt.Println("error", err)
 			os.Exit(1)
 		}
 		for err == nil {
-			err = section(c, os.Getenv(workerPath))
+			err = visitSection(session, os.Getenv(workerPath))
 			if err == nil && os.Getenv(workerOnce) != "" {
-				_ = c.Close(context.Background())
+				_ = session.Close(context.Background())
 				return
 			}
 		}
@@ -51,7 +51,7 @@ func work() {
 			fmt.Println("error", err)
 			os.Exit(1)
 		}
-		_ = c.Close(context.Background())
+		_ = session.Close(context.Background())
 	}
 }
 
@@ -75,12 +75,12 @@ func create(ctx context.Context, c *client.Client, path string, data []byte) err
 	}
 }
 
-// section visits the critical section once. It creates znodes that are named after the fencing token: their zxids show
+// visitSection visits the critical section once. It creates znodes that are named after the fencing token: their zxids show
 // the order of the visits, and no visit can be recorded twice.
-func section(c *client.Client, path string) error {
+func visitSection(session *client.Client, path string) error {
 	ctx := context.Background()
 	phase("asked")
-	held, err := recipes.NewLock(c, path+"/lock",
+	held, err := recipes.NewLock(session, path+"/lock",
 		recipes.LockOptions{Waiting: func(int) { phase("waiting") }}).Acquire(ctx)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func section(c *client.Client, path string) error {
 	token := strconv.FormatInt(held.Token(), 10)
 	stamp := fmt.Sprintf("%d %d", os.Getpid(), time.Now().UnixNano())
 	write := func(kind string) error {
-		return create(ctx, c, path+"/"+kind+"/"+token, []byte(stamp))
+		return create(ctx, session, path+"/"+kind+"/"+token, []byte(stamp))
 	}
 	if err := write("enter"); err != nil {
 		return err

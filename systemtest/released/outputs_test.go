@@ -16,8 +16,8 @@ import (
 // Objects in JSON may have more keys now. "…" stands for any value.
 func TestOutputs(t *testing.T) {
 	t.Parallel()
-	c := processes.New(t, 1)
-	c.StartAll()
+	cluster := processes.New(t, 1)
+	cluster.StartAll()
 	dir := t.TempDir()
 	if err := os.Symlink(processes.Binary, filepath.Join(dir, "zabkeeper")); err != nil {
 		t.Fatal(err)
@@ -27,7 +27,8 @@ func TestOutputs(t *testing.T) {
 		line, want, _ := strings.Cut(block, "\n")
 		cmd := exec.Command("sh", "-c", line)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+dir, "ZABKEEPER_SERVERS="+c.Servers[0].Client)
+		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+dir,
+			"ZABKEEPER_SERVERS="+cluster.Servers[0].Client)
 		out, err := cmd.Output()
 		got := string(out)
 		if exit, failed := errors.AsType[*exec.ExitError](err); failed {

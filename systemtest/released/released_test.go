@@ -1,6 +1,6 @@
 // Package released checks that each later version offers what a released version offered: commands with
 // their flags, settings, lines of a zoo.cfg, commands of the shell, HTTP routes, four-letter words, metrics, and the
-// packages for Go programs. Add what a new version offers; take away nothing.
+// packages for Go programs. Add to the lists what a new version offers, and never remove an entry.
 package released_test
 
 import (
@@ -65,7 +65,7 @@ func TestShell(t *testing.T) {
 	}
 }
 
-// TestNetwork asks a server and a router for all routes, words and figures.
+// TestNetwork asks a server and a router for all routes, four-letter words and metrics.
 func TestNetwork(t *testing.T) {
 	t.Parallel()
 	ports := map[string]string{}
@@ -74,9 +74,9 @@ func TestNetwork(t *testing.T) {
 	}
 	c := processes.NewWith(t, 1, fmt.Sprintf("http_address = %q\nfour_letter_words = [\"*\"]\n[admin]\naddress = %q\nwrite = true\n",
 		ports["http"], ports["admin"]))
-	s := c.Servers[0]
+	server := c.Servers[0]
 	c.StartAll()
-	router, err := process.Start(exec.Command(processes.Binary, "balance", "--server", s.Client,
+	router, err := process.Start(exec.Command(processes.Binary, "balance", "--server", server.Client,
 		"--listen", ports["clients"], "--status", ports["balance"]), filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -104,12 +104,12 @@ func TestNetwork(t *testing.T) {
 		}
 	}
 	for _, word := range strings.Fields("conf cons crst dirs dump envi gtmk isro mntr roll ruok self srst srvr stat wchc wchp wchs") {
-		if s.Word(word) == "" {
+		if server.Word(word) == "" {
 			t.Errorf("no answer to %s", word)
 		}
 	}
 	_, metrics := get("http://" + ports["http"] + "/metrics")
-	for file, text := range map[string]string{"metrics.txt": "\n" + metrics, "mntr.txt": "\n" + s.Word("mntr")} {
+	for file, text := range map[string]string{"metrics.txt": "\n" + metrics, "mntr.txt": "\n" + server.Word("mntr")} {
 		for _, name := range lines(t, file) {
 			if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") && !strings.Contains(text, "\n"+name+"\t") {
 				t.Errorf("%s: %s is missing", file, name)

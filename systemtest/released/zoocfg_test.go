@@ -19,18 +19,19 @@ func TestZooCfg(t *testing.T) {
 	for _, name := range []string{"prefix", "words", "zookeeper"} {
 		t.Run(name, func(t *testing.T) {
 			c := processes.Empty(t)
-			s := c.Add(1, processes.Loopback(t, 1)[0])
+			server := c.Add(1, processes.Loopback(t, 1)[0])
 			ports := processes.FreePorts(t, 2)
-			text := strings.NewReplacer("$DIR", s.Dir, "$ADMIN", strconv.Itoa(ports[0]), "$METRICS", strconv.Itoa(ports[1])).Replace(
+			text := strings.NewReplacer("$DIR", server.Dir, "$ADMIN", strconv.Itoa(ports[0]), "$METRICS", strconv.Itoa(ports[1])).Replace(
 				strings.Join(lines(t, "zoocfg/"+name+".cfg"), "\n"))
-			c.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n%s", s.Data, s.Ports[2], text))
+			c.WriteZooCfg(server, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n%s", server.Data,
+				server.Ports[2], text))
 			const jaas = `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="secret"; };`
-			if err := os.WriteFile(filepath.Join(s.Dir, "jaas.conf"), []byte(jaas), 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(server.Dir, "jaas.conf"), []byte(jaas), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			c.StartAll()
 			for line := range strings.SplitSeq(text, "\n") {
-				expect(t, s.Client, line)
+				expect(t, server.Client, line)
 			}
 		})
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// shows waits until the screen begins with the headings of the table, and each pattern matches a line.
-func (w *window) shows(patterns ...string) {
+// awaitTable waits until the screen begins with the headings of the table, and each pattern matches a line.
+func (w *window) awaitTable(patterns ...string) {
 	w.Helper()
 	var screen string
 	defer func() { w.Logf("the screen:\n%s", screen) }()
@@ -49,20 +49,20 @@ func rowsOf(c *processes.Cluster, leader *processes.Server, down map[int]bool) (
 func TestWatchThroughThreeKills(t *testing.T) {
 	t.Parallel()
 	w := newWindow(t)
-	c := processes.New(t, 5)
-	w.press(processes.Binary+" status --watch "+c.Addresses()[0], "Enter")
+	cluster := processes.New(t, 5)
+	w.press(processes.Binary+" status --watch "+cluster.Addresses()[0], "Enter")
 	down := map[int]bool{}
 	for range 3 {
-		leader := c.AwaitLeader()
-		w.shows(append(rowsOf(c, leader, down), fmt.Sprintf(`server %d leads epoch \d+: elected`, leader.ID))...)
+		leader := cluster.AwaitLeader()
+		w.awaitTable(append(rowsOf(cluster, leader, down), fmt.Sprintf(`server %d leads epoch \d+: elected`, leader.ID))...)
 		leader.Kill()
 		down[leader.ID] = true
 	}
-	w.shows(append(rowsOf(c, nil, down), "no server leads", "no_leader")...)
-	c.StartAll()
-	w.shows(rowsOf(c, c.AwaitLeader(), nil)...)
+	w.awaitTable(append(rowsOf(cluster, nil, down), "no server leads", "no_leader")...)
+	cluster.StartAll()
+	w.awaitTable(rowsOf(cluster, cluster.AwaitLeader(), nil)...)
 	w.press("q")
-	w.sees("ready>")
+	w.awaitText("ready>")
 }
 
 func TestWatchFollowsTheMembers(t *testing.T) {
@@ -72,12 +72,12 @@ func TestWatchFollowsTheMembers(t *testing.T) {
 	c.Plan(1)
 	first := c.Addresses()[0]
 	w.press(processes.Binary+" status --watch "+first, "Enter")
-	w.shows("3 ")
+	w.awaitTable("3 ")
 	joined := c.Join()
 	c.AwaitServing(joined)
 	processes.Must(t, processes.Binary, "node", "add", "--server", first, joined.Client)
-	w.shows("4 " + joined.Client + " +follower")
+	w.awaitTable("4 " + joined.Client + " +follower")
 	processes.Must(t, processes.Binary, "node", "remove", "--server", first, "4")
 	joined.Kill()
-	w.shows(`3 .*\n\n`, ".* server 4: no longer a member")
+	w.awaitTable(`3 .*\n\n`, ".* server 4: no longer a member")
 }

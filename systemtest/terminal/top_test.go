@@ -28,7 +28,7 @@ func newWindow(t *testing.T) *window {
 	w := &window{t, t.TempDir()}
 	w.tmux("new-session", "-d", "-x", "80", "-y", "24", "-c", w.dir, "env PS1='ready> ' HISTFILE=/dev/null bash --norc")
 	t.Cleanup(func() { w.tmux("kill-server") })
-	w.sees("ready>")
+	w.awaitText("ready>")
 	return w
 }
 
@@ -46,7 +46,7 @@ func (w *window) press(keys ...string) {
 	w.tmux(append([]string{"send-keys"}, keys...)...)
 }
 
-func (w *window) sees(text string) {
+func (w *window) awaitText(text string) {
 	w.Helper()
 	var screen string
 	defer func() {
@@ -60,8 +60,8 @@ func (w *window) sees(text string) {
 	})
 }
 
-// isRestored waits until the shell's screen is back, with its cursor and its wrapping.
-func (w *window) isRestored() {
+// awaitRestored waits until the shell's screen is back, with its cursor and its wrapping.
+func (w *window) awaitRestored() {
 	w.Helper()
 	processes.Eventually(w, "the screen is restored", func() bool {
 		return w.tmux("display-message", "-p", "#{alternate_on} #{cursor_flag} #{wrap_flag}") == "0 1 1\n"
@@ -80,7 +80,7 @@ status=$?
 		w.Fatal(err)
 	}
 	w.press("sh top.sh", "Enter")
-	w.sees("q quit")
+	w.awaitText("q quit")
 	text, _ := os.ReadFile(filepath.Join(w.dir, "pid"))
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil {
@@ -104,40 +104,40 @@ func TestTop(t *testing.T) {
 	}
 
 	w.start(server, "keys")
-	w.sees("STORED  CLIENT")
+	w.awaitText("STORED  CLIENT")
 	w.press("Tab", "Down")
-	w.sees("digest:eve\ufffd[?1049l")
+	w.awaitText("digest:eve\ufffd[?1049l")
 	w.press("4", "Right")
-	w.sees("▼ZNODES")
+	w.awaitText("▼ZNODES")
 	w.press("Down", "Down", "Enter")
-	w.sees("Only the traffic below /app")
+	w.awaitText("Only the traffic below /app")
 	w.tmux("resize-window", "-x", "120", "-y", "30")
-	w.sees("EPHEMERALS")
+	w.awaitText("EPHEMERALS")
 	w.tmux("resize-window", "-x", "80", "-y", "24")
 	w.press("C-z")
-	w.sees("Stopped")
-	w.isRestored()
+	w.awaitText("Stopped")
+	w.awaitRestored()
 	w.press("fg", "Enter")
-	w.sees("▼ZNODES")
+	w.awaitText("▼ZNODES")
 	w.press("q")
-	w.sees("keys: status 0, same modes")
-	w.isRestored()
+	w.awaitText("keys: status 0, same modes")
+	w.awaitRestored()
 
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if err := syscall.Kill(w.start(server, signal.String()), signal); err != nil {
 			t.Fatal(err)
 		}
-		w.sees(signal.String() + ": status 0, same modes")
-		w.isRestored()
+		w.awaitText(signal.String() + ": status 0, same modes")
+		w.awaitRestored()
 	}
 
 	w.press("clear; "+processes.Binary+" top --once --limit 2 --timeout 30s "+server, "Enter")
-	w.sees("EPHEM  STORED  SUBTREE") // the short headings
+	w.awaitText("EPHEM  STORED  SUBTREE") // the short headings
 
 	w.start(server, "outage")
 	cluster.Servers[0].Kill()
-	w.sees("These numbers are old")
+	w.awaitText("These numbers are old")
 	w.press("C-c")
-	w.sees("outage: status 0, same modes")
-	w.isRestored()
+	w.awaitText("outage: status 0, same modes")
+	w.awaitRestored()
 }

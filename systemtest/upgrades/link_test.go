@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestLinkKeepsAnEarlierReading: these releases did not run zkEnv.sh, so an option in it must not change their servers by surprise.
+// TestLinkKeepsAnEarlierReading checks that an upgraded server reads its settings as before. These releases did not run
+// zkEnv.sh, so an option in it must not change their servers by surprise.
 func TestLinkKeepsAnEarlierReading(t *testing.T) {
 	t.Parallel()
 	processes.NeedProgram(t, "bash")
@@ -26,9 +27,9 @@ func TestLinkKeepsAnEarlierReading(t *testing.T) {
 }
 
 func upgradeLink(t *testing.T, version string) {
-	c := processes.Empty(t)
-	s := c.Add(1, processes.Loopback(t, 1)[0])
-	c.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=%s\n", s.Data, s.Ports[2], s.Host))
+	cluster := processes.Empty(t)
+	s := cluster.Add(1, processes.Loopback(t, 1)[0])
+	cluster.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=%s\n", s.Data, s.Ports[2], s.Host))
 	bin := filepath.Join(s.Dir, "bin")
 	zkEnv := []byte("JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=ruok,srvr\n")
 	if err := errors.Join(os.Mkdir(bin, 0o755), os.WriteFile(filepath.Join(bin, "zkEnv.sh"), zkEnv, 0o644)); err != nil {
@@ -36,13 +37,13 @@ func upgradeLink(t *testing.T, version string) {
 	}
 	s.Args = []string{filepath.Join(bin, "zkServer.sh"), "--config", s.Dir, "start-foreground"}
 	processes.Must(t, "ln", "-s", releases.Program(t, version), s.Args[0])
-	c.StartAll()
+	cluster.StartAll()
 	processes.Must(t, processes.Binary, "create", "--server", s.Client, "/app")
 	processes.Must(t, "ln", "-sf", processes.Binary, s.Args[0])
 
 	restart := func(kept bool) {
 		t.Helper()
-		c.Restart(s)
+		cluster.Restart(s)
 		processes.Must(t, processes.Binary, "get", "--server", s.Client, "/app")
 		status, _ := processes.Run("status", "--server", s.Client) // a warning may make it fail
 		warns := strings.Contains(strings.Join(strings.Fields(status), " "), "reads Java's options as version "+version[:3])

@@ -18,21 +18,21 @@ const writers = 4
 // load is a few clients that write all the time, each in one session.
 type load struct {
 	t       *testing.T
-	c       *processes.Cluster
+	cluster *processes.Cluster
 	stop    atomic.Bool
 	wg      sync.WaitGroup
 	clients [writers]*client.Client
 	written [writers]atomic.Int64 // acknowledged writes
 }
 
-func start(t *testing.T, c *processes.Cluster) *load {
+func startLoad(t *testing.T, cluster *processes.Cluster) *load {
 	t.Helper()
-	l := &load{t: t, c: c}
+	l := &load{t: t, cluster: cluster}
 	for i := range l.clients {
-		z := processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: 40 * time.Second})
-		l.clients[i] = z
-		l.must(z, fmt.Sprintf("/member-%d", i), client.ModeEphemeral)
-		l.must(z, fmt.Sprintf("/writer-%d", i), client.ModePersistent)
+		session := processes.Connect(t, client.Options{Servers: cluster.Addresses(), SessionTimeout: 40 * time.Second})
+		l.clients[i] = session
+		l.mustCreate(session, fmt.Sprintf("/member-%d", i), client.ModeEphemeral)
+		l.mustCreate(session, fmt.Sprintf("/writer-%d", i), client.ModePersistent)
 		l.wg.Go(func() { l.write(i) })
 	}
 	t.Cleanup(func() {
@@ -42,9 +42,9 @@ func start(t *testing.T, c *processes.Cluster) *load {
 	return l
 }
 
-func (l *load) must(z *client.Client, path string, mode client.CreateMode) {
+func (l *load) mustCreate(session *client.Client, path string, mode client.CreateMode) {
 	l.t.Helper()
-	if _, err := z.Create(l.t.Context(), path, nil, client.CreateOptions{Mode: mode}); err != nil {
+	if _, err := session.Create(l.t.Context(), path, nil, client.CreateOptions{Mode: mode}); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -57,7 +57,7 @@ func (l *load) write(i int) {
 		_, err := l.clients[i].Create(ctx, child(i, l.written[i].Load()), []byte("x"), client.CreateOptions{})
 		cancel()
 		switch {
-		case err == nil || errors.Is(err, client.ErrNodeExists): // a write whose reply was lost was repeated
+		case err == nil || errors.Is(err, client.ErrNodeExists): // ErrNodeExists: an earlier attempt succeeded, but its reply was lost
 			l.written[i].Add(1)
 		case !errors.Is(err, client.ErrConnectionLoss):
 			l.t.Errorf("writer %d: %v", i, err)
@@ -66,12 +66,12 @@ func (l *load) write(i int) {
 	}
 }
 
-// progress waits until each client has written more.
-func (l *load) progress(format string, args ...any) {
+// awaitProgress waits until each client has written more.
+func (l *load) awaitProgress(format string, args ...any) {
 	l.t.Helper()
 	var wanted [writers]int64
 	for i := range l.written {
-		wanted[i] = l.written[i].Load() + 200 // together more than lie between two snapshots
+		wanted[i] = l.written[i].Load() + 200 // enough for all clients together to cause a snapshot
 	}
 	for i, want := range wanted {
 		processes.Eventually(l.t, "writes are acknowledged "+fmt.Sprintf(format, args...),
@@ -82,18 +82,18 @@ func (l *load) progress(format string, args ...any) {
 	}
 }
 
-// finish ends the load. No server may lack an acknowledged write, and each session must be the first one.
+// finish ends the load. Every server must have all acknowledged writes, and no session may have expired.
 func (l *load) finish() {
 	l.t.Helper()
 	l.stop.Store(true)
 	l.wg.Wait()
-	l.c.Settle()
+	l.cluster.Settle()
 	total := int64(0)
-	for _, s := range l.c.Servers {
-		z := processes.Connect(l.t, client.Options{Servers: []string{s.Client}})
+	for _, server := range l.cluster.Servers {
+		session := processes.Connect(l.t, client.Options{Servers: []string{server.Client}})
 		for i := range l.written {
 			have := map[string]bool{}
-			names, err := z.Children(l.t.Context(), fmt.Sprintf("/writer-%d", i))
+			names, err := session.Children(l.t.Context(), fmt.Sprintf("/writer-%d", i))
 			if err != nil {
 				l.t.Fatal(err)
 			}
@@ -102,15 +102,15 @@ func (l *load) finish() {
 			}
 			for n := range l.written[i].Load() {
 				if !have[child(i, n)] {
-					l.t.Fatalf("server %d lacks %s, which was acknowledged", s.ID, child(i, n))
+					l.t.Fatalf("server %d lacks %s, which was acknowledged", server.ID, child(i, n))
 				}
 			}
 			total += l.written[i].Load()
-			member, exists, err := z.Exists(l.t.Context(), fmt.Sprintf("/member-%d", i))
+			member, exists, err := session.Exists(l.t.Context(), fmt.Sprintf("/member-%d", i))
 			if err != nil || !exists || member.EphemeralOwner != l.clients[i].SessionID() {
-				l.t.Fatalf("server %d has lost session 0x%x: %+v, %v", s.ID, l.clients[i].SessionID(), member, err)
+				l.t.Fatalf("server %d has lost session 0x%x: %+v, %v", server.ID, l.clients[i].SessionID(), member, err)
 			}
 		}
 	}
-	l.t.Logf("each server has all %d acknowledged writes and %d sessions", total/int64(len(l.c.Servers)), writers)
+	l.t.Logf("each server has all %d acknowledged writes and %d sessions", total/int64(len(l.cluster.Servers)), writers)
 }

@@ -19,7 +19,7 @@ import (
 // lastWithoutVouching is the last release whose commands cannot prove that they are not forwarders.
 const lastWithoutVouching = "0.3.0"
 
-// TestRefusedBackupSaysToUpgrade: the server cannot recognize this command, just as that of another user.
+// TestRefusedBackupSaysToUpgrade: the server cannot recognize the old command as an operator's, and treats it like another user's.
 func TestRefusedBackupSaysToUpgrade(t *testing.T) {
 	t.Parallel()
 	unknown := filepath.Join(t.TempDir(), "unknown")

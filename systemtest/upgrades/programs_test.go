@@ -15,8 +15,8 @@ import (
 // publicFiles are the tests and examples of the packages for Go programs.
 var publicFiles = regexp.MustCompile(`^(client|embedded)/.*_test\.go$|^examples/.+/.+\.go$`)
 
-// outside matches a test that uses only what its package exports, and an example.
-var outside = regexp.MustCompile(`(?m)^package (\w+_test|main)$`)
+// publicTestPattern matches a test that uses only what its package exports, and an example.
+var publicTestPattern = regexp.MustCompile(`(?m)^package (\w+_test|main)$`)
 
 // TestProgramsOfReleases runs the examples and the public tests of releases with today's packages.
 func TestProgramsOfReleases(t *testing.T) {
@@ -59,7 +59,7 @@ func overlayOf(t *testing.T, top, version string) (file string, packages []strin
 	}
 	replace, folders := map[string]string{}, map[string]bool{}
 	for name, text := range releases.Files(t, version, publicFiles) {
-		if outside.MatchString(text) {
+		if publicTestPattern.MatchString(text) {
 			replace[filepath.Join(top, name)] = write(name, []byte(text))
 			folders[filepath.Dir(name)] = true
 		}

@@ -44,10 +44,10 @@ func TestSample(t *testing.T) {
 }
 
 // work does whatever changes the tree in some way. Some of it fails.
-func work(t *testing.T, z *client.Client, seed uint64) {
+func work(t *testing.T, session *client.Client, seed uint64) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
-	if err := z.AddAuth(t.Context(), "digest", []byte("alice:secret")); err != nil {
+	if err := session.AddAuth(t.Context(), "digest", []byte("alice:secret")); err != nil {
 		t.Fatal(err)
 	}
 	name := func() string { return fmt.Sprintf("/%c/%c", 'a'+r.IntN(3), 'a'+r.IntN(9)) }
@@ -64,19 +64,19 @@ func work(t *testing.T, z *client.Client, seed uint64) {
 		var err error
 		switch r.IntN(8) {
 		case 0, 1, 2:
-			_, err = z.Create(t.Context(), name(), fmt.Append(nil, i), o)
+			_, err = session.Create(t.Context(), name(), fmt.Append(nil, i), o)
 		case 3:
-			_, err = z.Set(t.Context(), name(), make([]byte, r.IntN(300)), client.AnyVersion)
+			_, err = session.Set(t.Context(), name(), make([]byte, r.IntN(300)), client.AnyVersion)
 		case 4:
-			err = z.Delete(t.Context(), name(), client.AnyVersion)
+			err = session.Delete(t.Context(), name(), client.AnyVersion)
 		case 5:
-			_, err = z.SetACL(t.Context(), name(), client.CreatorACL(), client.AnyVersion)
+			_, err = session.SetACL(t.Context(), name(), client.CreatorACL(), client.AnyVersion)
 		case 6:
 			ops := new(client.Ops).Create(name()+"x", nil, client.CreateOptions{}).Set(name(), nil, int32(r.IntN(3))).Delete(name(), client.AnyVersion)
-			_, err = z.Multi(t.Context(), ops)
+			_, err = session.Multi(t.Context(), ops)
 		case 7:
 			if r.IntN(20) == 0 {
-				_, err = z.DeleteRecursive(t.Context(), name()[:2], client.AnyVersion, 1000)
+				_, err = session.DeleteRecursive(t.Context(), name()[:2], client.AnyVersion, 1000)
 			}
 		}
 		if errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, client.ErrSessionExpired) {

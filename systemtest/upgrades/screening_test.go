@@ -13,37 +13,37 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// TestScreeningBesideAnOldServer: what a new leader decides before it proposes has the same outcome on an old follower, also
-// for that one's clients, and when the log is replayed.
+// TestScreeningBesideAnOldServer: a write that a new leader checks before proposing it has the same outcome on an old follower,
+// for that follower's clients, and when the log is replayed.
 func TestScreeningBesideAnOldServer(t *testing.T) {
 	t.Parallel()
 	released, ctx := releases.Program(t, "0.2.0"), t.Context()
 	specs := processes.Loopback(t, 3)
 	specs[0].Settings = "# the old version does not know the limit\n"
-	c := processes.Prepare(t, specs, "")
-	c.Configure("tree_bytes_max = 1000000\n")
-	c.StartAll()
+	cluster := processes.Prepare(t, specs, "")
+	cluster.Configure("tree_bytes_max = 1000000\n")
+	cluster.StartAll()
 	to := migration.NewCopier(ctx, func(ctx context.Context) (*client.Client, error) {
-		return client.Dial(ctx, client.Options{Servers: c.Addresses(), Operator: true})
+		return client.Dial(ctx, client.Options{Servers: cluster.Addresses(), Operator: true})
 	})
 	defer to.Close()
 	counter := wire.MirrorNode{Path: []byte("/counter"), Version: -3, ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
 	if err := errors.Join(to.Begin(), to.Node(&counter), to.Copied(1), to.TakeOver(1)); err != nil {
 		t.Fatal(err)
 	}
-	old := c.Servers[0]
-	replace(t, c, old, released)
+	old := cluster.Servers[0]
+	replace(t, cluster, old, released)
 	processes.Eventually(t, "a new server leads", func() bool {
-		if c.AwaitLeader() == old {
-			c.Restart(old)
+		if cluster.AwaitLeader() == old {
+			cluster.Restart(old)
 		}
-		return c.AwaitLeader() != old
+		return cluster.AwaitLeader() != old
 	})
 
-	k := processes.Connect(t, client.Options{Servers: []string{old.Client}, SessionTimeout: timeout})
+	session := processes.Connect(t, client.Options{Servers: []string{old.Client}, SessionTimeout: timeout})
 	var versions []int32
 	for range 3 {
-		stat, err := k.Set(ctx, "/counter", nil, -1)
+		stat, err := session.Set(ctx, "/counter", nil, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +56,7 @@ func TestScreeningBesideAnOldServer(t *testing.T) {
 	var err error
 	for err == nil && len(paths) < 20 {
 		var path string
-		path, err = k.Create(ctx, "/n-", make([]byte, 100_000), client.CreateOptions{Mode: client.ModePersistentSequential})
+		path, err = session.Create(ctx, "/n-", make([]byte, 100_000), client.CreateOptions{Mode: client.ModePersistentSequential})
 		paths = append(paths, path)
 	}
 	if !errors.Is(err, client.ErrMarshalling) || len(paths) != 10 {
@@ -64,20 +64,20 @@ func TestScreeningBesideAnOldServer(t *testing.T) {
 	}
 
 	// The tree opens although it is far beyond the limit now, and can shrink.
-	c.Settle()
-	processes.KillTogether(c.Servers...)
-	c.Start(old)
-	c.Program = processes.Binary
-	c.Configure("tree_bytes_max = 100000\n")
-	c.StartAll()
-	if err := c.Connect(t).Delete(ctx, paths[0], -1); err != nil {
+	cluster.Settle()
+	processes.KillTogether(cluster.Servers...)
+	cluster.Start(old)
+	cluster.Program = processes.Binary
+	cluster.Configure("tree_bytes_max = 100000\n")
+	cluster.StartAll()
+	if err := cluster.Connect(t).Delete(ctx, paths[0], -1); err != nil {
 		t.Fatal(err)
 	}
-	c.Settle()
-	for _, s := range c.Servers {
-		k := processes.Connect(t, client.Options{Servers: []string{s.Client}})
-		children, _ := k.Children(ctx, "/")
-		if _, stat, err := k.Get(ctx, "/counter"); err != nil || stat.Version != 2 || len(children) != 2+8 {
+	cluster.Settle()
+	for _, s := range cluster.Servers {
+		session := processes.Connect(t, client.Options{Servers: []string{s.Client}})
+		children, _ := session.Children(ctx, "/")
+		if _, stat, err := session.Get(ctx, "/counter"); err != nil || stat.Version != 2 || len(children) != 2+8 {
 			t.Errorf("server %d has version %d and the znodes %q: %v", s.ID, stat.Version, children, err)
 		}
 	}

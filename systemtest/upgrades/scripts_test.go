@@ -54,10 +54,10 @@ func TestScriptsAgree(t *testing.T) {
 				"today's server":              runScripts(t, scripts, old, processes.Binary),
 				"today's commands":            runScripts(t, scripts, processes.Binary, old),
 			} {
-				for i, s := range scripts {
+				for i, script := range scripts {
 					got, want := results[i], oracle[i]
 					for n, d := range accepted {
-						if got != want && regexp.MustCompile(d.Name).MatchString(s.name) {
+						if got != want && regexp.MustCompile(d.Name).MatchString(script.name) {
 							text := regexp.MustCompile(d.Text)
 							needed[n] = needed[n] || text.MatchString(got+want)
 							got = text.ReplaceAllString(got, "")
@@ -65,7 +65,7 @@ func TestScriptsAgree(t *testing.T) {
 						}
 					}
 					if got != want {
-						t.Errorf("%q with %s:\n%s\nwith %s:\n%s", s.name, with, got, version, want)
+						t.Errorf("%q with %s:\n%s\nwith %s:\n%s", script.name, with, got, version, want)
 					}
 				}
 			}
@@ -81,22 +81,23 @@ func TestScriptsAgree(t *testing.T) {
 // runScripts runs the scripts with one program's commands on another's server, and returns the output and the znodes of each.
 func runScripts(t *testing.T, scripts []script, commands, server string) []string {
 	t.Helper()
-	c := processes.Prepare(t, processes.Loopback(t, 1), settings+"reap_interval = \"200ms\"\nextended_types = true\n")
-	c.Program = server
-	c.StartAll()
-	defer c.Servers[0].Kill()
+	cluster := processes.Prepare(t, processes.Loopback(t, 1), settings+"reap_interval = \"200ms\"\nextended_types = true\n")
+	cluster.Program = server
+	cluster.StartAll()
+	defer cluster.Servers[0].Kill()
 	bin := t.TempDir()
 	if err := os.Symlink(commands, filepath.Join(bin, "zabkeeper")); err != nil {
 		t.Fatal(err)
 	}
-	environment := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+bin, "ZABKEEPER_SERVERS="+c.Servers[0].Client)
+	environment := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+bin,
+		"ZABKEEPER_SERVERS="+cluster.Servers[0].Client)
 	results := make([]string, len(scripts))
 	var all sync.WaitGroup
 	for i, s := range scripts {
 		all.Go(func() { results[i] = s.run(t, environment) })
 	}
 	all.Wait()
-	k := c.Connect(t)
+	k := cluster.Connect(t)
 	awaitReaping(t, k)
 	for i, s := range scripts {
 		results[i] += describeTree(t, k, s.path())
@@ -107,8 +108,8 @@ func runScripts(t *testing.T, scripts []script, commands, server string) []strin
 	return results
 }
 
-// try is the function with which scripts report an exit status. It does so also if the command's output is redirected.
-const try = `exec 3>&1; try() { "$@" 3>&-; echo "status $?" >&3; }` + "\n"
+// tryFunction is the function with which scripts report an exit status. It does so also if the command's output is redirected.
+const tryFunction = `exec 3>&1; try() { "$@" 3>&-; echo "status $?" >&3; }` + "\n"
 
 // varying is what differs between two runs: zxids and sessions, times, and ports.
 var varying = regexp.MustCompile(`0x[0-9a-f]+|\b[1-9]\d{9,}|\w{3} \w{3} +\d+ [\d:]{8} \w+ \d{4}|\d{4}-\d\d-\d\d[T ][\d:.]+Z?|127\.0\.0\.1:\d+`)
@@ -116,7 +117,7 @@ var varying = regexp.MustCompile(`0x[0-9a-f]+|\b[1-9]\d{9,}|\w{3} \w{3} +\d+ [\d
 func (s script) run(t *testing.T, environment []string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-c", "P="+s.path()+"\n"+try+s.text)
+	cmd := exec.CommandContext(ctx, "bash", "-c", "P="+s.path()+"\n"+tryFunction+s.text)
 	cmd.Dir = t.TempDir()
 	cmd.Env = environment
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -134,7 +135,7 @@ func (s script) run(t *testing.T, environment []string) string {
 }
 
 // awaitReaping waits until the server has had the time to delete containers that are nested deeper than those of any script.
-func awaitReaping(t *testing.T, k *client.Client) {
+func awaitReaping(t *testing.T, session *client.Client) {
 	t.Helper()
 	ops := new(client.Ops)
 	path := ""
@@ -142,32 +143,32 @@ func awaitReaping(t *testing.T, k *client.Client) {
 		path += "/container"
 		ops.Create(path, nil, client.CreateOptions{Mode: client.ModeContainer})
 	}
-	if _, err := k.Multi(t.Context(), ops.Delete(path, 0)); err != nil {
+	if _, err := session.Multi(t.Context(), ops.Delete(path, 0)); err != nil {
 		t.Fatal(err)
 	}
 	processes.Eventually(t, "the containers are deleted", func() bool {
-		_, exists, err := k.Exists(t.Context(), "/container")
+		_, exists, err := session.Exists(t.Context(), "/container")
 		return err == nil && !exists
 	})
 }
 
 // describeTree returns a line for a znode, and for each below it.
-func describeTree(t *testing.T, k *client.Client, root string) string {
+func describeTree(t *testing.T, session *client.Client, root string) string {
 	t.Helper()
-	if _, exists, err := k.Exists(t.Context(), root); err == nil && !exists {
+	if _, exists, err := session.Exists(t.Context(), root); err == nil && !exists {
 		return ""
 	}
-	paths, err := k.Subtree(t.Context(), root)
+	paths, err := session.Subtree(t.Context(), root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var lines strings.Builder
 	for _, path := range paths {
-		data, _, err := k.Get(t.Context(), path)
+		data, _, err := session.Get(t.Context(), path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		acl, stat, err := k.GetACL(t.Context(), path)
+		acl, stat, err := session.GetACL(t.Context(), path)
 		if err != nil {
 			t.Fatal(err)
 		}

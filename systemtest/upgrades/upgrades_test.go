@@ -44,16 +44,16 @@ func TestRollingUpgrade(t *testing.T) {
 
 func roll(t *testing.T, old string) {
 	t.Helper()
-	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
-	c.Program = old
-	c.StartAll()
-	l := start(t, c)
-	l.progress("with the old version")
+	cluster := processes.Prepare(t, processes.Loopback(t, 3), settings)
+	cluster.Program = old
+	cluster.StartAll()
+	load := startLoad(t, cluster)
+	load.awaitProgress("with the old version")
 	for i, step := range []struct {
 		server  int
 		program string
 	}{{0, processes.Binary}, {1, processes.Binary}, {1, old}, {0, old}, {2, processes.Binary}, {0, processes.Binary}, {1, processes.Binary}} {
-		s := c.Servers[step.server]
+		s := cluster.Servers[step.server]
 		processes.Eventually(t, "the server may stop", func() bool {
 			_, err := processes.Run("status", s.Client, "--may-stop", s.Client)
 			return err == nil
@@ -61,12 +61,12 @@ func roll(t *testing.T, old string) {
 		if i%2 == 1 {
 			s.Kill()
 		}
-		replace(t, c, s, step.program)
-		l.progress("after server %d runs %s", step.server+1, filepath.Base(step.program))
-		sameTrees(t, c)
+		replace(t, cluster, s, step.program)
+		load.awaitProgress("after server %d runs %s", step.server+1, filepath.Base(step.program))
+		sameTrees(t, cluster)
 	}
-	l.finish()
-	c.SameHistories()
+	load.finish()
+	cluster.SameHistories()
 }
 
 // TestUpgradeAtOnce: servers of format 1 do not work together with later ones, so all are stopped first. They
@@ -74,34 +74,34 @@ func roll(t *testing.T, old string) {
 func TestUpgradeAtOnce(t *testing.T) {
 	t.Parallel()
 	old := releases.Program(t, "0.1.0")
-	c := processes.Prepare(t, processes.Loopback(t, 3), settings)
-	c.Program = old
-	c.StartAll()
-	l := start(t, c)
-	l.progress("with the old version")
+	cluster := processes.Prepare(t, processes.Loopback(t, 3), settings)
+	cluster.Program = old
+	cluster.StartAll()
+	load := startLoad(t, cluster)
+	load.awaitProgress("with the old version")
 
 	// One server is upgraded by mistake. It says so, the others keep serving, and it can go back.
-	early := c.Servers[0]
+	early := cluster.Servers[0]
 	early.End(timeout)
-	c.Program = processes.Binary
-	c.Start(early)
+	cluster.Program = processes.Binary
+	cluster.Start(early)
 	processes.Eventually(t, "the new server says why it does not join", func() bool {
 		return strings.Contains(early.ReadLog(), "runs version 0.1.0; stop all servers")
 	})
-	l.progress("while a new server waits")
-	replace(t, c, early, old)
-	l.progress("after it went back")
+	load.awaitProgress("while a new server waits")
+	replace(t, cluster, early, old)
+	load.awaitProgress("after it went back")
 
-	processes.KillTogether(c.Servers...)
-	c.Program = processes.Binary
-	c.StartAll()
-	l.progress("with the new version")
-	for _, command := range []string{"create -p /old/program", "get /old/program", "deleteall /old"} { // it asks for what only it accepted
-		processes.Must(t, slices.Concat([]string{old, "cli", c.Addresses()[0]}, strings.Fields(command))...)
+	processes.KillTogether(cluster.Servers...)
+	cluster.Program = processes.Binary
+	cluster.StartAll()
+	load.awaitProgress("with the new version")
+	for _, command := range []string{"create -p /old/program", "get /old/program", "deleteall /old"} { // it sends requests that only its own release accepted
+		processes.Must(t, slices.Concat([]string{old, "cli", cluster.Addresses()[0]}, strings.Fields(command))...)
 	}
-	sameTrees(t, c)
-	l.finish()
-	c.SameHistories()
+	sameTrees(t, cluster)
+	load.finish()
+	cluster.SameHistories()
 }
 
 // sameTrees compares the digests that the servers noted at the same transactions.

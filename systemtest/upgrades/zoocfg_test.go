@@ -34,13 +34,13 @@ func operateWith(t *testing.T, old string) {
 		}
 		return out
 	}
-	c := classicEnsemble(t)
-	asked := c.Followers()[0].Client
+	cluster := classicEnsemble(t)
+	asked := cluster.Followers()[0].Client
 	findsAll := func() {
 		t.Helper()
 		processes.Eventually(t, "status names all servers", func() bool {
 			out, err := processes.Command("", old, "status", asked)
-			for _, address := range c.Addresses() {
+			for _, address := range cluster.Addresses() {
 				if !strings.Contains(out, address) {
 					return false
 				}
@@ -57,13 +57,13 @@ func operateWith(t *testing.T, old string) {
 		t.Errorf("the backup lacks a write:\n%s", shown)
 	}
 
-	guest := c.Add(4, processes.Loopback(t, 1)[0])
+	guest := cluster.Add(4, processes.Loopback(t, 1)[0])
 	ports := fmt.Sprintf("%d,%d,%d", guest.Ports[0], guest.Ports[1], guest.Ports[2])
 	guest.Args = []string{processes.Binary, "serve", "--join", asked, "--data", guest.Data, "--ports", ports}
-	c.Start(guest)
-	c.AwaitServing(guest)
+	cluster.Start(guest)
+	cluster.AwaitServing(guest)
 	added := run("node", "add", "--server", asked, guest.Client)
-	for _, want := range append(c.Addresses(), "4 voters") { // or the command has dropped the addresses that clients do not see
+	for _, want := range append(cluster.Addresses(), "4 voters") { // or the command has dropped the addresses that clients do not see
 		if !strings.Contains(added, want) {
 			t.Errorf("node add does not print %s:\n%s", want, added)
 		}

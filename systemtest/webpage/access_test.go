@@ -16,20 +16,20 @@ func TestSessionsWithAccessRules(t *testing.T) {
 	if err := os.WriteFile(rules, []byte("['/closed']"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	v := newVisit(t, false, func(specs []processes.Spec) {
+	page := newVisit(t, false, func(specs []processes.Spec) {
 		for i := range specs {
 			specs[i].Settings = fmt.Sprintf("access_file = %q\n", rules) + specs[i].Settings
 		}
 	})
-	c := processes.Connect(t, client.Options{Servers: v.cluster.Addresses()[:1]})
-	v.create(c, "/worker", "", client.CreateOptions{Mode: client.ModeEphemeral})
+	c := processes.Connect(t, client.Options{Servers: page.cluster.Addresses()[:1]})
+	page.create(c, "/worker", "", client.CreateOptions{Mode: client.ModeEphemeral})
 
-	v.open("#/sessions")
-	v.sees("Sessions at this server")
-	v.sees("You may not see their ephemeral znodes")
-	if strings.Contains(v.text(), "/worker") {
-		t.Errorf("a stranger sees a path: %s", v.text())
+	page.open("#/sessions")
+	page.awaitText("Sessions at this server")
+	page.awaitText("You may not see their ephemeral znodes")
+	if strings.Contains(page.text(), "/worker") {
+		t.Errorf("a stranger sees a path: %s", page.text())
 	}
-	v.logIn("super", "test")
-	v.sees("/worker")
+	page.logIn("super", "test")
+	page.awaitText("/worker")
 }

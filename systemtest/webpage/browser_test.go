@@ -18,7 +18,7 @@ type Browser struct {
 	in      *bufio.Reader
 	out     io.Writer
 	session string
-	last    int
+	lastID  int
 }
 
 // ErrPage says that the page or its code failed.
@@ -63,14 +63,14 @@ func (b *Browser) Close() {
 
 // Do carries out a command of the protocol and returns its result.
 func (b *Browser) Do(method string, parameters map[string]any) (map[string]any, error) {
-	b.last++
-	text, err := json.Marshal(map[string]any{"id": b.last, "method": method, "params": parameters,
+	b.lastID++
+	text, err := json.Marshal(map[string]any{"id": b.lastID, "method": method, "params": parameters,
 		"sessionId": b.session})
 	if err != nil {
 		return nil, err
 	}
 	if b.session == "" {
-		text, err = json.Marshal(map[string]any{"id": b.last, "method": method, "params": parameters})
+		text, err = json.Marshal(map[string]any{"id": b.lastID, "method": method, "params": parameters})
 	}
 	if err == nil {
 		_, err = b.out.Write(append(text, 0))
@@ -85,7 +85,7 @@ func (b *Browser) Do(method string, parameters map[string]any) (map[string]any, 
 		if line, err = b.in.ReadBytes(0); err != nil {
 			break
 		}
-		if err = json.Unmarshal(line[:len(line)-1], &answer); err != nil || answer.ID != b.last {
+		if err = json.Unmarshal(line[:len(line)-1], &answer); err != nil || answer.ID != b.lastID {
 			continue // an event
 		}
 		if answer.Error != nil {

@@ -24,7 +24,7 @@ func (v *visit) key(name string) {
 	v.do("Input.dispatchKeyEvent", map[string]any{"type": "keyUp", "key": name})
 }
 
-func (v *visit) types(text string) {
+func (v *visit) typeText(text string) {
 	v.Helper()
 	v.do("Input.insertText", map[string]any{"text": text})
 }
@@ -56,55 +56,55 @@ func (v *visit) logIn(user, password string) {
 	v.Helper()
 	v.tabTo("Log in")
 	v.key("Enter")
-	v.types(user)
+	v.typeText(user)
 	v.key("Tab")
-	v.types(password)
+	v.typeText(password)
 	v.key("Enter")
-	v.sees("Log out " + user)
+	v.awaitText("Log out " + user)
 }
 
 // keyboardOnly walks through the tree, and creates, edits and deletes a node, without a click.
-func keyboardOnly(v *visit, c *client.Client) {
-	v.Helper()
+func keyboardOnly(page *visit, session *client.Client) {
+	page.Helper()
 	for _, path := range []string{"/keys", "/keys/first", "/keys/second", "/keys/third"} {
-		v.create(c, path, "data of "+path+".", client.CreateOptions{})
+		page.create(session, path, "data of "+path+".", client.CreateOptions{})
 	}
-	v.tabTo("Tree")
-	v.key("Enter")
-	v.sees("zookeeper")
-	v.key("/")
-	v.types("/keys/first")
-	v.key("Enter")
-	v.sees("data of /keys/first.")
-	v.sees("third")
-	v.key("ArrowDown") // goes on from the node that is shown
-	v.key("ArrowRight")
-	v.sees("data of /keys/second.")
-	v.key("ArrowLeft")
-	v.awaitFocus("second")
+	page.tabTo("Tree")
+	page.key("Enter")
+	page.awaitText("zookeeper")
+	page.key("/")
+	page.typeText("/keys/first")
+	page.key("Enter")
+	page.awaitText("data of /keys/first.")
+	page.awaitText("third")
+	page.key("ArrowDown") // moves on from the node that the page shows
+	page.key("ArrowRight")
+	page.awaitText("data of /keys/second.")
+	page.key("ArrowLeft")
+	page.awaitFocus("second")
 
-	v.tabTo("New child")
-	v.key("Enter")
-	v.types("made")
-	v.key("Enter")
-	v.sees("No data (0 bytes)")
-	v.tabTo("Edit")
-	v.key("Enter")
-	v.key("Escape")
-	v.sees("No data (0 bytes)")
-	v.tabTo("Edit")
-	v.key("Enter")
-	v.types("typed")
-	v.key("Escape") // keeps what was typed
-	v.key("Ctrl+Enter")
-	v.sees("5 bytes")
-	v.tabTo("Delete")
-	v.key("Enter")
-	v.awaitFocus("Cancel")
-	v.key("Tab")
-	v.key("Enter")
-	v.sees("3 children")
-	if _, found, err := c.Exists(v.Context(), "/keys/made"); found || err != nil {
-		v.Errorf("the node was not deleted: %v", err)
+	page.tabTo("New child")
+	page.key("Enter")
+	page.typeText("made")
+	page.key("Enter")
+	page.awaitText("No data (0 bytes)")
+	page.tabTo("Edit")
+	page.key("Enter")
+	page.key("Escape")
+	page.awaitText("No data (0 bytes)")
+	page.tabTo("Edit")
+	page.key("Enter")
+	page.typeText("typed")
+	page.key("Escape") // keeps what was typed
+	page.key("Ctrl+Enter")
+	page.awaitText("5 bytes")
+	page.tabTo("Delete")
+	page.key("Enter")
+	page.awaitFocus("Cancel")
+	page.key("Tab")
+	page.key("Enter")
+	page.awaitText("3 children")
+	if _, found, err := session.Exists(page.Context(), "/keys/made"); found || err != nil {
+		page.Errorf("the node was not deleted: %v", err)
 	}
 }

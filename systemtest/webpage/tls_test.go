@@ -27,10 +27,10 @@ func TestClusterWithRequiredTLS(t *testing.T) {
 	page := fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])
 	specs := processes.Loopback(t, 3)
 	specs[0].Settings = fmt.Sprintf("admin.address = %q\n", page)
-	c := processes.Prepare(t, specs, fmt.Sprintf("[tls]\nrequired = true\nclients = \"need\"\ncertificate = %q\ntrusted = %q\n",
+	cluster := processes.Prepare(t, specs, fmt.Sprintf("[tls]\nrequired = true\nclients = \"need\"\ncertificate = %q\ntrusted = %q\n",
 		filepath.Join(dir, "server-1.pem"), filepath.Join(dir, "ca.pem")))
-	for _, s := range c.Servers {
-		c.Start(s)
+	for _, s := range cluster.Servers {
+		cluster.Start(s)
 	}
 
 	var answer struct {
@@ -56,16 +56,16 @@ func TestClusterWithRequiredTLS(t *testing.T) {
 		return slices.Equal(modes, []string{"follower", "follower", "leader"}) && answer.Verdict.Level == diagnosis.OK
 	})
 	for range 5 {
-		processes.Must(t, processes.Binary, "top", strings.Join(c.Addresses(), ","), "--timeout", "30s",
+		processes.Must(t, processes.Binary, "top", strings.Join(cluster.Addresses(), ","), "--timeout", "30s",
 			"--ca", filepath.Join(dir, "ca.pem"), "--cert", filepath.Join(dir, "client.pem"))
 	}
-	for _, s := range c.Servers {
+	for _, s := range cluster.Servers {
 		if strings.Contains(s.ReadLog(), "TLS handshake failed") {
 			t.Errorf("server %d warns of a TLS handshake", s.ID)
 		}
 	}
 
-	c.Servers[2].Signal(syscall.SIGSTOP)
+	cluster.Servers[2].Signal(syscall.SIGSTOP)
 	processes.Eventually(t, "a frozen server does not answer, and nothing more", func() bool {
 		modes := ask()
 		silent := func(f diagnosis.Finding) bool { return f.Server == 3 && f.Code == diagnosis.NoAnswer }

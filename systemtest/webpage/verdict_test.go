@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// verdict waits until the banner and the badge have a level, and the banner has these texts.
-func (v *visit) verdict(level string, texts ...string) {
+// awaitVerdict waits until the banner and the badge have a level, and the banner has these texts.
+func (v *visit) awaitVerdict(level string, texts ...string) {
 	v.Helper()
 	for _, text := range texts {
 		processes.Eventually(v, fmt.Sprintf("the verdict is %s, with %q", level, text), func() bool {
@@ -30,37 +30,37 @@ func (v *visit) tile(name string) float64 {
 	return n
 }
 
-// figures checks that the first view counts what a client does.
-func figures(v *visit, c *client.Client) {
-	v.Helper()
+// checkFigures checks that the first view counts what a client does.
+func checkFigures(page *visit, c *client.Client) {
+	page.Helper()
 	began := time.Now()
-	processes.Eventually(v, "the page shows reads and writes", func() bool {
+	processes.Eventually(page, "the page shows reads and writes", func() bool {
 		for range 1 + time.Since(began)/time.Second%7 {
-			_, _, _ = c.Get(v.Context(), "/services/billing")
+			_, _, _ = c.Get(page.Context(), "/services/billing")
 		}
-		_, _ = c.Set(v.Context(), "/services/worker-000", []byte("0"), client.AnyVersion)
+		_, _ = c.Set(page.Context(), "/services/worker-000", []byte("0"), client.AnyVersion)
 		hasHistory := *pictures == "" || time.Since(began) > 20*time.Second
-		return hasHistory && v.tile("Reads/s") > 0 && v.tile("Writes/s") > 0
+		return hasHistory && page.tile("Reads/s") > 0 && page.tile("Writes/s") > 0
 	})
-	processes.Eventually(v, "the page counts the two clients, and not itself", func() bool { return v.tile("Clients") == 2 })
-	if znodes := v.tile("Znodes"); znodes < 235 {
-		v.Errorf("the page counts %v znodes", znodes)
+	processes.Eventually(page, "the page counts the two clients, and not itself", func() bool { return page.tile("Clients") == 2 })
+	if znodes := page.tile("Znodes"); znodes < 235 {
+		page.Errorf("the page counts %v znodes", znodes)
 	}
 	version, err := processes.Run("--version")
-	shown, _ := v.run(`document.querySelector('[data-name=Version]').innerText`).(string)
+	shown, _ := page.run(`document.querySelector('[data-name=Version]').innerText`).(string)
 	if err != nil || shown == "" || !strings.Contains(version, shown) {
-		v.Errorf("the page shows the version %q; the program says %q, %v", shown, version, err)
+		page.Errorf("the page shows the version %q; the program says %q, %v", shown, version, err)
 	}
 }
 
 // TestFullMemory follows an operator of a cluster without a super user, from the verdict to the subtree that has leaked.
 func TestFullMemory(t *testing.T) {
-	v := newVisit(t, true, func(specs []processes.Spec) {
+	page := newVisit(t, true, func(specs []processes.Spec) {
 		for i := range specs {
 			specs[i].Settings = strings.Replace(specs[i].Settings, superUser, "tree_bytes_max = 8_000_000\n", 1)
 		}
 	})
-	c := v.connect()
+	c := page.connect()
 	data := make([]byte, 50_000)
 	for i := 0; ; i++ {
 		_, err := c.Create(t.Context(), fmt.Sprint("/uploads/", i), data, client.CreateOptions{Parents: true})
@@ -71,40 +71,40 @@ func TestFullMemory(t *testing.T) {
 			t.Fatalf("node %d: %v", i, err)
 		}
 	}
-	v.open("")
-	v.verdict("critical", "memory_full", "Next step", "zabkeeper top")
-	processes.Eventually(t, "the memory is shown as full", func() bool { return v.tile("Memory") >= 90 })
-	processes.Eventually(t, "the rates are known", func() bool { return !strings.Contains(v.text(), "measuring") })
-	v.picture("memory", 1280, 770, "light")
-	v.picture("memory-dark", 1280, 720, "dark")
-	v.picture("memory-phone", 390, 844, "light")
+	page.open("")
+	page.awaitVerdict("critical", "memory_full", "Next step", "zabkeeper top")
+	processes.Eventually(t, "the memory is shown as full", func() bool { return page.tile("Memory") >= 90 })
+	processes.Eventually(t, "the rates are known", func() bool { return !strings.Contains(page.text(), "measuring") })
+	page.screenshot("memory", 1280, 770, "light")
+	page.screenshot("memory-dark", 1280, 720, "dark")
+	page.screenshot("memory-phone", 390, 844, "light")
 
-	v.click("Top")
-	v.sees("zabkeeper top --page-token")
-	v.picture("top-closed", 1280, 520, "light")
-	v.fill("[aria-label=Token]", "GUESSED")
-	v.click("Open Top")
-	v.sees("does not accept the token")
+	page.click("Top")
+	page.awaitText("zabkeeper top --page-token")
+	page.screenshot("top-closed", 1280, 520, "light")
+	page.fill("[aria-label=Token]", "GUESSED")
+	page.click("Open Top")
+	page.awaitText("does not accept the token")
 	var out string
 	processes.Eventually(t, "all servers accept a token", func() bool {
 		var err error
-		out, err = processes.Run("top", "--page-token", v.cluster.Addresses()[2])
+		out, err = processes.Run("top", "--page-token", page.cluster.Addresses()[2])
 		return err == nil && !strings.Contains(out, "will not accept")
 	})
 	words := strings.Fields(out)
-	v.fill("[aria-label=Token]", words[len(words)-1])
-	v.click("Open Top")
-	v.sees("/uploads")
-	v.click("Stored")
-	v.sees("▼ Stored")
+	page.fill("[aria-label=Token]", words[len(words)-1])
+	page.click("Open Top")
+	page.awaitText("/uploads")
+	page.click("Stored")
+	page.awaitText("▼ Stored")
 
-	v.open("#/tree/uploads")
-	v.click("Delete")
-	v.sees("cannot be undone")
-	count, _ := v.run(`document.querySelector('#remove input').pattern`).(string)
-	v.types(count)
-	v.key("Enter")
-	v.sees("1 child")
-	v.open("#/")
-	processes.Eventually(t, "the memory is free", func() bool { return v.tile("Znodes") > 0 && v.tile("Memory") < 50 })
+	page.open("#/tree/uploads")
+	page.click("Delete")
+	page.awaitText("cannot be undone")
+	count, _ := page.run(`document.querySelector('#remove input').pattern`).(string)
+	page.typeText(count)
+	page.key("Enter")
+	page.awaitText("1 child")
+	page.open("#/")
+	processes.Eventually(t, "the memory is free", func() bool { return page.tile("Znodes") > 0 && page.tile("Memory") < 50 })
 }

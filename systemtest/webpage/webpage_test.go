@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { processes.Main(m) }
 // visit is a page in a browser, and the cluster that it shows.
 type visit struct {
 	*testing.T
-	b       *Browser
+	browser *Browser
 	cluster *processes.Cluster
 	address string // of the page
 }
@@ -30,30 +30,30 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 	t.Helper()
 	chromium := processes.NeedProgram(t, "chromium")
 	specs := processes.Loopback(t, 3)
-	v := &visit{T: t}
+	page := &visit{T: t}
 	for i, port := range processes.FreePorts(t, len(specs)) {
 		address := fmt.Sprintf("127.0.0.1:%d", port)
 		if i == 0 {
-			v.address = "http://" + address + "/"
+			page.address = "http://" + address + "/"
 		}
 		specs[i].Settings = superUser + fmt.Sprintf("[admin]\naddress = %q\nwrite = %v\n", address, write)
 	}
 	for _, f := range change {
 		f(specs)
 	}
-	v.cluster = processes.Prepare(t, specs, "")
-	v.cluster.StartAll()
+	page.cluster = processes.Prepare(t, specs, "")
+	page.cluster.StartAll()
 	var err error
-	if v.b, err = StartBrowser(chromium, t.TempDir()); err != nil {
+	if page.browser, err = StartBrowser(chromium, t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(v.b.Close)
-	return v
+	t.Cleanup(page.browser.Close)
+	return page
 }
 
 func (v *visit) do(method string, parameters map[string]any) map[string]any {
 	v.Helper()
-	r, err := v.b.Do(method, parameters)
+	r, err := v.browser.Do(method, parameters)
 	if err != nil {
 		v.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func (v *visit) do(method string, parameters map[string]any) map[string]any {
 
 func (v *visit) run(code string) any {
 	v.Helper()
-	value, err := v.b.Run(code)
+	value, err := v.browser.Run(code)
 	if err != nil {
 		v.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func (v *visit) open(fragment string) {
 	v.do("Page.navigate", map[string]any{"url": v.address + fragment})
 }
 
-// sees waits until the page shows a text.
-func (v *visit) sees(text string) {
+// awaitText waits until the page shows a text.
+func (v *visit) awaitText(text string) {
 	v.Helper()
 	processes.Eventually(v, "the page shows "+text, func() bool { return strings.Contains(v.text(), text) })
 }
@@ -109,8 +109,8 @@ func (v *visit) fill(selector, text string) {
 	})()`, selector, text))
 }
 
-// picture writes a screenshot, if -pictures is set.
-func (v *visit) picture(name string, width, height int, scheme string) {
+// screenshot writes a screenshot, if -pictures is set.
+func (v *visit) screenshot(name string, width, height int, scheme string) {
 	v.Helper()
 	if *pictures == "" {
 		return
@@ -143,98 +143,98 @@ func (v *visit) create(c *client.Client, path, data string, o client.CreateOptio
 }
 
 func TestPage(t *testing.T) {
-	v := newVisit(t, true)
-	c := v.connect()
-	v.create(c, "/services", "", client.CreateOptions{})
+	page := newVisit(t, true)
+	session := page.connect()
+	page.create(session, "/services", "", client.CreateOptions{})
 	billing := `{"image":"billing:4.2","replicas":3,"limits":{"cpu":2,"memory":"512Mi"},"<b>":"text & <i>more</i>",` +
 		`"2":72057594037927937,"1":[1.10,{},"a\",:["]}`
-	v.create(c, "/services/billing", billing, client.CreateOptions{})
+	page.create(session, "/services/billing", billing, client.CreateOptions{})
 	for i := range 230 {
-		v.create(c, fmt.Sprintf("/services/worker-%03d", i), fmt.Sprint(i), client.CreateOptions{})
+		page.create(session, fmt.Sprintf("/services/worker-%03d", i), fmt.Sprint(i), client.CreateOptions{})
 	}
-	v.create(c, "/services/leader", "\x00\x01binary\xff", client.CreateOptions{Mode: client.ModeEphemeral})
-	v.create(c, "/services/leader:1798166168156000000", "", client.CreateOptions{Mode: client.ModeEphemeral})
-	ann := v.connect()
+	page.create(session, "/services/leader", "\x00\x01binary\xff", client.CreateOptions{Mode: client.ModeEphemeral})
+	page.create(session, "/services/leader:1798166168156000000", "", client.CreateOptions{Mode: client.ModeEphemeral})
+	ann := page.connect()
 	if err := ann.AddAuth(t.Context(), "digest", []byte("ann:pass:word")); err != nil {
 		t.Fatal(err)
 	}
-	v.create(ann, "/secret", "for Ann", client.CreateOptions{ACL: client.CreatorACL()})
+	page.create(ann, "/secret", "for Ann", client.CreateOptions{ACL: client.CreatorACL()})
 
-	v.open("")
-	v.sees("leads")
-	v.sees("One more server may fail.")
-	v.verdict("ok", "The cluster is healthy.")
-	figures(v, c)
+	page.open("")
+	page.awaitText("leads")
+	page.awaitText("One more server may fail.")
+	page.awaitVerdict("ok", "The cluster is healthy.")
+	checkFigures(page, session)
 	for _, scheme := range []string{"light", "dark"} {
-		v.picture("cluster-"+scheme, 1280, 630, scheme)
-		v.picture("cluster-phone-"+scheme, 390, 844, scheme)
+		page.screenshot("cluster-"+scheme, 1280, 630, scheme)
+		page.screenshot("cluster-phone-"+scheme, 390, 844, scheme)
 	}
 
-	v.open("#/tree/services/billing")
-	v.sees(`"memory": "512Mi"`)
-	v.sees(`text & <i>more</i>`)
-	v.sees("\"2\": 72057594037927937,\n  \"1\": [\n    1.10,\n    {},\n    \"a\\\",:[\"\n  ]\n}")
-	v.picture("node", 1280, 860, "light")
-	v.picture("node-phone", 390, 844, "dark")
-	v.open("#/tree/services")
-	v.sees("233 children")
-	v.sees("worker-196")
-	v.click("Show more")
-	v.sees("worker-229")
-	v.fill(`[aria-label="Names that begin with"]`, "worker-22")
+	page.open("#/tree/services/billing")
+	page.awaitText(`"memory": "512Mi"`)
+	page.awaitText(`text & <i>more</i>`)
+	page.awaitText("\"2\": 72057594037927937,\n  \"1\": [\n    1.10,\n    {},\n    \"a\\\",:[\"\n  ]\n}")
+	page.screenshot("node", 1280, 860, "light")
+	page.screenshot("node-phone", 390, 844, "dark")
+	page.open("#/tree/services")
+	page.awaitText("233 children")
+	page.awaitText("worker-196")
+	page.click("Show more")
+	page.awaitText("worker-229")
+	page.fill(`[aria-label="Names that begin with"]`, "worker-22")
 	processes.Eventually(t, "ten names begin with worker-22",
-		func() bool { return v.run(`document.querySelectorAll('.children .mono').length`) == 10.0 })
-	v.open("#/tree/services/leader")
-	v.sees("00 01 62 69 6e")
-	v.click("of session")
-	v.sees("127.0.0.1:")
-	v.sees("/services/leader:1798166168156000000")
-	v.picture("sessions", 1280, 480, "light")
+		func() bool { return page.run(`document.querySelectorAll('.children .mono').length`) == 10.0 })
+	page.open("#/tree/services/leader")
+	page.awaitText("00 01 62 69 6e")
+	page.click("of session")
+	page.awaitText("127.0.0.1:")
+	page.awaitText("/services/leader:1798166168156000000")
+	page.screenshot("sessions", 1280, 480, "light")
 
-	v.open("#/tree/secret")
-	v.sees("Permission denied. Log in as a user who may read /secret.")
-	v.logIn("ann", "pass:word")
-	v.sees("for Ann")
-	v.sees("Log out ann")
+	page.open("#/tree/secret")
+	page.awaitText("Permission denied. Log in as a user who may read /secret.")
+	page.logIn("ann", "pass:word")
+	page.awaitText("for Ann")
+	page.awaitText("Log out ann")
 
-	exactData(v, c)
-	keyboardOnly(v, c)
-	edit(v, c)
-	exportAndImport(v, c)
-	deleteSubtree(v, c)
-	editACL(v, c)
-	liveTree(v, c)
-	searchNames(v, c)
-	brokenJSON(v, c)
-	typedTextStays(v, c)
-	topAndOwners(v)
-	lockHolder(v, c)
-	loseServers(v)
+	exactData(page, session)
+	keyboardOnly(page, session)
+	edit(page, session)
+	exportAndImport(page, session)
+	deleteSubtree(page, session)
+	editACL(page, session)
+	liveTree(page, session)
+	searchNames(page, session)
+	brokenJSON(page, session)
+	typedTextStays(page, session)
+	topAndOwners(page)
+	lockHolder(page, session)
+	loseServers(page)
 }
 
 // exportAndImport exports a subtree, changes the file, and imports it elsewhere, where another client changes a node
 // while the page shows the differences.
-func exportAndImport(v *visit, c *client.Client) {
-	v.Helper()
+func exportAndImport(page *visit, session *client.Client) {
+	page.Helper()
 	for _, cluster := range []string{"/staging", "/production"} {
-		v.create(c, cluster, "", client.CreateOptions{})
-		v.create(c, cluster+"/billing", "image: billing:4.2\nreplicas: 3\nmemory: 512Mi", client.CreateOptions{})
+		page.create(session, cluster, "", client.CreateOptions{})
+		page.create(session, cluster+"/billing", "image: billing:4.2\nreplicas: 3\nmemory: 512Mi", client.CreateOptions{})
 	}
-	v.create(c, "/staging/search", "image: search:1.0\nreplicas: 2",
+	page.create(session, "/staging/search", "image: search:1.0\nreplicas: 2",
 		client.CreateOptions{ACL: []client.ACL{{Perms: client.PermRead, ID: client.ID{Scheme: "world", ID: "anyone"}}}})
-	downloads := v.TempDir()
-	v.do("Browser.setDownloadBehavior", map[string]any{"behavior": "allow", "downloadPath": downloads})
-	v.open("#/tree/staging")
-	v.sees("search")
-	v.click("Export")
+	downloads := page.TempDir()
+	page.do("Browser.setDownloadBehavior", map[string]any{"behavior": "allow", "downloadPath": downloads})
+	page.open("#/tree/staging")
+	page.awaitText("search")
+	page.click("Export")
 	var exported []byte
-	processes.Eventually(v, "the file is complete", func() bool {
+	processes.Eventually(page, "the file is complete", func() bool {
 		exported, _ = os.ReadFile(filepath.Join(downloads, "staging.json"))
 		return strings.Count(string(exported), "\n") == 3
 	})
 
-	v.open("#/tree/production")
-	v.sees("1 child")
+	page.open("#/tree/production")
+	page.awaitText("1 child")
 	script := fmt.Sprintf(`(() => {
 		const chosen = new DataTransfer()
 		chosen.items.add(new File([%q], 'staging.json'))
@@ -245,122 +245,122 @@ func exportAndImport(v *visit, c *client.Client) {
 		return true
 	})()`, strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1))
 	choose := func() {
-		processes.Eventually(v, "the page accepts a file", func() bool { return v.run(script) == true })
+		processes.Eventually(page, "the page accepts a file", func() bool { return page.run(script) == true })
 	}
 	choose()
-	v.sees("+ image: billing:4.3")
-	v.sees("− image: billing:4.2")
-	v.sees("+ image: search:1.0")
-	v.sees("new, world:anyone:r")
-	v.picture("import", 1280, 640, "light")
-	v.picture("import-phone", 390, 844, "dark")
-	if _, found, err := c.Exists(v.Context(), "/production/search"); found || err != nil {
-		v.Errorf("the page has changed the tree without a confirmation: %v", err)
+	page.awaitText("+ image: billing:4.3")
+	page.awaitText("− image: billing:4.2")
+	page.awaitText("+ image: search:1.0")
+	page.awaitText("new, world:anyone:r")
+	page.screenshot("import", 1280, 640, "light")
+	page.screenshot("import-phone", 390, 844, "dark")
+	if _, found, err := session.Exists(page.Context(), "/production/search"); found || err != nil {
+		page.Errorf("the page has changed the tree without a confirmation: %v", err)
 	}
-	if _, err := c.Set(v.Context(), "/production/billing", []byte("theirs"), client.AnyVersion); err != nil {
-		v.Fatal(err)
+	if _, err := session.Set(page.Context(), "/production/billing", []byte("theirs"), client.AnyVersion); err != nil {
+		page.Fatal(err)
 	}
-	v.click("Apply 2 changes")
-	v.sees("the tree has changed since you read the differences")
-	v.click("Cancel")
-	v.sees("1 child")
+	page.click("Apply 2 changes")
+	page.awaitText("the tree has changed since you read the differences")
+	page.click("Cancel")
+	page.awaitText("1 child")
 	choose()
-	v.sees("− theirs")
-	v.click("Apply 2 changes")
-	v.sees("2 children")
-	data, _, err := c.Get(v.Context(), "/production/billing")
+	page.awaitText("− theirs")
+	page.click("Apply 2 changes")
+	page.awaitText("2 children")
+	data, _, err := session.Get(page.Context(), "/production/billing")
 	if err != nil || !strings.HasPrefix(string(data), "image: billing:4.3\n") {
-		v.Errorf("after the import, the data is %q, %v", data, err)
+		page.Errorf("after the import, the data is %q, %v", data, err)
 	}
 }
 
 // edit changes a node while another client changes it, too.
-func edit(v *visit, c *client.Client) {
-	v.Helper()
-	v.open("#/tree/services")
-	v.sees("233 children")
-	v.click("New child")
-	v.fill("#create [name=name]", "from the page")
-	v.fill("#create [name=data]", "one")
-	v.run(`document.querySelector('#create .main').click()`)
-	v.sees("/services/from the page")
-	v.click("Edit")
-	v.picture("edit-phone", 390, 560, "light")
-	v.fill("main textarea", "two")
-	v.click("Save")
-	v.sees("two")
-	v.click("Edit")
-	v.fill("main textarea", "three")
-	if _, err := c.Set(v.Context(), "/services/from the page", []byte("theirs\r\n"), -1); err != nil {
-		v.Fatal(err)
+func edit(page *visit, session *client.Client) {
+	page.Helper()
+	page.open("#/tree/services")
+	page.awaitText("233 children")
+	page.click("New child")
+	page.fill("#create [name=name]", "from the page")
+	page.fill("#create [name=data]", "one")
+	page.run(`document.querySelector('#create .main').click()`)
+	page.awaitText("/services/from the page")
+	page.click("Edit")
+	page.screenshot("edit-phone", 390, 560, "light")
+	page.fill("main textarea", "two")
+	page.click("Save")
+	page.awaitText("two")
+	page.click("Edit")
+	page.fill("main textarea", "three")
+	if _, err := session.Set(page.Context(), "/services/from the page", []byte("theirs\r\n"), -1); err != nil {
+		page.Fatal(err)
 	}
-	v.click("Save")
-	v.sees("Another client has changed this znode")
-	v.click("Cancel")
-	v.sees("theirs")
-	v.click("Edit")
-	v.fill("main textarea", "theirs\nours")
-	v.click("Save")
-	v.sees("ours")
-	if data, _, err := c.Get(v.Context(), "/services/from the page"); err != nil || string(data) != "theirs\r\nours" {
-		v.Errorf("the line ends of Windows became %q, %v", data, err)
+	page.click("Save")
+	page.awaitText("Another client has changed this znode")
+	page.click("Cancel")
+	page.awaitText("theirs")
+	page.click("Edit")
+	page.fill("main textarea", "theirs\nours")
+	page.click("Save")
+	page.awaitText("ours")
+	if data, _, err := session.Get(page.Context(), "/services/from the page"); err != nil || string(data) != "theirs\r\nours" {
+		page.Errorf("the line ends of Windows became %q, %v", data, err)
 	}
-	v.click("Delete")
-	v.sees("Delete this znode?")
-	v.run(`document.querySelector('#remove .main').click()`)
-	processes.Eventually(v, "the node is deleted", func() bool {
-		_, found, err := c.Exists(v.Context(), "/services/from the page")
+	page.click("Delete")
+	page.awaitText("Delete this znode?")
+	page.run(`document.querySelector('#remove .main').click()`)
+	processes.Eventually(page, "the node is deleted", func() bool {
+		_, found, err := session.Exists(page.Context(), "/services/from the page")
 		return err == nil && !found
 	})
-	v.sees("233 children") // of the parent, which the page opens by itself
+	page.awaitText("233 children") // of the parent, which the page opens by itself
 }
 
 // loseServers kills the servers one after another while the page of server 1 is open. If another server leads, it dies
 // first.
-func loseServers(v *visit) {
-	v.Helper()
-	v.open("#/")
-	v.sees("leads")
-	first, second := v.cluster.Servers[1], v.cluster.Servers[2]
-	if v.cluster.Leader() == second {
+func loseServers(page *visit) {
+	page.Helper()
+	page.open("#/")
+	page.awaitText("leads")
+	first, second := page.cluster.Servers[1], page.cluster.Servers[2]
+	if page.cluster.Leader() == second {
 		first, second = second, first
 	}
 	first.Kill()
-	v.sees(fmt.Sprintf("Writes stop if server 1 or %d fails.", second.ID))
-	v.verdict("warning", "server_down", fmt.Sprint("Server ", first.ID))
-	v.picture("server-down", 1280, 800, "dark")
+	page.awaitText(fmt.Sprintf("Writes stop if server 1 or %d fails.", second.ID))
+	page.awaitVerdict("warning", "server_down", fmt.Sprint("Server ", first.ID))
+	page.screenshot("server-down", 1280, 800, "dark")
 	second.Kill()
-	v.verdict("critical", "no_leader")
-	v.picture("no-leader", 1280, 880, "light")
-	v.picture("no-leader-phone", 390, 844, "dark")
-	v.cluster.Servers[0].Kill()
-	v.verdict("unknown", "This server does not answer.")
-	v.picture("no-answer", 1280, 300, "light")
-	v.cluster.Start(v.cluster.Servers[0])
-	v.cluster.Start(first)
-	v.sees("leads")
+	page.awaitVerdict("critical", "no_leader")
+	page.screenshot("no-leader", 1280, 880, "light")
+	page.screenshot("no-leader-phone", 390, 844, "dark")
+	page.cluster.Servers[0].Kill()
+	page.awaitVerdict("unknown", "This server does not answer.")
+	page.screenshot("no-answer", 1280, 300, "light")
+	page.cluster.Start(page.cluster.Servers[0])
+	page.cluster.Start(first)
+	page.awaitText("leads")
 }
 
 // TestPageIsReadOnly checks that the page cannot change anything unless a setting allows it. Its cluster has weights.
 func TestPageIsReadOnly(t *testing.T) {
-	v := newVisit(t, false, func(specs []processes.Spec) { specs[2].Words = "weight=3" })
-	v.open("")
-	v.sees("Writes stop if server 3 fails.")
+	page := newVisit(t, false, func(specs []processes.Spec) { specs[2].Words = "weight=3" })
+	page.open("")
+	page.awaitText("Writes stop if server 3 fails.")
 	processes.Eventually(t, "status agrees with the page", func() bool {
-		out, err := processes.Run("status", v.cluster.Addresses()[0], "--may-stop", "1")
+		out, err := processes.Run("status", page.cluster.Addresses()[0], "--may-stop", "1")
 		return err == nil && strings.HasPrefix(out, "server 1 may stop")
 	})
-	if out, err := processes.Run("status", v.cluster.Addresses()[0], "--may-stop", "3"); err == nil {
+	if out, err := processes.Run("status", page.cluster.Addresses()[0], "--may-stop", "3"); err == nil {
 		t.Errorf("the server with most votes may stop: %s", out)
 	}
-	v.create(v.connect(), "/a", "x", client.CreateOptions{})
-	v.open("#/tree/a")
-	v.sees("1 byte")
-	if v.run(`[...document.querySelectorAll('button')].some(
+	page.create(page.connect(), "/a", "x", client.CreateOptions{})
+	page.open("#/tree/a")
+	page.awaitText("1 byte")
+	if page.run(`[...document.querySelectorAll('button')].some(
 		b => /New|Edit|Delete/.test(b.innerText) && b.checkVisibility())`) != false {
 		t.Error("the page offers to change a node")
 	}
-	status := v.run(`fetch('api/node?path=/a&version=0', {method: 'PUT', body: 'y'}).then(r => r.status)`)
+	status := page.run(`fetch('api/node?path=/a&version=0', {method: 'PUT', body: 'y'}).then(r => r.status)`)
 	if status != 403.0 {
 		t.Errorf("a change got status %v, want 403", status)
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// clients are sessions in this process, for the loads that 'zabkeeper bench' does not have.
+// clients is a set of sessions in this process, for the loads that 'zabkeeper bench' does not have.
 type clients struct {
-	e   *ensemble
-	all []*client.Client // client i is connected to server i modulo their number
+	ensemble *ensemble
+	sessions []*client.Client // client i is connected to server i modulo their number
 }
 
 const (
 	clientsPerServer = 2
-	// ownNode is the znode that the clients write to, and the parent of their lock's znodes.
-	ownNode = "/compare"
+	// benchNode is the znode that the clients write to, and the parent of their lock's znodes.
+	benchNode = "/compare"
 	// clientsTimeout limits a round, and is the session timeout.
 	clientsTimeout = 40 * time.Second
 )
@@ -33,25 +33,26 @@ func newValue() []byte {
 }
 
 // withClients connects to every server, calls do, and ends the sessions.
-func withClients(ctx context.Context, e *ensemble, do func(*clients) error) error {
+func withClients(ctx context.Context, servers *ensemble, do func(*clients) error) error {
 	dialling, cancel := context.WithTimeout(ctx, clientsTimeout)
 	defer cancel()
-	c := &clients{e: e}
+	c := &clients{ensemble: servers}
 	defer func() {
 		closing, cancel := context.WithTimeout(ctx, clientsTimeout)
 		defer cancel()
-		for _, session := range c.all {
+		for _, session := range c.sessions {
 			_ = session.Close(closing) // the servers are about to end
 		}
 	}()
-	for _, s := range slices.Repeat(e.servers, clientsPerServer) {
+	for _, s := range slices.Repeat(servers.servers, clientsPerServer) {
 		session, err := client.Dial(dialling, client.Options{Servers: []string{s.Client}, SessionTimeout: clientsTimeout})
 		if err != nil {
 			return err
 		}
-		c.all = append(c.all, session)
+		c.sessions = append(c.sessions, session)
 	}
-	if _, err := c.all[0].Create(dialling, ownNode, nil, client.CreateOptions{}); err != nil && !errors.Is(err, client.ErrNodeExists) {
+	if _, err := c.sessions[0].Create(dialling, benchNode, nil, client.CreateOptions{}); err != nil &&
+		!errors.Is(err, client.ErrNodeExists) {
 		return err
 	}
 	return do(c)
@@ -59,23 +60,24 @@ func withClients(ctx context.Context, e *ensemble, do func(*clients) error) erro
 
 var roles = []string{"leader", "follower"}
 
-// writes adds the median time of a write to v, for each role. It makes one write at a time.
-func (c *clients) writes(ctx context.Context, v values, kind string, ms int, d time.Duration) error {
+// timeWrites adds the median time of a write to result, for each role. It makes one write at a time.
+// kind and ms are parts of the row's ID.
+func (c *clients) timeWrites(ctx context.Context, result values, kind string, ms int, d time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()
 	for _, role := range roles {
-		s, err := c.e.with(role)
+		s, err := c.ensemble.serverWithRole(role)
 		if err != nil {
 			return err
 		}
 		took, err := medianTime(d/2, func() error {
-			_, err := c.all[s.ID-1].Set(ctx, ownNode, newValue(), -1)
+			_, err := c.sessions[s.ID-1].Set(ctx, benchNode, newValue(), -1)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		v[rowOf(kind+"-"+role, ms)] = took
+		result[rowOf(kind+"-"+role, ms)] = took
 	}
 	return nil
 }
@@ -95,18 +97,19 @@ func medianTime(d time.Duration, request func() error) (float64, error) {
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
-// handOvers returns how often per second a lock changes hands if every client releases it at once, and wants it again.
+// handOvers returns how often per second a lock passes to the next client if every client releases it immediately and requests
+// it again.
 func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var acquired []time.Time
 	var wg sync.WaitGroup
-	failed, end := make([]error, len(c.all)), time.Now().Add(d)
-	for i, session := range c.all {
+	errs, end := make([]error, len(c.sessions)), time.Now().Add(d)
+	for i, session := range c.sessions {
 		wg.Go(func() {
-			for failed[i] == nil && time.Now().Before(end) {
-				failed[i] = withLock(ctx, session, func() {
+			for errs[i] == nil && time.Now().Before(end) {
+				errs[i] = withLock(ctx, session, func() {
 					mu.Lock()
 					defer mu.Unlock()
 					acquired = append(acquired, time.Now())
@@ -115,7 +118,7 @@ func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, erro
 		})
 	}
 	wg.Wait()
-	if err := errors.Join(failed...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return 0, err
 	}
 	n := len(acquired) - 1
@@ -126,23 +129,23 @@ func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, erro
 }
 
 // withLock follows the recipe of ZooKeeper's manual, as Curator and kazoo do. recipes.Lock would send different requests to the two peers.
-func withLock(ctx context.Context, c *client.Client, holding func()) error {
-	own, err := c.Create(ctx, ownNode+"/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+func withLock(ctx context.Context, session *client.Client, holding func()) error {
+	lockNode, err := session.Create(ctx, benchNode+"/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {
 		return err
 	}
 	for {
-		queue, err := c.Children(ctx, ownNode)
+		queue, err := session.Children(ctx, benchNode)
 		if err != nil {
 			return err
 		}
 		slices.Sort(queue)
-		ahead, _ := slices.BinarySearch(queue, own[len(ownNode)+1:])
+		ahead, _ := slices.BinarySearch(queue, lockNode[len(benchNode)+1:])
 		if ahead == 0 {
 			holding()
-			return c.Delete(ctx, own, -1)
+			return session.Delete(ctx, lockNode, -1)
 		}
-		_, _, deleted, err := c.GetW(ctx, ownNode+"/"+queue[ahead-1])
+		_, _, deleted, err := session.GetW(ctx, benchNode+"/"+queue[ahead-1])
 		if errors.Is(err, client.ErrNoNode) {
 			continue
 		}

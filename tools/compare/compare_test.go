@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	becomeQuietClient()
+	runAsQuietClientIfAsked()
 	m.Run()
 }
 
@@ -29,11 +29,11 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	out, data := t.TempDir(), t.TempDir()
-	var said strings.Builder
+	var output strings.Builder
 	err := runMain(ctx, []string{"--rounds", "1", "--seconds", "1", "--warm", "200ms", "--only", "set,get,idle,set-tls,herd-caches",
-		"--scale", "0.2", "--peers", zabkeeper + "," + floor, "--out", out, "--data", data}, &said)
+		"--scale", "0.2", "--peers", zabkeeper + "," + floor, "--out", out, "--data", data}, &output)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, said.String())
+		t.Fatalf("%v\n%s", err, output.String())
 	}
 	b, err := os.ReadFile(filepath.Join(out, "benchmarks", "latest.json"))
 	if err != nil {
@@ -44,13 +44,13 @@ func TestOneRoundWithRealServers(t *testing.T) {
 		t.Fatalf("%v: %s", err, b)
 	}
 	for _, id := range []string{"set", "set-p99", "cpu-write", "disk-write", "get", "cpu-read"} {
-		if s, there := p.row(id); !there || s.Medians[zabkeeper] <= 0 || s.Medians[floor] <= 0 && id != "disk-write" {
-			t.Errorf("%s: there %v, %+v", id, there, s)
+		if s, ok := p.row(id); !ok || s.Medians[zabkeeper] <= 0 || s.Medians[floor] <= 0 && id != "disk-write" {
+			t.Errorf("%s: there %v, %+v", id, ok, s)
 		}
 	}
 	for _, id := range []string{"idle", "set-tls", "herd-caches-cpu", "herd-caches-wait", "herd-caches-memory"} {
-		if s, there := p.row(id); !there || s.Medians[zabkeeper] <= 0 {
-			t.Errorf("%s: there %v, %+v", id, there, s)
+		if s, ok := p.row(id); !ok || s.Medians[zabkeeper] <= 0 {
+			t.Errorf("%s: there %v, %+v", id, ok, s)
 		}
 	}
 	page, err := os.ReadFile(filepath.Join(out, "benchmarks.md"))
@@ -62,8 +62,8 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	}
 }
 
-// sleepers returns a kind whose servers only sleep, and seem to serve.
-func sleepers(name string) *kind {
+// sleepingKind returns a kind whose servers only sleep, and seem to serve.
+func sleepingKind(name string) *kind {
 	return &kind{name: name, role: func(*processes.Server) string { return "leader" },
 		probe:   func(*processes.Server) error { return nil },
 		command: func(*ensemble, *processes.Server) ([]string, error) { return []string{"sleep", "600"}, nil }}
@@ -71,8 +71,9 @@ func sleepers(name string) *kind {
 
 // TestPeersTakeTurnsOnEnsemblesOfTheirSetup also checks that a peer without a measure is not started.
 func TestPeersTakeTurnsOnEnsemblesOfTheirSetup(t *testing.T) {
-	l := &lab{plan: plan{peers: []string{"a", "b", "unused"}, rounds: 2}, dir: t.TempDir(), say: &strings.Builder{},
-		loaded: map[string]*ensemble{}, known: map[string]*kind{"a": sleepers("a"), "b": sleepers("b"), "unused": sleepers("unused")}}
+	l := &lab{plan: plan{peers: []string{"a", "b", "unused"}, rounds: 2}, dir: t.TempDir(), out: &strings.Builder{},
+		loaded: map[string]*ensemble{}, kindByPeer: map[string]*kind{"a": sleepingKind("a"), "b": sleepingKind("b"),
+			"unused": sleepingKind("unused")}}
 	var turns []string
 	take := func(_ context.Context, l *lab, peer string, _ func(values)) error {
 		e := l.loaded[peer]
@@ -82,7 +83,7 @@ func TestPeersTakeTurnsOnEnsemblesOfTheirSetup(t *testing.T) {
 	both := []string{"a", "b"}
 	list := []measure{{setup: encrypted, peers: both, take: take}, {setup: plain, peers: both, take: take}}
 	for _, s := range setups {
-		if err := l.takeTogether(t.Context(), s, list, &report{}, func(report) error { return nil }); err != nil {
+		if err := l.takeInTurns(t.Context(), s, list, &report{}, func(report) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -92,8 +93,8 @@ func TestPeersTakeTurnsOnEnsemblesOfTheirSetup(t *testing.T) {
 	}
 }
 
-// TestTheClockOfAProcess compares it with this process's own clock.
-func TestTheClockOfAProcess(t *testing.T) {
+// TestCPUClockOfAProcess compares it with this process's own clock.
+func TestCPUClockOfAProcess(t *testing.T) {
 	var read []int64
 	for _, clock := range []int32{unix.CLOCK_PROCESS_CPUTIME_ID, cpuClock(os.Getpid()), unix.CLOCK_PROCESS_CPUTIME_ID} {
 		var used unix.Timespec
@@ -107,10 +108,10 @@ func TestTheClockOfAProcess(t *testing.T) {
 	}
 }
 
-// TestAFailureIsARunAndEndsNothing measures a peer that fails and one that does not.
-func TestAFailureIsARunAndEndsNothing(t *testing.T) {
+// TestFailureIsRecordedAndOtherPeersContinue measures a peer that fails and one that does not.
+func TestFailureIsRecordedAndOtherPeersContinue(t *testing.T) {
 	l := &lab{plan: plan{peers: []string{"broken", "fine"}, duration: time.Second}, dir: t.TempDir(),
-		say: &strings.Builder{}}
+		out: &strings.Builder{}}
 	m := measure{id: "set", title: "set", take: func(_ context.Context, _ *lab, peer string, add func(values)) error {
 		if peer == "broken" {
 			add(values{"set": 1})
@@ -120,19 +121,19 @@ func TestAFailureIsARunAndEndsNothing(t *testing.T) {
 		add(values{"set": 6})
 		return nil
 	}}
-	var p report
-	l.takeAll(t.Context(), &m, &p)
-	if len(p.Runs) != 4 || p.Runs[0].Error != "" || p.Runs[1].Error == "" || p.Runs[1].Round != 2 ||
-		p.Runs[3].Values["set"] != 6 || p.Runs[3].Round != 2 {
-		t.Errorf("got %+v", p.Runs)
+	var results report
+	l.takeAll(t.Context(), &m, &results)
+	if len(results.Runs) != 4 || results.Runs[0].Error != "" || results.Runs[1].Error == "" || results.Runs[1].Round != 2 ||
+		results.Runs[3].Values["set"] != 6 || results.Runs[3].Round != 2 {
+		t.Errorf("got %+v", results.Runs)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	m.take = func(context.Context, *lab, string, func(values)) error {
 		cancel()
 		return context.Canceled
 	}
-	if l.takeAll(ctx, &m, &p); len(p.Runs) != 4 {
-		t.Errorf("a cancellation was recorded as a failure: %+v", p.Runs[4:])
+	if l.takeAll(ctx, &m, &results); len(results.Runs) != 4 {
+		t.Errorf("a cancellation was recorded as a failure: %+v", results.Runs[4:])
 	}
 }
 

@@ -23,23 +23,23 @@ import (
 // crowdTimeout limits a round, and is the timeout of the crowd's sessions, because its clients send no pings.
 const crowdTimeout = 3 * time.Minute
 
-// crowdLines are the settings that a crowd needs. With its default backlog of 50, ZooKeeper would make most clients wait for the
+// crowdSettings are the settings that a crowd needs. With its default backlog of 50, ZooKeeper would make most clients wait for the
 // retries of their kernel.
-var crowdLines = fmt.Sprintf("clientPortListenBacklog=4096\nmaxSessionTimeout=%d\n", crowdTimeout.Milliseconds())
+var crowdSettings = fmt.Sprintf("clientPortListenBacklog=4096\nmaxSessionTimeout=%d\n", crowdTimeout.Milliseconds())
 
-// member is one client of a crowd.
-type member struct {
-	address string
-	secure  *tls.Config // nil without TLS
-	conn    *frames.Conn
-	session wire.ConnectResponse
+// crowdClient is one client of a crowd.
+type crowdClient struct {
+	address   string
+	tlsConfig *tls.Config // nil without TLS
+	conn      *frames.Conn
+	session   wire.ConnectResponse
 }
 
 var errExpired = errors.New("a session of the crowd has expired")
 
 // connect opens a session, or continues it on a new connection. Like a library, it tries again if a busy server closes that.
 // The connection is closed when ctx ends.
-func (m *member) connect(ctx context.Context) error {
+func (m *crowdClient) connect(ctx context.Context) error {
 	const retryPause = 100 * time.Millisecond
 	for end := time.Now().Add(crowdTimeout); ; time.Sleep(retryPause) {
 		err := m.connectOnce(ctx)
@@ -49,7 +49,7 @@ func (m *member) connect(ctx context.Context) error {
 	}
 }
 
-func (m *member) connectOnce(ctx context.Context) error {
+func (m *crowdClient) connectOnce(ctx context.Context) error {
 	m.disconnect()
 	dialer := net.Dialer{Timeout: crowdTimeout}
 	socket, err := dialer.DialContext(ctx, "tcp", m.address)
@@ -57,12 +57,12 @@ func (m *member) connectOnce(ctx context.Context) error {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = socket.Close() })
-	nc := socket
-	if m.secure != nil {
-		nc = tls.Client(socket, m.secure)
+	conn := socket
+	if m.tlsConfig != nil {
+		conn = tls.Client(socket, m.tlsConfig)
 	}
-	m.conn = frames.New(nc, frames.BufferMin)
-	_ = nc.SetDeadline(time.Now().Add(crowdTimeout))
+	m.conn = frames.New(conn, frames.BufferMin)
+	_ = conn.SetDeadline(time.Now().Add(crowdTimeout))
 	session, err := m.conn.Connect(&wire.ConnectRequest{TimeoutMs: int32(crowdTimeout.Milliseconds()),
 		SessionID: m.session.SessionID, Password: m.session.Password[:]})
 	if err != nil {
@@ -75,14 +75,14 @@ func (m *member) connectOnce(ctx context.Context) error {
 	return nil
 }
 
-func (m *member) disconnect() {
+func (m *crowdClient) disconnect() {
 	if m.conn != nil {
 		_ = m.conn.Close()
 	}
 }
 
 // call sends a request, and waits for its reply.
-func (m *member) call(op wire.OpCode, body frames.Record) error {
+func (m *crowdClient) call(op wire.OpCode, body frames.Record) error {
 	if _, err := m.conn.Write(frames.AppendRequest(nil, 1, op, body)); err != nil {
 		return err
 	}
@@ -97,38 +97,38 @@ func (m *member) call(op wire.OpCode, body frames.Record) error {
 	}
 }
 
-// crowd is many clients, spread evenly over the servers.
-type crowd []*member
+// crowd is a large number of clients that act at the same moment, spread evenly over the servers.
+type crowd []*crowdClient
 
-// gentleGroup is how many clients act at once while a crowd is prepared or dismissed.
-const gentleGroup = 50
+// crowdBatchSize is how many clients act at once while a crowd is prepared or closed.
+const crowdBatchSize = 50
 
 // withCrowd connects n clients, lets each prepare itself, calls do, and ends their sessions.
-func withCrowd(ctx context.Context, e *ensemble, n int, prepare func(*member) error, do func(crowd) error) error {
-	secure, err := e.clientTLS()
+func withCrowd(ctx context.Context, e *ensemble, n int, prepare func(*crowdClient) error, do func(crowd) error) error {
+	tlsConfig, err := e.clientTLS()
 	if err != nil {
 		return err
 	}
 	addresses := strings.Split(e.addresses(), ",")
-	var c crowd
+	var members crowd
 	for i := range n {
-		c = append(c, &member{address: addresses[i%len(addresses)], secure: secure})
+		members = append(members, &crowdClient{address: addresses[i%len(addresses)], tlsConfig: tlsConfig})
 	}
-	defer c.dismiss()
-	connect := func(m *member) error { return m.connect(ctx) }
-	for group := range slices.Chunk(c, gentleGroup) {
-		if err := group.together(connect); err != nil {
+	defer members.closeAll()
+	connect := func(m *crowdClient) error { return m.connect(ctx) }
+	for group := range slices.Chunk(members, crowdBatchSize) {
+		if err := group.allAtOnce(connect); err != nil {
 			return err
 		}
-		if err := group.together(prepare); err != nil {
+		if err := group.allAtOnce(prepare); err != nil {
 			return err
 		}
 	}
-	return do(c)
+	return do(members)
 }
 
-// together lets all clients act at the same moment, and returns the first error.
-func (c crowd) together(act func(*member) error) error {
+// allAtOnce lets all clients act at the same moment, and returns the first error.
+func (c crowd) allAtOnce(act func(*crowdClient) error) error {
 	return inParallel(len(c), func(i int) error { return act(c[i]) })
 }
 
@@ -143,9 +143,9 @@ func inParallel(n int, do func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
-func (c crowd) dismiss() {
-	for group := range slices.Chunk(c, gentleGroup) {
-		_ = group.together(func(m *member) error { // a session that is not closed times out
+func (c crowd) closeAll() {
+	for group := range slices.Chunk(c, crowdBatchSize) {
+		_ = group.allAtOnce(func(m *crowdClient) error { // a session that is not closed times out
 			if m.conn == nil {
 				return nil
 			}
@@ -160,8 +160,8 @@ func (e *ensemble) clientTLS() (*tls.Config, error) {
 	if !e.options.tls {
 		return nil, nil
 	}
-	own := filepath.Join(e.dir, ownCertificate)
-	pair, err := tls.LoadX509KeyPair(own, own)
+	certificateFile := filepath.Join(e.dir, certificateFileName)
+	pair, err := tls.LoadX509KeyPair(certificateFile, certificateFile)
 	if err != nil {
 		return nil, err
 	}

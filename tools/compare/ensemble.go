@@ -21,18 +21,18 @@ import (
 const (
 	ensembleSize = 3
 	loopback     = "127.0.0.1"
-	// serveTimeout is how long servers may take to start. A JVM with a million nodes needs long.
+	// serveTimeout is how long servers may take to start. A JVM with a million nodes is slow.
 	serveTimeout = 3 * time.Minute
-	// endTimeout is how long a server has to end after it was asked to.
-	endTimeout = 20 * time.Second
+	// stopTimeout is how long a server has to end after it was asked to.
+	stopTimeout = 20 * time.Second
 )
 
 // options of an ensemble beyond the defaults.
 type options struct {
-	size  int         // 0 for ensembleSize
-	lines string      // additional lines of zoo.cfg
-	disk  *disks.Slow // nil for no delay
-	// machines are the servers' places in a network; nil for loopback.
+	size          int         // 0 for ensembleSize
+	extraSettings string      // additional lines of zoo.cfg
+	disk          *disks.Slow // nil for no delay
+	// machines has each server's host in a simulated network; nil for loopback.
 	machines []processes.Spec
 	// roundTrip, unless it is 0, gives the ensemble a network of its own, in which prepare moves the servers that far apart.
 	roundTrip time.Duration
@@ -51,58 +51,58 @@ type ensemble struct {
 }
 
 // newEnsemble creates an ensemble but does not start it.
-func newEnsemble(k *kind, dir string, o options) (*ensemble, error) {
-	if o.size == 0 {
-		o.size = ensembleSize
+func newEnsemble(k *kind, dir string, opts options) (*ensemble, error) {
+	if opts.size == 0 {
+		opts.size = ensembleSize
 	}
-	ports, err := process.FreeHighPorts(4 * o.size)
+	ports, err := process.FreeHighPorts(4 * opts.size)
 	if err != nil {
 		return nil, err
 	}
-	e := &ensemble{kind: k, dir: dir, options: o, securePorts: ports[3*o.size:]}
-	if o.tls {
-		if err := e.makeCertificates(); err != nil {
+	servers := &ensemble{kind: k, dir: dir, options: opts, securePorts: ports[3*opts.size:]}
+	if opts.tls {
+		if err := servers.makeCertificates(); err != nil {
 			return nil, err
 		}
 	}
-	if o.roundTrip > 0 {
-		if e.links, err = network.Open(o.size); err != nil {
+	if opts.roundTrip > 0 {
+		if servers.links, err = network.Open(opts.size); err != nil {
 			return nil, err
 		}
-		o.machines = e.links.Specs()
+		opts.machines = servers.links.Specs()
 	}
-	for i := range o.size {
+	for i := range opts.size {
 		spec := processes.Spec{Host: loopback}
-		if o.machines != nil {
-			spec = processes.Spec{Host: o.machines[i].Host, Command: o.machines[i].Command}
+		if opts.machines != nil {
+			spec = processes.Spec{Host: opts.machines[i].Host, Command: opts.machines[i].Command}
 		}
 		spec.Ports = [3]int(ports[3*i : 3*i+3])
 		s := processes.NewServer(i+1, filepath.Join(dir, strconv.Itoa(i+1)), spec)
 		s.WorkDir = s.Dir
 		s.OwnGroup = true // Ctrl-C is for this program, which then ends its servers in order
 		if err := os.MkdirAll(s.Data, 0o755); err != nil {
-			return nil, errors.Join(err, e.remove())
+			return nil, errors.Join(err, servers.remove())
 		}
-		e.servers = append(e.servers, s)
+		servers.servers = append(servers.servers, s)
 	}
-	return e, nil
+	return servers, nil
 }
 
 // launch starts the servers that do not run, and waits for nothing.
 func (e *ensemble) launch() error {
-	for _, s := range e.servers {
-		if s.Running() {
+	for _, server := range e.servers {
+		if server.Running() {
 			continue
 		}
-		command, err := e.kind.command(e, s)
+		command, err := e.kind.command(e, server)
 		if err != nil {
 			return err
 		}
-		s.Args = command
+		server.Args = command
 		if e.options.disk != nil {
-			err = e.options.disk.Start(s.Launch)
+			err = e.options.disk.Start(server.Launch)
 		} else {
-			err = s.Launch()
+			err = server.Launch()
 		}
 		if err != nil {
 			return err
@@ -133,24 +133,24 @@ func (e *ensemble) awaitAll(ctx context.Context, servers []*processes.Server) er
 	return nil
 }
 
-// await polls until holds returns true, the server ends, or serveTimeout has passed.
-func await(ctx context.Context, s *processes.Server, what string, holds func() bool) error {
-	if err := s.Await(ctx, serveTimeout, holds); err != nil {
+// await polls until condition returns true, the server ends, or serveTimeout has passed.
+func await(ctx context.Context, s *processes.Server, what string, condition func() bool) error {
+	if err := s.Await(ctx, serveTimeout, condition); err != nil {
 		return fmt.Errorf("server %d: %s: %w", s.ID, what, err)
 	}
 	return nil
 }
 
-// end stops the servers and keeps their data.
-func (e *ensemble) end() {
+// stop stops the servers and keeps their data.
+func (e *ensemble) stop() {
 	for _, s := range e.servers {
-		s.End(endTimeout)
+		s.End(stopTimeout)
 	}
 }
 
 // remove stops the servers and removes their data and their network.
 func (e *ensemble) remove() error {
-	e.end()
+	e.stop()
 	if e.links != nil {
 		e.links.Close()
 	}
@@ -161,8 +161,8 @@ func (e *ensemble) running() []*processes.Server {
 	return slices.DeleteFunc(slices.Clone(e.servers), func(s *processes.Server) bool { return s.Ended() })
 }
 
-// with returns a running server that has this role.
-func (e *ensemble) with(role string) (*processes.Server, error) {
+// serverWithRole returns a running server that has this role.
+func (e *ensemble) serverWithRole(role string) (*processes.Server, error) {
 	for _, s := range e.running() {
 		if e.kind.role(s) == role {
 			return s, nil

@@ -69,7 +69,7 @@ func writeZooCfg(e *ensemble, s *processes.Server) error {
 		"clientPortAddress=%s\n"+
 		"maxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*\nautopurge.snapRetainCount=3\n"+
 		"autopurge.purgeInterval=1\n", s.Data, s.Ports[2], s.Host)
-	text += processes.ServerLines(e.servers...) + e.options.lines
+	text += processes.ServerLines(e.servers...) + e.options.extraSettings
 	if e.options.tls {
 		text += e.tlsLines(e.securePorts[s.ID-1])
 	}
@@ -81,8 +81,8 @@ const etcdQuotaBytes = 8 << 30
 
 func etcdCommand(e *ensemble, s *processes.Server) ([]string, error) {
 	var cluster []string
-	for _, o := range e.servers {
-		cluster = append(cluster, fmt.Sprintf("m%d=http://127.0.0.1:%d", o.ID, o.Ports[1]))
+	for _, other := range e.servers {
+		cluster = append(cluster, fmt.Sprintf("m%d=http://127.0.0.1:%d", other.ID, other.Ports[1]))
 	}
 	client, peer := "http://"+s.Client, fmt.Sprintf("http://127.0.0.1:%d", s.Ports[1])
 	return []string{"etcd", "--name", fmt.Sprintf("m%d", s.ID), "--data-dir", s.Data,
@@ -92,13 +92,13 @@ func etcdCommand(e *ensemble, s *processes.Server) ([]string, error) {
 		"--quota-backend-bytes", strconv.Itoa(etcdQuotaBytes), "--logger", "zap", "--log-level", "warn"}, nil
 }
 
-// askTimeout is how long a query to a server may take.
-const askTimeout = 2 * time.Second
+// queryTimeout is how long a query to a server may take.
+const queryTimeout = 2 * time.Second
 
-var askHTTP = &http.Client{Timeout: askTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+var queryClient = &http.Client{Timeout: queryTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
 func etcdRole(s *processes.Server) string {
-	r, err := askHTTP.Get("http://" + s.Client + "/metrics")
+	r, err := queryClient.Get("http://" + s.Client + "/metrics")
 	if err != nil {
 		return ""
 	}
@@ -116,7 +116,7 @@ func etcdRole(s *processes.Server) string {
 // probeEtcd writes a key through the HTTP gateway, which needs no client library.
 func probeEtcd(s *processes.Server) error {
 	key := base64.StdEncoding.EncodeToString([]byte("probe"))
-	r, err := askHTTP.Post("http://"+s.Client+"/v3/kv/put", "application/json",
+	r, err := queryClient.Post("http://"+s.Client+"/v3/kv/put", "application/json",
 		strings.NewReader(fmt.Sprintf(`{"key":%q}`, key)))
 	if err != nil {
 		return err

@@ -25,27 +25,27 @@ import (
 // lab has what the measures need: the programs, a directory for all data, and the ensembles that stay
 // up between rounds.
 type lab struct {
-	plan      plan
-	dir       string
-	zabkeeper string // path of the program
-	etcdLoad  string // path of the program
-	floor     string // path of the program
-	known     map[string]*kind
-	loaded    map[string]*ensemble // the ensembles that stay up, by peer
-	made      int                  // number of ensembles created
-	others    []float64            // the share of the machine that other processes used, by load
-	say       io.Writer
+	plan           plan
+	dir            string
+	zabkeeper      string // path of the program
+	etcdLoad       string // path of the program
+	floor          string // path of the program
+	kindByPeer     map[string]*kind
+	loaded         map[string]*ensemble // the ensembles that stay up, by peer
+	ensembleCount  int                  // how many were created
+	otherCPUShares []float64            // for each load of the current measure, the share of the CPUs that other processes used
+	out            io.Writer            // for progress messages
 }
 
 // openLab builds the programs and creates the directory.
-func openLab(ctx context.Context, p plan, say io.Writer) (*lab, error) {
+func openLab(ctx context.Context, p plan, out io.Writer) (*lab, error) {
 	dir, err := os.MkdirTemp(p.data, "zabkeeper-compare")
 	if err != nil {
 		return nil, err
 	}
 	l := &lab{plan: p, dir: dir, zabkeeper: filepath.Join(dir, "zabkeeper"), etcdLoad: filepath.Join(dir, "etcdload"),
-		floor: filepath.Join(dir, "floor"), loaded: map[string]*ensemble{}, say: say}
-	l.known = l.kinds()
+		floor: filepath.Join(dir, "floor"), loaded: map[string]*ensemble{}, out: out}
+	l.kindByPeer = l.kinds()
 	if p.program != "" {
 		l.zabkeeper = p.program
 	} else {
@@ -74,18 +74,18 @@ func build(ctx context.Context, module, out string) error {
 
 // close stops all ensembles and removes the directory.
 func (l *lab) close() error {
-	l.endLoaded()
+	l.removeLoaded()
 	return os.RemoveAll(l.dir)
 }
 
 // ensemble creates an ensemble with empty directories but does not start it.
 func (l *lab) ensemble(peer string, o options) (*ensemble, error) {
-	l.made++
-	return newEnsemble(l.known[peer], filepath.Join(l.dir, fmt.Sprintf("%s-%d", peer, l.made)), o)
+	l.ensembleCount++
+	return newEnsemble(l.kindByPeer[peer], filepath.Join(l.dir, fmt.Sprintf("%s-%d", peer, l.ensembleCount)), o)
 }
 
-// with starts a new ensemble, calls do with it, and removes it.
-func (l *lab) with(ctx context.Context, peer string, o options, do func(e *ensemble) error) error {
+// withEnsemble starts a new ensemble, calls do with it, and removes it.
+func (l *lab) withEnsemble(ctx context.Context, peer string, o options, do func(e *ensemble) error) error {
 	e, err := l.ensemble(peer, o)
 	if err != nil {
 		return err
@@ -108,16 +108,16 @@ func (l *lab) inRounds(add func(values), take func() (values, error)) error {
 	return nil
 }
 
-// program returns the command of the load generator for an ensemble.
-func (l *lab) program(e *ensemble) []string {
+// loadCommand returns the command of the load generator for an ensemble.
+func (l *lab) loadCommand(e *ensemble) []string {
 	if e.kind.name == etcd {
 		return []string{l.etcdLoad}
 	}
-	words := []string{l.zabkeeper, "bench", "--output=json"}
+	command := []string{l.zabkeeper, "bench", "--output=json"}
 	if e.options.tls {
-		words = append(words, e.tlsFlags()...)
+		command = append(command, e.tlsFlags()...)
 	}
-	return words
+	return command
 }
 
 // cleanupTimeout is how long a load generator may take to clean up when it is canceled.
@@ -125,33 +125,33 @@ const cleanupTimeout = time.Minute
 
 // generator is a running load generator.
 type generator struct {
-	cmd     *exec.Cmd
-	out     bytes.Buffer
-	err     bytes.Buffer
-	servers []int // process IDs of the servers
-	before  time.Duration
-	busy    time.Duration
-	begin   time.Time
+	cmd              *exec.Cmd
+	out              bytes.Buffer
+	err              bytes.Buffer
+	servers          []int         // process IDs of the servers
+	serverCPUBefore  time.Duration // CPU time of the servers when the load began
+	machineCPUBefore time.Duration // CPU time of the whole machine when the load began
+	begin            time.Time
 }
 
-// begin starts a load on an ensemble.
-func (l *lab) begin(ctx context.Context, e *ensemble, args ...string) (*generator, error) {
+// startLoad starts a load on an ensemble.
+func (l *lab) startLoad(ctx context.Context, e *ensemble, args ...string) (*generator, error) {
 	g := &generator{servers: e.pids()}
-	words := append(l.program(e), "--pids", joinInts(g.servers))
-	words = append(append(words, args...), e.addresses())
-	g.cmd = exec.CommandContext(ctx, words[0], words[1:]...)
+	command := append(l.loadCommand(e), "--pids", joinInts(g.servers))
+	command = append(append(command, args...), e.addresses())
+	g.cmd = exec.CommandContext(ctx, command[0], command[1:]...)
 	g.cmd.Stdout, g.cmd.Stderr = &g.out, &g.err
 	g.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	g.cmd.Cancel = func() error { return g.cmd.Process.Signal(syscall.SIGTERM) }
 	g.cmd.WaitDelay = cleanupTimeout
-	g.before, g.busy, g.begin = cpuOf(g.servers), busyTime(), time.Now()
+	g.serverCPUBefore, g.machineCPUBefore, g.begin = cpuOf(g.servers), busyTime(), time.Now()
 	return g, g.cmd.Start()
 }
 
-// end waits for the result. It returns an error if anything went wrong during the load.
-func (l *lab) end(g *generator) (*load.Result, error) {
+// awaitLoad waits for the result. It returns an error if anything went wrong during the load.
+func (l *lab) awaitLoad(g *generator) (*load.Result, error) {
 	err := g.cmd.Wait()
-	l.note(g)
+	l.recordOtherCPU(g)
 	var r load.Result
 	if json.Unmarshal(g.out.Bytes(), &r) != nil || err != nil || len(r.Errors) > 0 {
 		return nil, fmt.Errorf("%s: %w", strings.Join(g.cmd.Args[1:], " "),
@@ -162,21 +162,21 @@ func (l *lab) end(g *generator) (*load.Result, error) {
 
 // load puts load on an ensemble and returns the result.
 func (l *lab) load(ctx context.Context, e *ensemble, args ...string) (*load.Result, error) {
-	g, err := l.begin(ctx, e, args...)
+	g, err := l.startLoad(ctx, e, args...)
 	if err != nil {
 		return nil, err
 	}
-	return l.end(g)
+	return l.awaitLoad(g)
 }
 
-// note records how much of the machine's CPU time neither the servers nor the load generator used.
-func (l *lab) note(g *generator) {
+// recordOtherCPU records how much of the machine's CPU time neither the servers nor the load generator used.
+func (l *lab) recordOtherCPU(g *generator) {
 	if g.cmd.ProcessState == nil {
 		return
 	}
-	own := cpuOf(g.servers) - g.before + g.cmd.ProcessState.UserTime() + g.cmd.ProcessState.SystemTime()
+	own := cpuOf(g.servers) - g.serverCPUBefore + g.cmd.ProcessState.UserTime() + g.cmd.ProcessState.SystemTime()
 	total := time.Since(g.begin).Seconds() * float64(runtime.NumCPU())
-	l.others = append(l.others, max(0, (busyTime()-g.busy-own).Seconds()/total))
+	l.otherCPUShares = append(l.otherCPUShares, max(0, (busyTime()-g.machineCPUBefore-own).Seconds()/total))
 }
 
 // cpuOf returns the CPU time of all processes that still run.
@@ -189,11 +189,11 @@ func cpuOf(pids []int) (sum time.Duration) {
 }
 
 func joinInts(list []int) string {
-	var words []string
+	var command []string
 	for _, n := range list {
-		words = append(words, strconv.Itoa(n))
+		command = append(command, strconv.Itoa(n))
 	}
-	return strings.Join(words, ",")
+	return strings.Join(command, ",")
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -34,8 +34,8 @@ type machine struct {
 	Versions map[string]string `json:"versions"`
 }
 
-// same reports whether figures from the two machines can be compared.
-func (m *machine) same(o *machine) bool {
+// comparableWith reports whether figures from the two machines can be compared.
+func (m *machine) comparableWith(o *machine) bool {
 	return m.CPU == o.CPU && m.Cores == o.Cores && m.Kernel == o.Kernel && m.Disk == o.Disk
 }
 
@@ -88,8 +88,8 @@ func versionOf(ctx context.Context, program string) string {
 	return version
 }
 
-// originOf returns the commit of a program, and the version of Go that built it. If Go has recorded no commit, the name
-// of the file stands for it.
+// originOf returns the commit of a program, and the version of Go that built it. If Go has recorded no commit, the name of the
+// file is used instead.
 func originOf(program string) (commit, goVersion string) {
 	commit = filepath.Base(program)
 	info, err := buildinfo.ReadFile(program)

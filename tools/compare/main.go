@@ -37,7 +37,7 @@ type plan struct {
 func (p *plan) scaled(n int) int { return max(1, int(p.scale*float64(n))) }
 
 func main() {
-	becomeQuietClient()
+	runAsQuietClientIfAsked()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := runMain(ctx, os.Args[1:], os.Stderr)
@@ -51,61 +51,61 @@ func main() {
 }
 
 // runMain runs the comparison that the arguments describe.
-func runMain(ctx context.Context, args []string, say io.Writer) error {
-	p, err := parse(ctx, args, say)
+func runMain(ctx context.Context, args []string, out io.Writer) error {
+	plan, err := parse(ctx, args, out)
 	if err != nil {
 		return err
 	}
 	var notes map[string]string // by row
-	if _, err := toml.DecodeFile(filepath.Join(p.root, "docs", "reference", "benchmarks", "notes.toml"), &notes); err != nil {
+	if _, err := toml.DecodeFile(filepath.Join(plan.root, "docs", "reference", "benchmarks", "notes.toml"), &notes); err != nil {
 		return err
 	}
-	earlier, err := readReport(filepath.Join(p.out, "benchmarks", "latest.json"))
+	earlier, err := readReport(filepath.Join(plan.out, "benchmarks", "latest.json"))
 	if err != nil {
 		return err
 	}
-	if p.page {
-		return publish(p.out, earlier, notes)
+	if plan.page {
+		return publish(plan.out, earlier, notes)
 	}
 	// Write results at once, so that hours of measuring survive if the run is aborted. It can
 	// then be continued with --only.
-	return compare(ctx, p, say, func(r report) error {
-		r.keep(earlier)
-		return publish(p.out, &r, notes)
+	return compare(ctx, plan, out, func(r report) error {
+		r.mergeEarlier(earlier)
+		return publish(plan.out, &r, notes)
 	})
 }
 
-func parse(ctx context.Context, args []string, say io.Writer) (plan, error) {
+func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
 	var p plan
 	var only, peers string
 	var seconds float64
-	f := flag.NewFlagSet("compare", flag.ContinueOnError)
-	f.SetOutput(say)
-	f.StringVar(&only, "only", "", "measures or rows, separated by commas: "+strings.Join(measureIDs(),
+	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
+	flags.SetOutput(out)
+	flags.StringVar(&only, "only", "", "measures or rows, separated by commas: "+strings.Join(measureIDs(),
 		", ")+" (default all)")
-	f.StringVar(&peers, "peers", strings.Join(peerNames, ","), "servers to measure")
-	f.IntVar(&p.rounds, "rounds", 5, "number of rounds")
-	f.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
-	f.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
-	f.Float64Var(&p.scale, "scale", 1, "factor for the size of crowds, floods and the starts of one server; needs --out")
-	f.StringVar(&p.program, "program", "", "the zabkeeper to measure (default: build the repository's)")
-	f.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
-	f.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
-	f.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
-	if err := f.Parse(args); err != nil {
+	flags.StringVar(&peers, "peers", strings.Join(peerNames, ","), "servers to measure")
+	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds")
+	flags.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
+	flags.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
+	flags.Float64Var(&p.scale, "scale", 1, "factor for the size of crowds, floods and the starts of one server; needs --out")
+	flags.StringVar(&p.program, "program", "", "the zabkeeper to measure (default: build the repository's)")
+	flags.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
+	flags.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
+	flags.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
+	if err := flags.Parse(args); err != nil {
 		return p, err
 	}
-	p.only, p.peers = words(only), words(peers)
+	p.only, p.peers = splitList(only), splitList(peers)
 	p.duration = time.Duration(seconds * float64(time.Second))
 	for _, peer := range p.peers {
 		if !slices.Contains(peerNames, peer) {
 			return p, fmt.Errorf("unknown peer %q, use some of %s", peer, strings.Join(peerNames, ", "))
 		}
 	}
-	if _, err := chosen(p.only); err != nil {
+	if _, err := selectMeasures(p.only); err != nil {
 		return p, err
 	}
-	if p.rounds < 1 || p.duration < time.Second/2 || p.warm < 0 || len(p.peers) == 0 || f.NArg() > 0 {
+	if p.rounds < 1 || p.duration < time.Second/2 || p.warm < 0 || len(p.peers) == 0 || flags.NArg() > 0 {
 		return p, errors.New("at least one peer, one round and half a second of load are required; the warm-up must " +
 			"not be negative, and only flags are allowed")
 	}
@@ -140,7 +140,7 @@ func findProgram(name string) (string, error) {
 	return filepath.Abs(path)
 }
 
-func words(list string) (out []string) {
+func splitList(list string) (out []string) {
 	for w := range strings.SplitSeq(list, ",") {
 		if w = strings.TrimSpace(w); w != "" {
 			out = append(out, w)

@@ -24,10 +24,10 @@ func markdown(p *report, notes map[string]string) string {
 }
 
 // writeSection writes a chart and a table with the rows and columns that have figures.
-func writeSection(b *strings.Builder, s *section, p *report) {
+func writeSection(b *strings.Builder, s *section, results *report) {
 	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor", "runs"})}
 	for _, r := range s.rows {
-		if sum, there := p.row(r.id); there {
+		if sum, ok := results.row(r.id); ok {
 			table = append(table, cells(&r, sum))
 		}
 	}
@@ -35,7 +35,7 @@ func writeSection(b *strings.Builder, s *section, p *report) {
 		return
 	}
 	fmt.Fprintf(b, "\n### %s\n\n", s.title)
-	if _, any := chart(s, p); any {
+	if _, ok := chart(s, results); ok {
 		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
 	}
 	lines := make([]string, len(table)+1)
@@ -54,12 +54,12 @@ func writeSection(b *strings.Builder, s *section, p *report) {
 
 func cells(r *tableRow, s *summary) []string {
 	cell := func(key string, v float64, form *tableRow) string {
-		ends, there := s.Ranges[key]
+		ends, ok := s.Ranges[key]
 		switch {
-		case there && ends[0] < ends[1]:
-			return fmt.Sprintf("%s<br>(%s–%s)", form.show(v), form.number(ends[0]), form.number(ends[1]))
-		case there:
-			return form.show(v)
+		case ok && ends[0] < ends[1]:
+			return fmt.Sprintf("%s<br>(%s–%s)", form.format(v), form.number(ends[0]), form.number(ends[1]))
+		case ok:
+			return form.format(v)
 		case s.Failed[key] != "":
 			return "failed"
 		}
@@ -75,13 +75,13 @@ func cells(r *tableRow, s *summary) []string {
 // number formats a figure of the row. A ratio has two significant digits, or more from 100 on: 20, 5.0, 0.083.
 func (r *tableRow) number(v float64) string {
 	if r.unit != ratioUnit || v <= 0 {
-		return grouped(v, r.digits)
+		return formatNumber(v, r.digits)
 	}
-	return grouped(v, max(0, 1-int(math.Floor(math.Log10(v/0.995))))) // 0.996 is 1.0, not 1.00
+	return formatNumber(v, max(0, 1-int(math.Floor(math.Log10(v/0.995))))) // 0.996 is 1.0, not 1.00
 }
 
-// show formats a figure of the row with its unit.
-func (r *tableRow) show(v float64) string {
+// format formats a figure of the row with its unit.
+func (r *tableRow) format(v float64) string {
 	switch text := r.number(v); r.unit {
 	case "", perSecondUnit, ratioUnit:
 		return text + r.unit
@@ -90,14 +90,14 @@ func (r *tableRow) show(v float64) string {
 	}
 }
 
-// grouped formats a number with commas and the given number of decimal places.
-func grouped(v float64, digits int) string {
+// formatNumber formats a number with commas and the given number of decimal places.
+func formatNumber(v float64, digits int) string {
 	return message.NewPrinter(language.English).Sprintf("%.*f", digits, v)
 }
 
 // writeConditions describes how the figures were measured.
-func writeConditions(b *strings.Builder, p *report) {
-	m := &p.Machine
+func writeConditions(b *strings.Builder, results *report) {
+	m := &results.Machine
 	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
 	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
@@ -108,17 +108,17 @@ func writeConditions(b *strings.Builder, p *report) {
 		fmt.Fprintf(b, "; etcd %s (Debian), reads linearizable, with its own client", v)
 	}
 	b.WriteString(".\n")
-	if slices.Contains(p.peers(), floor) {
+	if slices.Contains(results.peers(), floor) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	b.WriteString(method)
-	for _, commit := range commits(p) {
-		writeCommit(b, commit, p.Runs)
+	b.WriteString(methodText)
+	for _, commit := range commits(results) {
+		writeCommit(b, commit, results.Runs)
 	}
 }
 
-const method = `
+const methodText = `
 Three servers of each kind and the load generator share the machine. zabkeeper and ZooKeeper use the same settings: the defaults, but no limit
 on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
 
@@ -132,14 +132,14 @@ builds were measured:
 func writeCommit(b *strings.Builder, commit string, runs []run) {
 	var version string
 	day, seconds, others := "", 0.0, -1.0
-	for _, u := range runs {
-		if u.Commit != commit {
+	for _, entry := range runs {
+		if entry.Commit != commit {
 			continue
 		}
-		version = u.Version
-		day, seconds = max(day, u.At), max(seconds, u.Seconds)
-		if m, _ := measureOf(u.Measure); m.setup != nil { // other measures kill servers, whose CPU time is then unknown
-			others = max(others, u.Others)
+		version = entry.Version
+		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
+		if m, _ := measureOf(entry.Measure); m.setup != nil { // other measures kill servers, whose CPU time is then unknown
+			others = max(others, entry.Others)
 		}
 	}
 	day, _, _ = strings.Cut(day, "T")
@@ -152,24 +152,24 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 
 func commits(p *report) []string {
 	var list []string
-	for _, u := range p.Runs {
-		list = append(list, u.Commit)
+	for _, entry := range p.Runs {
+		list = append(list, entry.Commit)
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
 }
 
 // writeNotes explains figures. It lists every row in which zabkeeper is behind another server, even if the reason
-// is unknown. Floor is no server.
+// is unknown. The peer floor does not count as a server.
 func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 	var lines []string
 	for _, r := range rows() {
-		s, there := p.row(r.id)
-		if !there {
+		s, ok := p.row(r.id)
+		if !ok {
 			continue
 		}
 		text := notes[r.id]
-		if peer := behind(&r, s); peer != "" {
+		if peer := betterPeer(&r, s); peer != "" {
 			text = fmt.Sprintf("zabkeeper is behind %s. %s", peerTitle(peer), cmp.Or(text, "The reason is not known yet."))
 		}
 		if text != "" {
@@ -181,17 +181,17 @@ func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 	}
 }
 
-// margin is the difference between two medians that counts as none.
+// margin is the relative difference up to which two medians count as equal.
 const margin = 0.03
 
-// behind returns a peer with a better figure than zabkeeper, or "".
-func behind(r *tableRow, s *summary) string {
-	v, there := s.Medians[zabkeeper]
+// betterPeer returns a peer with a better figure than zabkeeper, or "".
+func betterPeer(r *tableRow, s *summary) string {
+	v, ok := s.Medians[zabkeeper]
 	for _, peer := range peerNames {
-		if peer == zooKeeper && math.Abs(s.Ratio-1) <= margin { // run by run, they are equal
+		if peer == zooKeeper && math.Abs(s.Ratio-1) <= margin { // the ratio by rounds shows no difference
 			continue
 		}
-		if o, measured := s.Medians[peer]; there && measured && peer != floor && r.better(o, v) && math.Abs(v-o) > margin*o {
+		if o, measured := s.Medians[peer]; ok && measured && peer != floor && r.better(o, v) && math.Abs(v-o) > margin*o {
 			return peer
 		}
 	}
@@ -203,15 +203,15 @@ const failureChars = 300
 
 func writeFailures(b *strings.Builder, p *report) {
 	var lines []string
-	for _, u := range p.Runs {
-		if u.Error == "" {
+	for _, entry := range p.Runs {
+		if entry.Error == "" {
 			continue
 		}
-		text := strings.Join(strings.Fields(u.Error), " ")
+		text := strings.Join(strings.Fields(entry.Error), " ")
 		if len(text) > failureChars {
 			text = strings.ToValidUTF8(text[:failureChars], "") + "..."
 		}
-		lines = append(lines, fmt.Sprintf("- %s, %s, round %d: `%s`\n", peerTitle(u.Peer), u.Measure, u.Round,
+		lines = append(lines, fmt.Sprintf("- %s, %s, round %d: `%s`\n", peerTitle(entry.Peer), entry.Measure, entry.Round,
 			strings.ReplaceAll(text, "`", "'")))
 	}
 	if len(lines) > 0 {
@@ -230,7 +230,7 @@ func (p *report) row(id string) (*summary, bool) {
 // peers returns the peers that have at least one run, in the order of the table.
 func (p *report) peers() []string {
 	return slices.DeleteFunc(slices.Clone(peerNames), func(peer string) bool {
-		return !slices.ContainsFunc(p.Runs, func(u run) bool { return u.Peer == peer })
+		return !slices.ContainsFunc(p.Runs, func(entry run) bool { return entry.Peer == peer })
 	})
 }
 

@@ -10,17 +10,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// alone is a single server. Three would compete for the processors while they start.
-var alone = options{size: 1}
+// singleServer is for the measures of a start. Three servers would compete for the processors while they start.
+var singleServer = options{size: 1}
 
 // earlySnapshots gives ZooKeeper zabkeeper's default. With its own, it would take gigabytes of writes to cause a snapshot.
-var earlySnapshots = options{size: 1, lines: "snapSizeLimitInKb=65536\n"}
+var earlySnapshots = options{size: 1, extraSettings: "snapSizeLimitInKb=65536\n"}
 
 // takeStartAlone measures how long a single server with ten million znodes takes to start after kill -9.
 func takeStartAlone(ctx context.Context, l *lab, peer string, add func(values)) error {
-	return l.with(ctx, peer, alone, func(e *ensemble) error {
+	return l.withEnsemble(ctx, peer, singleServer, func(e *ensemble) error {
 		znodes := l.plan.scaled(10 * million)
-		if err := withClients(ctx, e, func(c *clients) error { return createMany(ctx, c.all[0], znodes) }); err != nil {
+		if err := withClients(ctx, e, func(c *clients) error { return createMany(ctx, c.sessions[0], znodes) }); err != nil {
 			return err
 		}
 		return l.inRounds(add, func() (values, error) {
@@ -35,13 +35,13 @@ func (e *ensemble) restart(ctx context.Context) (time.Duration, error) {
 	for _, s := range e.servers {
 		s.Kill()
 	}
-	return e.firstAnswer(ctx)
+	return e.timeToFirstWrite(ctx)
 }
 
 // history is what a server does before it is killed.
 type history struct {
 	id, title string
-	happen    func(context.Context, *plan, *clients) error
+	run       func(context.Context, *plan, *clients) error
 }
 
 var histories = []history{
@@ -51,21 +51,22 @@ var histories = []history{
 }
 
 func startRows() []tableRow {
-	list := []tableRow{{id: "start-alone", measure: "start-alone", title: "10,000,000 znodes", unit: "s", digits: 1, less: true}}
+	list := []tableRow{{id: "start-alone", measure: "start-alone", title: "10,000,000 znodes", unit: "s", digits: 1, lowerIsBetter: true}}
 	for _, h := range histories {
 		title := "1,000,000 " + h.title
 		list = append(list,
-			tableRow{id: h.id, measure: "start-after", title: title, unit: "s", digits: 2, less: true, scale: "time"},
-			tableRow{id: h.id + "-memory", measure: "start-after", title: title + ": memory", unit: "MB", less: true, scale: "memory"})
+			tableRow{id: h.id, measure: "start-after", title: title, unit: "s", digits: 2, lowerIsBetter: true, scale: "time"},
+			tableRow{id: h.id + "-memory", measure: "start-after", title: title + ": memory", unit: "MB", lowerIsBetter: true,
+				scale: "memory"})
 	}
 	return list
 }
 
 // takeStartAfter measures the time and the peak memory of a start with a million znodes, after each of the histories.
 func takeStartAfter(ctx context.Context, l *lab, peer string, add func(values)) error {
-	return l.with(ctx, peer, earlySnapshots, func(e *ensemble) error {
+	return l.withEnsemble(ctx, peer, earlySnapshots, func(e *ensemble) error {
 		znodes := l.plan.scaled(million)
-		if err := withClients(ctx, e, func(c *clients) error { return createTables(ctx, c.all[0], znodes) }); err != nil {
+		if err := withClients(ctx, e, func(c *clients) error { return createTables(ctx, c.sessions[0], znodes) }); err != nil {
 			return err
 		}
 		return l.inRounds(add, func() (values, error) {
@@ -81,7 +82,7 @@ func takeStartAfter(ctx context.Context, l *lab, peer string, add func(values)) 
 }
 
 func (h history) measure(ctx context.Context, p *plan, e *ensemble, v values) error {
-	if err := withClients(ctx, e, func(c *clients) error { return h.happen(ctx, p, c) }); err != nil {
+	if err := withClients(ctx, e, func(c *clients) error { return h.run(ctx, p, c) }); err != nil {
 		return err
 	}
 	took, err := e.restart(ctx)
@@ -124,24 +125,25 @@ func snapshotUnderWrites(ctx context.Context, _ *plan, c *clients) error {
 	return c.snapshot(ctx, ops)
 }
 
-// snapshot writes large values until the server begins a snapshot, and repeats meanwhile, unless it is nil, until that is written.
+// snapshot writes large values until the server begins a snapshot, and waits until the snapshot is written. While it waits, it
+// repeats the multi meanwhile, unless that is nil.
 func (c *clients) snapshot(ctx context.Context, meanwhile *client.Ops) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	server := c.e.servers[0]
+	server := c.ensemble.servers[0]
 	if err := poll(ctx, "the end of an earlier snapshot", func() bool { return !writesSnapshot(server) }); err != nil {
 		return err
 	}
-	ballast := make([]byte, 1_000_000)
+	largeValue := make([]byte, 1_000_000)
 	for !writesSnapshot(server) {
-		if _, err := c.all[0].Set(ctx, ownNode, ballast, -1); err != nil {
+		if _, err := c.sessions[0].Set(ctx, benchNode, largeValue, -1); err != nil {
 			return err
 		}
 	}
 	var failed error
 	err := poll(ctx, "the end of the snapshot", func() bool {
 		if meanwhile != nil {
-			_, failed = c.all[0].Multi(ctx, meanwhile)
+			_, failed = c.sessions[0].Multi(ctx, meanwhile)
 		}
 		return failed != nil || !writesSnapshot(server)
 	})
@@ -152,13 +154,13 @@ func (c *clients) snapshot(ctx context.Context, meanwhile *client.Ops) error {
 // because a start then has the most to replay.
 func churn(ctx context.Context, p *plan, c *clients) error {
 	const (
-		usual = 400_000
-		piece = 1000
+		usualCount = 400_000
+		batchSize  = 1000
 	)
-	multis := p.scaled(usual)
-	for made := 0; made < multis || !writesSnapshot(c.e.servers[0]); made += piece {
-		if made > multis+usual {
-			return fmt.Errorf("no snapshot was seen during %d further multis", usual)
+	multis := p.scaled(usualCount)
+	for done := 0; done < multis || !writesSnapshot(c.ensemble.servers[0]); done += batchSize {
+		if done > multis+usualCount {
+			return fmt.Errorf("no snapshot was seen during %d further multis", usualCount)
 		}
 		err := inParallel(tables, func(table int) (err error) {
 			ops := new(client.Ops)
@@ -166,8 +168,8 @@ func churn(ctx context.Context, p *plan, c *clients) error {
 				path := fmt.Sprintf("%s/new-%d", partsPath(table), i)
 				ops.Create(path, newValue(), client.CreateOptions{}).Delete(path, -1)
 			}
-			for i := 0; i < piece/tables && err == nil; i++ {
-				_, err = c.all[0].Multi(ctx, ops)
+			for i := 0; i < batchSize/tables && err == nil; i++ {
+				_, err = c.sessions[0].Multi(ctx, ops)
 			}
 			return err
 		})

@@ -32,7 +32,7 @@ func takeDistance(ctx context.Context, l *lab, peer string, add func(values)) er
 			for _, ms := range roundTrips {
 				links.Shape(network.Everywhere(network.Link{Delay: time.Duration(ms) * time.Millisecond / 2}))
 				if v[rowOf("lock", ms)], err = c.handOvers(ctx, l.plan.duration/2); err == nil && ms > 0 {
-					err = c.writes(ctx, v, "apart", ms, l.plan.duration)
+					err = c.timeWrites(ctx, v, "apart", ms, l.plan.duration)
 				}
 				if err != nil {
 					return nil, err
@@ -45,9 +45,9 @@ func takeDistance(ctx context.Context, l *lab, peer string, add func(values)) er
 
 // takeDistantSync measures the request sync, one at a time, with a client that is next to its server.
 func takeDistantSync(ctx context.Context, l *lab, peer string, add func(values)) error {
-	v := values{}
+	result := values{}
 	for _, role := range roles {
-		s, err := l.loaded[peer].with(role)
+		s, err := l.loaded[peer].serverWithRole(role)
 		if err != nil {
 			return err
 		}
@@ -55,9 +55,9 @@ func takeDistantSync(ctx context.Context, l *lab, peer string, add func(values))
 		if err != nil {
 			return fmt.Errorf("sync at the %s: %w", role, err)
 		}
-		v["distant-sync-"+role] = ms
+		result["distant-sync-"+role] = ms
 	}
-	add(v)
+	add(result)
 	return nil
 }
 
@@ -85,7 +85,7 @@ func takeSlowSyncs(ctx context.Context, l *lab, peer string, add func(values)) e
 			v := values{}
 			for _, ms := range syncDelays {
 				disk.Set(time.Duration(ms) * time.Millisecond)
-				if err := c.writes(ctx, v, "sync", ms, l.plan.duration/2); err != nil {
+				if err := c.timeWrites(ctx, v, "sync", ms, l.plan.duration/2); err != nil {
 					return nil, err
 				}
 			}
@@ -96,7 +96,7 @@ func takeSlowSyncs(ctx context.Context, l *lab, peer string, add func(values)) e
 
 // withWarm starts an ensemble, warms it up, and calls do with clients of it.
 func (l *lab) withWarm(ctx context.Context, peer string, o options, do func(*clients) error) error {
-	return l.with(ctx, peer, o, func(e *ensemble) error {
+	return l.withEnsemble(ctx, peer, o, func(e *ensemble) error {
 		if err := l.warm(ctx, e); err != nil {
 			return err
 		}

@@ -10,20 +10,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// rush is a measure in which a crowd acts at the same moment, while another client makes one write after the other.
-type rush struct {
+// herd is a measure in which a crowd acts at the same moment, while another client makes one write after the other.
+type herd struct {
 	id, title string
 	setup     *setup
 	clients   int
 
-	// Each rush has a znode, with this much data and this many children.
+	// Each herd has a znode, with this much data and this many children.
 	valueBytes int
 	children   int
 	// read is how each client reads that znode after a change. If it is 0, each reconnects and renews a watch on every child.
 	read wire.OpCode
 }
 
-var rushes = []rush{
+var herds = []herd{
 	{id: "herd-value", title: "700 read a changed 1 MB", setup: small, clients: 700, valueBytes: 1_000_000, read: wire.OpGetData},
 	{id: "herd-caches", title: "500 renew 3,000 watches", setup: small, clients: 500, children: 3000},
 	{id: "herd-list", title: "6,000 list 5,000 children", setup: crowded, clients: 6000, children: 5000, read: wire.OpGetChildren2},
@@ -33,35 +33,36 @@ var rushes = []rush{
 
 // crowdMeasures returns the measures of crowds and floods.
 func crowdMeasures() (list []measure) {
-	for _, r := range rushes {
+	for _, r := range herds {
 		list = append(list, measure{id: r.id, title: r.title, setup: r.setup, peers: zooKeepers, take: r.take})
 	}
 	return append(list, measure{id: "flood", title: "a write beside a flood of multis", setup: crowded, peers: zooKeepers, take: takeFlood})
 }
 
 func crowdRows() (list []tableRow) {
-	for _, r := range rushes {
+	for _, r := range herds {
 		list = append(list,
-			tableRow{id: r.id + "-cpu", measure: r.id, title: r.title + ": CPU for each", unit: "µs", less: true},
-			tableRow{id: r.id + "-wait", measure: r.id, title: r.title + ": longest write", unit: "ms", less: true})
+			tableRow{id: r.id + "-cpu", measure: r.id, title: r.title + ": CPU for each", unit: "µs", lowerIsBetter: true},
+			tableRow{id: r.id + "-wait", measure: r.id, title: r.title + ": longest write", unit: "ms", lowerIsBetter: true})
 		if r.setup == small { // without a limit, a JVM takes far more than it needs
-			list = append(list, tableRow{id: r.id + "-memory", measure: r.id, title: r.title + ": memory", unit: "MB", less: true})
+			list = append(list, tableRow{id: r.id + "-memory", measure: r.id, title: r.title + ": memory", unit: "MB", lowerIsBetter: true})
 		}
 	}
-	return append(list, tableRow{id: "flood", measure: "flood", title: "a write beside a flood of multis, p50", unit: "ms", less: true})
+	return append(list, tableRow{id: "flood", measure: "flood", title: "a write beside a flood of multis, p50", unit: "ms",
+		lowerIsBetter: true})
 }
 
-func (r rush) take(ctx context.Context, l *lab, peer string, add func(values)) error {
+func (r herd) take(ctx context.Context, l *lab, peer string, add func(values)) error {
 	ctx, cancel := context.WithCancel(ctx) // frees the crowd's connections
 	defer cancel()
 	r.clients = l.plan.scaled(r.clients)
 	return withClients(ctx, l.loaded[peer], func(c *clients) error {
-		if err := r.create(ctx, c.all[0]); err != nil {
+		if err := r.create(ctx, c.sessions[0]); err != nil {
 			return err
 		}
 		prepare, act := r.actions(ctx)
-		return withCrowd(ctx, c.e, r.clients, prepare, func(all crowd) error {
-			v, err := r.measure(ctx, c, func() error { return all.together(act) })
+		return withCrowd(ctx, c.ensemble, r.clients, prepare, func(members crowd) error {
+			v, err := r.measure(ctx, c, func() error { return members.allAtOnce(act) })
 			if err == nil {
 				add(v)
 			}
@@ -70,14 +71,14 @@ func (r rush) take(ctx context.Context, l *lab, peer string, add func(values)) e
 	})
 }
 
-func (r rush) path() string { return "/" + r.id }
+func (r herd) path() string { return "/" + r.id }
 
-func (r rush) childPath(i int) string {
+func (r herd) childPath(i int) string {
 	return fmt.Sprintf("%s/service-configuration-%06d", r.path(), i)
 }
 
-// create makes the znodes of the rush, unless an earlier round has done so.
-func (r rush) create(ctx context.Context, c *client.Client) error {
+// create makes the znodes of the herd, unless an earlier round has done so.
+func (r herd) create(ctx context.Context, c *client.Client) error {
 	_, err := c.Create(ctx, r.path(), make([]byte, r.valueBytes), client.CreateOptions{})
 	if errors.Is(err, client.ErrNodeExists) {
 		return nil
@@ -88,11 +89,12 @@ func (r rush) create(ctx context.Context, c *client.Client) error {
 	return createChildren(ctx, c, r.children, r.childPath)
 }
 
-// actions returns what a client does before the rush, and in it. Both use the same requests, so the JVM has compiled their code.
-func (r rush) actions(ctx context.Context) (prepare, act func(*member) error) {
+// actions returns what a client does to prepare, and during the measurement. Both use the same requests, so the JVM has
+// compiled their code.
+func (r herd) actions(ctx context.Context) (prepare, act func(*crowdClient) error) {
 	if r.read != 0 {
 		request := &wire.PathWatchRequest{Path: []byte(r.path()), Watch: true}
-		act = func(m *member) error { return m.call(r.read, request) }
+		act = func(m *crowdClient) error { return m.call(r.read, request) }
 		return act, act
 	}
 	var paths []string
@@ -100,8 +102,8 @@ func (r rush) actions(ctx context.Context) (prepare, act func(*member) error) {
 		paths = append(paths, r.childPath(i))
 	}
 	watches := &wire.SetWatches{RelativeZxid: math.MaxInt64, Data: wire.NewStrings(paths...)}
-	prepare = func(m *member) error { return m.call(wire.OpSetWatches, watches) }
-	return prepare, func(m *member) error {
+	prepare = func(m *crowdClient) error { return m.call(wire.OpSetWatches, watches) }
+	return prepare, func(m *crowdClient) error {
 		if err := m.connect(ctx); err != nil {
 			return err
 		}
@@ -110,22 +112,22 @@ func (r rush) actions(ctx context.Context) (prepare, act func(*member) error) {
 }
 
 // measure changes the znode, and lets the crowd act. It fails if a client is not served, or if there is an election.
-func (r rush) measure(ctx context.Context, c *clients, act func() error) (values, error) {
-	if err := c.e.forgetPeaks(); err != nil {
+func (r herd) measure(ctx context.Context, c *clients, act func() error) (values, error) {
+	if err := c.ensemble.resetPeakMemory(); err != nil {
 		return nil, err
 	}
-	pids := c.e.pids()
+	pids := c.ensemble.pids()
 	cpuBefore := cpuOf(pids)
-	before, err := c.all[0].Set(ctx, r.path(), make([]byte, r.valueBytes), -1)
+	before, err := c.sessions[0].Set(ctx, r.path(), make([]byte, r.valueBytes), -1)
 	if err != nil {
 		return nil, err
 	}
-	longest, err := longestWrite(ctx, c.e.servers[0].Client, act)
+	longest, err := longestWrite(ctx, c.ensemble.servers[0].Client, act)
 	if err != nil {
 		return nil, err
 	}
 	cpu := cpuOf(pids) - cpuBefore
-	after, err := c.all[0].Set(ctx, ownNode, nil, -1)
+	after, err := c.sessions[0].Set(ctx, benchNode, nil, -1)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +135,7 @@ func (r rush) measure(ctx context.Context, c *clients, act func() error) (values
 		return nil, errors.New("the crowd has caused an election")
 	}
 	v := values{r.id + "-cpu": float64(cpu.Microseconds()) / float64(r.clients), r.id + "-wait": longest}
-	v[r.id+"-memory"], err = c.e.peakMemory()
+	v[r.id+"-memory"], err = c.ensemble.peakMemory()
 	return v, err
 }
 

@@ -8,24 +8,25 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// A flood is floodMultis multis of floodSteps writes, which one client keeps in flight. It has filled the queues after floodRise.
+// A flood is floodMultis multis of writesPerMulti writes, which one client keeps in flight. After floodRampUp, the flood has filled
+// the server's queues.
 const (
-	floodMultis = 500
-	floodSteps  = 1000
-	floodRise   = 500 * time.Millisecond
+	floodMultis    = 500
+	writesPerMulti = 1000
+	floodRampUp    = 500 * time.Millisecond
 )
 
 // takeFlood measures the writes of a quiet client beside a flood on the same follower.
 func takeFlood(ctx context.Context, l *lab, peer string, add func(values)) error {
 	return withClients(ctx, l.loaded[peer], func(c *clients) error {
-		s, err := c.e.with("follower")
+		s, err := c.ensemble.serverWithRole("follower")
 		if err != nil {
 			return err
 		}
-		quiet, busy := c.all[s.ID-1], c.all[s.ID-1+len(c.e.servers)]
+		quiet, busy := c.sessions[s.ID-1], c.sessions[s.ID-1+len(c.ensemble.servers)]
 		ended := make(chan error, 1)
-		go func() { ended <- flood(ctx, busy, l.plan.scaled(floodMultis), floodRise+l.plan.duration) }()
-		if err := pause(ctx, floodRise); err != nil {
+		go func() { ended <- flood(ctx, busy, l.plan.scaled(floodMultis), floodRampUp+l.plan.duration) }()
+		if err := pause(ctx, floodRampUp); err != nil {
 			return errors.Join(err, <-ended)
 		}
 		took, err := writesDuring(ctx, quiet, func() error { return <-ended })
@@ -38,8 +39,8 @@ func takeFlood(ctx context.Context, l *lab, peer string, add func(values)) error
 
 func flood(ctx context.Context, c *client.Client, multis int, d time.Duration) error {
 	ops := new(client.Ops)
-	for range floodSteps {
-		ops.Set(ownNode, nil, -1)
+	for range writesPerMulti {
+		ops.Set(benchNode, nil, -1)
 	}
 	end := time.Now().Add(d)
 	return inParallel(multis, func(int) (err error) {

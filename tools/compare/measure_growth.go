@@ -16,26 +16,26 @@ var sizes = []int{10_000, 100_000, million, 10 * million}
 // million is the number of nodes in the other measures with many nodes.
 const million = 1_000_000
 
-// nodesWritten is how many znodes the load writes to, if there are as many.
+// nodesWritten is how many znodes the load writes to, or all of them if there are fewer.
 const nodesWritten = 100_000
 
 // takeGrowth creates more and more znodes. For each number it measures a write, the memory, and how long the servers take
 // to start after kill -9. With a million, it also kills only the leader.
-func takeGrowth(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
-	have := 0
+func takeGrowth(ctx context.Context, l *lab, servers *ensemble, add func(values)) error {
+	existing := 0
 	for _, n := range sizes {
-		if n > million && e.kind.name != zabkeeper {
+		if n > million && servers.kind.name != zabkeeper {
 			return nil
 		}
-		if err := l.fill(ctx, e, n-have); err != nil {
+		if err := l.fill(ctx, servers, n-existing); err != nil {
 			return err
 		}
-		have = n
-		if err := l.atSize(ctx, e, n, add); err != nil {
+		existing = n
+		if err := l.atSize(ctx, servers, n, add); err != nil {
 			return err
 		}
 		if n == million {
-			if err := l.gaps(ctx, e, "gap-million", add); err != nil {
+			if err := l.gaps(ctx, servers, "gap-million", add); err != nil {
 				return err
 			}
 		}
@@ -44,29 +44,29 @@ func takeGrowth(ctx context.Context, l *lab, e *ensemble, add func(values)) erro
 }
 
 // atSize measures servers that have n znodes.
-func (l *lab) atSize(ctx context.Context, e *ensemble, n int, add func(values)) error {
+func (l *lab) atSize(ctx context.Context, servers *ensemble, n int, add func(values)) error {
 	err := l.inRounds(add, func() (values, error) {
-		r, err := l.load(ctx, e, l.timed("set", "--nodes", strconv.Itoa(min(n, nodesWritten)))...)
+		r, err := l.load(ctx, servers, l.timedArgs("set", "--nodes", strconv.Itoa(min(n, nodesWritten)))...)
 		if err != nil {
 			return nil, err
 		}
-		if err := pause(ctx, settle); err != nil {
+		if err := pause(ctx, settleTime); err != nil {
 			return nil, err
 		}
-		return values{rowOf("cpu", n): r.Use.CPUPerOperation}, addMemory(e, rowOf("memory", n), add)
+		return values{rowOf("cpu", n): r.Use.CPUPerOperation}, addMemory(servers, rowOf("memory", n), add)
 	})
 	if err != nil {
 		return err
 	}
 	return l.inRounds(add, func() (values, error) {
-		for _, s := range e.servers {
+		for _, s := range servers.servers {
 			s.Kill()
 		}
-		d, err := e.firstAnswer(ctx)
+		d, err := servers.timeToFirstWrite(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("start with %d znodes: %w", n, err)
 		}
-		return values{rowOf("start", n): d.Seconds()}, e.start(ctx)
+		return values{rowOf("start", n): d.Seconds()}, servers.start(ctx)
 	})
 }
 
@@ -78,55 +78,55 @@ const catchUpRate = 1000
 
 // takeCatchUp kills a follower, creates a million nodes, restarts the follower under load, and measures how
 // long it takes to catch up.
-func takeCatchUp(ctx context.Context, l *lab, e *ensemble, add func(values)) error {
-	if err := l.fill(ctx, e, 1000); err != nil {
+func takeCatchUp(ctx context.Context, l *lab, servers *ensemble, add func(values)) error {
+	if err := l.fill(ctx, servers, 1000); err != nil {
 		return err
 	}
-	f, err := e.with("follower")
+	follower, err := servers.serverWithRole("follower")
 	if err != nil {
 		return err
 	}
-	was, known := zxidOf(f)
+	lastZxid, known := zxidOf(follower)
 	if !known {
 		return errors.New("the follower does not report its zxid")
 	}
-	f.Kill()
-	if err := l.fill(ctx, e, million); err != nil {
+	follower.Kill()
+	if err := l.fill(ctx, servers, million); err != nil {
 		return err
 	}
-	g, err := l.begin(ctx, e, "--workload", "set", "--rate", strconv.Itoa(catchUpRate), "--connections", "10",
+	g, err := l.startLoad(ctx, servers, "--workload", "set", "--rate", strconv.Itoa(catchUpRate), "--connections", "10",
 		"--duration", "15s")
 	if err != nil {
 		return err
 	}
-	rate, err := catchUp(ctx, e, f, was)
-	_, ended := l.end(g)
-	if err := errors.Join(err, ended); err != nil {
+	rate, err := catchUp(ctx, servers, follower, lastZxid)
+	_, loadErr := l.awaitLoad(g)
+	if err := errors.Join(err, loadErr); err != nil {
 		return err
 	}
 	add(values{"catch-up": rate})
 	return nil
 }
 
-// catchUp starts f, whose last zxid is was, and returns how many transactions per second it catches up.
-func catchUp(ctx context.Context, e *ensemble, f *processes.Server, was uint64) (float64, error) {
-	leader, err := e.with("leader")
+// catchUp starts a follower whose last zxid is lastZxid, and returns how many transactions per second it catches up.
+func catchUp(ctx context.Context, e *ensemble, follower *processes.Server, lastZxid uint64) (float64, error) {
+	leader, err := e.serverWithRole("leader")
 	if err != nil {
 		return 0, err
 	}
 	target, ok := zxidOf(leader)
-	if !ok || target <= was || target>>32 != was>>32 {
-		return 0, fmt.Errorf("cannot count the transactions between the follower's zxid %#x and the leader's %#x", was, target)
+	if !ok || target <= lastZxid || target>>32 != lastZxid>>32 {
+		return 0, fmt.Errorf("cannot count the transactions between the follower's zxid %#x and the leader's %#x", lastZxid, target)
 	}
 	begin := time.Now()
 	if err := e.launch(); err != nil {
 		return 0, err
 	}
-	err = await(ctx, f, "to catch up", func() bool {
-		is, ok := zxidOf(f)
-		return ok && is >= target
+	err = await(ctx, follower, "to catch up", func() bool {
+		current, ok := zxidOf(follower)
+		return ok && current >= target
 	})
-	return float64(target-was) / time.Since(begin).Seconds(), err
+	return float64(target-lastZxid) / time.Since(begin).Seconds(), err
 }
 
 // zxidOf returns the zxid of the last transaction that a server has applied.
@@ -137,18 +137,18 @@ func zxidOf(s *processes.Server) (uint64, bool) {
 
 // takeFive alternates a load between three and five servers.
 func takeFive(ctx context.Context, l *lab, three *ensemble, add func(values)) error {
-	return l.with(ctx, three.kind.name, options{size: 5}, func(five *ensemble) error {
+	return l.withEnsemble(ctx, three.kind.name, options{size: 5}, func(five *ensemble) error {
 		return l.inRounds(add, func() (values, error) {
-			a, err := l.load(ctx, three, l.timed("set")...)
+			withThree, err := l.load(ctx, three, l.timedArgs("set")...)
 			if err != nil {
 				return nil, err
 			}
-			b, err := l.load(ctx, five, l.timed("set")...)
+			withFive, err := l.load(ctx, five, l.timedArgs("set")...)
 			if err != nil {
 				return nil, err
 			}
-			return values{"three-set": a.PerSecond, "three-cpu": a.Use.CPUPerOperation,
-				"five-set": b.PerSecond, "five-cpu": b.Use.CPUPerOperation}, nil
+			return values{"three-set": withThree.PerSecond, "three-cpu": withThree.Use.CPUPerOperation,
+				"five-set": withFive.PerSecond, "five-cpu": withFive.Use.CPUPerOperation}, nil
 		})
 	})
 }

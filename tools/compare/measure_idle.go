@@ -10,8 +10,8 @@ import (
 
 // takeIdle measures the share of one core that all servers together use while no client is connected.
 func takeIdle(ctx context.Context, l *lab, peer string, add func(values)) error {
-	e := l.loaded[peer]
-	before, err := e.exactCPU()
+	servers := l.loaded[peer]
+	before, err := servers.exactCPU()
 	if err != nil {
 		return err
 	}
@@ -19,12 +19,12 @@ func takeIdle(ctx context.Context, l *lab, peer string, add func(values)) error 
 	if err := pause(ctx, l.plan.duration); err != nil {
 		return err
 	}
-	after, err := e.exactCPU()
+	after, err := servers.exactCPU()
 	if err != nil {
 		return err
 	}
 	percent := 100 * (after - before).Seconds() / time.Since(begin).Seconds()
-	if _, err := e.with("leader"); err != nil { // servers that do not serve may well be cheap
+	if _, err := servers.serverWithRole("leader"); err != nil { // servers that do not serve may well be cheap
 		return err
 	}
 	add(values{"idle": percent})

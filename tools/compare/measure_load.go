@@ -17,11 +17,11 @@ const warmup = "500ms"
 // ZooKeeper still gains a quarter. The other peers get a tenth of it.
 const jvmWarmup = 40 * time.Second
 
-// underLoad is for measures that put load on the ensemble that stays up. pick selects the values.
+// underLoad returns a measure's take function that puts load on the ensemble that stays up. pick selects the values from the result.
 func underLoad(pick func(r *load.Result) values, workload string, args ...string) func(context.Context, *lab, string,
 	func(values)) error {
 	return func(ctx context.Context, l *lab, peer string, add func(values)) error {
-		r, err := l.load(ctx, l.loaded[peer], l.timed(workload, args...)...)
+		r, err := l.load(ctx, l.loaded[peer], l.timedArgs(workload, args...)...)
 		if err == nil {
 			add(pick(r))
 		}
@@ -29,8 +29,8 @@ func underLoad(pick func(r *load.Result) values, workload string, args ...string
 	}
 }
 
-// timed returns the arguments of a load that lasts as long as the plan says.
-func (l *lab) timed(workload string, args ...string) []string {
+// timedArgs returns the arguments of a load that lasts as long as the plan says.
+func (l *lab) timedArgs(workload string, args ...string) []string {
 	return append([]string{"--workload", workload, "--warmup", warmup, "--duration", l.plan.duration.String()}, args...)
 }
 

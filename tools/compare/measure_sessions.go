@@ -35,7 +35,7 @@ func takeIdleSessions(ctx context.Context, l *lab, e *ensemble, add func(values)
 		return err
 	}
 	r, err := l.load(ctx, e, "--workload", "sessions", "--connections", strconv.Itoa(n), "--duration",
-		settle.String())
+		settleTime.String())
 	if err != nil {
 		return err
 	}
@@ -59,25 +59,25 @@ func takeSessions(ctx context.Context, l *lab, e *ensemble, add func(values)) er
 const loadSlack = 10 * time.Second
 
 // withSessions measures writes without and with idle sessions.
-func (l *lab) withSessions(ctx context.Context, e *ensemble, n int) (values, error) {
-	without, err := l.load(ctx, e, l.timed("set")...)
+func (l *lab) withSessions(ctx context.Context, servers *ensemble, n int) (values, error) {
+	without, err := l.load(ctx, servers, l.timedArgs("set")...)
 	if err != nil {
 		return nil, err
 	}
-	idle, err := l.begin(ctx, e, "--workload", "sessions", "--connections", strconv.Itoa(n), "--duration",
+	idle, err := l.startLoad(ctx, servers, "--workload", "sessions", "--connections", strconv.Itoa(n), "--duration",
 		(l.plan.duration + loadSlack).String())
 	if err != nil {
 		return nil, err
 	}
 	with, withErr := func() (float64, error) {
-		if err := awaitSessions(ctx, e, n); err != nil {
+		if err := awaitSessions(ctx, servers, n); err != nil {
 			return 0, err
 		}
-		r, err := l.load(ctx, e, l.timed("set")...)
+		r, err := l.load(ctx, servers, l.timedArgs("set")...)
 		if err != nil {
 			return 0, err
 		}
-		if openSessions(e) < n {
+		if openSessions(servers) < n {
 			return 0, errors.New("the sessions ended before the writes")
 		}
 		return r.PerSecond, nil
@@ -85,7 +85,7 @@ func (l *lab) withSessions(ctx context.Context, e *ensemble, n int) (values, err
 	if withErr != nil {
 		_ = idle.cmd.Cancel() // the sessions are no longer needed
 	}
-	opened, err := l.end(idle)
+	opened, err := l.awaitLoad(idle)
 	if err := errors.Join(withErr, err); err != nil {
 		return nil, err
 	}

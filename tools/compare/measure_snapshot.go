@@ -34,11 +34,11 @@ type timedWrite struct {
 
 // takeSnapshot writes to servers with a million znodes at a fixed rate. A round lasts until one of them has written a snapshot.
 func takeSnapshot(ctx context.Context, l *lab, peer string, add func(values)) error {
-	return l.with(ctx, peer, options{lines: snapCount}, func(e *ensemble) error {
+	return l.withEnsemble(ctx, peer, options{extraSettings: snapCount}, func(e *ensemble) error {
 		if err := l.warm(ctx, e); err != nil {
 			return err
 		}
-		if err := withClients(ctx, e, func(c *clients) error { return createMany(ctx, c.all[0], million) }); err != nil {
+		if err := withClients(ctx, e, func(c *clients) error { return createMany(ctx, c.sessions[0], million) }); err != nil {
 			return err
 		}
 		return l.snapshots(ctx, e, add)
@@ -63,10 +63,10 @@ func createMany(ctx context.Context, c *client.Client, n int) error {
 
 // createChildren creates n znodes, a thousand in each transaction, because ZooKeeper needs minutes to create many one by one.
 func createChildren(ctx context.Context, c *client.Client, n int, path func(i int) string) error {
-	const atOnce = 1000
-	for first := 0; first < n; first += atOnce {
+	const batchSize = 1000
+	for first := 0; first < n; first += batchSize {
 		ops := new(client.Ops)
-		for i := first; i < min(first+atOnce, n); i++ {
+		for i := first; i < min(first+batchSize, n); i++ {
 			ops.Create(path(i), newValue(), client.CreateOptions{})
 		}
 		if _, err := c.Multi(ctx, ops); err != nil {
@@ -96,7 +96,7 @@ func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) erro
 // restart: with such a tree, it waits for more than 250,000 writes before any snapshot but the first.
 func expectSnapshot(ctx context.Context, e *ensemble) error {
 	if e.kind.name == zabkeeper {
-		e.end()
+		e.stop()
 		if err := e.start(ctx); err != nil {
 			return err
 		}
@@ -111,22 +111,22 @@ func (c *clients) duringSnapshot(ctx context.Context) (values, error) {
 	defer cancel()
 	writing, stop := context.WithCancel(ctx)
 	var from, to time.Time
-	var unseen error
+	var snapshotErr error
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer stop()
-		from, to, unseen = nextSnapshot(writing, c.e)
+		from, to, snapshotErr = nextSnapshot(writing, c.ensemble)
 	})
 	writes, err := c.atFixedRate(ctx, writing.Done())
 	wg.Wait()
-	if err := errors.Join(err, unseen); err != nil {
+	if err := errors.Join(err, snapshotErr); err != nil {
 		return nil, err
 	}
 	return snapshotValues(writes, from, to)
 }
 
 // atFixedRate writes through all clients in turn until stop is closed, and waits for the answers.
-func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes []timedWrite, failed error) {
+func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes []timedWrite, lastErr error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for i, begin := 0, time.Now(); ; i++ {
@@ -135,16 +135,16 @@ func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes
 		select {
 		case <-stop:
 			wg.Wait()
-			return writes, failed
+			return writes, lastErr
 		default:
 		}
 		wg.Go(func() {
-			_, err := c.all[i%len(c.all)].Set(ctx, ownNode, newValue(), -1)
+			_, err := c.sessions[i%len(c.sessions)].Set(ctx, benchNode, newValue(), -1)
 			took := time.Since(due)
 			mu.Lock()
 			defer mu.Unlock()
 			if writes = append(writes, timedWrite{due, took}); err != nil {
-				failed = err
+				lastErr = err
 			}
 		})
 	}
@@ -165,12 +165,12 @@ func nextSnapshot(ctx context.Context, e *ensemble) (from, to time.Time, err err
 	return from, time.Now(), err
 }
 
-func poll(ctx context.Context, what string, holds func() bool) error {
+func poll(ctx context.Context, what string, condition func() bool) error {
 	for {
 		if err := pause(ctx, snapshotPoll); err != nil {
 			return fmt.Errorf("wait for %s: %w", what, err)
 		}
-		if holds() {
+		if condition() {
 			return nil
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// settle is how long servers idle before their memory is measured.
-const settle = 5 * time.Second
+// settleTime is how long servers idle before their memory is measured.
+const settleTime = 5 * time.Second
 
 // takeStart measures how long empty servers take to start.
 func takeStart(ctx context.Context, l *lab, peer string, add func(values)) error {
@@ -18,7 +18,7 @@ func takeStart(ctx context.Context, l *lab, peer string, add func(values)) error
 		if err != nil {
 			return nil, err
 		}
-		d, err := e.firstAnswer(ctx)
+		d, err := e.timeToFirstWrite(ctx)
 		return values{"start-empty": d.Seconds()}, errors.Join(err, e.remove())
 	})
 }
@@ -47,16 +47,16 @@ const (
 
 // gap kills the leader during writes, restarts it, and returns the longest time without an acknowledged
 // write in seconds.
-func (l *lab) gap(ctx context.Context, e *ensemble) (float64, error) {
-	g, err := l.begin(ctx, e, "--workload", "failover", "--duration", gapEnd.String())
+func (l *lab) gap(ctx context.Context, servers *ensemble) (float64, error) {
+	generator, err := l.startLoad(ctx, servers, "--workload", "failover", "--duration", gapEnd.String())
 	if err != nil {
 		return 0, err
 	}
-	killed := func() error {
+	killErr := func() error {
 		if err := pause(ctx, gapKill); err != nil {
 			return err
 		}
-		leader, err := e.with("leader")
+		leader, err := servers.serverWithRole("leader")
 		if err != nil {
 			return err
 		}
@@ -64,16 +64,16 @@ func (l *lab) gap(ctx context.Context, e *ensemble) (float64, error) {
 		if err := pause(ctx, gapRestart-gapKill); err != nil {
 			return err
 		}
-		return e.launch()
+		return servers.launch()
 	}()
-	r, err := l.end(g)
-	if err = errors.Join(killed, err); err != nil {
+	r, err := l.awaitLoad(generator)
+	if err = errors.Join(killErr, err); err != nil {
 		return 0, err
 	}
 	if r.Failover == nil || r.Operations == 0 {
 		return 0, errors.New("nothing was written")
 	}
-	return r.Failover.LongestGapMs / 1e3, e.start(ctx) // all servers must run the next time
+	return r.Failover.LongestGapMs / 1e3, servers.start(ctx) // all servers must run the next time
 }
 
 const (

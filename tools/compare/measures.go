@@ -10,7 +10,7 @@ import (
 // values are the results of a run of a measure, by row of the table.
 type values map[string]float64
 
-// measure is an experiment.
+// measure is an experiment that produces values for one or more rows of the table.
 type measure struct {
 	id    string
 	title string
@@ -24,7 +24,7 @@ type measure struct {
 func onOwnEnsemble(take func(ctx context.Context, l *lab, e *ensemble, add func(values)) error) func(context.Context, *lab,
 	string, func(values)) error {
 	return func(ctx context.Context, l *lab, peer string, add func(values)) error {
-		return l.with(ctx, peer, options{}, func(e *ensemble) error { return take(ctx, l, e, add) })
+		return l.withEnsemble(ctx, peer, options{}, func(e *ensemble) error { return take(ctx, l, e, add) })
 	}
 }
 
@@ -41,14 +41,14 @@ func onFresh(take func(ctx context.Context, l *lab, e *ensemble, add func(values
 	}
 }
 
-// zooKeepers speak ZooKeeper's protocol.
+// zooKeepers are the peers that implement all of ZooKeeper's protocol.
 var zooKeepers = []string{zabkeeper, zooKeeper}
 
 // withFloor is for the operations that floor knows.
 var withFloor = peerNames
 
-// ours is for measures that only compare zabkeeper with itself.
-var ours = []string{zabkeeper}
+// zabkeeperOnly is for measures that only compare zabkeeper with itself.
+var zabkeeperOnly = []string{zabkeeper}
 
 // Arguments of the load generator.
 var (
@@ -94,20 +94,20 @@ var measures = append([]measure{
 	{id: "idle-sessions", title: "memory of idle sessions", peers: zooKeepers, take: onFresh(takeIdleSessions)},
 	{id: "sessions", title: "many open sessions", peers: zooKeepers, take: onOwnEnsemble(takeSessions)},
 	{id: "growth", title: "more and more znodes", peers: zooKeepers, take: onOwnEnsemble(takeGrowth)},
-	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", peers: ours, take: onFresh(takeCatchUp)},
-	{id: "five", title: "five servers against three", peers: ours, take: onOwnEnsemble(takeFive)},
+	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", peers: zabkeeperOnly, take: onFresh(takeCatchUp)},
+	{id: "five", title: "five servers against three", peers: zabkeeperOnly, take: onOwnEnsemble(takeFive)},
 	{id: "start-alone", title: "start of one server with 10,000,000 znodes", peers: zooKeepers, take: takeStartAlone},
 	{id: "start-after", title: "start of one server after snapshots and multis", peers: zooKeepers, take: takeStartAfter},
 }, crowdMeasures()...)
 
-// on reports whether the measure can be taken on a peer.
-func (m *measure) on(peer string) bool {
+// supports reports whether the measure can be taken on a peer.
+func (m *measure) supports(peer string) bool {
 	return m.peers == nil && peer != floor || slices.Contains(m.peers, peer)
 }
 
-// chosen returns the measures with the given IDs, or those that fill the rows with the given IDs. Without IDs
+// selectMeasures returns the measures with the given IDs, or those that fill the rows with the given IDs. Without IDs
 // it returns all measures.
-func chosen(ids []string) ([]measure, error) {
+func selectMeasures(ids []string) ([]measure, error) {
 	if len(ids) == 0 {
 		return measures, nil
 	}

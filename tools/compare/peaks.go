@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// forgetPeaks makes the kernel forget the most memory that each server has had so far.
-func (e *ensemble) forgetPeaks() error {
+// resetPeakMemory resets the kernel's record of each server's peak resident memory.
+func (e *ensemble) resetPeakMemory() error {
 	for _, pid := range e.pids() {
 		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil { // see proc(5)
 			return err
@@ -17,7 +17,7 @@ func (e *ensemble) forgetPeaks() error {
 	return nil
 }
 
-// peakMemory returns the most megabytes that any server has had resident since its start, or since forgetPeaks.
+// peakMemory returns the most megabytes that any server has had resident since its start, or since resetPeakMemory.
 func (e *ensemble) peakMemory() (most float64, err error) {
 	for _, pid := range e.pids() {
 		p, err := procfs.NewProc(pid)

@@ -14,34 +14,34 @@ import (
 
 // probeZooKeeper opens a session and writes to the root node.
 func probeZooKeeper(s *processes.Server) error {
-	nc, err := net.DialTimeout("tcp", s.Client, askTimeout)
+	nc, err := net.DialTimeout("tcp", s.Client, queryTimeout)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(askTimeout))
-	c := frames.New(nc, frames.BufferMin)
-	welcome, err := c.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)})
-	if err == nil && welcome.TimeoutMs <= 0 {
+	_ = nc.SetDeadline(time.Now().Add(queryTimeout))
+	conn := frames.New(nc, frames.BufferMin)
+	response, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)})
+	if err == nil && response.TimeoutMs <= 0 {
 		err = errors.New("the server did not open a session")
 	}
 	if err != nil {
 		return err
 	}
-	both := frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1})
-	if _, err := c.Write(frames.AppendRequest(both, 2, wire.OpCloseSession, nil)); err != nil {
+	requests := frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1})
+	if _, err := conn.Write(frames.AppendRequest(requests, 2, wire.OpCloseSession, nil)); err != nil {
 		return err
 	}
-	h, _, err := c.Reply()
+	h, _, err := conn.Reply()
 	if err != nil {
 		return err
 	}
-	_, _, _ = c.Reply() // if the session is not closed, it times out
+	_, _, _ = conn.Reply() // if the session is not closed, it times out
 	return h.Err.Err()
 }
 
-// firstAnswer launches the servers and returns the time until one of them acknowledges a write.
-func (e *ensemble) firstAnswer(ctx context.Context) (time.Duration, error) {
+// timeToFirstWrite launches the servers and returns the time until one of them acknowledges a write.
+func (e *ensemble) timeToFirstWrite(ctx context.Context) (time.Duration, error) {
 	begin := time.Now()
 	if err := e.launch(); err != nil {
 		return 0, err

@@ -18,19 +18,19 @@ const (
 var errMarkers = errors.New("each marker must appear exactly once, in order")
 
 // publish writes a report as JSON, charts and a page into a directory.
-func publish(out string, p *report, notes map[string]string) error {
-	p.summarize()
-	pictures := filepath.Join(out, "benchmarks")
-	if err := os.MkdirAll(pictures, 0o755); err != nil {
+func publish(out string, results *report, notes map[string]string) error {
+	results.summarize()
+	dir := filepath.Join(out, "benchmarks")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	if err := p.write(filepath.Join(pictures, "latest.json")); err != nil {
+	if err := results.write(filepath.Join(dir, "latest.json")); err != nil {
 		return err
 	}
 	for _, s := range sections {
-		path := filepath.Join(pictures, s.chart+".svg")
-		text, any := chart(&s, p)
-		if !any {
+		path := filepath.Join(dir, s.chart+".svg")
+		text, ok := chart(&s, results)
+		if !ok {
 			continue
 		}
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -45,7 +45,7 @@ func publish(out string, p *report, notes map[string]string) error {
 	if err != nil {
 		return err
 	}
-	text, err := replaceGenerated(string(page), markdown(p, notes))
+	text, err := replaceGenerated(string(page), markdown(results, notes))
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -58,9 +58,9 @@ func replaceGenerated(page, text string) (string, error) {
 		return "", errMarkers
 	}
 	before, rest, _ := strings.Cut(page, markerBegin)
-	_, behind, ok := strings.Cut(rest, markerEnd)
+	_, after, ok := strings.Cut(rest, markerEnd)
 	if !ok {
 		return "", errMarkers
 	}
-	return before + markerBegin + "\n" + strings.TrimSpace(text) + "\n" + markerEnd + behind, nil
+	return before + markerBegin + "\n" + strings.TrimSpace(text) + "\n" + markerEnd + after, nil
 }

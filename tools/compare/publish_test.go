@@ -15,7 +15,7 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-func TestWhatIsWrittenByHandStays(t *testing.T) {
+func TestHandWrittenTextIsKept(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[a-z |\n#<>!-]{0,60}`)
 		before, old, behind, fresh := text.Draw(t, "before"), text.Draw(t, "old"), text.Draw(t, "behind"), text.Draw(t,
@@ -61,7 +61,7 @@ func TestMarkdown(t *testing.T) {
 func TestFiguresAndRatiosAsText(t *testing.T) {
 	for v, want := range map[float64]string{1.0 / 12: "0.083x", 0.2: "0.20x", 0.15: "0.15x", 0.996: "1.0x", 9.96: "10x", 123: "123x",
 		5.83: "5.8x", 5: "5.0x", 19.6: "20x"} {
-		if got := (&tableRow{unit: ratioUnit}).show(v); got != want {
+		if got := (&tableRow{unit: ratioUnit}).format(v); got != want {
 			t.Errorf("ratio %v: %q, want %q", v, got, want)
 		}
 	}
@@ -70,20 +70,20 @@ func TestFiguresAndRatiosAsText(t *testing.T) {
 		digits int
 		want   string
 	}{{999, 0, "999"}, {1000, 0, "1,000"}, {-1234567.89, 1, "-1,234,567.9"}, {0.0371, 3, "0.037"}} {
-		if got := grouped(c.v, c.digits); got != c.want {
+		if got := formatNumber(c.v, c.digits); got != c.want {
 			t.Errorf("%v: %q, want %q", c.v, got, c.want)
 		}
 	}
 }
 
-// TestScale: rows that share a scale can be compared, and others are as long as possible.
-func TestScale(t *testing.T) {
+// TestChartScales: rows that share a scale can be compared, and others are as long as possible.
+func TestChartScales(t *testing.T) {
 	p := &report{Rows: []summary{{Row: "cpu-10000", Medians: map[string]float64{zabkeeper: 5}},
 		{Row: "cpu-100000", Medians: map[string]float64{zabkeeper: 10}},
 		{Row: "start-10000", Medians: map[string]float64{zabkeeper: 70}}}}
 	s := &sections[slices.IndexFunc(sections, func(s section) bool { return s.chart == "growth" })]
 	for _, r := range s.rows {
-		if got, want := s.most(&r, p), map[string]float64{"cpu": 10, "start": 70}[r.scale]; got != want {
+		if got, want := s.scaleMax(&r, p), map[string]float64{"cpu": 10, "start": 70}[r.scale]; got != want {
 			t.Errorf("%s: the scale ends at %v, want %v", r.id, got, want)
 		}
 	}
@@ -91,11 +91,11 @@ func TestScale(t *testing.T) {
 
 // TestChartsAreWellFormed parses every chart, with bars of every size.
 func TestChartsAreWellFormed(t *testing.T) {
-	p := sample()
+	results := sample()
 	drawn := 0
 	for _, s := range sections {
-		text, any := chart(&s, p)
-		if !any {
+		text, ok := chart(&s, results)
+		if !ok {
 			continue
 		}
 		drawn++
@@ -108,8 +108,8 @@ func TestChartsAreWellFormed(t *testing.T) {
 		t.Errorf("got %d charts, want 2", drawn)
 	}
 	odd := section{title: `<&">`, chart: "odd", rows: []tableRow{{id: "set", title: "a < b & c"}}}
-	p.Rows[0].Medians = map[string]float64{zabkeeper: 0, zooKeeper: -1}
-	text, _ := chart(&odd, p)
+	results.Rows[0].Medians = map[string]float64{zabkeeper: 0, zooKeeper: -1}
+	text, _ := chart(&odd, results)
 	mustBeWellFormed(t, text)
 }
 
@@ -124,9 +124,9 @@ func mustBeWellFormed(t *testing.T, text string) {
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		e, is := token.(xml.StartElement)
+		e, ok := token.(xml.StartElement)
 		for _, a := range e.Attr {
-			if is && strings.HasPrefix(a.Value, "-") {
+			if ok && strings.HasPrefix(a.Value, "-") {
 				t.Errorf("%s has %s=%s", e.Name.Local, a.Name.Local, a.Value)
 			}
 		}
@@ -136,8 +136,8 @@ func mustBeWellFormed(t *testing.T, text string) {
 func TestPublish(t *testing.T) {
 	out := t.TempDir()
 	page := filepath.Join(out, "benchmarks.md")
-	hand := "\n## What the profiles said\n\nBy hand.\n"
-	if err := os.WriteFile(page, []byte("# Title\n"+markerBegin+"\noutdated figures\n"+markerEnd+hand),
+	handWritten := "\n## What the profiles said\n\nBy hand.\n"
+	if err := os.WriteFile(page, []byte("# Title\n"+markerBegin+"\noutdated figures\n"+markerEnd+handWritten),
 		0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestPublish(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(page)
-	if text := string(b); err != nil || !strings.HasPrefix(text, "# Title\n") || !strings.HasSuffix(text, hand) ||
+	if text := string(b); err != nil || !strings.HasPrefix(text, "# Title\n") || !strings.HasSuffix(text, handWritten) ||
 		strings.Contains(text, "outdated figures") {
 		t.Errorf("%v:\n%s", err, b)
 	}
@@ -158,20 +158,20 @@ func TestPublish(t *testing.T) {
 	}
 	// Every picture that the page shows must exist.
 	for line := range strings.Lines(string(b)) {
-		if _, rest, is := strings.Cut(line, "](benchmarks/"); is &&
+		if _, rest, ok := strings.Cut(line, "](benchmarks/"); ok &&
 			!slices.Contains(files, strings.TrimSuffix(strings.TrimSpace(rest), ")")) {
 			t.Errorf("no picture for %s", line)
 		}
 	}
 }
 
-// TestThePageOfTheRepository: the page shows what latest.json has, and every note has a row there.
-func TestThePageOfTheRepository(t *testing.T) {
+// TestBenchmarkPageIsCurrent: the page shows what latest.json has, and every note has a row there.
+func TestBenchmarkPageIsCurrent(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := readReport("../../docs/reference/benchmarks/latest.json")
+	results, err := readReport("../../docs/reference/benchmarks/latest.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,13 +179,13 @@ func TestThePageOfTheRepository(t *testing.T) {
 	if _, err := toml.DecodeFile("../../docs/reference/benchmarks/notes.toml", &notes); err != nil {
 		t.Fatal(err)
 	}
-	p.summarize()
+	results.summarize()
 	for row := range notes {
-		if _, there := p.row(row); !there {
+		if _, ok := results.row(row); !ok {
 			t.Errorf("there is a note about %s, but the page has no such row", row)
 		}
 	}
-	if want, err := replaceGenerated(string(page), markdown(p, notes)); err != nil || want != string(page) {
+	if want, err := replaceGenerated(string(page), markdown(results, notes)); err != nil || want != string(page) {
 		t.Errorf("the page is outdated (%v): run 'go run ./tools/compare --page'", err)
 	}
 }

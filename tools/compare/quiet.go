@@ -14,8 +14,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// quietVariable turns this program into a quiet client of the server that it names. In the process of a crowd, such a client would
-// wait for Go's scheduler, behind thousands of goroutines.
+// quietVariable is the environment variable that turns this program into a quiet client of the server that it names. A quiet
+// client makes one write after the other, to measure the delay that other clients cause. In the process of a crowd, such a
+// client would wait for Go's scheduler, behind thousands of goroutines.
 const quietVariable = "COMPARE_QUIET_CLIENT_OF"
 
 // longestWrite returns the milliseconds of the longest write that a quiet client in another process makes during load.
@@ -39,15 +40,15 @@ func longestWrite(ctx context.Context, server string, load func() error) (longes
 	if _, err = lines.ReadString('\n'); err == nil {
 		err = load()
 	}
-	_ = in.Close() // the client ends, and says what went wrong
-	if _, unread := fmt.Fscanln(lines, &longest); unread != nil {
-		err = errors.Join(err, fmt.Errorf("the quiet client has no result: %w", unread))
+	_ = in.Close() // the client then ends, and reports any error itself
+	if _, readErr := fmt.Fscanln(lines, &longest); readErr != nil {
+		err = errors.Join(err, fmt.Errorf("the quiet client has no result: %w", readErr))
 	}
 	return longest, errors.Join(err, cmd.Wait())
 }
 
-// becomeQuietClient returns at once, unless longestWrite has started this process.
-func becomeQuietClient() {
+// runAsQuietClientIfAsked returns at once, unless longestWrite has started this process.
+func runAsQuietClientIfAsked() {
 	server := os.Getenv(quietVariable)
 	if server == "" {
 		return
@@ -63,14 +64,14 @@ func becomeQuietClient() {
 func runQuietClient(ctx context.Context, server string, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, crowdTimeout)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Options{Servers: []string{server}, SessionTimeout: clientsTimeout})
+	session, err := client.Dial(ctx, client.Options{Servers: []string{server}, SessionTimeout: clientsTimeout})
 	if err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintln(out, "connected"); err != nil {
 		return err
 	}
-	took, err := writesDuring(ctx, c, func() error {
+	took, err := writesDuring(ctx, session, func() error {
 		_, err := io.Copy(io.Discard, in)
 		return err
 	})
@@ -78,7 +79,7 @@ func runQuietClient(ctx context.Context, server string, in io.Reader, out io.Wri
 		return err
 	}
 	_, err = fmt.Fprintln(out, slices.Max(took))
-	return errors.Join(err, c.Close(ctx))
+	return errors.Join(err, session.Close(ctx))
 }
 
 // quietPause is the time between two writes of a quiet client.
@@ -88,16 +89,16 @@ const quietPause = 20 * time.Millisecond
 func writesDuring(ctx context.Context, c *client.Client, load func() error) (took []float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, crowdTimeout)
 	defer cancel()
-	loaded := make(chan error, 1)
-	go func() { loaded <- load() }()
+	loadDone := make(chan error, 1)
+	go func() { loadDone <- load() }()
 	for {
 		begin := time.Now()
-		if _, err := c.Set(ctx, ownNode, nil, -1); err != nil {
-			return nil, errors.Join(err, <-loaded)
+		if _, err := c.Set(ctx, benchNode, nil, -1); err != nil {
+			return nil, errors.Join(err, <-loadDone)
 		}
 		took = append(took, millis(time.Since(begin)))
 		select {
-		case err := <-loaded:
+		case err := <-loadDone:
 			return took, err
 		case <-time.After(quietPause):
 		}

@@ -36,7 +36,7 @@ type summary struct {
 	Runs    int                   `json:"runs"` // of the peer with the fewest
 	Version string                `json:"version"`
 	Commit  string                `json:"commit"`
-	// of zabkeeper's figure to ZooKeeper's; the median over the rounds, 0 if unknown
+	// Ratio is zabkeeper's figure divided by ZooKeeper's: the median over the rounds, 0 if unknown
 	Ratio  float64           `json:"ratio,omitempty"`
 	Floor  float64           `json:"floor,omitempty"`  // the same to floor's figure
 	Failed map[string]string `json:"failed,omitempty"` // by peer
@@ -60,32 +60,32 @@ func median(list []float64) float64 {
 func (p *report) summarize() {
 	p.Rows = nil
 	for _, r := range rows() {
-		if s, any := summaryOf(&r, p.Runs); any {
+		if s, found := summaryOf(&r, p.Runs); found {
 			p.Rows = append(p.Rows, s)
 		}
 	}
 }
 
-// summaryOf summarizes the runs for one row. any is false if there are none.
-func summaryOf(r *tableRow, runs []run) (s summary, any bool) {
+// summaryOf summarizes the runs for one row. found is false if there are none.
+func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 	s = summary{Row: r.id, Title: r.title, Unit: r.unit, Medians: map[string]float64{}, Ranges: map[string][2]float64{}}
 	figures := map[string][]float64{}
-	for _, u := range runs {
-		if u.Measure != r.measure {
+	for _, entry := range runs {
+		if entry.Measure != r.measure {
 			continue
 		}
-		s.Version = u.Version
-		s.Commit = u.Commit
-		if u.Error != "" {
-			any = true
+		s.Version = entry.Version
+		s.Commit = entry.Commit
+		if entry.Error != "" {
+			found = true
 			if s.Failed == nil {
 				s.Failed = map[string]string{}
 			}
-			s.Failed[u.Peer] = u.Error
+			s.Failed[entry.Peer] = entry.Error
 		}
-		if v, there := u.Values[r.id]; there {
-			any = true
-			figures[u.Peer] = append(figures[u.Peer], v)
+		if v, ok := entry.Values[r.id]; ok {
+			found = true
+			figures[entry.Peer] = append(figures[entry.Peer], v)
 		}
 	}
 	spread := func(key string, list []float64) float64 {
@@ -100,7 +100,7 @@ func summaryOf(r *tableRow, runs []run) (s summary, any bool) {
 	}
 	s.Ratio = spread(toZooKeeper, ratios(figures[zabkeeper], figures[zooKeeper]))
 	s.Floor = spread(toFloor, ratios(figures[zabkeeper], figures[floor]))
-	return s, any
+	return s, found
 }
 
 // The keys of the ratios in summary.Ranges.
@@ -123,10 +123,10 @@ func ratios(a, b []float64) (list []float64) {
 	return list
 }
 
-// keep adds the runs of an earlier report for measures that were not taken again, if the report is from the
+// mergeEarlier adds the runs of an earlier report for measures that were not taken again, if the report is from the
 // same machine.
-func (p *report) keep(earlier *report) {
-	if !earlier.Machine.same(&p.Machine) {
+func (p *report) mergeEarlier(earlier *report) {
+	if !earlier.Machine.comparableWith(&p.Machine) {
 		return
 	}
 	p.Runs = slices.Clone(p.Runs)   // the caller keeps its own list
@@ -134,13 +134,13 @@ func (p *report) keep(earlier *report) {
 	maps.Copy(versions, earlier.Machine.Versions)
 	maps.Copy(versions, p.Machine.Versions)
 	p.Machine.Versions = versions
-	var again []string
-	for _, u := range p.Runs {
-		again = append(again, u.Measure)
+	var retaken []string
+	for _, entry := range p.Runs {
+		retaken = append(retaken, entry.Measure)
 	}
-	for _, u := range earlier.Runs {
-		if _, known := measureOf(u.Measure); known && !slices.Contains(again, u.Measure) {
-			p.Runs = append(p.Runs, u)
+	for _, entry := range earlier.Runs {
+		if _, known := measureOf(entry.Measure); known && !slices.Contains(retaken, entry.Measure) {
+			p.Runs = append(p.Runs, entry)
 		}
 	}
 	slices.SortStableFunc(p.Runs, func(a, b run) int {
@@ -150,18 +150,18 @@ func (p *report) keep(earlier *report) {
 
 // readReport reads a report. If the file does not exist, the report is empty.
 func readReport(path string) (*report, error) {
-	var p report
+	var results report
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &p, nil
+		return &results, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(b, &p)
+		err = json.Unmarshal(b, &results)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the earlier report: %w; repair or remove it", err)
 	}
-	return &p, nil
+	return &results, nil
 }
 
 func (p *report) write(path string) error {

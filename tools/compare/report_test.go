@@ -55,10 +55,10 @@ func TestRatios(t *testing.T) {
 // sample returns a report with a row in which zabkeeper is ahead, one in which it is behind, and one that
 // failed.
 func sample() *report {
-	p := &report{Machine: machine{Date: "2026-01-02", Commit: "abc", CPU: "a <CPU>", Cores: 2,
+	results := &report{Machine: machine{Date: "2026-01-02", Commit: "abc", CPU: "a <CPU>", Cores: 2,
 		Versions: map[string]string{zooKeeper: "3.8", "java": `version "17"`}}}
 	add := func(measure, peer string, round int, v values, failure string) {
-		p.Runs = append(p.Runs, run{Measure: measure, Peer: peer, Round: round, At: "2026-01-02T03:04:05Z",
+		results.Runs = append(results.Runs, run{Measure: measure, Peer: peer, Round: round, At: "2026-01-02T03:04:05Z",
 			Version: "1.2.3", Commit: "abc", Seconds: 5, Values: v, Error: failure})
 	}
 	for round := 1; round <= 3; round++ {
@@ -67,23 +67,23 @@ func sample() *report {
 	}
 	add("get", zabkeeper, 1, values{"get": 1e6}, "")
 	add("get", zooKeeper, 1, nil, "it | `broke`\nquite")
-	p.summarize()
-	return p
+	results.summarize()
+	return results
 }
 
 func TestSummaries(t *testing.T) {
-	p := sample()
-	s, _ := p.row("set")
+	results := sample()
+	s, _ := results.row("set")
 	if s.Medians[zabkeeper] != 2e5 || s.Ratio != 10 {
 		t.Errorf("set: %+v", s)
 	}
-	if s, _ := p.row("set-p99"); s.Ratio != 1.25 {
+	if s, _ := results.row("set-p99"); s.Ratio != 1.25 {
 		t.Errorf("set-p99: %+v", s)
 	}
-	if s, _ := p.row("get"); s.Ratio != 0 || s.Failed[zooKeeper] == "" {
+	if s, _ := results.row("get"); s.Ratio != 0 || s.Failed[zooKeeper] == "" {
 		t.Errorf("get: %+v", s)
 	}
-	if _, there := p.row("create"); there {
+	if _, ok := results.row("create"); ok {
 		t.Error("the report has a row that was not measured")
 	}
 }
@@ -91,8 +91,8 @@ func TestSummaries(t *testing.T) {
 // TestJSONShape pins the names that programs rely on.
 func TestJSONShape(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "latest.json")
-	p := sample()
-	if err := p.write(path); err != nil {
+	results := sample()
+	if err := results.write(path); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(path)
@@ -110,7 +110,7 @@ func TestJSONShape(t *testing.T) {
 	has := func(m map[string]any, names ...string) {
 		t.Helper()
 		for _, name := range names {
-			if _, there := m[name]; !there {
+			if _, ok := m[name]; !ok {
 				t.Errorf("no %q in %v", name, m)
 			}
 		}
@@ -120,7 +120,7 @@ func TestJSONShape(t *testing.T) {
 	has(got.Rows[0], "row", "title", "unit", "medians", "ratio", "ranges", "runs", "commit")
 	has(got.Runs[0], "measure", "peer", "round", "at", "commit", "seconds", "others", "values")
 	again, err := readReport(path)
-	if err != nil || len(again.Runs) != len(p.Runs) || again.Rows[0].Ratio != p.Rows[0].Ratio {
+	if err != nil || len(again.Runs) != len(results.Runs) || again.Rows[0].Ratio != results.Rows[0].Ratio {
 		t.Errorf("%v: read back as %+v", err, again)
 	}
 }
@@ -141,7 +141,7 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	now.Runs = append(now.Runs, run{Measure: "get", Peer: zabkeeper, Round: 1, Version: "1.2.4", Commit: "new", Values: values{"get": 5}})
 	now.Machine.Versions = nil
 	kept := *now
-	kept.keep(earlier)
+	kept.mergeEarlier(earlier)
 	kept.summarize()
 	if s, _ := kept.row("set"); s == nil || s.Ratio != 10 {
 		t.Errorf("set: %+v", s)
@@ -159,13 +159,13 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	}
 	other := *now
 	other.Machine.Cores++
-	if other.keep(earlier); len(other.Runs) != 1 {
+	if other.mergeEarlier(earlier); len(other.Runs) != 1 {
 		t.Error("figures of another machine were kept")
 	}
 }
 
-// TestTheTableIsWhole checks the declarations of rows and measures.
-func TestTheTableIsWhole(t *testing.T) {
+// TestRowsAndMeasuresMatch checks the declarations of rows and measures.
+func TestRowsAndMeasuresMatch(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range rows() {
 		_, known := measureOf(r.measure)
@@ -193,18 +193,18 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"--seconds 0.1", "at least one"}, {"x", "only flags"}, {"--program ./missing", "--program: "},
 		{"--scale 10", "needs --out"}, {"--scale 0 --out x", "must be positive"},
 	} {
-		var said strings.Builder
-		if _, err := parse(t.Context(), strings.Fields(c.args), &said); err == nil ||
+		var output strings.Builder
+		if _, err := parse(t.Context(), strings.Fields(c.args), &output); err == nil ||
 			!strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", c.args, err)
 		}
 	}
 }
 
-func TestChoosing(t *testing.T) {
+func TestSelectMeasures(t *testing.T) {
 	for ids, want := range map[string]int{"": len(measures), "get,set": 2, "set,cpu-write,set-p99": 1, "gap-million": 1,
 		"memory-load,start-1000000": 2} {
-		list, err := chosen(words(ids))
+		list, err := selectMeasures(splitList(ids))
 		if err != nil || len(list) != want {
 			t.Errorf("%q: %v, %d measures, want %d", ids, err, len(list), want)
 		}

@@ -16,8 +16,8 @@ type setup struct {
 	options options
 	// warmWith has the arguments of the second half of the warm-up, so that the JVM compiles the code that is measured.
 	warmWith []string
-	// idles is set if the servers idle after the warm-up, for half of its length. They then have finished compiling,
-	// collecting garbage and measuring their distance.
+	// idles is set if the servers idle after the warm-up, for half of its length. By then they have finished compiling,
+	// collecting garbage and measuring their round trips.
 	idles bool
 }
 
@@ -31,12 +31,12 @@ var (
 	plain     = &setup{warmWith: mixedLoad}
 	idling    = &setup{warmWith: mixedLoad, idles: true}
 	distant   = &setup{warmWith: mixedLoad, idles: true, options: options{roundTrip: syncRoundTrip * time.Millisecond}}
-	encrypted = &setup{warmWith: mixedLoad, options: options{lines: crowdLines, tls: true}}
+	encrypted = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, tls: true}}
 	// forLargeValues keeps large values away from the ensembles whose memory is measured.
 	forLargeValues = &setup{warmWith: append([]string{"--workload", "set"}, largeValues...)}
-	// crowded does the same for crowds, and small is one server in a small container.
-	crowded = &setup{warmWith: mixedLoad, options: options{lines: crowdLines}}
-	small   = &setup{warmWith: mixedLoad, options: options{lines: crowdLines, size: 1, memoryMiB: 512}}
+	// crowded does the same for crowds. small is one server with as little memory as a small container has.
+	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
+	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
 )
 
 // setups lists all setups in the order in which they run.
@@ -44,41 +44,41 @@ var setups = []*setup{plain, idling, distant, forLargeValues, encrypted, crowded
 
 // prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.
 func (l *lab) prepare(ctx context.Context, s *setup, peers []string) map[string]error {
-	broken := map[string]error{}
+	failures := map[string]error{}
 	for _, peer := range peers {
-		broken[peer] = l.prepareOne(ctx, s, peer)
+		failures[peer] = l.prepareOne(ctx, s, peer)
 	}
 	if s.idles {
 		_ = pause(ctx, l.plan.warm/2) // the caller notices a cancellation
 	}
-	return broken
+	return failures
 }
 
 func (l *lab) prepareOne(ctx context.Context, s *setup, peer string) error {
-	e, err := l.ensemble(peer, s.options)
+	servers, err := l.ensemble(peer, s.options)
 	if err != nil {
 		return err
 	}
-	l.loaded[peer] = e
-	if err := e.start(ctx); err != nil {
+	l.loaded[peer] = servers
+	if err := servers.start(ctx); err != nil {
 		return err
 	}
 	l.logf("%s: warming up\n", peer)
-	if err := l.warmWith(ctx, e, s.warmWith); err != nil {
+	if err := l.warmWith(ctx, servers, s.warmWith); err != nil {
 		return err
 	}
-	if e.links != nil { // only now, because distant servers would get too few requests to warm up
-		e.links.Shape(network.Everywhere(network.Link{Delay: s.options.roundTrip / 2}))
+	if servers.links != nil { // only now, because distant servers would get too few requests to warm up
+		servers.links.Shape(network.Everywhere(network.Link{Delay: s.options.roundTrip / 2}))
 	}
 	return nil
 }
 
-// ownCertificate is the file with the certificate and the key that the servers and the load generator share.
-const ownCertificate = "own.pem"
+// certificateFileName is the file with the certificate and the key that the servers and the load generator share.
+const certificateFileName = "own.pem"
 
-// makeCertificates creates an authority and ownCertificate in the ensemble's directory.
+// makeCertificates creates an authority and the shared certificate in the ensemble's directory.
 func (e *ensemble) makeCertificates() error {
-	request := certificates.Request{File: ownCertificate, Name: "compare", Hosts: []string{loopback}}
+	request := certificates.Request{File: certificateFileName, Name: "compare", Hosts: []string{loopback}}
 	return certificates.Make(e.dir, 24*time.Hour, []certificates.Request{request})
 }
 
@@ -88,7 +88,7 @@ func (e *ensemble) tlsLines(port int) string {
 	text := fmt.Sprintf("secureClientPort=%d\nsecureClientPortAddress=%s\nsslQuorum=true\n", port, loopback)
 	text += "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n" // ZooKeeper's default has no TLS
 	for _, prefix := range []string{"ssl.", "ssl.quorum."} {
-		text += prefix + "keyStore.location=" + filepath.Join(e.dir, ownCertificate) + "\n"
+		text += prefix + "keyStore.location=" + filepath.Join(e.dir, certificateFileName) + "\n"
 		text += prefix + "trustStore.location=" + filepath.Join(e.dir, certificates.AuthorityFile) + "\n"
 		text += prefix + "protocol=TLSv1.3\n"
 		text += prefix + "ciphersuites=TLS_AES_128_GCM_SHA256\n"
@@ -98,5 +98,5 @@ func (e *ensemble) tlsLines(port int) string {
 
 // tlsFlags returns the flags with which the load generator connects to an encrypted ensemble.
 func (e *ensemble) tlsFlags() []string {
-	return []string{"--ca", filepath.Join(e.dir, certificates.AuthorityFile), "--cert", filepath.Join(e.dir, ownCertificate)}
+	return []string{"--ca", filepath.Join(e.dir, certificates.AuthorityFile), "--cert", filepath.Join(e.dir, certificateFileName)}
 }

@@ -40,11 +40,11 @@ func chart(s *section, p *report) (string, bool) {
 	var b strings.Builder
 	y := headHeight
 	peers := slices.DeleteFunc(p.peers(), func(peer string) bool {
-		return !slices.ContainsFunc(s.rows, func(r tableRow) bool { m, _ := measureOf(r.measure); return m.on(peer) })
+		return !slices.ContainsFunc(s.rows, func(r tableRow) bool { m, _ := measureOf(r.measure); return m.supports(peer) })
 	})
 	for _, r := range s.rows {
-		if sum, there := p.row(r.id); there && len(sum.Medians) > 0 {
-			y = chartGroup(&b, &r, sum, peers, y, s.most(&r, p))
+		if sum, ok := p.row(r.id); ok && len(sum.Medians) > 0 {
+			y = chartGroup(&b, &r, sum, peers, y, s.scaleMax(&r, p))
 		}
 	}
 	if b.Len() == 0 {
@@ -57,39 +57,39 @@ func chart(s *section, p *report) (string, bool) {
 		chartWidth, height, chartWidth, height, html.EscapeString(s.title))
 	head.WriteString(chartStyle)
 	fmt.Fprintf(&head, `<rect class="page" width="%d" height="%d" rx="6"/>`+"\n", chartWidth, height)
-	text(&head, "title", chartMargin, 20, s.title)
+	writeText(&head, "title", chartMargin, 20, s.title)
 	x := chartMargin
 	for _, peer := range peers {
 		fmt.Fprintf(&head, `<rect class="%s" x="%d" y="31" width="10" height="10"/>`+"\n", peer, x)
-		text(&head, "", x+15, 40, peerTitle(peer))
+		writeText(&head, "", x+15, 40, peerTitle(peer))
 		x += 95
 	}
-	text(&head, "faint", x, 40, "Each measure has its own scale.")
+	writeText(&head, "faint", x, 40, "Each measure has its own scale.")
 	return head.String() + b.String() + "</svg>\n", true
 }
 
-// most returns the largest figure on the scale of a row.
-func (s *section) most(r *tableRow, p *report) (most float64) {
+// scaleMax returns the largest figure on the scale of a row.
+func (s *section) scaleMax(r *tableRow, p *report) (scaleMax float64) {
 	for _, o := range s.rows {
-		if sum, there := p.row(o.id); there && (o.id == r.id || o.scale != "" && o.scale == r.scale) {
+		if sum, ok := p.row(o.id); ok && (o.id == r.id || o.scale != "" && o.scale == r.scale) {
 			for _, v := range sum.Medians {
-				most = max(most, v)
+				scaleMax = max(scaleMax, v)
 			}
 		}
 	}
-	return most
+	return scaleMax
 }
 
 // chartGroup draws a row below y and returns where the next one begins.
 func chartGroup(b *strings.Builder, r *tableRow, s *summary, peers []string, y int, most float64) int {
 	title := r.title
-	if r.less {
+	if r.lowerIsBetter {
 		title += " (less is better)"
 	}
-	text(b, "", chartMargin, y+barHeight-2, title)
+	writeText(b, "", chartMargin, y+barHeight-2, title)
 	for _, peer := range peers {
-		v, there := s.Medians[peer]
-		if !there {
+		v, ok := s.Medians[peer]
+		if !ok {
 			continue
 		}
 		width := 1.0
@@ -98,13 +98,13 @@ func chartGroup(b *strings.Builder, r *tableRow, s *summary, peers []string, y i
 		}
 		fmt.Fprintf(b, `<rect class="%s" x="%d" y="%d" width="%.1f" height="%d"/>`+"\n", peer, labelWidth, y,
 			width, barHeight)
-		text(b, "", labelWidth+int(width)+6, y+barHeight-2, r.show(v))
+		writeText(b, "", labelWidth+int(width)+6, y+barHeight-2, r.format(v))
 		y += barHeight + barGap
 	}
 	return y + groupGap
 }
 
-func text(b *strings.Builder, class string, x, y int, s string) {
+func writeText(b *strings.Builder, class string, x, y int, s string) {
 	if class != "" {
 		class = fmt.Sprintf(` class="%s"`, class)
 	}

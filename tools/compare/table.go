@@ -7,13 +7,13 @@ import (
 
 // tableRow is a line of the table.
 type tableRow struct {
-	id      string
-	measure string
-	title   string
-	unit    string
-	digits  int    // decimal places
-	less    bool   // less is better
-	scale   string // rows with the same one share the scale of the chart; empty for its own
+	id            string
+	measure       string
+	title         string
+	unit          string
+	digits        int // decimal places
+	lowerIsBetter bool
+	scale         string // rows with the same one share the scale of the chart; empty for its own
 }
 
 // section is a part of the table.
@@ -46,38 +46,38 @@ var sections = []section{
 		{id: "mixed-wide", measure: "mixed-wide", title: "90 % get, 10 % set 200x10", unit: perSecondUnit},
 	}},
 	{"Latency", "latency", []tableRow{
-		{id: "latency-p50", measure: "latency", title: "set, one at a time, p50", unit: "ms", digits: 3, less: true},
-		{id: "latency-p99", measure: "latency", title: "set, one at a time, p99", unit: "ms", digits: 3, less: true},
-		{id: "set-p99", measure: "set", title: "set 50x10, p99", unit: "ms", digits: 1, less: true},
-		{id: "watch", measure: "watch", title: "1,000 watchers, change to last event", unit: "ms", digits: 2, less: true},
+		{id: "latency-p50", measure: "latency", title: "set, one at a time, p50", unit: "ms", digits: 3, lowerIsBetter: true},
+		{id: "latency-p99", measure: "latency", title: "set, one at a time, p99", unit: "ms", digits: 3, lowerIsBetter: true},
+		{id: "set-p99", measure: "set", title: "set 50x10, p99", unit: "ms", digits: 1, lowerIsBetter: true},
+		{id: "watch", measure: "watch", title: "1,000 watchers, change to last event", unit: "ms", digits: 2, lowerIsBetter: true},
 	}},
 	{"One write at a time, at a distance and with slow disks", "distance", slowRows()},
 	{"Latency of sync between regions", "sync", distantSyncRows()},
 	{"Lock throughput with six contenders", "lock", lockRows()},
 	{"2,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
-		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, less: true},
-		{id: "snapshot-p999", measure: "snapshot", title: "write during a snapshot, p99.9", unit: "ms", digits: 1, less: true},
-		{id: "snapshot-seconds", measure: "snapshot", title: "length of the snapshot", unit: "s", digits: 1, less: true},
+		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, lowerIsBetter: true},
+		{id: "snapshot-p999", measure: "snapshot", title: "write during a snapshot, p99.9", unit: "ms", digits: 1, lowerIsBetter: true},
+		{id: "snapshot-seconds", measure: "snapshot", title: "length of the snapshot", unit: "s", digits: 1, lowerIsBetter: true},
 	}},
 	{"What an operation costs, all servers together", "cost", []tableRow{
-		{id: "cpu-write", measure: "set", title: "CPU of a write, set 50x10", unit: "µs", digits: 2, less: true},
-		{id: "cpu-write-deep", measure: "set-deep", title: "CPU of a write, set 50x100", unit: "µs", digits: 2, less: true},
-		{id: "cpu-write-large", measure: "set-large", title: "CPU of a write, set 4x1, 200 KB", unit: "µs", less: true},
-		{id: "cpu-read", measure: "get", title: "CPU of a read, get 50x10", unit: "µs", digits: 2, less: true},
-		{id: "cpu-read-wide", measure: "get-wide", title: "CPU of a read, get 200x100", unit: "µs", digits: 2, less: true},
-		{id: "disk-write", measure: "set", title: "disk bytes of a 100-byte write", unit: "B", less: true},
-		{id: "idle", measure: "idle", title: "no operations: share of one core", unit: "%", digits: 2, less: true},
+		{id: "cpu-write", measure: "set", title: "CPU of a write, set 50x10", unit: "µs", digits: 2, lowerIsBetter: true},
+		{id: "cpu-write-deep", measure: "set-deep", title: "CPU of a write, set 50x100", unit: "µs", digits: 2, lowerIsBetter: true},
+		{id: "cpu-write-large", measure: "set-large", title: "CPU of a write, set 4x1, 200 KB", unit: "µs", lowerIsBetter: true},
+		{id: "cpu-read", measure: "get", title: "CPU of a read, get 50x10", unit: "µs", digits: 2, lowerIsBetter: true},
+		{id: "cpu-read-wide", measure: "get-wide", title: "CPU of a read, get 200x100", unit: "µs", digits: 2, lowerIsBetter: true},
+		{id: "disk-write", measure: "set", title: "disk bytes of a 100-byte write", unit: "B", lowerIsBetter: true},
+		{id: "idle", measure: "idle", title: "no operations: share of one core", unit: "%", digits: 2, lowerIsBetter: true},
 	}},
 	{"Resident memory of a server", "memory", []tableRow{
-		{id: "memory-fresh", measure: "fresh", title: "fresh", unit: "MB", digits: 1, less: true},
-		{id: "memory-load", measure: "loaded", title: "after the load", unit: "MB", digits: 1, less: true},
-		{id: "memory-session", measure: "idle-sessions", title: "an idle session, all servers", unit: "KB", digits: 2, less: true},
+		{id: "memory-fresh", measure: "fresh", title: "fresh", unit: "MB", digits: 1, lowerIsBetter: true},
+		{id: "memory-load", measure: "loaded", title: "after the load", unit: "MB", digits: 1, lowerIsBetter: true},
+		{id: "memory-session", measure: "idle-sessions", title: "an idle session, all servers", unit: "KB", digits: 2, lowerIsBetter: true},
 	}},
 	{"Start and failover", "time", []tableRow{
-		{id: "start-empty", measure: "start", title: "cold start to first write, empty", unit: "s", digits: 3, less: true},
-		{id: "gap", measure: "gap", title: "gap after kill -9 of the leader", unit: "s", digits: 3, less: true},
+		{id: "start-empty", measure: "start", title: "cold start to first write, empty", unit: "s", digits: 3, lowerIsBetter: true},
+		{id: "gap", measure: "gap", title: "gap after kill -9 of the leader", unit: "s", digits: 3, lowerIsBetter: true},
 		{id: "gap-million", measure: "growth", title: "gap after kill -9 of the leader, 1,000,000 znodes", unit: "s",
-			digits: 3, less: true},
+			digits: 3, lowerIsBetter: true},
 	}},
 	{"Many sessions", "sessions", []tableRow{
 		{id: "sessions-open", measure: "idle-sessions", title: "sessions open", unit: ""},
@@ -92,8 +92,8 @@ var sections = []section{
 	{"Five servers, and catching up", "others", []tableRow{
 		{id: "three-set", measure: "five", title: "set 50x10, three servers", unit: perSecondUnit},
 		{id: "five-set", measure: "five", title: "set 50x10, five servers", unit: perSecondUnit},
-		{id: "three-cpu", measure: "five", title: "CPU of a write, three servers", unit: "µs", digits: 2, less: true},
-		{id: "five-cpu", measure: "five", title: "CPU of a write, five servers", unit: "µs", digits: 2, less: true},
+		{id: "three-cpu", measure: "five", title: "CPU of a write, three servers", unit: "µs", digits: 2, lowerIsBetter: true},
+		{id: "five-cpu", measure: "five", title: "CPU of a write, five servers", unit: "µs", digits: 2, lowerIsBetter: true},
 		{id: "catch-up", measure: "catch-up",
 			title: "a follower catches up on 1,000,000 transactions", unit: perSecondUnit},
 	}},
@@ -102,7 +102,7 @@ var sections = []section{
 func slowRows() (list []tableRow) {
 	add := func(measure, kind, condition string, ms int) {
 		for _, role := range roles {
-			list = append(list, tableRow{id: rowOf(kind+"-"+role, ms), measure: measure, unit: "ms", digits: 1, less: true,
+			list = append(list, tableRow{id: rowOf(kind+"-"+role, ms), measure: measure, unit: "ms", digits: 1, lowerIsBetter: true,
 				title: fmt.Sprintf(condition+", at the %s", ms, role), scale: rowOf(kind, ms)})
 		}
 	}
@@ -119,7 +119,7 @@ func slowRows() (list []tableRow) {
 
 func distantSyncRows() (list []tableRow) {
 	for _, role := range roles {
-		list = append(list, tableRow{id: "distant-sync-" + role, measure: "distant-sync", unit: "ms", digits: 1, less: true,
+		list = append(list, tableRow{id: "distant-sync-" + role, measure: "distant-sync", unit: "ms", digits: 1, lowerIsBetter: true,
 			title: fmt.Sprintf("sync, %d ms apart, at the %s", syncRoundTrip, role), scale: "distant-sync"})
 	}
 	return list
@@ -139,10 +139,10 @@ func growthRows() (list []tableRow) {
 		{id: "memory", title: "memory", unit: "MB", digits: 1},
 		{id: "start", title: "start after kill -9", unit: "s", digits: 3},
 	} {
-		r.scale, r.measure, r.less = r.id, "growth", true
+		r.scale, r.measure, r.lowerIsBetter = r.id, "growth", true
 		for _, n := range sizes {
 			sized := r
-			sized.id, sized.title = rowOf(r.id, n), fmt.Sprintf("%s, %s znodes", r.title, grouped(float64(n), 0))
+			sized.id, sized.title = rowOf(r.id, n), fmt.Sprintf("%s, %s znodes", r.title, formatNumber(float64(n), 0))
 			list = append(list, sized)
 		}
 	}
@@ -158,4 +158,6 @@ func rows() (list []tableRow) {
 }
 
 // better reports whether a is better than b.
-func (r *tableRow) better(a, b float64) bool { return r.less && a < b || !r.less && a > b }
+func (r *tableRow) better(a, b float64) bool {
+	return r.lowerIsBetter && a < b || !r.lowerIsBetter && a > b
+}

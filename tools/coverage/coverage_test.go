@@ -71,10 +71,10 @@ func FuzzY(f *testing.F) {}
 	}
 	want := map[coveringTest]bool{{"L02", "TestLimits L02"}: true, {"L03", "TestLimits L03b"}: true,
 		{"O05", "TestKill"}: true, {"O07", "TestKill"}: true}
-	if len(found.shown) != len(want) {
-		t.Errorf("got %v, want %v", found.shown, want)
+	if len(found.covering) != len(want) {
+		t.Errorf("got %v, want %v", found.covering, want)
 	}
-	for _, s := range found.shown {
+	for _, s := range found.covering {
 		if !want[s] {
 			t.Errorf("got %v", s)
 		}
@@ -106,7 +106,7 @@ func FuzzY(f *testing.F) {}
 	}
 }
 
-func TestMistakes(t *testing.T) {
+func TestWrongCoversCommentsAreRefused(t *testing.T) {
 	for test, want := range map[string]string{
 		`var lost = []row{{"L02", "", nil}}`:                      "no test in . runs the rows of lost",
 		"// covers: O05\nfunc helper() {}":                        "helper in . covers O05 but is not a test",

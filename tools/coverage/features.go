@@ -46,7 +46,7 @@ func readFeatures(text string) ([]feature, error) {
 
 // assign adds the tests to their features.
 func assign(features []feature, found *found) error {
-	for _, s := range found.shown {
+	for _, s := range found.covering {
 		i := slices.IndexFunc(features, func(f feature) bool { return f.id == s.id })
 		if i < 0 {
 			return fmt.Errorf("%w: %s names %s, which is not in features.txt", errFeatures, s.test, s.id)
@@ -108,7 +108,7 @@ func page(features []feature) ([]byte, error) {
 		"Most of these tests also run against ZooKeeper 3.8. `go run ./tools/coverage -tests` names them, and `make coverage` writes\n" +
 		"this page from `features.txt` and `differences.txt` in `tools/coverage`. There are also the\n" +
 		"[clients' own tests](../internals/correctness.md#the-clients-own-tests).\n\n")
-	for _, l := range letters {
+	for _, l := range sectionTitles {
 		var tested []string
 		for i := range features {
 			if f := &features[i]; strings.HasPrefix(f.id, l.letter) && len(f.tests) > 0 {
@@ -131,8 +131,8 @@ func tests(features []feature) string {
 	return b.String()
 }
 
-// letters are the sections of the feature table.
-var letters = []struct{ letter, name string }{
+// sectionTitles are the sections of the feature table.
+var sectionTitles = []struct{ letter, name string }{
 	{"C", "Connections"}, {"S", "Sessions"}, {"D", "Nodes"}, {"T", "Stats"}, {"Q", "Sequences"}, {"E", "Ephemerals"},
 	{"N", "Containers, TTL"},
 	{"W", "Watches"}, {"M", "Multi"}, {"A", "ACLs, authentication"}, {"U", "Quotas"}, {"Y", "System nodes"},

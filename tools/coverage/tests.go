@@ -17,8 +17,9 @@ import (
 // coveringTest is a test that covers a feature.
 type coveringTest struct{ id, test string }
 
+// found is the result of a search through the module's tests.
 type found struct {
-	shown     []coveringTest
+	covering  []coveringTest
 	unbounded []string // fuzz targets that do not measure their allocations
 }
 
@@ -128,36 +129,36 @@ func rowNames(list *ast.CompositeLit) []string {
 }
 
 // add records which features a declaration covers.
-func (f *found) add(dir string, d *declaration, all []*declaration) error {
-	if len(d.rows) > 0 {
-		runners := testsUsing(d, all)
+func (f *found) add(dir string, decl *declaration, all []*declaration) error {
+	if len(decl.rows) > 0 {
+		runners := testsUsing(decl, all)
 		if len(runners) == 0 {
-			return fmt.Errorf("%w: no test in %s runs the rows of %s", errFeatures, dir, d.name)
+			return fmt.Errorf("%w: no test in %s runs the rows of %s", errFeatures, dir, decl.name)
 		}
-		for _, name := range d.rows {
+		for _, name := range decl.rows {
 			id := featureID.FindString(name)
 			if id == "" {
 				continue
 			}
 			for _, r := range runners {
-				f.shown = append(f.shown, coveringTest{id, path.Join(dir, r) + " " + name})
+				f.covering = append(f.covering, coveringTest{id, path.Join(dir, r) + " " + name})
 			}
 		}
 	}
-	for line := range strings.Lines(d.doc) {
+	for line := range strings.Lines(decl.doc) {
 		ids, ok := strings.CutPrefix(strings.TrimSpace(line), "covers: ")
 		if !ok {
 			continue
 		}
-		if !d.test {
-			return fmt.Errorf("%w: %s in %s covers %s but is not a test", errFeatures, d.name, dir, ids)
+		if !decl.test {
+			return fmt.Errorf("%w: %s in %s covers %s but is not a test", errFeatures, decl.name, dir, ids)
 		}
 		for id := range strings.SplitSeq(ids, ",") {
-			f.shown = append(f.shown, coveringTest{strings.TrimSpace(id), path.Join(dir, d.name)})
+			f.covering = append(f.covering, coveringTest{strings.TrimSpace(id), path.Join(dir, decl.name)})
 		}
 	}
-	if d.test && strings.HasPrefix(d.name, "Fuzz") && !d.mentions["AllocsPerRun"] && !d.mentions["allocation"] {
-		f.unbounded = append(f.unbounded, path.Join(dir, d.name))
+	if decl.test && strings.HasPrefix(decl.name, "Fuzz") && !decl.mentions["AllocsPerRun"] && !decl.mentions["allocation"] {
+		f.unbounded = append(f.unbounded, path.Join(dir, decl.name))
 	}
 	return nil
 }

@@ -35,21 +35,21 @@ type member struct {
 	log    *os.File
 
 	mu      sync.Mutex
-	batch   []byte    // records that clients have sent since the last call of take
-	waiting []*client // whose records are not answered yet, in order
-	synced  [followers]int
-	changed *sync.Cond // batch or synced
+	batch   []byte         // records that clients have sent since the last call of takeBatch
+	waiting []*client      // the client of each record that is not answered yet, in order
+	synced  [followers]int // how many batches each follower has synced
+	changed *sync.Cond     // signals a change of batch or synced
 
-	state  sync.RWMutex
-	values map[string]*[]byte
+	valuesMu sync.RWMutex
+	values   map[string]*[]byte
 }
 
 // client is a connection of the load generator.
 type client struct {
 	*frames.Conn
-	mu      sync.Mutex
-	out     []byte
-	touched bool // the current batch has answers for it
+	mu         sync.Mutex
+	out        []byte
+	hasAnswers bool // the current batch has answers for it
 }
 
 func main() {
@@ -72,14 +72,14 @@ func run(args []string) error {
 	if m.log, err = os.Create(args[3]); err != nil {
 		return err
 	}
-	failed := make(chan error)
+	errs := make(chan error)
 	if number == 1 {
-		go func() { failed <- m.lead(args[2]) }()
+		go func() { errs <- m.lead(args[2]) }()
 	} else {
-		go func() { failed <- m.follow(args[2]) }()
+		go func() { errs <- m.follow(args[2]) }()
 	}
-	go func() { failed <- m.accept(args[1]) }()
-	return <-failed
+	go func() { errs <- m.accept(args[1]) }()
+	return <-errs
 }
 
 func (m *member) accept(address string) error {
@@ -99,19 +99,20 @@ func (m *member) accept(address string) error {
 // framed reads and writes with zabkeeper's system calls, which are cheaper than those of package net.
 func framed(nc net.Conn) *frames.Conn { return frames.New(socket.NewConn(nc), 64<<10) }
 
-// take waits for records, and returns them as a frame. It reuses free.
-func (m *member) take(free []byte) []byte {
+// takeBatch waits for records, and returns them as a frame. The buffer spare collects the next batch.
+func (m *member) takeBatch(spare []byte) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for len(m.batch) == wire.FrameHeaderBytes {
 		m.changed.Wait()
 	}
 	full := wire.EndFrame(m.batch, 0)
-	m.batch = wire.BeginFrame(free[:0])
+	m.batch = wire.BeginFrame(spare[:0])
 	return full
 }
 
-var empty = make([]byte, wire.FrameHeaderBytes)
+// emptyFrame is a follower's acknowledgement, and the leader's commit.
+var emptyFrame = make([]byte, wire.FrameHeaderBytes)
 
 func (m *member) lead(address string) error {
 	l, err := net.Listen("tcp", address)
@@ -127,13 +128,13 @@ func (m *member) lead(address string) error {
 	}
 	send := func(frame []byte) {
 		for _, p := range peers {
-			_, failed := p.Write(frame)
-			err = errors.Join(err, failed)
+			_, writeErr := p.Write(frame)
+			err = errors.Join(err, writeErr)
 		}
 	}
 	var batch []byte
 	for n := 1; err == nil; n++ {
-		batch = m.take(batch)
+		batch = m.takeBatch(batch)
 		send(batch)
 		if err := m.store(batch[wire.FrameHeaderBytes:]); err != nil {
 			return err
@@ -143,7 +144,7 @@ func (m *member) lead(address string) error {
 			m.changed.Wait()
 		}
 		m.mu.Unlock()
-		send(empty)
+		send(emptyFrame)
 		m.apply(batch[wire.FrameHeaderBytes:])
 	}
 	return err
@@ -152,52 +153,52 @@ func (m *member) lead(address string) error {
 // receiveFromFollower receives what a follower sends to the leader.
 func (m *member) receiveFromFollower(follower int, c *frames.Conn) {
 	for {
-		b, err := c.Next()
+		frame, err := c.Next()
 		if err != nil {
 			return
 		}
 		m.mu.Lock()
-		if len(b) == 0 {
+		if len(frame) == 0 {
 			m.synced[follower]++
 		}
-		m.batch = append(m.batch, b...)
+		m.batch = append(m.batch, frame...)
 		m.mu.Unlock()
 		m.changed.Signal()
 	}
 }
 
 func (m *member) follow(address string) error {
-	nc, err := net.Dial("tcp", address)
+	conn, err := net.Dial("tcp", address)
 	for errors.Is(err, syscall.ECONNREFUSED) {
 		time.Sleep(10 * time.Millisecond)
-		nc, err = net.Dial("tcp", address)
+		conn, err = net.Dial("tcp", address)
 	}
 	if err != nil {
 		return err
 	}
 	go func() {
-		for frame := m.take(nil); ; frame = m.take(frame) {
-			if _, err := nc.Write(frame); err != nil {
+		for frame := m.takeBatch(nil); ; frame = m.takeBatch(frame) {
+			if _, err := conn.Write(frame); err != nil {
 				return
 			}
 		}
 	}()
-	leader := framed(nc)
-	var last []byte
+	leader := framed(conn)
+	var uncommitted []byte
 	for {
-		b, err := leader.Next()
+		frame, err := leader.Next()
 		if err != nil {
 			return err
 		}
-		if len(b) == 0 {
-			m.apply(last)
+		if len(frame) == 0 {
+			m.apply(uncommitted)
 			continue
 		}
-		last = append(last[:0], b...)
-		if err := m.store(last); err != nil {
+		uncommitted = append(uncommitted[:0], frame...)
+		if err := m.store(uncommitted); err != nil {
 			return err
 		}
-		if _, err := nc.Write(empty); err != nil {
+		if _, err := conn.Write(emptyFrame); err != nil {
 			return err
 		}
 	}
@@ -216,8 +217,8 @@ func (m *member) apply(batch []byte) {
 	m.mu.Lock()
 	waiting := m.waiting
 	m.mu.Unlock()
-	own := 0
-	m.state.Lock()
+	ownRecords := 0
+	m.valuesMu.Lock()
 	for len(batch) > 0 {
 		n := int(binary.BigEndian.Uint32(batch))
 		from, request := batch[4], batch[5:5+n]
@@ -232,31 +233,32 @@ func (m *member) apply(batch []byte) {
 		if from != m.number {
 			continue
 		}
-		c := waiting[own]
-		own++
+		c := waiting[ownRecords]
+		ownRecords++
 		c.mu.Lock()
 		if header(request).op == wire.OpCreate {
 			c.answer(header(request).xid, wire.OK, wire.AppendBuffer(nil, path))
 		} else {
-			c.answer(header(request).xid, wire.OK, stat[:])
+			c.answer(header(request).xid, wire.OK, zeroStat[:])
 		}
 		c.mu.Unlock()
-		if !c.touched {
-			c.touched = true
+		if !c.hasAnswers {
+			c.hasAnswers = true
 			answered = append(answered, c)
 		}
 	}
-	m.state.Unlock()
+	m.valuesMu.Unlock()
 	m.mu.Lock()
-	m.waiting = slices.Delete(m.waiting, 0, own)
+	m.waiting = slices.Delete(m.waiting, 0, ownRecords)
 	m.mu.Unlock()
 	for _, c := range answered {
-		c.touched = false
+		c.hasAnswers = false
 		c.flush()
 	}
 }
 
-var stat [wire.StatBytes]byte
+// zeroStat is the Stat in every reply.
+var zeroStat [wire.StatBytes]byte
 
 type requestHeader struct {
 	xid int32
@@ -298,14 +300,14 @@ func (m *member) serve(c *client) error {
 	}
 	var records, value []byte
 	for {
-		p, need, err := c.Whole()
+		request, need, err := c.Whole()
 		if err != nil {
 			return err
 		}
-		if p != nil && len(p) < wire.RequestHeaderBytes {
+		if request != nil && len(request) < wire.RequestHeaderBytes {
 			return io.ErrUnexpectedEOF
 		}
-		if p == nil { // everything received was read
+		if request == nil { // everything received was read
 			m.submit(c, records)
 			records = records[:0]
 			c.flush()
@@ -314,14 +316,14 @@ func (m *member) serve(c *client) error {
 			}
 			continue
 		}
-		h, code, body := header(p), wire.OK, []byte(nil)
+		h, code, body := header(request), wire.OK, []byte(nil)
 		switch h.op {
 		case wire.OpCreate, wire.OpSetData:
-			records = append(binary.BigEndian.AppendUint32(records, uint32(len(p))), m.number)
-			records = append(records, p...)
+			records = append(binary.BigEndian.AppendUint32(records, uint32(len(request))), m.number)
+			records = append(records, request...)
 			continue
 		case wire.OpGetData:
-			value = m.get(value[:0], p)
+			value = m.get(value[:0], request)
 			body = value
 		case wire.OpPing, wire.OpCloseSession:
 		default: // the load generator has finished, and wants to remove its nodes
@@ -336,12 +338,12 @@ func (m *member) serve(c *client) error {
 // get appends the reply to a read to dst.
 func (m *member) get(dst, request []byte) []byte {
 	path, _ := fields(request)
-	m.state.RLock()
-	defer m.state.RUnlock()
+	m.valuesMu.RLock()
+	defer m.valuesMu.RUnlock()
 	if v := m.values[string(path)]; v != nil {
 		dst = wire.AppendBuffer(dst, *v)
 	}
-	return append(dst, stat[:]...)
+	return append(dst, zeroStat[:]...)
 }
 
 // submit passes records of a client to the leader.

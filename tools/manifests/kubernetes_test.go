@@ -41,11 +41,11 @@ type fakeKubernetes struct {
 	values    []string
 	secrets   map[string]map[string]string
 
-	dir     string
-	space   *network.Namespaces
-	pods    [podsMax]atomic.Pointer[pod] // nil if there is none
-	places  [podsMax]int                 // the address that each pod gets; a new one costs the 5 s for which Go caches the hosts file
-	created int
+	dir            string
+	namespaces     *network.Namespaces
+	pods           [podsMax]atomic.Pointer[pod] // nil if there is none
+	addressIndexes [podsMax]int                 // the index of the address that each pod gets; a new one costs the 5 s for which Go caches the hosts file
+	podsCreated    int                          // how many pods were created; numbers their directories
 
 	api      *httptest.Server
 	apiCA    []byte
@@ -63,7 +63,7 @@ type pod struct {
 func newFakeKubernetes(t *testing.T, namespace string) *fakeKubernetes {
 	t.Helper()
 	k := &fakeKubernetes{t: t, namespace: namespace, secrets: map[string]map[string]string{}, dir: t.TempDir(),
-		space: network.NewNamespaces(t, jobAddress+1, false), places: [podsMax]int{0, 1, 2, 3, 4}}
+		namespaces: network.NewNamespaces(t, jobAddress+1, false), addressIndexes: [podsMax]int{0, 1, 2, 3, 4}}
 	k.startAPI()
 	return k
 }
@@ -85,7 +85,7 @@ func (k *fakeKubernetes) readFile(name string) string {
 // startAPI starts the part of Kubernetes' API that the service account may use.
 func (k *fakeKubernetes) startAPI() {
 	k.t.Helper()
-	dir, host := filepath.Join(k.dir, "api"), k.space.ClientHost()
+	dir, host := filepath.Join(k.dir, "api"), k.namespaces.ClientHost()
 	processes.Must(k.t, processes.Binary, "cert", "--dir", dir, "--host", host)
 	k.apiCA = []byte(k.readFile(filepath.Join(dir, "ca.pem")))
 	own, err := tls.LoadX509KeyPair(filepath.Join(dir, "server-1.pem"), filepath.Join(dir, "server-1.pem"))
@@ -191,7 +191,7 @@ func (k *fakeKubernetes) claimOf(i int) string { return filepath.Join(k.dir, fmt
 // create starts a server's pod. It gets the volume that it had before.
 func (k *fakeKubernetes) create(i int) {
 	k.t.Helper()
-	p := k.newPod(fmt.Sprint("zabkeeper-", i), k.set.Spec.Template, k.places[i])
+	p := k.newPod(fmt.Sprint("zabkeeper-", i), k.set.Spec.Template, k.addressIndexes[i])
 	const account = "var/run/secrets/kubernetes.io/serviceaccount/"
 	p.Write(account+"ca.crt", k.apiCA, 0o644)
 	p.Write(account+"namespace", []byte(k.namespace), 0o644)
@@ -217,20 +217,20 @@ func (k *fakeKubernetes) delete(i int) {
 }
 
 // newPod prepares a pod with empty volumes.
-func (k *fakeKubernetes) newPod(name string, template corev1.PodTemplateSpec, place int) *pod {
+func (k *fakeKubernetes) newPod(name string, template corev1.PodTemplateSpec, addressIndex int) *pod {
 	k.t.Helper()
-	k.created++
-	p := &pod{template: template, address: k.space.Specs()[place].Host}
+	k.podsCreated++
+	p := &pod{template: template, address: k.namespaces.Specs()[addressIndex].Host}
 	security := template.Spec.SecurityContext
-	p.Container = containers.New(k.t, filepath.Join(k.dir, fmt.Sprint("pod-", k.created)), name, "")
-	p.Enter, p.User = k.space.Enter(place+1), fmt.Sprintf("%d:%d", *security.RunAsUser, *security.RunAsGroup)
+	p.Container = containers.New(k.t, filepath.Join(k.dir, fmt.Sprint("pod-", k.podsCreated)), name, "")
+	p.Enter, p.User = k.namespaces.Enter(addressIndex+1), fmt.Sprintf("%d:%d", *security.RunAsUser, *security.RunAsGroup)
 	host, port, _ := net.SplitHostPort(k.api.Listener.Addr().String())
 	p.Environment = []string{"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}
 	for _, m := range template.Spec.Containers[0].VolumeMounts {
 		dir := filepath.Join(p.Root, m.MountPath)
 		k.must(errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o770), os.Chown(dir, 0, int(*security.FSGroup))))
 	}
-	k.project(p)
+	k.projectFiles(p)
 	return p
 }
 
@@ -239,17 +239,18 @@ func (p *pod) commandLine() []string {
 	return slices.Concat(main.Command, main.Args)
 }
 
-// refresh shows the present ConfigMap, secrets and addresses to all pods.
+// refresh gives all pods the current ConfigMap, secrets and addresses.
 func (k *fakeKubernetes) refresh() {
 	k.t.Helper()
 	for i := range podsMax {
 		if p := k.pod(i); p != nil {
-			k.project(p)
+			k.projectFiles(p)
 		}
 	}
 }
 
-func (k *fakeKubernetes) project(p *pod) {
+// projectFiles writes a pod's mounted files and its hosts file, as the kubelet does.
+func (k *fakeKubernetes) projectFiles(p *pod) {
 	k.t.Helper()
 	replace := func(name, text string) {
 		if old, _ := os.ReadFile(filepath.Join(p.Root, name)); string(old) != text {
@@ -263,8 +264,8 @@ func (k *fakeKubernetes) project(p *pod) {
 		}
 	}
 	hosts := "127.0.0.1 localhost\n"
-	for i, place := range k.places {
-		hosts += fmt.Sprintf("%s %s zabkeeper-%d\n", k.space.Specs()[place].Host, k.hostOf(i), i)
+	for i, addressIndex := range k.addressIndexes {
+		hosts += fmt.Sprintf("%s %s zabkeeper-%d\n", k.namespaces.Specs()[addressIndex].Host, k.hostOf(i), i)
 	}
 	if !p.cachesNames {
 		replace("etc/hosts", hosts)

@@ -52,18 +52,18 @@ const kubernetes = "../../packaging/kubernetes"
 
 // release has the objects that the chart generates.
 type release struct {
-	set       appsv1.StatefulSet
-	settings  corev1.ConfigMap
-	services  []corev1.Service
-	budget    policyv1.PodDisruptionBudget
-	account   corev1.ServiceAccount
-	role      rbacv1.Role
-	binding   rbacv1.RoleBinding
-	monitored bool
-	backup    batchv1.CronJob
-	policies  []networkingv1.NetworkPolicy
-	issued    certificate
-	all       []metav1.ObjectMeta
+	set                    appsv1.StatefulSet
+	settings               corev1.ConfigMap
+	services               []corev1.Service
+	budget                 policyv1.PodDisruptionBudget
+	account                corev1.ServiceAccount
+	role                   rbacv1.Role
+	binding                rbacv1.RoleBinding
+	monitored              bool
+	backup                 batchv1.CronJob
+	policies               []networkingv1.NetworkPolicy
+	certManagerCertificate certificate
+	all                    []metav1.ObjectMeta
 }
 
 // certificate has the fields of cert-manager's type that the chart uses.
@@ -162,7 +162,7 @@ func read(t *testing.T, text string) (r release) {
 			r.policies = append(r.policies, networkingv1.NetworkPolicy{})
 			into = &r.policies[len(r.policies)-1]
 		case "cert-manager.io/v1 Certificate":
-			into = &r.issued
+			into = &r.certManagerCertificate
 		case "monitoring.coreos.com/v1 ServiceMonitor":
 			r.monitored = true
 			continue
@@ -208,8 +208,8 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// TestPlaces checks the values that fit the pods to a Kubernetes cluster.
-func TestPlaces(t *testing.T) {
+// TestClusterSpecificValues checks the values that adapt the pods to a particular Kubernetes cluster.
+func TestClusterSpecificValues(t *testing.T) {
 	pod := func(values ...string) corev1.PodSpec { return read(t, render(t, values...)).set.Spec.Template.Spec }
 	// Null stands for the values of an earlier chart.
 	for _, p := range []corev1.PodSpec{pod(), pod("user=null", "zoneSpread=null", "env=null", "envFrom=null")} {

@@ -11,11 +11,11 @@ import (
 	"regexp"
 )
 
-// cClient is the tests of ZooKeeper's C client that use a server. They come out of Debian's source package.
+// cClient is the suite with the tests of ZooKeeper's C client that use a server. They come out of Debian's source package.
 type cClient struct {
 	w    *workspace
 	dir  string
-	java string // the real one
+	java string // the path of the real java, not of the script that replaces it
 }
 
 // cServer does what the tests with three servers need of ZooKeeper's script. It computes the port as the tests do, because

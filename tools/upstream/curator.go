@@ -16,8 +16,8 @@ func curator() *javaTests {
 			{"com.fasterxml.jackson.core", "jackson-databind"},
 			{"com.fasterxml.jackson.dataformat", "jackson-dataformat-yaml", "<version>" + jacksonVersion + "</version>"},
 		},
-		replaced: []string{"ZooKeeperServerEmbeddedAdapter"},
-		chosen:   regexp.MustCompile(`(^|/)(Test\w*|\w+Tests?)$`),
+		replaced:     []string{"ZooKeeperServerEmbeddedAdapter"},
+		classPattern: regexp.MustCompile(`(^|/)(Test\w*|\w+Tests?)$`),
 	}
 	for _, part := range []string{"curator-client", "curator-framework", "curator-recipes"} {
 		s.dependencies = append(s.dependencies, []string{"org.apache.curator", part},

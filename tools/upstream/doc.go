@@ -1,7 +1,7 @@
-// Program upstream runs the own tests of ZooKeeper's clients, with only the server replaced: those of its clients in Java and
-// C, Curator's, kazoo's and go-zookeeper's. It fetches them, and nothing of them is in this repository.
+// Program upstream runs the test suites of ZooKeeper's clients with only the server replaced: the suites of the Java and C
+// clients, Curator, kazoo and go-zookeeper. It downloads them; this repository has no copy.
 //
-// A test that fails runs again alone, as Curator's own build does, because many tests depend on time. If it still fails,
+// A test that fails runs again alone, as Curator's own build does, because many tests depend on timing. If it still fails,
 // it runs against ZooKeeper. A test that fails only with zabkeeper is a difference; docs/internals/correctness.md has to explain it.
 //
 // Each group of tests runs in its own network and process namespace: its ports are free, nothing leaves the

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// goZooKeeper is the tests of the Go client go-zookeeper/zk.
+// goZooKeeper is the suite with the tests of the Go client go-zookeeper/zk.
 type goZooKeeper struct {
 	w       *workspace
 	program string // the compiled tests

@@ -17,7 +17,7 @@ type javaTests struct {
 	versions     string         // a POM that has the versions of what the tests need
 	dependencies [][]string     // group, artifact, and more elements of the POM
 	replaced     []string       // classes in java/ that come before those of the same names
-	chosen       *regexp.Regexp // the test classes to run
+	classPattern *regexp.Regexp // the test classes to run
 	properties   []string
 
 	w         *workspace
@@ -84,7 +84,7 @@ func (s *javaTests) testClasses(jar string) ([]string, error) {
 	defer r.Close() //nolint:errcheck // it was only read
 	var classes []string
 	for _, f := range r.File {
-		if class, ok := strings.CutSuffix(f.Name, ".class"); ok && s.chosen.MatchString(class) {
+		if class, ok := strings.CutSuffix(f.Name, ".class"); ok && s.classPattern.MatchString(class) {
 			classes = append(classes, strings.ReplaceAll(class, "/", "."))
 		}
 	}

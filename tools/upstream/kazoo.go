@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// kazoo is the tests that kazoo's package contains.
+// kazoo is the suite with the tests that kazoo's package contains.
 type kazoo struct {
 	w     *workspace
 	tests string // their directory
@@ -26,7 +26,8 @@ func (s *kazoo) prepare(ctx context.Context, w *workspace) ([]string, error) {
 			return nil, err
 		}
 	}
-	install := append([]string{"-m", "pip", "install", "--quiet", "--disable-pip-version-check", "kazoo==" + kazooVersion}, kazooNeeds...)
+	install := append([]string{"-m", "pip", "install", "--quiet", "--disable-pip-version-check", "kazoo==" + kazooVersion},
+		kazooRequirements...)
 	if _, err := output(exec.CommandContext(ctx, python, install...)); err != nil {
 		return nil, err
 	}

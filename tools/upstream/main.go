@@ -22,18 +22,18 @@ func main() {
 	group := flag.String("group", "", "run only the groups (classes, files or tests) that match this regular expression")
 	parallel := flag.Int("parallel", 6, "groups that run side by side; most of them wait")
 	flag.Parse()
-	same, err := run(ctx, os.Stdout, *only, *group, *parallel)
+	allExplained, err := run(ctx, os.Stdout, *only, *group, *parallel)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "upstream:", err)
 	}
-	if err != nil || !same {
+	if err != nil || !allExplained {
 		os.Exit(1)
 	}
 }
 
 // run runs the suites and reports whether every difference is explained.
 func run(ctx context.Context, out io.Writer, only, group string, parallel int) (bool, error) {
-	chosen, err := regexp.Compile(group)
+	groupPattern, err := regexp.Compile(group)
 	if err != nil {
 		return false, err
 	}
@@ -45,7 +45,7 @@ func run(ctx context.Context, out io.Writer, only, group string, parallel int) (
 	if err != nil {
 		return false, err
 	}
-	same := true
+	allExplained := true
 	ran := false
 	for _, s := range []suite{zooKeeperClient(), curator(), &kazoo{}, &goZooKeeper{}, &cClient{}} {
 		name, _, _ := strings.Cut(s.name(), " ")
@@ -56,7 +56,7 @@ func run(ctx context.Context, out io.Writer, only, group string, parallel int) (
 		if err != nil {
 			return false, fmt.Errorf("prepare %s: %w", s.name(), err)
 		}
-		groups = slices.DeleteFunc(groups, func(g string) bool { return !chosen.MatchString(g) })
+		groups = slices.DeleteFunc(groups, func(g string) bool { return !groupPattern.MatchString(g) })
 		if len(groups) == 0 && only == "" && group != "" {
 			continue // the expression may be meant for another suite
 		}
@@ -66,20 +66,20 @@ func run(ctx context.Context, out io.Writer, only, group string, parallel int) (
 			return false, ctx.Err()
 		}
 		if !report(out, s.name(), results, string(page)) {
-			same = false
+			allExplained = false
 		}
 	}
 	if !ran {
 		return false, errors.New("-only and -group select no test")
 	}
-	return same, nil
+	return allExplained, nil
 }
 
 // report prints the results of a suite. It is false if the page lacks a test that fails only with zabkeeper, or if no test has
 // passed: on a machine that cannot run them, they all fail with ZooKeeper too.
 func report(out io.Writer, suite string, results []result, page string) bool {
 	var passed, repeated, skipped int
-	var both, differences []result
+	var failedWithBoth, differences []result
 	for _, r := range results {
 		switch {
 		case r.outcome == skipping:
@@ -90,14 +90,14 @@ func report(out io.Writer, suite string, results []result, page string) bool {
 				repeated++
 			}
 		case r.alsoZooKeeper:
-			both = append(both, r)
+			failedWithBoth = append(failedWithBoth, r)
 		default:
 			differences = append(differences, r)
 		}
 	}
 	_, _ = fmt.Fprintf(out, "%s: %d passed (%d of them only when repeated), %d failed with ZooKeeper %s too, %d failed only with zabkeeper, %d skipped\n",
-		suite, passed, repeated, len(both), zookeeperVersion, len(differences), skipped)
-	for _, r := range both {
+		suite, passed, repeated, len(failedWithBoth), zookeeperVersion, len(differences), skipped)
+	for _, r := range failedWithBoth {
 		_, _ = fmt.Fprintf(out, "  with both: %s: %s\n", r.title(), r.message)
 	}
 	explained := true

@@ -9,5 +9,6 @@ const (
 	kazooVersion     = "2.11.0"
 )
 
-// kazooNeeds are the packages that kazoo's tests import.
-var kazooNeeds = []string{"pytest==9.2.0", "pytest-timeout==2.4.0", "pyjks==20.0.0", "pyopenssl==24.2.1", "pure-sasl==0.6.2", "objgraph==3.7.0", "gevent==26.9.0", "eventlet==0.41.4"}
+// kazooRequirements are the packages that kazoo's tests import.
+var kazooRequirements = []string{"pytest==9.2.0", "pytest-timeout==2.4.0", "pyjks==20.0.0", "pyopenssl==24.2.1", "pure-sasl==0.6.2",
+	"objgraph==3.7.0", "gevent==26.9.0", "eventlet==0.41.4"}

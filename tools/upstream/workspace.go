@@ -16,10 +16,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// groupTime is the most that a group of tests may take.
-const groupTime = 15 * time.Minute
+// groupTimeout is the longest time that a group of tests may take.
+const groupTimeout = 15 * time.Minute
 
-// suite is the tests of one client.
+// suite is the test suite of one client.
 type suite interface {
 	name() string // with the version
 	// prepare fetches the tests, and returns the groups that can run side by side.
@@ -96,9 +96,9 @@ func (w *workspace) link(target, name string) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.RemoveAll(file), os.Symlink(target, file))
 }
 
-// java replaces java for tests that run "java -cp JARS -Da=b … org.apache.zookeeper.server.quorum.QuorumPeerMain zoo.cfg".
+// javaWrapper replaces java for tests that run "java -cp JARS -Da=b … org.apache.zookeeper.server.quorum.QuorumPeerMain zoo.cfg".
 // Those of the C client also run "java … org.apache.zookeeper.ZooKeeperMain … ls /", until the server answers.
-const java = `#!/bin/sh
+const javaWrapper = `#!/bin/sh
 case "$*" in *ZooKeeperMain*) exec "$ZABKEEPER" ls / --server localhost:22181 --timeout 1s ;; esac
 [ -z "$JAVA" ] || exec "$JAVA" "$@"
 flags=$JVMFLAGS
@@ -108,9 +108,9 @@ done
 JVMFLAGS=$flags exec "$ZABKEEPER" serve --zoocfg "$last"
 `
 
-func (w *workspace) writeJava() error { return w.write("java/java", java) }
+func (w *workspace) writeJava() error { return w.write("java/java", javaWrapper) }
 
-// javaEnvironment makes tests start a server with the java above, or a ZooKeeper with the real one. Some of them expect that
+// javaEnvironment makes tests start a server with the replacement for java, or a ZooKeeper with the real one. Some of them expect that
 // the clients on the server's machine have to log in.
 func (w *workspace) javaEnvironment(server string) []string {
 	if server == zookeeper {
@@ -119,21 +119,21 @@ func (w *workspace) javaEnvironment(server string) []string {
 	return []string{"ZABKEEPER=" + w.program, "JVMFLAGS=-Dzookeeper.operators=", "PATH=" + filepath.Join(w.dir, "java") + ":" + os.Getenv("PATH")}
 }
 
-// output runs a command and returns what it prints, which is also in the error.
+// output runs a command and returns its standard output. An error includes all that the command printed.
 func output(cmd *exec.Cmd) (string, error) {
-	var errors bytes.Buffer
-	cmd.Stderr = &errors
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s%s", strings.Join(cmd.Args, " "), err, out, errors.Bytes())
+		err = fmt.Errorf("%s: %w\n%s%s", strings.Join(cmd.Args, " "), err, out, stderr.Bytes())
 	}
 	return string(out), err
 }
 
 // runAll runs the groups side by side against zabkeeper, and then each failed test alone.
-func (w *workspace) runAll(ctx context.Context, s suite, groups []string, atOnce int) []result {
+func (w *workspace) runAll(ctx context.Context, s suite, groups []string, concurrency int) []result {
 	all := make([][]result, len(groups))
-	parallel.For(len(groups), atOnce, func(i int) { all[i] = w.runGroup(ctx, s, zabkeeper, groups[i], "") })
+	parallel.For(len(groups), concurrency, func(i int) { all[i] = w.runGroup(ctx, s, zabkeeper, groups[i], "") })
 	var results []result
 	for _, r := range all {
 		results = append(results, r...)
@@ -167,17 +167,17 @@ func (w *workspace) repeat(ctx context.Context, s suite, r *result) {
 	r.alsoZooKeeper = !passes(zookeeper)
 }
 
-var unsafe = regexp.MustCompile(`[^\w.-]+`)
+var unsafeCharacters = regexp.MustCompile(`[^\w.-]+`)
 
 // runGroup runs a group of tests, or one of them. A group that reports nothing is one failed test without a name.
 func (w *workspace) runGroup(ctx context.Context, s suite, server, group, test string) []result {
 	if ctx.Err() != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, groupTime)
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
 	suiteName, _, _ := strings.Cut(s.name(), " ")
-	dir := filepath.Join(w.dir, "logs", suiteName, server, unsafe.ReplaceAllString(group+"."+test, "_"))
+	dir := filepath.Join(w.dir, "logs", suiteName, server, unsafeCharacters.ReplaceAllString(group+"."+test, "_"))
 	err := runIsolated(ctx, dir, s.command(server, group, test, dir))
 	results, reportErr := s.results(group, dir)
 	if len(results) == 0 && (err != nil || reportErr != nil) {

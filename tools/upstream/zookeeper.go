@@ -22,7 +22,7 @@ func zooKeeperClient() *javaTests {
 			{"junit", "junit", "<version>4.13.2</version>"},
 		},
 		replaced: []string{"NIOServerCnxnFactory", "JMXEnv", "MetricsUtils"},
-		chosen: regexp.MustCompile(`^org/apache/zookeeper/(` +
+		classPattern: regexp.MustCompile(`^org/apache/zookeeper/(` +
 			`(GetAllChildrenNumber|GetEphemerals|RemoveWatches|RemoveWatchesCmd|ZKUtil|ZooKeeper)Test|` +
 			`test/(ACL|ACLCount|ACLRoot|AsyncOps|Auth|AuthSHA2|Chroot|ChrootAsync|ChrootClient|ClientHammer|ClientPortBind|ClientRetry|` +
 			`ClientSkipACL|Client|Create|DigestAuthDisabled|DisconnectedWatcher|EnforceQuota|EnsembleAuth|FourLetterWords|FourLetterWordsWhiteList|` +

@@ -19,8 +19,8 @@ import (
 // TestPowerCut checks that a power cut loses exactly the data that was not synced.
 func TestPowerCut(t *testing.T) {
 	Need(t)
-	d := NewImage(t, 32)
-	name := filepath.Join(d.Dir, "file")
+	image := NewImage(t, 32)
+	name := filepath.Join(image.Dir, "file")
 	f, err := os.Create(name)
 	if err != nil {
 		t.Fatal(err)
@@ -34,12 +34,12 @@ func TestPowerCut(t *testing.T) {
 	if _, err := f.WriteString("not synced"); err != nil {
 		t.Fatal(err)
 	}
-	d.CutPower()
+	image.CutPower()
 	if err := f.Sync(); !errors.Is(err, unix.EIO) {
 		t.Errorf("a sync without power: %v", err)
 	}
 	_ = f.Close()
-	d.RestorePower()
+	image.RestorePower()
 	if b, err := os.ReadFile(name); string(b) != "synced " {
 		t.Errorf("after the power cut the file is %q, %v", b, err)
 	}
@@ -103,13 +103,13 @@ func TestSyncs(t *testing.T) {
 	dir := t.TempDir()
 	script := "import os,sys\nf=os.open(sys.argv[1],os.O_CREAT|os.O_WRONLY)\nfor line in sys.stdin:\n" +
 		" try:\n  os.fdatasync(f); print('ok',flush=True)\n except OSError as e: print(e.errno,flush=True)\n"
-	c := exec.Command("/usr/bin/python3", "-c", script, filepath.Join(dir, "file"))
-	in, _ := c.StdinPipe()
-	out, _ := c.StdoutPipe()
-	if err := c.Start(); err != nil {
+	cmd := exec.Command("/usr/bin/python3", "-c", script, filepath.Join(dir, "file"))
+	in, _ := cmd.StdinPipe()
+	out, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { in.Close(); c.Wait() }()
+	defer func() { in.Close(); cmd.Wait() }()
 	lines := bufio.NewReader(out)
 	sync := func() string {
 		if _, err := in.Write([]byte("\n")); err != nil {
@@ -121,12 +121,12 @@ func TestSyncs(t *testing.T) {
 	if got := sync(); got != "ok\n" {
 		t.Fatalf("a sync returned %q", got)
 	}
-	stop := FailSyncs(t, c.Process.Pid)
+	stop := FailSyncs(t, cmd.Process.Pid)
 	if got := sync(); got != "5\n" {
 		t.Errorf("a failing sync returned %q", got)
 	}
 	stop()
-	stop = SlowSyncs(t, c.Process.Pid, 300*time.Millisecond)
+	stop = SlowSyncs(t, cmd.Process.Pid, 300*time.Millisecond)
 	begin := time.Now()
 	if got := sync(); got != "ok\n" || time.Since(begin) < 300*time.Millisecond {
 		t.Errorf("a slow sync returned %q after %v", got, time.Since(begin))

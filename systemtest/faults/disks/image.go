@@ -27,7 +27,7 @@ const (
 	withoutFlush    = 2
 
 	unmountTries = 100
-	marker       = "zabkeeper-disk"
+	dirPrefix    = "zabkeeper-disk"
 )
 
 // Image is an ext4 file system in a file.
@@ -40,7 +40,7 @@ type Image struct {
 // Need skips the test on a machine that lacks something for this package.
 func Need(t testing.TB) {
 	t.Helper()
-	if what := missing(); what != "" {
+	if what := missingRequirement(); what != "" {
 		processes.Need(t, what, !slices.Contains(programs, what)) // in CI, a missing program is a failure
 		t.Skipf("skipped: no %s", what)
 	}
@@ -48,7 +48,7 @@ func Need(t testing.TB) {
 
 var programs = []string{"mkfs.ext4", "mount", "strace"}
 
-var missing = sync.OnceValue(func() string {
+var missingRequirement = sync.OnceValue(func() string {
 	if what := processes.Lacking(programs...); what != "" {
 		return what
 	}
@@ -69,24 +69,24 @@ func NewImage(t testing.TB, megabytes int) *Image {
 // newImage creates the file of an image in dir.
 func newImage(t testing.TB, dir string, megabytes int) *Image {
 	t.Helper()
-	d := &Image{t: t, file: filepath.Join(dir, "image"), Dir: filepath.Join(temporary(t), "mounted")}
-	f, err := os.Create(d.file)
+	image := &Image{t: t, file: filepath.Join(dir, "image"), Dir: filepath.Join(temporary(t), "mounted")}
+	f, err := os.Create(image.file)
 	if err == nil {
-		err = errors.Join(f.Truncate(int64(megabytes)<<20), f.Close(), os.Mkdir(d.Dir, 0o755))
+		err = errors.Join(f.Truncate(int64(megabytes)<<20), f.Close(), os.Mkdir(image.Dir, 0o755))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	processes.Must(t, "mkfs.ext4", "-q", "-F", "-m", "0", "-J", "size=4", d.file)
-	t.Cleanup(d.unmount)
-	d.mount()
-	return d
+	processes.Must(t, "mkfs.ext4", "-q", "-F", "-m", "0", "-J", "size=4", image.file)
+	t.Cleanup(image.unmount)
+	image.mount()
+	return image
 }
 
 // temporary creates a directory whose name contains the number of this process.
 func temporary(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", fmt.Sprintf("%s-%d-", marker, os.Getpid())) //nolint:usetesting // sweep reads the name
+	dir, err := os.MkdirTemp("", fmt.Sprintf("%s-%d-", dirPrefix, os.Getpid())) //nolint:usetesting // sweep reads the name
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,9 +176,9 @@ func NewMemory(t testing.TB, megabytes int) string {
 
 // NewThin creates a thin disk: an image in a file system in memory that is smaller than the image. When that file
 // system, below, is full, the kernel cannot write new blocks back. The next sync fails, once.
-func NewThin(t testing.TB, megabytes, real int) (d *Image, below string) {
+func NewThin(t testing.TB, megabytes, backingMegabytes int) (d *Image, below string) {
 	t.Helper()
-	below = NewMemory(t, real)
+	below = NewMemory(t, backingMegabytes)
 	return newImage(t, below, megabytes), below
 }
 
@@ -211,9 +211,9 @@ func Fill(t testing.TB, dir string) (free func()) {
 
 // sweep unmounts and removes the file systems of processes that no longer run.
 func sweep() {
-	left, _ := filepath.Glob(filepath.Join(os.TempDir(), marker+"-*"))
+	left, _ := filepath.Glob(filepath.Join(os.TempDir(), dirPrefix+"-*"))
 	for _, dir := range left {
-		if !processes.Abandoned(filepath.Base(dir), marker+"-") {
+		if !processes.Abandoned(filepath.Base(dir), dirPrefix+"-") {
 			continue
 		}
 		if err := unix.Unmount(filepath.Join(dir, "mounted"), unix.MNT_DETACH); err == nil ||

@@ -26,12 +26,12 @@ type Slow struct {
 
 // NewSlow returns a Slow without a delay.
 func NewSlow() (*Slow, error) {
-	s, installed := &Slow{starts: make(chan func())}, make(chan error)
+	slowDisk, installed := &Slow{starts: make(chan func())}, make(chan error)
 	go func() {
 		runtime.LockOSThread() // for ever, so that the thread ends with this goroutine
-		err := s.installFilter()
+		err := slowDisk.installFilter()
 		if installed <- err; err == nil {
-			for start := range s.starts {
+			for start := range slowDisk.starts {
 				start()
 			}
 		}
@@ -39,8 +39,8 @@ func NewSlow() (*Slow, error) {
 	if err := <-installed; err != nil {
 		return nil, fmt.Errorf("cannot delay syncs: seccomp: %w", err)
 	}
-	s.wg.Go(s.listen)
-	return s, nil
+	slowDisk.wg.Go(slowDisk.listen)
+	return slowDisk, nil
 }
 
 // Set changes the delay.

@@ -18,18 +18,18 @@ func TestSlowDelaysSyncs(t *testing.T) {
 	if _, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, filterFlags, 0); e != unix.EFAULT {
 		t.Skipf("skipped: no seccomp of Linux 5.19: %v", e)
 	}
-	s, err := NewSlow()
+	slowDisk, err := NewSlow()
 	if errors.Is(err, unix.EBUSY) {
 		t.Skip("skipped: the container engine has the only seccomp listener")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.Close()
+	defer slowDisk.Close()
 	const delay = 300 * time.Millisecond
-	s.Set(delay)
+	slowDisk.Set(delay)
 	cmd, begin := exec.Command("timeout", "-s", "KILL", "60", "sync", t.TempDir()), time.Now()
-	if err := s.Start(cmd.Start); err != nil {
+	if err := slowDisk.Start(cmd.Start); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil || time.Since(begin) < delay {

@@ -41,14 +41,14 @@ func HangSyncs(t testing.TB, pid int) (stop func()) {
 // inject attaches strace to a process, and waits until it is attached.
 func inject(t testing.TB, pid int, what string) (stop func()) {
 	t.Helper()
-	c := exec.Command("strace", "-f", "-p", fmt.Sprint(pid), "-e", "trace="+syncCalls+","+backgroundCalls,
+	cmd := exec.Command("strace", "-f", "-p", fmt.Sprint(pid), "-e", "trace="+syncCalls+","+backgroundCalls,
 		"-e", "inject="+syncCalls+":"+what, "-e", "inject="+backgroundCalls+":error=ENOSYS", "-e", "signal=none", "-o",
 		"/dev/null")
-	stderr, err := c.StderrPipe()
+	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Start(); err != nil {
+	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	lines := bufio.NewReader(stderr)
@@ -56,11 +56,11 @@ func inject(t testing.TB, pid int, what string) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		_, _ = io.Copy(io.Discard, lines)
-		_ = c.Wait()
+		_ = cmd.Wait()
 		close(done)
 	}()
 	stop = func() {
-		_ = c.Process.Signal(syscall.SIGINT) // strace detaches
+		_ = cmd.Process.Signal(syscall.SIGINT) // strace detaches
 		<-done
 	}
 	t.Cleanup(stop)

@@ -29,15 +29,15 @@ var created atomic.Int64
 // Need skips the test on a machine that lacks something for this package.
 func Need(t testing.TB) {
 	t.Helper()
-	if what := missing(); what != "" {
+	if what := missingRequirement(); what != "" {
 		t.Skipf("skipped: no %s", what)
 	}
 }
 
 // Available reports whether this machine lets tests create control groups.
-func Available() bool { return missing() == "" }
+func Available() bool { return missingRequirement() == "" }
 
-var missing = sync.OnceValue(func() string {
+var missingRequirement = sync.OnceValue(func() string {
 	if what := processes.Lacking(); what != "" {
 		return what
 	}
@@ -65,13 +65,13 @@ func parent(controller string) string {
 }
 
 func limitFile(controller string) string {
-	first := parent(controller) != root
+	isVersion1 := parent(controller) != root
 	switch {
-	case controller == "cpu" && first:
+	case controller == "cpu" && isVersion1:
 		return "cpu.cfs_quota_us"
 	case controller == "cpu":
 		return "cpu.max"
-	case first:
+	case isVersion1:
 		return "memory.limit_in_bytes"
 	default:
 		return "memory.max"

@@ -37,8 +37,8 @@ func checkOrderBy(all []*operation, zxidOf func(*operation) int64) error {
 	})
 }
 
-// afterNewest calls check for every operation in all, which are in the order of invocation. newest is the one with the
-// highest value among those in earlier that had returned before.
+// afterNewest calls check for every operation in all, which must be in the order of invocation. It passes as newest the
+// operation in earlier with the highest value among those that had returned before that operation was invoked.
 func afterNewest(all, earlier []*operation, value func(*operation) int64, check func(newest, o *operation) error) error {
 	returned := slices.SortedFunc(slices.Values(earlier), func(a, b *operation) int { return cmp.Compare(a.ret, b.ret) })
 	var newest *operation

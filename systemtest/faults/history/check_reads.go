@@ -16,35 +16,35 @@ func checkReads(r *record) error {
 
 // sessionView is what a session has read so far.
 type sessionView struct {
-	r       *record
+	record  *record
 	session int64
 	newest  *operation
 	nodes   map[string]*operation // the last read by path
 }
 
 func newSessionView(r *record) *sessionView {
-	return &sessionView{r: r, nodes: map[string]*operation{}}
+	return &sessionView{record: r, nodes: map[string]*operation{}}
 }
 
-func (s *sessionView) check(o *operation) error {
-	if !o.kind.isRequest() || o.outcome == outcomeUnknown {
+func (s *sessionView) check(op *operation) error {
+	if !op.kind.isRequest() || op.outcome == outcomeUnknown {
 		return nil
 	}
-	if o.session == 0 || o.session != s.session {
-		s.session, s.newest = o.session, nil
+	if op.session == 0 || op.session != s.session {
+		s.session, s.newest = op.session, nil
 		clear(s.nodes)
 	}
-	if o.zxid != 0 {
-		if s.newest != nil && o.zxid < s.newest.zxid {
-			return violation("a session read an older zxid after a newer one", s.newest, o)
+	if op.zxid != 0 {
+		if s.newest != nil && op.zxid < s.newest.zxid {
+			return violation("a session read an older zxid after a newer one", s.newest, op)
 		}
-		s.newest = o
+		s.newest = op
 	}
-	for _, seen := range o.views() {
-		if err := s.r.checkState(o, seen); err != nil {
+	for _, seen := range op.views() {
+		if err := s.record.checkState(op, seen); err != nil {
 			return err
 		}
-		if err := s.compare(o, seen); err != nil {
+		if err := s.compare(op, seen); err != nil {
 			return err
 		}
 	}
@@ -60,46 +60,46 @@ func (o *operation) nodeAt(path string) node {
 }
 
 // compare checks that a node does not go back to an older state within a session.
-func (s *sessionView) compare(o *operation, seen view) error {
+func (s *sessionView) compare(op *operation, seen view) error {
 	n := seen.node
-	if !n.present || o.session == 0 {
+	if !n.present || op.session == 0 {
 		return nil
 	}
 	if last := s.nodes[seen.path]; last != nil {
 		was := last.nodeAt(seen.path)
 		switch {
 		case n.mzxid < was.mzxid || n.czxid < was.czxid || n.pzxid < was.pzxid && n.czxid == was.czxid:
-			return violation("a session saw a znode go back", last, o)
+			return violation("a session saw a znode go back", last, op)
 		case n.czxid == was.czxid && (n.version < was.version || n.cversion < was.cversion):
-			return violation("a session saw a version go back", last, o)
+			return violation("a session saw a version go back", last, op)
 		}
 	}
-	s.nodes[seen.path] = o
+	s.nodes[seen.path] = op
 	return nil
 }
 
 // checkState compares the result of a read with the writes up to its zxid.
-func (r *record) checkState(o *operation, seen view) error {
+func (r *record) checkState(op *operation, seen view) error {
 	n, changes := seen.node, r.data[seen.path]
 	if !n.present {
-		if before := upTo(changes, o.zxid); o.zxid != 0 && len(before) > 0 && before[len(before)-1].present &&
+		if before := upTo(changes, op.zxid); op.zxid != 0 && len(before) > 0 && before[len(before)-1].present &&
 			!r.maybeDeleted[seen.path] {
-			return violation("a read misses a znode that was not deleted", before[len(before)-1].by, o)
+			return violation("a read misses a znode that was not deleted", before[len(before)-1].by, op)
 		}
 		return nil
 	}
-	if o.zxid == 0 {
+	if op.zxid == 0 {
 		return nil
 	}
-	if n.mzxid > o.zxid || n.czxid > n.mzxid {
-		return violation("a reply shows a change that is newer than its zxid", o)
+	if n.mzxid > op.zxid || n.czxid > n.mzxid {
+		return violation("a reply shows a change that is newer than its zxid", op)
 	}
-	if c, ok := between(changes, n.mzxid, o.zxid); ok {
-		return violation("a read misses a write that is older than its zxid", c.by, o)
+	if c, ok := between(changes, n.mzxid, op.zxid); ok {
+		return violation("a read misses a write that is older than its zxid", c.by, op)
 	}
-	if o.kind == kindChildren {
-		if c, ok := between(r.children[seen.path], n.pzxid, o.zxid); ok {
-			return violation("a list of children misses a change that is older than its zxid", c.by, o)
+	if op.kind == kindChildren {
+		if c, ok := between(r.children[seen.path], n.pzxid, op.zxid); ok {
+			return violation("a list of children misses a change that is older than its zxid", c.by, op)
 		}
 	}
 	return nil
@@ -107,27 +107,27 @@ func (r *record) checkState(o *operation, seen view) error {
 
 // checkValues checks that every value in a read was written, with this zxid and version.
 func checkValues(r *record) error {
-	for _, o := range r.all {
-		if o.kind != kindGet && o.kind != kindPair {
+	for _, op := range r.all {
+		if op.kind != kindGet && op.kind != kindPair {
 			continue
 		}
-		for _, seen := range o.views() {
+		for _, seen := range op.views() {
 			if !seen.node.present {
 				continue
 			}
-			by := r.writers[seen.path+"\x00"+seen.node.value]
+			writer := r.writers[seen.path+"\x00"+seen.node.value]
 			switch {
-			case by == nil:
-				return violation("a read shows a value that was never written", o)
-			case !by.mayHaveEffect():
-				return violation("a read shows a value whose write was refused", by, o)
-			case by.invoke > o.ret:
-				return violation("a read shows a value that was written later", by, o)
-			case by.ok() && by.zxid != 0 && by.zxid != seen.node.mzxid:
-				return violation("a read shows a value with another zxid than its write had", by, o)
+			case writer == nil:
+				return violation("a read shows a value that was never written", op)
+			case !writer.mayHaveEffect():
+				return violation("a read shows a value whose write was refused", writer, op)
+			case writer.invoke > op.ret:
+				return violation("a read shows a value that was written later", writer, op)
+			case writer.ok() && writer.zxid != 0 && writer.zxid != seen.node.mzxid:
+				return violation("a read shows a value with another zxid than its write had", writer, op)
 			}
-			if wrote := by.nodeAt(seen.path); by.ok() && by.kind == kindSet && wrote.version != seen.node.version {
-				return violation("a read shows a value with another version than its write had", by, o)
+			if wrote := writer.nodeAt(seen.path); writer.ok() && writer.kind == kindSet && wrote.version != seen.node.version {
+				return violation("a read shows a value with another version than its write had", writer, op)
 			}
 		}
 	}

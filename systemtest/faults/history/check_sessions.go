@@ -8,38 +8,38 @@ func checkSessions(r *record) error {
 	ended := map[int64]*operation{} // by session: when the client learned of the end
 	alive := map[int64]*operation{} // by session: the last request that succeeded
 	created, deleted := map[string]*operation{}, map[string]time.Duration{}
-	for _, o := range r.all {
+	for _, op := range r.all {
 		switch {
-		case o.kind == kindExpired || o.kind == kindClosed:
-			ended[o.session] = o
-		case o.kind.isRequest() && (o.ok() || o.absent()):
-			alive[o.session] = o // in the order of invocation
+		case op.kind == kindExpired || op.kind == kindClosed:
+			ended[op.session] = op
+		case op.kind.isRequest() && (op.ok() || op.absent()):
+			alive[op.session] = op // in the order of invocation
 		}
 		switch {
-		case o.kind == kindCreate && o.flags.Ephemeral() && o.ok():
-			created[o.path] = o
-		case o.kind == kindDelete && o.mayHaveEffect():
-			if _, known := deleted[o.path]; !known {
-				deleted[o.path] = o.invoke
+		case op.kind == kindCreate && op.flags.Ephemeral() && op.ok():
+			created[op.path] = op
+		case op.kind == kindDelete && op.mayHaveEffect():
+			if _, known := deleted[op.path]; !known {
+				deleted[op.path] = op.invoke
 			}
 		}
 	}
-	for _, o := range r.all {
-		if !o.synced || o.kind != kindGet {
+	for _, op := range r.all {
+		if !op.synced || op.kind != kindGet {
 			continue
 		}
-		if end := ended[o.got.owner]; o.ok() && o.got.owner != 0 && end != nil && end.ret < o.invoke {
-			return violation("an ephemeral node exists after its client learned that the session has ended", end, o)
+		if end := ended[op.got.owner]; op.ok() && op.got.owner != 0 && end != nil && end.ret < op.invoke {
+			return violation("an ephemeral node exists after its client learned that the session has ended", end, op)
 		}
-		made := created[o.path]
-		if made == nil || !o.absent() || made.ret >= o.invoke {
+		creation := created[op.path]
+		if creation == nil || !op.absent() || creation.ret >= op.invoke {
 			continue
 		}
-		if at, known := deleted[o.path]; known && at < o.ret {
+		if at, known := deleted[op.path]; known && at < op.ret {
 			continue
 		}
-		if last := alive[made.session]; last != nil && last.invoke > o.ret {
-			return violation("an ephemeral node was deleted while its session lives", made, o, last)
+		if last := alive[creation.session]; last != nil && last.invoke > op.ret {
+			return violation("an ephemeral node was deleted while its session lives", creation, op, last)
 		}
 	}
 	return nil

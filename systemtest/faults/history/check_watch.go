@@ -6,7 +6,7 @@ import "github.com/zabkeeper/zabkeeper/wire"
 // reply that is as new as the change.
 func checkWatches(r *record) error {
 	for _, journal := range r.journals {
-		w := watcher{r: r, data: map[string]*armed{}, child: map[string]*armed{}}
+		w := watcher{record: r, data: map[string]*armed{}, child: map[string]*armed{}}
 		for _, o := range journal {
 			if err := w.check(o); err != nil {
 				return err
@@ -18,39 +18,39 @@ func checkWatches(r *record) error {
 
 // armed is a watch that has not fired.
 type armed struct {
-	by     *operation
-	zxid   int64 // later changes fire the watch
-	absent bool
+	setBy  *operation // the read that has set it
+	zxid   int64      // later changes fire the watch
+	absent bool       // it was set on a znode that did not exist
 }
 
 // watcher follows the watches of one client.
 type watcher struct {
-	r           *record
+	record      *record
 	session     int64
 	data, child map[string]*armed
 	fresh       bool // there was no reply on this connection yet
 }
 
-func (w *watcher) check(o *operation) error {
-	if o.session != w.session || o.kind == kindForgotten {
-		w.session = o.session
+func (w *watcher) check(op *operation) error {
+	if op.session != w.session || op.kind == kindForgotten {
+		w.session = op.session
 		clear(w.data)
 		clear(w.child)
 	}
 	switch {
-	case o.kind == kindConnected:
+	case op.kind == kindConnected:
 		w.fresh = true
-	case o.kind == kindEvent:
-		return w.fire(o)
-	case o.kind.isRequest() && o.outcome != outcomeUnknown && o.zxid != 0:
-		return w.answer(o)
+	case op.kind == kindEvent:
+		return w.fire(op)
+	case op.kind.isRequest() && op.outcome != outcomeUnknown && op.zxid != 0:
+		return w.answer(op)
 	}
 	return nil
 }
 
-func (w *watcher) fire(o *operation) error {
+func (w *watcher) fire(op *operation) error {
 	kinds := []map[string]*armed{w.data}
-	switch o.event {
+	switch op.event {
 	case wire.EventNodeChildrenChanged:
 		kinds[0] = w.child
 	case wire.EventNodeDeleted:
@@ -59,30 +59,30 @@ func (w *watcher) fire(o *operation) error {
 	}
 	var by *armed
 	for _, k := range kinds {
-		if a := k[o.path]; a != nil {
+		if a := k[op.path]; a != nil {
 			by = a
 		}
-		delete(k, o.path)
+		delete(k, op.path)
 	}
 	if by == nil {
-		return violation("a watch fired that was not set, or had already fired", o)
+		return violation("a watch fired that was not set, or had already fired", op)
 	}
-	changes, uncertain := w.r.data[o.path], w.r.uncertain[o.path] || w.r.maybeDeleted[o.path]
-	if o.event == wire.EventNodeChildrenChanged {
-		changes, uncertain = w.r.children[o.path], w.r.uncertainChildren[o.path]
+	changes, uncertain := w.record.data[op.path], w.record.uncertain[op.path] || w.record.maybeDeleted[op.path]
+	if op.event == wire.EventNodeChildrenChanged {
+		changes, uncertain = w.record.children[op.path], w.record.uncertainChildren[op.path]
 	}
 	if n := len(changes); !uncertain && (n == 0 || changes[n-1].zxid <= by.zxid) {
-		return violation("a watch fired without a change", by.by, o)
+		return violation("a watch fired without a change", by.setBy, op)
 	}
 	return nil
 }
 
-func (w *watcher) answer(o *operation) error {
+func (w *watcher) answer(op *operation) error {
 	if w.fresh {
 		// A node that was created and deleted while the client was disconnected fires no watch.
 		for _, a := range w.data {
 			if a.absent {
-				a.zxid = o.zxid
+				a.zxid = op.zxid
 			}
 		}
 		w.fresh = false
@@ -90,26 +90,26 @@ func (w *watcher) answer(o *operation) error {
 	for _, k := range []struct {
 		armed   map[string]*armed
 		changes map[string][]change
-	}{{w.data, w.r.data}, {w.child, w.r.children}} {
+	}{{w.data, w.record.data}, {w.child, w.record.children}} {
 		for path, a := range k.armed {
-			if c, ok := between(k.changes[path], a.zxid, o.zxid); ok {
-				return violation("a reply was as new as a change whose watch had not fired", a.by, c.by, o)
+			if c, ok := between(k.changes[path], a.zxid, op.zxid); ok {
+				return violation("a reply was as new as a change whose watch had not fired", a.setBy, c.by, op)
 			}
 		}
 	}
-	if o.watch {
-		a := &armed{by: o, zxid: o.zxid, absent: o.absent()}
-		if o.kind == kindChildren {
-			keep(w.child, o.path, a)
+	if op.watch {
+		a := &armed{setBy: op, zxid: op.zxid, absent: op.absent()}
+		if op.kind == kindChildren {
+			arm(w.child, op.path, a)
 		} else {
-			keep(w.data, o.path, a)
+			arm(w.data, op.path, a)
 		}
 	}
 	return nil
 }
 
-// keep remembers a watch, unless the same one is already armed.
-func keep(m map[string]*armed, path string, a *armed) {
+// arm remembers a watch, unless the same one is already armed.
+func arm(m map[string]*armed, path string, a *armed) {
 	if m[path] == nil {
 		m[path] = a
 	}

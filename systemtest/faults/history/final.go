@@ -18,27 +18,27 @@ var errFinal = errors.New("the server does not answer")
 
 // readFinal reads the final state from one server. It returns the journal of an additional client.
 func (h *History) readFinal(client, position int, address string) ([]*operation, error) {
-	l := &Load{o: Options{Session: h.session, Dial: h.dial}, addresses: []string{address}, start: h.begun}
+	l := &Load{options: Options{Session: h.sessionTimeout, Dial: h.dial}, addresses: []string{address}, start: h.begun}
 	ctx, cancel := context.WithTimeout(context.Background(), finalTimeMax)
 	defer cancel()
 	l.ctx = ctx
 	var journal []*operation
-	s := newSession(l, rand.New(rand.NewPCG(uint64(position), 0)), func(o *operation) {
+	session := newSession(l, rand.New(rand.NewPCG(uint64(position), 0)), func(o *operation) {
 		o.client = client
 		journal = append(journal, o)
 	})
-	defer s.close(ctx)
+	defer session.close(ctx)
 	ask := func(o *operation) (*operation, error) {
 		o.synced = true
 		for {
-			if err := s.connect(ctx, true); ctx.Err() != nil {
+			if err := session.connect(ctx, true); ctx.Err() != nil {
 				return nil, fmt.Errorf("%w: %w", errFinal, errors.Join(err, ctx.Err()))
 			}
-			if s.nc == nil {
+			if session.nc == nil {
 				continue
 			}
 			try := *o
-			if s.do(&try); try.outcome != outcomeUnknown {
+			if session.do(&try); try.outcome != outcomeUnknown {
 				return &try, nil
 			}
 		}
@@ -70,7 +70,7 @@ func (h *History) readPart(ctx context.Context, p *part, ask func(*operation) (*
 func (h *History) readEphemerals(ctx context.Context, p *part, ask func(*operation) (*operation, error)) error {
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()
-	deadline := time.Now().Add(3*h.session + lingerMin)
+	deadline := time.Now().Add(3*h.sessionTimeout + lingerMin)
 	for first := true; ; first = false {
 		list, err := ask(&operation{part: p, kind: kindChildren, path: p.path})
 		if err != nil || len(list.got.names) == 0 {

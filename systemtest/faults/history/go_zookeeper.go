@@ -26,18 +26,18 @@ func (d *goZooKeeperClient) open(context.Context) bool {
 	if d.c != nil {
 		return true
 	}
-	c, _, err := zk.Connect(d.load.addresses, d.load.o.Session, zk.WithLogger(log.New(io.Discard, "", 0)),
+	conn, _, err := zk.Connect(d.load.addresses, d.load.options.Session, zk.WithLogger(log.New(io.Discard, "", 0)),
 		zk.WithDialer(func(_, address string, limit time.Duration) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(d.load.ctx, limit)
 			defer cancel()
-			return d.load.o.Dial(ctx, address)
+			return d.load.options.Dial(ctx, address)
 		}))
 	if err != nil {
 		return false
 	}
-	d.c = c
+	d.c = conn
 	// Requests wait while there is no server. Close ends them.
-	context.AfterFunc(d.load.ctx, c.Close)
+	context.AfterFunc(d.load.ctx, conn.Close)
 	return true
 }
 
@@ -69,9 +69,9 @@ func codeOf(err error) wire.ErrorCode {
 	return wire.ErrConnectionLoss
 }
 
-func (d *goZooKeeperClient) call(o *operation) error {
-	if o.synced {
-		if _, err := d.c.Sync(o.path); err != nil {
+func (d *goZooKeeperClient) call(op *operation) error {
+	if op.synced {
+		if _, err := d.c.Sync(op.path); err != nil {
 			return wire.ErrConnectionLoss
 		}
 	}
@@ -79,29 +79,29 @@ func (d *goZooKeeperClient) call(o *operation) error {
 	var data []byte
 	var names []string
 	var err error
-	switch o.kind {
+	switch op.kind {
 	case kindCreate:
-		o.made, err = d.c.Create(o.path, []byte(o.value), zk.FlagPersistent, zk.WorldACL(zk.PermAll))
+		op.createdPath, err = d.c.Create(op.path, []byte(op.value), zk.FlagPersistent, zk.WorldACL(zk.PermAll))
 		if err == nil {
-			o.got = node{present: true, value: o.value}
+			op.got = node{present: true, value: op.value}
 		}
 		return err
 	case kindSet:
-		if stat, err = d.c.Set(o.path, []byte(o.value), o.version); err == nil {
-			data, o.zxid = []byte(o.value), stat.Mzxid
+		if stat, err = d.c.Set(op.path, []byte(op.value), op.version); err == nil {
+			data, op.zxid = []byte(op.value), stat.Mzxid
 		}
 	case kindDelete:
-		return d.c.Delete(o.path, o.version)
+		return d.c.Delete(op.path, op.version)
 	case kindGet:
-		data, stat, err = d.c.Get(o.path)
+		data, stat, err = d.c.Get(op.path)
 	case kindChildren:
-		names, stat, err = d.c.Children(o.path)
+		names, stat, err = d.c.Children(op.path)
 	}
 	if err != nil {
 		return err
 	}
 	slices.Sort(names)
-	o.got = node{present: true, value: string(data), version: stat.Version, cversion: stat.Cversion, czxid: stat.Czxid,
+	op.got = node{present: true, value: string(data), version: stat.Version, cversion: stat.Cversion, czxid: stat.Czxid,
 		mzxid: stat.Mzxid, pzxid: stat.Pzxid, owner: stat.EphemeralOwner, children: stat.NumChildren, names: names}
 	return nil
 }

@@ -10,13 +10,13 @@ import (
 
 // History is the record of a load.
 type History struct {
-	seconds  float64
-	begun    time.Time // time 0 of the record
-	session  time.Duration
-	root     string
-	parts    []*part
-	journals [][]*operation // one per client, in its order
-	dial     func(context.Context, string) (net.Conn, error)
+	seconds        float64   // how long the load ran
+	begun          time.Time // time 0 of the record
+	sessionTimeout time.Duration
+	root           string
+	parts          []*part
+	journals       [][]*operation // one per client, in its order
+	dial           func(context.Context, string) (net.Conn, error)
 }
 
 // Traffic says how many requests the servers answered.

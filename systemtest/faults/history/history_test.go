@@ -19,23 +19,23 @@ type script struct {
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
 // add appends an operation to the journal of a client. The client's number is also its session.
-func (s *script) add(client int, o operation) *operation {
-	o.client = client
-	if o.session == 0 {
-		o.session = int64(100 + client)
+func (s *script) add(client int, op operation) *operation {
+	op.client = client
+	if op.session == 0 {
+		op.session = int64(100 + client)
 	}
-	if o.ret == 0 {
+	if op.ret == 0 {
 		s.clock += ms(2)
-		o.invoke, o.ret = s.clock, s.clock+ms(1)
-		if !o.kind.isRequest() {
-			o.ret = o.invoke
+		op.invoke, op.ret = s.clock, s.clock+ms(1)
+		if !op.kind.isRequest() {
+			op.ret = op.invoke
 		}
 	}
 	for len(s.journals) <= client {
 		s.journals = append(s.journals, nil)
 	}
-	s.journals[client] = append(s.journals[client], &o)
-	return &o
+	s.journals[client] = append(s.journals[client], &op)
+	return &op
 }
 
 // ok appends a successful operation. A write gets the next zxid, a read the last one.
@@ -73,7 +73,7 @@ func parentOf(cversion int32, pzxid int64, names ...string) node {
 }
 
 func numbered(made string) operation {
-	return operation{kind: kindSequence, path: "/r/s/n-", made: made, value: made}
+	return operation{kind: kindSequence, path: "/r/s/n-", createdPath: made, value: made}
 }
 
 func register1() *part { return &part{model: modelRegister, path: "/r/a"} }
@@ -98,7 +98,7 @@ type testCase struct {
 
 func TestCheck(t *testing.T) {
 	for _, group := range [][]testCase{registerCases(), bankCases(), childrenCases(), sequenceCases(), sessionCases(),
-		sightCases(), watchCases(), lockCases()} {
+		readCases(), watchCases(), lockCases()} {
 		for _, c := range group {
 			t.Run(c.name, func(t *testing.T) {
 				s := &script{zxid: 10}
@@ -279,165 +279,165 @@ func sequenceCases() []testCase {
 func sessionCases() []testCase {
 	p := &part{model: modelEphemerals, path: "/r/e"}
 	mine := operation{part: p, kind: kindCreate, path: "/r/e/1", value: "v", flags: wire.FlagEphemeral}
-	look := synced(operation{part: p, kind: kindGet, path: "/r/e/1"})
-	there := look
-	there.got = node{present: true, value: "v", czxid: 11, mzxid: 11, owner: 100}
+	readEphemeral := synced(operation{part: p, kind: kindGet, path: "/r/e/1"})
+	found := readEphemeral
+	found.got = node{present: true, value: "v", czxid: 11, mzxid: 11, owner: 100}
 	return []testCase{
 		{"ephemeral of a session that lives, and then expires", "", func(s *script) {
 			s.ok(0, mine)
-			s.ok(1, there)
+			s.ok(1, found)
 			s.zxid++
-			s.refused(1, wire.ErrNoNode, look) // it has expired already
+			s.refused(1, wire.ErrNoNode, readEphemeral) // it has expired already
 			s.ok(0, operation{kind: kindExpired})
-			s.refused(1, wire.ErrNoNode, look)
+			s.refused(1, wire.ErrNoNode, readEphemeral)
 		}},
 		{"ephemeral after expiry", "exists after its client learned", func(s *script) {
 			s.ok(0, mine)
 			s.ok(0, operation{kind: kindExpired})
-			s.ok(1, there)
+			s.ok(1, found)
 		}},
 		{"vanished ephemeral", "while its session lives", func(s *script) {
 			s.ok(0, mine)
-			s.refused(1, wire.ErrNoNode, look)
+			s.refused(1, wire.ErrNoNode, readEphemeral)
 			s.ok(0, operation{kind: kindExists, path: "/r/other", got: at("v", 0, 11, 11)})
 		}},
 		{"deleted ephemeral", "", func(s *script) {
 			s.ok(0, mine)
 			s.ok(0, operation{part: p, kind: kindDelete, path: "/r/e/1", version: anyVersion})
-			s.refused(1, wire.ErrNoNode, look)
-			s.refused(0, wire.ErrNoNode, look)
+			s.refused(1, wire.ErrNoNode, readEphemeral)
+			s.refused(0, wire.ErrNoNode, readEphemeral)
 		}},
 	}
 }
 
-func sightCases() []testCase {
-	p := register1()
+func readCases() []testCase {
+	part := register1()
 	return []testCase{
 		{"session goes back", "an older zxid after a newer one", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.ok(0, set(p, "b", anyVersion, 1))
-			s.ok(1, get(p, at("b", 1, 11, 12)))
-			o := get(p, at("a", 0, 11, 11))
+			s.ok(0, create(part, "a"))
+			s.ok(0, set(part, "b", anyVersion, 1))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
+			o := get(part, at("a", 0, 11, 11))
 			o.zxid = 11
 			s.ok(1, o)
 		}},
 		{"another session may lag", "", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.ok(0, set(p, "b", anyVersion, 1))
-			s.ok(1, get(p, at("b", 1, 11, 12)))
-			o := get(p, at("a", 0, 11, 11))
+			s.ok(0, create(part, "a"))
+			s.ok(0, set(part, "b", anyVersion, 1))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
+			o := get(part, at("a", 0, 11, 11))
 			o.zxid = 11
 			s.ok(2, o)
 		}},
 		{"znode goes back", "a znode go back", func(s *script) {
-			s.add(0, operation{part: p, kind: kindCreate, path: p.path, value: "a", outcome: outcomeOK, zxid: 0})
-			s.unknown(1, set(p, "b", anyVersion, 0))
+			s.add(0, operation{part: part, kind: kindCreate, path: part.path, value: "a", outcome: outcomeOK, zxid: 0})
+			s.unknown(1, set(part, "b", anyVersion, 0))
 			s.zxid = 12
-			s.ok(2, get(p, at("b", 1, 11, 12)))
-			s.ok(2, get(p, at("a", 0, 11, 11)))
+			s.ok(2, get(part, at("b", 1, 11, 12)))
+			s.ok(2, get(part, at("a", 0, 11, 11)))
 		}},
 		{"version goes back", "a version go back", func(s *script) {
-			s.unknown(0, create(p, "a"))
-			s.unknown(1, set(p, "b", anyVersion, 0))
-			s.unknown(1, set(p, "c", anyVersion, 0))
+			s.unknown(0, create(part, "a"))
+			s.unknown(1, set(part, "b", anyVersion, 0))
+			s.unknown(1, set(part, "c", anyVersion, 0))
 			s.zxid = 13
-			s.ok(2, get(p, at("b", 2, 11, 12)))
-			s.ok(2, get(p, at("c", 1, 11, 13)))
+			s.ok(2, get(part, at("b", 2, 11, 12)))
+			s.ok(2, get(part, at("c", 1, 11, 13)))
 		}},
 		{"local read lacks a write", "misses a write that is older", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.ok(0, set(p, "b", anyVersion, 1))
-			s.ok(1, get(p, at("a", 0, 11, 11)))
+			s.ok(0, create(part, "a"))
+			s.ok(0, set(part, "b", anyVersion, 1))
+			s.ok(1, get(part, at("a", 0, 11, 11)))
 		}},
 		{"local read lacks a node", "a znode that was not deleted", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.refused(1, wire.ErrNoNode, get(p, node{}))
+			s.ok(0, create(part, "a"))
+			s.refused(1, wire.ErrNoNode, get(part, node{}))
 		}},
 		{"change newer than the answer", "newer than its zxid", func(s *script) {
-			s.unknown(0, create(p, "a"))
-			s.ok(1, get(p, at("a", 0, 11, 11)))
+			s.unknown(0, create(part, "a"))
+			s.ok(1, get(part, at("a", 0, 11, 11)))
 		}},
 		{"value that no client wrote", "a value that was never written", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.ok(1, get(p, at("z", 0, 11, 11)))
+			s.ok(0, create(part, "a"))
+			s.ok(1, get(part, at("z", 0, 11, 11)))
 		}},
 		{"value of a refused write", "whose write was refused", func(s *script) {
-			s.ok(0, create(p, "a"))
-			s.refused(0, wire.ErrBadVersion, set(p, "b", 7, 0))
+			s.ok(0, create(part, "a"))
+			s.refused(0, wire.ErrBadVersion, set(part, "b", 7, 0))
 			s.zxid++
-			s.ok(1, get(p, at("b", 1, 11, 12)))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
 		}},
 		{"value from the future", "written later", func(s *script) {
-			s.unknown(0, create(p, "a"))
+			s.unknown(0, create(part, "a"))
 			s.zxid++
-			s.ok(1, get(p, at("b", 1, 11, 11)))
-			s.ok(0, set(p, "b", anyVersion, 1))
+			s.ok(1, get(part, at("b", 1, 11, 11)))
+			s.ok(0, set(part, "b", anyVersion, 1))
 		}},
 		{"value under another zxid", "another zxid than its write had", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.zxid++
-			s.ok(1, get(p, at("a", 0, 11, 12)))
+			s.ok(1, get(part, at("a", 0, 11, 12)))
 		}},
 		{"value under another version", "another version than its write", func(s *script) {
-			s.unknown(2, create(p, "a"))
+			s.unknown(2, create(part, "a"))
 			s.zxid++
-			s.ok(0, set(p, "b", anyVersion, 1))
-			s.ok(1, get(p, at("b", 2, 11, 12)))
+			s.ok(0, set(part, "b", anyVersion, 1))
+			s.ok(1, get(part, at("b", 2, 11, 12)))
 		}},
 	}
 }
 
 func watchCases() []testCase {
-	p := register1()
-	changed := operation{kind: kindEvent, path: p.path, event: wire.EventNodeDataChanged, outcome: outcomeOK, zxid: -1}
-	arm := watched(get(p, at("a", 0, 11, 11)))
+	part := register1()
+	changed := operation{kind: kindEvent, path: part.path, event: wire.EventNodeDataChanged, outcome: outcomeOK, zxid: -1}
+	arm := watched(get(part, at("a", 0, 11, 11)))
 	return []testCase{
 		{"watch", "", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
-			s.ok(0, set(p, "b", anyVersion, 1))
+			s.ok(0, set(part, "b", anyVersion, 1))
 			s.add(1, changed)
-			s.ok(1, get(p, at("b", 1, 11, 12)))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
 		}},
 		{"watch twice", "that was not set, or had already fired", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
-			s.ok(0, set(p, "b", anyVersion, 1))
+			s.ok(0, set(part, "b", anyVersion, 1))
 			s.add(1, changed)
 			s.add(1, changed)
 		}},
 		{"watch without a change", "without a change", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
 			s.add(1, changed)
 		}},
 		{"watch after the newer data", "whose watch had not fired", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
-			s.ok(0, set(p, "b", anyVersion, 1))
-			s.ok(1, get(p, at("b", 1, 11, 12)))
+			s.ok(0, set(part, "b", anyVersion, 1))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
 			s.add(1, changed)
 		}},
 		{"watch of a missing node, over a reconnection that hid the change", "", func(s *script) {
-			s.refused(1, wire.ErrNoNode, watched(operation{part: p, kind: kindExists, path: p.path}))
-			s.ok(0, create(p, "a"))
-			s.ok(0, operation{part: p, kind: kindDelete, path: p.path, version: anyVersion})
+			s.refused(1, wire.ErrNoNode, watched(operation{part: part, kind: kindExists, path: part.path}))
+			s.ok(0, create(part, "a"))
+			s.ok(0, operation{part: part, kind: kindDelete, path: part.path, version: anyVersion})
 			s.add(1, operation{kind: kindConnected, outcome: outcomeOK})
-			s.refused(1, wire.ErrNoNode, get(p, node{}))
+			s.refused(1, wire.ErrNoNode, get(part, node{}))
 		}},
 		{"watch lost over a reconnection", "whose watch had not fired", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
-			s.ok(0, set(p, "b", anyVersion, 1))
+			s.ok(0, set(part, "b", anyVersion, 1))
 			s.add(1, operation{kind: kindConnected, outcome: outcomeOK})
-			s.ok(1, get(p, at("b", 1, 11, 12)))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
 		}},
 		{"watch forgotten on purpose", "", func(s *script) {
-			s.ok(0, create(p, "a"))
+			s.ok(0, create(part, "a"))
 			s.ok(1, arm)
-			s.ok(0, set(p, "b", anyVersion, 1))
+			s.ok(0, set(part, "b", anyVersion, 1))
 			s.add(1, operation{kind: kindForgotten, outcome: outcomeOK})
-			s.ok(1, get(p, at("b", 1, 11, 12)))
+			s.ok(1, get(part, at("b", 1, 11, 12)))
 		}},
 	}
 }

@@ -29,7 +29,7 @@ type Options struct {
 
 // Load is a set of running clients.
 type Load struct {
-	o             Options
+	options       Options
 	addresses     []string
 	start         time.Time
 	ctx           context.Context
@@ -43,27 +43,27 @@ type Load struct {
 }
 
 // Start starts clients that run until Stop, even if servers fail.
-func Start(addresses []string, o Options) *Load {
-	if o.Clients == 0 {
-		o.Clients = clientsDefault
+func Start(addresses []string, options Options) *Load {
+	if options.Clients == 0 {
+		options.Clients = clientsDefault
 	}
-	if o.Session == 0 {
-		o.Session = sessionDefault
+	if options.Session == 0 {
+		options.Session = sessionDefault
 	}
-	if o.Pace == 0 {
-		o.Pace = paceDefault
+	if options.Pace == 0 {
+		options.Pace = paceDefault
 	}
-	if o.Dial == nil {
+	if options.Dial == nil {
 		var d net.Dialer
-		o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			return d.DialContext(ctx, "tcp", address)
 		}
 	}
 	now := time.Now()
-	l := &Load{o: o, addresses: slices.Clone(addresses), start: now, written: make(chan *part),
+	l := &Load{options: options, addresses: slices.Clone(addresses), start: now, written: make(chan *part),
 		parts: newParts(fmt.Sprintf("/history-%x", now.UnixNano()))}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	for i := range o.Clients {
+	for i := range options.Clients {
 		w := newWorker(l, i)
 		l.workers = append(l.workers, w)
 		l.running.Go(w.run)
@@ -91,8 +91,8 @@ func (l *Load) Stop() *History {
 	worked := l.now()
 	l.cancel()
 	l.running.Wait()
-	h := &History{seconds: worked.Seconds(), begun: l.start, session: l.o.Session, root: l.parts.root,
-		parts: l.parts.all, dial: l.o.Dial}
+	h := &History{seconds: worked.Seconds(), begun: l.start, sessionTimeout: l.options.Session, root: l.parts.root,
+		parts: l.parts.all, dial: l.options.Dial}
 	for _, w := range l.workers {
 		h.journals = append(h.journals, w.journal)
 	}

@@ -50,8 +50,8 @@ var rulesOf = map[model]rules{
 func checkModels(r *record) error {
 	deadline := time.Now().Add(checkTimeMax)
 	modelled := func(o *operation) bool {
-		is := rulesOf[o.part.model]
-		return is.step != nil && is.applies(o)
+		modelRules := rulesOf[o.part.model]
+		return modelRules.step != nil && modelRules.applies(o)
 	}
 	for _, ops := range r.byPart(modelled) {
 		if err := checkPart(ops[0].part, ops, time.Until(deadline)); err != nil {
@@ -62,20 +62,20 @@ func checkModels(r *record) error {
 }
 
 func checkPart(p *part, ops []*operation, left time.Duration) error {
-	is := rulesOf[p.model]
-	m := porcupine.Model{
-		Init: func() any { return is.initial },
-		Step: func(state, in, _ any) (bool, any) { return is.step(state, in.(*operation)) },
+	modelRules := rulesOf[p.model]
+	model := porcupine.Model{
+		Init: func() any { return modelRules.initial },
+		Step: func(state, in, _ any) (bool, any) { return modelRules.step(state, in.(*operation)) },
 	}
 	history := make([]porcupine.Operation, len(ops))
 	for i, o := range ops {
 		history[i] = porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.invoke), Return: int64(o.ret)}
 	}
-	switch porcupine.CheckOperationsTimeout(m, history, max(left, time.Millisecond)) {
+	switch porcupine.CheckOperationsTimeout(model, history, max(left, time.Millisecond)) {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Illegal:
-		_, info := porcupine.CheckOperationsVerbose(m, history, explainTimeMax)
+		_, info := porcupine.CheckOperationsVerbose(model, history, explainTimeMax)
 		return explain(p, ops, longestValidPrefix(info))
 	default:
 		return fmt.Errorf("%w: %s %s, %d operations, all models within %v", ErrUnchecked, modelNames[p.model], p.path,
@@ -100,8 +100,8 @@ func longestValidPrefix(info porcupine.LinearizationInfo) []*operation {
 	return best
 }
 
-// aroundMax bounds the number of operations of each sort in an error.
-const aroundMax = 5
+// contextOpsMax is how many valid operations an error shows before a violation. In all, it shows up to three times as many.
+const contextOpsMax = 5
 
 // explain returns an error with the first operation that fits nowhere, the last ones that fit, and those that ran at
 // the same time.
@@ -111,16 +111,16 @@ func explain(p *part, ops, explained []*operation) error {
 		known[o] = true
 	}
 	i := slices.IndexFunc(ops, func(o *operation) bool { return !known[o] && o.outcome != outcomeUnknown })
-	around := slices.Clone(explained[max(0, len(explained)-aroundMax):])
+	around := slices.Clone(explained[max(0, len(explained)-contextOpsMax):])
 	if i >= 0 {
 		around = append(around, ops[i])
 		for _, o := range ops {
-			if len(around) < 3*aroundMax && o != ops[i] && o.invoke <= ops[i].ret && o.ret >= ops[i].invoke &&
+			if len(around) < 3*contextOpsMax && o != ops[i] && o.invoke <= ops[i].ret && o.ret >= ops[i].invoke &&
 				!slices.Contains(around, o) {
 				around = append(around, o)
 			}
 		}
 	}
 	return violation(fmt.Sprintf("%s %s is not linearizable: after the first %d of these operations, no order fits",
-		modelNames[p.model], p.path, min(aroundMax, len(explained))), around...)
+		modelNames[p.model], p.path, min(contextOpsMax, len(explained))), around...)
 }

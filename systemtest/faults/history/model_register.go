@@ -43,18 +43,18 @@ func (s register) shows(o *operation) bool {
 }
 
 // write returns the state after a write, and its outcome.
-func (s register) write(o *operation) (register, wire.ErrorCode) {
+func (s register) write(op *operation) (register, wire.ErrorCode) {
 	switch {
-	case o.kind == kindCreate && s.present:
+	case op.kind == kindCreate && s.present:
 		return s, wire.ErrNodeExists
-	case o.kind == kindCreate:
-		return register{true, 0, o.value}, wire.OK
+	case op.kind == kindCreate:
+		return register{true, 0, op.value}, wire.OK
 	case !s.present:
 		return s, wire.ErrNoNode
-	case o.version != anyVersion && o.version != s.version:
+	case op.version != anyVersion && op.version != s.version:
 		return s, wire.ErrBadVersion
-	case o.kind == kindDelete:
+	case op.kind == kindDelete:
 		return register{}, wire.OK
 	}
-	return register{true, s.version + 1, o.value}, wire.OK
+	return register{true, s.version + 1, op.value}, wire.OK
 }

@@ -19,7 +19,7 @@ var sequenceRules = rules{
 
 // suffix returns the number that the server has appended.
 func suffix(o *operation) (int64, bool) {
-	digits, ok := strings.CutPrefix(o.made, o.path)
+	digits, ok := strings.CutPrefix(o.createdPath, o.path)
 	n, err := strconv.ParseInt(digits, 10, 64)
 	return n, ok && err == nil
 }

@@ -94,13 +94,13 @@ type operation struct {
 	watch         bool
 	token         int64 // of a lock: the zxid that created the holder's node
 
-	invoke, ret time.Duration
+	invoke, ret time.Duration // when it was sent and answered, since the start of the load
 	outcome     outcome
 	code        wire.ErrorCode
 	event       wire.EventType
-	zxid        int64 // of the reply; 0 if the library does not return it
-	made        string
-	got, got2   node
+	zxid        int64  // of the reply; 0 if the library does not return it
+	createdPath string // the path that a create has returned
+	got, got2   node   // what the reply says about path and path2
 }
 
 func (o *operation) ok() bool { return o.outcome == outcomeOK }
@@ -166,8 +166,8 @@ func (o *operation) describeAnswer(b *strings.Builder) {
 	if o.zxid != 0 {
 		fmt.Fprintf(b, " zxid 0x%x", o.zxid)
 	}
-	if o.made != "" {
-		b.WriteString(" " + o.made)
+	if o.createdPath != "" {
+		b.WriteString(" " + o.createdPath)
 	}
 	for _, n := range []node{o.got, o.got2} {
 		if n.present {

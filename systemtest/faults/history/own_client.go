@@ -27,8 +27,10 @@ func (d *ownClient) open(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeMax)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Options{Servers: d.load.addresses, SessionTimeout: d.load.o.Session,
-		Dialer: func(ctx context.Context, _, address string) (net.Conn, error) { return d.load.o.Dial(ctx, address) }})
+	c, err := client.Dial(ctx, client.Options{Servers: d.load.addresses, SessionTimeout: d.load.options.Session,
+		Dialer: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return d.load.options.Dial(ctx, address)
+		}})
 	if err == nil {
 		d.c = c
 	}
@@ -52,14 +54,14 @@ func (d *ownClient) close(ctx context.Context) {
 	d.c = nil
 }
 
-func (d *ownClient) do(o *operation) {
-	ctx, cancel := context.WithTimeout(context.Background(), d.load.o.Session)
+func (d *ownClient) do(op *operation) {
+	ctx, cancel := context.WithTimeout(context.Background(), d.load.options.Session)
 	defer cancel()
-	o.session, o.server = d.c.SessionID(), d.c.Server()
-	o.invoke, o.ret = d.load.now(), never
-	o.watch = false
-	err := d.call(ctx, o)
-	o.ret = d.load.now()
+	op.session, op.server = d.c.SessionID(), d.c.Server()
+	op.invoke, op.ret = d.load.now(), never
+	op.watch = false
+	err := d.call(ctx, op)
+	op.ret = d.load.now()
 	var code wire.ErrorCode
 	if err != nil && !errors.As(err, &code) {
 		code = wire.ErrConnectionLoss
@@ -67,45 +69,45 @@ func (d *ownClient) do(o *operation) {
 	if code == wire.ErrSessionExpired { // the request may have been sent before
 		code = wire.ErrConnectionLoss
 	}
-	o.setOutcome(code)
-	d.note(o)
+	op.setOutcome(code)
+	d.note(op)
 }
 
-func (d *ownClient) call(ctx context.Context, o *operation) error {
-	if o.synced && !o.linearizable {
-		if err := d.c.Sync(ctx, o.path); err != nil {
+func (d *ownClient) call(ctx context.Context, op *operation) error {
+	if op.synced && !op.linearizable {
+		if err := d.c.Sync(ctx, op.path); err != nil {
 			return wire.ErrConnectionLoss // the read was not sent
 		}
 	}
 	var stat client.Stat
 	var data []byte
 	var err error
-	switch o.kind {
+	switch op.kind {
 	case kindCreate:
-		o.made, stat, err = d.c.Create2(ctx, o.path, []byte(o.value), client.CreateOptions{})
-		data, o.zxid = []byte(o.value), stat.Czxid
+		op.createdPath, stat, err = d.c.Create2(ctx, op.path, []byte(op.value), client.CreateOptions{})
+		data, op.zxid = []byte(op.value), stat.Czxid
 	case kindSet:
-		stat, err = d.c.Set(ctx, o.path, []byte(o.value), o.version)
-		data, o.zxid = []byte(o.value), stat.Mzxid
+		stat, err = d.c.Set(ctx, op.path, []byte(op.value), op.version)
+		data, op.zxid = []byte(op.value), stat.Mzxid
 	case kindDelete:
-		return d.c.Delete(ctx, o.path, o.version)
+		return d.c.Delete(ctx, op.path, op.version)
 	case kindGet:
-		if o.linearizable {
-			data, stat, err = d.c.Linearizable().Get(ctx, o.path)
+		if op.linearizable {
+			data, stat, err = d.c.Linearizable().Get(ctx, op.path)
 		} else {
-			data, stat, err = d.c.Get(ctx, o.path)
+			data, stat, err = d.c.Get(ctx, op.path)
 		}
 	case kindChildren:
-		if o.linearizable {
-			o.got.names, stat, err = d.c.Linearizable().Children(ctx, o.path)
+		if op.linearizable {
+			op.got.names, stat, err = d.c.Linearizable().Children(ctx, op.path)
 		} else {
-			o.got.names, stat, err = d.c.Children2(ctx, o.path)
+			op.got.names, stat, err = d.c.Children2(ctx, op.path)
 		}
 	}
 	if err == nil {
-		names := o.got.names
-		o.got = nodeOf(&stat)
-		o.got.value, o.got.names = string(data), names
+		names := op.got.names
+		op.got = nodeOf(&stat)
+		op.got.value, op.got.names = string(data), names
 	}
 	return err
 }

@@ -32,12 +32,12 @@ const (
 	unknownWeight = 40
 )
 
-// part is a set of znodes that one model covers.
+// part is a partition of the history: a set of znodes that one model covers, and that is checked on its own.
 type part struct {
 	model  model
 	path   string
-	weight atomic.Int64
-	ready  atomic.Bool // its znodes exist
+	weight atomic.Int64 // an estimate of the cost of checking its operations
+	ready  atomic.Bool  // its znodes exist
 }
 
 // second returns the path of the second account of a bank, or of the resource that a lock protects.
@@ -45,10 +45,10 @@ func (p *part) second() string { return p.path + "-second" }
 
 // parts holds the current parts.
 type parts struct {
-	root string
-	mu   sync.Mutex
-	all  []*part
-	slot map[model][]*part
+	root    string
+	mu      sync.Mutex
+	all     []*part
+	current map[model][]*part // those in use now
 }
 
 // slotCounts is the number of current parts for each model.
@@ -58,10 +58,10 @@ var slotCounts = map[model]int{
 }
 
 func newParts(root string) *parts {
-	p := &parts{root: root, slot: map[model][]*part{}}
+	p := &parts{root: root, current: map[model][]*part{}}
 	for m := modelRegister; m <= modelEphemerals; m++ {
 		for range slotCounts[m] {
-			p.slot[m] = append(p.slot[m], p.fresh(m))
+			p.current[m] = append(p.current[m], p.fresh(m))
 		}
 	}
 	return p
@@ -78,7 +78,7 @@ func (p *parts) fresh(m model) *part {
 func (p *parts) pick(m model, choice int) *part {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	slots := p.slot[m]
+	slots := p.current[m]
 	i := choice % len(slots)
 	if slots[i].weight.Load() >= partWeightMax && m != modelEphemerals {
 		slots[i] = p.fresh(m)
@@ -86,6 +86,7 @@ func (p *parts) pick(m model, choice int) *part {
 	return slots[i]
 }
 
+// charge adds an operation to the part's weight.
 func (p *part) charge(o *operation) {
 	if o.outcome == outcomeUnknown && o.kind.writes() {
 		p.weight.Add(unknownWeight)

@@ -35,7 +35,7 @@ func newRecord(journals [][]*operation) *record {
 		writers: map[string]*operation{}}
 	for _, o := range r.all {
 		if o.kind.writes() {
-			r.enter(o)
+			r.indexWrite(o)
 		}
 	}
 	for _, m := range []map[string][]change{r.data, r.children} {
@@ -46,46 +46,46 @@ func newRecord(journals [][]*operation) *record {
 	return r
 }
 
-// enter indexes a write.
-func (r *record) enter(o *operation) {
-	at, at2 := o.path, o.path2
-	if o.kind == kindSequence {
-		at = o.made
+// indexWrite indexes a write.
+func (r *record) indexWrite(op *operation) {
+	at, at2 := op.path, op.path2
+	if op.kind == kindSequence {
+		at = op.createdPath
 	}
-	if o.kind == kindFencedWrite { // which does not change path2
+	if op.kind == kindFencedWrite { // which does not change path2
 		at2 = ""
 	}
-	r.writers[at+"\x00"+o.value] = o
+	r.writers[at+"\x00"+op.value] = op
 	if at2 != "" {
-		r.writers[at2+"\x00"+o.value2] = o
+		r.writers[at2+"\x00"+op.value2] = op
 	}
-	if o.flags.Ephemeral() {
+	if op.flags.Ephemeral() {
 		r.maybeDeleted[at] = true
 	}
 	for _, p := range []string{at, at2} {
-		if p == "" && o.kind != kindSequence {
+		if p == "" && op.kind != kindSequence {
 			continue
 		}
-		r.enterAt(o, p)
+		r.indexWriteAt(op, p)
 	}
 }
 
-func (r *record) enterAt(o *operation, at string) {
-	parent := path.Dir(o.path)
-	moves := o.kind == kindCreate || o.kind == kindSequence || o.kind == kindDelete || o.kind == kindOpenBank
+func (r *record) indexWriteAt(op *operation, at string) {
+	parent := path.Dir(op.path)
+	changesChildren := op.kind == kindCreate || op.kind == kindSequence || op.kind == kindDelete || op.kind == kindOpenBank
 	switch {
-	case o.outcome == outcomeRefused:
-	case o.ok() && o.zxid != 0:
-		r.data[at] = append(r.data[at], change{o.zxid, o, o.kind != kindDelete})
-		if moves {
-			r.children[parent] = append(r.children[parent], change{o.zxid, o, true})
+	case op.outcome == outcomeRefused:
+	case op.ok() && op.zxid != 0:
+		r.data[at] = append(r.data[at], change{op.zxid, op, op.kind != kindDelete})
+		if changesChildren {
+			r.children[parent] = append(r.children[parent], change{op.zxid, op, true})
 		}
 	default:
 		r.uncertain[at] = true
-		if o.kind == kindDelete {
+		if op.kind == kindDelete {
 			r.maybeDeleted[at] = true
 		}
-		if moves {
+		if changesChildren {
 			r.uncertainChildren[parent] = true
 		}
 	}

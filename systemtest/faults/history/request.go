@@ -89,34 +89,34 @@ func nodeOf(stat *wire.Stat) node {
 		pzxid: stat.Pzxid, owner: stat.EphemeralOwner, children: stat.NumChildren}
 }
 
-func decodeAnswer(o *operation, code wire.ErrorCode, body []byte) error {
-	if o.setOutcome(code); code != wire.OK {
+func decodeAnswer(op *operation, code wire.ErrorCode, body []byte) error {
+	if op.setOutcome(code); code != wire.OK {
 		return nil
 	}
 	r := wire.NewReader(body)
-	switch o.kind {
+	switch op.kind {
 	case kindCreate, kindSequence:
 		var res wire.CreateResponse
 		res.DecodeStat(&r)
-		o.got, o.made = nodeOf(&res.Stat), string(res.Path)
-		o.got.value = o.value
+		op.got, op.createdPath = nodeOf(&res.Stat), string(res.Path)
+		op.got.value = op.value
 	case kindSet, kindExists:
 		var stat wire.Stat
 		stat.Decode(&r)
-		o.got = nodeOf(&stat)
-		o.got.value = o.value
+		op.got = nodeOf(&stat)
+		op.got.value = op.value
 	case kindGet:
 		var res wire.DataResponse
 		res.Decode(&r)
-		o.got = nodeOf(&res.Stat)
-		o.got.value = string(res.Data)
+		op.got = nodeOf(&res.Stat)
+		op.got.value = string(res.Data)
 	case kindChildren:
 		var res wire.StringsResponse
 		res.DecodeStat(&r)
-		o.got = nodeOf(&res.Stat)
-		o.got.names = sortedNames(res.Names)
+		op.got = nodeOf(&res.Stat)
+		op.got.names = sortedNames(res.Names)
 	case kindOpenBank, kindTransfer, kindFencedWrite, kindPair:
-		return decodeMulti(o, body)
+		return decodeMulti(op, body)
 	}
 	return r.Err()
 }
@@ -130,8 +130,8 @@ func sortedNames(names wire.Strings) []string {
 	return list
 }
 
-func decodeMulti(o *operation, body []byte) error {
-	var legs []node
+func decodeMulti(op *operation, body []byte) error {
+	var results []node
 	var refusal wire.ErrorCode
 	err := wire.DecodeMultiResponse(body, func(res *wire.MultiResult) {
 		n := nodeOf(&res.Stat)
@@ -142,30 +142,30 @@ func decodeMulti(o *operation, body []byte) error {
 				refusal = res.Err
 			}
 		}
-		legs = append(legs, n)
+		results = append(results, n)
 	})
 	if err != nil {
 		return err
 	}
-	if len(legs) != 2 {
-		return fmt.Errorf("%w: a multi with two operations has %d results", frames.ErrProtocol, len(legs))
+	if len(results) != 2 {
+		return fmt.Errorf("%w: a multi with two operations has %d results", frames.ErrProtocol, len(results))
 	}
-	if o.kind == kindPair {
-		if o.got, o.got2 = legs[0], legs[1]; refusal != wire.OK && refusal != wire.ErrNoNode {
-			o.setOutcome(refusal)
+	if op.kind == kindPair {
+		if op.got, op.got2 = results[0], results[1]; refusal != wire.OK && refusal != wire.ErrNoNode {
+			op.setOutcome(refusal)
 		}
 		return nil
 	}
-	if o.setOutcome(refusal); !o.ok() {
+	if op.setOutcome(refusal); !op.ok() {
 		return nil
 	}
-	switch o.kind {
+	switch op.kind {
 	case kindTransfer:
-		o.got, o.got2 = legs[0], legs[1]
-		o.got.value, o.got2.value = o.value, o.value2
+		op.got, op.got2 = results[0], results[1]
+		op.got.value, op.got2.value = op.value, op.value2
 	case kindFencedWrite:
-		o.got = legs[1]
-		o.got.value = o.value
+		op.got = results[1]
+		op.got.value = op.value
 	}
 	return nil
 }

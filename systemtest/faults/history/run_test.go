@@ -22,13 +22,13 @@ func awaitAnswers(t *testing.T, l *Load, total int64) {
 }
 
 // finish ends the load and checks everything.
-func finish(t *testing.T, c *processes.Cluster, l *Load) {
+func finish(t *testing.T, cluster *processes.Cluster, l *Load) {
 	t.Helper()
 	awaitAnswers(t, l, int64(perSecondMin*l.now().Seconds()))
-	h := l.Stop()
-	t.Logf("%+v", h.Traffic())
+	recorded := l.Stop()
+	t.Logf("%+v", recorded.Traffic())
 	count := map[kind]int{}
-	for _, o := range h.all() {
+	for _, o := range recorded.all() {
 		count[o.kind]++
 	}
 	for k := kindCreate; k <= kindEvent; k++ {
@@ -37,12 +37,12 @@ func finish(t *testing.T, c *processes.Cluster, l *Load) {
 		}
 	}
 	begin := time.Now()
-	if err := h.Check(c.Addresses()); err != nil {
+	if err := recorded.Check(cluster.Addresses()); err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d entries in %d parts checked in %v", len(h.all()), len(h.parts), time.Since(begin))
-	c.SameHistories()
-	if err := h.CheckAgainst(c.History(c.Servers[0], "--output=json")); err != nil {
+	t.Logf("%d entries in %d parts checked in %v", len(recorded.all()), len(recorded.parts), time.Since(begin))
+	cluster.SameHistories()
+	if err := recorded.CheckAgainst(cluster.History(cluster.Servers[0], "--output=json")); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -69,9 +69,9 @@ func TestLeaderKilled(t *testing.T) {
 
 // TestFollowersPaused pauses followers: when they continue, they have requests to answer and missed some writes.
 func TestFollowersPaused(t *testing.T) {
-	c := processes.New(t, 3)
-	l := Start(c.Addresses(), Options{Seed: 5})
-	followers := c.Followers()
+	cluster := processes.New(t, 3)
+	l := Start(cluster.Addresses(), Options{Seed: 5})
+	followers := cluster.Followers()
 	for begin := time.Now(); time.Since(begin) < runTime; {
 		for _, p := range followers {
 			for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
@@ -80,15 +80,15 @@ func TestFollowersPaused(t *testing.T) {
 			}
 		}
 	}
-	finish(t, c, l)
+	finish(t, cluster, l)
 }
 
 // TestAllServersAway checks that a load without servers ends in bounded time, or continues when they are back.
 func TestAllServersAway(t *testing.T) {
-	c := processes.New(t, 3)
-	away, back := Start(c.Addresses(), Options{Seed: 3}), Start(c.Addresses(), Options{Seed: 4})
+	cluster := processes.New(t, 3)
+	away, back := Start(cluster.Addresses(), Options{Seed: 3}), Start(cluster.Addresses(), Options{Seed: 4})
 	<-time.After(runTime / 5)
-	processes.KillTogether(c.Servers...)
+	processes.KillTogether(cluster.Servers...)
 	stopped := make(chan *History)
 	go func() {
 		<-time.After(runTime)
@@ -100,13 +100,13 @@ func TestAllServersAway(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("the load did not end within a minute")
 	}
-	c.StartAll()
+	cluster.StartAll()
 	before := back.answered.Load()
 	<-time.After(runTime)
 	awaitAnswers(t, back, before+perSecondMin)
 	h := back.Stop()
 	t.Logf("%+v", h.Traffic())
-	if err := h.Check(c.Addresses()); err != nil {
+	if err := h.Check(cluster.Addresses()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -35,7 +35,7 @@ type step struct {
 // outcome at most once. There must be no other writes. The order must respect real time, now also for writes whose
 // replies had no zxid. Writes before the first line are ignored.
 func (h *History) CheckAgainst(lines []string) error {
-	a := &account{h: h, at: map[int64]*entry{}, count: map[string]int{}, asked: map[string]int{},
+	a := &matcher{history: h, at: map[int64]*entry{}, count: map[string]int{}, requests: map[string]int{},
 		last: map[string]*entry{}}
 	if err := a.read(lines); err != nil {
 		return err
@@ -43,12 +43,12 @@ func (h *History) CheckAgainst(lines []string) error {
 	all := h.all()
 	for _, o := range all {
 		if o.kind.writes() {
-			a.asked[o.key()]++
+			a.requests[o.key()]++
 		}
 	}
 	for _, e := range a.entries {
-		if key, ours := e.key(h.root); ours && a.count[key] > a.asked[key] {
-			return fmt.Errorf("%w: %d transactions for %d requests: %s", ErrViolation, a.count[key], a.asked[key], e.text)
+		if key, ours := e.key(h.root); ours && a.count[key] > a.requests[key] {
+			return fmt.Errorf("%w: %d transactions for %d requests: %s", ErrViolation, a.count[key], a.requests[key], e.text)
 		}
 	}
 	for _, o := range all {
@@ -61,18 +61,18 @@ func (h *History) CheckAgainst(lines []string) error {
 	return checkOrderBy(all, a.zxidOfWrite)
 }
 
-// account matches requests with transactions.
-type account struct {
-	h       *History
-	entries []*entry
-	first   int64
-	at      map[int64]*entry
-	count   map[string]int    // transactions by key
-	asked   map[string]int    // requests by key
-	last    map[string]*entry // the last transaction by key
+// matcher matches requests with transactions.
+type matcher struct {
+	history  *History
+	entries  []*entry
+	first    int64             // the zxid of the first entry
+	at       map[int64]*entry  // by zxid
+	count    map[string]int    // transactions by key
+	requests map[string]int    // requests by key
+	last     map[string]*entry // the last transaction by key
 }
 
-func (a *account) read(lines []string) error {
+func (a *matcher) read(lines []string) error {
 	last := int64(-1)
 	for i, line := range lines {
 		e := &entry{text: line}
@@ -95,7 +95,7 @@ func (a *account) read(lines []string) error {
 		last = e.zxid
 		a.entries = append(a.entries, e)
 		a.at[e.zxid] = e
-		if key, ours := e.key(a.h.root); ours {
+		if key, ours := e.key(a.history.root); ours {
 			a.count[key]++
 			a.last[key] = e
 		}
@@ -104,28 +104,28 @@ func (a *account) read(lines []string) error {
 }
 
 // find checks that an acknowledged write has its transaction.
-func (a *account) find(o *operation) error {
-	if o.zxid == 0 {
-		if a.h.whole(a.first) && a.count[o.key()] == 0 {
-			return violation("an acknowledged write is in no transaction", o)
+func (a *matcher) find(op *operation) error {
+	if op.zxid == 0 {
+		if a.history.isCoveredFrom(a.first) && a.count[op.key()] == 0 {
+			return violation("an acknowledged write is in no transaction", op)
 		}
 		return nil
 	}
-	if o.zxid < a.first {
+	if op.zxid < a.first {
 		return nil
 	}
-	e := a.at[o.zxid]
+	e := a.at[op.zxid]
 	if e == nil {
-		return violation("an acknowledged write is not at its zxid", o)
+		return violation("an acknowledged write is not at its zxid", op)
 	}
-	if key, _ := e.key(a.h.root); key != o.key() || o.session != 0 && e.session != o.session {
-		return violation("another transaction has the zxid of an acknowledged write: "+e.text, o)
+	if key, _ := e.key(a.history.root); key != op.key() || op.session != 0 && e.session != op.session {
+		return violation("another transaction has the zxid of an acknowledged write: "+e.text, op)
 	}
 	return nil
 }
 
-// whole reports whether a log that begins at this zxid contains all writes of the record.
-func (h *History) whole(first int64) bool {
+// isCoveredFrom reports whether a log that begins at this zxid contains all writes of the record.
+func (h *History) isCoveredFrom(first int64) bool {
 	for _, journal := range h.journals {
 		for _, o := range journal {
 			if o.kind.isRequest() && o.zxid > 0 && o.zxid < first {
@@ -138,7 +138,7 @@ func (h *History) whole(first int64) bool {
 
 // zxidOfWrite returns the zxid of a write, from its reply or its transaction. It is unknown for a deletion without a zxid in
 // the reply, because deletions of one path have the same key.
-func (a *account) zxidOfWrite(o *operation) int64 {
+func (a *matcher) zxidOfWrite(o *operation) int64 {
 	if o.zxid != 0 || !o.kind.writes() || o.kind == kindDelete {
 		return o.zxid
 	}

@@ -32,12 +32,12 @@ type session struct {
 	timeout  time.Duration
 	zxid     int64 // the highest in a reply
 
-	nc       *frames.Conn
-	server   string
-	xid      int32
-	failures int
-	contact  time.Duration // when the server last answered
-	watches  watches
+	nc          *frames.Conn
+	server      string
+	xid         int32
+	failures    int
+	lastContact time.Duration // when the server last answered
+	watches     watches
 }
 
 // watches are the armed watches by path.
@@ -50,7 +50,7 @@ func newWatches() watches {
 func (w watches) count() int { return len(w.data) + len(w.absent) + len(w.child) }
 
 func newSession(l *Load, random *rand.Rand, note func(*operation)) *session {
-	return &session{load: l, random: random, note: note, timeout: l.o.Session, watches: newWatches()}
+	return &session{load: l, random: random, note: note, timeout: l.options.Session, watches: newWatches()}
 }
 
 // connect tries a random server if there is no connection. After a failure it waits first. Without remember, the client
@@ -92,7 +92,7 @@ func (s *session) ended(k kind) {
 func (s *session) dial(ctx context.Context, address string, remember bool) error {
 	limit, cancel := context.WithTimeout(ctx, dialTimeMax)
 	defer cancel()
-	nc, err := s.load.o.Dial(limit, address)
+	nc, err := s.load.options.Dial(limit, address)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *session) dial(ctx context.Context, address string, remember bool) error
 		return err
 	}
 	welcome, err := s.nc.Connect(&wire.ConnectRequest{LastZxidSeen: s.zxid,
-		TimeoutMs: int32(s.load.o.Session.Milliseconds()), SessionID: s.id, Password: s.password[:], HasReadOnly: true})
+		TimeoutMs: int32(s.load.options.Session.Milliseconds()), SessionID: s.id, Password: s.password[:], HasReadOnly: true})
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s *session) established(remember bool) error {
 	if !remember {
 		k, s.watches = kindForgotten, newWatches()
 	}
-	s.contact = now
+	s.lastContact = now
 	s.note(&operation{session: s.id, server: s.server, kind: k, invoke: now, ret: now, outcome: outcomeOK})
 	if s.watches.count() == 0 {
 		return nil
@@ -150,18 +150,18 @@ func (s *session) replyTimeout() time.Duration { return s.timeout * 2 / 3 }
 // reply reads the reply to a request, and records the events before it.
 func (s *session) reply(xid int32) (wire.ReplyHeader, []byte, error) {
 	for {
-		h, body, err := s.nc.Reply()
+		header, body, err := s.nc.Reply()
 		switch {
 		case err != nil:
-			return h, nil, err
-		case h.Xid == wire.XidEvent:
-			s.event(body, h.Zxid)
-		case h.Xid != xid:
-			return h, nil, fmt.Errorf("%w: %s answered request %d, not %d", frames.ErrProtocol, s.server, h.Xid, xid)
+			return header, nil, err
+		case header.Xid == wire.XidEvent:
+			s.event(body, header.Zxid)
+		case header.Xid != xid:
+			return header, nil, fmt.Errorf("%w: %s answered request %d, not %d", frames.ErrProtocol, s.server, header.Xid, xid)
 		default:
-			s.contact = s.load.now()
-			s.zxid = max(s.zxid, h.Zxid)
-			return h, body, nil
+			s.lastContact = s.load.now()
+			s.zxid = max(s.zxid, header.Zxid)
+			return header, body, nil
 		}
 	}
 }

@@ -13,7 +13,8 @@ const flagSequential = wire.FlagPersistentSequential
 
 const seenMax = 64
 
-func (w *worker) saw(path string, n node) {
+// remember notes the latest state of a path that the worker has read or written.
+func (w *worker) remember(path string, n node) {
 	if len(w.seen) >= seenMax {
 		clear(w.seen)
 	}
@@ -23,7 +24,7 @@ func (w *worker) saw(path string, n node) {
 func (w *worker) read(p *part, k kind) *operation {
 	o := w.do(w.reading(&operation{part: p, kind: k, path: p.path}))
 	if o.ok() {
-		w.saw(p.path, o.got)
+		w.remember(p.path, o.got)
 	}
 	return o
 }
@@ -42,7 +43,7 @@ func (w *worker) register(p *part) {
 	case n < 11:
 		o := w.do(&operation{part: p, kind: kindSet, path: p.path, value: w.value(), version: version})
 		if o.ok() {
-			w.saw(p.path, o.got)
+			w.remember(p.path, o.got)
 			w.readFromAnotherClient(p)
 		}
 	case n < 13 && w.raw != nil:
@@ -72,7 +73,8 @@ func leadingNumber(value string) int {
 	return n
 }
 
-func (w *worker) valued(n int) string { return fmt.Sprintf("%d %s", n, w.value()) }
+// numberedValue returns a unique value that begins with a number; see leadingNumber.
+func (w *worker) numberedValue(n int) string { return fmt.Sprintf("%d %s", n, w.value()) }
 
 // counter adds one by compare-and-set.
 func (w *worker) counter(p *part) {
@@ -80,9 +82,9 @@ func (w *worker) counter(p *part) {
 	switch {
 	case o.ok():
 		w.connectedDo(&operation{part: p, kind: kindSet, path: p.path,
-			value: w.valued(leadingNumber(o.got.value) + 1), version: o.got.version})
+			value: w.numberedValue(leadingNumber(o.got.value) + 1), version: o.got.version})
 	case o.code == wire.ErrNoNode:
-		w.connectedDo(&operation{part: p, kind: kindCreate, path: p.path, value: w.valued(0)})
+		w.connectedDo(&operation{part: p, kind: kindCreate, path: p.path, value: w.numberedValue(0)})
 	}
 }
 
@@ -112,21 +114,21 @@ func (w *worker) children(p *part) {
 const bankSum = 1000
 
 func (w *worker) bank(p *part) {
-	o := w.do(w.unwatched(&operation{part: p, kind: kindPair, path: p.path, path2: p.second()}))
+	op := w.do(w.unwatched(&operation{part: p, kind: kindPair, path: p.path, path2: p.second()}))
 	switch {
-	case !o.ok():
-	case !o.got.present:
+	case !op.ok():
+	case !op.got.present:
 		w.connectedDo(&operation{part: p, kind: kindOpenBank, path: p.path, path2: p.second(),
-			value: w.valued(bankSum / 2), value2: w.valued(bankSum / 2)})
+			value: w.numberedValue(bankSum / 2), value2: w.numberedValue(bankSum / 2)})
 	case w.oneIn(3): // only read
 	default:
 		d := w.random.IntN(100) - 50
-		version2 := o.got2.version
+		version2 := op.got2.version
 		if w.oneIn(6) {
 			version2++ // the second operation fails, so the first must have no effect
 		}
-		w.connectedDo(&operation{part: p, kind: kindTransfer, path: p.path, path2: p.second(), version: o.got.version,
-			version2: version2, value: w.valued(leadingNumber(o.got.value) - d), value2: w.valued(leadingNumber(o.got2.value) + d)})
+		w.connectedDo(&operation{part: p, kind: kindTransfer, path: p.path, path2: p.second(), version: op.got.version,
+			version2: version2, value: w.numberedValue(leadingNumber(op.got.value) - d), value2: w.numberedValue(leadingNumber(op.got2.value) + d)})
 	}
 }
 
@@ -135,7 +137,7 @@ func (w *worker) unwatched(o *operation) *operation {
 	return o
 }
 
-// heldLock is a place in the queue for a lock.
+// heldLock is a worker's znode in the queue for a lock.
 type heldLock struct {
 	part  *part
 	path  string
@@ -149,7 +151,7 @@ func (w *worker) locks(p *part) {
 		o := w.do(&operation{part: p, kind: kindSequence, path: p.path + "/n-",
 			flags: wire.FlagEphemeralSequential, value: w.value()})
 		if o.ok() {
-			w.lock = &heldLock{part: p, path: o.made, token: o.got.czxid}
+			w.lock = &heldLock{part: p, path: o.createdPath, token: o.got.czxid}
 		}
 		return
 	}
@@ -157,7 +159,7 @@ func (w *worker) locks(p *part) {
 	switch {
 	case !held.held:
 		o := w.do(&operation{part: held.part, kind: kindChildren, path: held.part.path})
-		// The first place stays first, because sequence numbers only grow.
+		// The first znode stays first, because sequence numbers only grow.
 		held.held = o.ok() && len(o.got.names) > 0 && held.part.path+"/"+o.got.names[0] == held.path
 	case w.oneIn(3):
 		w.do(&operation{part: held.part, kind: kindDelete, path: held.path, version: anyVersion})
@@ -171,27 +173,27 @@ func (w *worker) locks(p *part) {
 	}
 }
 
-// mineMax bounds the ephemeral nodes of a session.
-const mineMax = 3
+// ownEphemeralsMax bounds the ephemeral nodes of a session.
+const ownEphemeralsMax = 3
 
 // ephemerals creates and deletes ephemeral nodes, and reads those of all clients.
 func (w *worker) ephemerals(p *part) {
 	switch n := w.random.IntN(10); {
-	case n < 3 && len(w.mine) < mineMax:
+	case n < 3 && len(w.ownEphemerals) < ownEphemeralsMax:
 		w.values++
 		path := fmt.Sprintf("%s/e%d.%d", p.path, w.index, w.values)
 		o := w.do(&operation{part: p, kind: kindCreate, path: path, flags: wire.FlagEphemeral, value: w.value()})
 		if o.mayHaveEffect() {
 			w.load.ephemeralList.add(path)
 			if w.raw.id == o.session {
-				w.mine = append(w.mine, path)
+				w.ownEphemerals = append(w.ownEphemerals, path)
 			}
 		}
-	case n < 4 && len(w.mine) > 0:
-		i := w.random.IntN(len(w.mine))
-		w.do(&operation{part: p, kind: kindDelete, path: w.mine[i], version: anyVersion})
-		if i < len(w.mine) { // the session may have ended
-			w.mine = slices.Delete(w.mine, i, i+1)
+	case n < 4 && len(w.ownEphemerals) > 0:
+		i := w.random.IntN(len(w.ownEphemerals))
+		w.do(&operation{part: p, kind: kindDelete, path: w.ownEphemerals[i], version: anyVersion})
+		if i < len(w.ownEphemerals) { // the session may have ended
+			w.ownEphemerals = slices.Delete(w.ownEphemerals, i, i+1)
 		}
 	default:
 		if path, ok := w.load.ephemeralList.pick(w.random); ok {

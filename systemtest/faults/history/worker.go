@@ -16,20 +16,20 @@ const (
 
 // worker is a client of the load. It sends one request at a time.
 type worker struct {
-	load    *Load
-	index   int
-	random  *rand.Rand
-	driver  driver
-	raw     *session // nil if driver is a library
-	journal []*operation
-	values  int
-	seen    map[string]node // what the worker last saw of some paths
-	lock    *heldLock
-	mine    []string // ephemeral nodes of the session
+	load          *Load
+	index         int
+	random        *rand.Rand
+	driver        driver
+	raw           *session // nil if driver is a library
+	journal       []*operation
+	values        int             // counts the unique values and names that it has made
+	seen          map[string]node // what the worker last saw of some paths
+	lock          *heldLock
+	ownEphemerals []string // ephemeral nodes of the session
 }
 
 func newWorker(l *Load, index int) *worker {
-	w := &worker{load: l, index: index, random: rand.New(rand.NewPCG(l.o.Seed, uint64(index))), seen: map[string]node{}}
+	w := &worker{load: l, index: index, random: rand.New(rand.NewPCG(l.options.Seed, uint64(index))), seen: map[string]node{}}
 	switch index % 10 {
 	case 8:
 		w.driver = &ownClient{load: l, note: w.note}
@@ -49,13 +49,13 @@ func (w *worker) note(o *operation) {
 		w.load.answered.Add(1)
 	}
 	if o.kind == kindExpired || o.kind == kindClosed {
-		w.load.ephemeralList.end(w.mine)
-		w.mine, w.lock = nil, nil
+		w.load.ephemeralList.end(w.ownEphemerals)
+		w.ownEphemerals, w.lock = nil, nil
 	}
 }
 
 func (w *worker) run() {
-	pace := time.NewTicker(w.load.o.Pace)
+	pace := time.NewTicker(w.load.options.Pace)
 	defer pace.Stop()
 	var written chan *part
 	if w.raw != nil {
@@ -90,38 +90,39 @@ var choices = []model{
 	modelEphemerals, modelEphemerals,
 }
 
-var plainChoices = []model{modelRegister, modelRegister, modelCounter, modelChildren}
+// libraryChoices are the models for workers that use a client library.
+var libraryChoices = []model{modelRegister, modelRegister, modelCounter, modelChildren}
 
 func (w *worker) step() {
 	if w.raw != nil && w.maybeDisconnect() {
 		return
 	}
-	m := plainChoices[w.random.IntN(len(plainChoices))]
+	model := libraryChoices[w.random.IntN(len(libraryChoices))]
 	if w.raw != nil {
-		m = choices[w.random.IntN(len(choices))]
+		model = choices[w.random.IntN(len(choices))]
 		if w.lock != nil && w.lock.held && w.oneIn(2) {
-			m = modelLock
+			model = modelLock
 		}
 	}
-	p := w.load.parts.pick(m, w.random.IntN(slotCounts[m]))
-	if !w.prepare(p) {
+	part := w.load.parts.pick(model, w.random.IntN(slotCounts[model]))
+	if !w.prepare(part) {
 		return
 	}
-	switch m {
+	switch model {
 	case modelRegister:
-		w.register(p)
+		w.register(part)
 	case modelCounter:
-		w.counter(p)
+		w.counter(part)
 	case modelChildren:
-		w.children(p)
+		w.children(part)
 	case modelSequence:
-		w.do(&operation{part: p, kind: kindSequence, path: p.path + "/n-", flags: flagSequential, value: w.value()})
+		w.do(&operation{part: part, kind: kindSequence, path: part.path + "/n-", flags: flagSequential, value: w.value()})
 	case modelBank:
-		w.bank(p)
+		w.bank(part)
 	case modelLock:
-		w.locks(p)
+		w.locks(part)
 	case modelEphemerals:
-		w.ephemerals(p)
+		w.ephemerals(part)
 	}
 }
 

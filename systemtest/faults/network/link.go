@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Link describes the way from one server to another. The zero value is perfect.
+// Link describes the path from one server to another. The zero value has no delay, loss or limit.
 type Link struct {
 	Delay       time.Duration
 	Jitter      time.Duration // the greatest further delay
@@ -20,35 +20,35 @@ const routerBuffer = 50 * time.Millisecond
 
 // wire is the state of a link. It keeps the order of frames.
 type wire struct {
-	random *rand.Rand
-	free   time.Time // when the last frame has been sent
-	last   time.Time // when it arrives
+	random      *rand.Rand
+	idleAt      time.Time // when the last frame has been sent, so that the link is idle
+	lastArrival time.Time // when the last frame arrives
 }
 
 // carry returns when a frame arrives, or false if it is lost.
-func (w *wire) carry(l Link, now time.Time, bytes int) (due time.Time, arrives bool) {
-	if w.random.Float64()*100 < l.LossPercent {
+func (w *wire) carry(link Link, now time.Time, bytes int) (due time.Time, arrives bool) {
+	if w.random.Float64()*100 < link.LossPercent {
 		return due, false
 	}
 	sent := now
-	if l.Megabits > 0 {
-		wait := max(w.free.Sub(now), 0)
+	if link.Megabits > 0 {
+		wait := max(w.idleAt.Sub(now), 0)
 		if wait > routerBuffer {
 			return due, false
 		}
-		sent = now.Add(wait + time.Duration(float64(bytes)*8/l.Megabits*float64(time.Microsecond)))
-		w.free = sent
+		sent = now.Add(wait + time.Duration(float64(bytes)*8/link.Megabits*float64(time.Microsecond)))
+		w.idleAt = sent
 	}
-	if due = sent.Add(l.Delay + time.Duration(w.random.Int64N(int64(l.Jitter)+1))); due.After(w.last) {
-		w.last = due
+	if due = sent.Add(link.Delay + time.Duration(w.random.Int64N(int64(link.Jitter)+1))); due.After(w.lastArrival) {
+		w.lastArrival = due
 	}
-	return w.last, true
+	return w.lastArrival, true
 }
 
-// Shape sets the links between all servers. Those of clients stay perfect. The network must be late.
+// Shape sets the links between all servers. Those of clients stay perfect. The network must have been created as delayable.
 func (s *Namespaces) Shape(link func(from, to int) Link) {
-	for from := 1; from <= s.n; from++ {
-		for to := 1; to <= s.n; to++ {
+	for from := 1; from <= s.servers; from++ {
+		for to := 1; to <= s.servers; to++ {
 			l := link(from, to)
 			s.frames.links[from][to].Store(&l)
 		}

@@ -34,21 +34,21 @@ var networks atomic.Int64
 
 // Namespaces is a network with a namespace for each server.
 type Namespaces struct {
-	fail   func(error) // ends the test, or sets err
-	err    error
-	n      int
-	name   string // of the bridge; the namespaces add the server's number
-	subnet string // the first three numbers of its addresses
-	cuts   []Cut
-	loss   int
-	delays [membersMax]time.Duration
-	frames *frameSwitch // nil with a bridge
+	fail    func(error) // ends the test, or sets err
+	err     error
+	servers int    // the number of servers
+	name    string // of the bridge; the namespaces add the server's number
+	subnet  string // the first three numbers of its addresses
+	cuts    []Cut
+	loss    int // in percent
+	delays  [membersMax]time.Duration
+	frames  *frameSwitch // nil with a bridge
 }
 
 // Need skips the test on a machine where Namespaces do not work.
 func Need(t testing.TB) {
 	t.Helper()
-	if what := missing(); what != "" {
+	if what := missingRequirement(); what != "" {
 		processes.Need(t, what, !slices.Contains(programs, what)) // in CI, a missing program is a failure
 		t.Skipf("skipped: no %s", what)
 	}
@@ -56,7 +56,7 @@ func Need(t testing.TB) {
 
 var programs = []string{"ip", "nft", "nsenter"}
 
-var missing = sync.OnceValue(func() string {
+var missingRequirement = sync.OnceValue(func() string {
 	if what := processes.Lacking(programs...); what != "" {
 		return what
 	}
@@ -73,21 +73,21 @@ var missing = sync.OnceValue(func() string {
 	return ""
 })
 
-// NewNamespaces creates a network for n servers. If late is set, it can delay packets, and has Shape.
-func NewNamespaces(t testing.TB, n int, late bool) *Namespaces {
+// NewNamespaces creates a network for n servers. If delayable is set, it can delay packets, and supports Shape.
+func NewNamespaces(t testing.TB, n int, delayable bool) *Namespaces {
 	t.Helper()
-	s := &Namespaces{fail: func(err error) { t.Fatal(err) }, n: n}
+	s := &Namespaces{fail: func(err error) { t.Fatal(err) }, servers: n}
 	t.Cleanup(s.Close)
-	s.create(late)
+	s.create(delayable)
 	return s
 }
 
-// Open creates a late network for a program that is no test. It supports Specs, Shape and Close.
+// Open creates a delayable network for a program that is not a test. It supports Specs, Shape and Close.
 func Open(n int) (*Namespaces, error) {
-	if what := missing(); what != "" {
+	if what := missingRequirement(); what != "" {
 		return nil, fmt.Errorf("cannot create a network: no %s", what)
 	}
-	s := &Namespaces{n: n}
+	s := &Namespaces{servers: n}
 	s.fail = func(err error) { s.err = cmp.Or(s.err, err) }
 	if s.create(true); s.err != nil {
 		s.Close()
@@ -96,20 +96,20 @@ func Open(n int) (*Namespaces, error) {
 	return s, nil
 }
 
-func (s *Namespaces) create(late bool) {
+func (s *Namespaces) create(delayable bool) {
 	sweep()
 	s.name = fmt.Sprintf("%s%d.%d", namesPrefix, os.Getpid(), networks.Add(1))
-	if late {
+	if delayable {
 		s.frames = &frameSwitch{done: make(chan struct{})}
 		s.tap(Clients, "")
 	} else {
 		s.run("ip", "link", "add", s.name, "type", "bridge", "mcast_snooping", "0")
 	}
 	s.claimSubnet()
-	s.run("ip", "link", "set", s.name, "address", hardware(Clients), "up")
-	for id := 1; id <= s.n; id++ {
+	s.run("ip", "link", "set", s.name, "address", macAddress(Clients), "up")
+	for id := 1; id <= s.servers; id++ {
 		s.add(id)
-		s.run("ip", "neigh", "replace", s.host(id), "lladdr", hardware(id), "nud", "permanent", "dev", s.name)
+		s.run("ip", "neigh", "replace", s.host(id), "lladdr", macAddress(id), "nud", "permanent", "dev", s.name)
 	}
 }
 
@@ -148,15 +148,15 @@ func (s *Namespaces) add(id int) {
 		s.run("ip", "link", "add", outside, "type", "veth", "peer", "name", "inside", "netns", ns)
 		s.run("ip", "link", "set", outside, "master", s.name, "up")
 	}
-	s.run("ip", "-n", ns, "link", "set", "inside", "address", hardware(id), "up")
+	s.run("ip", "-n", ns, "link", "set", "inside", "address", macAddress(id), "up")
 	s.run("ip", "-n", ns, "link", "set", "lo", "up")
 	s.run("ip", "-n", ns, "addr", "add", s.host(id)+"/24", "dev", "inside")
 	if s.frames != nil { // so that results do not depend on the machine's default
 		s.run("ip", "-n", ns, "route", "change", s.subnet+".0/24", "dev", "inside", "congctl", "cubic")
 	}
-	for other := 0; other <= s.n; other++ {
+	for other := 0; other <= s.servers; other++ {
 		if other != id {
-			s.run("ip", "-n", ns, "neigh", "replace", s.host(other), "lladdr", hardware(other), "nud", "permanent",
+			s.run("ip", "-n", ns, "neigh", "replace", s.host(other), "lladdr", macAddress(other), "nud", "permanent",
 				"dev", "inside")
 		}
 	}
@@ -174,8 +174,8 @@ func (s *Namespaces) host(id int) string {
 // ClientHost returns the address at which the servers see this process, and the programs that it starts outside their namespaces.
 func (s *Namespaces) ClientHost() string { return s.host(Clients) }
 
-// hardware returns a locally administered hardware address.
-func hardware(id int) string { return fmt.Sprintf("02:7a:6b:00:00:%02x", id+1) }
+// macAddress returns a locally administered hardware address.
+func macAddress(id int) string { return fmt.Sprintf("02:7a:6b:00:00:%02x", id+1) }
 
 func (s *Namespaces) namespace(id int) string { return fmt.Sprintf("%s-%d", s.name, id) }
 
@@ -187,7 +187,7 @@ func (s *Namespaces) Enter(id int) []string {
 
 // Specs implements Network.
 func (s *Namespaces) Specs() (specs []processes.Spec) {
-	for id := 1; id <= s.n; id++ {
+	for id := 1; id <= s.servers; id++ {
 		specs = append(specs, processes.Spec{Host: s.host(id),
 			Ports: [3]int{serverPort, leaderPort, clientPort}, Command: s.Enter(id)})
 	}
@@ -206,14 +206,14 @@ func (s *Namespaces) Lose(percent int) {
 	s.apply()
 }
 
-// Delay delays everything that a server sends to other servers or receives from them. The network must be late.
+// Delay delays everything that a server sends to other servers or receives from them. The network must have been created as delayable.
 func (s *Namespaces) Delay(id int, d time.Duration) {
 	s.delays[id] = d
 	s.Shape(func(from, to int) Link { return Link{Delay: s.delays[from] + s.delays[to]} })
 }
 
 func (s *Namespaces) apply() {
-	for id := 1; id <= s.n; id++ {
+	for id := 1; id <= s.servers; id++ {
 		rules := "flush chain inet faults input\n"
 		rule := func(format string, args ...any) {
 			rules += "add rule inet faults input " + fmt.Sprintf(format, args...) + "\n"
@@ -231,7 +231,7 @@ func (s *Namespaces) apply() {
 			}
 		}
 		if s.loss > 0 {
-			rule("ip saddr %s.1-%s.%d numgen random mod 100 < %d drop", s.subnet, s.subnet, s.n, s.loss)
+			rule("ip saddr %s.1-%s.%d numgen random mod 100 < %d drop", s.subnet, s.subnet, s.servers, s.loss)
 		}
 		s.rules(rules, id)
 	}

@@ -15,33 +15,33 @@ import (
 // TestNamespaces checks that a cut affects one direction and one port, and that delayed packets are late.
 func TestNamespaces(t *testing.T) {
 	Need(t)
-	for _, late := range []bool{false, true} {
-		s := NewNamespaces(t, 2, late)
-		serve(t, s, 1, serverPort)
-		serve(t, s, 1, leaderPort)
-		serve(t, s, 2, serverPort)
+	for _, delayable := range []bool{false, true} {
+		namespaces := NewNamespaces(t, 2, delayable)
+		serve(t, namespaces, 1, serverPort)
+		serve(t, namespaces, 1, leaderPort)
+		serve(t, namespaces, 2, serverPort)
 		reach := func(from, to int, port string) bool {
-			script := "exec 3<>/dev/tcp/" + s.host(to) + "/" + port + "; read -t 0.4 -u 3 line"
-			_, err := processes.Command("", append(s.Enter(from), "timeout", "0.5", "bash", "-c", script)...)
+			script := "exec 3<>/dev/tcp/" + namespaces.host(to) + "/" + port + "; read -t 0.4 -u 3 line"
+			_, err := processes.Command("", append(namespaces.Enter(from), "timeout", "0.5", "bash", "-c", script)...)
 			return err == nil
 		}
 		check := func(what string, from, to int, port string, want bool) {
 			t.Helper()
-			what = fmt.Sprintf("late %v: %s: server %d can connect to %d, port %s: %v", late, what, from, to, port, want)
+			what = fmt.Sprintf("late %v: %s: server %d can connect to %d, port %s: %v", delayable, what, from, to, port, want)
 			processes.Eventually(t, what, func() bool { return reach(from, to, port) == want })
 		}
 		check("healthy", 2, 1, "2888", true)
 		check("healthy", 2, 1, "3888", true)
-		s.Set(Cut{2, 1, LeaderPort})
+		namespaces.Set(Cut{2, 1, LeaderPort})
 		check("a port", 2, 1, "3888", false)
 		check("the other port", 2, 1, "2888", true)
-		s.Set(Around(1, 2)...)
+		namespaces.Set(Around(1, 2)...)
 		check("both", 2, 1, "2888", false)
 		check("both", 1, 2, "2888", false)
-		s.Set()
+		namespaces.Set()
 		check("healed", 1, 2, "2888", true)
-		if late {
-			s.Delay(1, 100*time.Millisecond)
+		if delayable {
+			namespaces.Delay(1, 100*time.Millisecond)
 			begin := time.Now()
 			check("late", 2, 1, "2888", true)
 			if took := time.Since(begin); took < 200*time.Millisecond {

@@ -23,7 +23,7 @@ const (
 // ErrHello says that a connection does not begin as one from a server does.
 var ErrHello = errors.New("not the first frame of a server")
 
-// Proxies is a network with proxies before the ports of every server.
+// Proxies is a network with proxies in front of the ports of every server.
 type Proxies struct {
 	t     testing.TB
 	specs []processes.Spec
@@ -47,9 +47,9 @@ type link struct {
 // NewProxies starts proxies for n servers on loopback.
 func NewProxies(t testing.TB, n int) *Proxies {
 	t.Helper()
-	p := &Proxies{t: t, cuts: map[Cut]bool{}, links: map[*link]struct{}{}}
-	p.changed = sync.NewCond(&p.mu)
-	t.Cleanup(p.end)
+	proxies := &Proxies{t: t, cuts: map[Cut]bool{}, links: map[*link]struct{}{}}
+	proxies.changed = sync.NewCond(&proxies.mu)
+	t.Cleanup(proxies.end)
 	behind := processes.FreePorts(t, 3*n)
 	for i := range n {
 		spec := processes.Spec{Host: "127.0.0.1", Ports: [3]int{2: behind[3*i+2]}}
@@ -58,15 +58,15 @@ func NewProxies(t testing.TB, n int) *Proxies {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.listeners = append(p.listeners, l)
+			proxies.listeners = append(proxies.listeners, l)
 			spec.Ports[j] = l.Addr().(*net.TCPAddr).Port
 			target := fmt.Sprintf("127.0.0.1:%d", behind[3*i+j])
 			spec.Settings += fmt.Sprintf("%s = %q\n", []string{"server_address", "leader_address"}[j], target)
-			p.wg.Go(func() { p.accept(l, i+1, port, target) })
+			proxies.wg.Go(func() { proxies.accept(l, i+1, port, target) })
 		}
-		p.specs = append(p.specs, spec)
+		proxies.specs = append(proxies.specs, spec)
 	}
-	return p
+	return proxies
 }
 
 // Specs implements Network.
@@ -89,37 +89,37 @@ func (p *Proxies) accept(l net.Listener, target int, port Port, address string) 
 		if err != nil {
 			return
 		}
-		k := &link{target: target, port: port, near: c}
+		proxied := &link{target: target, port: port, near: c}
 		p.mu.Lock()
 		if p.ended {
 			p.mu.Unlock()
 			_ = c.Close()
 			return
 		}
-		p.links[k] = struct{}{}
+		p.links[proxied] = struct{}{}
 		p.mu.Unlock()
-		p.wg.Go(func() { p.serve(k, address) })
+		p.wg.Go(func() { p.serve(proxied, address) })
 	}
 }
 
-func (p *Proxies) serve(k *link, address string) {
+func (p *Proxies) serve(proxied *link, address string) {
 	defer func() {
 		p.mu.Lock()
-		delete(p.links, k)
-		k.close()
+		delete(p.links, proxied)
+		proxied.close()
 		p.mu.Unlock()
 	}()
-	_ = k.near.SetReadDeadline(time.Now().Add(helloTime))
-	hello, dialler, err := readHello(k.near)
+	_ = proxied.near.SetReadDeadline(time.Now().Add(helloTime))
+	hello, dialler, err := readHello(proxied.near)
 	if err != nil {
 		return
 	}
-	_ = k.near.SetReadDeadline(time.Time{})
+	_ = proxied.near.SetReadDeadline(time.Time{})
 	p.mu.Lock()
-	k.dialler = dialler
+	proxied.dialler = dialler
 	p.mu.Unlock()
-	there, back := Cut{dialler, k.target, k.port}, Cut{k.target, dialler, k.port}
-	if !p.await(there) {
+	toTarget, toDialler := Cut{dialler, proxied.target, proxied.port}, Cut{proxied.target, dialler, proxied.port}
+	if !p.await(toTarget) {
 		return
 	}
 	far, err := net.DialTimeout("tcp", address, dialTime)
@@ -127,7 +127,7 @@ func (p *Proxies) serve(k *link, address string) {
 		return
 	}
 	p.mu.Lock()
-	k.far = far
+	proxied.far = far
 	if p.ended {
 		_ = far.Close()
 	}
@@ -136,13 +136,13 @@ func (p *Proxies) serve(k *link, address string) {
 		return
 	}
 	var backward sync.WaitGroup
-	backward.Go(func() { p.copy(k, k.near, far, back) })
-	p.copy(k, far, k.near, there)
+	backward.Go(func() { p.copy(proxied, proxied.near, far, toDialler) })
+	p.copy(proxied, far, proxied.near, toTarget)
 	backward.Wait()
 }
 
 // copy forwards one direction. While the direction is cut, the target does not even learn that the connection ended.
-func (p *Proxies) copy(k *link, dst, src net.Conn, direction Cut) {
+func (p *Proxies) copy(proxied *link, dst, src net.Conn, direction Cut) {
 	b := make([]byte, copyBytes)
 	for {
 		n, err := src.Read(b)
@@ -160,7 +160,7 @@ func (p *Proxies) copy(k *link, dst, src net.Conn, direction Cut) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	k.close()
+	proxied.close()
 }
 
 // await waits while the direction is cut. It returns false at the end of the test.
@@ -174,10 +174,10 @@ func (p *Proxies) await(direction Cut) bool {
 }
 
 // close requires the lock of the proxies. It may be called twice.
-func (k *link) close() {
-	_ = k.near.Close()
-	if k.far != nil {
-		_ = k.far.Close()
+func (proxied *link) close() {
+	_ = proxied.near.Close()
+	if proxied.far != nil {
+		_ = proxied.far.Close()
 	}
 }
 

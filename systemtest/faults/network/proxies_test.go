@@ -17,14 +17,14 @@ var introduction = append([]byte{0, 0, 0, 26, 1, 2, 3, 4, 0x9b, 0xce, 0x5a, 0x41
 
 // TestProxyCuts checks that a cut blocks one direction only, and that the blocked data arrives when the cut ends.
 func TestProxyCuts(t *testing.T) {
-	p := NewProxies(t, 2)
+	proxies := NewProxies(t, 2)
 	// Server 1 listens behind its proxies. Its settings contain the address.
-	l, err := net.Listen("tcp", strings.Split(p.Specs()[0].Settings, `"`)[1])
+	listener, err := net.Listen("tcp", strings.Split(proxies.Specs()[0].Settings, `"`)[1])
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	near, err := net.Dial("tcp", p.listeners[0].Addr().String())
+	defer listener.Close()
+	near, err := net.Dial("tcp", proxies.listeners[0].Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,27 +32,27 @@ func TestProxyCuts(t *testing.T) {
 	if _, err := near.Write(introduction); err != nil {
 		t.Fatal(err)
 	}
-	far, err := l.Accept()
+	far, err := listener.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer far.Close()
 	expect(t, far, string(introduction))
-	p.Set(Cut{2, 1, ServerPort})
+	proxies.Set(Cut{2, 1, ServerPort})
 	for _, c := range []net.Conn{near, far} {
 		if _, err := c.Write([]byte("ab")); err != nil {
 			t.Fatal(err)
 		}
 	}
 	expect(t, near, "ab")
-	silent(t, far)
-	p.Set(Cut{2, 1, LeaderPort}, Cut{1, 2, BothPorts})
+	expectNothing(t, far)
+	proxies.Set(Cut{2, 1, LeaderPort}, Cut{1, 2, BothPorts})
 	expect(t, far, "ab")
 	if _, err := far.Write([]byte("cd")); err != nil {
 		t.Fatal(err)
 	}
-	silent(t, near)
-	p.Set()
+	expectNothing(t, near)
+	proxies.Set()
 	expect(t, near, "cd")
 }
 
@@ -65,7 +65,7 @@ func expect(t *testing.T, c net.Conn, want string) {
 	}
 }
 
-func silent(t *testing.T, c net.Conn) {
+func expectNothing(t *testing.T, c net.Conn) {
 	t.Helper()
 	_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	if n, err := c.Read(make([]byte, 1)); n != 0 || err == nil {

@@ -31,7 +31,7 @@ type frameSwitch struct {
 
 type tapMember struct{ device *os.File }
 
-type lateFrame struct {
+type delayedFrame struct {
 	due   time.Time
 	bytes []byte
 }
@@ -82,7 +82,7 @@ func (f *frameSwitch) join(id int, device *os.File) {
 // read queues the frames of a member for their targets. The last byte of a hardware address is the member's number
 // plus one.
 func (f *frameSwitch) read(id int, m *tapMember) {
-	var queues [membersMax]chan lateFrame
+	var queues [membersMax]chan delayedFrame
 	var wires [membersMax]wire
 	for {
 		b := make([]byte, frameBytesMax)
@@ -101,7 +101,7 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 			continue
 		}
 		if queues[to] == nil {
-			q := make(chan lateFrame, queueFrames)
+			q := make(chan delayedFrame, queueFrames)
 			queues[to], wires[to].random = q, rand.New(rand.NewPCG(uint64(id), uint64(to)))
 			f.wg.Go(func() { f.write(target, q) })
 		}
@@ -114,14 +114,14 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 			continue
 		}
 		select {
-		case queues[to] <- lateFrame{due, b[:n]}:
+		case queues[to] <- delayedFrame{due, b[:n]}:
 		default:
 		}
 	}
 }
 
 // write delivers frames to a member when they are due.
-func (f *frameSwitch) write(m *tapMember, queue chan lateFrame) {
+func (f *frameSwitch) write(member *tapMember, queue chan delayedFrame) {
 	for {
 		select {
 		case l := <-queue:
@@ -133,7 +133,7 @@ func (f *frameSwitch) write(m *tapMember, queue chan lateFrame) {
 				}
 			}
 			// If the device is down, the frame is lost.
-			_, _ = m.device.Write(l.bytes)
+			_, _ = member.device.Write(l.bytes)
 		case <-f.done:
 			return
 		}

@@ -25,18 +25,18 @@ type Relay struct {
 // Start listens at an address, and forwards to target until the test ends.
 func Start(t *testing.T, address, target string) *Relay {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Relay{Address: l.Addr().String(), open: map[net.Conn]bool{}}
+	r := &Relay{Address: listener.Addr().String(), open: map[net.Conn]bool{}}
 	t.Cleanup(func() {
-		_ = l.Close()
+		_ = listener.Close()
 		r.Drop()
 	})
 	go func() {
 		for {
-			client, err := l.Accept()
+			client, err := listener.Accept()
 			if err != nil {
 				return
 			}

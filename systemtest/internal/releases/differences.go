@@ -2,7 +2,7 @@ package releases
 
 import "slices"
 
-// Kind says which comparison meets a Difference.
+// Kind says which comparison finds a Difference.
 type Kind string
 
 // The kinds.
@@ -10,7 +10,7 @@ const (
 	Script Kind = "script" // of systemtest/upgrades/testdata/scripts.txt
 	Test   Kind = "test"   // a release's own
 	Page   Kind = "page"   // of a release's manual
-	Other  Kind = "other"  // no comparison meets it
+	Other  Kind = "other"  // no comparison finds it
 )
 
 // Difference is something that a release did, and that today's code does otherwise on purpose.

@@ -54,7 +54,8 @@ func Compared(t testing.TB) []string {
 	return all[:slices.Index(all, oldestCompared)+1]
 }
 
-// build returns the path of a version's program, package or source. 'make test' skips the caller, because it also runs from an archive.
+// build returns the path of a version's program, package or source. Under 'make test' it skips the calling test, because that
+// target must also work in a source archive without git.
 func build(t testing.TB, version, kind string) string {
 	t.Helper()
 	_, err := exec.LookPath("git")

@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// patience is how long a Watcher's session lasts, and how long it waits for an event.
-const patience = time.Minute
+// timeout is how long a Watcher's session lasts, and how long it waits for an event.
+const timeout = time.Minute
 
 // Watcher is a client that asks for every event exactly once. The test decides when it is connected, and to which server.
 type Watcher struct {
@@ -23,7 +23,7 @@ type Watcher struct {
 	events <-chan client.Event
 
 	mu     sync.Mutex
-	server string // "" while it is away
+	server string // "" while it must stay disconnected
 	conn   net.Conn
 }
 
@@ -31,7 +31,7 @@ type Watcher struct {
 func Start(t *testing.T, server, path string) *Watcher {
 	t.Helper()
 	w := &Watcher{t: t, server: server}
-	w.Client = processes.Connect(t, client.Options{Servers: []string{"anywhere:1"}, Dialer: w.dial, SessionTimeout: patience,
+	w.Client = processes.Connect(t, client.Options{Servers: []string{"anywhere:1"}, Dialer: w.dial, SessionTimeout: timeout,
 		OnState: func(client.StateChange) {}})
 	watch, err := w.AddWatchWith(t.Context(), path, client.Recursive, client.WatchOptions{Replay: true})
 	if err != nil {
@@ -78,7 +78,7 @@ func (w *Watcher) Expect(kind client.EventType, path string) {
 		if e.Type != kind || e.Path != path {
 			w.t.Fatalf("got %+v, want an event of type %d for %s", e, kind, path)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		w.t.Fatalf("got nothing, want an event of type %d for %s", kind, path)
 	}
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -127,6 +128,9 @@ func (b *bucket) attempt(ctx context.Context, began time.Time, what string, requ
 	err := request(context.WithValue(ctx, progressKey{}, p))
 	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
 		return errSilent
+	}
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return fmt.Errorf("%w; set SSL_CERT_FILE to a file with the store's CA", err)
 	}
 	return err
 }

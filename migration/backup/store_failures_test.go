@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,6 +64,19 @@ func openStore(t *testing.T, p retryPolicy) (*Folder, *messageLog) {
 func hang(_ http.ResponseWriter, r *http.Request) bool {
 	<-r.Context().Done()
 	return true
+}
+
+// TestStoreWithPrivateCA checks the advice, because neither --ca nor AWS_CA_BUNDLE applies to a store.
+func TestStoreWithPrivateCA(t *testing.T) {
+	encrypted := httptest.NewTLSServer(storetest.Start(t))
+	defer encrypted.Close()
+	t.Setenv("AWS_ENDPOINT_URL", encrypted.URL)
+	p := quickRetries
+	p.command = 0
+	f, _ := openStore(t, p)
+	if _, err := f.List(t.Context()); err == nil || !strings.Contains(err.Error(), "set SSL_CERT_FILE") {
+		t.Errorf("got %v", err)
+	}
 }
 
 // TestStoreFails checks that a continuous backup says so when its store fails, and loses nothing.

@@ -19,7 +19,9 @@ var everything = []string{"commonLabels.team=data", "commonAnnotations.owner=ann
 	"priorityClassName=high", "extraVolumes[0].name=jaas", "extraVolumes[0].secret.secretName=jaas", "extraVolumeMounts[0].name=jaas",
 	"extraVolumeMounts[0].mountPath=/jaas", "settingsSecret=passwords", "networkPolicy.enabled=true", "serviceMonitor.enabled=true",
 	"networkPolicy.clients[0].podSelector.matchLabels.app=kafka", "backup.enabled=true", "backup.destination=s3://backups/a",
-	"backup.keep=0", "tls.certificate.enabled=true", "tls.certificate.issuerRef.name=ca"}
+	"backup.keep=0", "tls.certificate.enabled=true", "tls.certificate.issuerRef.name=ca",
+	"backup.extraVolumes[0].name=store", "backup.extraVolumes[0].configMap.name=store-ca",
+	"backup.extraVolumeMounts[0].name=store", "backup.extraVolumeMounts[0].mountPath=/store"}
 
 func TestAllValues(t *testing.T) {
 	r := read(t, renderIn(t, "production", everything...))
@@ -41,6 +43,10 @@ func TestAllValues(t *testing.T) {
 	}
 	if args := job.Spec.Containers[0].Args; !slices.Contains(args, "--keep=0") {
 		t.Errorf("backups are made with %q", args)
+	}
+	volumes, mounts := job.Spec.Volumes, job.Spec.Containers[0].VolumeMounts
+	if volumes[len(volumes)-1].Name != "store" || mounts[len(mounts)-1].MountPath != "/store" {
+		t.Errorf("backups cannot read the CA of their store: %+v, %+v", volumes, mounts)
 	}
 	if r.backup.Spec.JobTemplate.Spec.ActiveDeadlineSeconds == nil {
 		t.Error("a job that never ends would block all later backups")

@@ -66,6 +66,9 @@ backup:
   resources: {} # empty for those of the servers
   podLabels: {}
   podAnnotations: {}
+  # Further volumes of its pods, such as one with the CA of the store.
+  extraVolumes: []
+  extraVolumeMounts: []
 
 # For the Prometheus operator.
 serviceMonitor:

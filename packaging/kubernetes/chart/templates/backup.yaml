@@ -64,6 +64,9 @@ spec:
                 {{- if $tls }}
                 - {name: tls, mountPath: /etc/zabkeeper-tls}
                 {{- end }}
+                {{- with .extraVolumeMounts }}
+                {{- toYaml . | nindent 16 }}
+                {{- end }}
           volumes:
             - name: tmp
               emptyDir: {}
@@ -74,6 +77,9 @@ spec:
             {{- if $tls }}
             - name: tls
               secret: {secretName: {{ $tls }}, defaultMode: 0440}
+            {{- end }}
+            {{- with .extraVolumes }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
 {{- end }}
 {{- end }}

@@ -18,5 +18,6 @@ COPY --from=build --chown=1001:1001 /bitnami /bitnami
 ENV ZOO_DATA_DIR=/data
 VOLUME ["/data", "/datalog"]
 EXPOSE 2181 2888 3888 7000 8080
+# It needs a quorum, so clusters in Docker Swarm must disable it; see docs/operate/installing.md.
 HEALTHCHECK --start-period=30s CMD ["/usr/bin/zabkeeper", "container", "status"]
 ENTRYPOINT ["/usr/bin/zabkeeper", "container"]

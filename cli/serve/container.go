@@ -64,6 +64,9 @@ func serveContainer(ctx context.Context, c *config.Container, env *cluster.Envir
 			"to run a server here, use 'zabkeeper serve' or set the image's variables, such as ZOO_DATA_DIR"))
 	}
 	if err := prepareVolumes(c); err != nil {
+		if os.Getuid() == 0 && errors.Is(err, fs.ErrPermission) { // the images of Bitnami and Confluent need no capabilities
+			err = fmt.Errorf("%w; root lacks its usual rights here, as with cap_drop, so start the container as user %d", err, c.User)
+		}
 		return console.Exit(console.StatusFailed, err)
 	}
 	s := containerStartup(c)

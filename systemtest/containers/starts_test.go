@@ -35,6 +35,7 @@ type start struct {
 	files     map[string]string
 	machine   bool // not the image, but ZooKeeper's usual layout, with another program's file in /data
 	user      string
+	capDrop   bool // root cannot change owners
 
 	serves  string // the directory whose data the server must use; empty for a refusal
 	port    int    // 0 for 2181
@@ -72,6 +73,7 @@ func starts() []start {
 			volumes: []string{"/bitnami/zookeeper"}, serves: inBitnami[0]},
 
 		{name: "Bitnami without variables", volumes: []string{"/bitnami"}, zooKeeper: data(inBitnami), serves: inBitnami[0]},
+		{name: "Bitnami with cap_drop", capDrop: true, volumes: []string{"/bitnami"}, zooKeeper: data(inBitnami), refusal: "as user 1001"},
 		{name: "Bitnami with Confluent's variable, not root", variables: confluentPort, user: "1001:1001", zooKeeper: data(inBitnami), serves: inBitnami[0]},
 		{name: "Confluent with Bitnami's variable", variables: anonymous + confluentPort, volumes: confluentVolumes, zooKeeper: data(inConfluent),
 			serves: inConfluent[0], port: 22181},
@@ -134,6 +136,9 @@ func (s *start) prepare(t *testing.T) *Container {
 		processes.Must(t, "chown", "-R", "105:105", c.Root+"/data/database")
 	}
 	c.Enter = []string{"unshare", "--net", "--mount", "sh", "-c", "ip link set lo up; " + mountVolumes, strings.Join(volumes, " ")}
+	if s.capDrop {
+		c.Enter = append(c.Enter, "setpriv", "--bounding-set=-chown", "--inh-caps=-chown")
+	}
 	return c
 }
 

@@ -45,3 +45,22 @@ func TestCheckAccessFindsTheStep(t *testing.T) {
 		t.Errorf("got %+v", f)
 	}
 }
+
+func TestCheckAccessRefusesReconfig(t *testing.T) {
+	outsider := access.New([]access.Rule{{Path: "/a"}}).Guard(nil)
+	if CheckAccess(outsider, wire.OpReconfig, (&wire.ReconfigRequest{}).Append(nil)) == nil {
+		t.Error("any client may change the members")
+	}
+}
+
+func TestListsShowNoDataFromInsideARule(t *testing.T) {
+	f := newFixture(t)
+	f.mustCreate("/t", "", 0)
+	f.mustCreate("/t/a", "secret", 0)
+	outsider := f.reader()
+	outsider.Guard = access.New([]access.Rule{{Path: "/t/a"}}).Guard(nil)
+	body := filteredListBody("/t", wire.ListAll, true, true)
+	if reply, res := f.tree.Read(wire.OpListWithData, body, outsider, nil); res.Err != wire.ErrNoAuth {
+		t.Errorf("got %q, %v", reply, res.Err)
+	}
+}

@@ -167,3 +167,45 @@ func TestCopyEndsTheHistory(t *testing.T) {
 		t.Errorf("got %v, want only the event after the copy", got)
 	}
 }
+
+// A tree that comes from a snapshot has none of the events that led to it.
+func TestHistoryBeginsWhenItIsSwitchedOn(t *testing.T) {
+	f := newFixture(t)
+	before := Absence{Since: f.z}
+	f.mustCreate("/a", "", 0)
+	f.tree.KeepEvents(8000)
+	if f.tree.HasEvents(before) || !f.tree.HasEvents(Absence{Since: f.z}) {
+		t.Error("want a history that begins after the last transaction")
+	}
+}
+
+func TestMissedEventsHaveTheACLsOfLiveEvents(t *testing.T) {
+	hidden := wire.NewACLs(wire.WorldAnyone(wire.PermAll &^ wire.PermRead))
+	created, listed := wire.EventNodeCreated, wire.EventNodeChildrenChanged
+	for name, c := range map[string]struct {
+		parent, child wire.ACLs
+		settings      Settings
+		want          []wire.EventType
+	}{
+		"hidden parent": {parent: hidden, child: openACL, want: []wire.EventType{created}},
+		"hidden child":  {parent: openACL, child: hidden, want: []wire.EventType{listed}},
+		"without ACLs":  {parent: hidden, child: hidden, settings: SettingSkipACL, want: []wire.EventType{created, listed}},
+	} {
+		f := newFixtureWithHistory(t, 8000)
+		f.settings = c.settings
+		f.apply(OpCreate, createBody("/a", "", 0, c.parent))
+		absence := Absence{Since: f.z, Exists: true}
+		f.apply(OpCreate, createBody("/a/b", "", 0, c.child))
+		f.delete("/a/b", -1)
+		req := &wire.SetWatches{Exist: wire.NewStrings("/a/b"), Persistent: wire.NewStrings("/a")}
+		var got []wire.EventType
+		f.tree.MissedEvents(req, absence).Step(1<<20, func(ev *Event) {
+			if ev.Readable(NewIdentities(nil)) {
+				got = append(got, ev.Type)
+			}
+		})
+		if got = slices.Compact(got); !slices.Equal(got, c.want) {
+			t.Errorf("%s: a client may see %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -313,4 +314,23 @@ func TestReplayedEventsObeyTheRules(t *testing.T) {
 	if events, _ := outsider.renew(exactRenewalOfRoot(seen)); events != 0 {
 		t.Errorf("on request, the outsider got %d events, want none", events)
 	}
+}
+
+func TestLoginCountsAfterARefusal(t *testing.T) {
+	v := newSharedServer(t)
+	v.setRules(ruleFor("/t/a", "a"))
+	p := v.connected()
+	p.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
+	p.logIn("a", "pw")
+	p.expect(wire.OpGetData, get("/t/a"), wire.OK)
+}
+
+func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
+	v := newSharedServer(t)
+	v.setRules(ruleFor("/t/a", "anyone"))
+	p := v.connected()
+	if err := p.c.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}); err != nil {
+		t.Fatal(err)
+	}
+	p.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/catchup"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -212,5 +213,34 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	v.s.Sweep(0)
 	if got, left := len(a.replies()), v.s.unread.Load(); got != 501 || left != 0 || len(v.s.droppedEvents) > 0 {
 		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, len(v.s.droppedEvents))
+	}
+}
+
+func TestOnlyTheSettingLeavesOutOldEvents(t *testing.T) {
+	v := newServerWithHistory(t, 1<<20, replayEvents)
+	p, seen := v.absent()
+	st := v.s.state.Current()
+	timeoutMs := int64(p.c.timeoutMs)
+	for _, timeMs := range []int64{1, 2 * timeoutMs, 3 * timeoutMs} {
+		v.zxid++
+		st.Zxid = v.zxid
+		st.Tree.Apply(v.zxid, &tree.Transaction{Op: tree.OpSetData, TimeMs: timeMs, Body: set("/")}, nil, nil, &v.res)
+	}
+	if events, _ := p.renew(renewalOfRoot(seen)); events != 2 {
+		t.Errorf("with the setting, got %d events, want the two within twice the session timeout", events)
+	}
+	if events, complete := p.renew(exactRenewalOfRoot(seen)); events != 3 || !complete {
+		t.Errorf("on request, got %d events, complete: %t; want all three", events, complete)
+	}
+}
+
+func TestSettingFiresExistsForAVanishedZnode(t *testing.T) {
+	v := newServerWithHistory(t, 1<<20, replayEvents)
+	p, seen := v.absent()
+	writer := v.connected()
+	writer.zxidOf(wire.OpCreate, create("/a", 0))
+	writer.zxidOf(wire.OpDelete, (&wire.PathVersionRequest{Path: []byte("/a"), Version: -1}).Append(nil))
+	if events, _ := p.renew((&wire.SetWatches{RelativeZxid: seen, Exist: wire.NewStrings("/a")}).AppendPersistent(nil)); events != 1 {
+		t.Errorf("got %d events, want the creation", events)
 	}
 }

@@ -98,13 +98,13 @@ func TestAllReadersAgree(t *testing.T) {
 		for _, clean := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, clean stop %v", name, clean), func(t *testing.T) {
 				t.Parallel()
-				d, whole := runServer(t, h, snapshotsAt...)
+				d, intact := runServer(t, h, snapshotsAt...)
 				must(t, d.Close(clean))
 				refusals := 0
-				must(t, fs.WalkDir(os.DirFS(whole), ".", func(file string, _ fs.DirEntry, err error) error {
+				must(t, fs.WalkDir(os.DirFS(intact), ".", func(file string, _ fs.DirEntry, err error) error {
 					for corruption := range corruptions {
 						dir := t.TempDir()
-						must(t, os.CopyFS(dir, os.DirFS(whole)))
+						must(t, os.CopyFS(dir, os.DirFS(intact)))
 						if file == "." || !corrupt(t, dir, file, corruption) {
 							continue
 						}

@@ -19,30 +19,30 @@ import (
 )
 
 const (
-	// segmentBytes is small, because a store's archive frees local space by the segment.
+	// segmentBytes is small, because an archive in a store frees local disk space one whole segment at a time.
 	segmentBytes = 4 << 20
 	// readBytes is how much Follow reads from a server's log at a time.
 	readBytes = 1 << 20
 )
 
-// Server is one that has the cluster's transactions.
+// Server is the source from which an archive reads the cluster's transactions.
 type Server interface {
 	// Applied returns the last committed transaction.
 	Applied() zxid.Zxid
-	// ReadLog returns encoded records that follow after.
+	// ReadLog returns the encoded records that follow the zxid after.
 	ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error)
 }
 
 // Archive is a backup to which transactions are added. In a directory, its log is part of the backup. For a
-// store, the log has what the store does not have yet, and a sender stores it, for as long as that takes.
-// Only Sent and Stored may be called at the same time as another method.
+// store, the log has what the store does not have yet, and a sender uploads it, however long that takes.
+// Only Sent may be called at the same time as another method.
 type Archive struct {
 	Kept
-	folder *Folder
-	chain  uint64 // at the snapshot
-	marked mark   // the latest one
-	recs   []record.Record
-	sender *sender // nil for a directory
+	folder    *Folder
+	chain     uint64          // the history's checksum chain as of the snapshot
+	lastProof proofFile       // the latest proof that the backup is current
+	records   []record.Record // a buffer that follow reuses
+	sender    *sender         // nil for a directory
 
 	mu  sync.Mutex // the sender reads log
 	log *wal.Log   // nil after a failure
@@ -50,24 +50,24 @@ type Archive struct {
 
 // Begin adds a state as a backup, and returns the archive of the transactions after it. ctx ends the sending to
 // a store.
-func (f *Folder) Begin(ctx context.Context, l Loaded) (*Archive, error) {
-	k, err := f.write(ctx, l, true)
+func (f *Folder) Begin(ctx context.Context, state Loaded) (*Archive, error) {
+	backup, err := f.write(ctx, state, true)
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{Kept: k, folder: f, chain: l.Chain, marked: k.mark()}
+	a := &Archive{Kept: backup, folder: f, chain: state.Chain, lastProof: backup.firstProof()}
 	if err := a.open(); err != nil {
 		return nil, err
 	}
 	if f.bucket != nil {
-		a.sender = startSender(ctx, a, l.At)
+		a.sender = startSender(ctx, a, state.At)
 	}
 	return a, nil
 }
 
-// open opens the log, again after a failure.
+// open opens the log, or reopens it after a failure.
 func (a *Archive) open() error {
-	log, err := openLog(noPreallocFS{}, filepath.Join(a.folder.dir, a.name, logs), a.Zxid, a.chain)
+	log, err := openLog(noPreallocFS{}, filepath.Join(a.folder.dir, a.name, logDir), a.Zxid, a.chain)
 	if err != nil {
 		return err
 	}
@@ -99,15 +99,15 @@ func (a *Archive) check() error {
 	if a.sender != nil {
 		return a.sender.failure()
 	}
-	_, err := os.Stat(filepath.Join(a.folder.dir, a.name, snapshots, snapshot.Name(a.Zxid)))
-	if errors.Is(err, fs.ErrNotExist) || a.lostLogFile() {
+	_, err := os.Stat(filepath.Join(a.folder.dir, a.name, snapshotDir, snapshot.Name(a.Zxid)))
+	if errors.Is(err, fs.ErrNotExist) || a.isLogFileMissing() {
 		return fmt.Errorf("%s: %w", a.Address, ErrDeleted)
 	}
 	return err
 }
 
-// lostLogFile reports whether any file of the log is gone. No transaction after such a gap can be restored.
-func (a *Archive) lostLogFile() bool {
+// isLogFileMissing reports whether any file of the log was deleted. No transaction after such a gap can be restored.
+func (a *Archive) isLogFileMissing() bool {
 	if a.log == nil {
 		return false
 	}
@@ -145,18 +145,18 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		if err != nil {
 			return err
 		}
-		if a.recs, err = record.DecodeAll(raw, a.recs[:0]); err != nil {
+		if a.records, err = record.DecodeAll(raw, a.records[:0]); err != nil {
 			return err
 		}
 		n := 0
-		for n < len(a.recs) && a.recs[n].Zxid <= applied {
+		for n < len(a.records) && a.records[n].Zxid <= applied {
 			n++
 		}
 		if n == 0 {
 			break // the server has applied them, but its own disk does not have them yet
 		}
-		a.log.NoteCommitted(a.recs[n-1].Zxid)
-		if err := a.log.Append(a.recs[:n]); err != nil {
+		a.log.NoteCommitted(a.records[n-1].Zxid)
+		if err := a.log.Append(a.records[:n]); err != nil {
 			return err
 		}
 		if a.sender != nil {
@@ -223,17 +223,17 @@ func (a *Archive) Leave() (err error) {
 // closeTime is how long a store may take to note that an archive is closed.
 const closeTime = 2 * time.Second
 
-// noteClosed allows the backup to be pruned at once. If that fails, it is pruned after quietMin.
+// noteClosed allows the backup to be pruned at once. If that fails, it is pruned after abandonedAfter.
 func (a *Archive) noteClosed() {
 	if a.check() != nil {
 		return
 	}
 	if a.sender == nil {
-		_ = os.WriteFile(filepath.Join(a.folder.dir, a.name, snapshots, closedFile), markContent, 0o600)
+		_ = os.WriteFile(filepath.Join(a.folder.dir, a.name, snapshotDir, closedFile), markerContent, 0o600)
 	} else if a.sender.stored() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 		defer cancel()
-		_ = a.folder.bucket.put(ctx, false, path.Join(a.name, snapshots, closedFile), markContent)
+		_ = a.folder.bucket.put(ctx, false, path.Join(a.name, snapshotDir, closedFile), markerContent)
 	}
 }
 

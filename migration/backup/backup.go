@@ -34,13 +34,13 @@ import (
 
 // These directories are in a data directory, and in a backup.
 const (
-	snapshots = "snap"
-	logs      = "log"
+	snapshotDir = "snap"
+	logDir      = "log"
 )
 
 // IsState reports whether a directory on this machine is a backup or the data directory of a server.
 func IsState(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, snapshots))
+	info, err := os.Stat(filepath.Join(dir, snapshotDir))
 	if err == nil && info.IsDir() {
 		return true
 	}
@@ -48,26 +48,26 @@ func IsState(dir string) bool {
 }
 
 // save writes a state into dir, durably, and reads it back.
-func save(dir string, l Loaded) (snapshot.Info, error) {
-	folder, fsys := filepath.Join(dir, snapshots), vfs.OS{}
+func save(dir string, loaded Loaded) (snapshot.Info, error) {
+	folder, fsys := filepath.Join(dir, snapshotDir), vfs.OS{}
 	if err := fsys.MkdirAll(folder); err != nil {
 		return snapshot.Info{}, err
 	}
-	info, err := disk.WriteState(fsys, folder, l.State)
+	info, err := disk.WriteState(fsys, folder, loaded.State)
 	if err != nil {
 		return info, err
 	}
-	if err := vfs.WriteFile(fsys, filepath.Join(folder, timeName(info.Zxid)), []byte(FormatTime(l.At)+"\n")); err != nil {
+	if err := vfs.WriteFile(fsys, filepath.Join(folder, timeName(info.Zxid)), []byte(FormatTime(loaded.At)+"\n")); err != nil {
 		return info, err
 	}
-	if err := vfs.WriteFile(fsys, filepath.Join(folder, l.mark().String()), markContent); err != nil {
+	if err := vfs.WriteFile(fsys, filepath.Join(folder, loaded.firstProof().String()), markerContent); err != nil {
 		return info, err
 	}
 	// Earlier versions look only at the time of the file.
-	return info, errors.Join(os.Chtimes(filepath.Join(folder, info.Name), l.At, l.At), fsys.SyncDir(dir))
+	return info, errors.Join(os.Chtimes(filepath.Join(folder, info.Name), loaded.At, loaded.At), fsys.SyncDir(dir))
 }
 
-// Loaded is a state and when it was.
+// Loaded is a cluster's state, read from a backup or a data directory, together with the time of that state.
 type Loaded struct {
 	*replica.State
 	// At is when the last transaction was ordered, or, where there is no log, when the snapshot
@@ -75,16 +75,16 @@ type Loaded struct {
 	At time.Time
 	// Confirmed is a time at which a quorum confirmed that the state is current; see Proof. The maker of a backup sets it.
 	Confirmed time.Time
-	// Highest is the highest zxid of the backups beside the one that Read took the state from, or 0.
+	// Highest is the highest zxid of all backups in the folder from which Read took the state, or 0.
 	Highest zxid.Zxid
 	// Missing is set if Read has found that later transactions were archived, and that their files are lost.
 	Missing error
-	// unrelated: the state does not continue the folder's backups; see Folder.Admit.
+	// unrelated is set if the state does not continue the folder's backups; see Folder.Admit.
 	unrelated bool
 	// harmlessDamage is damage to files that the state does not need.
 	harmlessDamage error
-	// ended: the log has no transaction after the time that was asked for.
-	ended bool
+	// reachedLogEnd is set if the log has no transaction after the time that was asked for.
+	reachedLogEnd bool
 }
 
 // Load reads the newest state in dir or, if until is not zero, the state as of that time. Of a data directory, it reads
@@ -94,7 +94,7 @@ func Load(dir string, until time.Time) (Loaded, error) {
 		return loadDirectory(dir, false)
 	}
 	l, times, err := source{dir: dir}.load(until)
-	if err == nil && l.ended && !times.coversTime(until) {
+	if err == nil && l.reachedLogEnd && !times.coversTime(until) {
 		err = &OutsideError{dir, until, times.first, times.last}
 	}
 	return l, err
@@ -127,7 +127,7 @@ func loaded(dir string, c disk.Content) Loaded {
 		return l
 	}
 	l.At = time.Time{}
-	list, _ := snapshot.List(vfs.OS{}, filepath.Join(dir, snapshots)) // a young server has none, and no time either
+	list, _ := snapshot.List(vfs.OS{}, filepath.Join(dir, snapshotDir)) // a new server has no snapshot, and no time either
 	if i := slices.IndexFunc(list, func(info snapshot.Info) bool { return info.Zxid <= c.Zxid }); i >= 0 {
 		l.At = savedAt(dir, list[i], time.Time{})
 	}
@@ -151,21 +151,21 @@ func (l *Loaded) Complete() error {
 }
 
 // load is Load, but accepts a time after the last transaction.
-func (s source) load(until time.Time) (l Loaded, times timeline, err error) {
+func (s source) load(until time.Time) (result Loaded, times timeline, err error) {
 	dir := s.dir
-	folder := filepath.Join(dir, snapshots)
+	folder := filepath.Join(dir, snapshotDir)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {
-		return l, times, fmt.Errorf("%s is neither a backup nor the data directory of a server: %w", dir, err)
+		return result, times, fmt.Errorf("%s is neither a backup nor the data directory of a server: %w", dir, err)
 	}
-	if times, err = readTimes(s, list); err != nil && (until.IsZero() || !until.Before(times.whole)) {
-		if !times.whole.IsZero() {
-			err = fmt.Errorf("%w; there is a state as of any time before %s", err, FormatTime(times.whole))
+	if times, err = readTimes(s, list); err != nil && (until.IsZero() || !until.Before(times.intactUntil)) {
+		if !times.intactUntil.IsZero() {
+			err = fmt.Errorf("%w; there is a state as of any time before %s", err, FormatTime(times.intactUntil))
 		}
-		return l, times, fmt.Errorf("%s: %w", dir, err)
+		return result, times, fmt.Errorf("%s: %w", dir, err)
 	}
 	if !until.IsZero() && until.Before(times.first) {
-		return l, times, &OutsideError{dir, until, times.first, times.last}
+		return result, times, &OutsideError{dir, until, times.first, times.last}
 	}
 	var damage []error
 	for i, info := range list {
@@ -174,24 +174,24 @@ func (s source) load(until time.Time) (l Loaded, times timeline, err error) {
 		}
 		state, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)
 		if formats.IsUnknown(err) {
-			return l, times, err
+			return result, times, err
 		}
 		if err != nil {
 			damage = append(damage, err)
 			continue
 		}
-		l = Loaded{State: state, At: times.snapshots[i]}
-		return l, times, l.replay(s, until)
+		result = Loaded{State: state, At: times.snapshots[i]}
+		return result, times, result.replay(s, until)
 	}
 	if len(damage) > 0 {
-		return l, times, fmt.Errorf("no snapshot in %s is readable: %w", folder, errors.Join(damage...))
+		return result, times, fmt.Errorf("no snapshot in %s is readable: %w", folder, errors.Join(damage...))
 	}
-	// A server that is young has all of its history in its log.
-	l = Loaded{State: replica.NewState()}
-	if err = l.replay(s, until); err == nil && l.Zxid == 0 {
+	// A new server has no snapshot yet, and has all of its history in its log.
+	result = Loaded{State: replica.NewState()}
+	if err = result.replay(s, until); err == nil && result.Zxid == 0 {
 		err = errNoState(dir)
 	}
-	return l, times, err
+	return result, times, err
 }
 
 // errOtherHistory says that a log does not continue the state to which it is applied.
@@ -199,20 +199,20 @@ var errOtherHistory = errors.New("the log has another history than the snapshot"
 
 // replay applies what a log has after the state.
 func (l *Loaded) replay(from source, until time.Time) error {
-	enough := errors.New("enough")
+	errReachedTime := errors.New("enough")
 	base, err := from.eachRecord(func(r record.Record) error {
 		if r.Zxid <= l.Zxid {
 			return nil
 		}
 		if !r.Zxid.Follows(l.Zxid) {
-			return missing(l.Zxid, r.Zxid)
+			return errMissingTransactions(l.Zxid, r.Zxid)
 		}
 		if record.NextChain(l.Chain, r.Zxid, r.Kind, r.Body()) != r.Chain {
 			return fmt.Errorf("%s: %w", r.Zxid, errOtherHistory)
 		}
 		if at, ok := orderedAt(r); ok {
 			if !until.IsZero() && at.After(until) {
-				return enough
+				return errReachedTime
 			}
 			l.At = at
 		}
@@ -222,17 +222,17 @@ func (l *Loaded) replay(from source, until time.Time) error {
 		l.Apply(r, nil)
 		return nil
 	})
-	l.ended = !errors.Is(err, enough)
-	if !l.ended {
+	l.reachedLogEnd = !errors.Is(err, errReachedTime)
+	if !l.reachedLogEnd {
 		return nil
 	}
 	if err == nil && base > l.Zxid { // the log has no record that would show the gap
-		return missing(l.Zxid, base+1)
+		return errMissingTransactions(l.Zxid, base+1)
 	}
 	return err
 }
 
-func missing(after, next zxid.Zxid) error {
+func errMissingTransactions(after, next zxid.Zxid) error {
 	return fmt.Errorf("the transactions after %s are missing; the next ones begin at %s", after, next)
 }
 

@@ -24,7 +24,7 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 	if _, err := save(dir, h.state(2)); err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logs), Create: true})
+	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logDir), Create: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 	}
 
 	// A copy of a directory whose log is on another volume has only a link.
-	if err := errors.Join(os.RemoveAll(filepath.Join(dir, logs)), os.Symlink("elsewhere", filepath.Join(dir, logs))); err != nil {
+	if err := errors.Join(os.RemoveAll(filepath.Join(dir, logDir)), os.Symlink("elsewhere", filepath.Join(dir, logDir))); err != nil {
 		t.Fatal(err)
 	}
 	if l, err := Load(dir, time.Time{}); err == nil {

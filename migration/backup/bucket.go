@@ -27,7 +27,7 @@ import (
 // scheme begins the address of a folder in an S3-compatible store.
 const scheme = "s3://"
 
-func remote(address string) bool { return strings.HasPrefix(address, scheme) }
+func isStoreAddress(address string) bool { return strings.HasPrefix(address, scheme) }
 
 // bucket is a prefix in an S3-compatible store.
 type bucket struct {
@@ -56,37 +56,38 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 		prefix += "/"
 	}
 	endpoint := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com")
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Host == "" {
+	endpointURL, err := url.Parse(endpoint)
+	if err != nil || endpointURL.Host == "" {
 		return nil, fmt.Errorf("AWS_ENDPOINT_URL is %q, want an address such as https://minio.example.com", endpoint)
 	}
-	transport, err := minio.DefaultTransport(u.Scheme != "http")
+	transport, err := minio.DefaultTransport(endpointURL.Scheme != "http")
 	if err != nil {
 		return nil, err
 	}
-	transport.ExpectContinueTimeout = time.Second // some stores do not know the question
-	c := &storeTransport{RoundTripper: transport, path: strings.TrimRight(u.Path, "/"),
+	transport.ExpectContinueTimeout = time.Second // some stores ignore "Expect: 100-continue"
+	wrapper := &storeTransport{RoundTripper: transport, path: strings.TrimRight(endpointURL.Path, "/"),
 		region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		creds: credentials.NewChainCredentials([]credentials.Provider{
 			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
 		})}
-	o := &minio.Options{Creds: c.creds, Secure: u.Scheme != "http", Region: c.region, Transport: c, MaxRetries: triesMax}
-	if c.path != "" {
-		c.region = cmp.Or(c.region, "us-east-1")
-		o.Region, o.BucketLookup = c.region, minio.BucketLookupPath
+	options := &minio.Options{Creds: wrapper.creds, Secure: endpointURL.Scheme != "http", Region: wrapper.region, Transport: wrapper,
+		MaxRetries: triesMax}
+	if wrapper.path != "" {
+		wrapper.region = cmp.Or(wrapper.region, "us-east-1")
+		options.Region, options.BucketLookup = wrapper.region, minio.BucketLookupPath
 	}
-	client, err := minio.New(u.Host, o)
+	client, err := minio.New(endpointURL.Host, options)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
-	return &bucket{client: client, creds: c.creds, name: name, prefix: prefix, retryPolicy: defaultRetryPolicy,
+	return &bucket{client: client, creds: wrapper.creds, name: name, prefix: prefix, retryPolicy: defaultRetryPolicy,
 		outage: outage{report: report, describeLag: func() string { return "" }, remindEvery: defaultRetryPolicy.remindEvery}}, nil
 }
 
 // pieceBytes is the size from which a file is sent in pieces, so that a failure repeats only one.
 const pieceBytes = 16 << 20
 
-// putFile stores a file.
+// putFile stores a file. See retry for forever.
 func (b *bucket) putFile(ctx context.Context, forever bool, key, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -117,7 +118,7 @@ func (b *bucket) upload(ctx context.Context, forever bool, key string, content i
 			if stored {
 				return nil
 			}
-			if err != nil && !isPermanent(err) { // a store that still fails gets no content in vain
+			if err != nil && !isPermanent(err) { // the store still fails, so sending the content again would be wasted
 				return err
 			}
 		}
@@ -146,8 +147,8 @@ func (b *bucket) has(ctx context.Context, key string, size int64) (bool, error) 
 	return false, ctx.Err() // the library may end the list without an error
 }
 
-// start returns the first bytes of an object.
-func (b *bucket) start(ctx context.Context, key string, size int64) (content []byte, err error) {
+// readPrefix returns the first bytes of an object.
+func (b *bucket) readPrefix(ctx context.Context, key string, size int64) (content []byte, err error) {
 	err = b.retry(ctx, false, fmt.Sprintf("read %s from bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
 		var options minio.GetObjectOptions
 		if err := options.SetRange(0, size-1); err != nil {
@@ -181,10 +182,11 @@ func (b *bucket) list(ctx context.Context, under string) (map[string]object, err
 	return files, err
 }
 
-func (b *bucket) entries(ctx context.Context, under string, all bool) (files map[string]object, folders []string, err error) {
+// entries lists the objects below a path. Unless recursive is set, it returns subfolders instead of their contents.
+func (b *bucket) entries(ctx context.Context, under string, recursive bool) (files map[string]object, folders []string, err error) {
 	err = b.retry(ctx, false, "list bucket "+b.name, func(ctx context.Context) error {
 		files, folders = map[string]object{}, nil
-		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + under, Recursive: all}) {
+		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + under, Recursive: recursive}) {
 			if o.Err != nil {
 				return o.Err
 			}
@@ -225,27 +227,27 @@ func (b *bucket) fetch(ctx context.Context, under, dir string) error {
 }
 
 // remove deletes a backup, its snapshot first: without one it is not listed. If the store refuses that, the
-// backup stays whole. The marks go last, because they say whose remains these are.
+// backup stays whole. The proof files go last, because they tell which cluster the leftover files belong to.
 func (b *bucket) remove(ctx context.Context, name string) error {
 	files, err := b.list(ctx, name+"/")
 	if err != nil {
 		return err
 	}
-	var first, others, marks []string
+	var snapshotFiles, others, proofFiles []string
 	for file := range files {
 		_, isSnapshot := snapshot.ParseName(path.Base(file))
-		_, isMark := parseMark(path.Base(file))
+		_, isProof := parseProofFile(path.Base(file))
 		switch {
 		case isSnapshot:
-			first = append(first, file)
-		case isMark:
-			marks = append(marks, file)
+			snapshotFiles = append(snapshotFiles, file)
+		case isProof:
+			proofFiles = append(proofFiles, file)
 		default:
 			others = append(others, file)
 		}
 	}
-	for _, part := range [][]string{first, others, marks} {
-		if err := inParallel(part, func(file string) error {
+	for _, group := range [][]string{snapshotFiles, others, proofFiles} {
+		if err := inParallel(group, func(file string) error {
 			return b.retry(ctx, false, fmt.Sprintf("delete %s from bucket %s", b.prefix+file, b.name), func(ctx context.Context) error {
 				return b.client.RemoveObject(ctx, b.name, b.prefix+file, minio.RemoveObjectOptions{})
 			})

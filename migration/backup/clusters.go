@@ -35,21 +35,22 @@ var (
 //
 // It returns ErrOtherCluster if the state does not continue them, or ErrSeveralClusters if the folder also has backups of its cluster
 // already. The state can be added nevertheless, and its backup then says so.
-func (f *Folder) Admit(ctx context.Context, l *Loaded, list []Kept) error {
-	cluster := l.mark().cluster
+func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
+	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
-	if len(own) > 0 && !l.Confirmed.IsZero() && l.Zxid < own[0].end {
-		return fmt.Errorf("%w: it is at %s, and %s at %s; restore that backup, or name another folder", errRolledBack, l.Zxid, own[0].Address, own[0].end)
+	if len(own) > 0 && !state.Confirmed.IsZero() && state.Zxid < own[0].end {
+		return fmt.Errorf("%w: it is at %s, and %s at %s; restore that backup, or name another folder", errRolledBack, state.Zxid,
+			own[0].Address, own[0].end)
 	}
-	history := slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return k.unrelated || k.cluster == "" })
+	history := slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.unrelated || backup.cluster == "" })
 	if len(history) == 0 || history[0].cluster == cluster {
 		return nil
 	}
-	restored, err := f.wasRestored(ctx, l, ofCluster(history, history[0].cluster))
+	restored, err := f.wasRestored(ctx, state, ofCluster(history, history[0].cluster))
 	if restored || err != nil {
 		return err
 	}
-	l.unrelated = true
+	state.unrelated = true
 	if len(own) > 0 {
 		return fmt.Errorf("%w; %s is of another one", ErrSeveralClusters, history[0].Address)
 	}
@@ -62,25 +63,25 @@ func otherCluster(newest Kept) error {
 
 // wasRestored reports whether a state descends from these backups of another cluster. A restore keeps the zxid and the time at which each
 // znode was created, so the state's oldest znode shows where it comes from. Where no znode can show that, the epoch decides.
-func (f *Folder) wasRestored(ctx context.Context, l *Loaded, from []Kept) (bool, error) {
-	if l.Zxid.Epoch() <= from[0].end.Epoch() {
+func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (bool, error) {
+	if state.Zxid.Epoch() <= from[0].end.Epoch() {
 		return false, nil
 	}
-	skippedEpochs := l.Follows(from) == nil
-	oldest := oldestZnode(l.Tree)
+	skippedEpochs := state.Follows(from) == nil
+	oldest := oldestZnode(state.Tree)
 	isYounger := oldest.created.Epoch() > from[0].end.Epoch()+restoredEpochs && time.UnixMilli(oldest.timeMs).After(from[0].Current)
 	if oldest.created == 0 || isYounger {
 		return skippedEpochs, nil // the restored znodes are gone, as those of locks and queues soon are
 	}
 	candidates := []Kept{from[0]}
-	for _, k := range slices.Backward(from[1:]) { // the znode may have been deleted by the mistake that the restore has undone
-		if k.end >= oldest.created {
-			candidates = append(candidates, k)
+	for _, backup := range slices.Backward(from[1:]) { // the znode may have been deleted by the mistake that the restore has undone
+		if backup.end >= oldest.created {
+			candidates = append(candidates, backup)
 			break
 		}
 	}
-	for _, k := range candidates {
-		found, err := f.containedZnode(ctx, k, oldest)
+	for _, backup := range candidates {
+		found, err := f.containedZnode(ctx, backup, oldest)
 		if errors.Is(err, ErrRefused) { // this user may only write, or the store has moved the backup to cold storage
 			return skippedEpochs, nil
 		}
@@ -92,8 +93,8 @@ func (f *Folder) wasRestored(ctx context.Context, l *Loaded, from []Kept) (bool,
 }
 
 // containedZnode reports whether a backup has a znode at its beginning, when the znode was created, or at its end.
-func (f *Folder) containedZnode(ctx context.Context, k Kept, znode znodeIdentity) (bool, error) {
-	dir, err := f.fetch(ctx, k.name)
+func (f *Folder) containedZnode(ctx context.Context, backup Kept, znode znodeIdentity) (bool, error) {
+	dir, err := f.fetch(ctx, backup.name)
 	if f.bucket != nil {
 		defer os.RemoveAll(dir) //nolint:errcheck // Close removes it at the latest
 	}
@@ -101,7 +102,7 @@ func (f *Folder) containedZnode(ctx context.Context, k Kept, znode znodeIdentity
 		return false, err
 	}
 	// Read errors are ignored, because damage may be why another backup was restored.
-	state, err := disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshots), snapshot.Name(k.Zxid), tree.OneByOne)
+	state, err := disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(backup.Zxid), tree.OneByOne)
 	if err != nil {
 		return false, nil //nolint:nilerr // see above
 	}
@@ -156,7 +157,7 @@ func (l *Loaded) Follows(list []Kept) error {
 		return nil
 	}
 	switch newest := list[0]; {
-	case newest.cluster == l.mark().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+restoredEpochs:
+	case newest.cluster == l.firstProof().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+restoredEpochs:
 		return nil
 	case newest.cluster == "" && l.Zxid >= newest.Zxid:
 		return nil
@@ -166,22 +167,24 @@ func (l *Loaded) Follows(list []Kept) error {
 }
 
 // Has reports whether the backup begins with this state.
-func (k *Kept) Has(l Loaded) bool { return k.Zxid == l.Zxid && k.cluster == l.mark().cluster }
+func (k *Kept) Has(l Loaded) bool {
+	return k.Zxid == l.Zxid && k.cluster == l.firstProof().cluster
+}
 
 // ofCluster returns the backups of one cluster. One whose cluster is not known belongs to none.
 func ofCluster(list []Kept, cluster string) []Kept {
-	return slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return k.cluster != cluster || cluster == "" })
+	return slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.cluster != cluster || cluster == "" })
 }
 
 // clockSkewMax is more than the difference between two clocks that are not wrong.
 const clockSkewMax = 10 * time.Minute
 
-// checkOneHistory returns ErrSeveralClusters unless the cluster of the newest backup has taken the place of all others.
+// checkOneHistory returns ErrSeveralClusters unless the cluster of the newest backup has superseded all others.
 func checkOneHistory(list []Kept, now time.Time) error {
 	var heads []Kept // the newest backup of each cluster
-	for _, k := range list {
-		if k.cluster != "" && len(ofCluster(heads, k.cluster)) == 0 {
-			heads = append(heads, k)
+	for _, backup := range list {
+		if backup.cluster != "" && len(ofCluster(heads, backup.cluster)) == 0 {
+			heads = append(heads, backup)
 		}
 	}
 	if len(heads) < 2 {
@@ -191,31 +194,31 @@ func checkOneHistory(list []Kept, now time.Time) error {
 		return nil
 	}
 	var names []string
-	for _, k := range heads {
-		names = append(names, k.Address)
+	for _, backup := range heads {
+		names = append(names, backup.Address)
 	}
 	return fmt.Errorf("%w, whose newest ones are %s; name a backup, or give each cluster a folder of its own",
 		ErrSeveralClusters, strings.Join(names, " and "))
 }
 
-// hasConcurrentCluster reports whether another cluster was still backed up after that of newest had taken its place.
+// hasConcurrentCluster reports whether another cluster was still backed up after the cluster of newest had superseded it.
 func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 	since := newest.Made
-	for _, k := range ofCluster(list, newest.cluster) {
-		if !k.unrelated && k.Made.Before(since) {
-			since = k.Made
+	for _, backup := range ofCluster(list, newest.cluster) {
+		if !backup.unrelated && backup.Made.Before(since) {
+			since = backup.Made
 		}
 	}
-	return slices.ContainsFunc(list, func(k Kept) bool {
-		lastSeen := k.Current
+	return slices.ContainsFunc(list, func(backup Kept) bool {
+		lastSeen := backup.Current
 		if lastSeen.IsZero() {
-			lastSeen = k.Made
+			lastSeen = backup.Made
 		}
-		ofOtherCluster := k.cluster != newest.cluster && k.cluster != ""
+		ofOtherCluster := backup.cluster != newest.cluster && backup.cluster != ""
 		if !ofOtherCluster || !lastSeen.After(since) {
 			return false
 		}
-		return k.unrelated || lastSeen.Before(now.Add(clockSkewMax)) // otherwise only a wrong clock says so
+		return backup.unrelated || lastSeen.Before(now.Add(clockSkewMax)) // otherwise only a wrong clock says so
 	})
 }
 
@@ -225,13 +228,15 @@ func CheckAge(list []Kept, now time.Time, ageMax time.Duration) error {
 	if err := checkOneHistory(list, now); err != nil {
 		return err
 	}
-	for _, k := range list {
-		if k.cluster == list[0].cluster && now.Sub(k.Current).Abs() <= ageMax {
+	for _, backup := range list {
+		if backup.cluster == list[0].cluster && now.Sub(backup.Current).Abs() <= ageMax {
 			return nil
 		}
 	}
 	return fmt.Errorf("no backup was current within the last %s; see the messages of 'backup create'", ageMax)
 }
 
-// IsAhead reports whether a clock that was ahead has dated the backup.
-func (k *Kept) IsAhead(now time.Time) bool { return latest(k.Made, k.Current).Sub(now) > clockSkewMax }
+// IsAhead reports whether the backup's times are in the future, which means that a wrong clock has dated it.
+func (k *Kept) IsAhead(now time.Time) bool {
+	return latest(k.Made, k.Current).Sub(now) > clockSkewMax
+}

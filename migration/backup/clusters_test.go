@@ -23,10 +23,10 @@ func (h *history) remove(path string) {
 }
 
 func TestRestoreToBeforeADeletionContinuesTheFolder(t *testing.T) {
-	for name, gone := range map[string][]string{"in the snapshot": nil, "only in the log": {"/1", "/2"}} {
+	for name, deletedFirst := range map[string][]string{"in the snapshot": nil, "only in the log": {"/1", "/2"}} {
 		t.Run(name, func(t *testing.T) {
 			inFolders(t, func(t *testing.T, f *Folder, h *history) {
-				for _, path := range gone {
+				for _, path := range deletedFirst {
 					h.remove(path)
 				}
 				restored := inCluster(h.state(len(h.records)), 2, 2000, h.at(300))

@@ -18,7 +18,7 @@ func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	return to.Copied(int64(t.LastApplied()))
 }
 
-// Fill is Pass without the last call, of Copied.
+// Fill is Pass without the final call of Copied.
 func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	c := t.ZooKeeperContents(0, nil, func(uint64) bool { return sessions })
 	for s := range c.Sessions {
@@ -35,7 +35,7 @@ func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 }
 
 // ZooKeeper writes a state as the data directory of a ZooKeeper. Its servers derive the passwords
-// of sessions from their ids, so only those go on that a ZooKeeper began; the others end, and
+// of sessions from their ids, so only sessions that a ZooKeeper created survive; the others end, and
 // their ephemeral znodes with them.
 func ZooKeeper(dir string, s *replica.State) error { return files.Write(dir, contents(s)) }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // CurrentUntil returns the latest time up to which a backup in the folder has every write; zero if there is none. Times in the
-// future do not count. In a store, it returns the first time that it finds within enough before now.
+// future do not count. In a store, it stops at the first time that is at most the duration enough before now.
 //
 // Unlike List, it suits a caller that asks every minute: a month of archives has half a million objects, which a store lists a
 // thousand at a time.
@@ -20,9 +20,9 @@ func (f *Folder) CurrentUntil(ctx context.Context, now time.Time, enough time.Du
 		return f.bucket.currentUntil(ctx, now, enough)
 	}
 	list, err := f.List(ctx)
-	for _, k := range list {
-		if !k.IsAhead(now) {
-			until = latest(until, k.Current)
+	for _, backup := range list {
+		if !backup.IsAhead(now) {
+			until = latest(until, backup.Current)
 		}
 	}
 	return until, err
@@ -38,12 +38,12 @@ func (b *bucket) currentUntil(ctx context.Context, now time.Time, enough time.Du
 		if !IsName(strings.TrimSuffix(folder, "/")) {
 			continue
 		}
-		marked, err := b.markedUntil(ctx, folder)
+		proven, err := b.latestProofTime(ctx, folder)
 		if err != nil {
 			return time.Time{}, err
 		}
-		if marked.Sub(now) <= clockSkewMax {
-			until = latest(until, marked)
+		if proven.Sub(now) <= clockSkewMax {
+			until = latest(until, proven)
 		}
 		if now.Sub(until) <= enough {
 			break
@@ -52,10 +52,10 @@ func (b *bucket) currentUntil(ctx context.Context, now time.Time, enough time.Du
 	return until, nil
 }
 
-// markedUntil returns the time of a backup's latest mark; zero if it has no snapshot. It does not list the transactions, because a
-// mark is stored only after them.
-func (b *bucket) markedUntil(ctx context.Context, folder string) (until time.Time, err error) {
-	files, err := b.list(ctx, folder+snapshots+"/")
+// latestProofTime returns the time of a backup's latest proof file; zero if it has no snapshot. It does not list the
+// transactions, because a proof is stored only after the transactions that it covers.
+func (b *bucket) latestProofTime(ctx context.Context, folder string) (until time.Time, err error) {
+	files, err := b.list(ctx, folder+snapshotDir+"/")
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -64,7 +64,7 @@ func (b *bucket) markedUntil(ctx context.Context, folder string) (until time.Tim
 		if _, ok := snapshot.ParseName(path.Base(file)); ok {
 			hasSnapshot = true
 		}
-		if m, ok := parseMark(path.Base(file)); ok {
+		if m, ok := parseProofFile(path.Base(file)); ok {
 			until = latest(until, m.At)
 		}
 	}

@@ -25,16 +25,16 @@ func TestFutureBackupIsNotCurrent(t *testing.T) {
 // TestCurrentUntilListsLittle: Prometheus does not wait until a store has listed all archives.
 func TestCurrentUntilListsLittle(t *testing.T) {
 	store := storetest.Start(t)
-	f, _ := openStore(t, quickRetries)
+	folder, _ := openStore(t, quickRetries)
 	h := tenWrites(time.Now().Truncate(time.Second).Add(-time.Hour))
-	mustAdd(t, f, h.state(3))
-	newest := mustAdd(t, f, h.state(5))
+	mustAdd(t, folder, h.state(3))
+	newest := mustAdd(t, folder, h.state(5))
 	listed := make(chan string, 100)
 	store.Fail(func(_ http.ResponseWriter, r *http.Request) bool {
 		listed <- r.URL.Query().Get("prefix")
 		return false
 	})
-	until, err := f.CurrentUntil(t.Context(), time.Now(), 2*time.Hour)
+	until, err := folder.CurrentUntil(t.Context(), time.Now(), 2*time.Hour)
 	if err != nil || !until.Equal(newest.Current) {
 		t.Errorf("got %v, %v; want %v", until, err, newest.Current)
 	}
@@ -42,7 +42,7 @@ func TestCurrentUntilListsLittle(t *testing.T) {
 	for len(listed) > 0 {
 		got = append(got, <-listed)
 	}
-	want := []string{f.bucket.prefix, f.bucket.prefix + newest.name + "/" + snapshots + "/"}
+	want := []string{folder.bucket.prefix, folder.bucket.prefix + newest.name + "/" + snapshotDir + "/"}
 	if !slices.Equal(got, want) {
 		t.Errorf("it listed %q, want %q", got, want)
 	}

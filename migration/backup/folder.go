@@ -26,9 +26,9 @@ type Folder struct {
 }
 
 // Open opens a folder, which need not exist yet. The address is a directory, or s3://BUCKET/PREFIX. If the
-// store fails, say is called with a text for people, and the folder tries again.
+// store fails, report is called with a text for people, and the folder tries again.
 func Open(address string, report func(text string)) (*Folder, error) {
-	if !remote(address) {
+	if !isStoreAddress(address) {
 		return &Folder{address: address, dir: address}, nil
 	}
 	b, err := openBucket(address, report)
@@ -36,7 +36,7 @@ func Open(address string, report func(text string)) (*Folder, error) {
 		return nil, err
 	}
 	f := &Folder{address: strings.TrimRight(address, "/"), bucket: b}
-	f.dir, f.remove, err = reserve(os.TempDir(), temporary)
+	f.dir, f.remove, err = reserve(os.TempDir(), temporaryPrefix)
 	return f, err
 }
 
@@ -49,8 +49,9 @@ func (f *Folder) Close() error {
 }
 
 const (
-	unfinished = ".unfinished-"
-	temporary  = "zabkeeper-backup-"
+	// Prefixes of the names of temporary directories.
+	unfinishedPrefix = ".unfinished-"
+	temporaryPrefix  = "zabkeeper-backup-"
 )
 
 // Unfinished creates a directory for what is needed to make a backup. The caller must call remove. It also removes the
@@ -59,7 +60,7 @@ func (f *Folder) Unfinished() (dir string, remove func(), err error) {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return "", nil, err
 	}
-	return reserve(f.dir, unfinished)
+	return reserve(f.dir, unfinishedPrefix)
 }
 
 // reserve creates a directory that no other process removes while this one runs.
@@ -103,63 +104,64 @@ func isOwnDirectory(dir string) bool {
 	return user == os.Getuid()
 }
 
-// layout names backups so that they sort by time.
-const layout = "2006-01-02T15-04-05Z"
+// nameLayout is the time format of backups' names, chosen so that they sort by time.
+const nameLayout = "2006-01-02T15-04-05Z"
 
 // IsName reports whether a backup can have this name.
 func IsName(name string) bool {
-	_, err := time.Parse(layout, name)
+	_, err := time.Parse(nameLayout, name)
 	return err == nil
 }
 
 // Add writes a state as a new backup. Its name is the time at which the state was last known to be current.
-func (f *Folder) Add(ctx context.Context, l Loaded) (Kept, error) {
-	k, err := f.write(ctx, l, false)
+func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
+	backup, err := f.write(ctx, state, false)
 	if err != nil || f.bucket == nil {
-		return k, err
+		return backup, err
 	}
-	return k, errors.Join(f.send(ctx, false, k), os.RemoveAll(filepath.Join(f.dir, k.name)))
+	return backup, errors.Join(f.send(ctx, false, backup), os.RemoveAll(filepath.Join(f.dir, backup.name)))
 }
 
 // write writes a state as a new backup on this machine.
-func (f *Folder) write(ctx context.Context, l Loaded, continuous bool) (Kept, error) {
-	if err := l.Complete(); err != nil {
+func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept, error) {
+	if err := state.Complete(); err != nil {
 		return Kept{}, err
 	}
-	part, remove, err := f.Unfinished()
+	workDir, remove, err := f.Unfinished()
 	if err != nil {
 		return Kept{}, err
 	}
 	defer remove()
-	info, err := save(filepath.Join(part, "backup"), l)
+	info, err := save(filepath.Join(workDir, "backup"), state)
 	if err != nil {
 		return Kept{}, err
 	}
-	m := l.mark()
-	k := Kept{Zxid: l.Zxid, Bytes: info.Bytes, Current: m.At, cluster: m.cluster, end: l.Zxid, continuous: continuous, unrelated: l.unrelated}
-	for _, name := range k.kindFiles() {
-		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(part, "backup", snapshots, name), markContent); err != nil {
+	proof := state.firstProof()
+	backup := Kept{Zxid: state.Zxid, Bytes: info.Bytes, Current: proof.At, cluster: proof.cluster, end: state.Zxid,
+		continuous: continuous, unrelated: state.unrelated}
+	for _, name := range backup.kindFiles() {
+		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(workDir, "backup", snapshotDir, name), markerContent); err != nil {
 			return Kept{}, err
 		}
 	}
 	// The snapshot is not later than the backup's name, so a restore to a time can choose by name.
-	made := m.At.Add(time.Second - 1).UTC().Truncate(time.Second)
+	made := proof.At.Add(time.Second - 1).UTC().Truncate(time.Second)
 	for ; ; made = made.Add(time.Second) { // several machines may make backups at the same time
-		k.Made = made
-		k.name = made.Format(layout)
-		k.Address = f.address + "/" + k.name
+		backup.Made = made
+		backup.name = made.Format(nameLayout)
+		backup.Address = f.address + "/" + backup.name
 		if f.bucket != nil {
-			if taken, err := f.bucket.list(ctx, k.name+"/"); err != nil {
-				return k, err
+			if taken, err := f.bucket.list(ctx, backup.name+"/"); err != nil {
+				return backup, err
 			} else if len(taken) > 0 {
 				continue
 			}
 		}
-		err := os.Rename(filepath.Join(part, "backup"), filepath.Join(f.dir, k.name))
+		err := os.Rename(filepath.Join(workDir, "backup"), filepath.Join(f.dir, backup.name))
 		if errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.ENOTEMPTY) {
 			continue
 		}
-		return k, errors.Join(err, vfs.OS{}.SyncDir(f.dir))
+		return backup, errors.Join(err, vfs.OS{}.SyncDir(f.dir))
 	}
 }
 
@@ -174,13 +176,14 @@ func (k *Kept) kindFiles() (names []string) {
 	return names
 }
 
-// mark returns the first mark of a new backup.
-func (k *Kept) mark() mark { return mark{Proof{k.Zxid, k.Current}, k.cluster} }
+// firstProof returns the first proof file of a new backup.
+func (k *Kept) firstProof() proofFile { return proofFile{Proof{k.Zxid, k.Current}, k.cluster} }
 
 // send stores a new backup. The snapshot comes last, because a backup with a snapshot is listed.
-func (f *Folder) send(ctx context.Context, forever bool, k Kept) error {
-	for _, name := range slices.Concat([]string{k.mark().String(), timeName(k.Zxid)}, k.kindFiles(), []string{snapshot.Name(k.Zxid)}) {
-		file := path.Join(k.name, snapshots, name)
+func (f *Folder) send(ctx context.Context, forever bool, backup Kept) error {
+	for _, name := range slices.Concat([]string{backup.firstProof().String(), timeName(backup.Zxid)}, backup.kindFiles(),
+		[]string{snapshot.Name(backup.Zxid)}) {
+		file := path.Join(backup.name, snapshotDir, name)
 		if err := f.bucket.putFile(ctx, forever, file, filepath.Join(f.dir, filepath.FromSlash(file))); err != nil {
 			return err
 		}

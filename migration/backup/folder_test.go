@@ -23,13 +23,13 @@ import (
 // history is a Server that creates /1, /2 and so on.
 type history struct {
 	records []record.Record
-	applied int
+	applied int // how many of the records the server has applied
 	start   time.Time
 	data    []byte // of each znode
-	random  bool   // data changes
+	random  bool   // each znode gets new random data
 }
 
-// create orders the next znode, which is numbered like its second.
+// create adds a transaction that creates the next znode. Znode /n is created at second n.
 func (h *history) create() {
 	n := len(h.records) + 1
 	if h.random {
@@ -70,27 +70,28 @@ var errOutside = errors.New("outside")
 
 func logTo(t *testing.T) func(string) { return func(text string) { t.Log(text) } }
 
-// TestKilledBackup checks that what a killed process leaves behind is removed, and that running ones keep theirs.
-func TestKilledBackup(t *testing.T) {
-	f, err := Open(t.TempDir(), logTo(t))
+// TestLeftoversOfAKilledBackupAreRemoved checks that what a killed process leaves behind is removed, and that running
+// processes keep their directories.
+func TestLeftoversOfAKilledBackupAreRemoved(t *testing.T) {
+	folder, err := Open(t.TempDir(), logTo(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	running, remove, err := f.Unfinished()
+	running, remove, err := folder.Unfinished()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer remove()
-	killed := filepath.Join(f.dir, unfinished+"1")
+	killed := filepath.Join(folder.dir, unfinishedPrefix+"1")
 	if err := os.MkdirAll(killed, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	_, removeNext, err := f.Unfinished()
+	_, removeNext, err := folder.Unfinished()
 	if err != nil {
 		t.Fatal(err)
 	}
 	removeNext()
-	left, err := filepath.Glob(f.dir + "/" + unfinished + "*")
+	left, err := filepath.Glob(folder.dir + "/" + unfinishedPrefix + "*")
 	if err != nil || !slices.Equal(left, []string{running}) {
 		t.Errorf("left are %v, %v; want %s", left, err, running)
 	}
@@ -101,7 +102,7 @@ func TestFolder(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		s := storetest.Start(t)
 		testFolder(t, "s3://bucket/some/prefix")
-		if s.Puts > 17 || len(s.Replaced) > 0 { // three snapshots with their times and marks, and the logs and notes of two
+		if s.Puts > 17 || len(s.Replaced) > 0 { // three snapshots with their time and proof files, and the logs and flag files of two
 			t.Errorf("the store has received %d files, and %v again", s.Puts, s.Replaced)
 		}
 	})
@@ -111,36 +112,36 @@ func TestFolder(t *testing.T) {
 // /6 and /8.
 func testFolder(t *testing.T, address string) {
 	ctx := t.Context()
-	f, err := Open(address, logTo(t))
+	folder, err := Open(address, logTo(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer folder.Close()
 	h := &history{start: time.Now().Truncate(time.Second).Add(time.Hour)} // so that the clock is never ahead
 	for range 11 {
 		h.create()
 	}
 	add := func(l Loaded, follow ...int) Kept {
 		if len(follow) == 0 {
-			k, err := f.Add(ctx, l)
+			k, err := folder.Add(ctx, l)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return k
 		}
-		a, err := f.Begin(ctx, l)
+		archive, err := folder.Begin(ctx, l)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, h.applied = range follow { // the server's log is always ahead
-			if err := a.Follow(h, 1<<30); err != nil {
+			if err := archive.Follow(h, 1<<30); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := a.Close(ctx); err != nil {
+		if err := archive.Close(ctx); err != nil {
 			t.Fatal(err)
 		}
-		return a.Kept
+		return archive.Kept
 	}
 	first := add(h.state(3), 5, 5, 6)
 	second := h.state(6)
@@ -151,7 +152,7 @@ func testFolder(t *testing.T, address string) {
 	tests := []struct {
 		at   time.Time
 		want int   // znodes
-		err  error // an OutsideError for any
+		err  error // errOutside stands for any OutsideError
 	}{
 		{time.Time{}, 10, nil},
 		{h.at(11), 0, errOutside},
@@ -184,12 +185,12 @@ func testFolder(t *testing.T, address string) {
 		t.Errorf("the first backup ends at %v, %v", l.Zxid, err)
 	}
 
-	list, err := f.List(ctx)
+	list, err := folder.List(ctx)
 	if err != nil || len(list) != 3 || list[2].Address != first.Address || list[2].Zxid != h.records[2].Zxid {
 		t.Fatalf("got backups %+v, %v", list, err)
 	}
 	for _, k := range list {
-		if err := f.Remove(ctx, k); err != nil {
+		if err := folder.Remove(ctx, k); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -205,7 +206,7 @@ func TestBackupsBeginTogether(t *testing.T) {
 	for range 4 {
 		backups.Go(func() {
 			for range 200 {
-				dir, remove, err := reserve(parent, unfinished)
+				dir, remove, err := reserve(parent, unfinishedPrefix)
 				if err == nil {
 					err = os.WriteFile(filepath.Join(dir, "data"), nil, 0o600)
 					remove()

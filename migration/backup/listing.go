@@ -20,31 +20,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// These files beside a snapshot say something by their presence, so that a list of a store's objects shows it.
+// These are flag files in a backup's snapshot directory. Only their existence matters, so listing a store is enough to read them.
 const (
 	continuousFile = "continuous" // transactions are added to the backup
 	closedFile     = "closed"     // no more are added
 	unrelatedFile  = "stranger"   // its cluster did not continue the folder's other backups; see Folder.Admit
 )
 
-// Kept is one of the backups in a folder.
+// Kept describes one of the backups that a folder stores.
 type Kept struct {
 	Address string
-	Made    time.Time
+	Made    time.Time // the time in its name
 	Zxid    zxid.Zxid // of its snapshot
-	Bytes   int64
+	Bytes   int64     // the size of its files
 	// Current is the latest time up to which the backup is known to have every write; zero for those of versions before 0.4.0.
 	Current time.Time
 
-	name    string
-	cluster string    // see mark; empty if it cannot be read
-	end     zxid.Zxid // the last transaction that its files have
-	marked  zxid.Zxid // the last transaction that its marks speak of; above end if files were lost
-	touched time.Time // when its last file was written, by the clock of the store or the file system
+	name        string
+	cluster     string    // the cluster's id, as in proofFile; empty if it cannot be read
+	end         zxid.Zxid // the last transaction that its files have
+	provenZxid  zxid.Zxid // the last transaction that its proof files cover; above end if files were lost
+	lastWritten time.Time // when its last file was written, by the clock of the store or the file system
 
-	continuous bool
-	closed     bool
-	unrelated  bool
+	continuous bool // it has a continuousFile, or a log
+	closed     bool // it has a closedFile
+	unrelated  bool // it has an unrelatedFile
 }
 
 // object is a file of a backup.
@@ -59,8 +59,8 @@ func (f *Folder) List(ctx context.Context) ([]Kept, error) {
 	return list, err
 }
 
-// list returns the backups, the newest first, and the remains of those that have no snapshot.
-func (f *Folder) list(ctx context.Context) (list, remains []Kept, err error) {
+// list returns the backups, the newest first, and separately the leftovers of backups that have no snapshot.
+func (f *Folder) list(ctx context.Context) (list, leftovers []Kept, err error) {
 	files, err := f.files(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -76,60 +76,61 @@ func (f *Folder) list(ctx context.Context) (list, remains []Kept, err error) {
 		}
 		byBackup[name][rest] = o
 	}
-	for name, own := range byBackup {
-		k, err := f.describe(ctx, name, own)
+	for name, backupFiles := range byBackup {
+		backup, err := f.describe(ctx, name, backupFiles)
 		if err != nil {
 			return nil, nil, err
 		}
-		if k.Zxid == 0 {
-			remains = append(remains, k)
+		if backup.Zxid == 0 {
+			leftovers = append(leftovers, backup)
 		} else {
-			list = append(list, k)
+			list = append(list, backup)
 		}
 	}
 	slices.SortFunc(list, newestFirst)
-	return list, remains, nil
+	return list, leftovers, nil
 }
 
-// newestFirst orders backups by history. A restore goes on above all earlier zxids, so that also holds across restores.
+// newestFirst orders backups by history. A restored cluster continues above all earlier zxids, so the order is also right
+// across restores.
 func newestFirst(a, b Kept) int {
 	return cmp.Or(cmp.Compare(b.end, a.end), cmp.Compare(b.Zxid, a.Zxid), b.Made.Compare(a.Made))
 }
 
 // describe returns what the files of a backup say about it.
 func (f *Folder) describe(ctx context.Context, name string, files map[string]object) (Kept, error) {
-	k := Kept{Address: f.address + "/" + name, name: name}
-	k.Made, _ = time.Parse(layout, name) // the caller has checked it
-	var marks []mark
+	backup := Kept{Address: f.address + "/" + name, name: name}
+	backup.Made, _ = time.Parse(nameLayout, name) // the caller has checked it
+	var proofs []proofFile
 	for file, o := range files {
-		k.Bytes += o.bytes
-		k.touched = latest(k.touched, o.modified)
-		k.note(file)
-		if m, ok := parseMark(path.Base(file)); ok {
-			marks = append(marks, m)
+		backup.Bytes += o.bytes
+		backup.lastWritten = latest(backup.lastWritten, o.modified)
+		backup.noteFile(file)
+		if proof, ok := parseProofFile(path.Base(file)); ok {
+			proofs = append(proofs, proof)
 		}
 	}
-	if k.continuous && f.bucket == nil {
-		last, _ := wal.LastRecord(vfs.OS{}, filepath.Join(f.dir, name, logs)) // Read reports a log that is unreadable
-		k.end = max(k.end, last)
+	if backup.continuous && f.bucket == nil {
+		last, _ := wal.LastRecord(vfs.OS{}, filepath.Join(f.dir, name, logDir)) // Read reports a log that is unreadable
+		backup.end = max(backup.end, last)
 	}
-	for _, m := range marks {
-		k.cluster = m.cluster
-		k.marked = max(k.marked, m.Zxid)
-		if m.Zxid <= k.end {
-			k.Current = latest(k.Current, m.At)
+	for _, proof := range proofs {
+		backup.cluster = proof.cluster
+		backup.provenZxid = max(backup.provenZxid, proof.Zxid)
+		if proof.Zxid <= backup.end {
+			backup.Current = latest(backup.Current, proof.At)
 		}
 	}
-	if k.cluster != "" || k.Zxid == 0 {
-		return k, nil
+	if backup.cluster != "" || backup.Zxid == 0 {
+		return backup, nil
 	}
 	var err error
-	k.cluster, err = f.clusterOfSnapshot(ctx, k)
-	return k, err
+	backup.cluster, err = f.clusterOfSnapshot(ctx, backup)
+	return backup, err
 }
 
-// note takes what the name of one of its files says about a backup.
-func (k *Kept) note(file string) {
+// noteFile updates the description of a backup from the name of one of its files.
+func (k *Kept) noteFile(file string) {
 	dir, name := path.Split(file)
 	if z, ok := snapshot.ParseName(name); ok {
 		k.Zxid = max(k.Zxid, z)
@@ -139,7 +140,7 @@ func (k *Kept) note(file string) {
 		k.end = max(k.end, p.last)
 	}
 	switch {
-	case name == continuousFile, dir == logs+"/": // earlier versions have only the log
+	case name == continuousFile, dir == logDir+"/": // earlier versions have only the log
 		k.continuous = true
 	case name == closedFile:
 		k.closed = true
@@ -151,13 +152,14 @@ func (k *Kept) note(file string) {
 // headerBytesMax is enough for the header of a snapshot after 10,000 elections.
 const headerBytesMax = 128 << 10
 
-// clusterOfSnapshot identifies a backup without a mark, as versions before 0.4.0 made them. It returns "" if the snapshot is unreadable.
-func (f *Folder) clusterOfSnapshot(ctx context.Context, k Kept) (string, error) {
+// clusterOfSnapshot identifies a backup without a proof file, as versions before 0.4.0 made them. It returns "" if the snapshot
+// is unreadable.
+func (f *Folder) clusterOfSnapshot(ctx context.Context, backup Kept) (string, error) {
 	var fsys vfs.FS = vfs.OS{}
-	dir := filepath.Join(f.dir, k.name, snapshots)
-	name := snapshot.Name(k.Zxid)
+	dir := filepath.Join(f.dir, backup.name, snapshotDir)
+	name := snapshot.Name(backup.Zxid)
 	if f.bucket != nil {
-		start, err := f.bucket.start(ctx, path.Join(k.name, snapshots, name), headerBytesMax)
+		start, err := f.bucket.readPrefix(ctx, path.Join(backup.name, snapshotDir, name), headerBytesMax)
 		if isPermanent(err) {
 			return "", nil // it was deleted in the meantime, or this user may only write
 		}
@@ -195,7 +197,7 @@ func (f *Folder) files(ctx context.Context) (map[string]object, error) {
 		if !IsName(e.Name()) || e.Type().IsRegular() {
 			continue
 		}
-		for _, dir := range []string{snapshots, logs} { // the marks first, so that the log has what they speak of
+		for _, dir := range []string{snapshotDir, logDir} { // the proof files first, so that the log has the transactions that they cover
 			if err := f.addFiles(files, path.Join(e.Name(), dir)); err != nil {
 				return nil, err
 			}
@@ -211,7 +213,7 @@ func (f *Folder) addFiles(files map[string]object, dir string) error {
 	}
 	for _, e := range entries {
 		file := path.Join(dir, e.Name())
-		var o object // a mark that a newer one has just replaced still counts
+		var o object // a proof file that a newer one has just replaced still counts
 		if info, err := os.Stat(filepath.Join(f.dir, file)); err == nil {
 			o = object{info.Size(), info.ModTime()}
 		}

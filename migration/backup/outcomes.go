@@ -21,7 +21,7 @@ type Outcomes struct {
 
 // NewOutcomes returns the Outcomes for the Records of dir.
 func NewOutcomes(dir string) *Outcomes {
-	o := &Outcomes{folder: filepath.Join(dir, snapshots)}
+	o := &Outcomes{folder: filepath.Join(dir, snapshotDir)}
 	o.ahead, _ = snapshot.List(vfs.OS{}, o.folder) // without snapshots, only a log from the beginning has outcomes
 	o.use(replica.NewState())
 	return o

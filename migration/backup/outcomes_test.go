@@ -32,10 +32,10 @@ func TestOutcomesBeginAfterTheOldestSnapshot(t *testing.T) {
 		if log = append(log, r); i != 3 {
 			continue
 		}
-		if err := (vfs.OS{}).MkdirAll(filepath.Join(dir, snapshots)); err != nil {
+		if err := (vfs.OS{}).MkdirAll(filepath.Join(dir, snapshotDir)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshots), state); err != nil {
+		if _, err := disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state); err != nil {
 			t.Fatal(err)
 		}
 	}

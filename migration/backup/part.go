@@ -18,7 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// part is an object of a store with the transactions from one to another. Its name says which ones, so
+// part is an object in a store that has a range of transactions. Its name says which ones, so
 // an object that is missing is noticed:
 //
 //	part.<the transaction before the first>-<the last one>
@@ -84,7 +84,7 @@ type source struct {
 }
 
 func (s source) records(fn func(record.Record) error) (base zxid.Zxid, err error) {
-	dir := filepath.Join(s.dir, logs)
+	dir := filepath.Join(s.dir, logDir)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return 0, err
@@ -106,17 +106,17 @@ func (s source) records(fn func(record.Record) error) (base zxid.Zxid, err error
 	return base, err
 }
 
-// eachRecord is records, but a backup may have no log.
+// eachRecord is like records, but accepts a backup without a log.
 func (s source) eachRecord(fn func(record.Record) error) (base zxid.Zxid, err error) {
 	base, err = s.records(fn)
 	if !errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrNotExist) {
 		return base, err
 	}
-	if _, absent := os.Stat(filepath.Join(s.dir, "identity")); absent != nil {
+	if _, statErr := os.Stat(filepath.Join(s.dir, "identity")); statErr != nil {
 		return base, nil //nolint:nilerr // only data directories have that file
 	}
 	return base, fmt.Errorf("the server's log is missing, and with it all writes since the last snapshot; put it at %s, "+
-		"or copy only %s into an empty directory to do without: %w", filepath.Join(s.dir, logs), filepath.Join(s.dir, snapshots), err)
+		"or copy only %s into an empty directory to do without: %w", filepath.Join(s.dir, logDir), filepath.Join(s.dir, snapshotDir), err)
 }
 
 // eachOfParts reads parts, which are sorted by their names.
@@ -127,7 +127,7 @@ func eachOfParts(dir string, parts []part, fn func(record.Record) error) error {
 			continue
 		}
 		if p.after > last {
-			return missing(last, p.after+1)
+			return errMissingTransactions(last, p.after+1)
 		}
 		content, err := os.ReadFile(filepath.Join(dir, p.String()))
 		if err != nil {

@@ -18,42 +18,43 @@ type Proof struct {
 	At   time.Time
 }
 
-// mark is a proof in a backup. It is the name of a file beside the snapshot, so that a list of a store's objects has it.
-type mark struct {
+// proofFile is a Proof that is stored in a backup. It is encoded in the name of a file in the snapshot directory, so listing a
+// store is enough to read it.
+type proofFile struct {
 	Proof
 	cluster string // its id, in hexadecimal digits
 }
 
-const markFormat = "current.%016x-%016x-%s"
+const proofFormat = "current.%016x-%016x-%s"
 
-// markContent is not empty, because some tools do not copy empty files.
-var markContent = []byte("\n")
+// markerContent is the content of proof files and flag files. It is not empty, because some tools do not copy empty files.
+var markerContent = []byte("\n")
 
-func (m mark) String() string {
-	return fmt.Sprintf(markFormat, uint64(m.Zxid), uint64(m.At.UnixMilli()), m.cluster)
+func (m proofFile) String() string {
+	return fmt.Sprintf(proofFormat, uint64(m.Zxid), uint64(m.At.UnixMilli()), m.cluster)
 }
 
-func parseMark(name string) (m mark, ok bool) {
+func parseProofFile(name string) (m proofFile, ok bool) {
 	var z, ms uint64
-	_, err := fmt.Sscanf(name, markFormat, &z, &ms, &m.cluster)
+	_, err := fmt.Sscanf(name, proofFormat, &z, &ms, &m.cluster)
 	m.Zxid, m.At = zxid.Zxid(z), time.UnixMilli(int64(ms))
 	return m, err == nil && m.String() == name
 }
 
-// mark returns the first mark of a backup of the state.
-func (l *Loaded) mark() mark {
+// firstProof returns the first proof file of a backup of the state.
+func (l *Loaded) firstProof() proofFile {
 	var cluster [16]byte
 	if cfg, err := zab.DecodeConfiguration(l.Config); err == nil {
 		cluster = cfg.Cluster
 	}
-	return mark{Proof{l.Zxid, latest(l.At, l.Confirmed)}, hex.EncodeToString(cluster[:])}
+	return proofFile{Proof{l.Zxid, latest(l.At, l.Confirmed)}, hex.EncodeToString(cluster[:])}
 }
 
-// provenUntil returns the latest time at which the state as of z was current, according to the marks of a backup.
+// provenUntil returns the latest time at which the state as of z was current, according to the proof files of a backup.
 func provenUntil(dir string, z zxid.Zxid) (until time.Time) {
-	entries, _ := os.ReadDir(filepath.Join(dir, snapshots)) // without marks, fewer times can be restored
+	entries, _ := os.ReadDir(filepath.Join(dir, snapshotDir)) // without proofs, fewer times can be restored
 	for _, e := range entries {
-		if m, ok := parseMark(e.Name()); ok && m.Zxid <= z {
+		if m, ok := parseProofFile(e.Name()); ok && m.Zxid <= z {
 			until = latest(until, m.At)
 		}
 	}
@@ -61,24 +62,24 @@ func provenUntil(dir string, z zxid.Zxid) (until time.Time) {
 }
 
 // Confirm notes in the backup that it is current, if it has the transactions that p is about. A store gets such a note every
-// markEvery, and at the end.
+// proofInterval, and at the end.
 func (a *Archive) Confirm(p Proof) error {
-	if p.Zxid > a.Last() || p.At.UnixMilli() <= a.marked.At.UnixMilli() {
+	if p.Zxid > a.Last() || p.At.UnixMilli() <= a.lastProof.At.UnixMilli() {
 		return nil
 	}
-	next, dir := mark{p, a.marked.cluster}, filepath.Join(a.folder.dir, a.name, snapshots)
+	next, dir := proofFile{p, a.lastProof.cluster}, filepath.Join(a.folder.dir, a.name, snapshotDir)
 	if a.sender != nil {
-		a.marked = next
+		a.lastProof = next
 		a.sender.confirm(next)
 		return nil
 	}
-	// A mark that a crash loses only makes the backup look older, so it is not synced.
-	if err := os.WriteFile(filepath.Join(dir, next.String()), markContent, 0o600); err != nil {
+	// A proof file that a crash loses only makes the backup look older, so it is not synced.
+	if err := os.WriteFile(filepath.Join(dir, next.String()), markerContent, 0o600); err != nil {
 		return err
 	}
-	if a.marked.At.After(a.Current) { // the first one is durable, and stays
-		_ = os.Remove(filepath.Join(dir, a.marked.String())) // it is still true
+	if a.lastProof.At.After(a.Current) { // the first one is durable, and stays
+		_ = os.Remove(filepath.Join(dir, a.lastProof.String())) // if that fails, the old proof is still true
 	}
-	a.marked = next
+	a.lastProof = next
 	return nil
 }

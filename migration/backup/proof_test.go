@@ -17,14 +17,14 @@ func TestOnlyProvenTimesAreRestored(t *testing.T) {
 		for range 6 {
 			h.create()
 		}
-		f, err := Open(address, logTo(t))
+		folder, err := Open(address, logTo(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer f.Close()
+		defer folder.Close()
 		first := h.state(3)
 		first.Confirmed = h.at(3).Add(time.Millisecond)
-		a, err := f.Begin(t.Context(), first)
+		a, err := folder.Begin(t.Context(), first)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,8 @@ func TestOnlyProvenTimesAreRestored(t *testing.T) {
 		if o, ok := errors.AsType[*OutsideError](err); !ok || !o.Last.Equal(h.at(100)) {
 			t.Errorf("%s as of a later time: %v", address, err)
 		}
-		if list, err := f.List(t.Context()); err != nil || len(list) != 1 || !list[0].Current.Equal(h.at(100)) || !list[0].Made.Equal(h.at(4)) {
+		if list, err := folder.List(t.Context()); err != nil || len(list) != 1 || !list[0].Current.Equal(h.at(100)) ||
+			!list[0].Made.Equal(h.at(4)) {
 			t.Errorf("%s has %+v, %v", address, list, err)
 		}
 	}
@@ -53,7 +54,7 @@ func TestNamesProveNothing(t *testing.T) {
 	h.create()
 	h.create()
 	for _, second := range []int{10, 20} {
-		if _, err := save(dir+"/"+h.at(second).UTC().Format(layout), h.state(2)); err != nil {
+		if _, err := save(dir+"/"+h.at(second).UTC().Format(nameLayout), h.state(2)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,7 +74,7 @@ func TestBackupsOfAnotherCluster(t *testing.T) {
 		cluster       string
 		newest, state zxid.Epoch
 		follows       bool
-	}{{l.mark().cluster, 5, 4, true}, {"lost", 1, 3, false}, {"lost", 5, 1006, true}, {"", 5, 1, false}, {"", 5, 6, true}} {
+	}{{l.firstProof().cluster, 5, 4, true}, {"lost", 1, 3, false}, {"lost", 5, 1006, true}, {"", 5, 1, false}, {"", 5, 6, true}} {
 		l.Zxid = zxid.New(tt.state, 1)
 		if err := l.Follows([]Kept{{Zxid: zxid.New(tt.newest, 1), cluster: tt.cluster}}); (err == nil) != tt.follows {
 			t.Errorf("%+v: %v", tt, err)

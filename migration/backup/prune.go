@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// quietMin is how long no file of a backup must have been written before it counts as abandoned. A running archive writes a mark at
-// least every markEvery.
-const quietMin = 10 * time.Minute
+// abandonedAfter is how long no file of a backup must have been written before it counts as abandoned. A running archive writes a
+// proof file at least every proofInterval.
+const abandonedAfter = 10 * time.Minute
 
 // Prune is PruneAfter for the newest backup.
 func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error) {
@@ -23,11 +23,11 @@ func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error
 	return f.PruneAfter(ctx, list[0], keep)
 }
 
-// PruneAfter deletes the oldest backups of the cluster of a backup that was just made, until keep are left or the folder refuses one. It
-// returns what it has deleted, also with an error. It never deletes that backup, the newest state, an archive that is being written, or
-// the backups of another cluster (decision 36).
+// PruneAfter is called with a backup that was just made. It deletes the oldest backups of the same cluster, until keep are left
+// or the folder refuses one. It returns what it has deleted, also with an error. It never deletes that backup, the newest
+// state, an archive that is being written, or the backups of another cluster (decision 36).
 func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
-	list, remains, err := f.list(ctx)
+	list, leftovers, err := f.list(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	if i < 0 {
 		return nil, nil // another command has deleted it, so nothing shows that the others are not needed
 	}
-	now := own[i].touched // by the same clock as the times of the other files
+	now := own[i].lastWritten // by the same clock as the times of the other files
 	for _, old := range slices.Backward(own[min(max(keep, 1), len(own)):]) {
 		if old.name == made.name || old.beingWritten(now) {
 			continue
@@ -46,8 +46,8 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 		}
 		deleted = append(deleted, old)
 	}
-	for _, old := range ofCluster(remains, made.cluster) {
-		if now.Sub(old.touched) < uploadMax {
+	for _, old := range ofCluster(leftovers, made.cluster) {
+		if now.Sub(old.lastWritten) < uploadTimeMax {
 			continue
 		}
 		if err := f.Remove(ctx, old); err != nil {
@@ -57,29 +57,29 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	return deleted, nil
 }
 
-// uploadMax is how long files without a snapshot stay, because it may still be on its way.
-const uploadMax = 24 * time.Hour
+// uploadTimeMax is how long the files of a backup without a snapshot are kept, because the snapshot may still be uploading.
+const uploadTimeMax = 24 * time.Hour
 
 func (k *Kept) beingWritten(now time.Time) bool {
-	return k.continuous && !k.closed && now.Sub(k.touched) < quietMin
+	return k.continuous && !k.closed && now.Sub(k.lastWritten) < abandonedAfter
 }
 
 // Remove deletes a backup. If it is interrupted, the backup is either whole or no longer listed.
-func (f *Folder) Remove(ctx context.Context, k Kept) error {
+func (f *Folder) Remove(ctx context.Context, kept Kept) error {
 	if f.bucket != nil {
-		return f.bucket.remove(ctx, k.name)
+		return f.bucket.remove(ctx, kept.name)
 	}
 	trash, remove, err := f.Unfinished()
 	if err != nil {
-		return os.RemoveAll(filepath.Join(f.dir, k.name)) // the disk may be full, and this frees space
+		return os.RemoveAll(filepath.Join(f.dir, kept.name)) // the disk may be full, and this frees space
 	}
 	defer remove()
-	err = os.Rename(filepath.Join(f.dir, k.name), filepath.Join(trash, k.name))
+	err = os.Rename(filepath.Join(f.dir, kept.name), filepath.Join(trash, kept.name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // another command was faster
 	}
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(filepath.Join(trash, k.name))
+	return os.RemoveAll(filepath.Join(trash, kept.name))
 }

@@ -90,19 +90,19 @@ func inCluster(l Loaded, id byte, epoch zxid.Epoch, confirmed time.Time) Loaded 
 }
 
 func TestOrderIgnoresTheClock(t *testing.T) {
-	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+	inFolders(t, func(t *testing.T, folder *Folder, h *history) {
 		ahead := h.state(3)
 		ahead.Confirmed = time.Now().AddDate(1, 0, 0)
-		mustAdd(t, f, ahead)
-		newest := mustAdd(t, f, h.state(8))
-		if l, err := Read(t.Context(), f.address, time.Time{}, logTo(t)); err != nil || l.Zxid != newest.Zxid {
+		mustAdd(t, folder, ahead)
+		newest := mustAdd(t, folder, h.state(8))
+		if l, err := Read(t.Context(), folder.address, time.Time{}, logTo(t)); err != nil || l.Zxid != newest.Zxid {
 			t.Errorf("the newest state: %+v, %v", l, err)
 		}
-		if CheckAge(mustList(t, f), time.Now(), time.Minute) == nil || CheckAge(mustList(t, f), h.at(9), time.Minute) != nil {
+		if CheckAge(mustList(t, folder), time.Now(), time.Minute) == nil || CheckAge(mustList(t, folder), h.at(9), time.Minute) != nil {
 			t.Error("the age is not that of the backup with the right time")
 		}
-		lagging := mustAdd(t, f, h.state(5)) // from the data directory of a server that is behind
-		pruneTo(t, f, lagging, newest, lagging)
+		lagging := mustAdd(t, folder, h.state(5)) // from the data directory of a server that is behind
+		pruneTo(t, folder, lagging, newest, lagging)
 	})
 }
 
@@ -128,18 +128,18 @@ func awaitSent(a *Archive, z zxid.Zxid) {
 }
 
 func TestKilledArchiveIsPrunedLater(t *testing.T) {
-	f, err := Open(t.TempDir(), logTo(t))
+	folder, err := Open(t.TempDir(), logTo(t))
 	must(t, err)
 	h := tenWrites(time.Now())
-	a, err := f.Begin(t.Context(), h.state(2))
+	a, err := folder.Begin(t.Context(), h.state(2))
 	must(t, err)
 	defer a.Leave()
 	files, _ := filepath.Glob(a.Address + "/*/*")
 	for _, file := range files {
-		must(t, os.Chtimes(file, time.Time{}, time.Now().Add(-2*quietMin)))
+		must(t, os.Chtimes(file, time.Time{}, time.Now().Add(-2*abandonedAfter)))
 	}
-	last := mustAdd(t, f, h.state(9))
-	pruneTo(t, f, last, last)
+	last := mustAdd(t, folder, h.state(9))
+	pruneTo(t, folder, last, last)
 }
 
 func TestDeletedArchiveIsNoticed(t *testing.T) {
@@ -150,8 +150,8 @@ func TestDeletedArchiveIsNoticed(t *testing.T) {
 		awaitSent(a, a.Zxid)
 		must(t, f.Remove(t.Context(), a.Kept))
 		h.applied = 2
-		if f.bucket != nil { // it is looked at with the next mark
-			must(t, a.Confirm(Proof{a.Zxid, a.Current.Add(markEvery)}))
+		if f.bucket != nil { // the sender checks the store when it sends the next proof
+			must(t, a.Confirm(Proof{a.Zxid, a.Current.Add(proofInterval)}))
 			<-a.sender.ended
 		}
 		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
@@ -162,13 +162,13 @@ func TestDeletedArchiveIsNoticed(t *testing.T) {
 
 func TestArchiveNoticesThatItsLogIsGone(t *testing.T) {
 	corruptions := map[string]func(backup string) error{
-		"deleted": func(backup string) error { return os.RemoveAll(filepath.Join(backup, logs)) },
+		"deleted": func(backup string) error { return os.RemoveAll(filepath.Join(backup, logDir)) },
 		"replaced by a copy": func(backup string) error {
 			original := backup + ".moved"
 			return errors.Join(os.Rename(backup, original), os.CopyFS(backup, os.DirFS(original)))
 		},
 	}
-	for name, happen := range corruptions {
+	for name, corrupt := range corruptions {
 		f, err := Open(t.TempDir(), logTo(t))
 		must(t, err)
 		h := tenWrites(time.Now())
@@ -176,7 +176,7 @@ func TestArchiveNoticesThatItsLogIsGone(t *testing.T) {
 		must(t, err)
 		h.applied = 5
 		must(t, a.Follow(h, 1<<30))
-		must(t, happen(a.Address))
+		must(t, corrupt(a.Address))
 		h.applied = 7
 		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
 			t.Errorf("%s: got %v, want %v", name, err, ErrDeleted)
@@ -192,24 +192,24 @@ func TestArchiveNoticesThatAnOlderLogFileIsGone(t *testing.T) {
 	for _, deleted := range []int{0, 1} {
 		f, err := Open(t.TempDir(), logTo(t))
 		must(t, err)
-		h := tenWrites(time.Now())
-		a, err := f.Begin(t.Context(), h.state(2))
+		history := tenWrites(time.Now())
+		archive, err := f.Begin(t.Context(), history.state(2))
 		must(t, err)
-		h.data = make([]byte, segmentBytes/5)
-		h.random = true
+		history.data = make([]byte, segmentBytes/5)
+		history.random = true
 		var files []string
 		for len(files) < 3 {
-			h.create()
-			h.applied = len(h.records)
-			must(t, a.Follow(h, 1<<30))
-			files, err = filepath.Glob(filepath.Join(a.Address, logs, "log.0*"))
+			history.create()
+			history.applied = len(history.records)
+			must(t, archive.Follow(history, 1<<30))
+			files, err = filepath.Glob(filepath.Join(archive.Address, logDir, "log.0*"))
 			must(t, err)
 		}
 		must(t, os.Remove(files[deleted]))
-		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
+		if err := archive.Follow(history, 1<<30); !errors.Is(err, ErrDeleted) {
 			t.Errorf("without file %d: got %v, want %v", deleted, err, ErrDeleted)
 		}
-		if err := a.Close(t.Context()); !errors.Is(err, ErrDeleted) {
+		if err := archive.Close(t.Context()); !errors.Is(err, ErrDeleted) {
 			t.Errorf("without file %d: at the end got %v, want %v", deleted, err, ErrDeleted)
 		}
 	}
@@ -218,7 +218,7 @@ func TestArchiveNoticesThatAnOlderLogFileIsGone(t *testing.T) {
 func TestPersistentRefusalEndsAnArchive(t *testing.T) {
 	s := storetest.Start(t)
 	p := quickRetries
-	p.command = 50 * time.Millisecond
+	p.giveUpAfter = 50 * time.Millisecond
 	f, _ := openStore(t, p)
 	h := tenWrites(time.Now())
 	a, err := f.Begin(t.Context(), h.state(2))
@@ -234,67 +234,67 @@ func TestPersistentRefusalEndsAnArchive(t *testing.T) {
 }
 
 func TestLostEndOfAnArchive(t *testing.T) {
-	inFolders(t, func(t *testing.T, f *Folder, h *history) {
-		a, err := f.Begin(t.Context(), h.state(2))
+	inFolders(t, func(t *testing.T, folder *Folder, h *history) {
+		a, err := folder.Begin(t.Context(), h.state(2))
 		must(t, err)
 		h.applied = 7
 		must(t, errors.Join(a.Follow(h, 1<<30), a.Confirm(Proof{h.Applied(), h.at(100)}), a.Close(t.Context())))
-		if f.bucket != nil {
-			must(t, f.bucket.remove(t.Context(), a.name+"/"+logs))
+		if folder.bucket != nil {
+			must(t, folder.bucket.remove(t.Context(), a.name+"/"+logDir))
 		} else {
-			must(t, os.RemoveAll(filepath.Join(a.Address, logs)))
+			must(t, os.RemoveAll(filepath.Join(a.Address, logDir)))
 		}
-		for _, address := range []string{f.address, a.Address} {
+		for _, address := range []string{folder.address, a.Address} {
 			if l, err := Read(t.Context(), address, time.Time{}, logTo(t)); err != nil || l.Missing == nil {
 				t.Errorf("%s: %+v, %v; want the state of the snapshot, and what is missing", address, l, err)
 			}
 		}
-		if k := mustList(t, f)[0]; !k.Current.Equal(h.at(2)) {
+		if k := mustList(t, folder)[0]; !k.Current.Equal(h.at(2)) {
 			t.Errorf("it counts as current up to %s", k.Current)
 		}
 	})
 }
 
 func TestSeveralClusters(t *testing.T) {
-	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+	inFolders(t, func(t *testing.T, folder *Folder, h *history) {
 		admit := func(l *Loaded, want error) {
 			t.Helper()
-			if err := f.Admit(t.Context(), l, mustList(t, f)); !errors.Is(err, want) {
+			if err := folder.Admit(t.Context(), l, mustList(t, folder)); !errors.Is(err, want) {
 				t.Fatalf("got %v, want %v", err, want)
 			}
 		}
 		newestIs := func(want zxid.Zxid, wantErr error) {
 			t.Helper()
-			l, err := Read(t.Context(), f.address, time.Time{}, logTo(t))
+			l, err := Read(t.Context(), folder.address, time.Time{}, logTo(t))
 			if !errors.Is(err, wantErr) || err == nil && l.Zxid != want {
 				t.Fatalf("the newest state: %+v, %v; want %s, %v", l, err, want, wantErr)
 			}
 		}
-		lost := mustAdd(t, f, inCluster(h.state(5), 1, 5, h.at(100)))
+		original := mustAdd(t, folder, inCluster(h.state(5), 1, 5, h.at(100)))
 		setBack := inCluster(h.state(3), 1, 4, h.at(150))
 		admit(&setBack, errRolledBack)
 
 		// Its znodes have the same paths and zxids, and it was restored from somewhere else.
 		staging := inCluster(tenWrites(h.at(1)).state(9), 2, 9000, h.at(200))
 		admit(&staging, ErrOtherCluster)
-		unrelated := mustAdd(t, f, staging)
-		pruneTo(t, f, unrelated, unrelated, lost)
+		unrelated := mustAdd(t, folder, staging)
+		pruneTo(t, folder, unrelated, unrelated, original)
 		newestIs(0, ErrSeveralClusters)
-		must(t, f.Remove(t.Context(), unrelated))
+		must(t, folder.Remove(t.Context(), unrelated))
 
 		restored := inCluster(h.state(6), 3, 2000, h.at(300))
 		admit(&restored, nil)
-		successor := mustAdd(t, f, restored)
-		pruneTo(t, f, successor, successor, lost)
+		successor := mustAdd(t, folder, restored)
+		pruneTo(t, folder, successor, successor, original)
 		newestIs(restored.Zxid, nil)
 
 		// The first cluster was not lost after all.
-		alive := inCluster(h.state(9), 1, 5, h.at(400))
-		admit(&alive, ErrSeveralClusters)
-		again := mustAdd(t, f, alive)
-		pruneTo(t, f, again, successor, again)
+		stillRunning := inCluster(h.state(9), 1, 5, h.at(400))
+		admit(&stillRunning, ErrSeveralClusters)
+		again := mustAdd(t, folder, stillRunning)
+		pruneTo(t, folder, again, successor, again)
 		newestIs(0, ErrSeveralClusters)
-		if err := CheckAge(mustList(t, f), h.at(400), time.Hour); err == nil || !strings.Contains(err.Error(), again.Address) {
+		if err := CheckAge(mustList(t, folder), h.at(400), time.Hour); err == nil || !strings.Contains(err.Error(), again.Address) {
 			t.Errorf("the alert: %v", err)
 		}
 	})

@@ -15,11 +15,11 @@ func TestReleasedBackup(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS("testdata/d9e6512")); err != nil {
 		t.Fatal(err)
 	}
-	day := time.Date(2026, 12, 23, 23, 55, 0, 0, time.UTC)
+	beforeBackup := time.Date(2026, 12, 23, 23, 55, 0, 0, time.UTC)
 	for _, tt := range []struct {
 		at            time.Time
 		first, second bool
-	}{{day.Add(31 * time.Second), true, false}, {day.Add(35 * time.Second), true, true}, {time.Time{}, false, true}} {
+	}{{beforeBackup.Add(31 * time.Second), true, false}, {beforeBackup.Add(35 * time.Second), true, true}, {time.Time{}, false, true}} {
 		l, err := Read(t.Context(), dir, tt.at, logTo(t))
 		if err != nil {
 			t.Errorf("as of %v: %v", tt.at, err)
@@ -29,15 +29,15 @@ func TestReleasedBackup(t *testing.T) {
 			t.Errorf("as of %v: /first %v, /second %v", tt.at, first, second)
 		}
 	}
-	if _, err := Read(t.Context(), dir, day, logTo(t)); err == nil {
+	if _, err := Read(t.Context(), dir, beforeBackup, logTo(t)); err == nil {
 		t.Error("there is a state before the backup")
 	}
 }
 
-// TestClusterOfReleasedBackup: a backup without marks is identified by its snapshot, in a store as in a directory.
+// TestClusterOfReleasedBackup: a backup without proof files is identified by its snapshot, in a store as in a directory.
 func TestClusterOfReleasedBackup(t *testing.T) {
 	const dir = "testdata/d9e6512"
-	l, err := Read(t.Context(), dir, time.Time{}, logTo(t))
+	loaded, err := Read(t.Context(), dir, time.Time{}, logTo(t))
 	must(t, err)
 	local, err := Open(dir, logTo(t))
 	must(t, err)
@@ -49,8 +49,8 @@ func TestClusterOfReleasedBackup(t *testing.T) {
 		must(t, stored.bucket.putFile(t.Context(), false, file, dir+"/"+file))
 	}
 	for _, f := range []*Folder{local, stored} {
-		if list := mustList(t, f); len(list) != 1 || list[0].cluster != l.mark().cluster {
-			t.Errorf("%s has %+v, want a backup of cluster %s", f.address, list, l.mark().cluster)
+		if list := mustList(t, f); len(list) != 1 || list[0].cluster != loaded.firstProof().cluster {
+			t.Errorf("%s has %+v, want a backup of cluster %s", f.address, list, loaded.firstProof().cluster)
 		}
 	}
 }

@@ -16,17 +16,17 @@ import (
 
 // retryPolicy says how failures of a store are handled.
 type retryPolicy struct {
-	grace       time.Duration // a failure that lasts this long is reported
-	remindEvery time.Duration // between reports about the same outage
-	silence     time.Duration // after which a request without progress is sent again
-	pause       time.Duration // before the second attempt; each further one doubles it
-	pauseMax    time.Duration
-	parts       time.Duration // between the first parts of an archive, if all is well
-	command     time.Duration // after which a command gives up; a continuous backup only if the store refuses it
+	grace        time.Duration // a failure that lasts this long is reported
+	remindEvery  time.Duration // between reports about the same outage
+	stallTimeout time.Duration // after which a request without progress is sent again
+	pause        time.Duration // before the second attempt; each further one doubles it
+	pauseMax     time.Duration
+	partInterval time.Duration // between the first parts of an archive, if all is well
+	giveUpAfter  time.Duration // for a command; a continuous backup gives up only if the store refuses it for this long
 }
 
-var defaultRetryPolicy = retryPolicy{grace: 2 * time.Second, remindEvery: time.Minute, silence: 30 * time.Second,
-	pause: 250 * time.Millisecond, pauseMax: 10 * time.Second, parts: time.Second, command: 3 * time.Minute}
+var defaultRetryPolicy = retryPolicy{grace: 2 * time.Second, remindEvery: time.Minute, stallTimeout: 30 * time.Second,
+	pause: 250 * time.Millisecond, pauseMax: 10 * time.Second, partInterval: time.Second, giveUpAfter: 3 * time.Minute}
 
 // outage reports that a store fails, and when it works again.
 type outage struct {
@@ -72,10 +72,10 @@ var ErrRefused = errors.New("the store refuses this; check the bucket, the crede
 // retry repeats a request until it succeeds. It gives up when ctx ends, and if the store refuses the request or fails for long. With
 // forever, only a refusal that lasts makes it give up.
 func (b *bucket) retry(ctx context.Context, forever bool, what string, request func(context.Context) error) error {
-	p := &b.retryPolicy
+	policy := &b.retryPolicy
 	began := time.Now()
-	notRefused := began
-	for pause := p.pause; ; pause = min(2*pause, p.pauseMax) {
+	refusedSince := began
+	for pause := policy.pause; ; pause = min(2*pause, policy.pauseMax) {
 		err := b.attempt(ctx, began, what, request)
 		if err == nil {
 			b.outage.noteSuccess()
@@ -86,14 +86,14 @@ func (b *bucket) retry(ctx context.Context, forever bool, what string, request f
 		case ctx.Err() != nil:
 			return err
 		case !isPermanent(err):
-			notRefused = time.Now()
-		case !forever || time.Since(notRefused) > p.command:
+			refusedSince = time.Now()
+		case !forever || time.Since(refusedSince) > policy.giveUpAfter:
 			return b.explainRefusal(err)
 		}
-		if !forever && time.Since(began) > p.command {
+		if !forever && time.Since(began) > policy.giveUpAfter {
 			return err
 		}
-		if time.Since(began) >= p.grace {
+		if time.Since(began) >= policy.grace {
 			b.outage.noteFailure(err.Error())
 		}
 		if !wait.For(pause, ctx.Done()) {
@@ -106,26 +106,26 @@ func (b *bucket) retry(ctx context.Context, forever bool, what string, request f
 func (b *bucket) attempt(ctx context.Context, began time.Time, what string, request func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	p := new(progressClock)
-	p.touch()
+	progress := new(progressClock)
+	progress.touch()
 	go func() {
-		look := time.NewTicker(b.retryPolicy.grace / 4)
-		defer look.Stop()
+		ticker := time.NewTicker(b.retryPolicy.grace / 4)
+		defer ticker.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return
-			case <-look.C:
+			case <-ticker.C:
 			}
-			if p.silence() >= b.retryPolicy.grace && time.Since(began) >= b.retryPolicy.grace {
+			if progress.idleTime() >= b.retryPolicy.grace && time.Since(began) >= b.retryPolicy.grace {
 				b.outage.noteFailure(what + ": " + errSilent.Error())
 			}
-			if p.silence() >= b.retryPolicy.silence {
+			if progress.idleTime() >= b.retryPolicy.stallTimeout {
 				cancel(errSilent)
 			}
 		}
 	}()
-	err := request(context.WithValue(ctx, progressKey{}, p))
+	err := request(context.WithValue(ctx, progressKey{}, progress))
 	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
 		return errSilent
 	}
@@ -135,7 +135,8 @@ func (b *bucket) attempt(ctx context.Context, began time.Time, what string, requ
 	return err
 }
 
-// isPermanent reports whether a store will answer the same again. The library has already repeated what it takes for passing errors.
+// isPermanent reports whether a store will answer the same again. The library has already repeated the requests whose errors it
+// considers temporary.
 func isPermanent(err error) bool {
 	answer, ok := errors.AsType[minio.ErrorResponse](err)
 	switch {
@@ -151,7 +152,7 @@ func isPermanent(err error) bool {
 
 // explainRefusal explains a refusal. The library sends requests unsigned if it finds no credentials, and does not say so.
 func (b *bucket) explainRefusal(err error) error {
-	if who, _ := b.creds.GetWithContext(nil); who.AccessKeyID == "" {
+	if credential, _ := b.creds.GetWithContext(nil); credential.AccessKeyID == "" {
 		return fmt.Errorf("%w; %w: neither AWS_ACCESS_KEY_ID, ~/.aws/credentials nor the machine's role gave any", err, ErrRefused)
 	}
 	return fmt.Errorf("%w; %w", err, ErrRefused)

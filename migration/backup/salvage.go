@@ -15,8 +15,8 @@ import (
 
 // IsDamaged reports whether reading a directory has failed because of damage, so that Salvage may help.
 func IsDamaged(err error) bool {
-	_, judged := errors.AsType[*disk.DamageError](err)
-	return judged || errors.Is(err, wal.ErrCorrupt) || errors.Is(err, snapshot.ErrCorrupt)
+	_, isDamage := errors.AsType[*disk.DamageError](err)
+	return isDamage || errors.Is(err, wal.ErrCorrupt) || errors.Is(err, snapshot.ErrCorrupt)
 }
 
 // Loss is what Salvage could not save.
@@ -25,7 +25,7 @@ type Loss struct {
 	// The transactions after Saved are lost, at least those up to Last. SavedAt and LastAt are their times; the latter may be zero.
 	Saved, Last     zxid.Zxid
 	SavedAt, LastAt time.Time
-	// Open is set if there may have been more after Last.
+	// Open is set if more transactions after Last may have been lost.
 	Open bool
 }
 

@@ -28,8 +28,8 @@ func hundredWrites(t *testing.T, snapshotAt int) (dir string, offsets []int64) {
 		}
 	}
 	dir, state := t.TempDir(), replica.NewState()
-	must(os.Mkdir(filepath.Join(dir, snapshots), 0o700))
-	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logs), SegmentBytes: 1 << 20, Create: true})
+	must(os.Mkdir(filepath.Join(dir, snapshotDir), 0o700))
+	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logDir), SegmentBytes: 1 << 20, Create: true})
 	must(err)
 	for i := range 101 {
 		kind, b := record.Epoch, record.Begin(nil)
@@ -41,7 +41,7 @@ func hundredWrites(t *testing.T, snapshotAt int) (dir string, offsets []int64) {
 		offsets = append(offsets, log.Bytes())
 		must(log.Append([]record.Record{r}))
 		if state.Apply(r, nil); i == snapshotAt && i > 0 {
-			_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshots), state)
+			_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
 			must(err)
 		}
 	}

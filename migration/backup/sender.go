@@ -20,24 +20,25 @@ type sender struct {
 	cancel  context.CancelFunc
 	wake    chan struct{} // there are new transactions, or it is time to end
 
-	mu      sync.Mutex
-	storing bool      // the store does not have the snapshot yet
-	last    zxid.Zxid // the last transaction in the store
-	at      time.Time // when last was ordered
-	ending  bool
-	failed  error // why the sender has given up
-	// newest is the latest mark, next the one that waits for its transactions to be stored, and marked the time of the last one that was.
-	newest, next mark
-	marked       time.Time
+	mu              sync.Mutex
+	snapshotPending bool      // the store does not have the snapshot yet
+	last            zxid.Zxid // the last transaction in the store
+	at              time.Time // when last was ordered
+	ending          bool      // finish was called
+	failed          error     // why the sender has given up
+	// newest is the latest proof, and next is the one that waits for its transactions to be stored. proofSentAt is the time in
+	// the last proof that was sent.
+	newest, next proofFile
+	proofSentAt  time.Time
 }
 
-// markEvery is how often a store is told that the backup is current.
-const markEvery = 30 * time.Second
+// proofInterval is how often a store is told that the backup is current.
+const proofInterval = 30 * time.Second
 
 func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &sender{archive: a, ended: make(chan struct{}), cancel: cancel, wake: make(chan struct{}, 1),
-		storing: true, last: a.Zxid, at: at, marked: a.Current}
+		snapshotPending: true, last: a.Zxid, at: at, proofSentAt: a.Current}
 	go func() {
 		defer close(s.ended)
 		err := s.run(ctx)
@@ -52,12 +53,12 @@ func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 
 // run sends until the archive ends, ctx ends, or it makes no sense to try again.
 func (s *sender) run(ctx context.Context) error {
-	a := s.archive
-	if err := a.folder.send(ctx, true, a.Kept); err != nil {
+	archive := s.archive
+	if err := archive.folder.send(ctx, true, archive.Kept); err != nil {
 		return err
 	}
 	s.mu.Lock()
-	s.storing = false
+	s.snapshotPending = false
 	s.mu.Unlock()
 	for n := 0; ; n++ {
 		more, err := s.sendNext(ctx)
@@ -65,9 +66,9 @@ func (s *sender) run(ctx context.Context) error {
 			return err
 		}
 		if !more {
-			return s.checkKept(ctx)
+			return s.checkSnapshotExists(ctx)
 		}
-		s.pause(ctx, uploadPause(a.folder.bucket.retryPolicy.parts, n))
+		s.pause(ctx, uploadPause(archive.folder.bucket.retryPolicy.partInterval, n))
 	}
 }
 
@@ -78,11 +79,12 @@ func (s *sender) failure() error {
 	return s.failed
 }
 
-// checkKept returns ErrDeleted if the store has lost the snapshot, without which the transactions are useless. A rule of the bucket
+// checkSnapshotExists returns ErrDeleted if the store has lost the snapshot, without which the transactions are useless. A
+// rule of the bucket
 // that expires old objects can do that, or an earlier version that prunes the folder.
-func (s *sender) checkKept(ctx context.Context) error {
+func (s *sender) checkSnapshotExists(ctx context.Context) error {
 	a := s.archive
-	key := path.Join(a.name, snapshots, snapshot.Name(a.Zxid))
+	key := path.Join(a.name, snapshotDir, snapshot.Name(a.Zxid))
 	found := false
 	err := a.folder.bucket.retry(ctx, true, "list bucket "+a.folder.bucket.name, func(ctx context.Context) (err error) {
 		found, err = a.folder.bucket.has(ctx, key, a.Bytes)
@@ -103,8 +105,8 @@ func uploadPause(first time.Duration, objects int) time.Duration {
 // sendNext waits for transactions and stores them. It returns false at the end.
 func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 	for {
-		ending := s.isEnding() // first, because the last transactions and mark come before it
-		if err := s.sendMark(ctx); err != nil {
+		ending := s.isEnding() // first, because the last transactions and the last proof are added before ending is set
+		if err := s.sendProof(ctx); err != nil {
 			return false, err
 		}
 		if records := s.read(); len(records) > 0 {
@@ -121,34 +123,34 @@ func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 	}
 }
 
-func (s *sender) confirm(m mark) {
+func (s *sender) confirm(proof proofFile) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.newest = m; s.next.At.Sub(s.marked) < markEvery {
-		s.next = m
+	if s.newest = proof; s.next.At.Sub(s.proofSentAt) < proofInterval {
+		s.next = proof
 	}
 	s.notify()
 }
 
-// sendMark stores a mark if one is due, and the store has its transactions.
-func (s *sender) sendMark(ctx context.Context) error {
+// sendProof stores a proof file if one is due, and the store has its transactions.
+func (s *sender) sendProof(ctx context.Context) error {
 	s.mu.Lock()
-	m, pause := s.next, markEvery
+	proof, interval := s.next, proofInterval
 	if s.ending {
-		m, pause = s.newest, time.Millisecond
+		proof, interval = s.newest, time.Millisecond
 	}
-	due := m.Zxid <= s.last && m.At.Sub(s.marked) >= pause
+	due := proof.Zxid <= s.last && proof.At.Sub(s.proofSentAt) >= interval
 	if due {
-		s.marked = m.At
+		s.proofSentAt = proof.At
 	}
 	s.mu.Unlock()
 	if !due {
 		return nil
 	}
-	if err := s.checkKept(ctx); err != nil {
+	if err := s.checkSnapshotExists(ctx); err != nil {
 		return err
 	}
-	return s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshots, m.String()), markContent)
+	return s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshotDir, proof.String()), markerContent)
 }
 
 // read returns the next transactions for the store.
@@ -173,7 +175,7 @@ func (s *sender) send(ctx context.Context, raw []byte) error {
 		return err
 	}
 	p := part{s.lastSent(), records[len(records)-1].Zxid}
-	if err := s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, logs, p.String()), packPart(raw)); err != nil {
+	if err := s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, logDir, p.String()), packPart(raw)); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -218,7 +220,7 @@ func (s *sender) lastSent() zxid.Zxid {
 func (s *sender) stored() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.storing
+	return !s.snapshotPending
 }
 
 func (s *sender) isEnding() bool {
@@ -230,10 +232,10 @@ func (s *sender) isEnding() bool {
 // describeLag says how far behind the store is.
 func (s *sender) describeLag() string {
 	s.mu.Lock()
-	storing, last, at := s.storing, s.last, s.at
+	snapshotPending, last, at := s.snapshotPending, s.last, s.at
 	s.mu.Unlock()
 	switch {
-	case storing:
+	case snapshotPending:
 		return "; the store has nothing of this backup yet, and transactions wait on this machine"
 	case s.archive.Last() <= last:
 		return "; it has every transaction"

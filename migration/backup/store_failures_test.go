@@ -19,7 +19,8 @@ import (
 )
 
 // quickRetries makes a test of failures quick.
-var quickRetries = retryPolicy{grace: 20 * time.Millisecond, silence: time.Hour, pause: time.Millisecond, pauseMax: 10 * time.Millisecond, command: time.Minute}
+var quickRetries = retryPolicy{grace: 20 * time.Millisecond, stallTimeout: time.Hour, pause: time.Millisecond,
+	pauseMax: 10 * time.Millisecond, giveUpAfter: time.Minute}
 
 // messageLog collects a folder's messages.
 type messageLog struct {
@@ -72,7 +73,7 @@ func TestStoreWithPrivateCA(t *testing.T) {
 	defer encrypted.Close()
 	t.Setenv("AWS_ENDPOINT_URL", encrypted.URL)
 	p := quickRetries
-	p.command = 0
+	p.giveUpAfter = 0
 	f, _ := openStore(t, p)
 	if _, err := f.List(t.Context()); err == nil || !strings.Contains(err.Error(), "set SSL_CERT_FILE") {
 		t.Errorf("got %v", err)
@@ -92,10 +93,10 @@ func TestStoreFails(t *testing.T) {
 		"hangs":         {hang, "does not answer"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := storetest.Start(t)
+			store := storetest.Start(t)
 			p := quickRetries
 			if name == "hangs" {
-				p.silence = 100 * time.Millisecond
+				p.stallTimeout = 100 * time.Millisecond
 			}
 			f, messages := openStore(t, p)
 			h := &history{start: time.Now().Truncate(time.Second), data: make([]byte, 1000), random: true}
@@ -103,30 +104,30 @@ func TestStoreFails(t *testing.T) {
 				h.create()
 			}
 			h.applied = 10
-			a, err := f.Begin(t.Context(), h.state(10))
+			archive, err := f.Begin(t.Context(), h.state(10))
 			if err != nil {
 				t.Fatal(err)
 			}
-			a.Explain()
+			archive.Explain()
 			h.applied = 20
-			s.Fail(tt.how)
-			if err := a.Follow(h, 1<<30); err != nil {
+			store.Fail(tt.how)
+			if err := archive.Follow(h, 1<<30); err != nil {
 				t.Fatal(err)
 			}
 			messages.await(t, tt.says)
 			for ; h.applied < 100; h.applied++ {
-				if err := a.Follow(h, 1<<30); err != nil {
+				if err := archive.Follow(h, 1<<30); err != nil {
 					t.Fatal(err)
 				}
 			}
 			messages.await(t, "wait on this machine")
-			s.Fail(nil)
+			store.Fail(nil)
 			messages.await(t, "works again")
-			if err := a.Close(t.Context()); err != nil {
+			if err := archive.Close(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if resent := s.Received >= 2*len(h.records)*len(h.data); resent && (name == "throttles" || name == "is broken") {
-				t.Errorf("the store has received %d bytes", s.Received)
+			if resent := store.Received >= 2*len(h.records)*len(h.data); resent && (name == "throttles" || name == "is broken") {
+				t.Errorf("the store has received %d bytes", store.Received)
 			}
 			for _, n := range []int{15, 50, 99} {
 				l, err := Read(t.Context(), "s3://bucket/folder", h.at(n), logTo(t))
@@ -134,96 +135,96 @@ func TestStoreFails(t *testing.T) {
 					t.Errorf("the state as of transaction %d: %v", n, err)
 				}
 			}
-			if len(s.Replaced) > 0 && name != "hangs" { // there, a slow answer also ends a request
-				t.Errorf("objects were stored twice: %v", s.Replaced)
+			if len(store.Replaced) > 0 && name != "hangs" { // there, a slow answer also ends a request
+				t.Errorf("objects were stored twice: %v", store.Replaced)
 			}
 		})
 	}
 }
 
-// TestTraffic checks that each transaction is sent once.
-func TestTraffic(t *testing.T) {
-	s := storetest.Start(t)
+// TestEachTransactionIsSentOnce checks that each transaction is sent once.
+func TestEachTransactionIsSentOnce(t *testing.T) {
+	store := storetest.Start(t)
 	f, _ := openStore(t, quickRetries)
 	h := &history{start: time.Now().Truncate(time.Second), data: make([]byte, 1000), random: true}
 	h.create()
 	h.applied = 1
-	a, err := f.Begin(t.Context(), h.state(1))
+	archive, err := f.Begin(t.Context(), h.state(1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 20 {
-		before := a.Sent()
+		before := archive.Sent()
 		h.create()
 		h.applied++
-		if err := a.Follow(h, 1<<30); err != nil {
+		if err := archive.Follow(h, 1<<30); err != nil {
 			t.Fatal(err)
 		}
-		for a.Sent() == before {
+		for archive.Sent() == before {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	if err := a.Close(t.Context()); err != nil {
+	if err := archive.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if written := 20 * len(h.data); s.Received >= 2*written {
-		t.Errorf("the store has received %d bytes for %d that were written", s.Received, written)
+	if written := 20 * len(h.data); store.Received >= 2*written {
+		t.Errorf("the store has received %d bytes for %d that were written", store.Received, written)
 	}
 }
 
-// TestNoRightToDelete checks that a backup is good although old ones cannot be deleted, which a later one does.
+// TestNoRightToDelete checks that a refused deletion leaves all backups intact, and that a later Prune deletes the old ones.
 func TestNoRightToDelete(t *testing.T) {
-	s := storetest.Start(t)
-	f, _ := openStore(t, quickRetries)
+	store := storetest.Start(t)
+	folder, _ := openStore(t, quickRetries)
 	h := &history{start: time.Now().Truncate(time.Second)}
 	for range 5 {
 		h.create()
-		if _, err := f.Add(t.Context(), h.state(len(h.records))); err != nil {
+		if _, err := folder.Add(t.Context(), h.state(len(h.records))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s.Fail(storetest.NoDeletions)
-	if deleted, err := f.Prune(t.Context(), 2); err == nil || len(deleted) > 0 {
+	store.Fail(storetest.NoDeletions)
+	if deleted, err := folder.Prune(t.Context(), 2); err == nil || len(deleted) > 0 {
 		t.Errorf("deleted %v, %v; want a refusal", deleted, err)
 	}
-	if list, err := f.List(t.Context()); err != nil || len(list) != 5 {
+	if list, err := folder.List(t.Context()); err != nil || len(list) != 5 {
 		t.Errorf("got %d backups, %v, want all 5", len(list), err)
 	}
-	s.Fail(nil)
-	if deleted, err := f.Prune(t.Context(), 2); err != nil || len(deleted) != 3 {
+	store.Fail(nil)
+	if deleted, err := folder.Prune(t.Context(), 2); err != nil || len(deleted) != 3 {
 		t.Errorf("deleted %v, %v; want 3 backups", deleted, err)
 	}
-	if list, err := f.List(t.Context()); err != nil || len(list) != 2 || len(s.Objects) != 6 {
-		t.Errorf("%v are left, %v", slices.Sorted(maps.Keys(s.Objects)), err)
+	if list, err := folder.List(t.Context()); err != nil || len(list) != 2 || len(store.Objects) != 6 {
+		t.Errorf("%v are left, %v", slices.Sorted(maps.Keys(store.Objects)), err)
 	}
 }
 
 // TestLocalSpace checks that a failing store does not fill this machine, and that the archive goes on when it works again.
 func TestLocalSpace(t *testing.T) {
-	s := storetest.Start(t)
+	store := storetest.Start(t)
 	f, _ := openStore(t, quickRetries)
 	h := &history{start: time.Now().Truncate(time.Second), data: make([]byte, 1000)}
 	for range 100 {
 		h.create()
 	}
-	a, err := f.Begin(t.Context(), h.state(10))
+	archive, err := f.Begin(t.Context(), h.state(10))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Fail(storetest.Error(http.StatusServiceUnavailable, "SlowDown"))
+	store.Fail(storetest.Error(http.StatusServiceUnavailable, "SlowDown"))
 	h.applied = 50
-	if err := a.Follow(h, 1000); err != nil {
+	if err := archive.Follow(h, 1000); err != nil {
 		t.Fatal(err)
 	}
 	h.applied = 100
-	if err := a.Follow(h, 1000); !errors.Is(err, ErrFull) {
+	if err := archive.Follow(h, 1000); !errors.Is(err, ErrFull) {
 		t.Errorf("got %v, want %v", err, ErrFull)
 	}
-	s.Fail(nil)
-	if err := a.Follow(h, 1<<20); err != nil {
+	store.Fail(nil)
+	if err := archive.Follow(h, 1<<20); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Close(t.Context()); err != nil {
+	if err := archive.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if l, err := Read(t.Context(), "s3://bucket/folder", time.Time{}, logTo(t)); err != nil || l.Zxid != h.records[99].Zxid {
@@ -235,27 +236,27 @@ func TestLocalSpace(t *testing.T) {
 func TestPathOfTheStore(t *testing.T) {
 	storetest.Start(t)
 	t.Setenv("AWS_ENDPOINT_URL", os.Getenv("AWS_ENDPOINT_URL")+"/storage/s3")
-	f, err := Open("s3://bucket/folder", logTo(t))
+	folder, err := Open("s3://bucket/folder", logTo(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer folder.Close()
 	h := &history{start: time.Now()}
 	h.create()
-	if _, err := f.Add(t.Context(), h.state(1)); err != nil {
+	if _, err := folder.Add(t.Context(), h.state(1)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Read(t.Context(), "s3://storage/s3/bucket/folder", time.Time{}, logTo(t)); err == nil {
 		t.Error("the test does not see the path")
 	}
-	if list, err := f.List(t.Context()); err != nil || len(list) != 1 {
+	if list, err := folder.List(t.Context()); err != nil || len(list) != 1 {
 		t.Errorf("got %v, %v; want a backup", list, err)
 	}
 }
 
 // TestCopiedBackup checks that a backup keeps its times when its files lose theirs, also under another name.
 func TestCopiedBackup(t *testing.T) {
-	f, err := Open(t.TempDir(), logTo(t))
+	folder, err := Open(t.TempDir(), logTo(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -263,16 +264,16 @@ func TestCopiedBackup(t *testing.T) {
 	for range 10 {
 		h.create()
 	}
-	a, err := f.Begin(t.Context(), h.state(3))
+	archive, err := folder.Begin(t.Context(), h.state(3))
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.applied = 8
-	if err := errors.Join(a.Follow(h, 0), a.Close(t.Context())); err != nil {
+	if err := errors.Join(archive.Follow(h, 0), archive.Close(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	copied := filepath.Join(t.TempDir(), "copied")
-	if err := os.CopyFS(copied, os.DirFS(filepath.Join(f.dir, a.name))); err != nil {
+	if err := os.CopyFS(copied, os.DirFS(filepath.Join(folder.dir, archive.name))); err != nil {
 		t.Fatal(err)
 	}
 	for n := 3; n <= 8; n++ {
@@ -284,10 +285,10 @@ func TestCopiedBackup(t *testing.T) {
 		t.Error("there is a state before the backup")
 	}
 	// Earlier versions did not write the time of the state.
-	if err := os.Remove(filepath.Join(copied, snapshots, timeName(a.Zxid))); err != nil {
+	if err := os.Remove(filepath.Join(copied, snapshotDir, timeName(archive.Zxid))); err != nil {
 		t.Fatal(err)
 	}
-	named := filepath.Join(filepath.Dir(copied), h.at(3).UTC().Format(layout))
+	named := filepath.Join(filepath.Dir(copied), h.at(3).UTC().Format(nameLayout))
 	if err := os.Rename(copied, named); err != nil {
 		t.Fatal(err)
 	}
@@ -300,19 +301,19 @@ func TestCopiedBackup(t *testing.T) {
 func TestSameSecond(t *testing.T) {
 	storetest.Start(t)
 	for _, address := range []string{t.TempDir(), "s3://bucket/folder"} {
-		f, err := Open(address, logTo(t))
+		folder, err := Open(address, logTo(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer f.Close()
+		defer folder.Close()
 		h := &history{start: time.Now().Truncate(time.Second).Add(time.Hour)}
 		h.create()
 		for range 3 {
-			if _, err := f.Add(t.Context(), h.state(1)); err != nil {
+			if _, err := folder.Add(t.Context(), h.state(1)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if list, err := f.List(t.Context()); err != nil || len(list) != 3 {
+		if list, err := folder.List(t.Context()); err != nil || len(list) != 3 {
 			t.Errorf("got %v, %v; want 3 backups", list, err)
 		}
 	}
@@ -320,33 +321,33 @@ func TestSameSecond(t *testing.T) {
 
 // TestMissingPart checks that a store that has lost an object is noticed.
 func TestMissingPart(t *testing.T) {
-	s := storetest.Start(t)
+	store := storetest.Start(t)
 	f, _ := openStore(t, quickRetries)
 	h := &history{start: time.Now().Truncate(time.Second)}
 	for range 10 {
 		h.create()
 	}
-	a, err := f.Begin(t.Context(), h.state(1))
+	archive, err := f.Begin(t.Context(), h.state(1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for h.applied = 2; h.applied < 10; h.applied++ {
-		if err := a.Follow(h, 1<<30); err != nil {
+		if err := archive.Follow(h, 1<<30); err != nil {
 			t.Fatal(err)
 		}
-		for a.Sent() != h.Applied() {
+		for archive.Sent() != h.Applied() {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	if err := a.Close(t.Context()); err != nil {
+	if err := archive.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	lost := part{zxid.New(1, 3), zxid.New(1, 4)}
-	delete(s.Objects, fmt.Sprintf("bucket/folder/%s/log/%s", a.name, lost))
-	if _, err := Read(t.Context(), a.Address, time.Time{}, logTo(t)); err == nil || !strings.Contains(err.Error(), "missing") {
+	delete(store.Objects, fmt.Sprintf("bucket/folder/%s/log/%s", archive.name, lost))
+	if _, err := Read(t.Context(), archive.Address, time.Time{}, logTo(t)); err == nil || !strings.Contains(err.Error(), "missing") {
 		t.Errorf("got %v, want what is missing", err)
 	}
-	if l, err := Read(t.Context(), a.Address, h.at(3), logTo(t)); err != nil || l.Zxid != h.records[2].Zxid {
+	if l, err := Read(t.Context(), archive.Address, h.at(3), logTo(t)); err != nil || l.Zxid != h.records[2].Zxid {
 		t.Errorf("the state before the missing transaction ends at %v, %v", l.Zxid, err)
 	}
 }

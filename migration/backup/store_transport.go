@@ -27,8 +27,8 @@ type storeTransport struct {
 const expectBytes = 1 << 10
 
 func (c *storeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	p := progressOf(r.Context())
-	p.touch()
+	progress := progressOf(r.Context())
+	progress.touch()
 	r = r.Clone(r.Context())
 	if c.path != "" {
 		var err error
@@ -40,17 +40,17 @@ func (c *storeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Header.Set("Expect", "100-continue")
 	}
 	if r.Body != nil {
-		r.Body = &progressReader{r.Body, r.Body, p}
+		r.Body = &progressReader{r.Body, r.Body, progress}
 	}
 	answer, err := c.RoundTripper.RoundTrip(r)
-	p.touch()
+	progress.touch()
 	if err != nil {
 		return nil, err
 	}
-	body := bufio.NewReader(&progressReader{answer.Body, answer.Body, p})
+	body := bufio.NewReader(&progressReader{answer.Body, answer.Body, progress})
 	if answer.StatusCode == http.StatusOK && r.Method != http.MethodHead {
-		// Stores may notice only after the status that they cannot answer.
-		if start, _ := body.Peek(errorStart); errorDocument.Match(start) {
+		// A store may send status 200 and then an error document, if it fails after it has sent the status.
+		if start, _ := body.Peek(errorPrefixBytes); errorDocument.Match(start) {
 			answer.StatusCode, answer.Status = http.StatusInternalServerError, ""
 		}
 	}
@@ -61,11 +61,12 @@ func (c *storeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// errorStart is how much of an answer shows whether it is an error.
-const errorStart = 128
+// errorPrefixBytes is how many bytes of an answer shows whether it is an error.
+const errorPrefixBytes = 128
 
 var errorDocument = regexp.MustCompile(`^\s*(<\?xml[^>]*>)?\s*<Error[\s>]`)
 
+// readdress inserts the store's path into a request, and signs the request again.
 func (c *storeTransport) readdress(r *http.Request) (*http.Request, error) {
 	r.URL.Path = c.path + r.URL.Path
 	if r.URL.RawPath != "" {
@@ -74,12 +75,12 @@ func (c *storeTransport) readdress(r *http.Request) (*http.Request, error) {
 	if r.Header.Get("Authorization") == "" {
 		return r, nil // anonymous
 	}
-	who, err := c.creds.GetWithContext(nil)
+	credential, err := c.creds.GetWithContext(nil)
 	if err != nil {
 		return nil, err
 	}
 	r.Header.Del("Authorization")
-	return signer.SignV4(*r, who.AccessKeyID, who.SecretAccessKey, who.SessionToken, c.region), nil
+	return signer.SignV4(*r, credential.AccessKeyID, credential.SecretAccessKey, credential.SessionToken, c.region), nil
 }
 
 // progressClock records when a request last made progress.
@@ -89,7 +90,7 @@ type progressKey struct{}
 
 func (p *progressClock) touch() { p.last.Store(time.Now().UnixNano()) }
 
-func (p *progressClock) silence() time.Duration {
+func (p *progressClock) idleTime() time.Duration {
 	return time.Duration(time.Now().UnixNano() - p.last.Load())
 }
 

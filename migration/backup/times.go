@@ -34,22 +34,22 @@ func (e *OutsideError) Error() string {
 type timeline struct {
 	snapshots   []time.Time // of their states
 	first, last time.Time
-	whole       time.Time // after an error, the log is good up to here
-	named       time.Time // the name of a backup, which stands for its state
+	intactUntil time.Time // after an error, the log is good up to here
+	nameTime    time.Time // the time in a backup's name, which can be used to ask for its state
 }
 
-// coversTime reports whether the newest state is that as of a time, if no transaction is later.
+// coversTime reports whether the newest state is known to be the state as of until, given that no transaction is later.
 func (t *timeline) coversTime(until time.Time) bool {
-	return !until.After(t.last) || until.Equal(t.named)
+	return !until.After(t.last) || until.Equal(t.nameTime)
 }
 
 // timeName returns the name of the file with the time of a snapshot's state.
 func timeName(z zxid.Zxid) string { return vfs.NumberedName("time.", uint64(z)) }
 
-// readTimes returns the times of a directory with these snapshots, the newest first.
-func readTimes(from source, list []snapshot.Info) (t timeline, err error) {
+// readTimes returns the timeline of a directory. list has its snapshots, the newest first.
+func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 	dir := from.dir
-	t.snapshots = make([]time.Time, len(list))
+	times.snapshots = make([]time.Time, len(list))
 	next := make([]time.Time, len(list)) // when the first transaction after each snapshot was ordered
 	oldest := len(list) - 1
 	at, end := oldest, zxid.Zxid(0)
@@ -60,45 +60,45 @@ func readTimes(from source, list []snapshot.Info) (t timeline, err error) {
 			return nil
 		}
 		for ; at >= 0 && list[at].Zxid < r.Zxid; at-- {
-			t.snapshots[at], next[at] = t.last, ordered
+			times.snapshots[at], next[at] = times.last, ordered
 		}
-		if t.last.IsZero() {
-			t.first = ordered
+		if times.last.IsZero() {
+			times.first = ordered
 		}
-		t.last = ordered
+		times.last = ordered
 		return nil
 	})
-	t.whole = t.last
+	times.intactUntil = times.last
 	for ; at >= 0; at-- {
-		t.snapshots[at] = t.last
+		times.snapshots[at] = times.last
 	}
 	for i, info := range list {
-		if t.snapshots[i].IsZero() {
-			t.snapshots[i] = savedAt(dir, info, next[i])
+		if times.snapshots[i].IsZero() {
+			times.snapshots[i] = savedAt(dir, info, next[i])
 		}
 	}
-	if oldest >= 0 && (base != 0 || t.first.IsZero()) {
-		t.first = t.snapshots[oldest]
+	if oldest >= 0 && (base != 0 || times.first.IsZero()) {
+		times.first = times.snapshots[oldest]
 	}
 	if len(list) > 0 {
-		t.last = latest(latest(t.last, t.snapshots[0]), provenUntil(dir, max(end, list[0].Zxid)))
+		times.last = latest(latest(times.last, times.snapshots[0]), provenUntil(dir, max(end, list[0].Zxid)))
 	}
-	t.named, _ = time.Parse(layout, filepath.Base(dir)) // a data directory has another name
-	return t, err
+	times.nameTime, _ = time.Parse(nameLayout, filepath.Base(dir)) // a data directory has another name
+	return times, err
 }
 
 // savedAt returns the time of a snapshot whose last transaction is in no log. Backups of earlier versions have it only
 // in their names, and data directories only as the time of the file, which is too late in a copy.
 func savedAt(dir string, info snapshot.Info, next time.Time) time.Time {
-	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, snapshots, timeName(info.Zxid)), 100)
+	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, snapshotDir, timeName(info.Zxid)), 100)
 	if err == nil {
 		if at, err := time.Parse(time.RFC3339, strings.TrimSpace(string(text))); err == nil {
 			return at
 		}
 	}
-	at, err := time.Parse(layout, filepath.Base(dir))
+	at, err := time.Parse(nameLayout, filepath.Base(dir))
 	if err != nil {
-		if file, err := os.Stat(filepath.Join(dir, snapshots, info.Name)); err == nil {
+		if file, err := os.Stat(filepath.Join(dir, snapshotDir, info.Name)); err == nil {
 			at = file.ModTime()
 		}
 	}

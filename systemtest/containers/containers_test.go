@@ -76,25 +76,25 @@ func TestComposeFiles(t *testing.T) {
 			}
 			var all []*Container
 			for i, s := range services {
-				c := New(t, filepath.Join(dir, s.name), s.name, hosts)
-				c.Enter, c.Environment = space.Enter(i+1), s.environment
-				c.Start("/usr/bin/zabkeeper", "container")
-				all = append(all, c)
+				container := New(t, filepath.Join(dir, s.name), s.name, hosts)
+				container.Enter, container.Environment = space.Enter(i+1), s.environment
+				container.Start("/usr/bin/zabkeeper", "container")
+				all = append(all, container)
 			}
 			address := func(i int) string { return specs[i].Host + ":2181" }
 			use(t, address(0), address(1), "/first")
-			for i, c := range all {
+			for i, container := range all {
 				processes.Eventually(t, address(i)+" serves", func() bool { return processes.Status(address(i), "Mode") != "" })
-				if got := uid(t, c.PID()); got != test.uid {
+				if got := uid(t, container.PID()); got != test.uid {
 					t.Errorf("server %d runs as user %s, want %s", i+1, got, test.uid)
 				}
-				if _, err := os.Stat(c.Root + test.volume); err != nil {
+				if _, err := os.Stat(container.Root + test.volume); err != nil {
 					t.Errorf("the log is not in its volume: %v", err)
 				}
-				if out, err := c.Command("/usr/bin/zkServer.sh", "status").CombinedOutput(); err != nil {
+				if out, err := container.Command("/usr/bin/zkServer.sh", "status").CombinedOutput(); err != nil {
 					t.Errorf("health check: %v: %s", err, out)
 				}
-				if out, err := c.Command("/usr/bin/zkCli.sh", "-server", address(i), "ls", "/").CombinedOutput(); err != nil {
+				if out, err := container.Command("/usr/bin/zkCli.sh", "-server", address(i), "ls", "/").CombinedOutput(); err != nil {
 					t.Errorf("ZooKeeper's shell: %v: %s", err, out)
 				}
 			}

@@ -101,9 +101,9 @@ func TestReplaceOfficialImage(t *testing.T) {
 			leader = i
 		}
 	}
-	k := processes.Connect(t, client.Options{Servers: addresses})
-	session := k.SessionID()
-	stop := write(t, k)
+	conn := processes.Connect(t, client.Options{Servers: addresses})
+	session := conn.SessionID()
+	stop := write(t, conn)
 
 	first, second := (leader+1)%3, (leader+2)%3
 	all[first].replace()
@@ -122,8 +122,8 @@ func TestReplaceOfficialImage(t *testing.T) {
 	for i := range all {
 		mode(i, "leader or follower")
 	}
-	if names, lost := stop(); len(names) == 0 || lost != "" || k.SessionID() != session {
-		t.Errorf("%d writes were acknowledged; %s is lost; session %x continues %x", len(names), lost, k.SessionID(), session)
+	if names, lost := stop(); len(names) == 0 || lost != "" || conn.SessionID() != session {
+		t.Errorf("%d writes were acknowledged; %s is lost; session %x continues %x", len(names), lost, conn.SessionID(), session)
 	}
 	for i, c := range all {
 		if got := uid(t, c.PID()); got != fmt.Sprint(officialUser) {
@@ -133,14 +133,14 @@ func TestReplaceOfficialImage(t *testing.T) {
 }
 
 // write creates znodes until stop is called, which returns those that were acknowledged, and one of them that is lost.
-func write(t *testing.T, k *client.Client) (stop func() (acknowledged []string, lost string)) {
+func write(t *testing.T, session *client.Client) (stop func() (acknowledged []string, lost string)) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan []string)
 	go func() {
 		var all []string
 		for ctx.Err() == nil {
-			if path, err := k.Create(ctx, "/write-", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
+			if path, err := session.Create(ctx, "/write-", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
 				all = append(all, path)
 			}
 		}
@@ -152,9 +152,9 @@ func write(t *testing.T, k *client.Client) (stop func() (acknowledged []string, 
 		var has []string
 		// The servers close their connections once more when they become a cluster of their own, and the next one may lag.
 		processes.Eventually(t, "the list of znodes", func() bool {
-			err := k.Sync(t.Context(), "/")
+			err := session.Sync(t.Context(), "/")
 			if err == nil {
-				has, err = k.Children(t.Context(), "/")
+				has, err = session.Children(t.Context(), "/")
 			}
 			if err != nil && !errors.Is(err, client.ErrConnectionLoss) {
 				t.Fatal(err)

@@ -25,7 +25,7 @@ var (
 	inTarball   = [2]string{"/srv/zookeeper", "/srv/zookeeper"}
 )
 
-// start is a container or machine at its first start with this version.
+// start is a test case: a container or a machine at its first start with this version.
 type start struct {
 	name      string
 	variables string      // separated by blanks
@@ -33,13 +33,13 @@ type start struct {
 	zooKeeper [][2]string // directories with ZooKeeper's data
 	earlier   string      // directory in which an earlier version has its data
 	files     map[string]string
-	machine   bool // not the image, but ZooKeeper's usual layout, with another program's file in /data
+	machine   bool // a machine with ZooKeeper's usual layout instead of the image; another program has a file in /data
 	user      string
 	capDrop   bool // root cannot change owners
 
 	serves  string // the directory whose data the server must use; empty for a refusal
 	port    int    // 0 for 2181
-	refusal string // a part of its message
+	refusal string // a part of the refusal's message
 }
 
 const (
@@ -105,41 +105,41 @@ const mountVolumes = `for dir in $0; do mount --bind "$dir" "$dir" || exit; done
 // prepare creates the files of a start, in a network of its own.
 func (s *start) prepare(t *testing.T) *Container {
 	t.Helper()
-	c := New(t, filepath.Join(t.TempDir(), "root"), "zoo1", "127.0.0.1 localhost\n")
-	c.User = s.user
-	c.Environment = strings.Fields(s.variables)
+	container := New(t, filepath.Join(t.TempDir(), "root"), "zoo1", "127.0.0.1 localhost\n")
+	container.User = s.user
+	container.Environment = strings.Fields(s.variables)
 	var volumes []string
 	if s.machine {
-		c.Plain = true
-		processes.Must(t, "install", "-d", c.Root+"/opt/zookeeper/bin", c.Root+"/srv/zookeeper")
-		processes.Must(t, "ln", "-s", "/usr/bin/zabkeeper", c.Root+"/opt/zookeeper/bin/zkServer.sh")
-		processes.Must(t, "rm", c.Root+"/etc/zabkeeper-image")
+		container.Plain = true
+		processes.Must(t, "install", "-d", container.Root+"/opt/zookeeper/bin", container.Root+"/srv/zookeeper")
+		processes.Must(t, "ln", "-s", "/usr/bin/zabkeeper", container.Root+"/opt/zookeeper/bin/zkServer.sh")
+		processes.Must(t, "rm", container.Root+"/etc/zabkeeper-image")
 	} else {
 		for _, dir := range append(inOfficial[:], s.volumes...) {
-			processes.Must(t, "install", "-d", c.Root+dir)
-			volumes = append(volumes, c.Root+dir)
+			processes.Must(t, "install", "-d", container.Root+dir)
+			volumes = append(volumes, container.Root+dir)
 		}
 	}
 	for name, text := range s.files {
-		c.Write(name, []byte(text), 0o644)
+		container.Write(name, []byte(text), 0o644)
 	}
 	for _, dirs := range s.zooKeeper {
-		processes.Must(t, "install", "-d", c.Root+dirs[0]+"/version-2", c.Root+dirs[1]+"/version-2")
+		processes.Must(t, "install", "-d", container.Root+dirs[0]+"/version-2", container.Root+dirs[1]+"/version-2")
 		processes.Must(t, "sh", "-c", `cp "$0"/snapshot.* "$1"/version-2 && cp "$0"/log.* "$2"/version-2`,
-			"../../migration/files/testdata/3.8.6", c.Root+dirs[0], c.Root+dirs[1])
+			"../../migration/files/testdata/3.8.6", container.Root+dirs[0], container.Root+dirs[1])
 	}
 	if s.user != "" {
-		processes.Must(t, "find", c.Root, "-not", "-name", "zabkeeper", "-exec", "chown", "-h", s.user, "{}", "+")
+		processes.Must(t, "find", container.Root, "-not", "-name", "zabkeeper", "-exec", "chown", "-h", s.user, "{}", "+")
 	}
 	if s.machine {
-		c.Write("data/database/table", []byte("rows"), 0o600)
-		processes.Must(t, "chown", "-R", "105:105", c.Root+"/data/database")
+		container.Write("data/database/table", []byte("rows"), 0o600)
+		processes.Must(t, "chown", "-R", "105:105", container.Root+"/data/database")
 	}
-	c.Enter = []string{"unshare", "--net", "--mount", "sh", "-c", "ip link set lo up; " + mountVolumes, strings.Join(volumes, " ")}
+	container.Enter = []string{"unshare", "--net", "--mount", "sh", "-c", "ip link set lo up; " + mountVolumes, strings.Join(volumes, " ")}
 	if s.capDrop {
-		c.Enter = append(c.Enter, "setpriv", "--bounding-set=-chown", "--inh-caps=-chown")
+		container.Enter = append(container.Enter, "setpriv", "--bounding-set=-chown", "--inh-caps=-chown")
 	}
-	return c
+	return container
 }
 
 // shell runs a command of the shell in the network of a container's server.
@@ -150,20 +150,20 @@ func shell(c *Container, port int, args ...string) (string, error) {
 }
 
 // awaitServer starts a command, and waits until it serves clients or has ended.
-func awaitServer(t *testing.T, c *Container, port int, command ...string) {
+func awaitServer(t *testing.T, container *Container, port int, command ...string) {
 	t.Helper()
-	c.Start(command...)
+	container.Start(command...)
 	processes.Eventually(t, "the server serves or ends", func() bool {
-		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", c.PID()))
+		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", container.PID()))
 		if filepath.Base(program) != "zabkeeper" { // it may not have its own network yet
-			return c.Ended()
+			return container.Ended()
 		}
-		sockets, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", c.PID()))
-		more, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp6", c.PID()))
+		sockets, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", container.PID()))
+		more, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp6", container.PID()))
 		if !strings.Contains(string(sockets)+string(more), fmt.Sprintf(":%04X ", port)) { // the shell would try for a while
 			return false
 		}
-		_, err := shell(c, port, "ls", "/")
+		_, err := shell(container, port, "ls", "/")
 		return err == nil
 	})
 }
@@ -195,7 +195,7 @@ func TestStarts(t *testing.T) {
 	}
 }
 
-func (s *start) check(t *testing.T, c *Container) {
+func (s *start) check(t *testing.T, container *Container) {
 	port := cmp.Or(s.port, 2181)
 	command := []string{"/usr/bin/zabkeeper", "container"}
 	if s.machine {
@@ -203,44 +203,44 @@ func (s *start) check(t *testing.T, c *Container) {
 	}
 	want := []string{"zookeeper"}
 	if s.earlier != "" {
-		c.Write(s.earlier+"/zoo.cfg", []byte("dataDir="+s.earlier+"\nclientPort=2181\n"), 0o600)
-		awaitServer(t, c, 2181, "/usr/bin/zabkeeper", "serve", "--zoocfg", s.earlier+"/zoo.cfg")
-		if out, err := shell(c, 2181, "create", "/earlier"); err != nil {
+		container.Write(s.earlier+"/zoo.cfg", []byte("dataDir="+s.earlier+"\nclientPort=2181\n"), 0o600)
+		awaitServer(t, container, 2181, "/usr/bin/zabkeeper", "serve", "--zoocfg", s.earlier+"/zoo.cfg")
+		if out, err := shell(container, 2181, "create", "/earlier"); err != nil {
 			t.Fatal(out)
 		}
-		c.Kill()
+		container.Kill()
 		want = append(want, "earlier")
 	} else if slices.ContainsFunc(s.zooKeeper, func(dirs [2]string) bool { return dirs[0] == s.serves }) {
 		want = append(want, "app")
 	}
-	before := filesOf(t, c.Root)
-	for _, written := range []string{"first", "second"} {
-		awaitServer(t, c, port, command...)
+	before := filesOf(t, container.Root)
+	for _, round := range []string{"first", "second"} {
+		awaitServer(t, container, port, command...)
 		if s.serves == "" {
-			if !c.Ended() || !strings.Contains(c.LogTail(), s.refusal) || !maps.Equal(before, filesOf(t, c.Root)) {
+			if !container.Ended() || !strings.Contains(container.LogTail(), s.refusal) || !maps.Equal(before, filesOf(t, container.Root)) {
 				t.Errorf("want a refusal with %q, and no change", s.refusal)
 			}
 			return
 		}
-		names, err := shell(c, port, "ls", "/")
+		names, err := shell(container, port, "ls", "/")
 		for _, name := range want {
 			if err != nil || !strings.Contains(names, name) {
-				t.Fatalf("at its %s start, the server has no /%s: %v, %s", written, name, err, names)
+				t.Fatalf("at its %s start, the server has no /%s: %v, %s", round, name, err, names)
 			}
 		}
-		if out, err := shell(c, port, "create", "/"+written); err != nil {
+		if out, err := shell(container, port, "create", "/"+round); err != nil {
 			t.Fatal(out)
 		}
-		want = append(want, written)
-		if !s.machine && uid(t, c.PID()) == "0" {
+		want = append(want, round)
+		if !s.machine && uid(t, container.PID()) == "0" {
 			t.Error("the server runs as root")
 		}
-		c.Kill()
+		container.Kill()
 	}
-	if _, err := os.Stat(c.Root + s.serves + "/snap"); err != nil {
+	if _, err := os.Stat(container.Root + s.serves + "/snap"); err != nil {
 		t.Errorf("the data is in another place: %v", err)
 	}
-	if other := c.Root + "/data/database/table"; s.machine && filesOf(t, c.Root)[other] != before[other] {
+	if other := container.Root + "/data/database/table"; s.machine && filesOf(t, container.Root)[other] != before[other] {
 		t.Error("another program's file has a new owner")
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
-var everything = []string{"commonLabels.team=data", "commonAnnotations.owner=anna", "podLabels.tier=1a", "podAnnotations.mesh=on",
+var allValues = []string{"commonLabels.team=data", "commonAnnotations.owner=anna", "podLabels.tier=1a", "podAnnotations.mesh=on",
 	"priorityClassName=high", "extraVolumes[0].name=jaas", "extraVolumes[0].secret.secretName=jaas", "extraVolumeMounts[0].name=jaas",
 	"extraVolumeMounts[0].mountPath=/jaas", "settingsSecret=passwords", "networkPolicy.enabled=true", "serviceMonitor.enabled=true",
 	"networkPolicy.clients[0].podSelector.matchLabels.app=kafka", "backup.enabled=true", "backup.destination=s3://backups/a",
@@ -24,7 +24,7 @@ var everything = []string{"commonLabels.team=data", "commonAnnotations.owner=ann
 	"backup.extraVolumeMounts[0].name=store", "backup.extraVolumeMounts[0].mountPath=/store"}
 
 func TestAllValues(t *testing.T) {
-	r := read(t, renderIn(t, "production", everything...))
+	r := read(t, renderIn(t, "production", allValues...))
 	for _, o := range r.all {
 		if o.Namespace != "production" || o.Labels["team"] != "data" || o.Annotations["owner"] != "anna" {
 			t.Errorf("got %+v", o)
@@ -67,7 +67,7 @@ serviceMonitor: {enabled: true, interval: 15s}, nodeSelector: {}, tolerations: [
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, values := range [][]string{nil, everything} {
+	for _, values := range [][]string{nil, allValues} {
 		files, err := renderFiles(c, "default", values)
 		if err != nil {
 			t.Fatal(err)

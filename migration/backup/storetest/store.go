@@ -1,4 +1,4 @@
-// Package storetest has an S3-compatible store for tests of backups, which fails in the ways in which stores do.
+// Package storetest has an S3-compatible store for tests of backups, which can be made to fail as real stores do.
 package storetest
 
 import (

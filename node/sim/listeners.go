@@ -66,7 +66,7 @@ type listener struct {
 	c           *client
 	exactlyOnce bool // it asks for each event exactly once
 	ids         tree.Identities
-	session     int64
+	password    [wire.PasswordBytes]byte // identifies its session, because a replaced server can repeat the id of a local one
 	streams     []stream
 	through     zxid.Zxid // if exactlyOnce is set: it has all events up to this record
 
@@ -100,8 +100,11 @@ func (w *World) startListeners() {
 }
 
 func (l *listener) begin() {
-	if l.session != l.c.session {
-		l.session, l.through, l.versionKnown, l.streams = l.c.session, 0, false, nil
+	if l.password != l.c.password {
+		l.password = l.c.password
+		l.through = 0
+		l.versionKnown = false
+		l.streams = nil
 		for _, t := range topics {
 			l.streams = append(l.streams, stream{topic: t})
 		}

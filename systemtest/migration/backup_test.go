@@ -20,7 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-func run(t *testing.T, c *processes.Cluster, args ...string) string {
+func run(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := processes.Run(args...)
 	if err != nil {
@@ -40,16 +40,16 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()
-	made := run(t, cluster, "backup", "create", folder, cluster.Addresses()[0])
+	made := run(t, "backup", "create", folder, cluster.Addresses()[0])
 	t.Log(made)
 	backupDir, _, _ := strings.Cut(made, " ")
-	t.Log(run(t, cluster, "backup", "verify", backupDir))
-	if list := run(t, cluster, "backup", "list", folder); !strings.Contains(list, backupDir) {
+	t.Log(run(t, "backup", "verify", backupDir))
+	if list := run(t, "backup", "list", folder); !strings.Contains(list, backupDir) {
 		t.Errorf("the list lacks %s:\n%s", backupDir, list)
 	}
 
 	other := newCluster(t)
-	t.Log(run(t, cluster, "backup", "restore", "--wait", "0", backupDir, other.Addresses()[0]))
+	t.Log(run(t, "backup", "restore", "--wait", "0", backupDir, other.Addresses()[0]))
 	restored := connect(t, other.Addresses()...)
 	if _, ok, err := restored.Exists(t.Context(), "/session"); ok || err != nil {
 		t.Errorf("an ephemeral node has outlived its session: %v", err)
@@ -74,7 +74,7 @@ func TestBackup(t *testing.T) {
 	if out, err := processes.Run("backup", "restore", "--at", between, leader.Data, cluster.Addresses()[0]); err == nil {
 		t.Errorf("a cluster in use was replaced without a word: %s", out)
 	}
-	t.Log(run(t, cluster, "backup", "restore", "--replace", "--at", between, leader.Data, cluster.Addresses()[0]))
+	t.Log(run(t, "backup", "restore", "--replace", "--at", between, leader.Data, cluster.Addresses()[0]))
 	session = connect(t, cluster.Addresses()...)
 	if _, ok, err := session.Exists(t.Context(), "/first"); !ok || err != nil {
 		t.Errorf("the first write is gone: %v", err)
@@ -86,7 +86,7 @@ func TestBackup(t *testing.T) {
 		t.Error(err)
 	}
 	folder = t.TempDir() // a folder holds one backup a second
-	if own := run(t, cluster, "backup", "create", "--data", leader.Data, folder); !strings.Contains(own, filepath.Base(folder)) {
+	if own := run(t, "backup", "create", "--data", leader.Data, folder); !strings.Contains(own, filepath.Base(folder)) {
 		t.Errorf("a backup of a data directory: %s", own)
 	}
 }
@@ -133,7 +133,7 @@ func TestContinuousBackup(t *testing.T) {
 
 	other := newCluster(t)
 	restored := func(at ...string) string {
-		t.Log(run(t, other, append([]string{"backup", "restore", "--replace", folder, other.Addresses()[0]}, at...)...))
+		t.Log(run(t, append([]string{"backup", "restore", "--replace", folder, other.Addresses()[0]}, at...)...))
 		names, err := connect(t, other.Addresses()...).Children(t.Context(), "/")
 		if err != nil {
 			t.Fatal(err)
@@ -165,9 +165,9 @@ func TestTheWayBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	backupDir, _, _ := strings.Cut(run(t, cluster, "backup", "create", t.TempDir(), cluster.Addresses()[0]), " ")
+	backupDir, _, _ := strings.Cut(run(t, "backup", "create", t.TempDir(), cluster.Addresses()[0]), " ")
 	dir := t.TempDir()
-	run(t, cluster, "backup", "zookeeper", backupDir, filepath.Join(dir, "data"))
+	run(t, "backup", "zookeeper", backupDir, filepath.Join(dir, "data"))
 	old, err := compatibility.StartZooKeeper(dir, processes.FreePorts(t, 1)[0], compatibility.Configuration{})
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +190,7 @@ func TestBackupLeavesNothing(t *testing.T) {
 		return names
 	}
 	folder := t.TempDir()
-	run(t, cluster, "backup", "create", folder, cluster.Addresses()[0])
+	run(t, "backup", "create", folder, cluster.Addresses()[0])
 	if names := left(); len(names) > 0 {
 		t.Errorf("a backup has left %v", names)
 	}
@@ -264,7 +264,7 @@ func TestBackupInAFailingStore(t *testing.T) {
 		t.Errorf("the backup did not end in order: %v", err)
 	}
 	for _, s := range states {
-		run(t, cluster, "backup", "restore", "--replace", "--at", s.at, "s3://backups/test", cluster.Addresses()[0])
+		run(t, "backup", "restore", "--replace", "--at", s.at, "s3://backups/test", cluster.Addresses()[0])
 		if stat, _, err := cluster.Connect(t).Exists(t.Context(), "/"); err != nil || stat.Version != s.version {
 			t.Errorf("as of %s, the version is %d, want %d: %v", s.at, stat.Version, s.version, err)
 		}

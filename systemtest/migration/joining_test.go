@@ -22,7 +22,7 @@ func TestJoinAHandedOverCluster(t *testing.T) {
 	if _, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorHandOver}); err != nil {
 		t.Fatal(err)
 	}
-	t.Log(run(t, c, "backup", "create", t.TempDir(), c.Addresses()[0]))
+	t.Log(run(t, "backup", "create", t.TempDir(), c.Addresses()[0]))
 }
 
 // TestLeadRefusesACopy checks that ZooKeeper servers cannot follow a cluster that follows another ensemble itself.

@@ -46,8 +46,8 @@ func TestBackupsOfReleases(t *testing.T) {
 			target := processes.New(t, 1)
 			target.StartAll()
 			for source, path := range sources {
-				run(t, target, "backup", "verify", source)
-				run(t, target, "backup", "restore", "--replace", source, target.Addresses()[0])
+				run(t, "backup", "verify", source)
+				run(t, "backup", "restore", "--replace", source, target.Addresses()[0])
 				if data, _, err := target.Connect(t).Get(t.Context(), path); string(data) != version {
 					t.Errorf("from %s, %s has %q, %v", source, path, data, err)
 				}
@@ -58,10 +58,10 @@ func TestBackupsOfReleases(t *testing.T) {
 
 			old.Program = processes.Binary
 			old.StartAll()
-			if out := run(t, old, "backup", "create", "--keep", "2", folder, old.Addresses()[0]); !strings.Contains(out, single+"  deleted") {
+			if out := run(t, "backup", "create", "--keep", "2", folder, old.Addresses()[0]); !strings.Contains(out, single+"  deleted") {
 				t.Errorf("the upgraded cluster does not prune its own oldest backup: %s", out)
 			}
-			if out := run(t, target, "backup", "create", "--keep", "1", folder, target.Addresses()[0]); strings.Contains(out, "deleted") {
+			if out := run(t, "backup", "create", "--keep", "1", folder, target.Addresses()[0]); strings.Contains(out, "deleted") {
 				t.Errorf("the restored cluster prunes the backups of the first one: %s", out)
 			}
 		})

@@ -106,16 +106,16 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 	if !command.ProcessState.Success() {
 		t.Fatalf("the backup did not end in order: %v\n%s", command.ProcessState, p.LogTail())
 	}
-	if all := run(t, cluster, "backup", "show", folder); !strings.Contains(all, `"/later"`) {
+	if all := run(t, "backup", "show", folder); !strings.Contains(all, `"/later"`) {
 		t.Error("the archive lacks the later write")
 	}
 
 	create("/last", 10)
-	run(t, cluster, "backup", "create", "--keep", "1", folder, cluster.Addresses()[0])
-	if list := run(t, cluster, "backup", "list", "--max-age", "1h", folder); strings.Count(list, folder) != 1 {
+	run(t, "backup", "create", "--keep", "1", folder, cluster.Addresses()[0])
+	if list := run(t, "backup", "list", "--max-age", "1h", folder); strings.Count(list, folder) != 1 {
 		t.Errorf("--keep 1 has left:\n%s", list)
 	}
-	run(t, cluster, "backup", "restore", "--replace", folder, cluster.Addresses()[0])
+	run(t, "backup", "restore", "--replace", folder, cluster.Addresses()[0])
 	if names, err := cluster.Connect(t).Children(t.Context(), "/"); err != nil || len(names) != 23 {
 		t.Errorf("the restored cluster has %v, %v", names, err)
 	}

@@ -95,16 +95,16 @@ func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
 		if !p.inbound || p.suspended(c.now) {
 			continue
 		}
-		h := &p.heartbeat
-		if h.Role != Leading || !h.Established {
+		heartbeat := &p.heartbeat
+		if heartbeat.Role != Leading || !heartbeat.Established {
 			continue
 		}
-		if c.handedOver != 0 && h.LeaderEpoch <= c.handedOver {
+		if c.handedOver != 0 && heartbeat.LeaderEpoch <= c.handedOver {
 			continue // it sent this heartbeat before it named its successor
 		}
-		if best == 0 || h.LeaderEpoch > epoch {
+		if best == 0 || heartbeat.LeaderEpoch > epoch {
 			best = id
-			epoch = h.LeaderEpoch
+			epoch = heartbeat.LeaderEpoch
 		}
 	}
 	return best, epoch
@@ -166,7 +166,7 @@ func (c *Core) eligible() bool {
 	return true
 }
 
-// leaderless reports whether a server is known to have no live leader. It is for use while this one has none.
+// leaderless reports whether a server is known to have no live leader. Call it only while this server has none.
 func (c *Core) leaderless(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return true
@@ -205,9 +205,9 @@ func (c *Core) higherCandidate() zxid.ServerID {
 		if !p.up() || !c.voter(id) || p.suspended(c.now) {
 			continue
 		}
-		h := &p.heartbeat
-		canWin := h.Role == Looking && h.Eligible && h.Connected
-		if canWin && h.Rank().Above(c.rank()) {
+		heartbeat := &p.heartbeat
+		canWin := heartbeat.Role == Looking && heartbeat.Eligible && heartbeat.Connected
+		if canWin && heartbeat.Rank().Above(c.rank()) {
 			return id
 		}
 	}
@@ -362,11 +362,11 @@ func votes(n int) string {
 
 // withdraw gives up a round that found no quorum, and backs off before the next.
 func (c *Core) withdraw() {
-	t := &c.opt.Timing
+	timing := &c.opt.Timing
 	c.failures++
 	c.broadcast(Message{Kind: Withdraw, Round: c.round})
-	wait := backoff(t.Heartbeat, c.failures, t.BackoffMax)
-	c.becomeProbing(c.jitter(t.Heartbeat/2, wait))
+	wait := backoff(timing.Heartbeat, c.failures, timing.BackoffMax)
+	c.becomeProbing(c.jitter(timing.Heartbeat/2, wait))
 }
 
 // maybeEndStandby returns to probing if the expected server has not won in time.
@@ -381,7 +381,7 @@ func (c *Core) maybeEndStandby() {
 // maybeConcede makes a winner that is not established yet follow another winner. Otherwise it would wait for
 // promises until its time runs out, and so would its clients.
 func (c *Core) maybeConcede() {
-	if id, epoch := c.establishedLeader(); id != 0 && c.overtakenBy(epoch) {
+	if id, epoch := c.establishedLeader(); id != 0 && c.supersededBy(epoch) {
 		reason := fmt.Sprintf("server %d was established in epoch %d first", id, epoch)
 		c.ready.Suggestion = &Suggestion{Follow: id, Reason: reason}
 		return
@@ -392,8 +392,8 @@ func (c *Core) maybeConcede() {
 	}
 }
 
-// overtakenBy reports whether this winner has lost to a leader that reports to be established in epoch.
-func (c *Core) overtakenBy(epoch zxid.Epoch) bool {
+// supersededBy reports whether this winner has lost to a leader that reports to be established in epoch.
+func (c *Core) supersededBy(epoch zxid.Epoch) bool {
 	if epoch <= c.local.LeaderEpoch {
 		return false
 	}
@@ -402,7 +402,7 @@ func (c *Core) overtakenBy(epoch zxid.Epoch) bool {
 	}
 	// This server's log has reached that epoch, so the report may be a late heartbeat of the leader that it
 	// replaces. Believe it only if the others still follow that leader (rule heartbeats-may-be-late).
-	return !c.quorum(c.available)
+	return !c.quorum(c.followsOrMayFollow)
 }
 
 // higherWinner returns another winner with a higher rank, if too many servers follow others for this winner to get
@@ -411,7 +411,7 @@ func (c *Core) higherWinner() zxid.ServerID {
 	if c.local.LeaderEpoch != 0 {
 		return 0 // a quorum has connected already, or this server would not have chosen an epoch
 	}
-	if c.quorum(c.available) {
+	if c.quorum(c.followsOrMayFollow) {
 		return 0
 	}
 	for _, id := range c.local.Peers {
@@ -426,14 +426,14 @@ func (c *Core) higherWinner() zxid.ServerID {
 	return 0
 }
 
-// available reports whether a server follows this one, or still may.
-func (c *Core) available(id zxid.ServerID) bool {
+// followsOrMayFollow reports whether a server follows this one, or still may.
+func (c *Core) followsOrMayFollow(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return true
 	}
 	if !c.up(id) {
 		return false
 	}
-	h := &c.peers[id].heartbeat
-	return h.Role == Looking || h.Leader == c.opt.Self
+	heartbeat := &c.peers[id].heartbeat
+	return heartbeat.Role == Looking || heartbeat.Leader == c.opt.Self
 }

@@ -25,7 +25,7 @@ type Timing struct {
 	Settle      clock.Millis // how long a candidate with a quorum waits for the other answers
 	Standby     clock.Millis // a server that vetoed must win within this time, or the veto counts as unused
 	PenaltyMin  clock.Millis // first wait after failing to get established as leader
-	PenaltyMax  clock.Millis
+	PenaltyMax  clock.Millis // longest such wait
 	BackoffMax  clock.Millis // longest wait between two candidacies
 }
 
@@ -56,10 +56,10 @@ type Local struct {
 	Eligible bool
 	// Blank says that the log is empty, and that this server belongs to no cluster yet.
 	Blank bool
-	// Full says that the disk takes no more of the log, because it is full or stuck.
+	// Full says that the disk cannot store more records, because it is full or stuck.
 	Full bool
 
-	// Electorates are the sets of voters of which a quorum each is needed.
+	// Electorates are the sets of voters. A winner needs a quorum in each of them.
 	Electorates [][]quorum.Voter
 	// Peers are all other servers of the node table, including observers.
 	Peers []zxid.ServerID
@@ -78,11 +78,11 @@ func (l *Local) differsForPeers(old *Local) bool {
 
 // Suggestion is what the election advises the server to do.
 type Suggestion struct {
-	Lead   bool
-	Follow zxid.ServerID
+	Lead   bool          // the server should lead
+	Follow zxid.ServerID // the server to follow, if Lead is false
 	// Reason explains the suggestion to a person.
 	Reason     string
-	Supporters int
+	Supporters int // with Lead: the number of servers that voted for this one, including itself
 }
 
 // Outbound is one message to one peer.
@@ -127,8 +127,8 @@ type Core struct {
 	// may still be in flight and say that it leads. Without this field, its successor would follow it.
 	handedOver zxid.Epoch
 
-	nextHeartbeat clock.Millis
-	lastTick      clock.Millis // 0 before the first
+	nextHeartbeat clock.Millis // when the next periodic heartbeat is due
+	lastTickAt    clock.Millis // 0 before the first
 }
 
 // New returns a Core for a server that has just started.
@@ -189,14 +189,14 @@ func (c *Core) CallElection() {
 // Tick advances the clock and does what is due.
 func (c *Core) Tick(now clock.Millis) {
 	// A paused server receives no heartbeats. Do not count that time as silence of the others.
-	if gap := now - c.lastTick; c.lastTick > 0 && gap > c.opt.Timing.LinkTimeout {
+	if gap := now - c.lastTickAt; c.lastTickAt > 0 && gap > c.opt.Timing.LinkTimeout {
 		for _, p := range c.peers {
-			p.lastHeard += gap
+			p.lastMessageAt += gap
 		}
 	}
 	c.maybeExtendPenalty(now)
 	c.now = now
-	c.lastTick = now
+	c.lastTickAt = now
 	if now >= c.nextHeartbeat {
 		c.sendHeartbeats()
 	}
@@ -212,7 +212,7 @@ func (c *Core) Step(m *Message) {
 	if p == nil {
 		return
 	}
-	p.lastHeard = c.now
+	p.lastMessageAt = c.now
 	switch m.Kind {
 	case Heartbeat:
 		c.stepHeartbeat(p, m)

@@ -14,9 +14,9 @@ const goodHeartbeatsMin = 3
 
 // peer is what this server knows about another one.
 type peer struct {
-	heartbeat Message      // its latest one; outdated unless inbound is set
-	lastHeard clock.Millis // when its last message of any kind arrived
-	roundTrip clock.Millis
+	heartbeat     Message      // its latest one; outdated unless inbound is set
+	lastMessageAt clock.Millis // when its last message of any kind arrived
+	roundTrip     clock.Millis
 
 	// A link may work in one direction only. inbound says that the peer's heartbeats arrive here, and outbound
 	// that its latest one lists this server among those that it hears.
@@ -55,7 +55,7 @@ func (p *peer) triesToLead() bool {
 // expiresAt returns when the peer will have been silent for too long. It allows two more round trips, because a
 // lost packet holds up the later ones until it is sent again.
 func (p *peer) expiresAt(timeout clock.Millis) clock.Millis {
-	return p.lastHeard + timeout + 2*p.roundTrip + 1
+	return p.lastMessageAt + timeout + 2*p.roundTrip + 1
 }
 
 // expire takes the link down if the peer has been silent for too long.

@@ -2,8 +2,8 @@ package election
 
 import "github.com/zabkeeper/zabkeeper/internal/clock"
 
-// RestsUntil returns until when this server needs no Tick, unless it gets other input. Without an established leader,
-// that is the time of the last Tick (rule rest-until-due).
+// RestsUntil returns the time at which this server needs its next Tick, unless it gets other input first. Without an
+// established leader, that is the time of the last Tick (rule rest-until-due).
 func (c *Core) RestsUntil() clock.Millis {
 	if c.local.Role == Looking || !c.local.Established {
 		return c.now

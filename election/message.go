@@ -9,7 +9,7 @@ type Kind uint8
 // others avoid needless elections.
 const (
 	Heartbeat   Kind = 1 // state of the sender, sent periodically
-	Election    Kind = 2 // the sender stands
+	Election    Kind = 2 // the sender stands for election
 	HigherID    Kind = 3 // veto: the sender ranks higher and can reach a quorum
 	LowerID     Kind = 4 // support
 	LeaderIs    Kind = 5 // the sender has a live leader
@@ -88,9 +88,9 @@ type Message struct {
 	Connected   bool            // Heartbeat: the sender hears a quorum
 	Blank       bool            // Heartbeat: the sender's log is empty and it belongs to no cluster
 	Heard       []zxid.ServerID // Heartbeat: the servers whose heartbeats the sender receives
-	Priority    uint8           // Heartbeat: the caller moves leadership to the voter with the highest
+	Priority    uint8           // Heartbeat: the caller moves leadership to the voter with the highest priority
 
-	// Heartbeat: the caller measures round trips with these nanoseconds; the election ignores them.
+	// Heartbeat: timestamps in nanoseconds, with which the caller measures round trips. The election ignores them.
 	Sent, Echo int64
 }
 

@@ -99,8 +99,8 @@ func (c *Core) Followed(id zxid.ServerID) {
 	}
 }
 
-// forgetFollowFailures is for the end of an election. The next one may be days later, and one mishap in it must
-// not keep this server from the winner for as long as a series of them would.
+// forgetFollowFailures resets the counts of failures at the end of an election. The next election may be days later, and a
+// single failure then must not cause the long back-off of a series of failures.
 func (c *Core) forgetFollowFailures() {
 	for _, p := range c.peers {
 		p.followFailures = 0

@@ -2,23 +2,23 @@ package election
 
 import "testing"
 
-// TestRetiredServerDoesNotCampaign, unless the others need it.
+// A server that is about to stop campaigns only if the other eligible servers are not a quorum.
 func TestRetiredServerDoesNotCampaign(t *testing.T) {
-	for fit := range 3 {
-		v := newVoter(3)
-		l := v.local
-		l.Eligible = false
-		v.SetLocal(l)
-		v.Retire()
-		v.Ready()
-		for i := range v.others {
-			v.others[i].Eligible = i < fit
-			v.Step(&v.others[i])
+	for eligibleOthers := range 3 {
+		server := newVoter(3)
+		local := server.local
+		local.Eligible = false
+		server.SetLocal(local)
+		server.Retire()
+		server.Ready()
+		for i := range server.others {
+			server.others[i].Eligible = i < eligibleOthers
+			server.Step(&server.others[i])
 		}
-		l.Eligible = true
-		v.SetLocal(l)
-		if v.run(2000); v.campaigned() != (fit < 2) {
-			t.Errorf("%d others can lead: it stood for election: %v", fit, v.campaigned())
+		local.Eligible = true
+		server.SetLocal(local)
+		if server.run(2000); server.campaigned() != (eligibleOthers < 2) {
+			t.Errorf("%d others can lead: it stood for election: %v", eligibleOthers, server.campaigned())
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Knows reports whether id is a server whose messages count.
+// Knows reports whether id is one of the peers. The election ignores the messages of other servers.
 func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
 
 // forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is
@@ -18,16 +18,16 @@ func (c *Core) forgetFormerPeers() {
 		return
 	}
 	maps.DeleteFunc(c.peers, func(id zxid.ServerID, p *peer) bool {
-		silent := c.now-p.lastHeard > c.opt.Timing.LinkTimeout
+		silent := c.now-p.lastMessageAt > c.opt.Timing.LinkTimeout
 		return silent && !slices.Contains(c.local.Peers, id)
 	})
 }
 
 // SetRoundTrip reports the measured round trip to a server. Every wait for its answer grows with it
 // (rule timeouts-follow-round-trips).
-func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
+func (c *Core) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
 	if p := c.peers[id]; p != nil {
-		p.roundTrip = took
+		p.roundTrip = roundTrip
 	}
 }
 
@@ -52,7 +52,7 @@ func (c *Core) longestRoundTrip() (longest clock.Millis) {
 // roundLength returns how long a candidate waits for a quorum of answers. Round trips are not known for servers of
 // earlier releases, so it also doubles after each failure (rule retries-wait-longer).
 func (c *Core) roundLength() clock.Millis {
-	t := &c.opt.Timing
-	first := 2*t.Settle + t.Heartbeat + 2*c.longestRoundTrip()
-	return max(first, min(first<<min(c.failures, 10), t.BackoffMax))
+	timing := &c.opt.Timing
+	first := 2*timing.Settle + timing.Heartbeat + 2*c.longestRoundTrip()
+	return max(first, min(first<<min(c.failures, 10), timing.BackoffMax))
 }

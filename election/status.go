@@ -64,8 +64,8 @@ func (c *Core) RoomElsewhere() bool {
 	})
 }
 
-// Fit reports whether a server's heartbeats say that it could lead: it may campaign, is not stopping, and its disk
-// works and has disk space.
+// Fit reports whether a server's heartbeats say that it could lead: it may campaign, it is not stopping, and its disk works
+// and has free space.
 func (c *Core) Fit(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return !c.local.Full
@@ -73,7 +73,7 @@ func (c *Core) Fit(id zxid.ServerID) bool {
 	return c.up(id) && c.peers[id].heartbeat.Eligible
 }
 
-// Hears reports whether another server's heartbeats say that it hears whom.
+// Hears reports whether server id receives the heartbeats of server whom, according to its own latest heartbeat.
 func (c *Core) Hears(id, whom zxid.ServerID) bool {
 	p := c.peers[id]
 	return p != nil && p.inbound && slices.Contains(p.heartbeat.Heard, whom)

@@ -24,26 +24,26 @@ type clusterServer struct {
 }
 
 type cluster struct {
-	t       *testing.T
-	r       *rand.Rand
-	now     clock.Millis
-	servers []*clusterServer
-	cut     map[[2]int]bool // election port: from, to
-	cutLead map[[2]int]bool // leader port
-	mail    []Outbound
-	changes int // how often a leader was established
+	t                  *testing.T
+	random             *rand.Rand
+	now                clock.Millis
+	servers            []*clusterServer
+	cutElectionPort    map[[2]int]bool // the links that are cut, by the indexes of sender and receiver
+	cutLeaderPort      map[[2]int]bool // the same for the leader port
+	inFlight           []Outbound
+	leadersEstablished int // how often a leader was established
 }
 
-func newCluster(t *testing.T, seed uint64, lasts ...zxid.Zxid) *cluster {
-	w := &cluster{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: 1000, cut: map[[2]int]bool{}, cutLead: map[[2]int]bool{}}
+func newCluster(t *testing.T, seed uint64, lastZxids ...zxid.Zxid) *cluster {
+	w := &cluster{t: t, random: rand.New(rand.NewPCG(seed, 1)), now: 1000, cutElectionPort: map[[2]int]bool{}, cutLeaderPort: map[[2]int]bool{}}
 	var all []zxid.ServerID
 	var voters []quorum.Voter
-	for i := range lasts {
+	for i := range lastZxids {
 		all = append(all, zxid.ServerID(i+1))
 		voters = append(voters, quorum.Voter{ID: all[i]})
 	}
-	for i, last := range lasts {
-		s := &clusterServer{up: true, core: New(Options{Self: all[i], Timing: DefaultTiming(), Random: w.r})}
+	for i, last := range lastZxids {
+		s := &clusterServer{up: true, core: New(Options{Self: all[i], Timing: DefaultTiming(), Random: w.random})}
 		s.local = Local{Last: last, Eligible: true, Electorates: [][]quorum.Voter{voters},
 			Peers: slices.DeleteFunc(slices.Clone(all), func(id zxid.ServerID) bool { return id == all[i] })}
 		w.servers = append(w.servers, s)
@@ -59,17 +59,17 @@ func (w *cluster) isolate(i int) {
 }
 
 func (w *cluster) cutBoth(i, j int) {
-	for _, m := range []map[[2]int]bool{w.cut, w.cutLead} {
+	for _, m := range []map[[2]int]bool{w.cutElectionPort, w.cutLeaderPort} {
 		m[[2]int{i, j}], m[[2]int{j, i}] = true, true
 	}
 }
 
 func (w *cluster) linked(a, b int) bool {
-	return w.servers[a].up && w.servers[b].up && !w.cutLead[[2]int{a, b}] && !w.cutLead[[2]int{b, a}]
+	return w.servers[a].up && w.servers[b].up && !w.cutLeaderPort[[2]int{a, b}] && !w.cutLeaderPort[[2]int{b, a}]
 }
 
-// follows counts the servers that follow i and are linked to it, including i.
-func (w *cluster) follows(i int) int {
+// countFollowers counts the servers that follow i and are linked to it, including i.
+func (w *cluster) countFollowers(i int) int {
 	n := 1
 	for j, s := range w.servers {
 		if j != i && s.up && s.local.Role == Following && s.local.Leader == zxid.ServerID(i+1) && w.linked(i, j) {
@@ -86,7 +86,7 @@ func (w *cluster) run(ms clock.Millis) {
 		for i, s := range w.servers {
 			if s.up {
 				s.core.Tick(w.now)
-				w.playBroadcast(i)
+				w.simulateBroadcast(i)
 				w.collect(i)
 			}
 		}
@@ -94,12 +94,12 @@ func (w *cluster) run(ms clock.Millis) {
 }
 
 func (w *cluster) deliver() {
-	mail := w.mail
-	w.mail = nil
-	for _, o := range mail {
+	inFlight := w.inFlight
+	w.inFlight = nil
+	for _, o := range inFlight {
 		from, to := int(o.M.From)-1, int(o.To)-1
 		switch {
-		case w.cut[[2]int{from, to}] || !w.servers[from].up:
+		case w.cutElectionPort[[2]int{from, to}] || !w.servers[from].up:
 		case !w.servers[to].up:
 			w.servers[from].core.Refused(o.To)
 		default:
@@ -112,7 +112,7 @@ func (w *cluster) deliver() {
 func (w *cluster) collect(i int) {
 	s := w.servers[i]
 	rd := s.core.Ready()
-	w.mail = append(w.mail, rd.Send...)
+	w.inFlight = append(w.inFlight, rd.Send...)
 	if rd.Suggestion == nil || s.local.Role != Looking {
 		return
 	}
@@ -131,16 +131,16 @@ func (w *cluster) become(i int, role Role, leader zxid.ServerID, established boo
 	s.core.SetLocal(s.local)
 }
 
-// playBroadcast replaces the broadcast.
-func (w *cluster) playBroadcast(i int) {
+// simulateBroadcast stands in for package zab: it establishes leaders, and ends roles that do not work.
+func (w *cluster) simulateBroadcast(i int) {
 	s := w.servers[i]
 	switch s.local.Role {
 	case Looking, Observing:
 	case Leading:
-		quorum := w.follows(i) > len(w.servers)/2
+		quorum := w.countFollowers(i) > len(w.servers)/2
 		switch {
 		case quorum && !s.local.Established:
-			w.changes++
+			w.leadersEstablished++
 			w.become(i, Leading, s.local.Leader, true)
 			s.core.LeaderEstablished()
 		case !quorum && s.local.Established:
@@ -150,10 +150,10 @@ func (w *cluster) playBroadcast(i int) {
 			w.become(i, Looking, 0, false)
 		}
 	case Following:
-		l := int(s.local.Leader) - 1
-		leads := w.servers[l].local.Role == Leading && w.linked(i, l)
+		leader := int(s.local.Leader) - 1
+		leads := w.servers[leader].local.Role == Leading && w.linked(i, leader)
 		switch {
-		case leads && !s.local.Established && w.servers[l].local.Established:
+		case leads && !s.local.Established && w.servers[leader].local.Established:
 			w.become(i, Following, s.local.Leader, true)
 			s.core.Followed(s.local.Leader)
 		case !leads && w.now-s.since > 600:
@@ -169,6 +169,7 @@ func (w *cluster) playBroadcast(i int) {
 	}
 }
 
+// leader returns the index of the established leader, or -1.
 func (w *cluster) leader() int {
 	for i, s := range w.servers {
 		if s.up && s.local.Role == Leading && s.local.Established {
@@ -185,12 +186,12 @@ func (w *cluster) crash(i int) {
 func (w *cluster) restart(i int) {
 	s := w.servers[i]
 	s.up = true
-	s.core = New(Options{Self: zxid.ServerID(i + 1), Timing: DefaultTiming(), Random: w.r})
+	s.core = New(Options{Self: zxid.ServerID(i + 1), Timing: DefaultTiming(), Random: w.random})
 	s.local.Role, s.local.Leader, s.local.Live, s.local.Established = Looking, 0, false, false
 	s.core.SetLocal(s.local)
 }
 
-func (w *cluster) want(leader int) {
+func (w *cluster) wantLeader(leader int) {
 	w.t.Helper()
 	if got := w.leader(); got != leader {
 		w.t.Fatalf("leader is server %d, want %d", got+1, leader+1)
@@ -208,9 +209,9 @@ func TestHighestRankWins(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		w := newCluster(t, seed, 5, 9, 9)
 		w.run(500)
-		w.want(2)
-		if w.changes != 1 {
-			t.Errorf("%d leaders were established, want one", w.changes)
+		w.wantLeader(2)
+		if w.leadersEstablished != 1 {
+			t.Errorf("%d leaders were established, want one", w.leadersEstablished)
 		}
 	})
 }
@@ -222,12 +223,12 @@ func TestReturningServerJoins(t *testing.T) {
 		w := newCluster(t, seed, 5, 6, 7)
 		w.crash(2)
 		w.run(1000)
-		w.want(1)
+		w.wantLeader(1)
 		w.restart(2)
 		w.run(3000)
-		w.want(1)
-		if w.changes != 1 {
-			t.Errorf("the return changed the leader: %d were established", w.changes)
+		w.wantLeader(1)
+		if w.leadersEstablished != 1 {
+			t.Errorf("the return changed the leader: %d were established", w.leadersEstablished)
 		}
 		if got := w.servers[2].local.Leader; got != 2 {
 			t.Errorf("the returning server follows %d, want 2", got)
@@ -240,10 +241,10 @@ func TestLeaderDies(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		w := newCluster(t, seed, 5, 6, 7)
 		w.run(1000)
-		w.want(2)
+		w.wantLeader(2)
 		w.crash(2)
 		w.run(2000)
-		w.want(1)
+		w.wantLeader(1)
 	})
 }
 
@@ -256,7 +257,7 @@ func TestCoordinatorDiesAfterAnnouncing(t *testing.T) {
 		}
 		w.crash(2)
 		w.run(5000)
-		w.want(1)
+		w.wantLeader(1)
 	})
 }
 
@@ -268,12 +269,12 @@ func TestHighestRankWithoutQuorum(t *testing.T) {
 			w.cutBoth(4, j)
 		}
 		w.run(5000)
-		w.want(3)
+		w.wantLeader(3)
 	})
 }
 
 // A hub that every server reaches leads, whatever its rank.
-func TestHub(t *testing.T) {
+func TestOnlyServerThatReachesAllLeads(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		w := newCluster(t, seed, 1, 6, 7, 8, 9)
 		for i := 1; i < 5; i++ {
@@ -282,7 +283,7 @@ func TestHub(t *testing.T) {
 			}
 		}
 		w.run(10_000)
-		w.want(0)
+		w.wantLeader(0)
 	})
 }
 
@@ -295,29 +296,29 @@ func TestChainDoesNotChurn(t *testing.T) {
 		if w.leader() < 0 {
 			t.Fatal("there is no leader")
 		}
-		established := w.changes
+		established := w.leadersEstablished
 		w.run(20_000)
-		if w.changes != established {
-			t.Errorf("the leader changed %d times after the cluster had settled", w.changes-established)
+		if w.leadersEstablished != established {
+			t.Errorf("the leader changed %d times after the cluster had settled", w.leadersEstablished-established)
 		}
 	})
 }
 
 // One direction to the leader is cut for one follower: the others continue.
-func TestOneWayCut(t *testing.T) {
+func TestOneWayCutKeepsTheLeader(t *testing.T) {
 	for _, outward := range []bool{true, false} {
 		w := newCluster(t, 3, 5, 6, 7)
 		w.run(1000)
-		w.want(2)
+		w.wantLeader(2)
 		a, b := 2, 0
 		if !outward {
 			a, b = b, a
 		}
-		w.cut[[2]int{a, b}], w.cutLead[[2]int{a, b}] = true, true
+		w.cutElectionPort[[2]int{a, b}], w.cutLeaderPort[[2]int{a, b}] = true, true
 		w.run(20_000)
-		w.want(2)
-		if w.changes != 1 {
-			t.Errorf("outward %v: %d leaders were established, want one", outward, w.changes)
+		w.wantLeader(2)
+		if w.leadersEstablished != 1 {
+			t.Errorf("outward %v: %d leaders were established, want one", outward, w.leadersEstablished)
 		}
 	}
 }
@@ -328,10 +329,10 @@ func TestBlockedLeaderPort(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		w := newCluster(t, seed, 5, 6, 7)
 		for j := range 2 {
-			w.cutLead[[2]int{2, j}], w.cutLead[[2]int{j, 2}] = true, true
+			w.cutLeaderPort[[2]int{2, j}], w.cutLeaderPort[[2]int{j, 2}] = true, true
 		}
 		w.run(30_000)
-		w.want(1)
+		w.wantLeader(1)
 	})
 }
 
@@ -344,16 +345,16 @@ func TestNoQuorumNoLeader(t *testing.T) {
 		}
 	}
 	w.run(10_000)
-	w.want(-1)
+	w.wantLeader(-1)
 	for i, s := range w.servers {
 		if len(s.suggested) > 0 {
 			t.Errorf("server %d was told %+v", i+1, s.suggested[0])
 		}
 	}
-	clear(w.cut)
-	clear(w.cutLead)
+	clear(w.cutElectionPort)
+	clear(w.cutLeaderPort)
 	w.run(2000)
-	w.want(3)
+	w.wantLeader(3)
 }
 
 // Rule link-works-both-ways: a flapping server does not disturb a working
@@ -361,17 +362,17 @@ func TestNoQuorumNoLeader(t *testing.T) {
 func TestFlappingLink(t *testing.T) {
 	w := newCluster(t, 5, 5, 6, 7)
 	w.run(1000)
-	w.want(2)
+	w.wantLeader(2)
 	for range 50 {
 		w.isolate(0)
 		w.run(200)
-		clear(w.cut)
-		clear(w.cutLead)
+		clear(w.cutElectionPort)
+		clear(w.cutLeaderPort)
 		w.run(200)
 	}
-	w.want(2)
-	if w.changes != 1 {
-		t.Errorf("%d leaders were established, want one", w.changes)
+	w.wantLeader(2)
+	if w.leadersEstablished != 1 {
+		t.Errorf("%d leaders were established, want one", w.leadersEstablished)
 	}
 }
 
@@ -385,13 +386,13 @@ func TestEmptyServers(t *testing.T) {
 	}
 	w.crash(0)
 	w.run(3000)
-	w.want(-1)
+	w.wantLeader(-1)
 	if got := w.servers[1].core.Missing(); !slices.Equal(got, []zxid.ServerID{1}) {
 		t.Errorf("waits for %v, want server 1", got)
 	}
 	w.restart(0)
 	w.run(1000)
-	w.want(2)
+	w.wantLeader(2)
 	if got := w.servers[1].core.Missing(); got != nil {
 		t.Errorf("waits for %v with a leader", got)
 	}
@@ -402,7 +403,7 @@ func TestEmptyServers(t *testing.T) {
 func TestServerWithLeaderNamesIt(t *testing.T) {
 	w := newCluster(t, 1, 5, 6, 7)
 	w.run(1000)
-	w.want(2)
+	w.wantLeader(2)
 	follower := w.servers[0].core
 	follower.Ready()
 	follower.Step(&Message{Kind: Election, From: 2, Last: 99, Round: 4})
@@ -415,21 +416,21 @@ func TestServerWithLeaderNamesIt(t *testing.T) {
 // Two candidates may win the same round if the link between them was down. The one that is not
 // established gives up, unless its epoch is higher.
 func TestSecondWinnerGivesUp(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		own, other zxid.Epoch
-		gives      bool
+		givesUp    bool
 	}{{0, 5, true}, {4, 5, true}, {5, 5, false}, {6, 5, false}} {
 		w := newCluster(t, 1, 1, 1, 1)
 		core := w.servers[0].core
 		local := w.servers[0].local
-		local.Role, local.Leader, local.LeaderEpoch = Leading, 1, c.own
+		local.Role, local.Leader, local.LeaderEpoch = Leading, 1, test.own
 		core.SetLocal(local)
 		core.Ready()
-		core.Step(&Message{Kind: Heartbeat, From: 3, Role: Leading, Leader: 3, LeaderEpoch: c.other,
+		core.Step(&Message{Kind: Heartbeat, From: 3, Role: Leading, Leader: 3, LeaderEpoch: test.other,
 			Established: true, Live: true})
 		s := core.Ready().Suggestion
-		if gave := s != nil && s.Follow == 3; gave != c.gives {
-			t.Errorf("in epoch %d, another established in %d: suggestion %+v, want to give up: %v", c.own, c.other, s, c.gives)
+		if gaveUp := s != nil && s.Follow == 3; gaveUp != test.givesUp {
+			t.Errorf("in epoch %d, another established in %d: suggestion %+v, want to give up: %v", test.own, test.other, s, test.givesUp)
 		}
 	}
 }

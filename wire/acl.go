@@ -21,12 +21,12 @@ const (
 // permLetters are the letters of the permissions, in ZooKeeper's order.
 const permLetters = "cdrwa"
 
-var lettered = [len(permLetters)]Perms{PermCreate, PermDelete, PermRead, PermWrite, PermAdmin}
+var permsByLetter = [len(permLetters)]Perms{PermCreate, PermDelete, PermRead, PermWrite, PermAdmin}
 
 // String writes a set as letters of cdrwa: create, delete, read, write, administer.
 func (p Perms) String() string {
 	var b strings.Builder
-	for i, one := range lettered {
+	for i, one := range permsByLetter {
 		if p&one != 0 {
 			b.WriteByte(permLetters[i])
 		}
@@ -41,7 +41,7 @@ func ParsePerms(s string) (p Perms, unknown rune) {
 		if i < 0 {
 			return 0, r
 		}
-		p |= lettered[i]
+		p |= permsByLetter[i]
 	}
 	return p, 0
 }

@@ -7,8 +7,8 @@ const (
 )
 
 const (
-	keeperFirst = OpFilteredList
-	keeperLast  = OpListWithData
+	keeperOpFirst = OpFilteredList
+	keeperOpLast  = OpListWithData
 )
 
 // ClickHouse reads these znodes to find out what a server can do beyond ZooKeeper. Only getData sees them.
@@ -53,7 +53,7 @@ const (
 type FilteredListRequest struct {
 	PathWatchRequest
 	Filter     ListFilter
-	Stat, Data bool // of each child
+	Stat, Data bool // whether the reply includes the Stat and the data of each child
 }
 
 // Decode reads the record of OpFilteredList.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ErrEnsembleServer is what every error of ParseEnsembleServer is, according to errors.Is.
+// ErrEnsembleServer is wrapped by every error of ParseEnsembleServer.
 var ErrEnsembleServer = errors.New("invalid server line")
 
 // ServerLineError is an error of ParseEnsembleServer.
@@ -37,7 +37,7 @@ type EnsembleServer struct {
 	ClientPort   uint16 // 0: not given
 
 	// Only ZooKeeper's servers have these.
-	Others     []EnsembleAddress // where the other servers reach it, too (multiAddress.enabled)
+	Others     []EnsembleAddress // further addresses at which the other servers reach it (multiAddress.enabled)
 	SecureHost string            // for clients with TLS, since ZooKeeper 3.10; empty: all addresses
 	SecurePort uint16            // 0: not given
 }
@@ -74,10 +74,10 @@ func (s *EnsembleServer) String() string {
 		b.WriteString(":participant")
 	}
 	if s.ClientPort != 0 || s.SecurePort != 0 {
-		b.WriteString(";" + clientPlace(s.ClientHost, s.ClientPort))
+		b.WriteString(";" + formatClientAddress(s.ClientHost, s.ClientPort))
 	}
 	if s.SecurePort != 0 {
-		b.WriteString(";" + clientPlace(s.SecureHost, s.SecurePort))
+		b.WriteString(";" + formatClientAddress(s.SecureHost, s.SecurePort))
 	}
 	return b.String()
 }
@@ -85,7 +85,7 @@ func (s *EnsembleServer) String() string {
 // Line returns the whole line, in the form that ParseEnsembleServer parses.
 func (s *EnsembleServer) Line() string { return fmt.Sprintf("server.%d=%s", s.Number, s) }
 
-func clientPlace(host string, port uint16) string {
+func formatClientAddress(host string, port uint16) string {
 	switch {
 	case port == 0:
 		return ""
@@ -191,13 +191,13 @@ func (s *EnsembleServer) parse(value string) (problem string) {
 		}
 	}
 	client, secure, _ := strings.Cut(clients, ";")
-	var ok1, ok2 bool
-	s.ClientHost, s.ClientPort, ok1 = parseClientPlace(client)
-	s.SecureHost, s.SecurePort, ok2 = parseClientPlace(secure)
+	var clientOK, secureOK bool
+	s.ClientHost, s.ClientPort, clientOK = parseClientAddress(client)
+	s.SecureHost, s.SecurePort, secureOK = parseClientAddress(secure)
 	switch {
-	case !ok1:
+	case !clientOK:
 		return "not a port for clientPort: " + client
-	case !ok2:
+	case !secureOK:
 		return "not a port for secureClientPort: " + secure
 	}
 	return ""
@@ -216,8 +216,8 @@ func splitHost(s string) (host string, rest []string, ok bool) {
 	return host, strings.Split(s, ":"), ok && host != "" && validHost(host)
 }
 
-// parseClientPlace parses "port", "host:port" or nothing.
-func parseClientPlace(s string) (host string, port uint16, ok bool) {
+// parseClientAddress parses "port", "host:port" or nothing.
+func parseClientAddress(s string) (host string, port uint16, ok bool) {
 	if s = strings.TrimSpace(s); s == "" {
 		return "", 0, true
 	}

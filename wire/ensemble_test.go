@@ -10,10 +10,10 @@ import (
 )
 
 func TestEnsembleServer(t *testing.T) {
-	for _, c := range []struct {
-		line                              string
-		want                              EnsembleServer
-		back, quorum, electionAddr, reach string
+	for _, test := range []struct {
+		line                                            string
+		want                                            EnsembleServer
+		formatted, quorumAddr, electionAddr, clientAddr string
 	}{
 		{"server.1=10.0.0.1:2888:3888:participant;10.0.0.1:2181",
 			EnsembleServer{Number: 1, Host: "10.0.0.1", QuorumPort: 2888, ElectionPort: 3888, ClientHost: "10.0.0.1",
@@ -36,13 +36,13 @@ func TestEnsembleServer(t *testing.T) {
 		{"server.6=a:1:2;;2281", EnsembleServer{Number: 6, Host: "a", QuorumPort: 1, ElectionPort: 2, SecurePort: 2281},
 			"a:1:2:participant;;2281", "a:1", "a:2", ""},
 	} {
-		got, err := ParseEnsembleServer(c.line)
-		if err != nil || !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%q: got %+v, %v; want %+v", c.line, got, err, c.want)
+		got, err := ParseEnsembleServer(test.line)
+		if err != nil || !reflect.DeepEqual(got, test.want) {
+			t.Errorf("%q: got %+v, %v; want %+v", test.line, got, err, test.want)
 		}
-		if got.String() != c.back || got.QuorumAddress() != c.quorum || got.ElectionAddress() != c.electionAddr ||
-			got.ClientAddress() != c.reach {
-			t.Errorf("%q: got %q, %q, %q, %q", c.line, got.String(), got.QuorumAddress(),
+		if got.String() != test.formatted || got.QuorumAddress() != test.quorumAddr || got.ElectionAddress() != test.electionAddr ||
+			got.ClientAddress() != test.clientAddr {
+			t.Errorf("%q: got %q, %q, %q, %q", test.line, got.String(), got.QuorumAddress(),
 				got.ElectionAddress(), got.ClientAddress())
 		}
 		if again, err := ParseEnsembleServer(got.Line()); err != nil || !reflect.DeepEqual(again, got) {

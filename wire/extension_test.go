@@ -22,7 +22,7 @@ func TestExtensionsRoundTrip(t *testing.T) {
 	if !strings.Contains(string(text), "listPage 2001\n") || !strings.HasSuffix(string(text), "\nsequence64\n") {
 		t.Errorf("got %q", text)
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		text string
 		want Extensions
 	}{
@@ -31,8 +31,8 @@ func TestExtensionsRoundTrip(t *testing.T) {
 		{"listPage 2001", ExtensionsOf(OpListPage)},
 		{"renamed 2001\r\nnewer 2031\nmuch 2032\nold 12\nlong 99999999999\n", ExtensionsOf(OpListPage) | 1<<31},
 	} {
-		if got := ParseExtensions([]byte(c.text)); got != c.want {
-			t.Errorf("%q: got %b, want %b", c.text, got, c.want)
+		if got := ParseExtensions([]byte(test.text)); got != test.want {
+			t.Errorf("%q: got %b, want %b", test.text, got, test.want)
 		}
 	}
 	if e := ExtensionsOf(OpListPage); !e.Has(0) || !e.Has(e) || e.Has(all) || ExtensionsOf(OpGetData) != 0 {

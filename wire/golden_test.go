@@ -42,7 +42,7 @@ func TestGoldenRequests(t *testing.T) {
 	connect := ConnectRequest{TimeoutMs: 30000, Password: make([]byte, 16), HasReadOnly: true}
 	header := func(xid int32, op OpCode) func([]byte) []byte { return RequestHeader{Xid: xid, Op: op}.Append }
 	acl := "00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65"
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name string
 		got  []byte
 		want string
@@ -64,8 +64,8 @@ func TestGoldenRequests(t *testing.T) {
 			"00000020 fffffffc 00000064 00000000 00000006 646967657374 00000006 626f623a7077"},
 		{"close", frame(header(7, OpCloseSession)), "00000008 00000007 fffffff5"},
 	} {
-		if want := unhex(t, c.want); !bytes.Equal(c.got, want) {
-			t.Errorf("%s:\n got %x\nwant %x", c.name, c.got, want)
+		if want := unhex(t, test.want); !bytes.Equal(test.got, want) {
+			t.Errorf("%s:\n got %x\nwant %x", test.name, test.got, want)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestGoldenReplies(t *testing.T) {
 	multi := func(b []byte) []byte {
 		return AppendMultiEnd(AppendMultiError(AppendMultiError(b, OK), ErrBadVersion))
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name string
 		got  []byte
 		want string
@@ -98,8 +98,8 @@ func TestGoldenReplies(t *testing.T) {
 		{"multi", frame(reply(6, 4, OK), multi), "00000033 00000006 0000000000000004 00000000 ffffffff 00 00000000 00000000 ffffffff 00 ffffff99 ffffff99 ffffffff 01 ffffffff"},
 		{"ping", frame(reply(XidPing, 4, OK)), "00000010 fffffffe 0000000000000004 00000000"},
 	} {
-		if want := unhex(t, c.want); !bytes.Equal(c.got, want) {
-			t.Errorf("%s:\n got %x\nwant %x", c.name, c.got, want)
+		if want := unhex(t, test.want); !bytes.Equal(test.got, want) {
+			t.Errorf("%s:\n got %x\nwant %x", test.name, test.got, want)
 		}
 	}
 }
@@ -132,15 +132,15 @@ func TestConnectFormsWithAndWithoutReadOnly(t *testing.T) {
 }
 
 func TestFrameLength(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		head [4]byte
 		want bool
 	}{
 		{[4]byte{0, 0x0f, 0xff, 0xff}, true}, {[4]byte{0, 0x10, 0, 0}, false},
 		{[4]byte{0xff, 0xff, 0xff, 0xff}, false}, {[4]byte{}, true}, {[4]byte{'r', 'u', 'o', 'k'}, false},
 	} {
-		if _, ok := FrameLength(c.head, FrameBytesMax); ok != c.want {
-			t.Errorf("frame length %x: got %v, want %v", c.head, ok, c.want)
+		if _, ok := FrameLength(test.head, FrameBytesMax); ok != test.want {
+			t.Errorf("frame length %x: got %v, want %v", test.head, ok, test.want)
 		}
 	}
 }

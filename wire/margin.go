@@ -1,6 +1,6 @@
 package wire
 
-// Margin is a leader's answer to which servers may stop without stopping writes.
+// Margin is a leader's report on fault tolerance: which servers may stop without stopping writes.
 type Margin struct {
 	Spare   int           `json:"spare"`   // how many more voters may fail, whichever they are
 	Summary string        `json:"summary"` // a sentence for people

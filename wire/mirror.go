@@ -14,8 +14,8 @@ const (
 	MirrorFollow                         // the copy is complete up to Zxid; transactions follow
 	MirrorTransactions                   // applies ZooKeeper's transactions, in order
 	MirrorFinish                         // the copy is complete up to Zxid and becomes independent
-	MirrorHandOver                       // another cluster is about to take this one's place, and with that record's Zxid, it does
-	MirrorForward                        // clients that this cluster does not serve go on to the other one's servers in Entries
+	MirrorHandOver                       // announces that another cluster will take over; repeated with the announcement's Zxid, completes that
+	MirrorForward                        // forwards the clients that this cluster does not serve to the servers in Entries
 	mirrorStepCount
 )
 
@@ -30,8 +30,8 @@ const (
 	MirrorNone       MirrorPhase = iota // not a copy
 	MirrorCopying                       // an unfinished copy, which clients cannot read
 	MirrorFollowing                     // a copy that follows the original
-	MirrorHandedOver                    // not a copy, but serves no clients: another cluster is about to; MirrorFinish takes that back
-	MirrorGone                          // another cluster has taken this one's place
+	MirrorHandedOver                    // serves no clients, because another cluster is about to take over; MirrorFinish cancels that
+	MirrorGone                          // another cluster has taken over
 )
 
 // MirrorRequest is the record of OpMirror. Entries depends on the step: a sequence of MirrorSession
@@ -63,8 +63,10 @@ func (m *MirrorRequest) Decode(r *Reader) {
 // MirrorResponse answers OpMirror.
 type MirrorResponse struct {
 	Phase MirrorPhase
-	Zxid  int64 // the last record of the original that the copy has; while copying, the copy's identifier; the record that handed over
-	Nodes int64 // in the tree
+	// Zxid is the last record of the original that the copy has. While copying, it is the copy's identifier, and after a
+	// hand-over it is the record of the hand-over.
+	Zxid  int64
+	Nodes int64 // the number of znodes in the tree
 	More  bool  // MirrorClear: nodes or sessions remain
 	// LeaseMs answers MirrorBegin with the longest timeout of a session that has ephemeral znodes. Servers before 0.4.0 do not
 	// send it, and it is -1 then.

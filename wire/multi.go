@@ -110,9 +110,9 @@ func (res *MultiResult) decode(r *Reader) {
 	case OpDeleteRecursive:
 		res.Count = r.Int()
 	case OpCreateParents:
-		var made CreateParentsResponse
-		made.Decode(r)
-		res.Path, res.Stat, res.Count = made.Path, made.Stat, made.Parents
+		var created CreateParentsResponse
+		created.Decode(r)
+		res.Path, res.Stat, res.Count = created.Path, created.Stat, created.Parents
 	case OpDelete, OpCheck, OpCheckNotExists, OpCheckCzxid:
 	default:
 		r.Fail()

@@ -63,7 +63,7 @@ type opInfo struct {
 }
 
 // operations has ZooKeeper's operations by number, and internalOperations those with a negative one.
-// keeperOperations begins with keeperFirst, and extensionOperations with extensionFirst. A new operation gets an entry here.
+// keeperOperations begins with keeperOpFirst, and extensionOperations with extensionFirst. A new operation gets an entry here.
 var (
 	operations = [...]opInfo{
 		OpNotification:         {"notification", ClassUnknown},
@@ -103,8 +103,8 @@ var (
 		-OpCloseSession:  {"closeSession", ClassWrite},
 	}
 	keeperOperations = [...]opInfo{
-		OpFilteredList - keeperFirst: {"filteredList", ClassRead},
-		OpListWithData - keeperFirst: {"listWithData", ClassRead},
+		OpFilteredList - keeperOpFirst: {"filteredList", ClassRead},
+		OpListWithData - keeperOpFirst: {"listWithData", ClassRead},
 	}
 	extensionOperations = [...]opInfo{
 		OpLinearizable - extensionFirst:    {"linearizable", ClassSync},
@@ -122,8 +122,8 @@ func (o OpCode) info() opInfo {
 	switch {
 	case o >= 0 && int(o) < len(operations):
 		return operations[o]
-	case o >= keeperFirst && o <= keeperLast:
-		return keeperOperations[o-keeperFirst]
+	case o >= keeperOpFirst && o <= keeperOpLast:
+		return keeperOperations[o-keeperOpFirst]
 	case o >= extensionFirst && int(o-extensionFirst) < len(extensionOperations):
 		return extensionOperations[o-extensionFirst]
 	case o < 0 && int(o) > -len(internalOperations):

@@ -28,7 +28,7 @@ func CheckPath[T ~string | ~[]byte](p T) ErrorCode {
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(string(p[i:min(len(p), i+utf8.UTFMax)]))
-		if refusedRune(r) {
+		if isForbiddenRune(r) {
 			return ErrBadArguments
 		}
 		i += size
@@ -36,7 +36,7 @@ func CheckPath[T ~string | ~[]byte](p T) ErrorCode {
 	return OK
 }
 
-// isPlain has the printable ASCII characters, except the slash.
+// isPlain is true for the printable ASCII characters, except the slash.
 var isPlain = func() (is [256]bool) {
 	for c := ' '; c <= '~'; c++ {
 		is[c] = c != '/'
@@ -56,9 +56,9 @@ func checkComponent[T ~string | ~[]byte](p T, start, end int) bool {
 	return true
 }
 
-// refusedRune reports whether a rune above ASCII is refused. ZooKeeper checks UTF-16 units and
+// isForbiddenRune reports whether a rune above ASCII is refused. ZooKeeper checks UTF-16 units and
 // refuses surrogates, and with them everything beyond the basic plane.
-func refusedRune(r rune) bool {
+func isForbiddenRune(r rune) bool {
 	return r <= 0x9f || r >= 0xd800 && r <= 0xf8ff || r >= 0xfff0
 }
 

@@ -283,7 +283,7 @@ func TestSetWatchesRefusesNulls(t *testing.T) {
 	nullPath := r.Strings()
 	r = NewReader(AppendInt(nil, -1))
 	nullList := r.Strings()
-	for _, c := range []struct {
+	for _, test := range []struct {
 		s    SetWatches
 		want bool
 	}{
@@ -292,8 +292,8 @@ func TestSetWatchesRefusesNulls(t *testing.T) {
 		{SetWatches{Data: NewStrings("/a"), Child: nullPath}, false},
 		{SetWatches{Persistent: nullList}, false},
 	} {
-		if got := c.s.Whole(); got != c.want {
-			t.Errorf("%+v: got %v, want %v", c.s, got, c.want)
+		if got := test.s.Whole(); got != test.want {
+			t.Errorf("%+v: got %v, want %v", test.s, got, test.want)
 		}
 	}
 }

@@ -2,7 +2,7 @@ package wire
 
 import "strings"
 
-// ServerStatus is a server's answer to the word self, as JSON.
+// ServerStatus is a server's answer to the four-letter word "self", as JSON.
 type ServerStatus struct {
 	Number    uint32           `json:"number"`
 	Row       string           `json:"row,omitempty"` // server.N=… as in /zookeeper/config
@@ -31,7 +31,7 @@ type ServerStatus struct {
 	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
 }
 
-// ClientRules are what a server demands of its clients. Servers before 0.4.0 do not tell.
+// ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.
 type ClientRules struct {
 	TLS         bool     `json:"tls,omitempty"`
 	Certificate bool     `json:"certificate,omitempty"`
@@ -47,7 +47,7 @@ type FollowerStatus struct {
 	UpToDate bool   `json:"up_to_date"`
 	Zxid     string `json:"zxid"`
 	InFlight int    `json:"in_flight_bytes"`
-	Row      string `json:"row,omitempty"` // of a guest
+	Row      string `json:"row,omitempty"` // its server line, if it follows without being a member
 
 	LagMs       int64   `json:"lag_ms"`                  // how long it takes to acknowledge a record
 	RoundTripMs float64 `json:"round_trip_ms,omitempty"` // 0 if unknown

@@ -7,7 +7,7 @@ var fourLetterWords = [...]string{
 	"oper", "roll", "ruok", "self", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
 }
 
-// Routed is the first thing that a router sends on a connection that it opens for a client. The
+// Routed is the first thing that a router (a load balancer or proxy) sends on a connection that it opens for a client. The
 // connection has the router's address, which must not give the client an operator's rights.
 // ZooKeeper does not have this.
 const Routed = "rtd:"

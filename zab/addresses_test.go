@@ -3,8 +3,8 @@ package zab
 import "testing"
 
 func TestNewDirectoryVotesOnlyAtTheVotersAddress(t *testing.T) {
-	s, there := servingLeader(t), false
-	s.opt.AtAddress = func(*Member, Incarnation) bool { return there }
+	s, atAddress := servingLeader(t), false
+	s.opt.AtAddress = func(*Member, Incarnation) bool { return atAddress }
 	const link = 9
 	emptied := Incarnation{9}
 	s.LinkDown(2)
@@ -13,11 +13,11 @@ func TestNewDirectoryVotesOnlyAtTheVotersAddress(t *testing.T) {
 	s.run()
 	s.Step(link, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(link).offer, Vote: true})
 	s.run()
-	s.acks(s.Committed(), link)
-	for _, there = range []bool{false, true} {
+	s.acknowledgeFrom(s.Committed(), link)
+	for _, atAddress = range []bool{false, true} {
 		s.review()
-		if got := s.members.newest().countsVote(2, emptied); got != there {
-			t.Errorf("it is at the address: %v; it gets the vote: %v", there, got)
+		if got := s.members.newest().countsVote(2, emptied); got != atAddress {
+			t.Errorf("it is at the address: %v; it gets the vote: %v", atAddress, got)
 		}
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// adopting returns the leader of three servers, server 1, while it copies two records from server 2 on link 2.
-func adopting(t *testing.T) (c *Core, records [2]record.Record) {
+// adoptingLeader returns the leader of three servers, server 1, while it copies two records from server 2 on link 2.
+func adoptingLeader(t *testing.T) (c *Core, records [2]record.Record) {
 	t.Helper()
 	records[0] = record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, nil))
 	records[1] = record.View(record.Append(nil, records[0].Chain, zxid.New(1, 1), record.Transaction, nil))
 	c = newTestCore(1)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.Tick(1000)
 	c.Lead()
 	promise(c, 2, 2, records[1].Zxid)
@@ -36,18 +36,17 @@ func promise(c *Core, link LinkID, server zxid.ServerID, z zxid.Zxid) {
 	c.Step(link, &m)
 }
 
-// The leader asks a donor again after it reconnects. It once waited for the closed link instead.
-// Found by the simulator, seed 500044024.
+// The leader asks a donor again after it reconnects. It must not wait for the closed link.
 func TestReconnectedDonorIsAskedAgain(t *testing.T) {
-	for name, gone := range map[string]func(*Core){
+	for name, loseDonor := range map[string]func(*Core){
 		"the link ends":        func(c *Core) { c.LinkDown(2) },
 		"another replaces it":  func(*Core) {},
 		"the donor was silent": func(c *Core) { c.Tick(1000 + c.opt.Timing.Peer + 10) },
 	} {
-		c, records := adopting(t)
+		c, records := adoptingLeader(t)
 		c.Step(2, &Message{Kind: Proposal, Epoch: c.epoch, Prev: 0, Runs: [][]byte{records[0].Raw}})
 		persisted(c, c.Ready())
-		gone(c)
+		loseDonor(c)
 		promise(c, 5, 2, records[1].Zxid)
 		c.Tick(c.now + 10)
 		pulls := sent(c.Ready(), HistoryPull)
@@ -66,16 +65,16 @@ func TestReconnectedDonorIsAskedAgain(t *testing.T) {
 
 // If the donor stays away, the other promises are enough, once the received part of its history is durable.
 func TestMissingDonorIsNotNeeded(t *testing.T) {
-	c, records := adopting(t)
+	c, records := adoptingLeader(t)
 	c.Step(2, &Message{Kind: Proposal, Epoch: c.epoch, Prev: 0, Runs: [][]byte{records[0].Raw}})
-	writing := c.Ready().Persist[0].Seq
+	pendingSeq := c.Ready().Persist[0].Seq
 	c.LinkDown(2)
 	promise(c, 3, 3, 0)
 	c.Tick(c.now + 10)
 	if c.Phase() != Pull {
 		t.Errorf("phase %v, want the leader to wait for its disk", c.Phase())
 	}
-	c.Persisted(writing)
+	c.Persisted(pendingSeq)
 	c.Tick(c.now + 10)
 	if c.Phase() != Synchronization || c.spans[0] != (record.Span{Epoch: 1, Last: 0}) {
 		t.Errorf("phase %v, %+v; want the leader established with the record that it received", c.Phase(), c.spans)
@@ -84,7 +83,7 @@ func TestMissingDonorIsNotNeeded(t *testing.T) {
 
 // Rule progress-buys-time: a follower that keeps reconnecting does not extend the leader's deadline.
 func TestReconnectingIsNoProgress(t *testing.T) {
-	c, _ := adopting(t)
+	c, _ := adoptingLeader(t)
 	c.LinkDown(2)
 	for link := LinkID(10); c.Role() == Leading; link++ {
 		if c.now > 1000+10*(c.opt.Timing.Progress+c.opt.Timing.Establish) {

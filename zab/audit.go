@@ -31,8 +31,8 @@ func Audit(cores []*Core) error {
 	return nil
 }
 
-// Deviations returns the situations that this server has met since it began to lead; none if it does not lead.
-// It is for tests that measure their reach.
+// Deviations returns the deviations from the Zab paper that this server has gone through since it began to lead; none if it
+// does not lead. Tests use it to measure their coverage.
 func (c *Core) Deviations() deviation.Set { return c.lead.deviations }
 
 // noteDeviation notes that this leader is in a situation that the Zab paper does not have. The protocol never reads
@@ -45,8 +45,8 @@ func (c *Core) has(z zxid.Zxid) bool {
 	return z == 0 || slices.ContainsFunc(c.spans, includes)
 }
 
-// stored reports whether this server's history includes z, and z has reached its disk.
-func (c *Core) stored(z zxid.Zxid) bool {
+// hasOnDisk reports whether this server's history includes z, and z has reached its disk.
+func (c *Core) hasOnDisk(z zxid.Zxid) bool {
 	// While a snapshot is being installed, durable is 0, although the disk has the old history or the new one.
 	return c.has(z) && (z <= c.durable || c.installing > 0)
 }
@@ -72,31 +72,31 @@ func (c *Core) auditOwn() error {
 }
 
 func (c *Core) auditLeadership() error {
-	ld := &c.lead
+	lead := &c.lead
 	established := c.phase >= Synchronization
 	switch {
-	case ld.promised && !c.hasPromisedItself():
+	case lead.promised && !c.hasPromisedItself():
 		return fmt.Errorf("promised is set, but its disk has no promise of epoch %d to itself", c.epoch)
-	case c.phase != Discovery && !ld.promised:
+	case c.phase != Discovery && !lead.promised:
 		return errors.New("it has left discovery without its own promise")
-	case c.phase != Pull && ld.pull != (pull{}):
+	case c.phase != Pull && lead.pull != (pull{}):
 		return errors.New("a pull is left over")
-	case ld.donor != 0 && ld.link(ld.donor) == nil:
+	case lead.donor != 0 && lead.link(lead.donor) == nil:
 		return errors.New("it waits for a donor whose link has ended")
-	case established && ld.foundingConfig != nil:
+	case established && lead.foundingConfig != nil:
 		return errors.New("a foundation is left over")
 	case established && c.last.Epoch() != c.epoch:
 		return fmt.Errorf("it is established in epoch %d, but its log ends at %s", c.epoch, c.last)
 	case established && (c.phase == Broadcast) != (c.committed.Epoch() == c.epoch):
 		return fmt.Errorf("it is in phase %s of epoch %d with the commit point %s", c.phase, c.epoch, c.committed)
-	case c.phase == Broadcast && ld.renewing:
+	case c.phase == Broadcast && lead.renewing:
 		return errors.New("renewing is left over")
-	case c.phase != Broadcast && slices.ContainsFunc(ld.reads, func(r pendingRead) bool { return r.seq != 0 }):
+	case c.phase != Broadcast && slices.ContainsFunc(lead.reads, func(r pendingRead) bool { return r.pingSeq != 0 }):
 		return errors.New("a read has an index from before the epoch was committed")
-	case ld.leaving != (established && c.leaving()):
-		return fmt.Errorf("leaving is %v, and the newest configuration says otherwise", ld.leaving)
+	case lead.leaving != (established && c.leaving()):
+		return fmt.Errorf("leaving is %v, and the newest configuration says otherwise", lead.leaving)
 	}
-	for _, l := range ld.links {
+	for _, l := range lead.links {
 		if err := c.auditLink(l); err != nil {
 			return fmt.Errorf("link of server %d: %w", l.peer, err)
 		}
@@ -105,14 +105,14 @@ func (c *Core) auditLeadership() error {
 }
 
 func (c *Core) hasPromisedItself() bool {
-	underWay := slices.ContainsFunc(c.persist.ops, func(op PersistOp) bool { return op.Kind == PersistPromise })
-	return c.accepted == c.epoch && c.promisedTo == c.opt.Self && !underWay
+	inProgress := slices.ContainsFunc(c.persist.ops, func(op PersistOp) bool { return op.Kind == PersistPromise })
+	return c.accepted == c.epoch && c.promisedTo == c.opt.Self && !inProgress
 }
 
 // auditLink checks a leader's link.
 func (c *Core) auditLink(l *link) error {
 	switch {
-	case l.stage >= asked && !c.lead.promised:
+	case l.stage >= offered && !c.lead.promised:
 		return errors.New("an epoch is offered before the leader's own promise is durable")
 	case l.stage >= promised && (l.answer.Epoch != c.epoch || l.answer.Seq != l.offer):
 		return errors.New("the answer is not to the latest offer")
@@ -130,19 +130,19 @@ func (c *Core) auditLink(l *link) error {
 }
 
 func (c *Core) auditFollowership() error {
-	f := &c.follow
+	follow := &c.follow
 	switch {
-	case f.link == nil && f.offer != (offer{}):
+	case follow.link == nil && follow.offer != (offer{}):
 		return errors.New("an offer has outlived its link")
-	case f.link == nil && f.upToDate:
+	case follow.link == nil && follow.upToDate:
 		return errors.New("it is up to date without a link")
-	case f.serving && !f.upToDate:
+	case follow.serving && !follow.upToDate:
 		return errors.New("it serves clients before it is up to date")
-	case f.vote && (c.accepted != c.epoch || c.promisedTo != c.leader):
+	case follow.vote && (c.accepted != c.epoch || c.promisedTo != c.leader):
 		return fmt.Errorf("it votes for server %d in epoch %d, but has promised epoch %d to server %d",
 			c.leader, c.epoch, c.accepted, c.promisedTo)
-	case !c.stored(f.acknowledged):
-		return fmt.Errorf("it has acknowledged %s, which its disk does not have", f.acknowledged)
+	case !c.hasOnDisk(follow.acknowledged):
+		return fmt.Errorf("it has acknowledged %s, which its disk does not have", follow.acknowledged)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (c *Core) auditFollower(l *link, follower *Core) error {
 		return nil // a later leader may have changed that log
 	case l.answer.Vote && follower.promisedTo != c.opt.Self:
 		return fmt.Errorf("it has a vote for epoch %d, which is promised to server %d", c.epoch, follower.promisedTo)
-	case !follower.stored(l.matched):
+	case !follower.hasOnDisk(l.matched):
 		return fmt.Errorf("%s is matched, but not on that server's disk", l.matched)
 	}
 	return nil
@@ -190,7 +190,7 @@ func (c *Core) auditLeader(l *link, leader *Core) error {
 	if c.follow.aligned && !leader.has(c.last) {
 		return fmt.Errorf("it is aligned, but its leader lacks %s", c.last)
 	}
-	if l.leaderAcked.Epoch() == c.epoch && !leader.stored(l.leaderAcked) {
+	if l.leaderAcked.Epoch() == c.epoch && !leader.hasOnDisk(l.leaderAcked) {
 		return fmt.Errorf("it believes that its leader's disk has %s", l.leaderAcked)
 	}
 	return nil

@@ -5,8 +5,8 @@ import "github.com/zabkeeper/zabkeeper/zab/zxid"
 // backlog describes the records that the core has delivered, but its caller has not applied. Its zero value
 // says that there are none.
 type backlog struct {
-	applied zxid.Zxid // the last record before them
-	bytes   int
+	applied zxid.Zxid // the last record that the caller has applied
+	bytes   int       // the size of the records that wait
 }
 
 // backlogWindows is the size of a full backlog, in follower windows.

@@ -159,14 +159,14 @@ func (c *Core) advanceCommit() {
 
 // committable returns the last record that every configuration in force allows to commit.
 func (c *Core) committable() zxid.Zxid {
-	force := c.members.inForce()
-	switch len(force) {
+	configs := c.members.inForce()
+	switch len(configs) {
 	case 0:
 		return 0
 	case 1:
-		return force[0].c.reached(c.matched)
+		return configs[0].c.quorumPosition(c.matched)
 	}
-	return quorum.Joint(force[0].c.reached(c.matched), force[1].c.reached(c.matched), force[1].at)
+	return quorum.Joint(configs[0].c.quorumPosition(c.matched), configs[1].c.quorumPosition(c.matched), configs[1].at)
 }
 
 // matched returns the last record of this leader's log that the data directory of a member is known to have.
@@ -234,6 +234,6 @@ func (c *Core) checkServing() {
 		c.event(Event{Kind: ServingStarted, Server: c.leader, Epoch: c.epoch, Zxid: c.delivered})
 	}
 	if c.lead.serving || c.follow.serving {
-		c.noteStarted()
+		c.noteMembersAtStart()
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Rule bounded-buffers: whatever the sizes, a record is encoded after no other, and no buffer grows with their sum.
+// Rule bounded-buffers: whatever the sizes of the records, none overwrites another, and no buffer grows with their total size.
 func TestLargeRecordsKeepNoOthersAlive(t *testing.T) {
 	s := servingLeader(t)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -24,7 +24,7 @@ func TestLargeRecordsKeepNoOthersAlive(t *testing.T) {
 			t.Fatalf("record %d has another body than was proposed", i)
 		}
 		if limit := max(chunkBytes, 2*len(r.Raw)); cap(r.Raw) > limit {
-			t.Fatalf("record %d of %d bytes is in a buffer with room for %d", i, len(r.Raw), cap(r.Raw))
+			t.Fatalf("record %d of %d bytes is in a buffer with capacity %d", i, len(r.Raw), cap(r.Raw))
 		}
 		if cap(s.chunk) > chunkBytes {
 			t.Fatalf("after record %d, the leader keeps a buffer of %d bytes", i, cap(s.chunk))
@@ -34,7 +34,7 @@ func TestLargeRecordsKeepNoOthersAlive(t *testing.T) {
 		}
 		previous = r
 		s.run()
-		s.acks(z, 2, 3)
+		s.acknowledgeFrom(z, 2, 3)
 	}
 }
 
@@ -51,10 +51,11 @@ func TestHistoryFreesTheMemoryOfABacklog(t *testing.T) {
 		t.Errorf("the history holds %d records, want the last 11", len(held))
 	}
 	if cap(h.records) > 4*reuse.CapacityMax {
-		t.Errorf("the history keeps room for %d records", cap(h.records))
+		t.Errorf("the history keeps capacity for %d records", cap(h.records))
 	}
 }
 
+// A guest is a server that follows the leader without being a member.
 func TestLeaderForgetsGuestsThatHaveLeft(t *testing.T) {
 	s := servingLeader(t)
 	for i := range 200 {
@@ -69,7 +70,7 @@ func TestLeaderForgetsGuestsThatHaveLeft(t *testing.T) {
 	if !s.Serving() {
 		t.Fatal("the leader has stepped down")
 	}
-	if len(s.lead.heard) > 50 || len(s.lead.reads) > 0 {
-		t.Errorf("the leader remembers %d data directories and %d rounds of reads", len(s.lead.heard), len(s.lead.reads))
+	if len(s.lead.lastAnswerAt) > 50 || len(s.lead.reads) > 0 {
+		t.Errorf("the leader remembers %d data directories and %d rounds of reads", len(s.lead.lastAnswerAt), len(s.lead.reads))
 	}
 }

@@ -24,13 +24,13 @@ func TestCommitDoesNotWaitForOwnDisk(t *testing.T) {
 		t.Error("the leader dropped records from memory that its log does not have yet")
 	}
 
-	f := followerOf(t, 3)
-	f.Step(1, &history)
-	f.Ready()
-	f.Step(1, &Message{Kind: Commit, Epoch: 3, Zxid: epoch})
-	rd := f.Ready()
-	if len(rd.Deliver) != 3 || f.Durable() != 0 {
-		t.Errorf("follower: %d records delivered, durable %s", len(rd.Deliver), f.Durable())
+	follower := followerOf(t, 3)
+	follower.Step(1, &history)
+	follower.Ready()
+	follower.Step(1, &Message{Kind: Commit, Epoch: 3, Zxid: epoch})
+	rd := follower.Ready()
+	if len(rd.Deliver) != 3 || follower.Durable() != 0 {
+		t.Errorf("follower: %d records delivered, durable %s", len(rd.Deliver), follower.Durable())
 	}
 	if acks := sent(rd, Acknowledge); len(acks) != 0 {
 		t.Errorf("acknowledged %v before anything is durable", acks)
@@ -52,14 +52,14 @@ func leaderWithSlowDisk(t *testing.T) (*Core, Ready) {
 // followerOf returns server 2, which has an empty log and has promised epoch e to server 1.
 func followerOf(t *testing.T, e zxid.Epoch) *Core {
 	t.Helper()
-	f := newTestCore(2)
-	f.Follow(1)
-	f.LinkUp(1, 1, Incarnation{1})
-	f.Step(1, &Message{Kind: NewEpoch, Epoch: e, Seq: 1})
-	if acks := sent(persisted(f, f.Ready()), AckEpoch); len(acks) != 1 {
+	follower := newTestCore(2)
+	follower.Follow(1)
+	follower.LinkUp(1, 1, Incarnation{1})
+	follower.Step(1, &Message{Kind: NewEpoch, Epoch: e, Seq: 1})
+	if acks := sent(persisted(follower, follower.Ready()), AckEpoch); len(acks) != 1 {
 		t.Fatalf("got %d answers to new_epoch", len(acks))
 	}
-	return f
+	return follower
 }
 
 // The followers commit without this leader's disk, so without this limit its queue would grow for ever.

@@ -137,11 +137,11 @@ func DecodeConfiguration(b []byte) (*Configuration, error) {
 	return c, nil
 }
 
-// encodes reports whether c survives encoding and decoding. Otherwise other servers would read
+// survivesEncoding reports whether c survives encoding and decoding. Otherwise other servers would read
 // other members, and wait for votes of servers that do not exist.
-func (c *Configuration) encodes() bool {
-	read, err := DecodeConfiguration(AppendConfiguration(nil, c))
-	return err == nil && read.Cluster == c.Cluster && slices.Equal(read.Members, c.Members)
+func (c *Configuration) survivesEncoding() bool {
+	decoded, err := DecodeConfiguration(AppendConfiguration(nil, c))
+	return err == nil && decoded.Cluster == c.Cluster && slices.Equal(decoded.Members, c.Members)
 }
 
 // Member returns the member with the given number, or nil.
@@ -192,9 +192,9 @@ func (c *Configuration) Quorum(has func(*Member) bool) bool {
 	return count.Quorum()
 }
 
-// reached returns the highest zxid that a quorum has reached, given the position of each voter. With weights and
+// quorumPosition returns the highest zxid that a quorum has reached, given the position of each voter. With weights and
 // groups that is not simply the median, so it tries each voter's position.
-func (c *Configuration) reached(matched func(*Member) zxid.Zxid) zxid.Zxid {
+func (c *Configuration) quorumPosition(matched func(*Member) zxid.Zxid) zxid.Zxid {
 	var buf [16]zxid.Zxid
 	positions := buf[:0]
 	for i := range c.Members {

@@ -38,8 +38,8 @@ func FuzzDecodeConfiguration(f *testing.F) {
 	})
 }
 
-// TestConfigurationRoundTrip: a configuration decodes to the same members, or it is refused. An address
-// of 70,000 bytes once left a cluster with members that do not exist, and so without a quorum for ever.
+// TestConfigurationRoundTrip: a configuration decodes to the same members, or it is refused. Otherwise an address of 70,000
+// bytes would leave a cluster with members that do not exist, and so without a quorum for ever.
 func TestConfigurationRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		lengths := rapid.SampledFrom([]int{0, 1, 20, 255, 65_535, 65_536, 70_000})
@@ -54,18 +54,18 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		if rapid.Bool().Draw(t, "asked") {
 			c.Origin, c.Request = 3, 7
 		}
-		good := len(c.Voters()) > 0 && !slices.ContainsFunc(c.Members,
+		valid := len(c.Voters()) > 0 && !slices.ContainsFunc(c.Members,
 			func(m Member) bool { return len(m.Address) > 65_535 })
-		read, err := DecodeConfiguration(AppendConfiguration(nil, c))
-		if same := err == nil && reflect.DeepEqual(read, c); same != good || c.encodes() != good {
-			t.Errorf("good: %v, round trip: %v, accepted: %v", good, same, c.encodes())
+		decoded, err := DecodeConfiguration(AppendConfiguration(nil, c))
+		if same := err == nil && reflect.DeepEqual(decoded, c); same != valid || c.survivesEncoding() != valid {
+			t.Errorf("good: %v, round trip: %v, accepted: %v", valid, same, c.survivesEncoding())
 		}
 	})
 }
 
 func TestMembersThatDoNotEncodeAreRefused(t *testing.T) {
 	c := servingLeader(t)
-	members := slices.Clone(bound().Members)
+	members := slices.Clone(threeVoters().Members)
 	if err := c.CheckReconfigure(members); err != nil {
 		t.Errorf("the current members: %v", err)
 	}
@@ -86,7 +86,7 @@ func TestObserversHaveNoPartInAQuorum(t *testing.T) {
 		if got := c.Quorum(has); got != want {
 			t.Errorf("members %05b are a quorum: got %v, want %v", subset, got, want)
 		}
-		reached := c.reached(func(m *Member) zxid.Zxid {
+		reached := c.quorumPosition(func(m *Member) zxid.Zxid {
 			if has(m) {
 				return record
 			}

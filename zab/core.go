@@ -31,7 +31,7 @@ type Phase uint8
 const (
 	NoPhase Phase = iota
 	Discovery
-	Pull // leader only: adopting a promiser's history
+	Pull // leader only: copying the more recent history of a follower
 	Synchronization
 	Broadcast
 )
@@ -107,29 +107,29 @@ type Core struct {
 	ready Ready // the work for the caller that has accumulated since the last call of Ready
 
 	// These buffers are reused, so that a write allocates as little as possible.
-	previous Ready           // the last Ready, which the caller may use until it takes the next
-	chunk    []byte          // empty; the leader encodes new records into its spare capacity
-	spare    []record.Record // empty; the next value of appended
-	decoded  []record.Record // the records of the proposal that is being appended
+	previousReady Ready           // the last Ready, which the caller may use until it takes the next
+	chunk         []byte          // empty; the leader encodes new records into its spare capacity
+	spareAppended []record.Record // empty; the next value of appended
+	decoded       []record.Record // the records of the proposal that is being appended
 
 	// The state of the current role. The other one is zero, and both are while the server is Looking.
 	lead   leadership
 	follow followership
 
-	// The remaining fields outlast the role.
+	// The remaining fields keep their values when the role changes.
 
 	roundTrips map[zxid.ServerID]clock.Millis // as the caller has measured them; timeouts grow with them
 	disk       diskWatch
 	firstTick  clock.Millis  // when this server started, for Options.FoundAlone
 	expected   zxid.ServerID // the server that was dialled before it was elected; see Expect
 
-	// timeouts counts the attempts to lead that found a quorum and then ran out of time, since the last one that
+	// leadTimeouts counts the attempts to lead that found a quorum and then ran out of time, since the last one that
 	// succeeded. Each of them doubles the time that the next attempt gets.
-	timeouts int
+	leadTimeouts int
 
 	// For following the node table (table.go).
-	yieldNext clock.Millis // earliest time of the next yield to another node table
-	started   []Member     // the members when this server was started; nil while it does not know them
+	nextYieldAt    clock.Millis // earliest time of the next yield to another node table
+	membersAtStart []Member     // the members when this server was started; nil while it does not know them
 }
 
 // New returns the Core of a server that has recovered rec from its disk.
@@ -159,7 +159,7 @@ func New(o Options, rec Recovered) *Core {
 	if rec.Committed != nil {
 		c.members.learn(configAt{rec.CommittedAt, rec.Committed})
 		if rec.Committed.Table == o.TableHash { // it may have missed later changes of the members and of its file
-			c.started = rec.Committed.Members
+			c.membersAtStart = rec.Committed.Members
 		}
 	}
 	for _, r := range rec.Tail {
@@ -217,7 +217,7 @@ func (c *Core) inEpoch(m *Message) bool { return c.epoch != 0 && m.Epoch == c.ep
 
 // LinkUp reports a new replication link to peer, which the handshake has identified.
 func (c *Core) LinkUp(id LinkID, peer zxid.ServerID, inc Incarnation) {
-	l := &link{id: id, peer: peer, incarnation: inc, heard: c.now}
+	l := &link{id: id, peer: peer, incarnation: inc, lastReceivedAt: c.now}
 	switch c.role {
 	case Leading:
 		c.acceptLink(l)

@@ -27,7 +27,7 @@ type cursor struct {
 	limit     zxid.Zxid // donor: the last record to send; 0 for no limit
 	reading   bool      // a LogRead for the records after sent is under way
 	serveFrom zxid.Zxid // from stage upToDate on: what was committed when that stage began
-	lag       lag       // of the acknowledgements
+	lag       lag       // how long the other server takes to acknowledge
 
 	// window lists the proposals in flight, oldest first; windowBytes and windowCount are their sums. Nothing is
 	// sent while either sum is at its limit in Options (rule bounded-window).

@@ -69,7 +69,7 @@ func (c *Core) maybeChooseEpoch() {
 // highestAccepted returns the highest epoch that this server or a connected one has accepted.
 // Claims that are not plausible were refused before.
 func (c *Core) highestAccepted() zxid.Epoch {
-	e := max(c.accepted, c.last.Epoch(), c.lead.above)
+	e := max(c.accepted, c.last.Epoch(), c.lead.renewAbove)
 	for _, l := range c.lead.links {
 		e = max(e, l.accepted) // during a renewal this is still the previous answer
 	}
@@ -79,20 +79,20 @@ func (c *Core) highestAccepted() zxid.Epoch {
 // The next epoch is above what the other servers claim to have accepted, and there are only 2^31
 // epochs. So a claim is plausible only up to a limit above this server's own accepted epoch. For a
 // voter the limit is 1/2048 of the epochs left: more than any series of failed elections uses, and
-// never all of them. For other servers it is learnerAheadMax, so that a server that was removed
+// never all of them. For other servers it is nonVoterAheadMax, so that a server that was removed
 // while it tried to lead can follow again.
 const (
-	voterAheadShare = 2048
-	learnerAheadMax = 1 << 10
+	voterAheadDivisor = 2048
+	nonVoterAheadMax  = 1 << 10
 )
 
 // isPlausibleEpoch reports whether l's server may really have accepted e.
 func (c *Core) isPlausibleEpoch(l *link, e zxid.Epoch) bool {
-	most := (zxid.EpochMax-c.accepted)/voterAheadShare + 1
+	maxAhead := (zxid.EpochMax-c.accepted)/voterAheadDivisor + 1
 	if !c.peerHasVote(l) {
-		most = min(most, learnerAheadMax)
+		maxAhead = min(maxAhead, nonVoterAheadMax)
 	}
-	return e <= c.accepted || e-c.accepted <= most
+	return e <= c.accepted || e-c.accepted <= maxAhead
 }
 
 // onOwnPromise continues once the leader's own promise is on disk. Only then may it offer the
@@ -115,7 +115,7 @@ func (c *Core) onOwnPromise() {
 // the answer, so the answer describes its log as it is when synchronization begins.
 func (c *Core) offerEpoch(l *link) {
 	c.lead.offers++
-	l.exchange = exchange{stage: asked, offer: c.lead.offers}
+	l.exchange = exchange{stage: offered, offer: c.lead.offers}
 	c.send(l.id, Message{Kind: NewEpoch, Epoch: c.epoch, Seq: l.offer})
 }
 
@@ -169,7 +169,7 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	if !c.inEpoch(m) {
 		return
 	}
-	if l.stage != asked || m.Seq != l.offer {
+	if l.stage != offered || m.Seq != l.offer {
 		return
 	}
 	l.stage = promised
@@ -223,7 +223,7 @@ func (c *Core) maybeEstablish() {
 // another server. The leader would then wait for its deadline in vain (rule restart-discovery).
 func (c *Core) epochIsTaken() bool {
 	for _, l := range c.lead.links {
-		if l.stage == asked && c.peerHasVote(l) {
+		if l.stage == offered && c.peerHasVote(l) {
 			return false
 		}
 	}

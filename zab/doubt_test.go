@@ -6,28 +6,28 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func TestDoubt(t *testing.T) {
-	for want, c := range map[string]struct {
+func TestDoubtSaysWhyAVoterDoesNotCount(t *testing.T) {
+	for want, test := range map[string]struct {
 		server zxid.ServerID
-		happen func(*script)
+		cause  func(*scriptedServer)
 	}{
-		"":                 {3, func(*script) {}},
-		"is not connected": {3, func(s *script) { s.LinkDown(3) }},
-		"does not answer":  {3, func(s *script) { s.now += s.opt.Timing.Peer + 1 }},
-		"is catching up":   {3, func(s *script) { s.LinkDown(3); s.LinkUp(3, 3, Incarnation{3}) }},
-		"has a stuck disk": {1, func(s *script) { s.Propose(write); s.Ready(); s.now += 2 * s.opt.Timing.Disk }},
-		"did not get a new write on its disk in time": {3, func(s *script) { s.ahead(1) }},
-		"is not in sync": {3, func(s *script) {
-			s.ahead(1)
+		"":                 {3, func(*scriptedServer) {}},
+		"is not connected": {3, func(s *scriptedServer) { s.LinkDown(3) }},
+		"does not answer":  {3, func(s *scriptedServer) { s.now += s.opt.Timing.Peer + 1 }},
+		"is catching up":   {3, func(s *scriptedServer) { s.LinkDown(3); s.LinkUp(3, 3, Incarnation{3}) }},
+		"has a stuck disk": {1, func(s *scriptedServer) { s.Propose(write); s.Ready(); s.now += 2 * s.opt.Timing.Disk }},
+		"did not get a new write on its disk in time": {3, func(s *scriptedServer) { s.commitWithoutServer3(1) }},
+		"is not in sync": {3, func(s *scriptedServer) {
+			s.commitWithoutServer3(1)
 			s.timeFollowers()
 			s.now += 3 * s.opt.Timing.Disk
-			s.lead.peer(3).heard = s.now
+			s.lead.peer(3).lastReceivedAt = s.now
 		}},
-		"has a new data directory, which cannot vote yet": {3, func(s *script) { s.lead.peer(3).incarnation = Incarnation{9} }},
+		"has a new data directory, which cannot vote yet": {3, func(s *scriptedServer) { s.lead.peer(3).incarnation = Incarnation{9} }},
 	} {
 		s := servingLeader(t)
-		c.happen(s)
-		if got := s.Doubt(c.server, s.Last()); got != want {
+		test.cause(s)
+		if got := s.Doubt(test.server, s.Last()); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -21,9 +21,8 @@ func newTestCore(id int) *Core {
 }
 
 // A server without a leader says goodbye to a server that dials it. A follower that gets a goodbye,
-// or that keeps reconnecting without getting a message, looks for another leader. Once, two
-// followers kept dialling a leader that had stepped down, and it did not campaign again because they
-// claimed to have a leader.
+// or that keeps reconnecting without getting a message, looks for another leader. Otherwise two followers could keep
+// dialling a leader that has stepped down, and it would not campaign again, because they claim to have a leader.
 func TestFollowerLeavesAServerThatDoesNotLead(t *testing.T) {
 	looking := newTestCore(1)
 	looking.LinkUp(7, 2, Incarnation{2})
@@ -65,16 +64,16 @@ func TestEmptiedVoterDoesNotKeepLeaderAlive(t *testing.T) {
 		{ID: 3, Voter: true, Incarnation: Incarnation{3}}}}
 	c.members.learn(configAt{1, old})
 	c.Lead()
-	c.lead.heard[Incarnation{9}] = c.now
-	if c.quorumHeard() {
+	c.lead.lastAnswerAt[Incarnation{9}] = c.now
+	if c.quorumAnsweredRecently() {
 		t.Error("the new directory counts under the old configuration")
 	}
 	c.members.appended(configAt{2, rebound})
-	if c.quorumHeard() {
+	if c.quorumAnsweredRecently() {
 		t.Error("the new directory counts before it is bound")
 	}
 	c.members.learn(configAt{2, rebound})
-	if !c.quorumHeard() {
+	if !c.quorumAnsweredRecently() {
 		t.Error("the new directory does not count although it is bound")
 	}
 }
@@ -97,21 +96,21 @@ func TestMessagesOfAnOlderLinkAreDropped(t *testing.T) {
 // have to connect again, because the snapshot does not tell which of their watches to fire (rule
 // clients-see-every-change).
 func TestSnapshotEndsServing(t *testing.T) {
-	founding := record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, bound()))
-	f := followerOf(t, 3)
-	f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: [][]byte{founding}, Commit: zxid.New(2, 0)})
-	f.Step(1, &Message{Kind: UpToDate, Epoch: 3, Zxid: zxid.New(2, 0)})
-	rd := f.Ready()
-	if !f.Serving() {
+	founding := record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, threeVoters()))
+	follower := followerOf(t, 3)
+	follower.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: [][]byte{founding}, Commit: zxid.New(2, 0)})
+	follower.Step(1, &Message{Kind: UpToDate, Epoch: 3, Zxid: zxid.New(2, 0)})
+	rd := follower.Ready()
+	if !follower.Serving() {
 		t.Fatal("the follower does not serve clients although it is up to date")
 	}
-	newer := Snapshot{Zxid: zxid.New(3, 9), Chain: 7, Spans: []record.Span{{Epoch: 2}, {Epoch: 3, Last: 9}}, Config: bound()}
-	if !f.SnapshotReceived(1, newer) || f.Serving() {
-		t.Errorf("the follower of %s serves clients while a snapshot replaces what they saw", f.Last())
+	newer := Snapshot{Zxid: zxid.New(3, 9), Chain: 7, Spans: []record.Span{{Epoch: 2}, {Epoch: 3, Last: 9}}, Config: threeVoters()}
+	if !follower.SnapshotReceived(1, newer) || follower.Serving() {
+		t.Errorf("the follower of %s serves clients while a snapshot replaces what they saw", follower.Last())
 	}
-	persisted(f, rd)
-	persisted(f, f.Ready())
-	if f.Step(1, &Message{Kind: UpToDate, Epoch: 3, Zxid: newer.Zxid}); !f.Serving() {
+	persisted(follower, rd)
+	persisted(follower, follower.Ready())
+	if follower.Step(1, &Message{Kind: UpToDate, Epoch: 3, Zxid: newer.Zxid}); !follower.Serving() {
 		t.Error("the follower does not serve clients after the snapshot was installed")
 	}
 }

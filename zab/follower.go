@@ -14,16 +14,16 @@ import (
 type followership struct {
 	attachment
 
-	// The leader counts as lost when both lastContact and alive are older than timeout. That has a random
+	// The leader counts as lost when both lastContact and lastHeartbeat are older than timeout. The timeout has a random
 	// part, so that the followers do not all begin an election at once.
-	timeout     clock.Millis
-	lastContact clock.Millis // when the leader's last message arrived, on any link
-	alive       clock.Millis // when its last heartbeat of the election arrived that counted; see Alive
+	timeout       clock.Millis
+	lastContact   clock.Millis // when the leader's last message arrived, on any link
+	lastHeartbeat clock.Millis // when the last election heartbeat arrived that counted as contact; see Alive
 
-	// connected says that a link to the leader has been up, and that the leader has neither denied that it leads nor
-	// sent an invalid message. If it is false when this server leaves, the election hears FollowFailed, and avoids
+	// leaderReached says that a link to the leader has been up, and that the leader has neither denied that it leads nor
+	// sent an invalid message. If it is false when this server leaves, the election gets the event FollowFailed, and avoids
 	// that leader for a while.
-	connected bool
+	leaderReached bool
 
 	// This server may dial its leader before that server knows that it leads. Until redialUntil, a denial therefore
 	// only makes this server dial again; later, it makes it look for another leader.
@@ -32,7 +32,7 @@ type followership struct {
 
 	adoptsNothing bool      // the leader has said that it obeys rule renewal-adopts-nothing
 	leaderCommit  zxid.Zxid // the leader's commit point as of its last ping; only for measuring lag
-	lag           lag       // behind leaderCommit
+	lag           lag       // how far this server's applied records are behind leaderCommit
 	lagging       bool      // this server serves no clients until it has caught up
 }
 
@@ -51,7 +51,7 @@ type attachment struct {
 // offer is a follower's state since the latest new_epoch message. After every such message the leader may adopt
 // another history, so the follower forgets all that it knew about the leader's log.
 type offer struct {
-	seq         uint64 // of the message; the answer repeats it
+	seq         uint64 // the message's Seq; the answer repeats it
 	vote        bool   // this server has promised the epoch to this leader, and not to another
 	answerAfter uint64 // the persist operation that the answer waits for
 
@@ -77,7 +77,7 @@ func (c *Core) linkToLeader(l *link) {
 	}
 	// lastContact stays as it is: only messages prove that there is a leader, not an open connection.
 	c.follow.attachment = attachment{link: l, progressAt: c.now}
-	c.follow.connected = true
+	c.follow.leaderReached = true
 	// Cancel a pending dial. Its link would replace this one, and the end of this one would cause yet another dial.
 	c.ready.Dial = 0
 	c.sendInfo(l)
@@ -94,7 +94,7 @@ func (c *Core) DialFailed(id zxid.ServerID, refused bool) {
 		return // another dial has succeeded
 	}
 	// Right after Follow, one refusal is not enough to give up a leader that the election has just suggested.
-	conclusive := c.follow.connected || c.now-c.follow.lastContact > c.opt.Timing.Ping
+	conclusive := c.follow.leaderReached || c.now-c.follow.lastContact > c.opt.Timing.Ping
 	if refused && conclusive {
 		c.becomeLooking(fmt.Sprintf("server %d refused the connection", id))
 		return
@@ -180,13 +180,13 @@ func (c *Core) onGoodbye(l *link) {
 		return
 	}
 	if c.epoch == 0 {
-		c.follow.connected = false // it never led: report that to the election
+		c.follow.leaderReached = false // it never led: report that to the election
 	}
 	c.becomeLooking(fmt.Sprintf("server %d does not lead", l.peer))
 }
 
 // rejectLeader abandons a leader that sent an invalid message. The election tries other servers first.
 func (c *Core) rejectLeader(l *link, what string) {
-	c.follow.connected = false
+	c.follow.leaderReached = false
 	c.becomeLooking(fmt.Sprintf("server %d %s", l.peer, what))
 }

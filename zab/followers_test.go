@@ -8,12 +8,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ahead commits n records with server 2 only, so that server 3 lags.
-func (s *script) ahead(n int) {
+// commitWithoutServer3 commits n records with server 2 only, so that server 3 lags.
+func (s *scriptedServer) commitWithoutServer3(n int) {
 	for range n {
 		s.Propose(write)
 		s.run()
-		s.acks(s.Last(), 2)
+		s.acknowledgeFrom(s.Last(), 2)
 	}
 }
 
@@ -22,23 +22,23 @@ func (s *script) ahead(n int) {
 func TestLaggingFollower(t *testing.T) {
 	s := servingLeader(t)
 	s.opt.HistoryBytes = 1 << 20
-	s.ahead(upToDateLag + 10)
+	s.commitWithoutServer3(upToDateLag + 10)
 	if err := s.CheckReconfigure(members(1, 3)); !errors.Is(err, ErrReconfigNoQuorum) {
 		t.Errorf("a configuration that needs a lagging server: %v", err)
 	}
-	had := zxid.New(3, 0)
+	followerLast := zxid.New(3, 0)
 	s.LinkDown(3)
 	s.LinkUp(3, 3, Incarnation{3})
-	s.Step(3, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: had})
+	s.Step(3, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: followerLast})
 	s.run()
-	s.Step(3, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(3).offer, Vote: true, Zxid: had,
+	s.Step(3, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(3).offer, Vote: true, Zxid: followerLast,
 		Spans: []record.Span{{Epoch: 2, Last: 1}, {Epoch: 3}}})
 	s.run()
-	if s.acks(had, 3); s.lead.link(3).stage == upToDate {
+	if s.acknowledgeFrom(followerLast, 3); s.lead.link(3).stage == upToDate {
 		t.Error("a follower that lacks 2,010 records may serve clients")
 	}
 	for l := s.lead.link(3); l.matched < l.sent; {
-		s.acks(l.sent, 3)
+		s.acknowledgeFrom(l.sent, 3)
 	}
 	if s.lead.link(3).stage != upToDate {
 		t.Error("a follower that has everything may not serve clients")
@@ -48,7 +48,7 @@ func TestLaggingFollower(t *testing.T) {
 // Leadership goes to the follower with the most records.
 func TestMostAdvancedFollowerTakesOver(t *testing.T) {
 	s := servingLeader(t)
-	s.ahead(3)
+	s.commitWithoutServer3(3)
 	if !s.HandOver(0, "test") {
 		t.Fatal("no server takes over")
 	}
@@ -62,7 +62,7 @@ func TestMostAdvancedFollowerTakesOver(t *testing.T) {
 // An operator may choose another follower, if it can take over.
 func TestChosenFollowerTakesOver(t *testing.T) {
 	s := servingLeader(t)
-	s.ahead(3)
+	s.commitWithoutServer3(3)
 	if s.HandOver(9, "test") || s.Role() != Leading {
 		t.Error("a server that does not follow takes over")
 	}
@@ -96,8 +96,8 @@ func TestStuckFollowersAreFreedAtIntervals(t *testing.T) {
 func TestMembersOfAnotherClusterAreIgnored(t *testing.T) {
 	for _, cluster := range []byte{0, 9} {
 		c := newTestCore(1)
-		c.members.learn(configAt{1, bound()})
-		other := bound()
+		c.members.learn(configAt{1, threeVoters()})
+		other := threeVoters()
 		other.Cluster[0] = cluster
 		learned := c.learnFrom(&Message{ConfigZxid: 7, Config: AppendConfiguration(nil, other)})
 		if learned != (cluster == 0) || c.Configuration().Cluster != [16]byte{} {
@@ -106,22 +106,22 @@ func TestMembersOfAnotherClusterAreIgnored(t *testing.T) {
 	}
 }
 
-// A few large records take long on a narrow link. Operators must not stop the next server in the meantime.
+// A few large records take long on a slow link. Operators must not stop the next server in the meantime.
 func TestReturningFollowerIsNotSyncedYet(t *testing.T) {
 	s := servingLeader(t)
-	s.ahead(10)
-	had := zxid.New(3, 0)
+	s.commitWithoutServer3(10)
+	followerLast := zxid.New(3, 0)
 	s.LinkDown(3)
 	s.LinkUp(3, 3, Incarnation{3})
-	s.Step(3, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: had})
+	s.Step(3, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: followerLast})
 	s.run()
-	s.Step(3, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(3).offer, Vote: true, Zxid: had,
+	s.Step(3, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(3).offer, Vote: true, Zxid: followerLast,
 		Spans: []record.Span{{Epoch: 2, Last: 1}, {Epoch: 3}}})
 	s.run()
-	if s.acks(had, 3); s.lead.link(3).stage != upToDate || s.Synced(3) {
+	if s.acknowledgeFrom(followerLast, 3); s.lead.link(3).stage != upToDate || s.Synced(3) {
 		t.Errorf("without its last ten records: stage %v, synced %v", s.lead.link(3).stage, s.Synced(3))
 	}
-	if s.acks(s.Last(), 3); !s.Synced(3) {
+	if s.acknowledgeFrom(s.Last(), 3); !s.Synced(3) {
 		t.Error("a follower that has everything is not synced")
 	}
 }

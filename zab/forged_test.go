@@ -42,7 +42,7 @@ func (f *forgery) spans() (out []record.Span) {
 }
 
 func (f *forgery) configuration() []byte {
-	cfg := bound()
+	cfg := threeVoters()
 	switch rapid.IntRange(0, 5).Draw(f.t, "configuration") {
 	case 0:
 		cfg.Members = nil
@@ -138,8 +138,8 @@ func (f *forgery) carryOut() {
 			f.c.Persisted(op.Seq)
 		}
 	}
-	for _, q := range rd.ReadLog {
-		f.c.LogRead(q.Link, q.After, f.records(q.After))
+	for _, read := range rd.ReadLog {
+		f.c.LogRead(read.Link, read.After, f.records(read.After))
 	}
 	for _, id := range rd.SendSnapshot {
 		f.c.SnapshotSent(id, f.c.delivered)
@@ -220,8 +220,8 @@ func TestForgedEpochsAreRefused(t *testing.T) {
 
 // A follower leaves a leader whose messages are invalid, and its log does not change.
 func TestFollowerLeavesAFaultyLeader(t *testing.T) {
-	founding := record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, bound()))
-	other := bound()
+	founding := record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, threeVoters()))
+	other := threeVoters()
 	other.Cluster[0]++
 	chain := record.View(founding).Chain
 	next := func(chain uint64, z zxid.Zxid, kind record.Kind, body string) Message {
@@ -238,35 +238,35 @@ func TestFollowerLeavesAFaultyLeader(t *testing.T) {
 		"a truncation between two records": {Kind: Truncate, Epoch: 3, Zxid: 7},
 		"a truncation after the end":       {Kind: Truncate, Epoch: 3, Zxid: zxid.New(2, 5)},
 	} {
-		f := followerOf(t, 3)
-		f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: [][]byte{founding}})
-		if f.Last() != zxid.New(2, 0) || f.Role() != Following {
-			t.Fatalf("the follower did not append the founding record: last %s", f.Last())
+		follower := followerOf(t, 3)
+		follower.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: [][]byte{founding}})
+		if follower.Last() != zxid.New(2, 0) || follower.Role() != Following {
+			t.Fatalf("the follower did not append the founding record: last %s", follower.Last())
 		}
-		f.Step(1, &m)
-		if f.Role() != Looking || f.Last() != zxid.New(2, 0) || f.Committed() != 0 {
-			t.Errorf("%s: role %d, last %s, committed %s", name, f.Role(), f.Last(), f.Committed())
+		follower.Step(1, &m)
+		if follower.Role() != Looking || follower.Last() != zxid.New(2, 0) || follower.Committed() != 0 {
+			t.Errorf("%s: role %d, last %s, committed %s", name, follower.Role(), follower.Last(), follower.Committed())
 		}
 	}
 }
 
 // A leader that sends a snapshot before the last one is installed, or one of another cluster, loses its link.
 func TestOneSnapshotAtATime(t *testing.T) {
-	f := followerOf(t, 3)
+	follower := followerOf(t, 3)
 	receive := func(cluster byte, z zxid.Zxid) bool {
-		cfg := bound()
+		cfg := threeVoters()
 		cfg.Cluster[0] = cluster
-		return f.SnapshotReceived(1, Snapshot{Zxid: z, Spans: []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}}, Config: cfg, ConfigZxid: 1})
+		return follower.SnapshotReceived(1, Snapshot{Zxid: z, Spans: []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}}, Config: cfg, ConfigZxid: 1})
 	}
 	if !receive(7, zxid.New(2, 1)) {
 		t.Fatal("the first snapshot is refused")
 	}
-	persist := f.Ready().Persist
+	persist := follower.Ready().Persist
 	install := persist[len(persist)-1].Seq
-	if receive(7, zxid.New(2, 2)) || !slices.Equal(f.Ready().Close, []LinkID{1}) {
+	if receive(7, zxid.New(2, 2)) || !slices.Equal(follower.Ready().Close, []LinkID{1}) {
 		t.Error("another snapshot is accepted before the first one is installed")
 	}
-	f.Persisted(install)
+	follower.Persisted(install)
 	if receive(8, zxid.New(2, 2)) {
 		t.Error("a snapshot of another cluster is accepted")
 	}
@@ -277,12 +277,12 @@ func TestOneSnapshotAtATime(t *testing.T) {
 
 // A server whose log has only a founding that was never committed can join another cluster with a snapshot.
 func TestSnapshotReplacesAnAbandonedFounding(t *testing.T) {
-	f := followerOf(t, 3)
-	abandoned := bound()
+	follower := followerOf(t, 3)
+	abandoned := threeVoters()
 	abandoned.Cluster[0] = 8
-	f.appendRecord(record.View(record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, abandoned))))
+	follower.appendRecord(record.View(record.Append(nil, 0, zxid.New(2, 0), record.Epoch, AppendConfiguration(nil, abandoned))))
 	z := zxid.New(2, 1)
-	if !f.SnapshotReceived(1, Snapshot{Zxid: z, Spans: []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}}, Config: bound(), ConfigZxid: 1}) {
+	if !follower.SnapshotReceived(1, Snapshot{Zxid: z, Spans: []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}}, Config: threeVoters(), ConfigZxid: 1}) {
 		t.Error("the snapshot is refused")
 	}
 }

@@ -26,8 +26,8 @@ func (c *Core) maybeFound() {
 }
 
 // allFounders reports whether has is true for the links of all other voters of the cluster that this leader is founding (rule
-// found-together). A majority would not do: a server that has said that it is empty, but has promised nothing, may since have joined a
-// cluster of which it now has the only copy.
+// found-together). A majority is not enough: a server that has said that it is empty, but has promised nothing, may since
+// have joined a cluster of which it now has the only copy.
 func (c *Core) allFounders(has func(*link) bool) bool {
 	cfg := c.lead.foundingConfig
 	for _, m := range cfg.Members {
@@ -60,7 +60,7 @@ func (c *Core) foundingConfig() *Configuration {
 	return cfg
 }
 
-// table returns the members in the node table, with their whole addresses.
+// table returns the members in the node table, with their complete addresses.
 func (c *Core) table() []Member {
 	members := slices.Clone(c.opt.Table)
 	for i := range members {

@@ -51,7 +51,7 @@ func TestFoundingNeedsEveryPromise(t *testing.T) {
 
 // Server 3 was empty when it introduced itself, but its promise shows an earlier founding, which may be committed.
 func TestFounderAdoptsAnEarlierFounding(t *testing.T) {
-	earlier := bound()
+	earlier := threeVoters()
 	earlier.Cluster = [16]byte{7}
 	first := zxid.New(1, 0)
 	raw := record.Append(nil, 0, first, record.Epoch, AppendConfiguration(nil, earlier))

@@ -2,8 +2,8 @@ package zab
 
 import "github.com/zabkeeper/zabkeeper/internal/clock"
 
-// RestsUntil returns until when this server needs no Tick, unless it gets other input. That is the time of the last Tick
-// while anything is in progress (rule rest-until-due).
+// RestsUntil returns the time at which this server needs its next Tick, unless it gets other input first. That is the time
+// of the last Tick while anything is in progress (rule rest-until-due).
 func (c *Core) RestsUntil() clock.Millis {
 	if c.phase != Broadcast || !c.Serving() {
 		return c.now
@@ -27,7 +27,7 @@ func (c *Core) leaderNextDeadline() clock.Millis {
 	members := c.members.newest().Members
 	for i := range members {
 		m := &members[i]
-		lostAt := c.lead.heard[m.Incarnation] + c.timeoutFor(c.opt.Timing.Quorum, m.ID) + 1
+		lostAt := c.lead.lastAnswerAt[m.Incarnation] + c.timeoutFor(c.opt.Timing.Quorum, m.ID) + 1
 		if lostAt > c.now {
 			until = min(until, lostAt)
 		}

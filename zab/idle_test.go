@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 )
 
-// servesInSilence ticks at the times that next returns, until the server stops serving. It returns that time, and the number
+// tickUntilNotServing ticks at the times that next returns, until the server stops serving. It returns that time, and the number
 // of ticks.
-func servesInSilence(s *script, next func() clock.Millis) (end clock.Millis, ticks int) {
+func tickUntilNotServing(s *scriptedServer, next func() clock.Millis) (end clock.Millis, ticks int) {
 	for s.Serving() && ticks < 10_000 {
 		s.Tick(max(next(), s.now+1))
 		s.run()
@@ -18,12 +18,12 @@ func servesInSilence(s *script, next func() clock.Millis) (end clock.Millis, tic
 }
 
 func TestIdlingDelaysNoTimeout(t *testing.T) {
-	for role, serving := range map[string]func(*testing.T) *script{"leader": servingLeader, "follower": servingFollower} {
-		awake := serving(t)
-		want, _ := servesInSilence(awake, func() clock.Millis { return 0 })
+	for role, serving := range map[string]func(*testing.T) *scriptedServer{"leader": servingLeader, "follower": servingFollower} {
+		busy := serving(t)
+		want, _ := tickUntilNotServing(busy, func() clock.Millis { return 0 })
 
 		idle := serving(t)
-		got, ticks := servesInSilence(idle, func() clock.Millis {
+		got, ticks := tickUntilNotServing(idle, func() clock.Millis {
 			return min(idle.RestsUntil(), idle.now+clock.PauseMax)
 		})
 		if got != want || ticks > 15 {
@@ -40,7 +40,7 @@ func TestLeaderDoesNotIdleDuringAWrite(t *testing.T) {
 	if until := s.RestsUntil(); until != s.now {
 		t.Errorf("it idles for %d ms while a record is not committed", until-s.now)
 	}
-	s.acks(s.last, 2)
+	s.acknowledgeFrom(s.last, 2)
 	if until := s.RestsUntil(); until != s.lead.nextPing {
 		t.Errorf("it idles until %d ms, want the next ping at %d", until, s.lead.nextPing)
 	}

@@ -14,18 +14,18 @@ import (
 type diskWatch struct {
 	since clock.Millis // when the disk last completed an operation, or got work after it had none
 
-	// usual is the longest of the disk's recent waits. It rises at once, up to SyncLimit, and falls by an eighth with
+	// usualWait is the longest of the disk's recent waits. It rises at once, up to SyncLimit, and falls by an eighth with
 	// each shorter wait. So a disk that is always slow does not count as stuck.
-	usual clock.Millis
+	usualWait clock.Millis
 }
 
 // noteDiskProgress notes that the disk has completed an operation.
 func (c *Core) noteDiskProgress() {
-	d := &c.disk
-	if wait := c.now - d.since; wait > 0 {
-		d.usual = max(min(wait, c.opt.Timing.SyncLimit), d.usual-d.usual/8)
+	disk := &c.disk
+	if wait := c.now - disk.since; wait > 0 {
+		disk.usualWait = max(min(wait, c.opt.Timing.SyncLimit), disk.usualWait-disk.usualWait/8)
 	}
-	d.since = c.now
+	disk.since = c.now
 }
 
 // DiskWait returns how long this server's disk has had work without completing any.
@@ -38,7 +38,7 @@ func (c *Core) DiskWait() clock.Millis {
 
 // diskTimeout returns how long the disk may complete nothing before it counts as stuck.
 func (c *Core) diskTimeout() clock.Millis {
-	return withAllowance(c.opt.Timing.Disk, 2*c.disk.usual, c.opt.Timing.SyncLimit)
+	return withAllowance(c.opt.Timing.Disk, 2*c.disk.usualWait, c.opt.Timing.SyncLimit)
 }
 
 // Stuck reports whether this server's disk has made no progress for much longer than it usually needs.
@@ -70,15 +70,15 @@ type lag struct {
 	last    clock.Millis // how long the previously timed record took
 }
 
-// note updates the measurement: the records up to wanted are due, and those up to has have arrived.
-func (g *lag) note(now clock.Millis, has, wanted zxid.Zxid) {
+// note updates the measurement: the records up to due should arrive, and those up to arrived have done so.
+func (g *lag) note(now clock.Millis, arrived, due zxid.Zxid) {
 	switch {
-	case has >= wanted:
+	case arrived >= due:
 		*g = lag{}
 	case g.awaited == 0:
-		*g = lag{awaited: wanted, since: now}
-	case has >= g.awaited:
-		*g = lag{awaited: wanted, since: now, last: now - g.since}
+		*g = lag{awaited: due, since: now}
+	case arrived >= g.awaited:
+		*g = lag{awaited: due, since: now, last: now - g.since}
 	}
 }
 
@@ -110,26 +110,26 @@ func (c *Core) synced(l *link) bool {
 // checkLag stops serving clients while this follower is far behind its leader (rule laggards-send-clients-away). It
 // serves again only when the lag is small, so that clients are not sent away again and again.
 func (c *Core) checkLag() {
-	f := &c.follow
-	if !f.upToDate {
-		f.lag = lag{}
-		f.lagging = false
+	follow := &c.follow
+	if !follow.upToDate {
+		follow.lag = lag{}
+		follow.lagging = false
 		return
 	}
-	f.lag.note(c.now, c.applied(), f.leaderCommit)
-	behind := f.lag.at(c.now)
-	small := c.timeoutFor(c.opt.Timing.Peer, c.leader)
-	limit := max(small, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit)
+	follow.lag.note(c.now, c.applied(), follow.leaderCommit)
+	currentLag := follow.lag.at(c.now)
+	catchUpLimit := c.timeoutFor(c.opt.Timing.Peer, c.leader)
+	limit := max(catchUpLimit, 2*c.opt.Timing.Disk, c.opt.Timing.SyncLimit)
 	if c.Stuck() {
-		limit = small // it will not catch up, so there is no point in waiting
+		limit = catchUpLimit // it will not catch up, so there is no point in waiting
 	}
-	if behind > limit {
-		f.lagging = true
-		f.serving = false
+	if currentLag > limit {
+		follow.lagging = true
+		follow.serving = false
 		return
 	}
-	if f.lagging && behind <= small && !c.Stuck() {
-		f.lagging = false
+	if follow.lagging && currentLag <= catchUpLimit && !c.Stuck() {
+		follow.lagging = false
 		c.checkServing()
 	}
 }
@@ -156,7 +156,7 @@ func (c *Core) Prompt(id zxid.ServerID) bool {
 	if !c.Synced(id) {
 		return false
 	}
-	limit := c.timeoutFor(c.opt.Timing.Peer, id) + 2*c.disk.usual
+	limit := c.timeoutFor(c.opt.Timing.Peer, id) + 2*c.disk.usualWait
 	return c.lead.peer(id).lag.at(c.now) <= limit
 }
 

@@ -16,9 +16,9 @@ import (
 type leadership struct {
 	attempt
 
-	links    []*link                      // by server number; one per follower
-	heard    map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
-	deadline clock.Millis                 // outside phase Broadcast, the leader gives up at this time
+	links        []*link                      // by server number; one per follower
+	lastAnswerAt map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
+	deadline     clock.Millis                 // outside phase Broadcast, the leader gives up at this time
 
 	nextPing   clock.Millis // when the next periodic ping is due
 	nextReview clock.Millis // when to look for changes that this leader should begin
@@ -35,7 +35,7 @@ type leadership struct {
 	// writes and read indexes wait, but the server still leads and serves local reads.
 	renewing bool
 
-	above            zxid.Epoch   // every further epoch must be higher than this; see RenewAbove
+	renewAbove       zxid.Epoch   // every further epoch must be higher than this; see RenewAbove
 	nextStuckRenewal clock.Millis // earliest time of the next renewal for a stuck follower
 
 	// reads are the rounds of ReadIndex that wait for a quorum's confirmation, in the order of their arrival. They
@@ -48,7 +48,7 @@ type leadership struct {
 
 	commitLag lag // how long the oldest uncommitted record has waited
 
-	deviations deviation.Set // for tests that measure their reach
+	deviations deviation.Set // for tests that measure their coverage
 }
 
 // attempt is a leader's state in one epoch. While Core.epoch is 0, only foundingConfig may be set. The leader is
@@ -171,10 +171,10 @@ func (c *Core) stepLeader(l *link, m *Message) {
 }
 
 // tickLeader steps down if this server cannot lead any longer, and otherwise does the periodic work. It runs before
-// any queued message is handled, so a leader that slept too long sends nothing more in its epoch
+// any queued message is handled, so a leader that was paused for too long sends nothing more in its epoch
 // (rules sleep-is-not-silence, time-first).
 func (c *Core) tickLeader() {
-	if c.Established() && !c.quorumHeard() {
+	if c.Established() && !c.quorumAnsweredRecently() {
 		c.stepDownWithoutQuorum()
 		return
 	}
@@ -188,7 +188,7 @@ func (c *Core) tickLeader() {
 	}
 
 	if c.phase == Broadcast {
-		c.timeouts = 0
+		c.leadTimeouts = 0
 	}
 	c.closeSilentLinks()
 	c.timeFollowers()
@@ -236,7 +236,7 @@ func (c *Core) stepDownRemoved() {
 func (c *Core) stepDownAtDeadline() {
 	if c.epoch != 0 {
 		// A quorum was there, so the servers may only be slow (rule retries-wait-longer).
-		c.timeouts++
+		c.leadTimeouts++
 	}
 	reason := c.LostVotes()
 	if reason == "" {
@@ -252,34 +252,34 @@ func (c *Core) review() {
 	c.forgetSilent()
 	for _, l := range c.lead.links {
 		if l.stage == upToDate {
-			c.rebind(l)
+			c.bindNewDirectory(l)
 		}
 	}
 	for _, l := range c.lead.links {
-		if (l.stage == introduced || l.stage == asked) && l.accepted > c.epoch {
+		if (l.stage == introduced || l.stage == offered) && l.accepted > c.epoch {
 			c.onStuckFollower(l)
 		}
 	}
 	c.followTable()
 }
 
-// quorumHeard reports whether a quorum of every configuration in force has answered lately. A
+// quorumAnsweredRecently reports whether a quorum of every configuration in force has answered lately. A
 // server whose link broke still counts for a while, because it may reconnect. Answers count by data
 // directory: a server with a new one counts only in a configuration that names it.
-func (c *Core) quorumHeard() bool {
+func (c *Core) quorumAnsweredRecently() bool {
 	for _, p := range c.members.inForce() {
-		if !p.c.Quorum(c.heardRecently) {
+		if !p.c.Quorum(c.answeredRecently) {
 			return false
 		}
 	}
 	return true
 }
 
-func (c *Core) heardRecently(m *Member) bool {
+func (c *Core) answeredRecently(m *Member) bool {
 	if m.ID == c.opt.Self {
 		return m.Incarnation == c.opt.Incarnation
 	}
-	at, ok := c.lead.heard[m.Incarnation]
+	at, ok := c.lead.lastAnswerAt[m.Incarnation]
 	return ok && c.now-at <= c.timeoutFor(c.opt.Timing.Quorum, m.ID)
 }
 

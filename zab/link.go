@@ -12,11 +12,11 @@ type link struct {
 	followerInfo
 	exchange
 
-	id          LinkID
-	peer        zxid.ServerID
-	incarnation Incarnation
-	heard       clock.Millis // when the last bytes arrived
-	pongSeq     uint64       // the newest ping that the follower has answered
+	id             LinkID
+	peer           zxid.ServerID
+	incarnation    Incarnation
+	lastReceivedAt clock.Millis // when the last bytes arrived
+	pongSeq        uint64       // the newest ping that the follower has answered
 }
 
 // followerInfo is what a follower has said about itself in its latest follower_info.
@@ -35,7 +35,7 @@ type exchange struct {
 	cursor
 
 	stage  stage
-	offer  uint64  // from stage asked on: Seq of the new_epoch message
+	offer  uint64  // from stage offered on: Seq of the new_epoch message
 	answer Message // from stage promised on: the ack_epoch message, which describes the follower's log at that time
 
 	// leaderAcked is the last record that the leader has acknowledged to the follower. It is on the leader's disk. If
@@ -46,8 +46,8 @@ type exchange struct {
 // stage is how far a leader has synchronized a follower. These functions change it, and no others:
 //
 //	onFollowerInfo  any stage       -> introduced       the follower says who it is, and what it has accepted
-//	offerEpoch      introduced      -> asked            this leader's own promise is durable
-//	onAckEpoch      asked           -> promised         the follower answers this offer, not an earlier one
+//	offerEpoch      introduced      -> offered          this leader's own promise is durable
+//	onAckEpoch      offered         -> promised         the follower answers this offer, not an earlier one
 //	openCursor      promised        -> streaming        the leader is established
 //	                                -> sendingSnapshot  the same, but the log does not reach back far enough
 //	SnapshotSent    sendingSnapshot -> streaming
@@ -62,7 +62,7 @@ type stage uint8
 const (
 	connected       stage = iota // waiting for follower_info
 	introduced                   // follower_info received
-	asked                        // new_epoch sent, waiting for ack_epoch
+	offered                      // new_epoch sent, waiting for ack_epoch
 	promised                     // ack_epoch received
 	sendingSnapshot              // waiting for the caller to send a snapshot
 	streaming                    // sending records
@@ -81,6 +81,6 @@ func (l *link) voted() bool { return l.stage >= promised && l.answer.Vote }
 // hasCursor reports whether synchronization has begun on l, so that the fields of its cursor have a meaning.
 func (l *link) hasCursor() bool { return l.stage >= sendingSnapshot }
 
-// caughtUp reports whether l's server has acknowledged everything that was committed when it was called up to date.
+// caughtUp reports whether l's server has acknowledged everything that was committed when the leader declared it up to date.
 // On a slow link, that can be long after the up_to_date message was sent.
 func (l *link) caughtUp() bool { return l.stage == upToDate && l.matched >= l.serveFrom }

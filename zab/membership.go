@@ -18,14 +18,14 @@ type membership struct {
 }
 
 // learn notes a committed configuration from the log or from another server.
-func (ms *membership) learn(p configAt) {
-	if p.c != nil && p.at >= ms.committed.at {
-		ms.committed = p
+func (ms *membership) learn(config configAt) {
+	if config.c != nil && config.at >= ms.committed.at {
+		ms.committed = config
 	}
 }
 
 // appended notes a configuration that was added to the log.
-func (ms *membership) appended(p configAt) { ms.inLog = append(ms.inLog, p) }
+func (ms *membership) appended(config configAt) { ms.inLog = append(ms.inLog, config) }
 
 // truncated drops the configurations after the new end of the log.
 func (ms *membership) truncated(last zxid.Zxid) {
@@ -81,18 +81,18 @@ func (ms *membership) votes(id zxid.ServerID) bool {
 	return ms.any(func(cfg *Configuration) bool { return cfg.voter(id) })
 }
 
-// any reports whether holds is true for a configuration in force. It runs for every batch
+// any reports whether matches is true for a configuration in force. It runs for every batch
 // and does not allocate.
-func (ms *membership) any(holds func(*Configuration) bool) bool {
+func (ms *membership) any(matches func(*Configuration) bool) bool {
 	later := ms.later()
 	n := len(later)
-	if n > 0 && holds(later[n-1].c) {
+	if n > 0 && matches(later[n-1].c) {
 		return true
 	}
 	if n > 1 {
-		return holds(later[n-2].c)
+		return matches(later[n-2].c)
 	}
-	return ms.committed.c != nil && holds(ms.committed.c)
+	return ms.committed.c != nil && matches(ms.committed.c)
 }
 
 // newest returns the latest configuration, committed or not; nil before the first one.

@@ -18,7 +18,7 @@ const (
 	NewEpoch     Kind = leaderport.NewEpoch     // L: Epoch, Seq
 	AckEpoch     Kind = leaderport.AckEpoch     // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config
 	NackEpoch    Kind = leaderport.NackEpoch    // F: Accepted
-	HistoryPull  Kind = leaderport.HistoryPull  // L: Epoch, Zxid, Spans, Base; asks the donor for its history
+	HistoryPull  Kind = leaderport.HistoryPull  // L: Epoch, Zxid, Spans, Base; asks a follower (the donor) for its history
 	Truncate     Kind = leaderport.Truncate     // both: Zxid, the last common record
 	Proposal     Kind = leaderport.Proposal     // both: Prev, Runs, Commit; without Runs also Chain
 	Acknowledge  Kind = leaderport.Acknowledge  // both: Zxid, cumulative

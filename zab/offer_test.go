@@ -8,13 +8,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// offeredEpoch returns server 2, which has promised epoch 3 to server 1 on link 1. Its log ends with (1,1), which
+// followerWithOffer returns server 2, which has promised epoch 3 to server 1 on link 1. Its log ends with (1,1), which
 // is not committed.
-func offeredEpoch() *Core {
+func followerWithOffer() *Core {
 	first := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, nil))
 	last := record.View(record.Append(nil, first.Chain, zxid.New(1, 1), record.Transaction, nil))
 	c := New(newTestCore(2).opt, Recovered{Accepted: 1, Last: last.Zxid, LastChain: last.Chain,
-		Tail: []record.Record{first, last}, Spans: []record.Span{{Epoch: 1, Last: 1}}, Committed: bound()})
+		Tail: []record.Record{first, last}, Spans: []record.Span{{Epoch: 1, Last: 1}}, Committed: threeVoters()})
 	c.Follow(1)
 	c.LinkUp(1, 1, Incarnation{1})
 	c.Step(1, &Message{Kind: NewEpoch, Epoch: 3, Seq: 1})
@@ -25,7 +25,7 @@ func offeredEpoch() *Core {
 // Rule commit-needs-a-shared-log: the leader may replace the history that it has copied by a more recent one.
 func TestFormerDonorCommitsNothing(t *testing.T) {
 	for _, epoch := range []zxid.Epoch{3, 4} {
-		c := offeredEpoch()
+		c := followerWithOffer()
 		c.Step(1, &Message{Kind: HistoryPull, Epoch: 3, Zxid: zxid.New(1, 0), Spans: []record.Span{{Epoch: 1}}})
 		if len(sent(c.Ready(), Proposal)) == 0 {
 			t.Fatal("server 2 does not send its history")
@@ -43,7 +43,7 @@ func TestFormerDonorCommitsNothing(t *testing.T) {
 // A leader of release 0.3.0 may adopt another history while it renews its epoch, and its ping may overtake the offer.
 func TestPingOfALaterEpochCommitsNothing(t *testing.T) {
 	for _, offered := range []bool{false, true} {
-		c := offeredEpoch()
+		c := followerWithOffer()
 		c.Step(1, &Message{Kind: Proposal, Epoch: 3, Prev: c.Last()})
 		if offered {
 			c.Step(1, &Message{Kind: NewEpoch, Epoch: 5, Seq: 2})
@@ -53,7 +53,7 @@ func TestPingOfALaterEpochCommitsNothing(t *testing.T) {
 			t.Errorf("offer arrived %v: committed %s, which the leader may have dropped", offered, c.Committed())
 		}
 	}
-	c := offeredEpoch()
+	c := followerWithOffer()
 	c.Step(1, &Message{Kind: Proposal, Epoch: 3, Prev: c.Last()})
 	c.Step(1, &Message{Kind: Ping, Epoch: 3, Commit: zxid.New(3, 0)})
 	if c.Committed() != c.Last() {
@@ -62,7 +62,7 @@ func TestPingOfALaterEpochCommitsNothing(t *testing.T) {
 }
 
 func TestOnlyTheLatestOfferIsAnswered(t *testing.T) {
-	c := offeredEpoch()
+	c := followerWithOffer()
 	c.Step(1, &Message{Kind: NewEpoch, Epoch: 4, Seq: 2})
 	c.Step(1, &Message{Kind: NewEpoch, Epoch: 4, Seq: 3})
 	var answered []uint64

@@ -36,12 +36,12 @@ type Options struct {
 	// have the same TableHash.
 	Table     []Member
 	TableHash uint64
-	// TableRewritten is set if the file with the table is updated when the members change. Then this table is outdated, and
-	// asks for nothing.
+	// TableRewritten is set if the file with the table is updated when the members change. After such a change this table is
+	// outdated, and no longer causes a change of the members.
 	TableRewritten bool
-	// TableIncomplete is set if the table lacks this server's own address. Then it asks for nothing either.
+	// TableIncomplete is set if the table lacks this server's own address. Such a table causes no change of the members either.
 	TableIncomplete bool
-	// Complete returns the whole address of a member of the node table, which may lack the port for clients; nil if the
+	// Complete returns the complete address of a member of the node table, which may lack the port for clients; nil if the
 	// table has it. Complete and AtAddress are called within steps, so they must not wait for a lock or write a log.
 	Complete func(*Member) string
 	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.

@@ -7,7 +7,7 @@ import (
 )
 
 // distantLeader leads servers 2 and 3, which are far away.
-func distantLeader(t *testing.T) *script {
+func distantLeader(t *testing.T) *scriptedServer {
 	t.Helper()
 	s := servingLeader(t)
 	for id := zxid.ServerID(2); id <= 5; id++ {
@@ -16,28 +16,28 @@ func distantLeader(t *testing.T) *script {
 	return s
 }
 
-func (s *script) write() zxid.Zxid {
+func (s *scriptedServer) write() zxid.Zxid {
 	return s.Propose(func(b []byte) []byte { return append(b, "write"...) })
 }
 
 func TestLeaderAcknowledgesToPairsOnly(t *testing.T) {
 	for name, test := range map[string]struct {
-		prepare func(*script)
+		prepare func(*scriptedServer)
 		want    int
 	}{
-		"three voters":    {func(*script) {}, 2},
-		"a near follower": {func(s *script) { s.SetRoundTrip(2, pairRoundTripMin-1) }, 1},
-		"an observer":     {func(s *script) { s.joins(4) }, 2},
-		"four voters":     {func(s *script) { s.joins(4); s.acks(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, 0},
-		"members change":  {func(s *script) { s.reconfigure(1, 2) }, 0},
-		"weights": {func(s *script) {
+		"three voters":    {func(*scriptedServer) {}, 2},
+		"a near follower": {func(s *scriptedServer) { s.SetRoundTrip(2, pairRoundTripMin-1) }, 1},
+		"an observer":     {func(s *scriptedServer) { s.addGuest(4) }, 2},
+		"four voters":     {func(s *scriptedServer) { s.addGuest(4); s.acknowledgeFrom(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, 0},
+		"members change":  {func(s *scriptedServer) { s.reconfigure(1, 2) }, 0},
+		"weights": {func(s *scriptedServer) {
 			heavy := members(1, 2, 3)
 			heavy[0].Vote.Weight, heavy[1].Vote.Weight, heavy[2].Vote.Weight = 1, 3, 1
 			if err := s.Reconfigure(heavy, 0, 0); err != nil {
 				t.Fatal(err)
 			}
 			s.run()
-			s.acks(s.Last(), 2, 3)
+			s.acknowledgeFrom(s.Last(), 2, 3)
 		}, 1},
 	} {
 		s := distantLeader(t)
@@ -66,20 +66,20 @@ func TestFollowerCommitsWhatBothHave(t *testing.T) {
 		"an earlier epoch": {old, true, 0},
 	} {
 		for _, leaderFirst := range []bool{true, false} {
-			f := followerOf(t, 3)
-			f.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: runs(history)})
-			rd, ack := f.Ready(), &Message{Kind: Acknowledge, Epoch: 3, Zxid: test.leaderAcked}
+			follower := followerOf(t, 3)
+			follower.Step(1, &Message{Kind: Proposal, Epoch: 3, Runs: runs(history)})
+			rd, ack := follower.Ready(), &Message{Kind: Acknowledge, Epoch: 3, Zxid: test.leaderAcked}
 			if leaderFirst {
-				f.Step(1, ack)
+				follower.Step(1, ack)
 			}
 			if test.synced {
-				persisted(f, rd)
+				persisted(follower, rd)
 			}
 			if !leaderFirst {
-				f.Step(1, ack)
+				follower.Step(1, ack)
 			}
-			if f.Committed() != test.want {
-				t.Errorf("%s, the leader first %v: committed %s, want %s", name, leaderFirst, f.Committed(), test.want)
+			if follower.Committed() != test.want {
+				t.Errorf("%s, the leader first %v: committed %s, want %s", name, leaderFirst, follower.Committed(), test.want)
 			}
 		}
 	}

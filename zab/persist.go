@@ -14,7 +14,7 @@ type PersistKind uint8
 const (
 	PersistAppend   PersistKind = iota // append Records
 	PersistTruncate                    // drop every record after Zxid (rule truncate-before-append)
-	PersistPromise                     // Epoch promised to server To: both slots (rule two-copies-of-a-promise)
+	PersistPromise                     // store, in both copies, that Epoch is promised to server To (rule two-copies-of-a-promise)
 	PersistBarrier                     // nothing to write; it completes when all earlier operations are durable
 	PersistMark                        // note that the configuration in record Zxid is committed, and its cluster
 	PersistInstall                     // install the snapshot from Link (rule install-all-or-nothing)
@@ -81,11 +81,11 @@ func (c *Core) flushAppends() {
 	if len(records) == 0 {
 		return
 	}
-	if cap(c.spare) == 0 { // the next batch will probably be as long
-		c.spare = make([]record.Record, 0, min(len(records), reuse.BatchCapacityMax))
+	if cap(c.spareAppended) == 0 { // the next batch will probably be as long
+		c.spareAppended = make([]record.Record, 0, min(len(records), reuse.BatchCapacityMax))
 	}
-	c.appended = c.spare
-	c.spare = nil
+	c.appended = c.spareAppended
+	c.spareAppended = nil
 	last := records[len(records)-1].Zxid
 	c.addPersist(PersistOp{Kind: PersistAppend, Records: records, Zxid: last, Committed: c.committed})
 }
@@ -108,7 +108,7 @@ func (c *Core) onPersisted(op PersistOp) {
 		for i := range op.Records {
 			c.unsynced -= len(op.Records[i].Raw)
 		}
-		c.spare = reuse.EmptiedBatch(op.Records)
+		c.spareAppended = reuse.EmptiedBatch(op.Records)
 	case PersistTruncate:
 		c.durable = op.Zxid
 	case PersistInstall:

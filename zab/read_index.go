@@ -9,10 +9,10 @@ import (
 
 // pendingRead is one server's round of reads. It waits until a quorum confirms that this server still leads.
 type pendingRead struct {
-	link  LinkID    // 0 for this server itself
-	round uint64    // as the asking server numbers it
-	at    zxid.Zxid // the read index: what may have been committed when the ping was sent
-	seq   uint64    // the ping that a quorum must answer; 0 before it is sent
+	link    LinkID    // 0 for this server itself
+	round   uint64    // as the asking server numbers it
+	index   zxid.Zxid // the read index: what may have been committed when the ping was sent
+	pingSeq uint64    // the ping that a quorum must answer; 0 before it is sent
 }
 
 // readsMax bounds the waiting rounds of one server. Beyond it, the newest waiting round is merged
@@ -86,7 +86,7 @@ func (c *Core) addRead(from LinkID, round uint64) {
 		round = max(round, reads[newest].round)
 		// A grant covers all earlier rounds, so the new round can replace the previous one. That costs
 		// nothing as long as the previous one has no ping.
-		if reads[newest].seq == 0 || waiting >= readsMax {
+		if reads[newest].pingSeq == 0 || waiting >= readsMax {
 			reads = slices.Delete(reads, newest, newest+1)
 		}
 	}
@@ -101,7 +101,7 @@ func (c *Core) sendReads() {
 	// The new rounds are at the end.
 	reads := c.lead.reads
 	first := len(reads)
-	for first > 0 && reads[first-1].seq == 0 {
+	for first > 0 && reads[first-1].pingSeq == 0 {
 		first--
 	}
 	if first == len(reads) {
@@ -109,8 +109,8 @@ func (c *Core) sendReads() {
 	}
 	c.ping()
 	for i := first; i < len(reads); i++ {
-		reads[i].seq = c.lead.pingSeq
-		reads[i].at = c.readIndex()
+		reads[i].pingSeq = c.lead.pingSeq
+		reads[i].index = c.readIndex()
 	}
 	c.answerReads() // the leader may be a quorum by itself
 }
@@ -145,14 +145,14 @@ func (c *Core) answerReads() {
 	seq := c.confirmedSeq()
 	n := 0
 	for _, r := range c.lead.reads {
-		if r.seq == 0 || r.seq > seq {
+		if r.pingSeq == 0 || r.pingSeq > seq {
 			break
 		}
 		n++
 		if r.link == 0 {
-			c.ready.Grants = append(c.ready.Grants, Grant{Round: r.round, Zxid: r.at})
+			c.ready.Grants = append(c.ready.Grants, Grant{Round: r.round, Zxid: r.index})
 		} else {
-			c.send(r.link, Message{Kind: ReadGrant, Epoch: c.epoch, Seq: r.round, Zxid: r.at})
+			c.send(r.link, Message{Kind: ReadGrant, Epoch: c.epoch, Seq: r.round, Zxid: r.index})
 		}
 	}
 	c.lead.reads = slices.Delete(c.lead.reads, 0, n)

@@ -11,19 +11,19 @@ import (
 // it remembers is bounded.
 func TestEveryRoundOfReadsIsAnswered(t *testing.T) {
 	s := servingLeader(t)
-	observer := s.joins(4) // unlike those of server 2, its rounds wait for pongs
+	observer := s.addGuest(4) // unlike those of server 2, its rounds wait for pongs
 	const rounds = 100 * readsMax
-	reached, asked := map[LinkID]uint64{}, uint64(0)
+	granted, requested := map[LinkID]uint64{}, uint64(0)
 	var pings []Message // on their way to server 2, and their pongs back
-	turn := func() {
+	collectReady := func() {
 		rd := s.Ready()
 		for _, g := range rd.Grants {
-			reached[0] = g.Round
+			granted[0] = g.Round
 		}
 		for _, o := range rd.Send {
 			switch {
 			case o.M.Kind == ReadGrant:
-				reached[o.Link] = o.M.Seq
+				granted[o.Link] = o.M.Seq
 			case o.M.Kind == Ping && o.Link == 2:
 				pings = append(pings, o.M)
 			}
@@ -32,28 +32,28 @@ func TestEveryRoundOfReadsIsAnswered(t *testing.T) {
 			t.Fatalf("the leader remembers %d rounds", n)
 		}
 	}
-	const underWay = 2 * readsMax // more than the leader remembers
-	for asked < rounds {
-		asked++
-		s.ReadIndex(asked)
-		s.Step(2, &Message{Kind: ReadRequest, Seq: asked})
-		s.Step(observer, &Message{Kind: ReadRequest, Seq: asked})
-		turn()
-		if len(pings) > underWay {
+	const pingsInFlight = 2 * readsMax // more than the leader remembers
+	for requested < rounds {
+		requested++
+		s.ReadIndex(requested)
+		s.Step(2, &Message{Kind: ReadRequest, Seq: requested})
+		s.Step(observer, &Message{Kind: ReadRequest, Seq: requested})
+		collectReady()
+		if len(pings) > pingsInFlight {
 			s.Step(2, &Message{Kind: Pong, Seq: pings[0].Seq, Time: pings[0].Time})
 			pings = pings[1:]
 		}
-		if asked > 4*underWay && reached[0]+4*underWay < asked {
-			t.Fatalf("round %d was requested, but only %d is answered: new rounds delay old ones", asked, reached[0])
+		if requested > 4*pingsInFlight && granted[0]+4*pingsInFlight < requested {
+			t.Fatalf("round %d was requested, but only %d is answered: new rounds delay old ones", requested, granted[0])
 		}
 	}
 	for _, m := range pings {
 		s.Step(2, &Message{Kind: Pong, Seq: m.Seq, Time: m.Time})
-		turn()
+		collectReady()
 	}
 	for _, link := range []LinkID{0, 2, observer} {
-		if reached[link] != rounds {
-			t.Errorf("link %d: %d of %d rounds are answered", link, reached[link], rounds)
+		if granted[link] != rounds {
+			t.Errorf("link %d: %d of %d rounds are answered", link, granted[link], rounds)
 		}
 	}
 }
@@ -78,13 +78,13 @@ func TestEarlyReadsWait(t *testing.T) {
 }
 
 // requestRead has the server on a link ask for a read index, and returns what the leader sends before any answer.
-func (s *script) requestRead(from LinkID, round uint64) Ready {
+func (s *scriptedServer) requestRead(from LinkID, round uint64) Ready {
 	s.Step(from, &Message{Kind: ReadRequest, Epoch: 3, Seq: round})
 	return s.Ready()
 }
 
 // commitWeights commits these weights for servers 1, 2 and 3.
-func (s *script) commitWeights(weights ...uint16) {
+func (s *scriptedServer) commitWeights(weights ...uint16) {
 	s.t.Helper()
 	weighted := members(1, 2, 3)
 	for i, weight := range weights {
@@ -94,17 +94,17 @@ func (s *script) commitWeights(weights ...uint16) {
 		s.t.Fatal(err)
 	}
 	s.run()
-	s.acks(s.Last(), 2, 3)
+	s.acknowledgeFrom(s.Last(), 2, 3)
 }
 
 // reconnect replaces the link of server 2 by one from this data directory, on which nothing has been said yet.
-func (s *script) reconnect(directory Incarnation) {
+func (s *scriptedServer) reconnect(directory Incarnation) {
 	s.LinkDown(2)
 	s.LinkUp(2, 2, directory)
 }
 
 // answerOffer has server 2 introduce itself, and accept the epoch that it is offered.
-func (s *script) answerOffer() {
+func (s *scriptedServer) answerOffer() {
 	s.Step(2, &Message{Kind: FollowerInfo, Accepted: 3, Zxid: s.Last()})
 	s.run()
 	s.Step(2, &Message{Kind: AckEpoch, Epoch: s.epoch, Seq: s.lead.link(2).offer, Vote: true, Zxid: s.Last(),
@@ -114,23 +114,23 @@ func (s *script) answerOffer() {
 // Rule a-request-confirms: which requests of server 2 are granted without a ping.
 func TestRequestConfirmsInPairsOnly(t *testing.T) {
 	for name, test := range map[string]struct {
-		prepare func(*script)
+		prepare func(*scriptedServer)
 		granted bool
 	}{
-		"three voters":           {func(*script) {}, true},
-		"four voters":            {func(s *script) { s.joins(4); s.acks(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, false},
-		"it has no vote":         {func(s *script) { s.acks(s.reconfigure(1, 3), 2, 3) }, false},
-		"it is heavy":            {func(s *script) { s.commitWeights(1, 3, 1) }, true},
-		"another is heavy":       {func(s *script) { s.commitWeights(1, 1, 3) }, false},
-		"a pair in both":         {func(s *script) { s.reconfigure(1, 2) }, true},
-		"a pair in the old only": {func(s *script) { s.reconfigure(1, 3) }, false},
-		"a pair in the new only": {func(s *script) { s.commitWeights(1, 1, 3); s.reconfigure(1, 2, 3) }, false},
-		"the leader is leaving":  {func(s *script) { s.reconfigure(2, 3) }, false},
-		"a new link":             {func(s *script) { s.reconnect(Incarnation{2}) }, false},
-		"a new link, offered":    {func(s *script) { s.reconnect(Incarnation{2}); s.Step(2, &Message{Kind: FollowerInfo}) }, false},
-		"a new link, answered":   {func(s *script) { s.reconnect(Incarnation{2}); s.answerOffer() }, true},
-		"a new directory":        {func(s *script) { s.reconnect(Incarnation{9}); s.answerOffer() }, false},
-		"a renewal":              {func(s *script) { s.renew(); s.answerOffer() }, false},
+		"three voters":           {func(*scriptedServer) {}, true},
+		"four voters":            {func(s *scriptedServer) { s.addGuest(4); s.acknowledgeFrom(s.reconfigure(1, 2, 3, 4), 2, 3, 4) }, false},
+		"it has no vote":         {func(s *scriptedServer) { s.acknowledgeFrom(s.reconfigure(1, 3), 2, 3) }, false},
+		"it is heavy":            {func(s *scriptedServer) { s.commitWeights(1, 3, 1) }, true},
+		"another is heavy":       {func(s *scriptedServer) { s.commitWeights(1, 1, 3) }, false},
+		"a pair in both":         {func(s *scriptedServer) { s.reconfigure(1, 2) }, true},
+		"a pair in the old only": {func(s *scriptedServer) { s.reconfigure(1, 3) }, false},
+		"a pair in the new only": {func(s *scriptedServer) { s.commitWeights(1, 1, 3); s.reconfigure(1, 2, 3) }, false},
+		"the leader is leaving":  {func(s *scriptedServer) { s.reconfigure(2, 3) }, false},
+		"a new link":             {func(s *scriptedServer) { s.reconnect(Incarnation{2}) }, false},
+		"a new link, offered":    {func(s *scriptedServer) { s.reconnect(Incarnation{2}); s.Step(2, &Message{Kind: FollowerInfo}) }, false},
+		"a new link, answered":   {func(s *scriptedServer) { s.reconnect(Incarnation{2}); s.answerOffer() }, true},
+		"a new directory":        {func(s *scriptedServer) { s.reconnect(Incarnation{9}); s.answerOffer() }, false},
+		"a renewal":              {func(s *scriptedServer) { s.renew(); s.answerOffer() }, false},
 	} {
 		s := servingLeader(t)
 		test.prepare(s)
@@ -148,7 +148,7 @@ func TestRequestConfirmsInPairsOnly(t *testing.T) {
 // A request may have been on its way for any time, so the reads of other servers may have begun after it was sent.
 func TestRequestConfirmsNoOtherReads(t *testing.T) {
 	s := servingLeader(t)
-	observer := s.joins(4)
+	observer := s.addGuest(4)
 	s.ReadIndex(1)
 	s.requestRead(observer, 1)
 	rd := s.requestRead(2, 7)
@@ -168,12 +168,12 @@ func TestRequestCoversWhatAnotherPairMayCommit(t *testing.T) {
 }
 
 func TestRequestWaitsForTheEpochRecord(t *testing.T) {
-	s := &script{t: t, Core: leaderWithHistory(t)}
+	s := &scriptedServer{t: t, Core: leaderWithHistory(t)}
 	s.run()
 	if grants := sent(s.requestRead(2, 1), ReadGrant); len(grants) != 0 {
 		t.Errorf("granted %v before the leader serves", grants)
 	}
-	s.acks(zxid.New(3, 0), 2)
+	s.acknowledgeFrom(zxid.New(3, 0), 2)
 	s.Step(2, &Message{Kind: Pong, Seq: s.lead.pingSeq})
 	if grants := sent(s.Ready(), ReadGrant); len(grants) != 1 || grants[0].Zxid != zxid.New(3, 0) {
 		t.Errorf("grants %v, want one at the epoch record", grants)

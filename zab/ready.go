@@ -135,8 +135,8 @@ func (c *Core) Ready() Ready {
 		c.sendProposals(l) // this follower is a donor
 	}
 	r := c.ready
-	c.ready = c.previous.emptied()
-	c.previous = r
+	c.ready = c.previousReady.emptied()
+	c.previousReady = r
 	return r
 }
 

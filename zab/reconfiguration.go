@@ -74,7 +74,7 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 		m := &next.Members[i]
 		m.Incarnation = c.directoryOf(m, cfg)
 	}
-	if !next.encodes() {
+	if !next.survivesEncoding() {
 		return nil, ErrReconfigMembers
 	}
 	if !next.Quorum(func(m *Member) bool { return c.canAcknowledgeSoon(next, m) }) {
@@ -85,7 +85,7 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 
 // directoryOf returns the data directory that m gets in the configuration after cfg
 // (rule votes-belong-to-directories). A member keeps its own. A server that joins or becomes a voter gets the one
-// with which it is up to date now; otherwise it gets none, and rebind names it later.
+// with which it is up to date now; otherwise it gets none, and bindNewDirectory names it later.
 func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
 	if old := cfg.Member(m.ID); old != nil {
 		promoted := m.Voter && !old.Voter
@@ -144,8 +144,8 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	return true
 }
 
-// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, no
-// other server will do.
+// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, it considers
+// only that server.
 func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 	for _, l := range c.lead.links {
 		if wanted != 0 && l.peer != wanted {
@@ -172,10 +172,10 @@ func (c *Core) onHandOver(m *Message) {
 	c.event(Event{Kind: LeadershipOffered, Server: zxid.ServerID(m.Seq), Epoch: m.Epoch})
 }
 
-// rebind lets a voter that returned with a new data directory vote again. The voter has caught up;
+// bindNewDirectory lets a voter that returned with a new data directory vote again. The voter has caught up;
 // the configuration that names its new directory commits without its vote
 // (rule votes-belong-to-directories). It must run at the voter's address (rule a-number-is-no-identity).
-func (c *Core) rebind(l *link) {
+func (c *Core) bindNewDirectory(l *link) {
 	cfg := c.members.newest()
 	m := cfg.Member(l.peer)
 	if m == nil || !m.Voter || m.Incarnation == l.incarnation {

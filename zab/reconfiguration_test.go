@@ -9,18 +9,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// script drives the established leader 1 of servers 1, 2 and 3, epoch 3.
-type script struct {
+// scriptedServer is a Core whose peers and disk the test plays. Unless a test says otherwise, it is server 1, the
+// established leader of servers 1, 2 and 3 in epoch 3.
+type scriptedServer struct {
 	t *testing.T
 	*Core
 	nextLink LinkID
 }
 
-func servingLeader(t *testing.T) *script {
+func servingLeader(t *testing.T) *scriptedServer {
 	t.Helper()
-	s := &script{t, leaderWithHistory(t), 10}
+	s := &scriptedServer{t, leaderWithHistory(t), 10}
 	s.run()
-	s.acks(zxid.New(3, 0), 2, 3)
+	s.acknowledgeFrom(zxid.New(3, 0), 2, 3)
 	if !s.CanPropose() {
 		t.Fatal("the leader does not serve")
 	}
@@ -28,7 +29,7 @@ func servingLeader(t *testing.T) *script {
 }
 
 // run makes everything durable and returns what was sent in the meantime.
-func (s *script) run() Ready {
+func (s *scriptedServer) run() Ready {
 	rd := s.Ready()
 	send, events := slices.Clone(rd.Send), slices.Clone(rd.Events)
 	for _, op := range rd.Persist {
@@ -40,16 +41,16 @@ func (s *script) run() Ready {
 	return after
 }
 
-// acks has the links with these numbers acknowledge up to z.
-func (s *script) acks(z zxid.Zxid, links ...LinkID) {
+// acknowledgeFrom has the links with these numbers acknowledge up to z.
+func (s *scriptedServer) acknowledgeFrom(z zxid.Zxid, links ...LinkID) {
 	for _, id := range links {
 		s.Step(id, &Message{Kind: Acknowledge, Epoch: 3, Zxid: z})
 	}
 	s.run()
 }
 
-// joins connects a server that is not a member and brings it up to date.
-func (s *script) joins(id zxid.ServerID) LinkID {
+// addGuest connects a guest, a server that is not a member, and brings it up to date.
+func (s *scriptedServer) addGuest(id zxid.ServerID) LinkID {
 	s.t.Helper()
 	link := LinkID(id)
 	s.LinkUp(link, id, Incarnation{byte(id)})
@@ -57,7 +58,7 @@ func (s *script) joins(id zxid.ServerID) LinkID {
 	s.run()
 	s.Step(link, &Message{Kind: AckEpoch, Epoch: 3, Seq: s.lead.link(link).offer, Vote: true})
 	s.run()
-	s.acks(s.Committed(), link)
+	s.acknowledgeFrom(s.Committed(), link)
 	if s.lead.link(link).stage != upToDate {
 		s.t.Fatalf("server %d is not up to date", id)
 	}
@@ -72,7 +73,7 @@ func members(ids ...zxid.ServerID) []Member {
 	return out
 }
 
-func (s *script) reconfigure(ids ...zxid.ServerID) zxid.Zxid {
+func (s *scriptedServer) reconfigure(ids ...zxid.ServerID) zxid.Zxid {
 	s.t.Helper()
 	if err := s.Reconfigure(members(ids...), 0, 0); err != nil {
 		s.t.Fatalf("members %v: %v", ids, err)
@@ -81,51 +82,52 @@ func (s *script) reconfigure(ids ...zxid.ServerID) zxid.Zxid {
 	return s.Last()
 }
 
-func (s *script) committedIs(z zxid.Zxid, when string) {
+func (s *scriptedServer) wantCommitted(z zxid.Zxid, when string) {
 	s.t.Helper()
 	if s.Committed() != z {
 		s.t.Errorf("%s: committed %s, want %s", when, s.Committed(), z)
 	}
 }
 
+// write appends the body of a small transaction, for Propose.
 func write(b []byte) []byte { return append(b, "w"...) }
 
 // Rule two-majorities: from its record on, a new configuration needs its own majority and the old one's.
 func TestBothMajoritiesCountWhileAConfigurationIsPending(t *testing.T) {
 	s := servingLeader(t)
-	s.joins(4)
-	s.joins(5)
+	s.addGuest(4)
+	s.addGuest(5)
 	before := s.Committed()
 	z := s.reconfigure(1, 4, 5)
 	s.Propose(write)
 	s.run()
-	s.acks(s.Last(), 2, 3)
-	s.committedIs(before, "the old majority alone has the record")
-	s.acks(s.Last(), 4)
-	s.committedIs(s.Last(), "both have it")
+	s.acknowledgeFrom(s.Last(), 2, 3)
+	s.wantCommitted(before, "the old majority alone has the record")
+	s.acknowledgeFrom(s.Last(), 4)
+	s.wantCommitted(s.Last(), "both have it")
 	if cfg := s.Configuration(); cfg.Member(2) != nil || cfg.Member(5).Incarnation != (Incarnation{5}) ||
 		s.Last() <= z {
 		t.Errorf("configuration %+v", cfg)
 	}
 
 	other := servingLeader(t)
-	other.joins(4)
-	other.joins(5)
+	other.addGuest(4)
+	other.addGuest(5)
 	before = other.Committed()
 	other.reconfigure(1, 4, 5)
-	other.acks(other.Last(), 4, 5)
-	other.committedIs(before, "the new majority alone has the record")
-	other.acks(other.Last(), 2)
-	other.committedIs(other.Last(), "both have it")
+	other.acknowledgeFrom(other.Last(), 4, 5)
+	other.wantCommitted(before, "the new majority alone has the record")
+	other.acknowledgeFrom(other.Last(), 2)
+	other.wantCommitted(other.Last(), "both have it")
 
 	// Once it is committed the old one does not count any more.
 	other.Propose(write)
 	other.run()
 	before = other.Committed()
-	other.acks(other.Last(), 2, 3)
-	other.committedIs(before, "only removed servers have the write")
-	other.acks(other.Last(), 5)
-	other.committedIs(other.Last(), "the new majority has it")
+	other.acknowledgeFrom(other.Last(), 2, 3)
+	other.wantCommitted(before, "only removed servers have the write")
+	other.acknowledgeFrom(other.Last(), 5)
+	other.wantCommitted(other.Last(), "the new majority has it")
 }
 
 // Rules one-change-at-a-time, new-quorum-at-hand: one change at a time, and only with a quorum connected.
@@ -134,7 +136,7 @@ func TestReconfigurationsAreRefused(t *testing.T) {
 	if err := s.Reconfigure(members(1, 6, 7), 0, 0); !errors.Is(err, ErrReconfigNoQuorum) {
 		t.Errorf("a majority of servers that never connected: %v", err)
 	}
-	four := s.joins(4)
+	four := s.addGuest(4)
 	s.Step(four, &Message{Kind: Pong})
 	if err := s.Reconfigure(members(4, 6, 7), 0, 0); !errors.Is(err, ErrReconfigNoQuorum) {
 		t.Errorf("one of three is connected: %v", err)
@@ -143,7 +145,7 @@ func TestReconfigurationsAreRefused(t *testing.T) {
 	if err := s.CheckReconfigure(members(1, 2, 3)); !errors.Is(err, ErrReconfigPending) {
 		t.Errorf("while another is pending: %v", err)
 	}
-	s.acks(s.Last(), 2, 3, 4)
+	s.acknowledgeFrom(s.Last(), 2, 3, 4)
 	s.reconfigure(1, 2, 3)
 }
 
@@ -152,48 +154,48 @@ func TestReconfigurationsAreRefused(t *testing.T) {
 func TestNewVoterVotesOnceUpToDate(t *testing.T) {
 	s := servingLeader(t)
 	z := s.reconfigure(1, 2, 3, 4)
-	s.acks(z, 2, 3)
-	s.committedIs(z, "three of four have it")
+	s.acknowledgeFrom(z, 2, 3)
+	s.wantCommitted(z, "three of four have it")
 	if m := s.Configuration().Member(4); m.Incarnation != (Incarnation{}) {
 		t.Fatalf("server 4 is bound to %x before it connected", m.Incarnation)
 	}
-	s.joins(4)
+	s.addGuest(4)
 	bind := s.Last()
 	if bind == z {
 		t.Fatal("no configuration binds server 4 although it is up to date")
 	}
-	s.acks(bind, 4, 2)
-	s.committedIs(z, "server 4 and two others: its own vote must not count for its binding")
-	s.acks(bind, 3)
-	s.committedIs(bind, "three bound voters")
+	s.acknowledgeFrom(bind, 4, 2)
+	s.wantCommitted(z, "server 4 and two others: its own vote must not count for its binding")
+	s.acknowledgeFrom(bind, 3)
+	s.wantCommitted(bind, "three bound voters")
 	s.Propose(write)
 	s.run()
-	s.acks(s.Last(), 4, 2)
-	s.committedIs(s.Last(), "server 4 counts now")
+	s.acknowledgeFrom(s.Last(), 4, 2)
+	s.wantCommitted(s.Last(), "server 4 counts now")
 }
 
 // Rule votes-belong-to-directories: acknowledgements of servers without a vote do not count.
 func TestGuestsAndObserversDoNotCount(t *testing.T) {
 	s := servingLeader(t)
-	s.joins(4)
-	s.joins(5)
+	s.addGuest(4)
+	s.addGuest(5)
 	if err := s.Reconfigure([]Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 4}}, 0,
 		0); err != nil {
 		t.Fatal(err)
 	}
 	s.run()
-	s.acks(s.Last(), 2, 3)
+	s.acknowledgeFrom(s.Last(), 2, 3)
 	before := s.Committed()
 	s.Propose(write)
 	s.run()
 	s.Step(4, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
 	s.Step(5, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
-	s.committedIs(before, "an observer and a guest have the write")
+	s.wantCommitted(before, "an observer and a guest have the write")
 
 	s.Propose(write)
 	s.run()
-	s.acks(s.Last(), 2)
-	s.committedIs(s.Last(), "two of three voters have the write, without the observer")
+	s.acknowledgeFrom(s.Last(), 2)
+	s.wantCommitted(s.Last(), "two of three voters have the write, without the observer")
 }
 
 // Rule removed-leader-hands-over: a leader that is not in the new configuration proposes nothing
@@ -204,12 +206,12 @@ func TestRemovedLeaderHandsOver(t *testing.T) {
 	if s.CanPropose() {
 		t.Error("the leader proposes after the configuration that removes it")
 	}
-	s.acks(z, 3)
-	s.committedIs(zxid.New(3, 0), "one of the two that remain")
+	s.acknowledgeFrom(z, 3)
+	s.wantCommitted(zxid.New(3, 0), "one of the two that remain")
 	if s.Role() != Leading {
 		t.Fatal("the leader left before the configuration was committed")
 	}
-	s.acks(z, 2)
+	s.acknowledgeFrom(z, 2)
 	for id := LinkID(2); id <= 3; id++ {
 		s.Step(id, &Message{Kind: Pong, Time: s.now})
 	}
@@ -225,24 +227,24 @@ func TestRemovedLeaderHandsOver(t *testing.T) {
 }
 
 // A voter that is being removed gets the record that removes it: in a cluster of two that record
-// needs its acknowledgement. Found by the random walk, seed 19.
+// needs its acknowledgement.
 func TestRemovedVoterGetsItsRemoval(t *testing.T) {
 	s := servingLeader(t)
-	s.acks(s.reconfigure(1, 2), 2, 3)
+	s.acknowledgeFrom(s.reconfigure(1, 2), 2, 3)
 	z := s.reconfigure(1)
 	if l := s.lead.link(2); l.sent != z {
 		t.Errorf("server 2 was sent records up to %s, want %s", l.sent, z)
 	}
-	s.committedIs(s.Last()-1, "only the leader has it")
-	s.acks(z, 2)
-	s.committedIs(z, "both of the old two have it")
+	s.wantCommitted(s.Last()-1, "only the leader has it")
+	s.acknowledgeFrom(z, 2)
+	s.wantCommitted(z, "both of the old two have it")
 }
 
 // Rule adopt-longer-history: a voter that a pending configuration removes still counts in the one
-// before, so its longer history is adopted. Found by the random walk, seed 28580.
+// before, so its longer history is adopted.
 func TestLongerHistoryOfARemovedVoterIsAdopted(t *testing.T) {
 	c := newTestCore(2)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.members.appended(configAt{2, &Configuration{Members: []Member{{ID: 2, Voter: true,
 		Incarnation: Incarnation{2}}}}})
 	c.Lead()
@@ -260,7 +262,7 @@ func TestLongerHistoryOfARemovedVoterIsAdopted(t *testing.T) {
 // quorum of promises. If it removes the leader, the leader gives up.
 func TestAdoptedConfigurationIsChecked(t *testing.T) {
 	c := newTestCore(1)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.Lead()
 	c.LinkUp(2, 2, Incarnation{2})
 	c.Step(2, &Message{Kind: FollowerInfo})
@@ -280,8 +282,8 @@ func TestAdoptedConfigurationIsChecked(t *testing.T) {
 }
 
 // The only voter was being replaced, and the new one crashed before it had the record. The old
-// voter leads again, copies the record to the new one, and hands over. Once, neither of them could
-// stand. Found by the simulator, seed 20001534.
+// voter leads again, copies the record to the new one, and hands over. If it could not stand for election, the cluster would
+// never have a leader again.
 func TestVoterBeingReplacedKeepsLeading(t *testing.T) {
 	c := newTestCore(1)
 	c.members.learn(configAt{1, &Configuration{Members: []Member{{ID: 1, Voter: true, Incarnation: Incarnation{1}}}}})
@@ -316,7 +318,7 @@ func TestVoterBeingReplacedKeepsLeading(t *testing.T) {
 // configuration in it needs promises that the leader does not have.
 func TestAdoptedConfigurationNeedsItsQuorum(t *testing.T) {
 	c := newTestCore(1)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.Lead()
 	c.LinkUp(2, 2, Incarnation{2})
 	c.Step(2, &Message{Kind: FollowerInfo, Accepted: 1, Zxid: zxid.New(1, 1)})
@@ -349,7 +351,7 @@ func TestDiscoveryRestarts(t *testing.T) {
 		"an epoch that is used": {Zxid: zxid.New(1, 4), Spans: nil},
 	} {
 		c := newTestCore(1)
-		c.members.learn(configAt{1, bound()})
+		c.members.learn(configAt{1, threeVoters()})
 		c.Lead()
 		c.LinkUp(2, 2, Incarnation{2})
 		c.Step(2, &Message{Kind: FollowerInfo})
@@ -367,7 +369,7 @@ func TestDiscoveryRestarts(t *testing.T) {
 // Rule restart-discovery: the leader waits for a vote that can still come, but not for one that was given to another server.
 func TestTakenEpochIsGivenUp(t *testing.T) {
 	c := newTestCore(1)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.Lead()
 	c.LinkUp(2, 2, Incarnation{2})
 	c.LinkUp(3, 3, Incarnation{3})
@@ -392,22 +394,22 @@ func TestTakenEpochIsGivenUp(t *testing.T) {
 // A server that was removed while it stood for election has accepted an epoch above the cluster's. It can
 // follow again after the leader renews its epoch. A server that claims an absurd epoch causes no renewal.
 func TestStuckGuestIsFreed(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		accepted zxid.Epoch
 		renewed  bool
 	}{{4, true}, {1 << 20, false}} {
 		s := servingLeader(t)
 		s.LinkUp(9, 9, Incarnation{9})
-		s.Step(9, &Message{Kind: FollowerInfo, Accepted: c.accepted})
-		s.Step(9, &Message{Kind: NackEpoch, Accepted: c.accepted})
-		if s.lead.renewing != c.renewed {
-			t.Errorf("accepted %d: renewing %v, want %v", c.accepted, s.lead.renewing, c.renewed)
+		s.Step(9, &Message{Kind: FollowerInfo, Accepted: test.accepted})
+		s.Step(9, &Message{Kind: NackEpoch, Accepted: test.accepted})
+		if s.lead.renewing != test.renewed {
+			t.Errorf("accepted %d: renewing %v, want %v", test.accepted, s.lead.renewing, test.renewed)
 		}
-		if !c.renewed {
+		if !test.renewed {
 			continue
 		}
 		for _, id := range []LinkID{2, 3, 9} {
-			s.Step(id, &Message{Kind: FollowerInfo, Accepted: max(3, c.accepted*zxid.Epoch(id/9)),
+			s.Step(id, &Message{Kind: FollowerInfo, Accepted: max(3, test.accepted*zxid.Epoch(id/9)),
 				Zxid: zxid.New(3, 0)})
 		}
 		s.run()

@@ -24,7 +24,7 @@ func (c *Core) renew() {
 		c.send(l.id, Message{Kind: AskInfo})
 	}
 	for i := range c.lead.reads {
-		c.lead.reads[i].seq = 0 // confirm them in the new epoch
+		c.lead.reads[i].pingSeq = 0 // confirm them in the new epoch
 	}
 	c.event(Event{Kind: RenewalStarted, Zxid: c.last})
 	c.maybeChooseEpoch()
@@ -42,7 +42,7 @@ func (c *Core) RenewAbove(e zxid.Epoch) {
 	if e >= zxid.EpochMax {
 		return // there is no higher epoch
 	}
-	c.lead.above = e
+	c.lead.renewAbove = e
 	if c.canRenew() {
 		c.renew()
 	}
@@ -67,6 +67,6 @@ func (c *Core) onStuckFollower(l *link) {
 			c.restartDiscovery()
 		}
 	case NoPhase, Pull, Synchronization:
-		// review comes back to this follower later.
+		// The periodic review handles this follower later.
 	}
 }

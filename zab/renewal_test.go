@@ -40,14 +40,14 @@ func TestRenewalConfirmsNoReads(t *testing.T) {
 }
 
 // stuckFollower makes server 3 reconnect to a leader that may not renew its epoch yet. It has accepted a later epoch.
-func stuckFollower(s *script) {
+func stuckFollower(s *scriptedServer) {
 	s.lead.nextStuckRenewal = s.now + 1
 	s.LinkUp(7, 3, Incarnation{3})
 	s.Step(7, &Message{Kind: FollowerInfo, Accepted: 4})
 	s.Step(7, &Message{Kind: NackEpoch, Accepted: 4})
 }
 
-// The ping for a read once began a renewal that was due, and the read kept its index of the old epoch.
+// The ping for a read must not begin a renewal that is due, or the read would keep its index of the old epoch.
 func TestReadBeginsNoRenewal(t *testing.T) {
 	s := servingLeader(t)
 	s.Tick(s.now)
@@ -84,14 +84,15 @@ func TestReadsAreAnsweredAfterARenewal(t *testing.T) {
 	s.run()
 	s.Step(2, &Message{Kind: AckEpoch, Epoch: 4, Seq: s.lead.link(2).offer, Vote: true, Zxid: last, Spans: slices.Clone(s.spans)})
 	s.run()
-	s.acks(s.Last(), 2)
+	s.acknowledgeFrom(s.Last(), 2)
 	s.Step(2, &Message{Kind: Pong, Seq: s.lead.pingSeq})
 	if g := s.Ready().Grants; len(g) != 1 || g[0] != (Grant{1, zxid.New(4, 0)}) {
 		t.Errorf("grants %v, want round 1 at the new epoch's first record", g)
 	}
 }
 
-// A server may dial an earlier leader that follows another by now. It must not wait for that one's silence.
+// A server may dial an earlier leader that follows another by now. It must be told so at once, instead of waiting for a
+// timeout.
 func TestFollowerSaysThatItDoesNotLead(t *testing.T) {
 	c := newTestCore(1)
 	c.Follow(2)

@@ -28,7 +28,8 @@ func persisted(c *Core, rd Ready) Ready {
 	return c.Ready()
 }
 
-func bound() *Configuration {
+// threeVoters returns a configuration of the voters 1 to 3, each bound to the data directory with its number.
+func threeVoters() *Configuration {
 	return &Configuration{Members: []Member{{ID: 1, Voter: true, Incarnation: Incarnation{1}},
 		{ID: 2, Voter: true, Incarnation: Incarnation{2}},
 		{ID: 3, Voter: true, Incarnation: Incarnation{3}}}}
@@ -49,7 +50,7 @@ func TestEpochIsPromisedToOneLeader(t *testing.T) {
 		return acks[0].Vote
 	}
 	voter := newTestCore(2)
-	voter.members.learn(configAt{1, bound()})
+	voter.members.learn(configAt{1, threeVoters()})
 	if !votes(voter, 1, 3, Incarnation{3}) || !votes(voter, 2, 3, Incarnation{3}) {
 		t.Error("the first leader does not get the vote on each of its links")
 	}
@@ -59,7 +60,7 @@ func TestEpochIsPromisedToOneLeader(t *testing.T) {
 	if votes(voter, 4, 3, Incarnation{33}) {
 		t.Error("another data directory with the leader's number gets a vote in the same epoch")
 	}
-	restarted := New(voter.opt, Recovered{Accepted: 5, PromisedTo: 3, Committed: bound(), CommittedAt: 1})
+	restarted := New(voter.opt, Recovered{Accepted: 5, PromisedTo: 3, Committed: threeVoters(), CommittedAt: 1})
 	if votes(restarted, 5, 3, Incarnation{33}) {
 		t.Error("after a restart, a data directory with the leader's number gets a vote in the same epoch")
 	}
@@ -92,8 +93,8 @@ func leaderWithHistory(t *testing.T) *Core {
 	o := newTestCore(1).opt
 	c := New(o, Recovered{Accepted: 2, PromisedTo: 1, Last: tail[1].Zxid, LastChain: chain, Tail: tail,
 		Spans:     []record.Span{{Epoch: 2, Last: 1}},
-		Committed: bound(), CommittedAt: 0})
-	c.members.committed = configAt{0, bound()}
+		Committed: threeVoters(), CommittedAt: 0})
+	c.members.committed = configAt{0, threeVoters()}
 	c.Tick(1000)
 	c.Lead()
 	for id := zxid.ServerID(2); id <= 3; id++ {
@@ -124,13 +125,13 @@ func TestLeaderWithoutQuorumFails(t *testing.T) {
 }
 
 // Rule votes-belong-to-directories: a leader whose vote moves to another data directory cannot stand in for that one.
-func TestReplacedLeaderDoesNotHearItself(t *testing.T) {
+func TestReplacedLeaderDoesNotCountItself(t *testing.T) {
 	c := leaderWithHistory(t)
-	next := bound()
+	next := threeVoters()
 	next.Member(1).Incarnation = Incarnation{11}
 	c.members.appended(configAt{c.last, next})
-	delete(c.lead.heard, Incarnation{3})
-	if c.quorumHeard() {
+	delete(c.lead.lastAnswerAt, Incarnation{3})
+	if c.quorumAnsweredRecently() {
 		t.Error("the leader takes itself and server 2 for a quorum of the new configuration")
 	}
 }
@@ -172,7 +173,7 @@ func TestOnlyRecordsOfTheLeadersEpochAreCounted(t *testing.T) {
 // Rule no-gaps: a follower does not append records that do not continue its log, and leaves the leader.
 func TestProposalsMustContinueTheLog(t *testing.T) {
 	c := newTestCore(2)
-	c.members.learn(configAt{1, bound()})
+	c.members.learn(configAt{1, threeVoters()})
 	c.Follow(1)
 	c.LinkUp(1, 1, Incarnation{1})
 	c.Step(1, &Message{Kind: NewEpoch, Epoch: 3})
@@ -230,8 +231,7 @@ func TestReadIndexWaitsForALaterPong(t *testing.T) {
 }
 
 // A follower that sent follower_info twice gets two new_epoch messages. Only its answer to the
-// latest one counts, and only once: an older answer describes a log that has changed since. Found
-// by the simulator, seed 1003715.
+// latest one counts, and only once: an older answer describes a log that has changed since.
 func TestOnlyTheAnswerToTheLastOfferCounts(t *testing.T) {
 	c := leaderWithHistory(t)
 	persisted(c, c.Ready())
@@ -262,7 +262,7 @@ func TestOnlyTheAnswerToTheLastOfferCounts(t *testing.T) {
 
 // Rule votes-belong-to-directories: a leader says which voters have lost their data, because it may wait for them for ever.
 func TestLeaderNamesVotersWithoutData(t *testing.T) {
-	c := New(newTestCore(1).opt, Recovered{Accepted: 2, Last: zxid.New(2, 0), Spans: []record.Span{{Epoch: 2}}, Committed: bound()})
+	c := New(newTestCore(1).opt, Recovered{Accepted: 2, Last: zxid.New(2, 0), Spans: []record.Span{{Epoch: 2}}, Committed: threeVoters()})
 	c.Tick(1000)
 	c.Lead()
 	for id := zxid.ServerID(2); id <= 3; id++ {

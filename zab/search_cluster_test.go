@@ -25,27 +25,27 @@ type shape struct {
 	voters  int                     // the first servers found the cluster; the others are guests until they are made members
 	votes   [serversMax]quorum.Vote // of each server, whenever it is a voter
 
-	pairs   bool // the servers are far enough apart for rule a-pair-commits
-	narrow  bool // one record is in flight at a time, and old ones are read from the disk
-	batches bool // a server takes all waiting messages of a link, or all work of its disk, in one step
-	adopts  bool // leaders adopt histories while they renew their epoch, like those of release 0.3.0
+	pairs       bool // the servers are far enough apart for rule a-pair-commits
+	smallWindow bool // one record is in flight at a time, and old ones are read from the disk
+	batches     bool // a server takes all waiting messages of a link, or all work of its disk, in one step
+	adopts      bool // leaders adopt histories while they renew their epoch, like those of release 0.3.0
 }
 
-// cluster is one state of the search. Only one line of copies may be in use at a time, because they share
-// the buffers into which leaders encode records.
+// cluster is one state of the search. The search may continue from only one copy at a time, because copies share the buffers
+// into which leaders encode records.
 type cluster struct {
 	shape   *shape
 	servers []node // one for each server number, and then the replacement of a machine that still runs
 	links   []connection
 	lastID  LinkID
 	ticked  serverSet // the leaders whose clocks have advanced since the last move
-	moving  bool      // the present step is a move's own
+	inMove  bool      // a move is being made, as opposed to the steps that follow from it
 
-	ledger   ledger
-	known    zxid.Zxid   // the highest commit point that any server has had
-	reads    []askedRead // by round
-	wiped    bool        // a data directory was lost or replaced; that happens at most once
-	lostDisk disk        // as it was then
+	ledger        ledger
+	highestCommit zxid.Zxid   // the highest commit point that any server has had
+	reads         []askedRead // by round
+	wiped         bool        // a data directory was lost or replaced; that happens at most once
+	lostDisk      disk        // the disk of a wiped server, as it was before
 
 	audits bool                             // whether Audit runs after each step
 	trace  func(format string, args ...any) // nil for none
@@ -54,33 +54,33 @@ type cluster struct {
 
 // askedRead is what had happened when a round of reads was asked for.
 type askedRead struct {
-	known       zxid.Zxid  // the highest commit point that any server had had
-	established zxid.Epoch // the highest epoch in which a leader had been established
+	highestCommit zxid.Zxid  // the highest commit point that any server had had
+	established   zxid.Epoch // the highest epoch in which a leader had been established
 }
 
 // node is one machine. A crash restarts it at once: to the others, a server that is down is one that does nothing.
 type node struct {
-	id        zxid.ServerID // in moves and links
-	number    zxid.ServerID // of its server; it differs from id only for a replacement
-	prefers   zxid.ServerID // the machine that its dials reach, if two have the number
-	core      *Core
-	directory directory
-	disk      disk        // what a crash leaves
-	writes    []diskWrite // under way, the oldest first
-	logReads  []LogRead   // under way
-	snapshots []LinkID    // the links that wait for a snapshot, which is read from the disk
-	held      bool        // the disk completes nothing
-	applied   *entry
-	incoming  *entry // the snapshot that it has received last
+	id           zxid.ServerID // identifies the machine in moves and links
+	number       zxid.ServerID // its server number; it differs from id only for a replacement
+	dialsMachine zxid.ServerID // the machine that its dials reach, if two have the number
+	core         *Core
+	directory    directory
+	disk         disk        // what a crash leaves
+	writes       []diskWrite // under way, the oldest first
+	logReads     []LogRead   // under way
+	snapshots    []LinkID    // the links that wait for a snapshot, which is read from the disk
+	diskPaused   bool        // the disk completes nothing
+	applied      *entry
+	incoming     *entry // the snapshot that it has received last
 }
 
 type disk struct {
-	accepted   zxid.Epoch
-	promisedTo zxid.ServerID
-	log        *entry
-	base       *entry    // the snapshot; the log's records up to here are removed
-	committed  zxid.Zxid // the hint for recovery
-	mark       zxid.Zxid // the newest configuration that is marked as committed
+	accepted        zxid.Epoch
+	promisedTo      zxid.ServerID
+	log             *entry
+	base            *entry    // the snapshot; the log's records up to here are removed
+	committed       zxid.Zxid // the hint for recovery
+	committedConfig zxid.Zxid // the newest configuration that a PersistMark has recorded as committed
 }
 
 // diskWrite is a persist operation, and the disk as it is afterwards.
@@ -89,8 +89,8 @@ type diskWrite struct {
 	result disk
 }
 
-// written returns the disk as it is once all work under way is complete.
-func (n *node) written() disk {
+// diskAfterWrites returns the disk as it is once all work under way is complete.
+func (n *node) diskAfterWrites() disk {
 	if len(n.writes) == 0 {
 		return n.disk
 	}
@@ -156,18 +156,18 @@ func (e *end) reset() {
 }
 
 // sides returns the end of server id and the other one; nil if the connection is not that server's.
-func (k *connection) sides(id zxid.ServerID) (own, other *end) {
+func (c *connection) sides(id zxid.ServerID) (own, other *end) {
 	switch id {
-	case k.ends[0].server:
-		return &k.ends[0], &k.ends[1]
-	case k.ends[1].server:
-		return &k.ends[1], &k.ends[0]
+	case c.ends[0].server:
+		return &c.ends[0], &c.ends[1]
+	case c.ends[1].server:
+		return &c.ends[1], &c.ends[0]
 	}
 	return nil, nil
 }
 
-func (k *connection) ended() bool {
-	a, b := &k.ends[0], &k.ends[1]
+func (c *connection) ended() bool {
+	a, b := &c.ends[0], &c.ends[1]
 	return a.closed && b.closed && len(a.inbox)+len(b.inbox) == 0
 }
 
@@ -186,16 +186,16 @@ func newCluster(s *shape) *cluster {
 
 func (w *cluster) server(id zxid.ServerID) *node { return &w.servers[id-1] }
 
-// reached returns the machine that answers when n dials a server number.
-func (w *cluster) reached(n *node, number zxid.ServerID) *node {
-	if n.prefers != 0 && w.server(n.prefers).number == number {
-		return w.server(n.prefers)
+// dialTarget returns the machine that answers when n dials a server number.
+func (w *cluster) dialTarget(n *node, number zxid.ServerID) *node {
+	if n.dialsMachine != 0 && w.server(n.dialsMachine).number == number {
+		return w.server(n.dialsMachine)
 	}
 	return w.server(number)
 }
 
-// hasTwin reports whether another machine has the number of n.
-func (w *cluster) hasTwin(n *node) bool {
+// sharesNumber reports whether another machine has the number of n.
+func (w *cluster) sharesNumber(n *node) bool {
 	return len(w.servers) > w.shape.servers && w.servers[w.shape.servers].number == n.number
 }
 
@@ -247,7 +247,7 @@ func (w *cluster) start(n *node, chunk []byte) {
 			SyncLimit: never, InitLimit: never},
 		HistoryBytes: DefaultHistoryBytes, WindowBytes: DefaultWindowBytes, WindowRecords: DefaultWindowRecords,
 		CounterLimit: DefaultCounterLimit, RenewalAdopts: w.shape.adopts}
-	if w.shape.narrow {
+	if w.shape.smallWindow {
 		o.HistoryBytes = 0
 		o.WindowBytes = 1
 	}
@@ -259,7 +259,7 @@ func (w *cluster) start(n *node, chunk []byte) {
 	rec := Recovered{Accepted: d.accepted, PromisedTo: d.promisedTo, Base: d.base.zxid(), Last: d.log.zxid(),
 		LastChain: d.log.chain(), Spans: d.log.spans(), Applied: n.applied.zxid(), AppliedChain: n.applied.chain(),
 		Tail: d.log.after(n.applied.zxid())}
-	if config := d.log.upTo(max(d.mark, rec.Applied)).newestConfig(); config != nil {
+	if config := d.log.upTo(max(d.committedConfig, rec.Applied)).newestConfig(); config != nil {
 		rec.Committed = config.members
 		rec.CommittedAt = config.Zxid
 	}
@@ -276,25 +276,25 @@ func (w *cluster) start(n *node, chunk []byte) {
 
 // clone returns a copy that shares nothing that changes.
 func (w *cluster) clone() *cluster {
-	v := *w
-	v.reads = slices.Clip(w.reads)
-	v.ledger.epochs = slices.Clone(w.ledger.epochs)
-	v.servers = slices.Clone(w.servers)
-	for i := range v.servers {
-		n := &v.servers[i]
+	copied := *w
+	copied.reads = slices.Clip(w.reads)
+	copied.ledger.epochs = slices.Clone(w.ledger.epochs)
+	copied.servers = slices.Clone(w.servers)
+	for i := range copied.servers {
+		n := &copied.servers[i]
 		n.core = cloneCore(n.core)
 		n.writes = slices.Clone(n.writes)
 		n.logReads = slices.Clone(n.logReads)
 		n.snapshots = slices.Clone(n.snapshots)
 	}
-	v.links = slices.Clone(w.links)
-	for i := range v.links {
-		for side := range v.links[i].ends {
-			e := &v.links[i].ends[side]
+	copied.links = slices.Clone(w.links)
+	for i := range copied.links {
+		for side := range copied.links[i].ends {
+			e := &copied.links[i].ends[side]
 			e.inbox = slices.Clone(e.inbox)
 		}
 	}
-	return &v
+	return &copied
 }
 
 // cloneCore copies a core after its Ready was taken. It must know every slice, map and pointer through which
@@ -302,9 +302,9 @@ func (w *cluster) clone() *cluster {
 func cloneCore(original *Core) *Core {
 	c := *original
 	c.ready = Ready{}
-	c.previous = Ready{}
+	c.previousReady = Ready{}
 	c.appended = nil
-	c.spare = nil
+	c.spareAppended = nil
 	c.decoded = nil
 	c.spans = slices.Clone(c.spans)
 	c.tail.records = slices.Clone(c.tail.records)
@@ -320,7 +320,7 @@ func cloneCore(original *Core) *Core {
 	}
 	c.lead.answered = slices.Clone(c.lead.answered)
 	c.lead.reads = slices.Clone(c.lead.reads)
-	c.lead.heard = maps.Clone(c.lead.heard)
+	c.lead.lastAnswerAt = maps.Clone(c.lead.lastAnswerAt)
 	return &c
 }
 

@@ -18,8 +18,8 @@ const (
 	ofLogs                   // what all servers have, compared with what is committed
 	ofRivals                 // two servers that lead at the same time
 	ofReads                  // how outdated a leader is, and what could confirm a read there
-	ofDeviations             // two deviations that one leadership has met
-	views
+	ofDeviations             // two deviations that occurred in one leadership
+	views                    // the number of views
 )
 
 // feature is the hash of what one view shows.
@@ -53,7 +53,7 @@ func (f feature) withAll(parts []feature) feature {
 // leaderOf returns n if it leads, or the leader that it follows; nil for none.
 func (w *cluster) leaderOf(n *node) *node {
 	if number, _ := n.core.Leader(); n.core.Role() == Following {
-		n = w.reached(n, number)
+		n = w.dialTarget(n, number)
 	}
 	if !n.core.IsLeader() {
 		return nil
@@ -85,26 +85,26 @@ func (w *cluster) describeLeader(n *node, report func(view, feature)) {
 // describeReads reports what a leader has not heard of, and which requests are on their way to it.
 func (w *cluster) describeReads(n *node, report func(view, feature)) {
 	c := n.core
-	leader := feature(c.phase).withFlags(c.lead.serving, len(c.lead.reads) > 0, w.known > c.committed,
+	leader := feature(c.phase).withFlags(c.lead.serving, len(c.lead.reads) > 0, w.highestCommit > c.committed,
 		w.ledger.highestEpoch() > c.last.Epoch())
 	isRequest := func(p packet) bool { return p.kind == carriesMessage && p.message.Kind == ReadRequest }
 	for _, l := range c.lead.links {
-		k := w.connection(l.id)
-		if k == nil {
+		conn := w.connection(l.id)
+		if conn == nil {
 			continue
 		}
-		own, _ := k.sides(n.id)
+		own, _ := conn.sides(n.id)
 		report(ofReads, leader.withFlags(l.stage >= promised, c.members.votes(l.peer), own.closed, own.flow == flowing,
 			slices.ContainsFunc(own.inbox, isRequest)))
 	}
 }
 
-// leaderFeature says what a leader is doing, and how far others have overtaken it.
+// leaderFeature says what a leader is doing, and whether a later leader has superseded it.
 func (w *cluster) leaderFeature(n *node) feature {
 	c := n.core
-	overtaken := slices.ContainsFunc(w.ledger.epochs, func(e ledgerEpoch) bool { return e.log.Zxid.Epoch() > c.last.Epoch() })
+	superseded := slices.ContainsFunc(w.ledger.epochs, func(e ledgerEpoch) bool { return e.log.Zxid.Epoch() > c.last.Epoch() })
 	return feature(c.phase).withFlags(c.lead.promised, c.lead.serving, c.last > c.committed, c.members.pending(),
-		len(c.lead.reads) > 0, overtaken, !c.has(w.ledger.committed.zxid()))
+		len(c.lead.reads) > 0, superseded, !c.has(w.ledger.committed.zxid()))
 }
 
 // followerFeature says how far a follower is, and how its log differs from the leader's.
@@ -117,12 +117,12 @@ func (w *cluster) followerFeature(leader *node, l *link) feature {
 // withDetails adds what the follower itself is doing, and what holds the two servers up.
 func (w *cluster) withDetails(f feature, leader *node, l *link) feature {
 	follower := w.atOtherEnd(l)
-	c, fc := leader.core, follower.core
-	f = f.with(uint64(fc.phase))
-	f = f.withFlags(fc.epoch == c.epoch, fc.accepted > c.accepted, fc.last > fc.committed, fc.committed > c.committed,
-		fc.follow.link != nil && fc.follow.link.stage != connected, c.members.votes(l.peer), follower.held, leader.held)
-	if k := w.connection(l.id); k != nil {
-		f = f.with(uint64(k.ends[0].flow)).withFlags(k.ends[1].flow == flowing)
+	c, followerCore := leader.core, follower.core
+	f = f.with(uint64(followerCore.phase))
+	f = f.withFlags(followerCore.epoch == c.epoch, followerCore.accepted > c.accepted, followerCore.last > followerCore.committed, followerCore.committed > c.committed,
+		followerCore.follow.link != nil && followerCore.follow.link.stage != connected, c.members.votes(l.peer), follower.diskPaused, leader.diskPaused)
+	if conn := w.connection(l.id); conn != nil {
+		f = f.with(uint64(conn.ends[0].flow)).withFlags(conn.ends[1].flow == flowing)
 	}
 	return f
 }
@@ -154,7 +154,8 @@ func (w *cluster) describeRivals(n *node, report func(view, feature)) {
 	}
 }
 
-// rivalFeature says how far a leader is, and whether most servers could still follow it without teaching it anything.
+// rivalFeature says how far a leader is, and whether most servers could still follow it without having a later epoch or a
+// longer log.
 func (w *cluster) rivalFeature(n, rival *node) feature {
 	c := n.core
 	behind := 0
@@ -164,12 +165,12 @@ func (w *cluster) rivalFeature(n, rival *node) feature {
 		}
 	}
 	return feature(0).withFlags(c.epoch > rival.core.epoch, c.Established(), c.members.pending(), 2*behind > w.shape.voters,
-		w.hasTwin(n))
+		w.sharesNumber(n))
 }
 
-// describeDeviations reports the pairs of deviations that a leader has met.
-func describeDeviations(met deviation.Set, report func(view, feature)) {
-	for first := met; first != 0; first &= first - 1 {
+// describeDeviations reports the pairs of deviations that a leader has gone through.
+func describeDeviations(seen deviation.Set, report func(view, feature)) {
+	for first := seen; first != 0; first &= first - 1 {
 		for second := first; second != 0; second &= second - 1 {
 			report(ofDeviations, feature(first&-first|second&-second))
 		}

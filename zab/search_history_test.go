@@ -23,7 +23,7 @@ type entry struct {
 // extended returns the history e followed by r.
 func (e *entry) extended(r record.Record) (*entry, error) {
 	if !r.Zxid.Follows(e.zxid()) || r.Chain != record.NextChain(e.chain(), r.Zxid, r.Kind, r.Body()) {
-		return nil, fmt.Errorf("%s does not continue a log that ends at %s (rule no-gaps)", short(r.Zxid), short(e.zxid()))
+		return nil, fmt.Errorf("%s does not continue a log that ends at %s (rule no-gaps)", shortZxid(r.Zxid), shortZxid(e.zxid()))
 	}
 	next := &entry{Record: r, previous: e, config: e.newestConfig()}
 	if r.Kind == record.Transaction || len(r.Body()) == 0 {
@@ -161,7 +161,7 @@ func (l *ledger) log(e *entry) error {
 	case e.includes(epoch.log):
 		epoch.log = e
 	case !epoch.log.includes(e):
-		return fmt.Errorf("there are two records %s (rule same-zxid-same-history)", short(e.Zxid))
+		return fmt.Errorf("there are two records %s (rule same-zxid-same-history)", shortZxid(e.Zxid))
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (l *ledger) commit(epoch *ledgerEpoch, e *entry) error {
 		return nil
 	}
 	if !e.includes(l.committed) {
-		return fmt.Errorf("%s and %s are both committed, in different histories (one order)", short(e.Zxid), short(l.committed.Zxid))
+		return fmt.Errorf("%s and %s are both committed, in different histories (one order)", shortZxid(e.Zxid), shortZxid(l.committed.Zxid))
 	}
 	l.committed = e
 	return l.checkLeaders()
@@ -214,7 +214,7 @@ func (l *ledger) checkLeaders() error {
 		log := l.epochs[i].log
 		if log.Zxid.Epoch() > l.committed.zxid().Epoch() && !log.includes(l.committed) {
 			return fmt.Errorf("the leader of epoch %d lacks %s, which is committed (rule majority-commits)", log.Zxid.Epoch(),
-				short(l.committed.Zxid))
+				shortZxid(l.committed.Zxid))
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ var moveKinds = []*moveKind{
 	// replace N: an empty machine starts with the number of N, which keeps running.
 	{name: "replace", weight: 8, optional: true, possible: canWipe, do: (*cluster).replace},
 	// reach N S: when S next dial the number of N, they reach N, and not the other machine with that number.
-	{name: "reach", weight: 3, operands: someOthers, possible: runsTwice, do: (*cluster).reach},
+	{name: "reach", weight: 3, operands: someOthers, possible: numberIsShared, do: (*cluster).reach},
 	// hold N, release N: N's disk stops, or goes on. sync N: the held disk completes one operation.
 	{name: "hold", weight: 8, possible: diskRuns, do: (*cluster).hold},
 	{name: "release", weight: 4, possible: diskIsHeld, do: (*cluster).release},
@@ -118,9 +118,9 @@ func (w *cluster) play(m move, observe func(steps int, n *node)) {
 	}()
 	w.ticked = 0
 	n := w.server(m.server)
-	w.moving = true
+	w.inMove = true
 	m.kind.do(w, n, m.others)
-	w.moving = false
+	w.inMove = false
 	for steps := 1; n != nil && w.err == nil; steps++ {
 		if observe != nil {
 			observe(steps, n)
@@ -141,25 +141,26 @@ func leads(_ *cluster, n *node, _ serverSet) bool        { return n.core.IsLeade
 func leadsOthers(_ *cluster, n *node, s serverSet) bool  { return n.core.IsLeader() && s != 0 }
 func hasRole(_ *cluster, n *node, _ serverSet) bool      { return n.core.Role() != Looking }
 func canPropose(_ *cluster, n *node, _ serverSet) bool   { return n.core.CanPropose() }
-func diskRuns(_ *cluster, n *node, _ serverSet) bool     { return !n.held }
-func diskIsHeld(_ *cluster, n *node, _ serverSet) bool   { return n.held }
-func diskIsBehind(_ *cluster, n *node, _ serverSet) bool { return n.held && n.diskHasWork() }
+func diskRuns(_ *cluster, n *node, _ serverSet) bool     { return !n.diskPaused }
+func diskIsHeld(_ *cluster, n *node, _ serverSet) bool   { return n.diskPaused }
+func diskIsBehind(_ *cluster, n *node, _ serverSet) bool { return n.diskPaused && n.diskHasWork() }
 
 func canChange(w *cluster, n *node, s serverSet) bool {
 	return n.core.CanPropose() && len(w.members(s)) > 0
 }
 
 func canTrim(_ *cluster, n *node, _ serverSet) bool {
-	return n.applied.zxid() > n.written().base.zxid() && n.applied.Zxid <= n.core.Durable()
+	return n.applied.zxid() > n.diskAfterWrites().base.zxid() && n.applied.Zxid <= n.core.Durable()
 }
 
-// canWipe keeps to what a cluster can survive: if all of its first voters lost their data, they would found another one.
+// canWipe allows only the losses that a cluster can survive: if all of its first voters lost their data, they would found
+// another one.
 func canWipe(w *cluster, n *node, _ serverSet) bool {
-	remembers := func(o node) bool { return o.id != n.id && o.disk.mark != 0 }
-	return !w.wiped && slices.ContainsFunc(w.servers[:w.shape.voters], remembers)
+	hasHistory := func(o node) bool { return o.id != n.id && o.disk.committedConfig != 0 }
+	return !w.wiped && slices.ContainsFunc(w.servers[:w.shape.voters], hasHistory)
 }
 
-func runsTwice(w *cluster, n *node, s serverSet) bool { return s != 0 && w.hasTwin(n) }
+func numberIsShared(w *cluster, n *node, s serverSet) bool { return s != 0 && w.sharesNumber(n) }
 
 func isLinked(w *cluster, n *node, s serverSet) bool {
 	return w.anyLink(n, s, func(own, _ *end) bool { return !own.closed })
@@ -221,7 +222,7 @@ func (w *cluster) join(leader *node, followers serverSet) {
 func (w *cluster) reach(target *node, callers serverSet) {
 	for i := range w.servers {
 		if n := &w.servers[i]; callers.has(n.id) {
-			n.prefers = target.id
+			n.dialsMachine = target.id
 		}
 	}
 }
@@ -246,7 +247,7 @@ func (w *cluster) read(n *node, others serverSet) {
 }
 
 func (w *cluster) askForReadIndex(n *node) {
-	w.reads = append(w.reads, askedRead{known: w.known, established: w.ledger.highestEpoch()})
+	w.reads = append(w.reads, askedRead{highestCommit: w.highestCommit, established: w.ledger.highestEpoch()})
 	n.core.ReadIndex(uint64(len(w.reads)))
 	w.carryOut(n)
 }
@@ -297,11 +298,11 @@ func (w *cluster) crash(n *node, _ serverSet) {
 		own.closed = true
 		other.put(packet{kind: closes})
 	}
-	w.links = slices.DeleteFunc(w.links, func(k connection) bool { return k.ended() })
+	w.links = slices.DeleteFunc(w.links, func(conn connection) bool { return conn.ended() })
 	n.writes = nil
 	n.logReads = nil
 	n.snapshots = nil
-	n.held = false
+	n.diskPaused = false
 	w.start(n, n.core.chunk)
 	w.checkCores(n)
 }
@@ -321,8 +322,8 @@ func (w *cluster) replace(old *node, _ serverSet) {
 	w.start(w.server(id), make([]byte, 0, chunkBytes))
 }
 
-func (w *cluster) hold(n *node, _ serverSet)    { n.held = true }
-func (w *cluster) release(n *node, _ serverSet) { n.held = false }
+func (w *cluster) hold(n *node, _ serverSet)    { n.diskPaused = true }
+func (w *cluster) release(n *node, _ serverSet) { n.diskPaused = false }
 func (w *cluster) sync(n *node, _ serverSet)    { w.work(n) }
 
 func (w *cluster) stall(n *node, from serverSet) {

@@ -18,15 +18,15 @@ import (
 // orders come from moves that hold disks and links.
 func (w *cluster) step() *node {
 	for i := range w.links {
-		k := &w.links[i]
-		for side := range k.ends {
-			if e := &k.ends[side]; e.next() >= 0 {
-				return w.receive(k, e, e.next())
+		conn := &w.links[i]
+		for side := range conn.ends {
+			if e := &conn.ends[side]; e.next() >= 0 {
+				return w.receive(conn, e, e.next())
 			}
 		}
 	}
 	for i := range w.servers {
-		if n := &w.servers[i]; !n.held && n.diskHasWork() {
+		if n := &w.servers[i]; !n.diskPaused && n.diskHasWork() {
 			w.work(n)
 			return n
 		}
@@ -54,21 +54,21 @@ func (e *end) next() int {
 }
 
 // receive hands the packet at a position of e's inbox to its server, which it returns.
-func (w *cluster) receive(k *connection, e *end, position int) *node {
+func (w *cluster) receive(conn *connection, e *end, position int) *node {
 	n := w.server(e.server)
-	_, other := k.sides(n.id)
+	_, other := conn.sides(n.id)
 	for position >= 0 {
 		p := e.inbox[position]
 		e.inbox = slices.Delete(e.inbox, position, position+1)
-		w.handle(n, k.id, other.server, &p)
+		w.handle(n, conn.id, other.server, &p)
 		// The caller of a core must carry out an installation or the end of a link before it goes on.
 		if !w.shape.batches || p.kind != carriesMessage || len(n.core.ready.Close) > 0 {
 			break
 		}
 		position = e.next()
 	}
-	if k.ended() {
-		id := k.id
+	if conn.ended() {
+		id := conn.id
 		w.links = slices.DeleteFunc(w.links, func(o connection) bool { return o.id == id })
 	}
 	w.carryOut(n)
@@ -89,7 +89,7 @@ func (w *cluster) handle(n *node, id LinkID, from zxid.ServerID, p *packet) {
 	case carriesSnapshot:
 		s := p.snapshot
 		if w.trace != nil {
-			w.trace("%d -> %d  snapshot of %s", from, n.id, short(s.Zxid))
+			w.trace("%d -> %d  snapshot of %s", from, n.id, shortZxid(s.Zxid))
 		}
 		n.incoming = s
 		n.core.SnapshotReceived(id, Snapshot{Zxid: s.Zxid, Chain: s.Chain, Spans: s.spans(), Config: s.config.members,
@@ -103,9 +103,9 @@ func (n *node) diskHasWork() bool { return len(n.logReads)+len(n.writes)+len(n.s
 func (w *cluster) work(n *node) {
 	switch {
 	case len(n.logReads) > 0:
-		q := n.logReads[0]
+		read := n.logReads[0]
 		n.logReads = n.logReads[1:]
-		n.core.LogRead(q.Link, q.After, n.disk.read(q.After))
+		n.core.LogRead(read.Link, read.After, n.disk.read(read.After))
 	case len(n.writes) > 0:
 		w.completeWrites(n)
 	default:
@@ -142,8 +142,8 @@ func (w *cluster) sendSnapshots(n *node) {
 }
 
 func (w *cluster) send(n *node, id LinkID, p packet) {
-	if k := w.connection(id); k != nil {
-		_, other := k.sides(n.id)
+	if conn := w.connection(id); conn != nil {
+		_, other := conn.sides(n.id)
 		other.put(p)
 	}
 }
@@ -182,7 +182,7 @@ func (w *cluster) carryOut(n *node) {
 	n.logReads = append(n.logReads, rd.ReadLog...)
 	n.snapshots = append(n.snapshots, rd.SendSnapshot...)
 	if rd.Dial != 0 {
-		w.dial(n, w.reached(n, rd.Dial))
+		w.dial(n, w.dialTarget(n, rd.Dial))
 	}
 	w.checkCores(n)
 }
@@ -201,20 +201,20 @@ func (d *disk) read(z zxid.Zxid) []byte {
 func (w *cluster) dial(from, to *node) {
 	l := cmp.Or(to.core.lead.peer(from.number), to.core.follow.link)
 	taken := l != nil && l.peer == from.number && l.incarnation != from.directory.incarnation()
-	if taken && !w.moving {
+	if taken && !w.inMove {
 		return
 	}
 	w.lastID++
-	k := connection{id: w.lastID, ends: [2]end{{server: from.id}, {server: to.id}}}
-	k.ends[0].put(packet{kind: opens, incarnation: to.directory.incarnation()})
-	k.ends[1].put(packet{kind: opens, incarnation: from.directory.incarnation()})
-	w.links = append(w.links, k)
+	conn := connection{id: w.lastID, ends: [2]end{{server: from.id}, {server: to.id}}}
+	conn.ends[0].put(packet{kind: opens, incarnation: to.directory.incarnation()})
+	conn.ends[1].put(packet{kind: opens, incarnation: from.directory.incarnation()})
+	w.links = append(w.links, conn)
 }
 
 // close ends a link at n. What n has sent still arrives.
 func (w *cluster) close(n *node, id LinkID) {
-	if k := w.connection(id); k != nil {
-		own, other := k.sides(n.id)
+	if conn := w.connection(id); conn != nil {
+		own, other := conn.sides(n.id)
 		own.reset()
 		own.flow = flowing
 		other.put(packet{kind: closes})
@@ -223,7 +223,7 @@ func (w *cluster) close(n *node, id LinkID) {
 
 // write begins a persist operation.
 func (w *cluster) write(n *node, op *PersistOp) error {
-	d := n.written()
+	d := n.diskAfterWrites()
 	switch op.Kind {
 	case PersistAppend:
 		for _, r := range op.Records {
@@ -234,7 +234,7 @@ func (w *cluster) write(n *node, op *PersistOp) error {
 		d.committed = op.Committed
 	case PersistTruncate:
 		if op.Zxid < n.applied.zxid() {
-			return fmt.Errorf("it truncates its log to %s, but has applied %s", short(op.Zxid), short(n.applied.Zxid))
+			return fmt.Errorf("it truncates its log to %s, but has applied %s", shortZxid(op.Zxid), shortZxid(n.applied.Zxid))
 		}
 		d.log = d.log.upTo(op.Zxid)
 	case PersistPromise:
@@ -244,7 +244,7 @@ func (w *cluster) write(n *node, op *PersistOp) error {
 		d.accepted = op.Epoch
 		d.promisedTo = op.To
 	case PersistMark:
-		d.mark = max(d.mark, op.Zxid)
+		d.committedConfig = max(d.committedConfig, op.Zxid)
 	case PersistInstall:
 		d.log = n.incoming
 		d.base = n.incoming
@@ -257,7 +257,7 @@ func (w *cluster) write(n *node, op *PersistOp) error {
 
 func (w *cluster) appendTo(d *disk, r record.Record) error {
 	if r.Zxid.Epoch() > d.accepted {
-		return fmt.Errorf("it logs %s in epoch %d (rule accept-before-append)", short(r.Zxid), d.accepted)
+		return fmt.Errorf("it logs %s in epoch %d (rule accept-before-append)", shortZxid(r.Zxid), d.accepted)
 	}
 	var err error
 	if d.log, err = d.log.extended(r); err != nil {
@@ -270,10 +270,10 @@ func (w *cluster) appendTo(d *disk, r record.Record) error {
 func (w *cluster) apply(n *node, r record.Record) error {
 	e := w.ledger.committed.upTo(r.Zxid)
 	if e.chain() != r.Chain {
-		return fmt.Errorf("it applies %s, which is not committed (rule apply-what-is-committed)", short(r.Zxid))
+		return fmt.Errorf("it applies %s, which is not committed (rule apply-what-is-committed)", shortZxid(r.Zxid))
 	}
 	if e.previous.chain() != n.applied.chain() {
-		return fmt.Errorf("it applies %s after %s (rule apply-what-is-committed)", short(r.Zxid), short(n.applied.zxid()))
+		return fmt.Errorf("it applies %s after %s (rule apply-what-is-committed)", shortZxid(r.Zxid), shortZxid(n.applied.zxid()))
 	}
 	n.applied = e
 	return nil
@@ -282,13 +282,13 @@ func (w *cluster) apply(n *node, r record.Record) error {
 // checkGrant checks what reads conclude from a grant, and what leases do: any later leader begins after the request.
 func (w *cluster) checkGrant(g Grant) error {
 	asked := w.reads[g.Round-1]
-	if g.Zxid < asked.known {
+	if g.Zxid < asked.highestCommit {
 		return fmt.Errorf("it has the read index %s, but a server had committed %s before the request (rule confirm-before-reading)",
-			short(g.Zxid), short(asked.known))
+			shortZxid(g.Zxid), shortZxid(asked.highestCommit))
 	}
 	if g.Zxid.Epoch() < asked.established {
 		return fmt.Errorf("it has the read index %s, but epoch %d was established before the request (rule leave-before-expiry)",
-			short(g.Zxid), asked.established)
+			shortZxid(g.Zxid), asked.established)
 	}
 	return nil
 }
@@ -336,11 +336,11 @@ func (w *cluster) checkEvent(n *node, e *Event) {
 func (w *cluster) checkCores(n *node) {
 	committed := n.core.Committed()
 	if !w.ledger.committed.has(committed) {
-		w.fail("server %d commits %s, which is not committed (rule majority-commits)", n.id, short(committed))
+		w.fail("server %d commits %s, which is not committed (rule majority-commits)", n.id, shortZxid(committed))
 	}
-	w.known = max(w.known, committed)
+	w.highestCommit = max(w.highestCommit, committed)
 	if !n.disk.log.has(n.core.Durable()) {
-		w.fail("server %d takes %s for durable, but %w", n.id, short(n.core.Durable()), errNotDurable)
+		w.fail("server %d takes %s for durable, but %w", n.id, shortZxid(n.core.Durable()), errNotDurable)
 	}
 	if !w.audits || w.err != nil {
 		return
@@ -367,7 +367,7 @@ func (w *cluster) checkPromises(n *node, epoch zxid.Epoch) {
 		disk := w.diskOf(d)
 		return disk.accepted > epoch || (disk.accepted == epoch && disk.promisedTo == n.number)
 	}
-	if log := n.written().log.upTo(zxid.New(epoch, 0)); !isQuorum(log.config.members, promised) {
+	if log := n.diskAfterWrites().log.upTo(zxid.New(epoch, 0)); !isQuorum(log.config.members, promised) {
 		w.fail("server %d is established in epoch %d without the promises of a quorum (rule quorum-of-promises)", n.id, epoch)
 	}
 }
@@ -377,6 +377,6 @@ func (w *cluster) checkDurability() {
 	committed := w.ledger.committed
 	has := func(d directory) bool { return w.diskOf(d).log.includes(committed) }
 	if committed != nil && !isQuorum(committed.config.members, has) {
-		w.fail("%s is committed, but no longer on the disks of a quorum (rule majority-commits)", short(committed.Zxid))
+		w.fail("%s is committed, but no longer on the disks of a quorum (rule majority-commits)", shortZxid(committed.Zxid))
 	}
 }

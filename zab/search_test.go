@@ -17,7 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The search looks for a list of moves after which real cores break a promise. Random walks rarely get to states
+// The search looks for a list of moves after which real cores violate a guarantee. Random walks rarely get to states
 // that need several faults at the right moments. So it keeps the shortest known way to every kind of state that it
 // has seen, even one that lasts a single step, and goes on from those that it has seen least.
 //
@@ -37,9 +37,9 @@ var (
 )
 
 const (
-	pathMax   = 40 // moves from empty disks to any state that the search returns to
-	walks     = 6  // each time that it returns to one
-	walkMoves = 3  // in each walk
+	pathMax       = 40 // moves from empty disks to any state that the search returns to
+	walksPerVisit = 6  // random walks each time that it returns to such a state
+	walkMoves     = 3  // in each walk
 )
 
 // TestSearch takes a few seconds, unless flags ask for more. 'make search' does.
@@ -82,7 +82,7 @@ func TestCopiesOfAClusterAreIndependent(t *testing.T) {
 	for number := range 40 {
 		r := newRound(1, number)
 		copied, untouched := newCluster(r.shape), newCluster(r.shape)
-		m := founding(copied)
+		m := foundingMove(copied)
 		for range 25 {
 			copied.play(m, nil)
 			untouched.play(m, nil)
@@ -112,7 +112,7 @@ type search struct {
 
 func (s *search) work() {
 	for r := s.next(); r != nil; r = s.next() {
-		r.run(s.moves * length(r.number))
+		r.run(s.moves * lengthFactor(r.number))
 		s.mu.Lock()
 		s.played += r.played
 		s.steps += r.steps
@@ -124,8 +124,8 @@ func (s *search) work() {
 	}
 }
 
-// length says how many times longer than an ordinary one a round is. Short rounds try many shapes, and long ones go deep.
-func length(round int) int {
+// lengthFactor returns the length of a round, as a multiple of an ordinary one. Short rounds try many shapes, and long ones go deep.
+func lengthFactor(round int) int {
 	switch {
 	case round%64 == 0:
 		return 16
@@ -158,8 +158,8 @@ type round struct {
 	shape  *shape
 	kinds  []*moveKind // each as often as its weight says
 
-	places [views][]*place
-	known  [views]map[feature]*place
+	targets         [views][]*target
+	targetByFeature [views]map[feature]*target
 
 	played  int
 	steps   int
@@ -167,8 +167,8 @@ type round struct {
 	failure []move
 }
 
-// place is a feature that the round has seen.
-type place struct {
+// target is a feature that the round has seen, and from which it can continue.
+type target struct {
 	path   []move // the shortest known way there
 	visits int
 }
@@ -181,15 +181,15 @@ func newRound(seed uint64, number int) *round {
 			r.kinds = append(r.kinds, slices.Repeat([]*moveKind{kind}, kind.weight)...)
 		}
 	}
-	for v := range r.known {
-		r.known[v] = map[feature]*place{}
+	for v := range r.targetByFeature {
+		r.targetByFeature[v] = map[feature]*target{}
 	}
 	return r
 }
 
 func randomShape(random *rand.Rand) *shape {
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
-	s := &shape{servers: []int{3, 3, 4, 5, 5}[random.IntN(5)], pairs: !oneIn(4), narrow: oneIn(3), batches: oneIn(3), adopts: oneIn(4)}
+	s := &shape{servers: []int{3, 3, 4, 5, 5}[random.IntN(5)], pairs: !oneIn(4), smallWindow: oneIn(3), batches: oneIn(3), adopts: oneIn(4)}
 	s.voters = s.servers
 	if oneIn(4) {
 		s.voters = 2 + random.IntN(s.servers-2)
@@ -209,39 +209,39 @@ func randomShape(random *rand.Rand) *shape {
 // run searches until it has made the given number of moves, or found a failure.
 func (r *round) run(moves int) {
 	empty := newCluster(r.shape)
-	r.play(empty.clone(), nil, founding(empty))
+	r.play(empty.clone(), nil, foundingMove(empty))
 	for r.played < moves && r.failure == nil {
-		path := r.rarePlace().path
+		path := r.rareTarget().path
 		start := empty.clone()
 		start.audits = false // these steps were checked before
 		for _, m := range path {
 			start.play(m, nil)
 		}
 		start.audits = empty.audits
-		for range walks {
+		for range walksPerVisit {
 			r.walk(start.clone(), path)
 		}
 	}
 }
 
-// founding returns the move with which a round begins.
-func founding(w *cluster) move {
+// foundingMove returns the move with which a round begins.
+func foundingMove(w *cluster) move {
 	return move{kind: moveKindNamed("elect"), server: 1, others: w.allServers().without(1)}
 }
 
-// rarePlace returns one of the places that the round has visited least.
-func (r *round) rarePlace() *place {
-	places := r.places[r.random.IntN(int(views))]
-	for len(places) == 0 {
-		places = r.places[r.random.IntN(int(views))]
+// rareTarget returns one of the targets that the round has visited least.
+func (r *round) rareTarget() *target {
+	targets := r.targets[r.random.IntN(int(views))]
+	for len(targets) == 0 {
+		targets = r.targets[r.random.IntN(int(views))]
 	}
-	rarest := places[r.random.IntN(len(places))]
+	rarest := targets[r.random.IntN(len(targets))]
 	for range 7 {
-		if p := places[r.random.IntN(len(places))]; p.visits < rarest.visits {
+		if p := targets[r.random.IntN(len(targets))]; p.visits < rarest.visits {
 			rarest = p
 		}
 	}
-	rarest.visits += walks
+	rarest.visits += walksPerVisit
 	return rarest
 }
 
@@ -289,17 +289,17 @@ func (r *round) randomOperands(w *cluster, m move) serverSet {
 func (r *round) play(w *cluster, path []move, m move) []move {
 	r.played++
 	path = append(slices.Clip(path), m)
-	var met [machinesMax]deviation.Set
+	var seen [machinesMax]deviation.Set
 	for i := range w.servers {
-		met[i] = w.servers[i].core.Deviations()
+		seen[i] = w.servers[i].core.Deviations()
 	}
 	stop := 0 // the step at which the present state holds; 0 for the move's end
 	visit := func(v view, f feature) { r.visit(v, f, path, stop) }
 	w.play(m, func(steps int, n *node) {
 		r.steps++
 		stop = steps
-		if before, after := met[n.id-1], n.core.Deviations(); before != after {
-			met[n.id-1] = after
+		if before, after := seen[n.id-1], n.core.Deviations(); before != after {
+			seen[n.id-1] = after
 			r.tally.Note(before, after)
 			describeDeviations(after, visit)
 		}
@@ -323,14 +323,14 @@ func (r *round) play(w *cluster, path []move, m move) []move {
 
 // visit notes that path leads to a feature, if its last move ends at step stop.
 func (r *round) visit(v view, f feature, path []move, stop int) {
-	p := r.known[v][f]
+	p := r.targetByFeature[v][f]
 	if p == nil {
 		if len(path) > pathMax {
 			return
 		}
-		p = &place{}
-		r.known[v][f] = p
-		r.places[v] = append(r.places[v], p)
+		p = &target{}
+		r.targetByFeature[v][f] = p
+		r.targets[v] = append(r.targets[v], p)
 	}
 	p.visits++
 	if p.path == nil || len(path) < len(p.path) {

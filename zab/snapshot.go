@@ -85,7 +85,7 @@ func (c *Core) expectsSnapshot(id LinkID, s *Snapshot) bool {
 	return s.Zxid.Epoch() <= c.epoch
 }
 
-// replaceLog makes the log in memory empty, and begin after s.
+// replaceLog empties the log in memory, so that it begins after s.
 func (c *Core) replaceLog(s *Snapshot) {
 	c.flushAppends()
 	c.tail.reset(s.Zxid)

@@ -71,7 +71,7 @@ func (c *Core) Eligible() bool {
 	return c.hasVote()
 }
 
-// Electorates returns the sets of voters of which a quorum each is needed.
+// Electorates returns the sets of voters. A leader needs a quorum in each of them.
 func (c *Core) Electorates() (sets [][]quorum.Voter) {
 	for _, cfg := range c.InForce() {
 		sets = append(sets, cfg.Voters())

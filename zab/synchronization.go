@@ -29,10 +29,10 @@ func (c *Core) establish() {
 	c.enter(Synchronization)
 	c.lead.foundingConfig = nil
 
-	// From now on, the leader steps down unless it has heard a quorum lately. The promises count as that.
+	// From now on, the leader steps down unless a quorum has answered recently. The promises count as answers.
 	for _, l := range c.lead.links {
 		if l.stage == promised && l.answer.Vote {
-			c.lead.heard[l.incarnation] = c.now
+			c.lead.lastAnswerAt[l.incarnation] = c.now
 		}
 	}
 
@@ -165,7 +165,7 @@ func lacksCommitted(after zxid.Zxid) string {
 const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
 	"'zabkeeper backup restore', otherwise empty it"
 
-// upToDateLag is how many records a follower may lag when the leader calls it up to date. It
+// upToDateLag is how many records a follower may lag when the leader declares it up to date. It
 // applies them before it serves clients (rule catch-up-before-serving).
 const upToDateLag = 2000
 
@@ -186,7 +186,7 @@ func (c *Core) maybeUpToDate(l *link) {
 	l.stage = upToDate
 	l.serveFrom = c.committed
 	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})
-	c.rebind(l)
+	c.bindNewDirectory(l)
 }
 
 // onUpToDate ends this follower's synchronization. It serves clients once it has delivered m.Zxid.

@@ -17,13 +17,13 @@ func TestSynchronizationDecisions(t *testing.T) {
 		}
 		return out
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name             string
 		leader, follower []record.Span
 		last             zxid.Zxid // the follower's
 		base             zxid.Zxid // the leader's log begins after this record
 		followerBase     zxid.Zxid
-		how              syncMode
+		mode             syncMode
 		from             zxid.Zxid
 	}{
 		{"1: behind", span(1, 9, 4, 0), span(1, 7), z(1, 7), 0, 0, syncDiff, z(1, 7)},
@@ -42,23 +42,23 @@ func TestSynchronizationDecisions(t *testing.T) {
 		{"ahead within an epoch, behind in the next", span(1, 4, 2, 3), span(1, 6), z(1, 6), 0, 0, syncTruncate, z(1, 4)},
 	} {
 		core := newTestCore(1)
-		core.role, core.epoch, core.base, core.spans = Leading, 7, c.base, c.leader
-		core.delivered, core.deliveredChain = c.from, 77
+		core.role, core.epoch, core.base, core.spans = Leading, 7, test.base, test.leader
+		core.delivered, core.deliveredChain = test.from, 77
 		l := &link{id: 2, peer: 2}
-		how := core.openCursor(l, c.follower, c.last, c.followerBase)
+		mode := core.openCursor(l, test.follower, test.last, test.followerBase)
 		rd := core.ready
-		if how != c.how || c.how != syncSnapshot && l.sent != c.from {
-			t.Errorf("%s: got %s from %s, want %s from %s", c.name, how, l.sent, c.how, c.from)
+		if mode != test.mode || test.mode != syncSnapshot && l.sent != test.from {
+			t.Errorf("%s: got %s from %s, want %s from %s", test.name, mode, l.sent, test.mode, test.from)
 		}
-		if cuts := sent(rd, Truncate); (len(cuts) == 1) != (c.how == syncTruncate) ||
-			len(cuts) == 1 && cuts[0].Zxid != c.from {
-			t.Errorf("%s: truncations %v, want one to %s where it is TRUNC", c.name, cuts, c.from)
+		if truncations := sent(rd, Truncate); (len(truncations) == 1) != (test.mode == syncTruncate) ||
+			len(truncations) == 1 && truncations[0].Zxid != test.from {
+			t.Errorf("%s: truncations %v, want one to %s where it is TRUNC", test.name, truncations, test.from)
 		}
-		if snapshots := len(rd.SendSnapshot); (snapshots == 1) != (c.how == syncSnapshot) {
-			t.Errorf("%s: %d snapshots requested", c.name, snapshots)
+		if snapshots := len(rd.SendSnapshot); (snapshots == 1) != (test.mode == syncSnapshot) {
+			t.Errorf("%s: %d snapshots requested", test.name, snapshots)
 		}
-		if p := sent(rd, Proposal); c.how != syncSnapshot && (len(p) != 1 || p[0].Prev != c.from || len(p[0].Runs) != 0) {
-			t.Errorf("%s: the stream begins with %v, want an empty proposal after %s", c.name, p, c.from)
+		if p := sent(rd, Proposal); test.mode != syncSnapshot && (len(p) != 1 || p[0].Prev != test.from || len(p[0].Runs) != 0) {
+			t.Errorf("%s: the stream begins with %v, want an empty proposal after %s", test.name, p, test.from)
 		}
 	}
 }

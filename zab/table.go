@@ -11,8 +11,8 @@ import (
 // This file is not part of the protocol. It tells package nodetable about the cluster, and turns its decisions into ordinary
 // changes of members and hand-overs.
 
-// yieldEvery limits how often a leader yields, because the other server may be unable to lead.
-const yieldEvery clock.Millis = 30_000
+// yieldInterval limits how often a leader yields, because the other server may be unable to lead.
+const yieldInterval clock.Millis = 30_000
 
 // followTable takes the next step toward the members that the node tables ask for.
 func (c *Core) followTable() {
@@ -47,13 +47,13 @@ func (c *Core) followTable() {
 
 // yieldTo hands the leadership to the first of these servers that can take over.
 func (c *Core) yieldTo(successors []zxid.ServerID) {
-	if c.now < c.yieldNext {
+	if c.now < c.nextYieldAt {
 		return
 	}
 	for _, id := range successors {
 		handedOver := c.HandOver(id, "most voters were started with another node table")
 		if handedOver {
-			c.yieldNext = c.now + yieldEvery
+			c.nextYieldAt = c.now + yieldInterval
 			return
 		}
 	}
@@ -64,25 +64,25 @@ func (c *Core) yieldTo(successors []zxid.ServerID) {
 func (c *Core) SetTable(table []Member, hash uint64) {
 	c.opt.Table = table
 	c.opt.TableHash = hash
-	c.started = nil
-	c.noteStarted()
+	c.membersAtStart = nil
+	c.noteMembersAtStart()
 	if l := c.follow.link; c.role == Following && l != nil {
 		c.closeLink(l.id)
 		c.LinkDown(l.id)
 	}
 }
 
-// noteStarted remembers the members that a server finds when it first serves, if its own disk could not tell them.
-func (c *Core) noteStarted() {
-	if cfg := c.members.committed.c; c.started == nil && cfg != nil {
-		c.started = cfg.Members
+// noteMembersAtStart remembers the members that a server finds when it first serves, if it could not recover them from its disk.
+func (c *Core) noteMembersAtStart() {
+	if cfg := c.members.committed.c; c.membersAtStart == nil && cfg != nil {
+		c.membersAtStart = cfg.Members
 	}
 }
 
 // tableSituation describes the committed configuration, which must exist, and what this server knows about node tables.
 func (c *Core) tableSituation() nodetable.Situation {
 	cfg := c.members.committed.c
-	s := nodetable.Situation{
+	situation := nodetable.Situation{
 		Self:     c.opt.Self,
 		Table:    nodetable.Table{Hash: c.opt.TableHash, Incomplete: c.opt.TableIncomplete},
 		Members:  c.rowsOf(cfg.Members),
@@ -90,28 +90,28 @@ func (c *Core) tableSituation() nodetable.Situation {
 		Founders: c.members.committed.at.Counter() == 0,
 	}
 	if c.opt.TableHash != 0 && c.opt.TableHash != cfg.Table { // otherwise, as nearly always, the rows ask for nothing
-		s.Table.Rows = c.rowsOf(c.opt.Table)
+		situation.Table.Rows = c.rowsOf(c.opt.Table)
 	}
-	if c.opt.TableRewritten && c.started != nil {
-		s.Table.WrittenFor = c.rowsOf(c.started)
+	if c.opt.TableRewritten && c.membersAtStart != nil {
+		situation.Table.WrittenFor = c.rowsOf(c.membersAtStart)
 	}
 	for i := range cfg.Members {
-		if s.Members[i].Address != cfg.Members[i].Address {
-			s.Completed = true
+		if situation.Members[i].Address != cfg.Members[i].Address {
+			situation.Completed = true
 		}
 	}
 	if c.role != Leading {
-		return s
+		return situation
 	}
-	s.Connected = make([]nodetable.Server, 0, 1+len(c.lead.links))
-	s.Connected = append(s.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.hasVoteIn(cfg), UpToDate: true})
+	situation.Connected = make([]nodetable.Server, 0, 1+len(c.lead.links))
+	situation.Connected = append(situation.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.hasVoteIn(cfg), UpToDate: true})
 	for _, l := range c.lead.links {
-		s.Connected = append(s.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.hasVoteIn(cfg), UpToDate: c.nearlyCaughtUp(l)})
+		situation.Connected = append(situation.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.hasVoteIn(cfg), UpToDate: c.nearlyCaughtUp(l)})
 	}
-	return s
+	return situation
 }
 
-// rowsOf returns members with their whole addresses.
+// rowsOf returns members with their complete addresses.
 func (c *Core) rowsOf(members []Member) []nodetable.Row {
 	rows := make([]nodetable.Row, 0, len(members))
 	for i := range members {

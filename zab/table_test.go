@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// edited returns the leader of servers 1, 2 and 3, which was started with an edited table of these servers. Server 2 has
+// leaderWithEditedTable returns the leader of servers 1, 2 and 3, which was started with an edited table of these servers. Server 2 has
 // the same table.
-func edited(t *testing.T, ids ...zxid.ServerID) *script {
+func leaderWithEditedTable(t *testing.T, ids ...zxid.ServerID) *scriptedServer {
 	t.Helper()
 	s := servingLeader(t)
 	s.opt.Table, s.opt.TableHash = members(ids...), 7
@@ -17,27 +17,27 @@ func edited(t *testing.T, ids ...zxid.ServerID) *script {
 	return s
 }
 
-// wait lets the time of a ping pass. The followers answer.
-func (s *script) wait() (seen []Event) {
+// tickOnePing lets the time of a ping pass. The followers answer.
+func (s *scriptedServer) tickOnePing() (events []Event) {
 	now := s.now + s.opt.Timing.Ping
 	for _, l := range s.lead.links {
-		l.heard, s.lead.heard[l.incarnation] = now, now
+		l.lastReceivedAt, s.lead.lastAnswerAt[l.incarnation] = now, now
 	}
 	s.Tick(now)
-	seen = s.run().Events
+	events = s.run().Events
 	for _, l := range slices.Clone(s.lead.links) {
-		s.acks(s.Last(), l.id)
+		s.acknowledgeFrom(s.Last(), l.id)
 	}
-	return seen
+	return events
 }
 
 // wanted returns the members that the leader's table asks for.
-func (s *script) wanted() []Member {
+func (s *scriptedServer) wanted() []Member {
 	situation := s.tableSituation()
 	return membersOf(situation.Wanted())
 }
 
-func (s *script) membersAre(when string, want ...zxid.ServerID) {
+func (s *scriptedServer) wantMembers(when string, want ...zxid.ServerID) {
 	s.t.Helper()
 	var ids []zxid.ServerID
 	for _, m := range s.Configuration().Members {
@@ -50,47 +50,47 @@ func (s *script) membersAre(when string, want ...zxid.ServerID) {
 
 // Rules quorum-of-tables, new-rows-at-hand, tables-ask-once.
 func TestEditedTableIsFollowed(t *testing.T) {
-	s := edited(t, 1, 2, 3, 4)
-	s.wait()
-	s.membersAre("server 4 does not run", 1, 2, 3)
-	s.joins(4)
-	s.wait()
-	s.membersAre("server 4 has no table", 1, 2, 3)
+	s := leaderWithEditedTable(t, 1, 2, 3, 4)
+	s.tickOnePing()
+	s.wantMembers("server 4 does not run", 1, 2, 3)
+	s.addGuest(4)
+	s.tickOnePing()
+	s.wantMembers("server 4 has no table", 1, 2, 3)
 	s.lead.peer(4).table, s.lead.peer(2).table = 7, 8
-	if s.wait(); s.TableRequest() == nil || !slices.Equal(s.TableRequest().Elsewhere, []zxid.ServerID{2, 3}) {
+	if s.tickOnePing(); s.TableRequest() == nil || !slices.Equal(s.TableRequest().Elsewhere, []zxid.ServerID{2, 3}) {
 		t.Errorf("request %+v, want one that servers 2 and 3 do not have", s.TableRequest())
 	}
-	s.membersAre("only the leader has the table", 1, 2, 3)
+	s.wantMembers("only the leader has the table", 1, 2, 3)
 	s.lead.peer(2).table = 7
-	s.wait()
-	s.membersAre("a majority has the table", 1, 2, 3, 4)
+	s.tickOnePing()
+	s.wantMembers("a majority has the table", 1, 2, 3, 4)
 	s.reconfigure(1, 2, 3)
-	s.acks(s.Last(), 2, 3)
-	s.wait()
-	s.membersAre("an operator has removed server 4", 1, 2, 3)
+	s.acknowledgeFrom(s.Last(), 2, 3)
+	s.tickOnePing()
+	s.wantMembers("an operator has removed server 4", 1, 2, 3)
 }
 
 // Rule quorum-of-tables: a replacement that has no vote yet has no say about the members either.
 func TestTableOfAReplacementDoesNotCount(t *testing.T) {
-	s := edited(t, 1, 3)
+	s := leaderWithEditedTable(t, 1, 3)
 	s.opt.Table[1].Voter = false // the leader alone is a quorum of the new voters
 	s.opt.AtAddress = func(*Member, Incarnation) bool { return false }
 	s.lead.peer(2).incarnation = Incarnation{22}
-	s.wait()
-	s.membersAre("the leader and a server without a vote have the table", 1, 2, 3)
+	s.tickOnePing()
+	s.wantMembers("the leader and a server without a vote have the table", 1, 2, 3)
 }
 
 func TestTableRemovesServers(t *testing.T) {
-	s := edited(t, 1, 2)
-	s.wait()
-	s.membersAre("without server 3", 1, 2)
+	s := leaderWithEditedTable(t, 1, 2)
+	s.tickOnePing()
+	s.wantMembers("without server 3", 1, 2)
 }
 
 // Two tables that ask for different voters must not take turns: a quorum of the new voters needs the table too.
 func TestTableNeedsTheNewVoters(t *testing.T) {
-	s := edited(t, 1, 2, 3)
+	s := leaderWithEditedTable(t, 1, 2, 3)
 	s.opt.Table[0].Voter, s.opt.Table[1].Voter = false, false
-	s.wait()
+	s.tickOnePing()
 	if !s.Configuration().voter(1) {
 		t.Error("the only voter is a server with another table")
 	}
@@ -98,26 +98,26 @@ func TestTableNeedsTheNewVoters(t *testing.T) {
 
 // A voter that moves must have been started with its new address.
 func TestMovedServerIsAwaited(t *testing.T) {
-	s := edited(t, 1, 2, 3)
+	s := leaderWithEditedTable(t, 1, 2, 3)
 	s.opt.Table[2].Address = "new"
-	if s.wait(); s.Configuration().Member(3).Address == "new" {
+	if s.tickOnePing(); s.Configuration().Member(3).Address == "new" {
 		t.Error("server 3 was not started with the new address")
 	}
 	s.lead.peer(3).table = 7
-	if s.wait(); s.Configuration().Member(3).Address != "new" {
+	if s.tickOnePing(); s.Configuration().Member(3).Address != "new" {
 		t.Error("server 3 has its old address")
 	}
 }
 
 // If an earlier version has changed the members, it is not known which table they follow. So no server is removed.
 func TestUnknownTable(t *testing.T) {
-	s := edited(t, 1, 2, 4)
+	s := leaderWithEditedTable(t, 1, 2, 4)
 	s.opt.Table[0].Address = "new"
 	s.members.committed.at = zxid.New(2, 1)
-	s.joins(4)
+	s.addGuest(4)
 	s.lead.peer(4).table = 7
-	s.wait()
-	s.membersAre("with server 3", 1, 2, 3, 4)
+	s.tickOnePing()
+	s.wantMembers("with server 3", 1, 2, 3, 4)
 	if a := s.Configuration().Member(1).Address; a != "new" {
 		t.Errorf("server 1 has the address %q, which it had without a table", a)
 	}
@@ -125,47 +125,49 @@ func TestUnknownTable(t *testing.T) {
 
 // A leader with another table cannot follow that of the others, and may be one of those that it removes.
 func TestLeaderYieldsToTheTable(t *testing.T) {
-	s := edited(t, 1, 2, 3)
+	s := leaderWithEditedTable(t, 1, 2, 3)
 	s.opt.TableHash = 5
-	s.wait()
+	s.tickOnePing()
 	if !s.IsLeader() {
 		t.Fatal("the leader yields to a table that one server has")
 	}
 	s.lead.peer(3).table = 7
-	s.wait()
-	if seen := s.wait(); s.IsLeader() {
-		t.Errorf("the leader does not yield: %v", seen)
+	s.tickOnePing()
+	if events := s.tickOnePing(); s.IsLeader() {
+		t.Errorf("the leader does not yield: %v", events)
 	}
 }
 
-// A file that the server updates after every change asks for nothing then: the server read it before.
+// If the server rewrites its file after every change of the members, the table that it read before a change is outdated, and
+// must not undo that change.
 func TestRewrittenTableIsOutdated(t *testing.T) {
-	s := edited(t, 1, 2, 3, 4)
-	s.opt.TableRewritten, s.started = true, s.Configuration().Members
-	s.joins(5)
+	s := leaderWithEditedTable(t, 1, 2, 3, 4)
+	s.opt.TableRewritten, s.membersAtStart = true, s.Configuration().Members
+	s.addGuest(5)
 	s.reconfigure(1, 2, 3, 5)
-	s.acks(s.Last(), 2, 3, 5)
-	s.joins(4)
+	s.acknowledgeFrom(s.Last(), 2, 3, 5)
+	s.addGuest(4)
 	s.lead.peer(4).table = 7
-	s.wait()
-	s.membersAre("an operator has added server 5", 1, 2, 3, 5)
+	s.tickOnePing()
+	s.wantMembers("an operator has added server 5", 1, 2, 3, 5)
 	if s.TableRequest() != nil {
 		t.Errorf("request %+v", s.TableRequest())
 	}
 	s.lead.peer(2).table, s.lead.peer(3).table, s.lead.peer(5).table = 8, 8, 8
-	if s.wait(); s.IsLeader() {
+	if s.tickOnePing(); s.IsLeader() {
 		t.Error("it does not yield to a newer table, which may remove it")
 	}
 }
 
-// A server that began empty, or that has missed a change of the members, knows only when it serves what its file follows.
+// A server that began empty, or that has missed a change of the members, learns only when it begins to serve which members
+// its file was written for.
 func TestRewrittenTableOfALateServer(t *testing.T) {
-	s := edited(t, 1, 2, 3, 4)
-	edited := s.opt
-	edited.TableRewritten = true
-	s.Core = New(edited, Recovered{Committed: &Configuration{Members: members(1, 2), Table: 6}})
+	s := leaderWithEditedTable(t, 1, 2, 3, 4)
+	options := s.opt
+	options.TableRewritten = true
+	s.Core = New(options, Recovered{Committed: &Configuration{Members: members(1, 2), Table: 6}})
 	s.Follow(2)
-	s.learnFrom(&Message{ConfigZxid: 1, Config: AppendConfiguration(nil, bound())})
+	s.learnFrom(&Message{ConfigZxid: 1, Config: AppendConfiguration(nil, threeVoters())})
 	if s.TableRequest() == nil {
 		t.Error("a change of the members that it has missed makes its edited table outdated")
 	}
@@ -176,9 +178,9 @@ func TestRewrittenTableOfALateServer(t *testing.T) {
 	}
 }
 
-// A server that ran alone follows the whole row of its first table. One vote can be written in two ways.
+// A server that ran alone takes its weight and group from its first table. The weights 0 and 1 both mean one vote.
 func TestTableSaysHowServersVote(t *testing.T) {
-	s := edited(t, 1, 2, 3)
+	s := leaderWithEditedTable(t, 1, 2, 3)
 	for i := range s.opt.Table {
 		s.opt.Table[i].Vote.Weight = 1
 	}
@@ -186,7 +188,7 @@ func TestTableSaysHowServersVote(t *testing.T) {
 		t.Errorf("request %+v, but all servers have one vote", s.TableRequest())
 	}
 	s.opt.Table[0].Vote.Group = 1
-	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: bound().Members[:1]}}
+	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: threeVoters().Members[:1]}}
 	if m := s.wanted()[0]; m.Vote.Group != 1 {
 		t.Errorf("the first server of a cluster with groups is %+v", m)
 	}
@@ -194,8 +196,8 @@ func TestTableSaysHowServersVote(t *testing.T) {
 
 // A cluster that was founded without a table follows its first one in everything, also after an operator has added servers.
 func TestFirstTableCountsAsAWhole(t *testing.T) {
-	s := edited(t, 1, 2)
-	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: bound().Members[:1]}}
+	s := leaderWithEditedTable(t, 1, 2)
+	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: threeVoters().Members[:1]}}
 	grown, err := s.nextConfiguration(members(1, 2, 3))
 	if err != nil {
 		t.Fatal(err)
@@ -219,15 +221,15 @@ func TestAddressesAreCompletedLater(t *testing.T) {
 		return m.Address
 	}
 	last := s.Last()
-	if s.wait(); s.Last() != last {
+	if s.tickOnePing(); s.Last() != last {
 		t.Error("the members change before server 3 has told its address")
 	}
 	reported = "c;2181"
-	if s.wait(); s.Configuration().Member(3).Address != reported {
+	if s.tickOnePing(); s.Configuration().Member(3).Address != reported {
 		t.Errorf("members %v", s.Configuration().Members)
 	}
 	last = s.Last()
-	if s.wait(); s.Last() != last {
+	if s.tickOnePing(); s.Last() != last {
 		t.Error("the members change again")
 	}
 }

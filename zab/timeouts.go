@@ -25,15 +25,15 @@ func withAllowance(timeout, allowance, limit clock.Millis) clock.Millis {
 }
 
 // SetRoundTrip reports the measured round trip to a server. The caller reports 0 for a server that has left.
-func (c *Core) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
-	if took == 0 {
+func (c *Core) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
+	if roundTrip == 0 {
 		delete(c.roundTrips, id)
 		return
 	}
 	if c.roundTrips == nil {
 		c.roundTrips = make(map[zxid.ServerID]clock.Millis)
 	}
-	c.roundTrips[id] = took
+	c.roundTrips[id] = roundTrip
 }
 
 // timeoutFor extends a timeout by the distance to id (rule timeouts-follow-round-trips).
@@ -44,24 +44,24 @@ func (c *Core) timeoutFor(timeout clock.Millis, id zxid.ServerID) clock.Millis {
 // Alive reports a heartbeat of the election which says that id hears this server and has the same leader. For a
 // limited time, such heartbeats count in place of messages on a stalled link (rule heartbeats-bridge-a-stall).
 func (c *Core) Alive(id zxid.ServerID) {
-	if l := c.lead.peer(id); l != nil && c.mayBridge(c.opt.Timing.Quorum, id, l.heard) {
-		c.lead.heard[l.incarnation] = c.now
+	if l := c.lead.peer(id); l != nil && c.heartbeatMayCount(c.opt.Timing.Quorum, id, l.lastReceivedAt) {
+		c.lead.lastAnswerAt[l.incarnation] = c.now
 	}
 	if c.role != Following || id != c.leader {
 		return
 	}
-	f := &c.follow
-	if c.mayBridge(f.timeout, id, f.lastContact) {
-		f.alive = c.now
+	follow := &c.follow
+	if c.heartbeatMayCount(follow.timeout, id, follow.lastContact) {
+		follow.lastHeartbeat = c.now
 	}
 }
 
-// mayBridge reports whether a heartbeat may stand in for a link that has been silent since heard. The heartbeat buys
-// one more timeout, and all of them together must stay within stallsMax timeouts.
-func (c *Core) mayBridge(timeout clock.Millis, id zxid.ServerID, heard clock.Millis) bool {
-	one := c.timeoutFor(timeout, id)
-	all := withAllowance(one, (stallsMax-1)*one, c.opt.Timing.SyncLimit)
-	return c.now-heard+one <= all
+// heartbeatMayCount reports whether a heartbeat may stand in for a link that has been silent since lastReceivedAt. The heartbeat
+// grants one more timeout, and all of them together must stay within stallsMax timeouts.
+func (c *Core) heartbeatMayCount(timeout clock.Millis, id zxid.ServerID, lastReceivedAt clock.Millis) bool {
+	oneTimeout := c.timeoutFor(timeout, id)
+	totalLimit := withAllowance(oneTimeout, (stallsMax-1)*oneTimeout, c.opt.Timing.SyncLimit)
+	return c.now-lastReceivedAt+oneTimeout <= totalLimit
 }
 
 // Disagrees reports a heartbeat which says that id has another leader, or none. If this server follows id and has not
@@ -71,7 +71,7 @@ func (c *Core) Disagrees(id zxid.ServerID) {
 	if c.role != Following || id != c.leader {
 		return
 	}
-	c.follow.alive = 0
+	c.follow.lastHeartbeat = 0
 	if c.epoch == 0 && c.now >= c.follow.redialUntil {
 		c.becomeLooking(fmt.Sprintf("server %d does not lead", id))
 	}
@@ -93,8 +93,8 @@ func (c *Core) noteFollowerActivity(l *link, m *Message) {
 	if m.Kind == Ping {
 		return // from another leader
 	}
-	l.heard = c.now
-	c.lead.heard[l.incarnation] = c.now
+	l.lastReceivedAt = c.now
+	c.lead.lastAnswerAt[l.incarnation] = c.now
 	if c.phase == Broadcast || !reportsTransfer(m) {
 		return
 	}
@@ -126,7 +126,7 @@ func (c *Core) noteLeaderActivity(l *link, m *Message) {
 
 // responsive reports whether this leader has heard from l's server lately.
 func (c *Core) responsive(l *link) bool {
-	return c.now-max(l.heard, c.lead.heard[l.incarnation]) <= c.timeoutFor(c.opt.Timing.Peer, l.peer)
+	return c.now-max(l.lastReceivedAt, c.lead.lastAnswerAt[l.incarnation]) <= c.timeoutFor(c.opt.Timing.Peer, l.peer)
 }
 
 // closeSilentLinks closes the links that have been silent for too long (rule hang-up-on-the-silent). A donor gets
@@ -134,7 +134,7 @@ func (c *Core) responsive(l *link) bool {
 // clients with the link.
 func (c *Core) closeSilentLinks() {
 	for _, l := range slices.Clone(c.lead.links) {
-		silent := c.now-l.heard > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit)
+		silent := c.now-l.lastReceivedAt > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit)
 		donorLost := c.isDonor(l.id) && !c.responsive(l)
 		if silent || donorLost {
 			c.disconnect(l)
@@ -142,18 +142,19 @@ func (c *Core) closeSilentLinks() {
 	}
 }
 
-// forgetSilent forgets the data directories whose last answer is too old for any timeout. Guests come and go.
+// forgetSilent forgets the data directories whose last answer is too old for any timeout. Otherwise the map would grow with
+// every server that has ever connected without being a member.
 func (c *Core) forgetSilent() {
-	t := &c.opt.Timing
-	oldest := c.now - max(t.Quorum, t.Peer, t.SyncLimit)
-	maps.DeleteFunc(c.lead.heard, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
+	timing := &c.opt.Timing
+	oldest := c.now - max(timing.Quorum, timing.Peer, timing.SyncLimit)
+	maps.DeleteFunc(c.lead.lastAnswerAt, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
 }
 
 // longestRoundTrip returns the longest round trip to a voter.
 func (c *Core) longestRoundTrip() (longest clock.Millis) {
-	for id, took := range c.roundTrips {
+	for id, roundTrip := range c.roundTrips {
 		if c.isVoter(id) {
-			longest = max(longest, took)
+			longest = max(longest, roundTrip)
 		}
 	}
 	return longest
@@ -168,7 +169,7 @@ func (c *Core) establishTimeout() clock.Millis {
 // JoinTime returns how long this server may need to serve under a leader that others already have. It must notice
 // that it has none, connect, and put a promise and the missing records on its disk.
 func (c *Core) JoinTime() clock.Millis {
-	return withAllowance(c.opt.Timing.Follow, 2*roundTripsExtra*c.longestRoundTrip()+4*c.disk.usual, c.opt.Timing.InitLimit)
+	return withAllowance(c.opt.Timing.Follow, 2*roundTripsExtra*c.longestRoundTrip()+4*c.disk.usualWait, c.opt.Timing.InitLimit)
 }
 
 // SyncLimit returns Timing.SyncLimit.
@@ -177,33 +178,33 @@ func (c *Core) SyncLimit() clock.Millis { return c.opt.Timing.SyncLimit }
 // extendDeadline gives a leader that is not in phase Broadcast more time, because it has made progress
 // (rule progress-buys-time). The extension doubles with each attempt that ran out of time (rule retries-wait-longer).
 func (c *Core) extendDeadline() {
-	t := &c.opt.Timing
-	wait := (t.Progress + roundTripsExtra*c.longestRoundTrip()) << min(c.timeouts, 10)
-	c.lead.deadline = max(c.lead.deadline, c.now+withAllowance(t.Progress, wait-t.Progress, t.InitLimit))
+	timing := &c.opt.Timing
+	wait := (timing.Progress + roundTripsExtra*c.longestRoundTrip()) << min(c.leadTimeouts, 10)
+	c.lead.deadline = max(c.lead.deadline, c.now+withAllowance(timing.Progress, wait-timing.Progress, timing.InitLimit))
 }
 
 // checkLeader leaves a leader that is silent (rule leader-lives-by-its-word). If the leader only pings, and
 // synchronization does not advance, it starts over on a new link (rule every-phase-ends).
 func (c *Core) checkLeader() {
-	f := &c.follow
+	follow := &c.follow
 	if c.now >= c.leaderLostAt() {
 		c.becomeLooking(fmt.Sprintf("leader %d is silent", c.leader))
 		return
 	}
 	// In these cases the follower is not waiting for its leader to synchronize it.
-	if f.link == nil || f.upToDate || c.DiskWait() > 0 {
-		f.progressAt = c.now
+	if follow.link == nil || follow.upToDate || c.DiskWait() > 0 {
+		follow.progressAt = c.now
 	}
-	if c.now-f.progressAt > max(c.opt.Timing.InitLimit, c.opt.Timing.Progress) {
-		c.closeLink(f.link.id)
-		c.LinkDown(f.link.id)
+	if c.now-follow.progressAt > max(c.opt.Timing.InitLimit, c.opt.Timing.Progress) {
+		c.closeLink(follow.link.id)
+		c.LinkDown(follow.link.id)
 	}
 }
 
 // leaderLostAt returns when this follower gives up its leader, unless it hears from it before.
 func (c *Core) leaderLostAt() clock.Millis {
-	f := &c.follow
-	return max(f.lastContact, f.alive) + c.timeoutFor(f.timeout, c.leader) + 1
+	follow := &c.follow
+	return max(follow.lastContact, follow.lastHeartbeat) + c.timeoutFor(follow.timeout, c.leader) + 1
 }
 
 // Expect connects to a server that will probably win the election, so that the link is ready when it has
@@ -217,7 +218,7 @@ func (c *Core) Expect(id zxid.ServerID) {
 
 // Redials returns the leader whose link has ended and is not replaced yet, or 0.
 func (c *Core) Redials() zxid.ServerID {
-	if c.role == Following && c.follow.connected && c.follow.link == nil {
+	if c.role == Following && c.follow.leaderReached && c.follow.link == nil {
 		return c.leader
 	}
 	return 0

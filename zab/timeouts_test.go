@@ -7,17 +7,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// timeUntilFalse ticks and calls each until holds is false, and returns how long that took; at most a minute.
-func timeUntilFalse(c *Core, holds func() bool, each func()) clock.Millis {
+// timeUntilFalse ticks and calls afterTick until holds is false, and returns how long that took; at most a minute.
+func timeUntilFalse(c *Core, holds func() bool, afterTick func()) clock.Millis {
 	start := c.now
 	for holds() && c.now-start < 60_000 {
 		c.Tick(c.now + 10)
-		each()
+		afterTick()
 	}
 	return c.now - start
 }
 
-func between(t *testing.T, what string, got, least, most clock.Millis) {
+func wantBetween(t *testing.T, what string, got, least, most clock.Millis) {
 	t.Helper()
 	if got < least || got > most {
 		t.Errorf("%s: %d ms, want %d to %d", what, got, least, most)
@@ -25,9 +25,9 @@ func between(t *testing.T, what string, got, least, most clock.Millis) {
 }
 
 // servingFollower returns server 2, which follows server 1 on link 1.
-func servingFollower(t *testing.T) *script {
+func servingFollower(t *testing.T) *scriptedServer {
 	t.Helper()
-	s := &script{t: t, Core: newTestCore(2)}
+	s := &scriptedServer{t: t, Core: newTestCore(2)}
 	s.Follow(1)
 	s.LinkUp(1, 1, Incarnation{1})
 	s.Step(1, &Message{Kind: NewEpoch, Epoch: 1})
@@ -41,39 +41,39 @@ func servingFollower(t *testing.T) *script {
 }
 
 func TestSilenceOfALeader(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name                   string
 		roundTrip, least, most clock.Millis
-		each                   func(*script)
+		afterTick              func(*scriptedServer)
 	}{
-		{"near", 0, 600, 860, func(*script) {}},
-		{"far", 500, 2100, 2360, func(*script) {}},
-		{"beyond the limit", 9000, 10_000, 10_010, func(*script) {}},
-		{"with heartbeats", 0, 1800, 2560, func(s *script) { s.Alive(1) }},
-		{"with another server's heartbeats", 0, 600, 860, func(s *script) { s.Alive(3) }},
-		{"in a long message", 0, 60_000, 60_000, func(s *script) { s.Step(1, &Message{Kind: Arriving}) }},
+		{"near", 0, 600, 860, func(*scriptedServer) {}},
+		{"far", 500, 2100, 2360, func(*scriptedServer) {}},
+		{"beyond the limit", 9000, 10_000, 10_010, func(*scriptedServer) {}},
+		{"with heartbeats", 0, 1800, 2560, func(s *scriptedServer) { s.Alive(1) }},
+		{"with another server's heartbeats", 0, 600, 860, func(s *scriptedServer) { s.Alive(3) }},
+		{"in a long message", 0, 60_000, 60_000, func(s *scriptedServer) { s.Step(1, &Message{Kind: Arriving}) }},
 	} {
 		s := servingFollower(t)
-		s.SetRoundTrip(1, c.roundTrip)
-		between(t, c.name, timeUntilFalse(s.Core, s.Serving, func() { c.each(s) }), c.least, c.most)
+		s.SetRoundTrip(1, test.roundTrip)
+		wantBetween(t, test.name, timeUntilFalse(s.Core, s.Serving, func() { test.afterTick(s) }), test.least, test.most)
 	}
 }
 
 func TestSilenceOfFollowers(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name                   string
 		roundTrip, least, most clock.Millis
-		each                   func(*script)
+		afterTick              func(*scriptedServer)
 	}{
-		{"near", 0, 500, 510, func(*script) {}},
-		{"far", 500, 2000, 2010, func(*script) {}},
-		{"with heartbeats", 0, 1490, 1510, func(s *script) { s.Alive(2) }},
-		{"with late pongs", 0, 60_000, 60_000, func(s *script) { s.Step(2, &Message{Kind: Pong, Time: 1}) }},
-		{"with another leader's pings", 0, 500, 510, func(s *script) { s.Step(2, &Message{Kind: Ping}) }},
+		{"near", 0, 500, 510, func(*scriptedServer) {}},
+		{"far", 500, 2000, 2010, func(*scriptedServer) {}},
+		{"with heartbeats", 0, 1490, 1510, func(s *scriptedServer) { s.Alive(2) }},
+		{"with late pongs", 0, 60_000, 60_000, func(s *scriptedServer) { s.Step(2, &Message{Kind: Pong, Time: 1}) }},
+		{"with another leader's pings", 0, 500, 510, func(s *scriptedServer) { s.Step(2, &Message{Kind: Ping}) }},
 	} {
 		s := servingLeader(t)
-		s.SetRoundTrip(2, c.roundTrip)
-		between(t, c.name, timeUntilFalse(s.Core, s.Serving, func() { c.each(s) }), c.least, c.most)
+		s.SetRoundTrip(2, test.roundTrip)
+		wantBetween(t, test.name, timeUntilFalse(s.Core, s.Serving, func() { test.afterTick(s) }), test.least, test.most)
 	}
 }
 
@@ -100,11 +100,11 @@ func TestFollowerThatSleptKeepsItsLeader(t *testing.T) {
 func TestASilentFollowerLosesItsLink(t *testing.T) {
 	s := servingLeader(t)
 	answer := func() { s.Step(2, &Message{Kind: Pong, Time: s.now}) }
-	between(t, "synced", timeUntilFalse(s.Core, func() bool { return s.Synced(3) }, answer), 500, 510)
+	wantBetween(t, "synced", timeUntilFalse(s.Core, func() bool { return s.Synced(3) }, answer), 500, 510)
 	if s.HandOver(3, "") {
 		t.Fatal("the leader hands over to a silent server")
 	}
-	between(t, "linked", timeUntilFalse(s.Core, func() bool { return s.lead.link(3) != nil }, answer), 9490, 9510)
+	wantBetween(t, "linked", timeUntilFalse(s.Core, func() bool { return s.lead.link(3) != nil }, answer), 9490, 9510)
 	if !s.Serving() || !s.Synced(2) {
 		t.Error("the leader has lost the follower that answers")
 	}
@@ -116,7 +116,7 @@ func TestFollowerStartsOverWithoutProgress(t *testing.T) {
 	c.Follow(1)
 	c.LinkUp(1, 1, Incarnation{1})
 	c.Ready()
-	between(t, "discovery", timeUntilFalse(c, c.Linked, func() { c.Step(1, &Message{Kind: Ping}) }), 19_900, 20_100)
+	wantBetween(t, "discovery", timeUntilFalse(c, c.Linked, func() { c.Step(1, &Message{Kind: Ping}) }), 19_900, 20_100)
 	if rd := c.Ready(); rd.Dial != 1 || len(rd.Close) != 1 {
 		t.Errorf("it dials %d and closes %v", rd.Dial, rd.Close)
 	}
@@ -140,7 +140,7 @@ func TestAttemptsToLeadGetLonger(t *testing.T) {
 		s.LinkUp(9, 2, Incarnation{2})
 		s.Step(9, &Message{Kind: FollowerInfo})
 		s.run()
-		between(t, "attempt", timeUntilFalse(s.Core, s.IsLeader, func() {}), want, want)
+		wantBetween(t, "attempt", timeUntilFalse(s.Core, s.IsLeader, func() {}), want, want)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestTransferIsProgress(t *testing.T) {
 	for pong, want := range map[clock.Millis]clock.Millis{0: 60_000, 1: 5000} {
 		c := leaderWithHistory(t)
 		took := timeUntilFalse(c, c.IsLeader, func() { c.Step(2, &Message{Kind: Pong, Time: pong}) })
-		between(t, "synchronization", took, want, want)
+		wantBetween(t, "synchronization", took, want, want)
 	}
 }
 
@@ -177,9 +177,9 @@ func TestStuckLeader(t *testing.T) {
 			s.Step(2, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
 			s.Step(3, &Message{Kind: Acknowledge, Epoch: 3, Zxid: s.Last()})
 		}
-		between(t, "not stuck", timeUntilFalse(s.Core, func() bool { return !s.Stuck() }, commit), 2000, 2100)
+		wantBetween(t, "not stuck", timeUntilFalse(s.Core, func() bool { return !s.Stuck() }, commit), 2000, 2100)
 		want := map[bool]clock.Millis{false: s.opt.Timing.SyncLimit}[congested]
-		between(t, "not held up", timeUntilFalse(s.Core, func() bool { return !s.HeldUpByDisk() }, commit), want, want)
+		wantBetween(t, "not held up", timeUntilFalse(s.Core, func() bool { return !s.HeldUpByDisk() }, commit), want, want)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestSlowDiskIsNotStuck(t *testing.T) {
 	timeUntilFalse(s.Core, func() bool { return s.DiskWait() < 1500 }, ping)
 	s.run()
 	s.addPersist(PersistOp{Kind: PersistMark})
-	between(t, "not stuck", timeUntilFalse(s.Core, func() bool { return !s.Stuck() }, ping), 5000, 5010)
+	wantBetween(t, "not stuck", timeUntilFalse(s.Core, func() bool { return !s.Stuck() }, ping), 5000, 5010)
 }
 
 func TestFollowerWithoutADiskIsNotSynced(t *testing.T) {
@@ -205,11 +205,11 @@ func TestFollowerWithoutADiskIsNotSynced(t *testing.T) {
 		s.Step(2, &Message{Kind: Pong, Time: s.now})
 		s.Step(3, &Message{Kind: Pong, Time: s.now})
 	}
-	between(t, "synced", timeUntilFalse(s.Core, func() bool { return s.Synced(3) }, pongs), 4000, 4020)
+	wantBetween(t, "synced", timeUntilFalse(s.Core, func() bool { return s.Synced(3) }, pongs), 4000, 4020)
 	if !s.WritesWait() {
 		t.Error("no follower acknowledges, but writes do not wait")
 	}
-	s.acks(s.Last(), 2, 3)
+	s.acknowledgeFrom(s.Last(), 2, 3)
 	if s.Tick(s.now + 10); !s.Synced(3) || s.WritesWait() {
 		t.Errorf("after the acknowledgements: synced %v, writes wait %v", s.Synced(3), s.WritesWait())
 	}
@@ -222,7 +222,7 @@ func TestFollowerFarBehindServesNoClients(t *testing.T) {
 			s.addPersist(PersistOp{Kind: PersistMark})
 		}
 		ping := func() { s.Step(1, &Message{Kind: Ping, Commit: zxid.New(1, 9)}) }
-		between(t, "serving", timeUntilFalse(s.Core, s.Serving, ping), want, want+50)
+		wantBetween(t, "serving", timeUntilFalse(s.Core, s.Serving, ping), want, want+50)
 		if s.checkServing(); s.Serving() || !s.Linked() {
 			t.Errorf("serving %v, linked %v", s.Serving(), s.Linked())
 		}

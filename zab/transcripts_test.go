@@ -47,7 +47,7 @@ func TestTranscripts(t *testing.T) {
 }
 
 func newTranscript(t *testing.T) *transcript {
-	s := &transcript{walk: newWalk(t, 1, 0, 0), held: map[*walkServer]bool{}, away: map[*walkServer]bool{}}
+	s := &transcript{walk: newWalk(t, 1, 0, 0), diskPaused: map[*walkServer]bool{}, disconnected: map[*walkServer]bool{}}
 	s.scripted = true
 	return s
 }
@@ -64,15 +64,15 @@ func playScript(t *testing.T, path string) {
 	})
 }
 
-// transcript is a walk that follows a script instead of chance.
+// transcript is a walk that follows a script instead of making random choices.
 type transcript struct {
 	*walk
-	out       strings.Builder
-	held      map[*walkServer]bool
-	away      map[*walkServer]bool
-	observers int
-	pings     bool
-	events    int // lines of walk.trace already printed
+	out           strings.Builder
+	diskPaused    map[*walkServer]bool
+	disconnected  map[*walkServer]bool
+	observers     int
+	pings         bool
+	eventsPrinted int // lines of walk.trace already printed
 }
 
 func (s *transcript) printf(format string, args ...any) { fmt.Fprintf(&s.out, format+"\n", args...) }
@@ -100,14 +100,14 @@ func (s *transcript) number(word string) int {
 
 func (s *transcript) command(cmd string, words []string) {
 	var numbers []int
-	var on []*walkServer
+	var named []*walkServer
 	for _, w := range words {
 		if cmd == "log" || strings.HasPrefix(w, "observers=") {
 			break
 		}
 		n := s.number(w)
 		if numbers = append(numbers, n); n > 0 && n <= len(s.servers) {
-			on = append(on, s.servers[n-1])
+			named = append(named, s.servers[n-1])
 		}
 	}
 	switch cmd {
@@ -122,18 +122,18 @@ func (s *transcript) command(cmd string, words []string) {
 	case "log":
 		s.history(s.servers[s.number(words[0])-1], words[1:])
 	case "promised":
-		on[0].accepted, on[0].promised = zxid.Epoch(numbers[1]), 9
+		named[0].accepted, named[0].promisedTo = zxid.Epoch(numbers[1]), 9
 	case "start":
-		if len(on) == 0 {
-			on = s.servers
+		if len(named) == 0 {
+			named = s.servers
 		}
-		for _, o := range on {
-			s.start(o)
+		for _, server := range named {
+			s.start(server)
 		}
 	case "follow":
-		for _, o := range on[1:] {
-			o.core.Follow(on[0].id)
-			s.pump(o)
+		for _, server := range named[1:] {
+			server.core.Follow(named[0].id)
+			s.carryOut(server)
 		}
 	case "run":
 		s.run()
@@ -143,17 +143,17 @@ func (s *transcript) command(cmd string, words []string) {
 			count = numbers[1]
 		}
 		for range count {
-			on[0].core.Propose(func(b []byte) []byte { return append(b, "write"...) })
+			named[0].core.Propose(func(b []byte) []byte { return append(b, "write"...) })
 		}
-		s.printf("server %d orders up to %s", on[0].id, short(on[0].core.Last()))
-		s.pump(on[0])
+		s.printf("server %d orders up to %s", named[0].id, shortZxid(named[0].core.Last()))
+		s.carryOut(named[0])
 	case "wait":
 		for range numbers[0] / 10 {
-			for _, o := range s.servers {
-				if o.up {
-					o.now += 10
-					o.core.Tick(o.now)
-					s.pump(o)
+			for _, server := range s.servers {
+				if server.up {
+					server.now += 10
+					server.core.Tick(server.now)
+					s.carryOut(server)
 				}
 			}
 			s.runQuietly()
@@ -161,93 +161,93 @@ func (s *transcript) command(cmd string, words []string) {
 		s.printEvents()
 	case "members":
 		var members []Member
-		for _, o := range on[1:] {
-			members = append(members, Member{ID: o.id, Voter: true})
+		for _, server := range named[1:] {
+			members = append(members, Member{ID: server.id, Voter: true})
 		}
-		if err := on[0].core.Reconfigure(members, 0, 0); err != nil {
+		if err := named[0].core.Reconfigure(members, 0, 0); err != nil {
 			s.printf("refused: %v", err)
 		}
-		s.pump(on[0])
+		s.carryOut(named[0])
 	case "sync":
-		on[0].core.ReadIndex(1)
+		named[0].core.ReadIndex(1)
 		s.pings = true
-		s.pump(on[0])
+		s.carryOut(named[0])
 	case "state":
 		s.state()
 	default:
-		for _, o := range on {
-			s.act(cmd, o)
+		for _, server := range named {
+			s.act(cmd, server)
 		}
 	}
 }
 
 // act runs a command that concerns one server.
-func (s *transcript) act(cmd string, o *walkServer) {
+func (s *transcript) act(cmd string, server *walkServer) {
 	switch cmd {
 	case "lead":
-		o.core.Lead()
+		server.core.Lead()
 	case "hold":
-		s.held[o] = true
+		s.diskPaused[server] = true
 	case "release":
-		delete(s.held, o)
+		delete(s.diskPaused, server)
 	case "cut":
-		s.away[o] = true
+		s.disconnected[server] = true
 		for _, l := range slices.Clone(s.links) {
-			if l.a == o || l.b == o {
+			if l.follower == server || l.leader == server {
 				s.closeLink(l)
 			}
 		}
 	case "heal":
-		delete(s.away, o)
+		delete(s.disconnected, server)
 	case "kill":
-		s.crash(o)
+		s.crash(server)
 	case "wipe":
-		s.crash(o)
-		s.walk.wipe(o)
+		s.crash(server)
+		s.walk.wipe(server)
 	case "trim":
-		s.trim(o)
+		s.trim(server)
 	case "hand-over":
-		o.core.HandOver(0, "an operator asks for it")
+		server.core.HandOver(0, "an operator asks for it")
 	case "leave":
-		o.core.Leave("an operator asks for it")
+		server.core.Leave("an operator asks for it")
 	default:
 		s.t.Fatalf("unknown command %s", cmd)
 	}
-	if o.up {
-		s.pump(o)
+	if server.up {
+		s.carryOut(server)
 	}
 }
 
 func (s *transcript) create(n int) {
 	for i := range n + s.observers {
-		o := &walkServer{id: zxid.ServerID(i + 1), now: 1000}
-		o.inc[0], o.inc[1] = byte(i+1), 1
-		s.servers = append(s.servers, o)
+		server := &walkServer{id: zxid.ServerID(i + 1), now: 1000}
+		server.incarnation[0], server.incarnation[1] = byte(i+1), 1
+		s.servers = append(s.servers, server)
 	}
 	s.founders = n
 }
 
 // cluster starts all servers, which follow a leader with a short history.
 func (s *transcript) cluster(leader *walkServer) {
-	for _, o := range s.servers[:s.founders] {
-		s.history(o, []string{"1:5"})
+	for _, server := range s.servers[:s.founders] {
+		s.history(server, []string{"1:5"})
 	}
-	for _, o := range s.servers {
-		s.start(o)
+	for _, server := range s.servers {
+		s.start(server)
 	}
 	leader.core.Lead()
-	s.pump(leader)
-	for _, o := range s.servers {
-		o.core.Follow(leader.id)
-		s.pump(o)
+	s.carryOut(leader)
+	for _, server := range s.servers {
+		server.core.Follow(leader.id)
+		s.carryOut(server)
 	}
 	s.run()
-	s.events = len(s.trace)
+	s.eventsPrinted = len(s.trace)
 	s.out.Reset()
 }
 
 // history writes a server's log, given as spans like 1:9.
-func (s *transcript) history(o *walkServer, spans []string) {
+func (s *transcript) history(server *walkServer, spans []string) {
 	chain := uint64(0)
 	for _, span := range spans {
 		var e, last uint32
@@ -259,27 +259,27 @@ func (s *transcript) history(o *walkServer, spans []string) {
 			if c == 0 {
 				kind, body = record.Epoch, nil
 			}
-			if len(o.log) == 0 {
+			if len(server.log) == 0 {
 				cfg := Configuration{Members: s.table()}
 				for i := range cfg.Members {
-					cfg.Members[i].Incarnation = s.servers[i].inc
+					cfg.Members[i].Incarnation = s.servers[i].incarnation
 				}
 				body = AppendConfiguration(nil, &cfg)
 			}
 			r := record.View(record.Append(nil, chain, zxid.New(zxid.Epoch(e), c), kind, body))
-			chain, o.log = r.Chain, append(o.log, r)
+			chain, server.log = r.Chain, append(server.log, r)
 			s.chains[r.Zxid] = r.Chain
 		}
-		o.accepted = zxid.Epoch(e)
+		server.accepted = zxid.Epoch(e)
 	}
-	o.mark = o.log[0].Zxid
+	server.committedConfig = server.log[0].Zxid
 }
 
 // runQuietly is run without printing messages.
 func (s *transcript) runQuietly() {
-	out, events := s.out.String(), s.events
+	out, events := s.out.String(), s.eventsPrinted
 	s.run()
-	s.events = events
+	s.eventsPrinted = events
 	s.out.Reset()
 	s.out.WriteString(out)
 }
@@ -288,49 +288,49 @@ func (s *transcript) runQuietly() {
 func (s *transcript) run() {
 	for busy := true; busy; {
 		busy = false
-		for _, o := range s.servers {
-			if _, ok := s.dials[o]; ok && o.up {
+		for _, server := range s.servers {
+			if _, ok := s.dials[server]; ok && server.up {
 				busy = true
-				s.connect(o)
+				s.connect(server)
 			}
 		}
 		for _, l := range slices.Clone(s.links) {
-			for _, to := range []*walkServer{l.b, l.a} {
+			for _, to := range []*walkServer{l.leader, l.follower} {
 				if m := s.next(l, to); m != nil {
 					busy = true
 					s.deliver(l, to, m)
 				}
 			}
-			if l.ending && len(l.toA)+len(l.toB) == 0 {
+			if l.ending && len(l.toFollower)+len(l.toLeader) == 0 {
 				busy = true
 				s.closeLink(l)
 			}
 		}
-		for _, o := range s.servers {
-			if o.up && !s.held[o] && len(o.pending) > 0 {
+		for _, server := range s.servers {
+			if server.up && !s.diskPaused[server] && len(server.pending) > 0 {
 				busy = true
-				s.complete(o)
+				s.complete(server)
 			}
 		}
 		s.printEvents()
 	}
 }
 
-func (s *transcript) connect(o *walkServer) {
-	to := s.servers[s.dials[o]-1]
-	if s.away[o] || s.away[to] {
-		delete(s.dials, o)
-		o.core.DialFailed(to.id, false)
-		s.pump(o)
+func (s *transcript) connect(server *walkServer) {
+	to := s.servers[s.dials[server]-1]
+	if s.disconnected[server] || s.disconnected[to] {
+		delete(s.dials, server)
+		server.core.DialFailed(to.id, false)
+		s.carryOut(server)
 		return
 	}
-	s.dial(o)
+	s.dial(server)
 }
 
 func (s *transcript) next(l *walkLink, to *walkServer) any {
-	q := &l.toA
-	if to == l.b {
-		q = &l.toB
+	q := &l.toFollower
+	if to == l.leader {
+		q = &l.toLeader
 	}
 	if l.closed || len(*q) == 0 {
 		return nil
@@ -341,9 +341,9 @@ func (s *transcript) next(l *walkLink, to *walkServer) any {
 }
 
 func (s *transcript) deliver(l *walkLink, to *walkServer, m any) {
-	from := l.a
-	if to == l.a {
-		from = l.b
+	from := l.follower
+	if to == l.follower {
+		from = l.leader
 	}
 	switch m := m.(type) {
 	case Message:
@@ -352,28 +352,28 @@ func (s *transcript) deliver(l *walkLink, to *walkServer, m any) {
 		}
 		to.core.Step(l.id, &m)
 	case walkSnapshot:
-		s.printf("%d -> %d  snapshot of %s", from.id, to.id, short(m.s.Zxid))
+		s.printf("%d -> %d  snapshot of %s", from.id, to.id, shortZxid(m.content.Zxid))
 		to.received[l.id] = m
-		to.core.SnapshotReceived(l.id, m.s)
+		to.core.SnapshotReceived(l.id, m.content)
 	}
-	s.pump(to)
+	s.carryOut(to)
 }
 
 // printEvents prints the new events.
 func (s *transcript) printEvents() {
-	for _, line := range s.trace[s.events:] {
+	for _, line := range s.trace[s.eventsPrinted:] {
 		s.printf("%s", line)
 	}
-	s.events = len(s.trace)
+	s.eventsPrinted = len(s.trace)
 }
 
 func (s *transcript) state() {
-	for _, o := range s.servers {
-		if !o.up {
-			s.printf("%d: down", o.id)
+	for _, server := range s.servers {
+		if !server.up {
+			s.printf("%d: down", server.id)
 			continue
 		}
-		s.printf("%s", stateText(o.core))
+		s.printf("%s", stateText(server.core))
 	}
 }
 
@@ -387,11 +387,11 @@ func stateText(c *Core) string {
 	if c.Serving() {
 		role += ", serves clients"
 	}
-	return fmt.Sprintf("%d: %s; log %s, on disk %s, applied %s", c.opt.Self, role, spansText(c.spans), short(c.Durable()),
-		short(c.Delivered()))
+	return fmt.Sprintf("%d: %s; log %s, on disk %s, applied %s", c.opt.Self, role, spansText(c.spans), shortZxid(c.Durable()),
+		shortZxid(c.Delivered()))
 }
 
-func short(z zxid.Zxid) string { return fmt.Sprintf("(%d,%d)", z.Epoch(), z.Counter()) }
+func shortZxid(z zxid.Zxid) string { return fmt.Sprintf("(%d,%d)", z.Epoch(), z.Counter()) }
 
 func spansText(spans []record.Span) string {
 	var words []string
@@ -409,7 +409,7 @@ func formatMessage(m *Message) string {
 	s := m.Kind.String()
 	switch m.Kind {
 	case FollowerInfo:
-		s += fmt.Sprintf(" accepted epoch %d, log ends at %s", m.Accepted, short(m.Zxid))
+		s += fmt.Sprintf(" accepted epoch %d, log ends at %s", m.Accepted, shortZxid(m.Zxid))
 	case NewEpoch:
 		s += fmt.Sprintf(" %d", m.Epoch)
 	case AckEpoch:
@@ -421,16 +421,16 @@ func formatMessage(m *Message) string {
 	case HistoryPull:
 		s += " log " + spansText(m.Spans)
 	case Truncate:
-		s += " after " + short(m.Zxid)
+		s += " after " + shortZxid(m.Zxid)
 	case Proposal:
 		var z []string
 		for _, run := range m.Runs {
 			records, _ := record.DecodeAll(run, nil)
 			for _, r := range records {
-				z = append(z, short(r.Zxid))
+				z = append(z, shortZxid(r.Zxid))
 			}
 		}
-		if s += " after " + short(m.Prev) + ": "; len(z) == 0 {
+		if s += " after " + shortZxid(m.Prev) + ": "; len(z) == 0 {
 			s += "nothing"
 		} else if len(z) > 3 {
 			s += z[0] + " to " + z[len(z)-1]
@@ -438,7 +438,7 @@ func formatMessage(m *Message) string {
 			s += strings.Join(z, " ")
 		}
 	case Acknowledge, Commit, UpToDate, ReadGrant:
-		s += " " + short(m.Zxid)
+		s += " " + shortZxid(m.Zxid)
 	case HandOver:
 		s += fmt.Sprintf(" to server %d", m.Seq)
 	default:

@@ -12,9 +12,9 @@ func (c *Core) Lead() {
 	}
 	c.become(Leading, Discovery, c.opt.Self)
 	c.lead = leadership{
-		deadline: c.now + c.establishTimeout(),
-		nextPing: c.now,
-		heard:    make(map[Incarnation]clock.Millis),
+		deadline:     c.now + c.establishTimeout(),
+		nextPing:     c.now,
+		lastAnswerAt: make(map[Incarnation]clock.Millis),
 	}
 	c.event(Event{Kind: BecameLeading, Zxid: c.last})
 	c.maybeChooseEpoch()
@@ -71,7 +71,7 @@ func (c *Core) becomeLooking(reason string) {
 		if c.follow.link != nil {
 			c.closeLink(c.follow.link.id)
 		}
-		if !c.follow.connected {
+		if !c.follow.leaderReached {
 			c.event(Event{Kind: FollowFailed, Server: c.leader, Detail: reason})
 		}
 	case Looking:

@@ -29,13 +29,13 @@ func (c *Core) hasVote() bool {
 // peerHasVote reports whether a configuration in force counts l's vote. While a cluster is
 // being founded there is none, and every server counts.
 func (c *Core) peerHasVote(l *link) bool {
-	force := c.members.inForce()
-	for _, p := range force {
-		if l.hasVoteIn(p.c) {
+	configs := c.members.inForce()
+	for _, config := range configs {
+		if l.hasVoteIn(config.c) {
 			return true
 		}
 	}
-	return len(force) == 0
+	return len(configs) == 0
 }
 
 // quorumOfLinks reports whether this leader and the links for which has is true
@@ -44,18 +44,18 @@ func (c *Core) quorumOfLinks(has func(*link) bool) bool {
 	if c.lead.foundingConfig != nil {
 		return c.allFounders(has)
 	}
-	force := c.members.inForce()
-	for _, p := range force {
+	configs := c.members.inForce()
+	for _, config := range configs {
 		agrees := func(m *Member) bool {
 			if m.ID == c.opt.Self {
-				return c.hasVoteIn(p.c)
+				return c.hasVoteIn(config.c)
 			}
 			l := c.lead.peer(m.ID)
-			return l != nil && l.hasVoteIn(p.c) && has(l)
+			return l != nil && l.hasVoteIn(config.c) && has(l)
 		}
-		if !p.c.Quorum(agrees) {
+		if !config.c.Quorum(agrees) {
 			return false
 		}
 	}
-	return len(force) > 0
+	return len(configs) > 0
 }

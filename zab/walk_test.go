@@ -12,60 +12,60 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The walk drives several cores through random events. The election is replaced by chance: any server
+// The walk drives several cores through random events. Random choices replace the election: any server
 // may be told to lead or to follow at any time. Links deliver messages in any order relative to each
 // other, and break; servers crash and lose what was not synced; data directories are lost. Safety must
 // hold without any timing assumption. At the end all faults are healed, and the servers must agree.
 
 type walkServer struct {
-	id       zxid.ServerID
-	core     *Core
-	up       bool
-	inc      Incarnation
-	now      clock.Millis
-	accepted zxid.Epoch
-	promised zxid.ServerID
-	base     zxid.Zxid // the log begins after base, and there is a snapshot as of base
-	baseAt   walkSnapshot
-	log      []record.Record
-	mark     zxid.Zxid
-	pending  []PersistOp
-	received map[LinkID]walkSnapshot
+	id              zxid.ServerID
+	core            *Core
+	up              bool
+	incarnation     Incarnation
+	now             clock.Millis
+	accepted        zxid.Epoch
+	promisedTo      zxid.ServerID
+	base            zxid.Zxid // the log begins after base, and there is a snapshot as of base
+	snapshot        walkSnapshot
+	log             []record.Record
+	committedConfig zxid.Zxid
+	pending         []PersistOp
+	received        map[LinkID]walkSnapshot
 
-	delivered int // position in the global order
+	delivered int // how many records of walk.history it has delivered
 }
 
 type walkSnapshot struct {
-	s         Snapshot
+	content   Snapshot
 	delivered int
 }
 
 type walkLink struct {
-	id     LinkID
-	a, b   *walkServer // follower, leader
-	toA    []any       // Message or walkSnapshot
-	toB    []any
-	closed bool
-	ending bool // transcripts only: closes once everything is delivered
+	id               LinkID
+	follower, leader *walkServer // the follower has dialled the leader
+	toFollower       []any       // Message or walkSnapshot
+	toLeader         []any
+	closed           bool
+	ending           bool // transcripts only: closes once everything is delivered
 }
 
 type walk struct {
-	t         *testing.T
-	r         *rand.Rand
-	seed      uint64
-	servers   []*walkServer
-	founders  int // how many of the servers found the cluster; the others may join later
-	links     []*walkLink
-	nextID    LinkID
-	dials     map[*walkServer]zxid.ServerID
-	chains    map[zxid.Zxid]uint64
-	leaders   map[zxid.Epoch]zxid.ServerID
-	order     []record.Record
-	by        []zxid.Epoch // epoch of the server that delivered order[i] first
-	wipes     int
-	reconfigs int
-	trace     []string
-	scripted  bool // see transcripts_test.go
+	t           *testing.T
+	random      *rand.Rand
+	seed        uint64
+	servers     []*walkServer
+	founders    int // how many of the servers found the cluster; the others may join later
+	links       []*walkLink
+	nextID      LinkID
+	dials       map[*walkServer]zxid.ServerID
+	chains      map[zxid.Zxid]uint64
+	leaders     map[zxid.Epoch]zxid.ServerID
+	history     []record.Record // every record that any server has delivered, in order
+	deliveredIn []zxid.Epoch    // epoch of the server that delivered history[i] first
+	wipes       int
+	reconfigs   int
+	trace       []string
+	scripted    bool // see transcripts_test.go
 }
 
 func (w *walk) fail(format string, args ...any) {
@@ -80,11 +80,11 @@ func (w *walk) note(format string, args ...any) {
 }
 
 func newWalk(t *testing.T, seed uint64, n, spares int) *walk {
-	w := &walk{t: t, seed: seed, founders: n, r: rand.New(rand.NewPCG(seed, 7)), dials: map[*walkServer]zxid.ServerID{},
+	w := &walk{t: t, seed: seed, founders: n, random: rand.New(rand.NewPCG(seed, 7)), dials: map[*walkServer]zxid.ServerID{},
 		chains: map[zxid.Zxid]uint64{}, leaders: map[zxid.Epoch]zxid.ServerID{}}
 	for i := range n + spares {
 		s := &walkServer{id: zxid.ServerID(i + 1), now: 1}
-		s.inc[0], s.inc[1] = byte(i+1), 1
+		s.incarnation[0], s.incarnation[1] = byte(i+1), 1
 		w.servers = append(w.servers, s)
 	}
 	for _, s := range w.servers {
@@ -104,15 +104,15 @@ func (w *walk) table() []Member {
 func (w *walk) start(s *walkServer) {
 	s.up = true
 	s.pending, s.received = nil, map[LinkID]walkSnapshot{}
-	rec := Recovered{Accepted: s.accepted, PromisedTo: s.promised, Base: s.base, Last: s.base, Applied: s.base,
-		LastChain: s.baseAt.s.Chain, AppliedChain: s.baseAt.s.Chain, Spans: slices.Clone(s.baseAt.s.Spans),
+	rec := Recovered{Accepted: s.accepted, PromisedTo: s.promisedTo, Base: s.base, Last: s.base, Applied: s.base,
+		LastChain: s.snapshot.content.Chain, AppliedChain: s.snapshot.content.Chain, Spans: slices.Clone(s.snapshot.content.Spans),
 		Tail:      slices.Clone(s.log),
-		Committed: s.baseAt.s.Config, CommittedAt: s.baseAt.s.ConfigZxid}
-	s.delivered = s.baseAt.delivered
+		Committed: s.snapshot.content.Config, CommittedAt: s.snapshot.content.ConfigZxid}
+	s.delivered = s.snapshot.delivered
 	for _, r := range s.log {
 		rec.Last, rec.LastChain = r.Zxid, r.Chain
 		rec.Spans = record.ExtendSpans(rec.Spans, r.Zxid)
-		if r.Zxid <= s.mark && r.Kind != record.Transaction && len(r.Body()) > 0 {
+		if r.Zxid <= s.committedConfig && r.Kind != record.Transaction && len(r.Body()) > 0 {
 			cfg, err := DecodeConfiguration(r.Body())
 			if err != nil {
 				w.fail("configuration: %v", err)
@@ -120,28 +120,28 @@ func (w *walk) start(s *walkServer) {
 			rec.Committed, rec.CommittedAt = cfg, r.Zxid
 		}
 	}
-	s.core = New(Options{Self: s.id, Incarnation: s.inc, Table: w.table(), Timing: DefaultTiming(), Random: w.r,
+	s.core = New(Options{Self: s.id, Incarnation: s.incarnation, Table: w.table(), Timing: DefaultTiming(), Random: w.random,
 		HistoryBytes: 300, WindowBytes: 1000, WindowRecords: 5, CounterLimit: 20}, rec)
-	for _, o := range w.servers {
+	for _, other := range w.servers {
 		if !w.scripted && w.seed%5 > 0 {
-			s.core.SetRoundTrip(o.id, pairRoundTripMin)
+			s.core.SetRoundTrip(other.id, pairRoundTripMin)
 		}
 	}
 	s.core.Tick(s.now)
-	w.pump(s)
+	w.carryOut(s)
 }
 
 func (w *walk) crash(s *walkServer) {
 	w.note("%d crashes with %d operations under way", s.id, len(s.pending))
 	s.up = false
-	for n := w.r.IntN(len(s.pending) + 1); n > 0; n-- {
+	for n := w.random.IntN(len(s.pending) + 1); n > 0; n-- {
 		w.execute(s, s.pending[0])
 		s.pending = s.pending[1:]
 	}
 	s.pending, s.core = nil, nil
 	delete(w.dials, s)
 	for _, l := range slices.Clone(w.links) {
-		if l.a == s || l.b == s {
+		if l.follower == s || l.leader == s {
 			w.closeLink(l)
 		}
 	}
@@ -150,8 +150,8 @@ func (w *walk) crash(s *walkServer) {
 func (w *walk) wipe(s *walkServer) {
 	w.note("%d loses its data directory", s.id)
 	w.wipes++
-	s.accepted, s.promised, s.base, s.baseAt, s.log, s.mark = 0, 0, 0, walkSnapshot{}, nil, 0
-	s.inc[1]++
+	s.accepted, s.promisedTo, s.base, s.snapshot, s.log, s.committedConfig = 0, 0, 0, walkSnapshot{}, nil, 0
+	s.incarnation[1]++
 }
 
 func (w *walk) closeLink(l *walkLink) {
@@ -159,11 +159,11 @@ func (w *walk) closeLink(l *walkLink) {
 		return
 	}
 	l.closed = true
-	w.links = slices.DeleteFunc(w.links, func(o *walkLink) bool { return o == l })
-	for _, s := range []*walkServer{l.a, l.b} {
+	w.links = slices.DeleteFunc(w.links, func(other *walkLink) bool { return other == l })
+	for _, s := range []*walkServer{l.follower, l.leader} {
 		if s.up {
 			s.core.LinkDown(l.id)
-			w.pump(s)
+			w.carryOut(s)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (w *walk) execute(s *walkServer, op PersistOp) {
 	switch op.Kind {
 	case PersistAppend:
 		for _, r := range op.Records {
-			last, chain := s.base, s.baseAt.s.Chain
+			last, chain := s.base, s.snapshot.content.Chain
 			if n := len(s.log); n > 0 {
 				last, chain = s.log[n-1].Zxid, s.log[n-1].Chain
 			}
@@ -200,16 +200,16 @@ func (w *walk) execute(s *walkServer, op PersistOp) {
 			s.log = s.log[:n-1]
 		}
 	case PersistPromise:
-		if op.Epoch < s.accepted || op.Epoch == s.accepted && op.To != s.promised {
-			w.fail("server %d promises %d to %d after %d to %d", s.id, op.Epoch, op.To, s.accepted, s.promised)
+		if op.Epoch < s.accepted || op.Epoch == s.accepted && op.To != s.promisedTo {
+			w.fail("server %d promises %d to %d after %d to %d", s.id, op.Epoch, op.To, s.accepted, s.promisedTo)
 		}
-		s.accepted, s.promised = op.Epoch, op.To
+		s.accepted, s.promisedTo = op.Epoch, op.To
 	case PersistMark:
-		s.mark = max(s.mark, op.Zxid)
+		s.committedConfig = max(s.committedConfig, op.Zxid)
 	case PersistInstall:
 		snap := s.received[op.Link]
-		s.base, s.baseAt, s.log = op.Zxid, snap, nil
-		s.mark = max(s.mark, snap.s.ConfigZxid)
+		s.base, s.snapshot, s.log = op.Zxid, snap, nil
+		s.committedConfig = max(s.committedConfig, snap.content.ConfigZxid)
 	case PersistBarrier:
 	}
 }
@@ -222,10 +222,10 @@ func (w *walk) complete(s *walkServer) {
 	s.pending = s.pending[1:]
 	w.execute(s, op)
 	if op.Kind == PersistInstall {
-		s.delivered = s.baseAt.delivered
+		s.delivered = s.snapshot.delivered
 	}
 	s.core.Persisted(op.Seq)
-	w.pump(s)
+	w.carryOut(s)
 }
 
 func (w *walk) find(id LinkID) *walkLink {
@@ -237,49 +237,49 @@ func (w *walk) find(id LinkID) *walkLink {
 	return nil
 }
 
-// pump carries out a core's Ready.
-func (w *walk) pump(s *walkServer) {
+// carryOut carries out a core's Ready.
+func (w *walk) carryOut(s *walkServer) {
 	rd := s.core.Ready()
 	w.audit()
 	s.pending = append(s.pending, rd.Persist...)
 	for _, e := range rd.Events {
 		w.note("%d %s", s.id, formatEvent(&e))
 		if e.Kind == Established {
-			w.established(s, e.Epoch)
+			w.checkEstablished(s, e.Epoch)
 		}
-		if e.Kind == LeadershipOffered && (w.scripted || w.r.IntN(3) > 0) {
-			defer w.offered(s, e.Server)
+		if e.Kind == LeadershipOffered && (w.scripted || w.random.IntN(3) > 0) {
+			defer w.followHandOver(s, e.Server)
 		}
 	}
 	for _, r := range rd.Deliver {
-		w.delivered(s, r)
+		w.checkDelivered(s, r)
 	}
-	for _, o := range rd.Send {
-		if l := w.find(o.Link); l != nil {
-			if s == l.a {
-				l.toB = append(l.toB, o.M)
+	for _, other := range rd.Send {
+		if l := w.find(other.Link); l != nil {
+			if s == l.follower {
+				l.toLeader = append(l.toLeader, other.M)
 			} else {
-				l.toA = append(l.toA, o.M)
+				l.toFollower = append(l.toFollower, other.M)
 			}
 		}
 	}
 	for _, id := range rd.SendSnapshot {
 		w.sendSnapshot(s, id)
 	}
-	for _, q := range rd.ReadLog {
+	for _, read := range rd.ReadLog {
 		var raw []byte
 		for _, r := range s.logged() {
-			if r.Zxid > q.After && len(raw) < 400 {
+			if r.Zxid > read.After && len(raw) < 400 {
 				raw = append(raw, r.Raw...)
 			}
 		}
-		if q.After < s.base {
+		if read.After < s.base {
 			raw = nil
 		}
-		s.core.LogRead(q.Link, q.After, raw)
+		s.core.LogRead(read.Link, read.After, raw)
 	}
 	if len(rd.ReadLog)+len(rd.SendSnapshot) > 0 {
-		defer w.pump(s)
+		defer w.carryOut(s)
 	}
 	if rd.Dial != 0 {
 		w.dials[s] = rd.Dial
@@ -309,7 +309,7 @@ func (w *walk) audit() {
 func formatEvent(e *Event) string {
 	s := e.String()
 	if e.Zxid != 0 {
-		s += " at " + short(e.Zxid)
+		s += " at " + shortZxid(e.Zxid)
 	}
 	if e.Detail != "" {
 		s += ": " + e.Detail
@@ -317,24 +317,24 @@ func formatEvent(e *Event) string {
 	return s
 }
 
-// offered follows the suggestion of a leader that hands over.
-func (w *walk) offered(s *walkServer, to zxid.ServerID) {
+// followHandOver follows the suggestion of a leader that hands over.
+func (w *walk) followHandOver(s *walkServer, to zxid.ServerID) {
 	if to == s.id {
 		s.core.Lead()
 	} else {
 		s.core.Follow(to)
 	}
-	w.pump(s)
+	w.carryOut(s)
 }
 
 // reconfigure asks a leader for members chosen at random.
 func (w *walk) reconfigure(s *walkServer) {
 	var members []Member
 	voters := 0
-	for _, o := range w.servers {
-		if k := w.r.IntN(8); k < 6 {
-			members = append(members, Member{ID: o.id, Voter: k > 0})
-			if k > 0 {
+	for _, other := range w.servers {
+		if roll := w.random.IntN(8); roll < 6 {
+			members = append(members, Member{ID: other.id, Voter: roll > 0})
+			if roll > 0 {
 				voters++
 			}
 		}
@@ -345,7 +345,7 @@ func (w *walk) reconfigure(s *walkServer) {
 		if err == nil {
 			w.reconfigs++
 		}
-		w.pump(s)
+		w.carryOut(s)
 	}
 }
 
@@ -376,10 +376,10 @@ func (w *walk) sendSnapshot(s *walkServer, id LinkID) {
 	if s.base == 0 {
 		w.fail("server %d is asked for a snapshot and has none", s.id)
 	}
-	if s == l.a {
-		l.toB = append(l.toB, s.baseAt)
+	if s == l.follower {
+		l.toLeader = append(l.toLeader, s.snapshot)
 	} else {
-		l.toA = append(l.toA, s.baseAt)
+		l.toFollower = append(l.toFollower, s.snapshot)
 	}
 	s.core.SnapshotSent(id, s.base)
 }
@@ -390,39 +390,39 @@ func (w *walk) trim(s *walkServer) {
 	if at <= s.base || at > s.core.Durable() {
 		return
 	}
-	snap := walkSnapshot{delivered: s.delivered, s: s.baseAt.s}
-	snap.s.Spans = slices.Clone(snap.s.Spans)
+	snap := walkSnapshot{delivered: s.delivered, content: s.snapshot.content}
+	snap.content.Spans = slices.Clone(snap.content.Spans)
 	for len(s.log) > 0 && s.log[0].Zxid <= at {
 		r := s.log[0]
-		snap.s.Zxid, snap.s.Chain = r.Zxid, r.Chain
-		snap.s.Spans = record.ExtendSpans(snap.s.Spans, r.Zxid)
+		snap.content.Zxid, snap.content.Chain = r.Zxid, r.Chain
+		snap.content.Spans = record.ExtendSpans(snap.content.Spans, r.Zxid)
 		if r.Kind != record.Transaction && len(r.Body()) > 0 {
-			snap.s.Config, _ = DecodeConfiguration(r.Body())
-			snap.s.ConfigZxid = r.Zxid
+			snap.content.Config, _ = DecodeConfiguration(r.Body())
+			snap.content.ConfigZxid = r.Zxid
 		}
 		s.log = s.log[1:]
 	}
-	s.base, s.baseAt = at, snap
+	s.base, s.snapshot = at, snap
 	s.core.Rebased(at)
 }
 
-func (w *walk) established(s *walkServer, e zxid.Epoch) {
+func (w *walk) checkEstablished(s *walkServer, e zxid.Epoch) {
 	if other, ok := w.leaders[e]; ok && other != s.id {
 		w.fail("epoch %d has the leaders %d and %d (one-leader-per-epoch)", e, other, s.id)
 	}
 	w.leaders[e] = s.id
 	// Rule leaders-have-everything: the leader has what earlier leaders committed.
 	last := -1
-	for i := range w.order {
-		if w.by[i] < e {
+	for i := range w.history {
+		if w.deliveredIn[i] < e {
 			last = i
 		}
 	}
 	if last < 0 {
 		return
 	}
-	r := w.order[last]
-	if r.Zxid <= s.base && last < s.baseAt.delivered {
+	r := w.history[last]
+	if r.Zxid <= s.base && last < s.snapshot.delivered {
 		return
 	}
 	for _, have := range s.logged() {
@@ -431,17 +431,17 @@ func (w *walk) established(s *walkServer, e zxid.Epoch) {
 		}
 	}
 	w.fail("leader %d of epoch %d lacks %s, committed in epoch %d (leaders-have-everything)", s.id, e, r.Zxid,
-		w.by[last])
+		w.deliveredIn[last])
 }
 
-func (w *walk) delivered(s *walkServer, r record.Record) {
+func (w *walk) checkDelivered(s *walkServer, r record.Record) {
 	_, e := s.core.Leader()
-	if s.delivered == len(w.order) {
-		w.order, w.by = append(w.order, r), append(w.by, e)
-	} else if got := w.order[s.delivered]; got.Zxid != r.Zxid || got.Chain != r.Chain {
+	if s.delivered == len(w.history) {
+		w.history, w.deliveredIn = append(w.history, r), append(w.deliveredIn, e)
+	} else if got := w.history[s.delivered]; got.Zxid != r.Zxid || got.Chain != r.Chain {
 		w.fail("server %d delivers %s where %s was delivered (one-order)", s.id, r.Zxid, got.Zxid)
 	}
-	w.by[s.delivered] = min(w.by[s.delivered], max(e, r.Zxid.Epoch()))
+	w.deliveredIn[s.delivered] = min(w.deliveredIn[s.delivered], max(e, r.Zxid.Epoch()))
 	s.delivered++
 }
 
@@ -451,76 +451,76 @@ func (w *walk) dial(s *walkServer) {
 	peer := w.servers[to-1]
 	if !peer.up {
 		s.core.DialFailed(to, true)
-		w.pump(s)
+		w.carryOut(s)
 		return
 	}
 	w.nextID++
-	l := &walkLink{id: w.nextID, a: s, b: peer}
+	l := &walkLink{id: w.nextID, follower: s, leader: peer}
 	w.links = append(w.links, l)
-	peer.core.LinkUp(l.id, s.id, s.inc)
-	w.pump(peer)
+	peer.core.LinkUp(l.id, s.id, s.incarnation)
+	w.carryOut(peer)
 	if !l.closed {
-		s.core.LinkUp(l.id, to, peer.inc)
-		w.pump(s)
+		s.core.LinkUp(l.id, to, peer.incarnation)
+		w.carryOut(s)
 	}
 }
 
 func (w *walk) deliverOne(l *walkLink) {
-	q, to := &l.toA, l.a
-	if len(*q) == 0 || len(l.toB) > 0 && w.r.IntN(2) == 0 {
-		q, to = &l.toB, l.b
+	queue, to := &l.toFollower, l.follower
+	if len(*queue) == 0 || len(l.toLeader) > 0 && w.random.IntN(2) == 0 {
+		queue, to = &l.toLeader, l.leader
 	}
-	if len(*q) == 0 {
+	if len(*queue) == 0 {
 		return
 	}
-	m := (*q)[0]
-	*q = (*q)[1:]
+	m := (*queue)[0]
+	*queue = (*queue)[1:]
 	switch m := m.(type) {
 	case Message:
 		to.core.Step(l.id, &m)
 	case walkSnapshot:
 		to.received[l.id] = m
-		to.core.SnapshotReceived(l.id, m.s)
+		to.core.SnapshotReceived(l.id, m.content)
 	}
-	w.pump(to)
+	w.carryOut(to)
 }
 
 func (w *walk) step(faults bool) {
-	s := w.servers[w.r.IntN(len(w.servers))]
+	s := w.servers[w.random.IntN(len(w.servers))]
 	if !s.up {
-		if !faults || w.r.IntN(20) == 0 {
-			if faults && w.r.IntN(8) == 0 && w.wipes < 2 && w.mayWipe(s) {
+		if !faults || w.random.IntN(20) == 0 {
+			if faults && w.random.IntN(8) == 0 && w.wipes < 2 && w.mayWipe(s) {
 				w.wipe(s)
 			}
 			w.start(s)
 		}
 		return
 	}
-	switch k := w.r.IntN(100); {
-	case k < 40:
+	switch roll := w.random.IntN(100); {
+	case roll < 40:
 		if len(w.links) > 0 {
-			w.deliverOne(w.links[w.r.IntN(len(w.links))])
+			w.deliverOne(w.links[w.random.IntN(len(w.links))])
 		}
-	case k < 60:
+	case roll < 60:
 		w.complete(s)
-	case k < 66:
+	case roll < 66:
 		if _, ok := w.dials[s]; ok {
 			w.dial(s)
 		}
-	case k < 80:
-		if faults && s.core.CanPropose() && w.r.IntN(30) == 0 {
+	case roll < 80:
+		if faults && s.core.CanPropose() && w.random.IntN(30) == 0 {
 			w.reconfigure(s)
 		}
 		if s.core.CanPropose() {
 			body := []byte(fmt.Sprintf("%d of %d", len(w.trace), s.id))
 			s.core.Propose(func(b []byte) []byte { return append(b, body...) })
-			w.pump(s)
+			w.carryOut(s)
 		}
-	case k < 92:
-		s.now += clock.Millis(1 + w.r.IntN(20))
+	case roll < 92:
+		s.now += clock.Millis(1 + w.random.IntN(20))
 		s.core.Tick(s.now)
-		w.pump(s)
-	case k < 94:
+		w.carryOut(s)
+	case roll < 94:
 		if faults {
 			w.trim(s)
 		}
@@ -543,11 +543,11 @@ func (w *walk) mayWipe(victim *walkServer) bool {
 		}
 		for _, m := range s.core.InForce() {
 			others := 0
-			for _, o := range w.servers {
-				if v := m.Member(o.id); v == nil || !v.Voter || o == victim {
+			for _, other := range w.servers {
+				if v := m.Member(other.id); v == nil || !v.Voter || other == victim {
 					continue
 				}
-				if !m.countsVote(o.id, o.inc) {
+				if !m.countsVote(other.id, other.incarnation) {
 					return false
 				}
 				others++
@@ -561,37 +561,37 @@ func (w *walk) mayWipe(victim *walkServer) bool {
 }
 
 func (w *walk) fault(s *walkServer) {
-	switch k := w.r.IntN(20); {
-	case k < 6:
+	switch roll := w.random.IntN(20); {
+	case roll < 6:
 		if s.core.Role() == Looking {
 			w.note("%d is told to lead", s.id)
 			s.core.Lead()
-			w.pump(s)
+			w.carryOut(s)
 		}
-	case k < 16:
+	case roll < 16:
 		if s.core.Role() == Looking {
-			to := w.servers[w.r.IntN(len(w.servers))]
-			for _, o := range w.servers {
-				if o.up && o.core.Role() == Leading && w.r.IntN(2) == 0 {
-					to = o
+			to := w.servers[w.random.IntN(len(w.servers))]
+			for _, other := range w.servers {
+				if other.up && other.core.Role() == Leading && w.random.IntN(2) == 0 {
+					to = other
 				}
 			}
 			w.note("%d is told to follow %d", s.id, to.id)
 			s.core.Follow(to.id)
-			w.pump(s)
+			w.carryOut(s)
 		}
-	case k < 17:
+	case roll < 17:
 		w.crash(s)
-	case k < 18:
+	case roll < 18:
 		if len(w.links) > 0 {
-			w.closeLink(w.links[w.r.IntN(len(w.links))])
+			w.closeLink(w.links[w.random.IntN(len(w.links))])
 		}
-	case k < 19:
+	case roll < 19:
 		s.core.Leave("fault")
-		w.pump(s)
+		w.carryOut(s)
 	default:
 		s.core.HandOver(0, "fault")
-		w.pump(s)
+		w.carryOut(s)
 	}
 }
 
@@ -604,7 +604,7 @@ func (w *walk) heal() {
 				w.start(s)
 			}
 			s.core.Leave("healing")
-			w.pump(s)
+			w.carryOut(s)
 		}
 		best := w.servers[round%len(w.servers)]
 		for _, s := range w.servers {
@@ -613,25 +613,25 @@ func (w *walk) heal() {
 			}
 		}
 		best.core.Lead()
-		w.pump(best)
+		w.carryOut(best)
 		for _, s := range w.servers {
 			if s != best {
 				s.core.Follow(best.id)
-				w.pump(s)
+				w.carryOut(s)
 			}
 		}
 		for range 3000 {
 			w.step(false)
 		}
 		if best.core.CanPropose() {
-			want := len(w.order)
+			want := len(w.history)
 			for range 20_000 {
 				w.step(false)
 				done := true
 				for _, s := range w.servers {
 					if s.core.Role() == Looking {
 						s.core.Follow(best.id)
-						w.pump(s)
+						w.carryOut(s)
 					}
 					done = done && s.delivered >= want && s.core.Serving()
 				}
@@ -656,7 +656,7 @@ func TestRandomWalk(t *testing.T) {
 			w.step(true)
 		}
 		w.heal()
-		commits += len(w.order)
+		commits += len(w.history)
 		epochs += len(w.leaders)
 		reconfigs += w.reconfigs
 	}

@@ -13,7 +13,7 @@ import (
 // PlaceholderACL returns what a znode has until then. It allows nothing.
 func PlaceholderACL() wire.ACLs { return wire.NewACLs(wire.WorldAnyone(0)) }
 
-// LostACLs has the znodes that still wait for their ACL, each with the version of that. The zero value is empty.
+// LostACLs tracks the znodes whose ACL is still missing, each with its ACL version. The zero value is empty.
 type LostACLs struct{ versions map[string]int32 }
 
 // Note must be called with each znode of a snapshot.
@@ -27,7 +27,8 @@ func (l *LostACLs) Note(n *wire.MirrorNode) {
 	l.versions[string(n.Path)] = n.Aversion
 }
 
-// Mend must be called with each later entry of the log. If that creates a znode that waits, it returns one that also sets the ACL.
+// Mend must be called with each later entry of the log. If the entry creates a znode whose ACL is missing, Mend returns an
+// entry that also sets the ACL. Otherwise it returns the entry unchanged.
 func (l *LostACLs) Mend(entry []byte) []byte {
 	var txn Transaction
 	if len(l.versions) == 0 || !txn.Decode(entry) {
@@ -35,18 +36,18 @@ func (l *LostACLs) Mend(entry []byte) []byte {
 	}
 	var changes []Change
 	repaired := false
-	for c := range txn.Changes {
-		if c.Op == wire.OpCheck {
+	for change := range txn.Changes {
+		if change.Op == wire.OpCheck {
 			continue
 		}
-		changes = append(changes, *c)
-		version, waits := l.versions[string(c.Path)]
-		if !waits || c.Op == wire.OpSetData || c.Op == wire.OpReconfig {
+		changes = append(changes, *change)
+		version, missing := l.versions[string(change.Path)]
+		if !missing || change.Op == wire.OpSetData || change.Op == wire.OpReconfig {
 			continue
 		}
-		delete(l.versions, string(c.Path))
-		if c.Op != wire.OpSetACL && c.Op != wire.OpDelete && c.Op != wire.OpDeleteContainer {
-			changes, repaired = append(changes, Change{Op: wire.OpSetACL, Path: c.Path, ACL: c.ACL, Version: version}), true
+		delete(l.versions, string(change.Path))
+		if change.Op != wire.OpSetACL && change.Op != wire.OpDelete && change.Op != wire.OpDeleteContainer {
+			changes, repaired = append(changes, Change{Op: wire.OpSetACL, Path: change.Path, ACL: change.ACL, Version: version}), true
 		}
 	}
 	if !repaired {
@@ -55,5 +56,5 @@ func (l *LostACLs) Mend(entry []byte) []byte {
 	return AppendTransaction(nil, &txn, changes)
 }
 
-// Paths returns the znodes that still wait, in order.
+// Paths returns the znodes whose ACL is still missing, in sorted order.
 func (l *LostACLs) Paths() []string { return slices.Sorted(maps.Keys(l.versions)) }

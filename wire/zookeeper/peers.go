@@ -24,7 +24,7 @@ type Packet struct {
 	Data []byte
 }
 
-// PacketKind has ZooKeeper's numbers.
+// PacketKind is the type of a Packet. The values are ZooKeeper's.
 type PacketKind int32
 
 // The kinds of packets.
@@ -98,7 +98,7 @@ type Vote struct {
 	Rest                       []byte // since 3.4.6 a version; from version 2 on, the configuration follows
 }
 
-// VoteState has ZooKeeper's numbers.
+// VoteState is the role of a vote's sender. The values are ZooKeeper's.
 type VoteState int32
 
 // The states.

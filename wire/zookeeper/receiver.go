@@ -14,7 +14,7 @@ type Receiver interface {
 	Transaction(zxid int64, entry []byte) error
 }
 
-// Discard is a Receiver that ignores everything. Those that need only a part embed it.
+// Discard is a Receiver that ignores everything. A Receiver that needs only some of the methods can embed it.
 type Discard struct{}
 
 // Session implements Receiver.

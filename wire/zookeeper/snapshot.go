@@ -16,55 +16,55 @@ var ErrSnapshot = errors.New("malformed snapshot")
 
 const (
 	bufferBytesMax = 1 << 30 // longer buffers are a sign of damage
-	readStep       = 1 << 16 // limits what is allocated before the bytes have been read
+	readChunkBytes = 1 << 16 // limits what is allocated before the bytes have been read
 )
 
 // ReadTree passes the sessions and znodes of a snapshot to a Receiver. It stops after the path "/", which marks the end
 // of the tree.
 func ReadTree(r io.Reader, to Receiver) error {
-	d := decoder{r: r}
-	likeTTL := make(map[uint64]bool) // sessions of server 255, whose ids can look like a time to live
-	for range d.count() {
-		s := wire.MirrorSession{ID: uint64(d.long()), TimeoutMs: d.int()}
-		if s.Password = SessionPassword(s.ID); d.err == nil {
-			d.err = to.Session(&s)
+	in := decoder{r: r}
+	looksLikeTTL := make(map[uint64]bool) // sessions of server 255, whose ids can look like a time to live
+	for range in.count() {
+		s := wire.MirrorSession{ID: uint64(in.long()), TimeoutMs: in.int()}
+		if s.Password = SessionPassword(s.ID); in.err == nil {
+			in.err = to.Session(&s)
 		}
 		if kind, _ := nodeKind(s.ID); kind == wire.NodeTTL {
-			likeTTL[s.ID] = true
+			looksLikeTTL[s.ID] = true
 		}
-		if d.err != nil {
-			return d.err
+		if in.err != nil {
+			return in.err
 		}
 	}
-	acls := d.acls()
+	acls := in.acls()
 	for nodes := 0; ; nodes++ {
-		d.buf = d.buf[:0]
-		path := d.buffer()
-		if d.err == nil && string(path) == "/" {
+		in.buf = in.buf[:0]
+		path := in.buffer()
+		if in.err == nil && string(path) == "/" {
 			return nil
 		}
-		n := wire.MirrorNode{Path: path}
-		n.Data = d.buffer()
-		n.ACL, n.ACLLost = acls.list(d.long())
-		if stat := d.bytes(statBytes); d.err == nil && !DecodeStat(&n, stat) {
-			d.fail()
+		node := wire.MirrorNode{Path: path}
+		node.Data = in.buffer()
+		node.ACL, node.ACLLost = acls.list(in.long())
+		if stat := in.bytes(statBytes); in.err == nil && !DecodeStat(&node, stat) {
+			in.fail()
 		}
-		if n.Kind == wire.NodeTTL && likeTTL[ownerExtended|n.Owner] {
-			n.Kind, n.Owner = wire.NodeEphemeral, ownerExtended|n.Owner
+		if node.Kind == wire.NodeTTL && looksLikeTTL[ownerExtended|node.Owner] {
+			node.Kind, node.Owner = wire.NodeEphemeral, ownerExtended|node.Owner
 		}
 		if len(path) == 0 {
-			n.Path = []byte("/")
+			node.Path = []byte("/")
 		}
-		if d.err == nil {
-			d.err = to.Node(&n)
+		if in.err == nil {
+			in.err = to.Node(&node)
 		}
-		if d.err != nil {
-			return fmt.Errorf("after %d znodes: %w", nodes, d.err)
+		if in.err != nil {
+			return fmt.Errorf("after %d znodes: %w", nodes, in.err)
 		}
 	}
 }
 
-// statBytes is the length of a znode's numbers in a snapshot.
+// statBytes is the length of a znode's stat in a snapshot.
 const statBytes = 60
 
 // aclOpen is the number of the ACL that allows everything.
@@ -72,7 +72,8 @@ const aclOpen = -1
 
 type aclLists map[int64]wire.ACLs
 
-// list returns an ACL by its number. It is lost if ACLs changed while the snapshot was written; see LostACLs.
+// list returns an ACL by its number. The ACL may be missing (lost) if ACLs changed while the snapshot was written; see
+// LostACLs.
 func (a aclLists) list(number int64) (list wire.ACLs, lost bool) {
 	if number == aclOpen {
 		return wire.NewACLs(wire.WorldAnyone(wire.PermAll)), false
@@ -101,7 +102,7 @@ func (d *decoder) fail() {
 func (d *decoder) bytes(n int) []byte {
 	start := len(d.buf)
 	for n > 0 && d.err == nil {
-		step, at := min(n, readStep), len(d.buf)
+		step, at := min(n, readChunkBytes), len(d.buf)
 		d.buf = slices.Grow(d.buf, step)[:at+step]
 		if _, err := io.ReadFull(d.r, d.buf[at:]); err != nil {
 			if d.err = err; d.peerBytesMax == 0 {

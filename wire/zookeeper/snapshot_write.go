@@ -18,7 +18,7 @@ type Contents struct {
 
 // WriteTree writes a tree in the format that ReadTree reads, and returns ZooKeeper's digest of the tree.
 func WriteTree(to io.Writer, c *Contents) (digest uint64, err error) {
-	w := bufio.NewWriterSize(to, readStep)
+	w := bufio.NewWriterSize(to, readChunkBytes)
 	put := func(b []byte) { _, _ = w.Write(b) } // Flush returns the error
 	var list []byte
 	count := int32(0)

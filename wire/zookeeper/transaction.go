@@ -93,22 +93,22 @@ func Outcome(entry []byte) []byte {
 
 // Attempted yields the same as Changes, but of a multi that failed it yields the steps before the failure.
 func (t *Transaction) Attempted(yield func(*Change) bool) {
-	var c Change
+	var change Change
 	r := wire.NewReader(t.body)
 	switch t.Op {
 	case wire.OpError, wire.OpCreateSession:
 		return
 	case wire.OpCloseSession: // contains the session's ephemeral nodes since ZooKeeper 3.6
 		for path := range r.Strings().All {
-			if c = (Change{Op: wire.OpDelete, Path: path}); wire.CheckPath(path) == wire.OK && !yield(&c) {
+			if change = (Change{Op: wire.OpDelete, Path: path}); wire.CheckPath(path) == wire.OK && !yield(&change) {
 				return
 			}
 		}
 		return
 	case wire.OpMulti:
 	default:
-		if c.decode(t.Op, &r) {
-			yield(&c)
+		if change.decode(t.Op, &r) {
+			yield(&change)
 		}
 		return
 	}
@@ -118,7 +118,7 @@ func (t *Transaction) Attempted(yield func(*Change) bool) {
 			return
 		}
 		step := wire.NewReader(r.Buffer())
-		if c.decode(op, &step) && !yield(&c) {
+		if change.decode(op, &step) && !yield(&change) {
 			return
 		}
 	}

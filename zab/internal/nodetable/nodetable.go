@@ -89,7 +89,7 @@ func (s *Situation) Next() Step {
 	}
 	wanted := s.Wanted()
 	if len(s.awaited(wanted)) > 0 {
-		return s.takeAddress(wanted)
+		return s.giveFounderAddress(wanted)
 	}
 	if !s.newQuorumHasTable(wanted) {
 		return Step{}
@@ -99,7 +99,7 @@ func (s *Situation) Next() Step {
 
 // withoutChange is Next for a leader whose own table changes nothing.
 func (s *Situation) withoutChange() Step {
-	// Only a server's own file may have its port for clients, and the server may not run while the members change.
+	// A server's client port may be only in its own file, and that server may have been down when the members changed.
 	if s.Completed {
 		return Step{Action: Readdress, Rows: s.Members}
 	}
@@ -117,9 +117,9 @@ func (s *Situation) withoutChange() Step {
 	return Step{Action: Yield, Successors: successors}
 }
 
-// takeAddress gives a server that founded its cluster without a node table the address that it has in one now. Without an
-// address, no server could become a member next to it, with a table or with a command.
-func (s *Situation) takeAddress(wanted []Row) Step {
+// giveFounderAddress gives a server that founded its cluster without a node table the address that it has in one now. As long as it
+// has no address, no other server can be added, either by a table or by a command.
+func (s *Situation) giveFounderAddress(wanted []Row) Step {
 	if len(s.Members) != 1 || s.Members[0].Address != "" {
 		return Step{}
 	}
@@ -256,7 +256,7 @@ func differences(members, wanted []Row) *Request {
 	return r
 }
 
-// server returns what the leader knows about a server, which is nothing if that is not connected.
+// server returns what the leader knows about a server, which is only its number if it is not connected.
 func (s *Situation) server(id zxid.ServerID) Server {
 	for _, server := range s.Connected {
 		if server.ID == id {

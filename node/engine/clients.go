@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Clients is the least that the event loop needs of client connections. A clients.Service can do more, and only then do
-// connections outlast a leader.
+// Clients is the minimum that the event loop needs of client connections. A clients.Service has more methods, and only with
+// those do connections survive a change of leader.
 type Clients interface {
 	// Reply, WatchEvent, SessionMoved and SessionClosed are called with the state locked.
 	replica.Sink
@@ -20,7 +20,7 @@ type Clients interface {
 	// SetMode changes which clients are served. If gracefully is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
-	// Relieve closes some connections because the machine has run out of file descriptors or memory. It returns
+	// Relieve sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It returns
 	// how many.
 	Relieve() int
 	// Sweep is called periodically. It returns the sessions whose clients were active.
@@ -38,11 +38,13 @@ type clientService interface {
 	// have been serving clients. alone reports that this server hears no quorum.
 	LimitHold(isolated time.Duration, alone bool)
 	// TurnAway refuses new clients from now on. The loop calls the returned function at every tick; it disconnects the remaining
-	// clients after their last answers.
+	// clients after their last answers. It returns how many clients are still connected, and how many were disconnected
+	// without the answer to a write.
 	TurnAway() (disconnectClients func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)
-	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge.
+	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge. interval is the time
+	// until the next call.
 	EndLeases(interval time.Duration)
 	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the
 	// grant, and not the records up to the index.

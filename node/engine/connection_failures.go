@@ -24,13 +24,14 @@ func endpointOf(h *peer.Hello) roster.Endpoint {
 	return roster.Endpoint{Host: h.OtherEnd()}
 }
 
-// noteFailure tells the roster about a connection that has failed, and logs it if the roster finds it worth that.
+// noteFailure tells the roster about a connection that has failed, and logs it unless the roster says that it is normal or
+// already logged.
 func (e *Engine) noteFailure(h *peer.Hello) {
 	message, normal := classify(h.Refused)
 	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal, Refusal: errors.Is(h.Refused, peer.ErrHello)}
-	_, encryption := errors.AsType[*peer.EncryptionError](h.Refused)
-	failure.Handshake = encryption
-	if h.Dialled || encryption { // any other caller may have nothing to do with this cluster
+	_, isEncryption := errors.AsType[*peer.EncryptionError](h.Refused)
+	failure.Handshake = isEncryption
+	if h.Dialled || isEncryption { // any other caller may have nothing to do with this cluster
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
@@ -47,16 +48,16 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 
 // classify returns the log's message for a failed connection, and how many such failures in a row are normal.
 func classify(err error) (message string, normal int) {
-	if encryption, is := errors.AsType[*peer.EncryptionError](err); is {
+	if encryption, ok := errors.AsType[*peer.EncryptionError](err); ok {
 		if encryption.Unsure {
 			normal = uncertainFailuresUnlogged
 		}
 		return "cannot encrypt the connection with another server", normal
 	}
-	if _, is := errors.AsType[*peer.UnknownHostError](err); is {
+	if _, ok := errors.AsType[*peer.UnknownHostError](err); ok {
 		return "cannot find the address of another server", uncertainFailuresUnlogged
 	}
-	if _, is := errors.AsType[*roster.ReplacedError](err); is {
+	if _, ok := errors.AsType[*roster.ReplacedError](err); ok {
 		return "a server that was replaced still runs", refusalsUnlogged
 	}
 	_, olderCopy := errors.AsType[*roster.OlderCopyError](err)

@@ -14,10 +14,10 @@ import (
 
 // Rule copies-do-not-vote: a server's heartbeats tell the others what its disk has, even if it acknowledges nothing to them.
 func TestHeartbeatsExposeAnOlderCopy(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, row(1), row(2))
+	m := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2))
 	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{
-		{ID: 1, Voter: true, Address: row(1).Row, Incarnation: zab.Incarnation{1}},
-		{ID: 2, Voter: true, Address: row(2).Row, Incarnation: zab.Incarnation{2}},
+		{ID: 1, Voter: true, Address: tableRow(1).Row, Incarnation: zab.Incarnation{1}},
+		{ID: 2, Voter: true, Address: tableRow(2).Row, Incarnation: zab.Incarnation{2}},
 	}}
 	m.e.members.roster.change(func(r *roster.Roster) {
 		r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return false })

@@ -8,16 +8,18 @@ import (
 
 // Counters hold the engine's statistics.
 type Counters struct {
+	// Elections counts how often this server began to look for a leader. Diffs and Snaps count how often it synchronized a
+	// follower with records, and with a snapshot.
 	Elections, Diffs, Snaps atomic.Uint64
-	Sync, Snapshot          latency.Meter
-	Pauses                  latency.Meter   // of the event loop that were longer than clock.PauseMax
+	Sync, Snapshot          latency.Meter   // how long it took to sync the log, and to write a snapshot
+	Pauses                  latency.Meter   // pauses of the event loop that were longer than clock.PauseMax
 	SlowSyncs               atomic.Uint64   // syncs that took at least slowSync
-	Applied                 atomic.Uint64   // records
-	Received                atomic.Uint64   // records from a leader
+	Applied                 atomic.Uint64   // records that were applied
+	Received                atomic.Uint64   // records that were received from a leader
 	Learned                 atomic.Uint64   // records that were applied while another server led
 	Batches                 latency.Numbers // records that one sync covered
 	Expired                 atomic.Uint64   // sessions that this server expired
-	Scrubs                  atomic.Uint64   // readings of all stored files
+	Scrubs                  atomic.Uint64   // complete checks of all stored files for damage
 	Proposals               Proposals
 	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
 	ObserverSync            latency.Meter // the same, as an observer

@@ -27,7 +27,7 @@ type Holder interface {
 	EndLeases(interval time.Duration)
 }
 
-// asService adds what an implementation that was written for an earlier release lacks.
+// asService returns c as a clientService. If c was written for an earlier release, an adapter adds the missing methods.
 func asService(c Clients, machine *serving.Machine) clientService {
 	switch c := c.(type) {
 	case clientService:

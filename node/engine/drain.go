@@ -11,12 +11,12 @@ type drain struct {
 	since time.Duration
 	limit time.Duration // how long it may take
 
-	// disconnectClients disconnects the clients that have all their answers. It returns how many clients are left, and how many
-	// have left without the answer to a write.
-	disconnectClients func() (left, inDoubt int)
+	// disconnectClients disconnects the clients that have all their answers. It returns how many clients remain, and how
+	// many have disconnected without the answer to a write.
+	disconnectClients func() (remaining, inDoubt int)
 
 	// clientsFirst reverses the usual order for a leader whose hand-over could take the whole limit. It keeps leading
-	// until its clients have left, or until only leaveTime remains.
+	// until its clients have left, or until only stepDownTime remains.
 	clientsFirst bool
 
 	// done is called at the end; complete reports that no client is left.
@@ -30,8 +30,8 @@ const (
 	// disconnectTime is what a drain needs without any wait for other servers: for all groups of clients to begin to
 	// leave, and for the last one to hang up.
 	disconnectTime = 2 * time.Second
-	// leaveTime is the part of the limit that a leader reserves for telling the others that it leaves.
-	leaveTime = 500 * time.Millisecond
+	// stepDownTime is the part of the limit that a leader reserves for telling the others that it leaves.
+	stepDownTime = 500 * time.Millisecond
 )
 
 // Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when
@@ -62,30 +62,30 @@ func (e *Engine) beginDrain(done func(complete bool)) {
 
 // continueDrain runs at every tick of a drain.
 func (e *Engine) continueDrain() {
-	d := e.drain
-	took := e.host.Now() - d.since
-	if d.clientsFirst && took < d.limit-leaveTime {
-		left, _ := d.disconnectClients()
-		if left > 0 {
+	drain := e.drain
+	took := e.host.Now() - drain.since
+	if drain.clientsFirst && took < drain.limit-stepDownTime {
+		remaining, _ := drain.disconnectClients()
+		if remaining > 0 {
 			return
 		}
 	}
-	d.clientsFirst = false
+	drain.clientsFirst = false
 	e.replica.Retire()
 
 	// Clients stay until the other servers have a leader, because they could not connect there before. This server's
 	// vote helps in the meantime. The wait may use half of the limit.
-	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= d.limit/2 {
+	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= drain.limit/2 {
 		return
 	}
 	e.serving.Advance(serving.Disconnecting)
-	left, inDoubt := d.disconnectClients()
-	if left > 0 && took <= d.limit {
+	remaining, inDoubt := drain.disconnectClients()
+	if remaining > 0 && took <= drain.limit {
 		return
 	}
-	e.logDrain(took, left, inDoubt)
+	e.logDrain(took, remaining, inDoubt)
 	e.drain = nil
-	d.done(left == 0)
+	drain.done(remaining == 0)
 }
 
 // awaitsSuccessor reports whether the other servers can elect a leader, and this one does not follow such a leader yet.
@@ -97,10 +97,10 @@ func (e *Engine) awaitsSuccessor() bool {
 }
 
 // logDrain logs the outcome of a drain.
-func (e *Engine) logDrain(took time.Duration, left, inDoubt int) {
+func (e *Engine) logDrain(took time.Duration, remaining, inDoubt int) {
 	switch {
-	case left > 0:
-		e.opt.Log.Warn().Dur("ms", took).Int("clients", left+inDoubt).
+	case remaining > 0:
+		e.opt.Log.Warn().Dur("ms", took).Int("clients", remaining+inDoubt).
 			Msg("stopping before all clients have their answers; their last writes may or may not be carried out")
 	case inDoubt > 0:
 		e.opt.Log.Warn().Dur("ms", took).Int("clients", inDoubt).Msg("stopping before all clients have their answers, " +

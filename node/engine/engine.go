@@ -92,7 +92,7 @@ type Options struct {
 
 	SnapshotRecords int
 	SnapshotBytes   int64
-	// ScrubPause is the shortest time between two readings of all stored files; 0 for the default.
+	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
 
 	Random *rand.Rand
@@ -127,30 +127,30 @@ type Engine struct {
 	drainOnce sync.Once
 
 	// Other goroutines read these:
-	role       atomic.Pointer[Role]
-	tableWaits atomic.Pointer[string]
-	ending     atomic.Bool // the event loop has ended, so the workers abandon what the disk does not need
+	role       atomic.Pointer[Role]   // see Engine.Role
+	tableWaits atomic.Pointer[string] // see Engine.TableWaits
+	stopping   atomic.Bool            // the event loop has ended, so the workers abandon all work that is not needed for durability
 
 	// Only the event loop uses the rest.
 
-	lastTick   time.Duration
-	tickDue    time.Duration // as of the end of the last step; see nextTick
-	nextLeases time.Duration // when to check the leases
-	nextSweep  time.Duration // when to report the active sessions
+	lastTick       time.Duration
+	tickDue        time.Duration // when the next tick is due, as of the end of the last step; see nextTick
+	nextLeaseCheck time.Duration // when to check the leases
+	nextSweep      time.Duration // when to report the active sessions
 
 	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
 	// session, so that the lease of such a session has time left for the leader's answer.
 	sweepEvery time.Duration
 
-	// servedLast is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
-	servedLast time.Duration
+	// lastServedAt is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
+	lastServedAt time.Duration
 
 	// The current search for a leader, for the statistics and the log:
-	lookingSince   time.Duration // when it began; 0 if there is a leader
-	followingSince time.Duration // when this server chose its leader; 0 once it serves clients
-	receivedAt     uint64        // Counters.Received at that time
-	why            string        // the reason for the current role, in words
-	leaderLosses   leaderLosses
+	lookingSince            time.Duration // when it began; 0 if there is a leader
+	followingSince          time.Duration // when this server chose its leader; 0 once it serves clients
+	receivedBeforeFollowing uint64        // Counters.Received at that time
+	why                     string        // the reason for the current role, in words
+	leaderLosses            leaderLosses
 
 	// missing are the servers without which no leader can be elected, as of the last check. missingLogged is set once
 	// the log names them.
@@ -162,13 +162,13 @@ type Engine struct {
 	lastShedAt       time.Duration // when connections were last closed to free resources
 	blockedSince     time.Duration // when the log had to wait for its next segment; 0 if it does not
 
-	linked map[zab.LinkID]zxid.ServerID // the server at the other end of each link
-	timed  timedBatch
+	serverOfLink map[zab.LinkID]zxid.ServerID // the server at the other end of each link
+	timedBatch   timedBatch
 
 	// Buffers that every step reuses:
-	round  taken         // the input of the step
-	send   []zab.Message // the messages for one link
-	sentTo []zab.LinkID  // the links whose messages have been sent
+	input      stepInput     // the input of the step
+	sendBuffer []zab.Message // the messages for one link
+	sentTo     []zab.LinkID  // the links whose messages have been sent
 }
 
 // New returns the engine of a server that has recovered its state. Call Start next.
@@ -181,21 +181,21 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 		state:        shared,
 		serving:      shared.Serving(),
 		peers:        noPeers{},
-		servedLast:   now,
+		lastServedAt: now,
 		lookingSince: max(now, 1),
-		linked:       make(map[zab.LinkID]zxid.ServerID),
+		serverOfLink: make(map[zab.LinkID]zxid.ServerID),
 		sweepEvery:   max(TickEvery, min(o.MinSession/8, time.Second)),
 	}
-	e.nextLeases = e.leasesEvery()
+	e.nextLeaseCheck = e.leaseCheckInterval()
 	e.nextSweep = e.sweepEvery
-	own, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
-	o.Replica.Zab.TableIncomplete = own.Addresses()[0].Anywhere()
-	o.Replica.Zab.Complete = e.complete
+	ownLine, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
+	o.Replica.Zab.TableIncomplete = ownLine.Addresses()[0].Anywhere()
+	o.Replica.Zab.Complete = e.completeAddress
 	o.Replica.Zab.AtAddress = e.atAddress
 	o.Replica.ReportPeriod = clock.Millis(e.sweepEvery.Milliseconds())
 	e.replica = replica.New(o.Replica, rec, shared.Current())
 	e.sending.awaits = e.replica.Core().AwaitsSnapshot
-	e.inbox.read = 1
+	e.inbox.readRound = 1
 	e.log.init(e)
 	e.members.init(e)
 	e.noteRole()
@@ -221,7 +221,7 @@ func (e *Engine) SetTransport(p Peers) {
 
 // Finish lets the pending disk work complete. The event loop must not step again.
 func (e *Engine) Finish() {
-	e.ending.Store(true)
+	e.stopping.Store(true)
 	for _, file := range e.sending.opened.finish() {
 		e.closeLater(file)
 	}
@@ -239,4 +239,4 @@ const pendingOpsIdle = 1
 func (e *Engine) Replica() *replica.Replica { return e.replica }
 
 // Sealed reports whether all disk work is done and the log is sealed.
-func (e *Engine) Sealed() bool { return e.log.pending.Load() == 0 && e.log.quiet.Load() }
+func (e *Engine) Sealed() bool { return e.log.pending.Load() == 0 && e.log.isSealed.Load() }

@@ -37,12 +37,12 @@ type machine struct {
 	replies int
 	modes   []state.Mode
 
-	shedCalls int           // calls of Relieve
-	swept     int           // calls of Sweep
-	perCall   time.Duration // how much later it is after each call of Now
+	shedCalls     int           // calls of Relieve
+	sweepCalls    int           // calls of Sweep
+	advancePerNow time.Duration // how far each call of Now advances the clock
 }
 
-func (m *machine) Now() time.Duration { m.now += m.perCall; return m.now }
+func (m *machine) Now() time.Duration { m.now += m.advancePerNow; return m.now }
 func (m *machine) WallMs() int64      { return int64(m.now / time.Millisecond) }
 func (m *machine) Random(b []byte)    { clear(b) }
 
@@ -61,15 +61,15 @@ func (m *machine) SessionMoved(uint64, zxid.ServerID, uint64)               {}
 func (m *machine) Spent() int                                               { return 0 }
 func (m *machine) ReadIndexReached(uint64)                                  {}
 func (m *machine) Flush(bool)                                               {}
-func (m *machine) Sweep(time.Duration) []uint64                             { m.swept++; return nil }
+func (m *machine) Sweep(time.Duration) []uint64                             { m.sweepCalls++; return nil }
 func (m *machine) Relieve() int                                             { m.shedCalls++; return 1 }
 func (m *machine) SetMode(mode state.Mode, _ bool) {
 	m.modes = append(m.modes, mode)
 	m.state.SetMode(mode) //nolint:staticcheck // as a program for an earlier release, which must keep working
 }
 
-// boot starts the engine of server 1 with this node table.
-func boot(t *testing.T, fsys vfs.FS, change func(*Options), table ...Member) *machine {
+// bootMachine starts the engine of server 1 with this node table.
+func bootMachine(t *testing.T, fsys vfs.FS, change func(*Options), table ...Member) *machine {
 	t.Helper()
 	d, recovered, rec, _, err := disk.Open(disk.Options{FS: fsys, Dir: "/data", Server: 1, Incarnation: [16]byte{1}, SegmentBytes: 1 << 16, SnapshotsKept: 2})
 	if err != nil {
@@ -101,6 +101,7 @@ func (m *machine) run(d time.Duration) {
 	}
 }
 
+// settle steps the event loop, and then each worker, until it parks or ends.
 func (m *machine) settle() {
 	for m.e.Step().State == worker.Again {
 	}
@@ -113,11 +114,12 @@ func (m *machine) settle() {
 	})
 }
 
-func row(id zxid.ServerID) Member {
+func tableRow(id zxid.ServerID) Member {
 	at := wire.EnsembleServer{Number: uint32(id), Host: "h", QuorumPort: uint16(10 + id), ElectionPort: uint16(20 + id)}
 	return Member{ID: id, Voter: true, ServerAddress: at.ElectionAddress(), LeaderAddress: at.QuorumAddress(), Row: at.String()}
 }
 
+// create submits n writes, each of which creates a sequential znode.
 func (m *machine) create(n int) {
 	for range n {
 		body := (&wire.CreateRequest{Path: []byte("/n"), ACL: wire.NewACLs(wire.WorldAnyone(31)), Flags: wire.FlagPersistentSequential}).Append(nil)
@@ -127,26 +129,26 @@ func (m *machine) create(n int) {
 
 // After a pause, sessions have little time left, and their pings are read only after the first report.
 func TestSessionsAreReportedSoonAfterAPause(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
-	m.now, m.swept = m.now+time.Second, 0
-	if m.run(10 * TickEvery); m.swept != 2 {
-		t.Errorf("%d reports, want 2", m.swept)
+	m.now, m.sweepCalls = m.now+time.Second, 0
+	if m.run(10 * TickEvery); m.sweepCalls != 2 {
+		t.Errorf("%d reports, want 2", m.sweepCalls)
 	}
 }
 
 func TestShortestSessionsAreReportedAtEveryTick(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = 4 * TickEvery }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.MinSession = 4 * TickEvery }, Member{ID: 1, Voter: true})
 	m.run(time.Second)
-	m.swept = 0
-	if m.run(10 * TickEvery); m.swept != 10 {
-		t.Errorf("%d reports, want 10", m.swept)
+	m.sweepCalls = 0
+	if m.run(10 * TickEvery); m.sweepCalls != 10 {
+		t.Errorf("%d reports, want 10", m.sweepCalls)
 	}
 }
 
-// TestTimeComesFirst: a server must give up expired authority before it handles any input.
-func TestTimeComesFirst(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
+// TestTickPrecedesInput: a server must give up expired authority before it handles any input.
+func TestTickPrecedesInput(t *testing.T) {
+	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
 	m.now += 5 * time.Second
 	var seen time.Duration
@@ -161,7 +163,7 @@ func TestTimeComesFirst(t *testing.T) {
 // restart.
 func TestStandaloneServer(t *testing.T) {
 	disk := vfs.NewMemory()
-	m := boot(t, disk, nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, disk, nil, Member{ID: 1, Voter: true})
 	m.run(2 * time.Second)
 	if m.state.Mode() != state.ReadWrite {
 		t.Fatal("it does not serve")
@@ -184,7 +186,7 @@ func TestStandaloneServer(t *testing.T) {
 	if err := m.e.disk.Close(true); err != nil {
 		t.Fatal(err)
 	}
-	again := boot(t, disk, nil, Member{ID: 1, Voter: true})
+	again := bootMachine(t, disk, nil, Member{ID: 1, Voter: true})
 	if got := again.state.Current().Tree.NodeCount(); got != nodes || again.state.Applied() != applied {
 		t.Errorf("after a restart there are %d znodes at %s, before there were %d at %s", got, again.state.Applied(), nodes, applied)
 	}
@@ -193,9 +195,9 @@ func TestStandaloneServer(t *testing.T) {
 // peers records what the engine tells the transport.
 type peers struct {
 	noPeers
-	list []peer.Peer
-	here bool         // all servers are connected
-	sent []zab.LinkID // links on which a snapshot was sent
+	list      []peer.Peer
+	connected bool         // all servers are connected
+	sent      []zab.LinkID // links on which a snapshot was sent
 
 	closed []zab.LinkID
 }
@@ -207,7 +209,7 @@ func (p *peers) SendSnapshot(id zab.LinkID, _ zxid.Zxid, _ io.ReaderAt, _ int64,
 	done(nil)
 }
 
-func (p *peers) Hears(zxid.ServerID) bool { return p.here }
+func (p *peers) Hears(zxid.ServerID) bool { return p.connected }
 
 func (p *peers) Peers() []peer.Peer        { return p.list }
 func (p *peers) SetPeers(list []peer.Peer) { p.list = list }
@@ -216,31 +218,31 @@ func (p *peers) has(id zxid.ServerID) bool {
 	return slices.ContainsFunc(p.list, func(o peer.Peer) bool { return o.ID == id })
 }
 
-// TestAbsentGuestsAreForgotten, but not guests that only reconnect.
+// A guest that stays away is forgotten, but not one that only reconnects.
 func TestAbsentGuestsAreForgotten(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, row(1))
-	p := &peers{}
-	m.e.SetTransport(p)
+	m := bootMachine(t, vfs.NewMemory(), nil, tableRow(1))
+	transport := &peers{}
+	m.e.SetTransport(transport)
 	m.run(3 * time.Second) // founded
-	guest := row(5)
+	guest := tableRow(5)
 	h := peer.Hello{Server: 5, Incarnation: zab.Incarnation{5}, TableHash: 1, Row: "server.5=" + guest.Row}
 	if _, err := m.e.Greet(&h); err != nil {
 		t.Fatal(err)
 	}
 	m.settle()
-	if !p.has(5) {
+	if !transport.has(5) {
 		t.Fatal("a guest is not among the peers")
 	}
 	for i := range 6 {
-		p.here = i%2 == 0
+		transport.connected = i%2 == 0
 		m.run(rosterSweepEvery)
 	}
-	if !p.has(5) {
+	if !transport.has(5) {
 		t.Error("a guest that reconnected was removed from the peers")
 	}
-	p.here = false
+	transport.connected = false
 	m.run(3 * rosterSweepEvery)
-	if p.has(5) {
+	if transport.has(5) {
 		t.Error("an absent guest is still among the peers")
 	}
 }
@@ -250,7 +252,7 @@ func TestAbsentGuestsAreForgotten(t *testing.T) {
 func TestReadOnlyNeedsDataAndMembership(t *testing.T) {
 	fsys := vfs.NewMemory()
 	readOnly := func(o *Options) { o.ReadOnlyAfter = 2 * time.Second }
-	blank := boot(t, fsys, readOnly, row(1), row(2), row(3))
+	blank := bootMachine(t, fsys, readOnly, tableRow(1), tableRow(2), tableRow(3))
 	blank.run(10 * time.Second)
 	if blank.state.Mode() != state.Closed {
 		t.Errorf("a server without data is in mode %d", blank.state.Mode())
@@ -258,21 +260,21 @@ func TestReadOnlyNeedsDataAndMembership(t *testing.T) {
 	if why := blank.e.Role().Why; !strings.Contains(why, "waiting for servers 2, 3") {
 		t.Errorf("a server without a cluster says %q", why)
 	}
-	lone := boot(t, vfs.NewMemory(), readOnly, Member{ID: 1, Voter: true})
-	lone.run(time.Second)
-	lone.e.opt.Self.ID = 1
-	lone.e.members.removed, lone.e.members.servesUntil = true, lone.now+removedServes
-	lone.run(removedServes / 2)
-	if lone.state.Mode() != state.ReadWrite {
-		t.Errorf("a server that was just removed is in mode %d", lone.state.Mode())
+	standalone := bootMachine(t, vfs.NewMemory(), readOnly, Member{ID: 1, Voter: true})
+	standalone.run(time.Second)
+	standalone.e.opt.Self.ID = 1
+	standalone.e.members.removed, standalone.e.members.servesUntil = true, standalone.now+removedGracePeriod
+	standalone.run(removedGracePeriod / 2)
+	if standalone.state.Mode() != state.ReadWrite {
+		t.Errorf("a server that was just removed is in mode %d", standalone.state.Mode())
 	}
-	lone.run(10 * time.Second)
-	if lone.state.Mode() != state.Closed {
-		t.Errorf("a server that was removed is in mode %d", lone.state.Mode())
+	standalone.run(10 * time.Second)
+	if standalone.state.Mode() != state.Closed {
+		t.Errorf("a server that was removed is in mode %d", standalone.state.Mode())
 	}
 	var log bytes.Buffer
-	lone.e.opt.Log = zerolog.New(&log)
-	lone.e.logEvent(&zab.Event{Kind: zab.ServingStarted, Server: 2})
+	standalone.e.opt.Log = zerolog.New(&log)
+	standalone.e.logEvent(&zab.Event{Kind: zab.ServingStarted, Server: 2})
 	if strings.Contains(log.String(), "serving clients") || log.Len() == 0 {
 		t.Errorf("a server that was removed logs %s", &log)
 	}
@@ -282,7 +284,7 @@ func TestReadOnlyNeedsDataAndMembership(t *testing.T) {
 // waited once space is free (rule foresee-a-full-disk).
 func TestServerWithFullDisk(t *testing.T) {
 	fsys := vfs.NewMemory()
-	m := boot(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, row(1)) // so that no segment is reused
+	m := bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, tableRow(1)) // so that no segment is reused
 	m.e.SetTransport(&peers{})
 	m.run(3 * time.Second)
 	fsys.SetCapacity(fsys.Used() + 10<<10) // a segment takes 64 KiB
@@ -301,15 +303,15 @@ func TestServerWithFullDisk(t *testing.T) {
 	}
 }
 
-// TestUnusableDirectory: no client has to leave because the log cannot get its next file for another reason than exhausted resources.
-func TestUnusableDirectory(t *testing.T) {
+// TestUnusableDirectoryDisconnectsNoClients: no client has to leave because the log cannot get its next file for another reason than exhausted resources.
+func TestUnusableDirectoryDisconnectsNoClients(t *testing.T) {
 	broken, log := false, new(bytes.Buffer)
-	m := boot(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
 		if broken && op == vfs.OpCreate {
 			return syscall.EROFS
 		}
 		return nil
-	}}, func(o *Options) { o.SnapshotRecords, o.Log = 1<<20, zerolog.New(log).Level(zerolog.ErrorLevel) }, row(1))
+	}}, func(o *Options) { o.SnapshotRecords, o.Log = 1<<20, zerolog.New(log).Level(zerolog.ErrorLevel) }, tableRow(1))
 	m.run(3 * time.Second)
 	for broken = true; log.Len() == 0 && m.replies < 100_000; {
 		m.create(10)
@@ -322,22 +324,22 @@ func TestUnusableDirectory(t *testing.T) {
 
 // TestFollowerGetsNewSnapshot: if there is no snapshot for a follower, the server writes one first.
 func TestFollowerGetsNewSnapshot(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, row(1))
-	p := &peers{}
-	m.e.SetTransport(p)
+	m := bootMachine(t, vfs.NewMemory(), nil, tableRow(1))
+	transport := &peers{}
+	m.e.SetTransport(transport)
 	m.run(3 * time.Second)
 	m.create(10)
 	m.run(time.Second)
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(2 * time.Second)
-	if !slices.Equal(p.sent, []zab.LinkID{7}) {
-		t.Errorf("snapshots were sent on links %v, want 7", p.sent)
+	if !slices.Equal(transport.sent, []zab.LinkID{7}) {
+		t.Errorf("snapshots were sent on links %v, want 7", transport.sent)
 	}
 }
 
 // TestReadOnlyClientsWait: a server that lost its leader first looks for another one before it serves them.
 func TestReadOnlyClientsWait(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.ReadOnlyAfter = 2 * time.Second }, row(1))
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.ReadOnlyAfter = 2 * time.Second }, tableRow(1))
 	m.e.SetTransport(&peers{})
 	m.run(3 * time.Second)
 	m.e.Do(func(r *replica.Replica) {
@@ -359,7 +361,7 @@ func TestReadOnlyClientsWait(t *testing.T) {
 // TestUnheardServersAreNamed: a server that cannot find a leader says which servers it does not hear.
 func TestUnheardServersAreNamed(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.WarnLevel) }, row(1))
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.WarnLevel) }, tableRow(1))
 	m.e.SetTransport(&peers{})
 	m.run(3 * time.Second)
 	m.e.Do(func(r *replica.Replica) {
@@ -373,7 +375,7 @@ func TestUnheardServersAreNamed(t *testing.T) {
 	}
 	m.run(10 * time.Second)
 	if lines := strings.Count(log.String(), "\n"); lines != 1 || !strings.Contains(log.String(), "does not hear servers 2, 3") ||
-		!strings.Contains(log.String(), row(1).ServerAddress) || !strings.Contains(m.e.Role().Why, "servers 2, 3") {
+		!strings.Contains(log.String(), tableRow(1).ServerAddress) || !strings.Contains(m.e.Role().Why, "servers 2, 3") {
 		t.Errorf("it says %q and logs %s", m.e.Role().Why, &log)
 	}
 }
@@ -382,7 +384,7 @@ func TestUnheardServersAreNamed(t *testing.T) {
 func TestAnswersWaitForTheDisk(t *testing.T) {
 	var m *machine
 	syncs, want := 0, 0
-	m = boot(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+	m = bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
 		if op == vfs.OpSync && want > 0 {
 			for m.e.Step().State == worker.Again {
 			}
@@ -417,7 +419,7 @@ func (l *leases) ReadIndexReached(round uint64)   { l.reached = round }
 
 // A busy server would otherwise disconnect its clients, although the leader knows that they are alive.
 func TestLeasesDoNotWaitForTheBacklog(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Replica.ApplyCostMax = 1 }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Replica.ApplyCostMax = 1 }, Member{ID: 1, Voter: true})
 	m.run(time.Second)
 	got := &leases{clientService: m.e.clients}
 	m.e.clients = got
@@ -435,13 +437,13 @@ func TestLeasesDoNotWaitForTheBacklog(t *testing.T) {
 	}
 }
 
-// TestNoDescriptors: a server that has no file descriptor for the next log segment closes some clients' connections, and then
+// TestLackOfDescriptorsShedsClients: a server that has no file descriptor for the next log segment closes some clients' connections, and then
 // completes every write.
-func TestNoDescriptors(t *testing.T) {
+func TestLackOfDescriptorsShedsClients(t *testing.T) {
 	var m *machine
 	const segments = 3
 	shedCalls := 0
-	m = boot(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+	m = bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
 		if m != nil && op == vfs.OpCreate && m.shedCalls < min(shedCalls+1, segments) {
 			return syscall.EMFILE
 		}

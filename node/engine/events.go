@@ -22,10 +22,10 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 }
 
 // handleEvent keeps the statistics, and tells the transport about members.
-func (e *Engine) handleEvent(ev *zab.Event) {
-	switch ev.Kind {
+func (e *Engine) handleEvent(event *zab.Event) {
+	switch event.Kind {
 	case zab.BecameLooking:
-		e.why = ev.Detail
+		e.why = event.Detail
 		e.Counters.Elections.Add(1)
 		e.Counters.LeadsSince.Store(0)
 		if e.lookingSince == 0 {
@@ -33,7 +33,7 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 		}
 	case zab.BecameFollowing:
 		e.followingSince = e.host.Now()
-		e.receivedAt = e.Counters.Received.Load()
+		e.receivedBeforeFollowing = e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.noteSynchronized()
 		e.refreshPeers() // synchronization may have removed a configuration from the log
@@ -42,7 +42,7 @@ func (e *Engine) handleEvent(ev *zab.Event) {
 			e.Counters.LeadsSince.Store(int64(e.host.Now()))
 		}
 	case zab.SyncStarted:
-		if ev.Snapshot {
+		if event.Snapshot {
 			e.Counters.Snaps.Add(1)
 		} else {
 			e.Counters.Diffs.Add(1)
@@ -75,10 +75,10 @@ func (e *Engine) noteSynchronized() {
 	if core.IsLeader() || e.followingSince == 0 {
 		return
 	}
-	took := &e.Counters.FollowerSync
+	meter := &e.Counters.FollowerSync
 	if !core.Voter() {
-		took = &e.Counters.ObserverSync
+		meter = &e.Counters.ObserverSync
 	}
-	took.Observe(e.host.Now() - e.followingSince)
+	meter.Observe(e.host.Now() - e.followingSince)
 	e.followingSince = 0
 }

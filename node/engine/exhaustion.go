@@ -8,8 +8,8 @@ import (
 )
 
 // When the machine has run out of file descriptors, memory or disk space, nothing on the disk is lost: the
-// server tries again until it succeeds. In the meantime it does what can help: it closes some clients' connections, and a
-// server that can write leads, if there are enough of them.
+// server tries again until it succeeds. In the meantime it does what can help: it closes some clients' connections, and
+// hands the leadership to a server that can write, if such servers are a quorum.
 
 const (
 	// diskFullLogEvery is how often a full disk is logged.
@@ -20,7 +20,7 @@ const (
 	blockedMax = time.Second
 )
 
-// onReserveFailed handles an error that keeps the log from its next segment. blocked reports that records already wait
+// onReserveFailed handles an error that keeps the log from getting its next segment. blocked reports that records already wait
 // for it.
 func (e *Engine) onReserveFailed(err error, blocked bool) {
 	now := e.host.Now()
@@ -45,14 +45,14 @@ func (e *Engine) logReserveFailure(err error, now time.Duration) {
 		return
 	}
 	e.diskFullLoggedAt = now
-	what := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
+	message := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
 	var code diagnosis.Code
 	if vfs.LacksSpace(err) {
 		code = diagnosis.DiskFull
-		what = "the disk is full; until it has room, this server " +
+		message = "the disk is full; until it has room, this server " +
 			"leads only if most others have no room either, and writes wait when its log is full"
 	}
-	e.opt.Log.Error().EmbedObject(code).Err(err).Msg(what)
+	e.opt.Log.Error().EmbedObject(code).Err(err).Msg(message)
 }
 
 // onDiskSpaceFreed lets the server lead again.
@@ -63,8 +63,8 @@ func (e *Engine) onDiskSpaceFreed() {
 	e.replica.SetRoom(true)
 }
 
-// Lack closes some clients' connections if a file or connection could not be opened for a lack of file descriptors or memory.
-// It returns false if err has another reason. Any goroutine may call it.
+// Lack handles exhausted resources: it closes some clients' connections if a file or connection could not be opened for a
+// lack of file descriptors or memory. It returns false if err has another reason. Any goroutine may call it.
 func (e *Engine) Lack(err error) bool {
 	if !vfs.Lacks(err) || vfs.LacksSpace(err) {
 		return false

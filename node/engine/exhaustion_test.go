@@ -13,7 +13,7 @@ import (
 func TestIdleServerNoticesFreedDiskSpace(t *testing.T) {
 	var log strings.Builder
 	fsys := vfs.NewMemory()
-	m := boot(t, fsys, func(o *Options) { o.SnapshotRecords, o.Log = 1<<20, zerolog.New(&log) }, row(1))
+	m := bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords, o.Log = 1<<20, zerolog.New(&log) }, tableRow(1))
 	m.e.SetTransport(&peers{})
 	m.run(3 * time.Second)
 	fsys.SetCapacity(fsys.Used() + 10<<10) // a segment takes 64 KiB

@@ -58,8 +58,8 @@ func (c *sizeCounter) walk(path string, v reflect.Value) {
 	}
 }
 
-// visit does what a backup does under a new number, and what can go wrong with it.
-func (m *machine) visit(id zxid.ServerID) {
+// connectGuest connects and disconnects a guest with a new number, as a backup does. A transfer and a connection to it fail.
+func (m *machine) connectGuest(id zxid.ServerID) {
 	m.t.Helper()
 	inc := zab.Incarnation{1: byte(id), 2: byte(id >> 8), 3: 1}
 	link := zab.LinkID(id)
@@ -92,26 +92,26 @@ func (m *machine) visit(id zxid.ServerID) {
 
 // TestGuestsLeaveNothingBehind: after 2,000 guests have come and gone, a server holds what it held before.
 func TestGuestsLeaveNothingBehind(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.JoinWithoutToken = true }, row(1))
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.JoinWithoutToken = true }, tableRow(1))
 	transport := &peers{}
 	m.e.SetTransport(transport)
 	const idle = 3 * rosterSweepEvery
 	m.run(idle)
 	before := countSizes(m.e)
 
-	const guests, together = 2000, 50
+	const guests, guestsPerSweep = 2000, 50
 	for i := range zxid.ServerID(guests) {
-		m.visit(roster.HelperNumbers + i)
+		m.connectGuest(roster.HelperNumbers + i)
 		if i == 0 && maps.Equal(countSizes(m.e), before) {
-			t.Fatal("the census does not notice a guest")
+			t.Fatal("countSizes does not notice a guest")
 		}
-		if (i+1)%together == 0 {
+		if (i+1)%guestsPerSweep == 0 {
 			m.run(idle)
 		}
 	}
 
 	for path, n := range countSizes(m.e) {
-		if n > before[path] && !strings.HasPrefix(path, "engine.round.") { // the input of the last step
+		if n > before[path] && !strings.HasPrefix(path, "engine.input.") { // the input of the last step
 			t.Errorf("%s has %d entries, and had %d before the guests", path, n, before[path])
 		}
 	}

@@ -11,17 +11,17 @@ import (
 
 // healing is the event loop's state of finding and replacing damaged files (rule replace-what-is-damaged).
 type healing struct {
-	scrubbing bool
-	scrubAt   time.Duration
+	scrubbing bool          // a scrub, which reads all stored files to find damage, is running
+	scrubAt   time.Duration // when the next scrub is due
 	logged    string        // the damage that was logged last; "" if there is none
 	since     time.Duration // when the present damage was found
-	trim      retry         // of the log writer's part
+	trimRetry backoff       // of the requests to the log writer to remove or replace damaged files
 }
 
 const (
 	// scrubRate is how many bytes the scrub reads in a second.
 	scrubRate = 8 << 20
-	// scrubPauseFactor is how many times as long as a scrub the pause after it is, and scrubPauseMin the default of the shortest pause.
+	// The pause after a scrub is scrubPauseFactor times as long as the scrub. scrubPauseMin is the default for the shortest pause.
 	scrubPauseFactor = 15
 	scrubPauseMin    = 30 * time.Second
 	// repairGrace is how long damage may last before the server's status shows it.
@@ -30,48 +30,48 @@ const (
 	scrubStepMax = 250 * time.Millisecond
 )
 
-// retry spaces attempts that may keep failing. Its zero value allows one at once.
-type retry struct {
+// backoff spaces out attempts that may keep failing. Its zero value allows one at once.
+type backoff struct {
 	failures int
-	at       time.Duration
+	at       time.Duration // the earliest time of the next attempt
 }
 
 // failed doubles the wait for the next attempt.
-func (r *retry) failed(now, first, most time.Duration) {
-	r.at = now + min(first<<min(r.failures, 20), most)
+func (r *backoff) failed(now, first, limit time.Duration) {
+	r.at = now + min(first<<min(r.failures, 20), limit)
 	r.failures++
 }
 
 // worthLogging reports whether the last failure is the first, second, fourth and so on.
-func (r *retry) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
+func (r *backoff) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
 
 // heal starts a scrub when that is due, and does the next step of replacing what is damaged.
 func (e *Engine) heal() {
-	h := &e.healing
+	healing := &e.healing
 	now := e.host.Now()
 	e.considerScrub()
 	damage := e.disk.Damage()
 	if damage.Err == nil {
-		if h.logged != "" {
+		if healing.logged != "" {
 			e.opt.Log.Info().Msg("the damaged files were replaced")
 		}
-		h.logged = ""
-		h.trim = retry{}
+		healing.logged = ""
+		healing.trimRetry = backoff{}
 		e.health.damaged.Store(false)
 		return
 	}
-	if h.logged == "" {
-		h.since = now
+	if healing.logged == "" {
+		healing.since = now
 	}
-	e.health.damaged.Store(now-h.since >= repairGrace)
-	if text := damage.Err.Error(); text != h.logged {
-		h.logged = text
+	e.health.damaged.Store(now-healing.since >= repairGrace)
+	if text := damage.Err.Error(); text != healing.logged {
+		healing.logged = text
 		e.opt.Log.Error().EmbedObject(diagnosis.DataDamaged).Err(damage.Err).
 			Msg("stored data is damaged; this server replaces it from memory and must keep running " +
 				"until it has; check its disk")
 	}
-	if damage.Trim && now >= h.trim.at {
-		h.trim.failed(now, time.Second, time.Minute) // until the damage is gone
+	if damage.Trim && now >= healing.trimRetry.at {
+		healing.trimRetry.failed(now, time.Second, time.Minute) // until the damage is gone
 		e.disk.AskTrim()
 		e.log.wake()
 	}
@@ -81,19 +81,19 @@ func (e *Engine) heal() {
 }
 
 func (e *Engine) considerScrub() {
-	h := &e.healing
+	healing := &e.healing
 	began := e.host.Now()
 	pause := cmp.Or(e.opt.ScrubPause, scrubPauseMin)
-	if h.scrubAt == 0 {
-		h.scrubAt = began + pause
+	if healing.scrubAt == 0 {
+		healing.scrubAt = began + pause
 	}
-	if h.scrubbing || began < h.scrubAt {
+	if healing.scrubbing || began < healing.scrubAt {
 		return
 	}
-	h.scrubbing = true
-	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubAll(), paced: true, done: func(read int64) {
-		h.scrubbing = false
-		h.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubTime(read))
+	healing.scrubbing = true
+	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubAll(), paced: true, done: func(bytesRead int64) {
+		healing.scrubbing = false
+		healing.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubTime(bytesRead))
 		e.Counters.Scrubs.Add(1)
 	}})
 }
@@ -104,32 +104,32 @@ func scrubTime(bytes int64) time.Duration {
 
 // scrubber is the worker that reads stored files to find damage.
 type scrubber struct {
-	e     *Engine
-	scrub *disk.Scrub
-	paced bool
-	read  int64
-	done  func(read int64) // runs on the event loop
+	e         *Engine
+	scrub     *disk.Scrub
+	paced     bool // it reads no faster than scrubRate
+	bytesRead int64
+	done      func(bytesRead int64) // runs on the event loop
 }
 
 func (w *scrubber) Step() worker.Next {
-	if w.e.ending.Load() {
+	if w.e.stopping.Load() {
 		w.scrub.Close()
 		return worker.Next{State: worker.Done}
 	}
-	read, done := w.scrub.Step()
-	w.read += read
+	bytesRead, done := w.scrub.Step()
+	w.bytesRead += bytesRead
 	switch {
 	case done:
-		w.e.Post(func() { w.done(w.read) })
+		w.e.Post(func() { w.done(w.bytesRead) })
 		return worker.Next{State: worker.Done}
-	case w.paced && read > 0:
-		return worker.Next{State: worker.Parked, At: w.e.host.Now() + min(scrubTime(read), scrubStepMax)}
+	case w.paced && bytesRead > 0:
+		return worker.Next{State: worker.Parked, At: w.e.host.Now() + min(scrubTime(bytesRead), scrubStepMax)}
 	}
 	return worker.Next{}
 }
 
-// logUnreadable makes followers get a snapshot instead of the records that are applied.
-func (e *Engine) logUnreadable() {
+// onUnreadableLog handles a log that cannot be read. Followers that lack applied records get a snapshot from now on.
+func (e *Engine) onUnreadableLog() {
 	e.replica.Core().Rebased(e.state.Applied())
 	e.heal()
 }

@@ -20,11 +20,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// used returns a lone server with several snapshots and log segments, and its log.
-func used(t *testing.T, fsys vfs.FS) (*machine, *bytes.Buffer) {
+// bootWithData returns a lone server with several snapshots and log segments, and its log.
+func bootWithData(t *testing.T, fsys vfs.FS) (*machine, *bytes.Buffer) {
 	t.Helper()
 	log := &bytes.Buffer{}
-	m := boot(t, fsys, func(o *Options) { o.Log, o.SnapshotRecords = zerolog.New(log).Level(zerolog.WarnLevel), 4000 }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, fsys, func(o *Options) { o.Log, o.SnapshotRecords = zerolog.New(log).Level(zerolog.WarnLevel), 4000 }, Member{ID: 1, Voter: true})
 	m.run(time.Second)
 	for range 220 {
 		m.create(50)
@@ -34,8 +34,9 @@ func used(t *testing.T, fsys vfs.FS) (*machine, *bytes.Buffer) {
 	return m, log
 }
 
-// stored returns the oldest (0) or newest (-1) file that begins with prefix.
-func stored(t *testing.T, fsys vfs.FS, prefix string, which int) string {
+// storedFile returns the oldest (0) or newest (-1) file that matches prefix, which is a directory, a space, and the start of a
+// name.
+func storedFile(t *testing.T, fsys vfs.FS, prefix string, which int) string {
 	t.Helper()
 	dir, start, _ := strings.Cut(prefix, " ")
 	names, err := fsys.List(dir)
@@ -74,8 +75,8 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			fsys := vfs.NewMemory()
-			m, log := used(t, fsys)
-			file := stored(t, fsys, test.files, test.which)
+			m, log := bootWithData(t, fsys)
+			file := storedFile(t, fsys, test.files, test.which)
 			damage := func() error { return fsys.Corrupt(file, test.offset) }
 			if test.offset == deleted {
 				damage = func() error { return fsys.Remove(file) }
@@ -94,7 +95,7 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 			if err := m.e.disk.Close(true); err != nil {
 				t.Fatal(err)
 			}
-			if boot(t, fsys, nil, Member{ID: 1, Voter: true}).state.Current().Tree.Digest() != want {
+			if bootMachine(t, fsys, nil, Member{ID: 1, Voter: true}).state.Current().Tree.Digest() != want {
 				t.Error("the tree differs after a restart")
 			}
 		})
@@ -104,14 +105,14 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 // Until a snapshot has its records, the rest of a damaged segment is the only copy on this disk.
 func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 	memory, broken := vfs.NewMemory(), false
-	m, _ := used(t, vfs.Faulty{Base: memory, Hook: func(op vfs.Op, name string) error {
+	m, _ := bootWithData(t, vfs.Faulty{Base: memory, Hook: func(op vfs.Op, name string) error {
 		if broken && op == vfs.OpCreate && strings.Contains(name, "/snap") {
 			return syscall.EIO
 		}
 		return nil
 	}})
 	broken = true
-	file := stored(t, memory, "/data/log log.", -1)
+	file := storedFile(t, memory, "/data/log log.", -1)
 	if err := memory.Corrupt(file, 600); err != nil {
 		t.Fatal(err)
 	}
@@ -133,8 +134,8 @@ func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 // With slow syncs, new records are always waiting when the log writer returns from the last ones.
 func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 	fsys := vfs.NewMemory()
-	m, _ := used(t, fsys)
-	oldest := stored(t, fsys, "/data/log log.", 0)
+	m, _ := bootWithData(t, fsys)
+	oldest := storedFile(t, fsys, "/data/log log.", 0)
 	if err := fsys.Corrupt("/data/identity", 20); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 		}
 		m.workers = slices.DeleteFunc(m.workers, func(w worker.Worker) bool { return w.Step().State == worker.Done })
 	}
-	if stored(t, fsys, "/data/log log.", 0) == oldest {
+	if storedFile(t, fsys, "/data/log log.", 0) == oldest {
 		t.Errorf("%s was not removed", oldest)
 	}
 	if err := m.e.disk.Damage().Err; err != nil || m.e.Counters.Scrubs.Load() == 0 {
@@ -166,16 +167,16 @@ func checkFiles(t *testing.T, fsys vfs.FS) {
 	}
 }
 
-// receiver is a transport whose transfers end with err.
-type receiver struct {
+// snapshotTransport is a transport whose transfers end with err.
+type snapshotTransport struct {
 	noPeers
 	err   error
 	files [][]byte
 }
 
-func (p *receiver) Hears(zxid.ServerID) bool { return true }
+func (p *snapshotTransport) Hears(zxid.ServerID) bool { return true }
 
-func (p *receiver) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
+func (p *snapshotTransport) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
 	b, _ := io.ReadAll(io.NewSectionReader(file, 0, size))
 	p.files = append(p.files, b)
 	done(p.err)
@@ -190,85 +191,85 @@ func (m *machine) askForSnapshot(id zab.LinkID) {
 // A follower that has got records in the meantime would lose them to the snapshot.
 func TestSnapshotIsSentOnlyWhileItIsAwaited(t *testing.T) {
 	var m *machine
-	opens, opensMax := 0, 0
-	m, _ = used(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
+	opens, triggeringOpen := 0, 0
+	m, _ = bootWithData(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
 		if op != vfs.OpOpen || !strings.Contains(name, "/snap/") {
 			return nil
 		}
 		opens++
-		if opens == opensMax {
+		if opens == triggeringOpen {
 			m.e.sending.awaits = func(zab.LinkID) bool { return false }
 		}
 		return nil
 	}})
-	p := &receiver{}
-	m.e.SetTransport(p)
-	opensMax = opens + 2 // the first one checks the file
+	transport := &snapshotTransport{}
+	m.e.SetTransport(transport)
+	triggeringOpen = opens + 2 // the first one checks the file
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
-	if opens != opensMax || len(p.files) != 0 || len(m.e.sending.waiting) != 0 {
-		t.Errorf("%d of %d opens, %d transfers, %d links wait", opens, opensMax, len(p.files), len(m.e.sending.waiting))
+	if opens != triggeringOpen || len(transport.files) != 0 || len(m.e.sending.waiting) != 0 {
+		t.Errorf("%d of %d opens, %d transfers, %d links wait", opens, triggeringOpen, len(transport.files), len(m.e.sending.waiting))
 	}
 }
 
 // The log may be trimmed while the file is opened. The records after the snapshot could then not be sent.
 func TestSnapshotIsSentOnlyIfTheLogContinuesIt(t *testing.T) {
 	var m *machine
-	opens, opensMax := 0, 0
+	opens, triggeringOpen := 0, 0
 	fsys := vfs.NewMemory()
-	m, _ = used(t, vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, name string) error {
+	m, _ = bootWithData(t, vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, name string) error {
 		if op != vfs.OpOpen || !strings.Contains(name, "/snap/") {
 			return nil
 		}
 		opens++
-		if opens == opensMax {
+		if opens == triggeringOpen {
 			m.e.Post(func() { m.e.replica.Core().Rebased(m.e.state.Applied()) })
 		}
 		return nil
 	}})
 	m.create(1)
 	m.run(2 * TickEvery)
-	p := &receiver{}
-	m.e.SetTransport(p)
-	opensMax = opens + 2 // the first one checks the file
+	transport := &snapshotTransport{}
+	m.e.SetTransport(transport)
+	triggeringOpen = opens + 2 // the first one checks the file
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
 	if z, base := m.e.disk.NewestSnapshot(), m.e.replica.Core().Base(); z < base {
 		t.Fatalf("the newest snapshot is of %s, but the log begins after %s", z, base)
 	}
-	newest, err := vfs.ReadFile(fsys, stored(t, fsys, "/data/snap snapshot.", -1), 1<<30)
-	if err != nil || len(p.files) != 1 || !bytes.Equal(p.files[0], newest) {
-		t.Errorf("%d snapshots were sent, want only the fresh one; %v", len(p.files), err)
+	newest, err := vfs.ReadFile(fsys, storedFile(t, fsys, "/data/snap snapshot.", -1), 1<<30)
+	if err != nil || len(transport.files) != 1 || !bytes.Equal(transport.files[0], newest) {
+		t.Errorf("%d snapshots were sent, want only the fresh one; %v", len(transport.files), err)
 	}
 }
 
 func TestDamagedSnapshotIsNotSent(t *testing.T) {
 	fsys := vfs.NewMemory()
-	m, _ := used(t, fsys)
-	p := &receiver{}
-	m.e.SetTransport(p)
-	if err := fsys.Corrupt(stored(t, fsys, "/data/snap snapshot.", -1), 500); err != nil {
+	m, _ := bootWithData(t, fsys)
+	transport := &snapshotTransport{}
+	m.e.SetTransport(transport)
+	if err := fsys.Corrupt(storedFile(t, fsys, "/data/snap snapshot.", -1), 500); err != nil {
 		t.Fatal(err)
 	}
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
 	checkFiles(t, fsys)
-	good, err := vfs.ReadFile(fsys, stored(t, fsys, "/data/snap snapshot.", -1), 1<<30)
-	if err != nil || len(p.files) != 1 || !bytes.Equal(p.files[0], good) {
-		t.Errorf("%d snapshots were sent, want only the fresh one; %v", len(p.files), err)
+	good, err := vfs.ReadFile(fsys, storedFile(t, fsys, "/data/snap snapshot.", -1), 1<<30)
+	if err != nil || len(transport.files) != 1 || !bytes.Equal(transport.files[0], good) {
+		t.Errorf("%d snapshots were sent, want only the fresh one; %v", len(transport.files), err)
 	}
 }
 
 func TestFailingTransfersBackOff(t *testing.T) {
-	m, log := used(t, vfs.NewMemory())
-	p := &receiver{err: io.EOF}
-	m.e.SetTransport(p)
+	m, log := bootWithData(t, vfs.NewMemory())
+	transport := &snapshotTransport{err: io.EOF}
+	m.e.SetTransport(transport)
 	for end := m.now + time.Minute; m.now < end; m.run(2 * TickEvery) {
 		if len(m.e.sending.waiting) == 0 { // the follower asks again at once
 			m.e.Post(func() { m.askForSnapshot(7) })
 		}
 	}
-	if sent, lines := len(p.files), strings.Count(log.String(), "\n"); sent < 5 || sent > 15 || lines < 1 || lines > 5 {
+	if sent, lines := len(transport.files), strings.Count(log.String(), "\n"); sent < 5 || sent > 15 || lines < 1 || lines > 5 {
 		t.Errorf("%d transfers and %d lines in a minute", sent, lines)
 	}
 }
@@ -276,49 +277,49 @@ func TestFailingTransfersBackOff(t *testing.T) {
 // TestFollowerWaitsForAFailingSnapshot: the leader neither tries all the time, nor forgets the follower.
 func TestFollowerWaitsForAFailingSnapshot(t *testing.T) {
 	tried, broken := 0, true
-	m := boot(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
+	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
 		if op != vfs.OpCreate || !strings.Contains(name, "/snap") || !broken {
 			return nil
 		}
 		tried++
 		return syscall.EIO
 	}}, nil, Member{ID: 1, Voter: true})
-	p := &receiver{}
-	m.e.SetTransport(p)
+	transport := &snapshotTransport{}
+	m.e.SetTransport(transport)
 	m.run(time.Second)
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Minute)
 	broken = false
-	if m.run(snapshotRetry); tried < 2 || tried > 8 || len(p.files) != 1 {
-		t.Errorf("%d attempts in a minute, and then %d transfers", tried, len(p.files))
+	if m.run(snapshotRetry); tried < 2 || tried > 8 || len(transport.files) != 1 {
+		t.Errorf("%d attempts in a minute, and then %d transfers", tried, len(transport.files))
 	}
 }
 
 func TestScrubIsPaced(t *testing.T) {
-	m, _ := used(t, vfs.NewMemory())
+	m, _ := bootWithData(t, vfs.NewMemory())
 	w := &scrubber{e: m.e, scrub: m.e.disk.ScrubAll(), paced: true, done: func(int64) {}}
 	began := m.now
 	for range 1000 {
 		m.now = max(m.now, w.Step().At)
 	}
-	if took := m.now - began; w.read == 0 || took < scrubTime(w.read)*99/100 {
-		t.Errorf("it read %d bytes in %s", w.read, took)
+	if took := m.now - began; w.bytesRead == 0 || took < scrubTime(w.bytesRead)*99/100 {
+		t.Errorf("it read %d bytes in %s", w.bytesRead, took)
 	}
 }
 
-// TestStartWithDamageThatIsCovered: a server starts if it needs nothing of what is damaged, and then replaces that.
-func TestStartWithDamageThatIsCovered(t *testing.T) {
+// TestServerStartsDespiteUnneededDamagedFiles: a server starts if it needs nothing of what is damaged, and then replaces that.
+func TestServerStartsDespiteUnneededDamagedFiles(t *testing.T) {
 	for name, damage := range map[string]func(*testing.T, *vfs.Memory) (*machine, string){
 		"log before the snapshot": func(t *testing.T, fsys *vfs.Memory) (*machine, string) {
-			m, _ := used(t, fsys)
-			return m, stored(t, fsys, "/data/log log.", 0)
+			m, _ := bootWithData(t, fsys)
+			return m, storedFile(t, fsys, "/data/log log.", 0)
 		},
 		"the only snapshot": func(t *testing.T, fsys *vfs.Memory) (*machine, string) {
-			m := boot(t, fsys, nil, Member{ID: 1, Voter: true})
+			m := bootMachine(t, fsys, nil, Member{ID: 1, Voter: true})
 			m.run(time.Second)
 			m.create(150)
 			m.run(time.Second)
-			return m, stored(t, fsys, "/data/snap snapshot.", 0)
+			return m, storedFile(t, fsys, "/data/snap snapshot.", 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -331,7 +332,7 @@ func TestStartWithDamageThatIsCovered(t *testing.T) {
 			if err := fsys.Corrupt(file, 600); err != nil {
 				t.Fatal(err)
 			}
-			m = boot(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, Member{ID: 1, Voter: true})
+			m = bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, Member{ID: 1, Voter: true})
 			m.run(3 * time.Second)
 			checkFiles(t, fsys)
 			if got := m.state.Current().Tree.NodeCount(); got != want {
@@ -343,7 +344,7 @@ func TestStartWithDamageThatIsCovered(t *testing.T) {
 
 func TestPersistentFailureToFollowIsLoggedRarely(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2))
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, tableRow(1), tableRow(2))
 	for range 1000 {
 		m.e.logEvent(&zab.Event{Kind: zab.BecameFollowing, Server: 2})
 		m.e.logEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "it lacks transactions"})

@@ -15,14 +15,14 @@ import (
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	full       atomic.Bool  // the disk has no space for the next file of the log
-	writesWait atomic.Bool
+	writesWait atomic.Bool  // see Engine.WritesWait
 	damaged    atomic.Bool  // stored data has been damaged for repairGrace
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	pausedFor  atomic.Int64 // all pauses of the process up to that tick
 
 	// Only the event loop uses these:
 	lagging            bool            // this server was too far behind its leader at the last tick
-	behind             []zxid.ServerID // a leader's followers whose lag was logged
+	laggingFollowers   []zxid.ServerID // a leader's followers whose lag was logged
 	followersCheckedAt time.Duration   // when the followers were last checked
 }
 
@@ -47,13 +47,13 @@ func (e *Engine) noteStuckDisk() {
 	if core := e.replica.Core(); core.Stuck() {
 		stuckFor = millis(core.DiskWait())
 	}
-	was := time.Duration(e.health.stuckFor.Swap(int64(stuckFor)))
-	if was == 0 && stuckFor > 0 {
-		o := e.diskObservation()
-		e.opt.Log.Error().EmbedObject(o.Code).Dur("ms", stuckFor).
-			Msg(o.Evidence + ", so this server does not count toward the majority")
-	} else if was > 0 && stuckFor == 0 {
-		e.opt.Log.Info().Dur("ms", was).Msg("the disk works again")
+	stuckBefore := time.Duration(e.health.stuckFor.Swap(int64(stuckFor)))
+	if stuckBefore == 0 && stuckFor > 0 {
+		observation := e.diskObservation()
+		e.opt.Log.Error().EmbedObject(observation.Code).Dur("ms", stuckFor).
+			Msg(observation.Evidence + ", so this server does not count toward the majority")
+	} else if stuckBefore > 0 && stuckFor == 0 {
+		e.opt.Log.Info().Dur("ms", stuckBefore).Msg("the disk works again")
 	}
 }
 
@@ -83,13 +83,13 @@ func (e *Engine) logLaggingFollowers() {
 		if !f.Behind {
 			continue
 		}
-		if !slices.Contains(e.health.behind, f.Server) {
+		if !slices.Contains(e.health.laggingFollowers, f.Server) {
 			e.opt.Log.Warn().EmbedObject(diagnosis.NotInSync).Uint32("server", uint32(f.Server)).Int64("lag_ms", int64(f.Lag)).
 				Msg("a follower is no longer in sync; check its disk and its network")
 		}
 		behind = append(behind, f.Server)
 	}
-	e.health.behind = behind
+	e.health.laggingFollowers = behind
 }
 
 const writesWait = "writes wait, because too few servers get them on their disks"
@@ -163,8 +163,8 @@ func (e *Engine) ownProblems() (all []diagnosis.Observation) {
 		evidence := fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))
 		all = append(all, diagnosis.Observation{Code: diagnosis.Stalled, Evidence: evidence})
 	}
-	if o := e.diskObservation(); o.Code != "" {
-		all = append(all, o)
+	if observation := e.diskObservation(); observation.Code != "" {
+		all = append(all, observation)
 	}
 	if e.WritesWait() {
 		all = append(all, diagnosis.Observation{Code: diagnosis.WritesWait, Evidence: writesWait})
@@ -181,14 +181,14 @@ func (e *Engine) Trouble() string {
 	if e.Stopping() {
 		return "this server is stopping"
 	}
-	for _, o := range e.ownProblems() {
-		if o.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
+	for _, observation := range e.ownProblems() {
+		if observation.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
 			continue // the log's current file is not full yet
 		}
-		if o.Code == diagnosis.DataDamaged { // a failing probe suggests a restart, which would lose the good copy in memory
-			return o.Evidence + "; see the server's log, and do not restart it"
+		if observation.Code == diagnosis.DataDamaged { // a failing probe suggests a restart, which would lose the good copy in memory
+			return observation.Evidence + "; see the server's log, and do not restart it"
 		}
-		return o.Evidence
+		return observation.Evidence
 	}
 	return ""
 }

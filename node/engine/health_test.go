@@ -14,16 +14,16 @@ import (
 // While the process is paused, a sync takes long, too. Only the event loop's missing ticks tell the two apart.
 func TestPauseIsNotBlamedOnTheDisk(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, Member{ID: 1, Voter: true})
 	m.run(2 * time.Second)
 	m.create(1)
 	m.e.Step()
 	syncs := m.e.Counters.Sync.Get().Count
-	m.perCall = 3 * time.Second
+	m.advancePerNow = 3 * time.Second
 	for _, w := range m.workers {
 		w.Step()
 	}
-	m.perCall = 0
+	m.advancePerNow = 0
 	if m.e.Counters.Sync.Get().Count == syncs {
 		t.Fatal("there was no sync during the pause")
 	}

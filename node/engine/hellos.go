@@ -21,13 +21,13 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	hello := e.verifiedHello(h)
 	var verdict roster.Verdict
 	e.members.roster.change(func(r *roster.Roster) { verdict, err = r.Greet(hello) })
-	if wrong, is := errors.AsType[*roster.MisconfiguredError](err); is {
-		e.opt.Fail(wrong)
+	if misconfigured, ok := errors.AsType[*roster.MisconfiguredError](err); ok {
+		e.opt.Fail(misconfigured)
 	}
-	if _, is := errors.AsType[*roster.StrangerError](err); is {
+	if _, ok := errors.AsType[*roster.StrangerError](err); ok {
 		err = &peer.UnsureError{Err: err}
 	}
-	if _, is := errors.AsType[*roster.UninvitedError](err); is && hello.Permission == roster.Invited {
+	if _, ok := errors.AsType[*roster.UninvitedError](err); ok && hello.Permission == roster.Invited {
 		e.Post(func() { e.replica.Submit(roster.Redeem(hello)) })
 	}
 	if verdict.NewGuest {
@@ -89,15 +89,15 @@ func (e *Engine) PeerHello(h peer.Hello) {
 	}
 }
 
-// stopIfCopy stops this server for good if another one has refused it as an older copy. That one forgets why when it
-// restarts.
+// stopIfCopy stops this server for good if another one has refused it as an older copy. This server stores the refusal,
+// because the other one forgets the reason when it restarts.
 func (e *Engine) stopIfCopy(h *peer.Hello) {
 	var refused bool
 	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedAsCopy(h.Cluster, h.Refused) })
 	if !refused {
 		return
 	}
-	wasStopped := e.members.stopped.Swap(true)
+	wasStopped := e.members.stoppedAsCopy.Swap(true)
 	if !wasStopped {
 		e.opt.Fail(e.disk.Refuse(refusal.Summary(h.Refused)))
 	}

@@ -14,17 +14,17 @@ type hold struct {
 	// since is when the hold began.
 	since time.Duration
 
-	// electing is when this server last saw an election in progress, or when the hold began. During an election no
+	// lastElectionAt is when this server last saw an election in progress, or when the hold began. During an election no
 	// server can serve the clients, so they lose nothing by waiting here. After this time the others may have a leader
 	// that this server cannot reach, and the clients would be better off there.
-	electing time.Duration
+	lastElectionAt time.Duration
 }
 
 // holdEnd is a reason why clients cannot wait for a leader, as the log shows it.
 type holdEnd string
 
 const (
-	holdGoesOn        holdEnd = ""
+	holdContinues     holdEnd = ""
 	holdEndRemoved    holdEnd = "this server was removed"
 	holdEndMirror     holdEnd = "this cluster is not in charge of its tree"
 	holdEndReadOnly   holdEnd = "this server begins to serve read-only clients"
@@ -42,10 +42,10 @@ func (e *Engine) shouldHold(wanted state.Mode) bool {
 	if wanted != state.Closed || e.serving.State() != serving.ReadWrite {
 		return false
 	}
-	return e.whyNotHold(wanted) == holdGoesOn
+	return e.whyNotHold(wanted) == holdContinues
 }
 
-// whyNotHold returns why clients would wait in vain, or holdGoesOn.
+// whyNotHold returns why clients would wait in vain, or holdContinues.
 func (e *Engine) whyNotHold(wanted state.Mode) holdEnd {
 	core := e.replica.Core()
 	switch {
@@ -58,12 +58,12 @@ func (e *Engine) whyNotHold(wanted state.Mode) holdEnd {
 	case core.Lagging() || core.Stuck():
 		return holdEndLagging
 	}
-	return holdGoesOn
+	return holdContinues
 }
 
 func (e *Engine) beginHold() {
 	now := e.host.Now()
-	e.hold = hold{since: now, electing: now}
+	e.hold = hold{since: now, lastElectionAt: now}
 	e.clients.Hold()
 }
 
@@ -71,15 +71,15 @@ func (e *Engine) beginHold() {
 // them if waiting has become useless.
 func (e *Engine) continueHold(wanted state.Mode) {
 	if wanted == state.ReadWrite {
-		e.release()
+		e.releaseClients()
 		return
 	}
-	if why := e.whyNotHold(wanted); why != holdGoesOn {
+	if why := e.whyNotHold(wanted); why != holdContinues {
 		e.endHold(why)
 		return
 	}
 	if e.replica.Election().Electing() {
-		e.hold.electing = e.host.Now()
+		e.hold.lastElectionAt = e.host.Now()
 	}
 }
 
@@ -91,7 +91,7 @@ func (e *Engine) limitHold() {
 	syncLimit := millis(e.replica.Core().SyncLimit())
 
 	// After an election, every server needs a moment to join the new leader. Only a longer time counts as isolation.
-	isolated := now - e.hold.electing
+	isolated := now - e.hold.lastElectionAt
 	if isolated <= min(joinTime, syncLimit/2) {
 		isolated = 0
 	}
@@ -109,14 +109,14 @@ func (e *Engine) limitHold() {
 
 func millis(ms clock.Millis) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// release ends a hold and lets the clients go on. Reports of active sessions and requests for read indexes may have
+// releaseClients ends a hold and lets the clients go on. Reports of active sessions and requests for read indexes may have
 // been lost with the old leader, so it repeats both. The reports go first, because a client takes the answer to a sync
 // as proof that the leader knows of its earlier requests (decision 22).
-func (e *Engine) release() {
+func (e *Engine) releaseClients() {
 	took := e.recordHold()
 	e.opt.Log.Debug().Dur("ms", took).Msg("clients have waited for the leader, and go on")
 	e.clients.SetMode(state.ReadWrite, false)
-	e.sweep()
+	e.reportActiveSessions()
 	e.ReadIndex()
 	e.wake(false)
 }

@@ -20,22 +20,22 @@ var _ clientService = (*clients.Service)(nil)
 type recordingHolder struct {
 	Holder
 	machine *machine
-	saw     []string
+	calls   []string
 }
 
 func (w *recordingHolder) Sweep(time.Duration) []uint64 {
 	if w.machine.state.Mode() == state.ReadWrite {
-		w.saw = append(w.saw, "report")
+		w.calls = append(w.calls, "report")
 	}
 	return nil
 }
 
-func (w *recordingHolder) ReadIndexReached(uint64) { w.saw = append(w.saw, "answer") }
+func (w *recordingHolder) ReadIndexReached(uint64) { w.calls = append(w.calls, "answer") }
 
-// Rounds of read indexes may be lost in a break. A lock holder takes the answer to a sync for proof that the leader has
-// heard of its session, so the reports come first.
+// Rounds of read indexes may be lost in a break. A lock holder takes the answer to a sync for proof that the leader knows
+// that its session is active, so the reports come first.
 func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = time.Hour }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.MinSession = time.Hour }, Member{ID: 1, Voter: true})
 	w := &recordingHolder{machine: m}
 	w.Holder = clientsAdapter{w.machine}
 	m.e.clients = asService(w, m.e.serving)
@@ -44,20 +44,20 @@ func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 	if m.settle(); !m.e.holding() {
 		t.Fatal("there is no hold")
 	}
-	w.saw = nil
+	w.calls = nil
 	for range 100 {
 		if m.e.holding() {
 			m.e.ReadIndex()
 			m.run(TickEvery)
 		}
 	}
-	if m.settle(); !slices.Equal(w.saw, []string{"report", "answer"}) {
-		t.Errorf("got %v, want a report and then the answer", w.saw)
+	if m.settle(); !slices.Equal(w.calls, []string{"report", "answer"}) {
+		t.Errorf("got %v, want a report and then the answer", w.calls)
 	}
 }
 
 func TestHoldOfAHolderEnds(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.e.clients = asService(&recordingHolder{Holder: clientsAdapter{m}, machine: m}, m.e.serving)
 	m.run(time.Second)
 	m.e.Do(func(r *replica.Replica) { r.CallElection() })

@@ -10,15 +10,15 @@ const tickIntervalMax = 50 * time.Millisecond
 
 // nextTick returns when the event loop must tick if no input arrives.
 func (e *Engine) nextTick() time.Duration {
-	soon := e.lastTick + TickEvery
+	nextRegular := e.lastTick + TickEvery
 	if !e.mayIdle() {
-		return soon
+		return nextRegular
 	}
 	until := millis(e.replica.RestsUntil())
 	if until <= e.lastTick {
-		return soon
+		return nextRegular
 	}
-	return min(until, e.nextLeases, e.nextSweep, e.lastTick.Truncate(tickIntervalMax)+tickIntervalMax)
+	return min(until, e.nextLeaseCheck, e.nextSweep, e.lastTick.Truncate(tickIntervalMax)+tickIntervalMax)
 }
 
 // mayIdle reports whether the engine itself has no work for every tick.
@@ -26,18 +26,18 @@ func (e *Engine) mayIdle() bool {
 	if e.drain != nil || e.members.removed || len(e.sending.waiting) > 0 {
 		return false
 	}
-	return e.leasesEvery() > TickEvery
+	return e.leaseCheckInterval() > TickEvery
 }
 
-// leasesEvery is the longest time between two checks of the leases.
-func (e *Engine) leasesEvery() time.Duration { return e.sweepEvery / 4 }
+// leaseCheckInterval is the longest time between two checks of the leases.
+func (e *Engine) leaseCheckInterval() time.Duration { return e.sweepEvery / 4 }
 
 // dueWithin returns when periodic work that was just done is due again. If the loop wakes at a multiple of tickIntervalMax
 // within the period, the work is due at the last such time, and needs no wake-up of its own.
 func (e *Engine) dueWithin(period time.Duration) time.Duration {
 	latest := e.lastTick + period
-	if shared := latest.Truncate(tickIntervalMax); shared > e.lastTick {
-		return shared
+	if wakeUp := latest.Truncate(tickIntervalMax); wakeUp > e.lastTick {
+		return wakeUp
 	}
 	return latest
 }

@@ -23,37 +23,37 @@ type event struct {
 // are limited by their connections and peers by the protocol's windows.
 type inbox struct {
 	mu sync.Mutex
-	taken
+	stepInput
 }
 
-// taken is the input of one step.
-type taken struct {
+// stepInput is the input of one step.
+type stepInput struct {
 	events  []event
 	submits []byte // clients' framed transactions
 
-	// read is the number of the next round of read indexes, from 1, and reads is set if a client waits for it. A sync
+	// readRound is the number of the next round of read indexes, from 1, and readWanted is set if a client waits for it. A sync
 	// may only join a round that has not begun, because the answer must include every write that was complete before
 	// the sync.
-	read  uint64
-	reads bool
+	readRound  uint64
+	readWanted bool
 }
 
-// submitsKeep is the largest transaction buffer that is reused.
-const submitsKeep = 4 << 20
+// submitBufferBytesMax is the largest transaction buffer that is reused.
+const submitBufferBytesMax = 4 << 20
 
 // take moves all waiting input to t and reuses t's buffers for new input.
-func (b *inbox) take(t *taken) {
+func (b *inbox) take(t *stepInput) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if cap(t.submits) > submitsKeep {
+	if cap(t.submits) > submitBufferBytesMax {
 		t.submits = nil
 	}
-	next := taken{events: reuse.Emptied(t.events), submits: t.submits[:0], read: b.read}
-	if b.reads {
-		next.read++
+	next := stepInput{events: reuse.Emptied(t.events), submits: t.submits[:0], readRound: b.readRound}
+	if b.readWanted {
+		next.readRound++
 	}
-	*t = b.taken
-	b.taken = next
+	*t = b.stepInput
+	b.stepInput = next
 }
 
 func (b *inbox) add(in event) {
@@ -70,20 +70,20 @@ func (e *Engine) Post(f func()) {
 
 // Submit implements clients.Loop.
 func (e *Engine) Submit(framed []byte) {
-	b := &e.inbox
-	b.mu.Lock()
-	b.submits = append(b.submits, framed...)
-	b.mu.Unlock()
+	inbox := &e.inbox
+	inbox.mu.Lock()
+	inbox.submits = append(inbox.submits, framed...)
+	inbox.mu.Unlock()
 }
 
 // ReadIndex implements clients.Loop. All syncs between two steps share one read index, because they would get
 // the same answer.
 func (e *Engine) ReadIndex() uint64 {
-	b := &e.inbox
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.reads = true
-	return b.read
+	inbox := &e.inbox
+	inbox.mu.Lock()
+	defer inbox.mu.Unlock()
+	inbox.readWanted = true
+	return inbox.readRound
 }
 
 // Wake implements clients.Loop.

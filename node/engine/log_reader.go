@@ -10,27 +10,27 @@ import (
 
 // logReader is the worker that reads old records for a follower.
 type logReader struct {
-	e *Engine
-	q zab.LogRead
+	e       *Engine
+	request zab.LogRead
 }
 
 func (r *logReader) Step() worker.Next {
-	raw, err := r.e.disk.ReadLog(r.q.After, r.q.MaxBytes)
+	raw, err := r.e.disk.ReadLog(r.request.After, r.request.MaxBytes)
 	if err != nil {
 		r.failed(err)
 	}
-	r.e.Post(func() { r.e.replica.Core().LogRead(r.q.Link, r.q.After, raw) })
+	r.e.Post(func() { r.e.replica.Core().LogRead(r.request.Link, r.request.After, raw) })
 	return worker.Next{State: worker.Done}
 }
 
 // failed tells the event loop about an error, unless it is normal.
 func (r *logReader) failed(err error) {
-	lacking := r.e.Lack(err)
-	if lacking {
+	exhausted := r.e.Lack(err)
+	if exhausted {
 		return // the log is fine, and a later read may succeed
 	}
 	if errors.Is(err, wal.ErrTrimmed) || errors.Is(err, wal.ErrUnknown) {
 		return // the log does not have the records
 	}
-	r.e.Post(r.e.logUnreadable)
+	r.e.Post(r.e.onUnreadableLog)
 }

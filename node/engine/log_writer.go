@@ -18,8 +18,8 @@ import (
 // sealAfter is how long the log must be idle before it is sealed, which marks its records as durable.
 const sealAfter = 10 * time.Millisecond
 
-// diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated for which
-// the machine lacked something.
+// diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated that failed
+// for lack of space, file descriptors or memory.
 const (
 	diskFullRetry   = time.Second
 	exhaustionRetry = 50 * time.Millisecond
@@ -34,27 +34,27 @@ type logWriter struct {
 	e    *Engine
 	wake func()
 
-	mu    sync.Mutex
-	queue []zab.PersistOp
-	done  bool // the event loop has ended, so the queue gets no more
+	mu        sync.Mutex
+	queue     []zab.PersistOp
+	loopEnded bool // the event loop has ended, so the queue gets no more
 
-	pending atomic.Int64 // unfinished operations
-	quiet   atomic.Bool  // the log is sealed
+	pending  atomic.Int64 // unfinished operations
+	isSealed atomic.Bool  // the log is sealed
 
 	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records
 	// up to it as committed, so that a restarted server can apply them without a leader.
 	decided atomic.Uint64
 
-	// behind is set if the log was sealed before its last records were decided. The event loop then wakes the worker
+	// sealIsBehind is set if the log was sealed before its last records were decided. The event loop then wakes the worker
 	// whenever decided advances, so that it seals the log again.
-	behind atomic.Bool
+	sealIsBehind atomic.Bool
 
 	// Only the worker uses these:
 	ops          []zab.PersistOp // taken from queue, and not complete yet
 	sealAt       time.Duration   // when to seal the log; 0 while it is sealed
-	sealed       zxid.Zxid       // the newest record that the seal marks as decided
+	sealedUpTo   zxid.Zxid       // the newest record that the seal marks as decided
 	spaceCheckAt time.Duration   // when to check for disk space again; 0 unless the disk is full
-	retryAt      time.Duration   // when to repeat ops for which the machine lacked something
+	retryAt      time.Duration   // when to repeat ops that failed for lack of resources
 }
 
 func (w *logWriter) init(e *Engine) {
@@ -76,7 +76,7 @@ func (w *logWriter) enqueue(ops []zab.PersistOp) {
 // finish ends the worker once its queue is empty. Only the event loop, which fills the queue, may call it.
 func (w *logWriter) finish() {
 	w.mu.Lock()
-	w.done = true
+	w.loopEnded = true
 	w.mu.Unlock()
 	w.wake()
 }
@@ -89,7 +89,7 @@ func (w *logWriter) noteDecided(z zxid.Zxid) {
 		return
 	}
 	w.decided.Store(uint64(z))
-	if w.behind.Load() {
+	if w.sealIsBehind.Load() {
 		w.wake()
 	}
 }
@@ -100,7 +100,7 @@ func (w *logWriter) Step() worker.Next {
 	if len(w.ops) == 0 {
 		w.ops, w.queue = w.queue, w.ops
 	}
-	done := w.done
+	done := w.loopEnded
 	w.mu.Unlock()
 	var err error
 	now := w.e.host.Now()
@@ -132,7 +132,7 @@ func (w *logWriter) Step() worker.Next {
 // idle removes old files if that was requested, and parks the worker until its next timer.
 func (w *logWriter) idle(now time.Duration) worker.Next {
 	w.trim()
-	if w.sealAt == 0 && w.sealed < zxid.Zxid(w.decided.Load()) {
+	if w.sealAt == 0 && w.sealedUpTo < zxid.Zxid(w.decided.Load()) {
 		w.sealAt = now + sealAfter
 	}
 	return worker.Next{State: worker.Parked, At: earliest(w.sealAt, w.spaceCheckAt)}
@@ -168,19 +168,19 @@ func earliest(a, b time.Duration) time.Duration {
 // seal marks the idle log's records as durable, and the decided ones as committed.
 func (w *logWriter) seal() error {
 	w.sealAt = 0
-	w.sealed = zxid.Zxid(w.decided.Load())
-	err := w.e.disk.Idle(w.sealed)
-	w.behind.Store(w.sealed < w.e.disk.Last())
-	w.quiet.Store(err == nil)
+	w.sealedUpTo = zxid.Zxid(w.decided.Load())
+	err := w.e.disk.Idle(w.sealedUpTo)
+	w.sealIsBehind.Store(w.sealedUpTo < w.e.disk.Last())
+	w.isSealed.Store(err == nil)
 	return err
 }
 
 // execute carries out the waiting operations, and reports each to the event loop when it is durable. After an error,
 // ops holds those that remain.
 func (w *logWriter) execute() error {
-	w.quiet.Store(false)
+	w.isSealed.Store(false)
 	start := w.e.host.Now()
-	whole := w.ops
+	allOps := w.ops
 	pausedBefore := w.e.totalPause(start)
 	records := 0
 	for i := range w.ops {
@@ -199,7 +199,7 @@ func (w *logWriter) execute() error {
 	if err != nil {
 		return err
 	}
-	w.ops = reuse.Emptied(whole)
+	w.ops = reuse.Emptied(allOps)
 	now := w.e.host.Now()
 	paused := max(0, w.e.totalPause(now)-pausedBefore)
 	w.countSync(max(0, now-start-paused), records)

@@ -16,7 +16,7 @@ type membership struct {
 	roster sharedRoster
 	// committed is the configuration as of the last refreshPeers.
 	committed *zab.Configuration
-	sweptAt   time.Duration
+	sweptAt   time.Duration // when sweepRoster last ran
 
 	member      bool          // this server is in the configuration
 	removed     bool          // it was a member before
@@ -24,9 +24,9 @@ type membership struct {
 
 	vote ownVote
 
-	tableFile atomic.Pointer[tableFile] // nil until checkTable has read it
-	progress  zxid.Zxid                 // see Engine.Progress
-	stopped   atomic.Bool               // by stopIfCopy
+	tableFile     atomic.Pointer[tableFile] // nil until checkTable has read it
+	progress      zxid.Zxid                 // see Engine.Progress
+	stoppedAsCopy atomic.Bool               // by stopIfCopy
 
 	tableReminder reminder // of what the node table waits for
 	voteReminder  reminder // of the voters whose new data directories get no vote
@@ -39,7 +39,7 @@ type sharedRoster struct {
 	view   atomic.Pointer[roster.View]
 }
 
-// use runs f, which changes no address and no standing.
+// use runs f, which must change no address and no relation, because the view stays the same.
 func (s *sharedRoster) use(f func(*roster.Roster)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +58,7 @@ func (m *membership) init(e *Engine) {
 	o := &e.opt
 	core := e.replica.Core()
 	accepted, _ := core.Accepted()
-	// A torn write is no sign of a copy.
+	// Records that a torn write has cost count too, or this directory would be mistaken for an older copy.
 	m.progress = roster.Progress(accepted, core.Durable()) + zxid.Zxid(e.disk.TornRecords())
 
 	m.committed = core.Configuration()
@@ -102,16 +102,16 @@ func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 	return e.members.roster.view.Load().AtAddress(voter, inc)
 }
 
-// complete implements zab.Options.Complete.
-func (e *Engine) complete(m *zab.Member) string {
+// completeAddress implements zab.Options.Complete.
+func (e *Engine) completeAddress(m *zab.Member) string {
 	return e.members.roster.view.Load().Complete(m, e.replica.Core().Configuration())
 }
 
 // Line returns a member's line, with its port for clients.
 func (e *Engine) Line(m *zab.Member) string {
-	whole := *m
-	whole.Address = e.complete(m)
-	return whole.Line()
+	completed := *m
+	completed.Address = e.completeAddress(m)
+	return completed.Line()
 }
 
 // GuestRow returns the configuration line of a guest, or "".
@@ -174,9 +174,9 @@ func (e *Engine) sweepRoster() {
 	}
 }
 
-// removedServes is how long a removed follower still serves its clients. The one that asked for its removal may have sent
+// removedGracePeriod is how long a removed follower still serves its clients. The client that asked for the removal may have sent
 // its next request already.
-const removedServes = time.Second
+const removedGracePeriod = time.Second
 
 // noteMembership updates whether this server is a member of its cluster.
 func (e *Engine) noteMembership() {
@@ -195,7 +195,7 @@ func (e *Engine) noteMembership() {
 		return
 	}
 	if e.replica.Core().Role() == zab.Following { // a removed leader steps down
-		m.servesUntil = e.host.Now() + removedServes
+		m.servesUntil = e.host.Now() + removedGracePeriod
 	}
 	e.opt.Log.Warn().Msg("this server was removed from its cluster: it follows without a vote and serves no clients; " +
 		"stop it, or add it again with 'zabkeeper node add'")

@@ -12,7 +12,7 @@ func (e *Engine) updateMode() {
 	}
 	wanted := e.wantedMode()
 	if wanted != state.Closed && wanted != state.ReadOnly {
-		e.servedLast = e.host.Now()
+		e.lastServedAt = e.host.Now()
 	}
 	if e.holding() {
 		e.continueHold(wanted)
@@ -59,8 +59,9 @@ func (e *Engine) wantedMode() state.Mode {
 	return state.Hidden
 }
 
-// canServe reports whether this server is up to date with a leader, and may use that for clients. A removed server soon
-// serves none, so its clients move on, and a replaced one at once. A joined server that is not a member yet serves them.
+// canServe reports whether this server is up to date with a leader, and may use that for clients. A removed server stops
+// serving after a moment, so that its clients move to other servers. A replaced server stops at once. A server that has
+// joined, but is not a member yet, does serve clients.
 func (e *Engine) canServe() bool {
 	if !e.replica.Core().Serving() || e.members.vote.moved {
 		return false
@@ -82,5 +83,5 @@ func (e *Engine) servesReadOnly() bool {
 	if cfg == nil || cfg.Member(e.opt.Self.ID) == nil {
 		return false
 	}
-	return e.host.Now()-e.servedLast >= e.opt.ReadOnlyAfter
+	return e.host.Now()-e.lastServedAt >= e.opt.ReadOnlyAfter
 }

@@ -43,15 +43,15 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 	for i := range messages {
 		if messages[i].Link == id {
-			e.send = append(e.send, messages[i].M)
+			e.sendBuffer = append(e.sendBuffer, messages[i].M)
 		}
 	}
 	if e.Busy() {
-		e.peers.Send(id, e.send)
+		e.peers.Send(id, e.sendBuffer)
 	} else {
-		e.peers.SendNow(id, e.send)
+		e.peers.SendNow(id, e.sendBuffer)
 	}
-	e.send = reuse.Emptied(e.send)
+	e.sendBuffer = reuse.Emptied(e.sendBuffer)
 }
 
 // ElectionMessage implements peer.Handler.
@@ -74,7 +74,7 @@ func (e *Engine) Refused(id zxid.ServerID) { e.Post(func() { e.replica.Election(
 // LinkUp implements peer.Handler.
 func (e *Engine) LinkUp(id zab.LinkID, server zxid.ServerID, inc zab.Incarnation) {
 	e.Post(func() {
-		e.linked[id] = server
+		e.serverOfLink[id] = server
 		e.replica.Core().LinkUp(id, server, inc)
 	})
 }
@@ -84,7 +84,7 @@ func (e *Engine) LinkDown(id zab.LinkID, why error) {
 	e.Post(func() {
 		e.opt.Log.Debug().Uint64("link", uint64(id)).AnErr("why", why).Msg("link down")
 		e.replica.Core().LinkDown(id)
-		delete(e.linked, id)
+		delete(e.serverOfLink, id)
 	})
 }
 

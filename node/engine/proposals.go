@@ -52,55 +52,56 @@ func (a *acks) forget(server zxid.ServerID) {
 // note counts the records of a batch.
 func (p *Proposals) note(ops []zab.PersistOp) {
 	var count, last int64
-	least := p.Least.Load()
+	shortest := p.Least.Load()
 	longest := p.Longest.Load()
 	for i := range ops {
 		for _, r := range ops[i].Records {
 			count++
 			last = int64(len(r.Raw))
 			longest = max(longest, last)
-			if least == 0 || last < least {
-				least = last
+			if shortest == 0 || last < shortest {
+				shortest = last
 			}
 		}
 	}
 	if count > 0 { // store the totals once per batch
 		p.Count.Add(count)
 		p.Last.Store(last)
-		p.Least.Store(least)
+		p.Least.Store(shortest)
 		p.Longest.Store(longest)
 	}
 }
 
-// timedBatch is a batch of records whose way to the servers is measured, one at a time.
+// timedBatch is a batch of records for which the leader measures how long each server takes to acknowledge it. Only one
+// batch is measured at a time.
 type timedBatch struct {
-	last      zxid.Zxid // 0 for none
-	since     time.Duration
-	committed bool
-	waits     []zxid.ServerID // members that have not acknowledged it
+	last           zxid.Zxid // 0 for none
+	since          time.Duration
+	committed      bool
+	unacknowledged []zxid.ServerID // members that have not acknowledged it
 }
 
-// timedMax is how long a batch is measured, because a member may be down.
-const timedMax = time.Second
+// batchTimingMax is how long a batch is measured, because a member may be down.
+const batchTimingMax = time.Second
 
 // noteProgress counts the records that this server has received or proposed, and measures how long a quorum takes.
 func (e *Engine) noteProgress(persist []zab.PersistOp) {
 	core := e.replica.Core()
 	if !core.IsLeader() {
-		e.timed = timedBatch{}
+		e.timedBatch = timedBatch{}
 		for i := range persist {
 			e.Counters.Received.Add(uint64(len(persist[i].Records)))
 		}
 		return
 	}
-	if e.timed.last > 0 {
+	if e.timedBatch.last > 0 {
 		e.measure(core)
 	}
 	if len(persist) == 0 {
 		return
 	}
 	e.Counters.Proposals.note(persist)
-	if e.timed.last == 0 && core.Last() > core.Committed() {
+	if e.timedBatch.last == 0 && core.Last() > core.Committed() {
 		e.beginMeasuring(core)
 	}
 }
@@ -111,28 +112,28 @@ func (e *Engine) beginMeasuring(core *zab.Core) {
 	if cfg == nil {
 		return
 	}
-	e.timed = timedBatch{last: core.Last(), since: e.host.Now(), waits: e.timed.waits[:0]}
+	e.timedBatch = timedBatch{last: core.Last(), since: e.host.Now(), unacknowledged: e.timedBatch.unacknowledged[:0]}
 	for i := range cfg.Members {
-		e.timed.waits = append(e.timed.waits, cfg.Members[i].ID)
+		e.timedBatch.unacknowledged = append(e.timedBatch.unacknowledged, cfg.Members[i].ID)
 	}
 }
 
 // measure notes which servers have acknowledged the timed batch.
 func (e *Engine) measure(core *zab.Core) {
-	b := &e.timed
-	took := e.host.Now() - b.since
-	if !b.committed && core.Committed() >= b.last {
-		b.committed = true
+	batch := &e.timedBatch
+	took := e.host.Now() - batch.since
+	if !batch.committed && core.Committed() >= batch.last {
+		batch.committed = true
 		e.Counters.Proposals.Acked.Observe(took)
 	}
-	b.waits = slices.DeleteFunc(b.waits, func(id zxid.ServerID) bool {
-		done := core.Acknowledged(id) >= b.last
+	batch.unacknowledged = slices.DeleteFunc(batch.unacknowledged, func(id zxid.ServerID) bool {
+		done := core.Acknowledged(id) >= batch.last
 		if done {
 			e.Counters.Proposals.acks.observe(id, took)
 		}
 		return done
 	})
-	if b.committed && (len(b.waits) == 0 || took >= timedMax) {
-		b.last = 0
+	if batch.committed && (len(batch.unacknowledged) == 0 || took >= batchTimingMax) {
+		batch.last = 0
 	}
 }

@@ -15,9 +15,10 @@ import (
 type ownVote struct {
 	asOf atomic.Uint64 // see Engine.VotesAsOf
 
-	// moved is set while this server's own committed configuration says so.
+	// moved is set while this server's own committed configuration gives the vote to another data directory.
 	moved bool
-	// refusal is the text with which another server has said so; "" if none has since this one was last up to date.
+	// refusal is the text with which another server has refused this one as replaced; "" if none has since this one was last
+	// up to date.
 	refusal string
 }
 
@@ -28,27 +29,27 @@ const voteMoved = "this server was replaced: another data directory has its vote
 // goroutine may call it.
 func (e *Engine) VotesAsOf() zxid.Zxid { return zxid.Zxid(e.members.vote.asOf.Load()) }
 
-// noteOwnVote looks whose vote the committed configuration counts for this server's number.
+// noteOwnVote checks which data directory has the vote for this server's number in the committed configuration.
 func (e *Engine) noteOwnVote() {
-	v := &e.members.vote
+	vote := &e.members.vote
 	core := e.replica.Core()
-	var voter zab.Incarnation
+	var votingDirectory zab.Incarnation
 	if cfg := core.Configuration(); cfg != nil {
 		if m := cfg.Member(e.opt.Self.ID); m != nil && m.Voter {
-			voter = m.Incarnation
+			votingDirectory = m.Incarnation
 		}
 	}
 	own := e.opt.Replica.Zab.Incarnation
-	if voter == own {
-		v.asOf.Store(uint64(core.ConfigurationZxid()))
+	if votingDirectory == own {
+		vote.asOf.Store(uint64(core.ConfigurationZxid()))
 	}
-	moved := e.VotesAsOf() != 0 && voter != own && voter != zab.Incarnation{}
-	if moved && !v.moved {
+	moved := e.VotesAsOf() != 0 && votingDirectory != own && votingDirectory != zab.Incarnation{}
+	if moved && !vote.moved {
 		e.opt.Log.Warn().EmbedObject(diagnosis.ReplacedRuns).Str("why", voteMoved).Msg("serving no clients")
 	}
-	v.moved = moved
+	vote.moved = moved
 	if core.Serving() {
-		v.refusal = ""
+		vote.refusal = ""
 	}
 }
 

@@ -14,17 +14,17 @@ import (
 // An unknown server that dials all the time neither makes the server read its file more often, nor hides the replacement.
 func TestReplacementIsNoticedAmongUnknownServers(t *testing.T) {
 	const editedHash, outsidersHash = 6, 7
-	moved := row(1)
+	moved := tableRow(1)
 	moved.Row = strings.Replace(moved.Row, "h:", "new:", 1)
 	var log bytes.Buffer
 	reads := 0
-	m := boot(t, vfs.NewMemory(), func(o *Options) {
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) {
 		o.Log = zerolog.New(&log)
 		o.ReadTable = func() ([]Member, uint64) {
 			reads++
 			return []Member{moved}, editedHash
 		}
-	}, row(1))
+	}, tableRow(1))
 	m.e.SetTransport(&peers{})
 	m.run(time.Second)
 	adopted := func() bool { return strings.Contains(log.String(), "using the edited table") }

@@ -11,18 +11,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-func (e *Engine) logAdvice(a *election.Suggestion) {
+func (e *Engine) logAdvice(suggestion *election.Suggestion) {
 	level := zerolog.DebugLevel // following is logged when it begins
-	if a.Lead {
+	if suggestion.Lead {
 		level = zerolog.InfoLevel
 	}
-	e.opt.Log.WithLevel(level).Bool("lead", a.Lead).Uint32("follow", uint32(a.Follow)).Int("supporters", a.Supporters).
-		Str("why", a.Reason).Msg("election decided")
+	e.opt.Log.WithLevel(level).Bool("lead", suggestion.Lead).Uint32("follow", uint32(suggestion.Follow)).Int("supporters", suggestion.Supporters).
+		Str("why", suggestion.Reason).Msg("election decided")
 }
 
-// reports says how events are logged: as info if operators follow them, debug for the steps in between, and warn
+// eventLogging says how events are logged: as info if they matter to operators, debug for the steps in between, and warn
 // for problems. Other events are not logged.
-var reports = map[zab.EventKind]struct {
+var eventLogging = map[zab.EventKind]struct {
 	level zerolog.Level
 	text  string
 	count string // what Event.Count counts
@@ -46,66 +46,66 @@ var reports = map[zab.EventKind]struct {
 	zab.TableFollowed: {zerolog.InfoLevel, "most voters were started with this node table: bringing the members in line with it", "members"},
 }
 
-func (e *Engine) logEvent(ev *zab.Event) {
-	how := reports[ev.Kind]
-	if ev.Snapshot {
-		how.level = zerolog.InfoLevel
+func (e *Engine) logEvent(event *zab.Event) {
+	logging := eventLogging[event.Kind]
+	if event.Snapshot {
+		logging.level = zerolog.InfoLevel
 	}
-	if ev.Kind == zab.ServingStarted && (e.members.removed || e.members.vote.moved) {
-		how.text = "up to date, without a vote and without clients"
+	if event.Kind == zab.ServingStarted && (e.members.removed || e.members.vote.moved) {
+		logging.text = "up to date, without a vote and without clients"
 	}
-	repeated := e.leaderLosses.note(ev)
+	repeated := e.leaderLosses.note(event)
 	if repeated {
-		how.level = zerolog.DebugLevel
+		logging.level = zerolog.DebugLevel
 	}
-	if how.text == "" {
+	if logging.text == "" {
 		return
 	}
-	l := e.opt.Log.WithLevel(how.level)
-	if ev.Server != 0 {
-		l = l.Uint32("server", uint32(ev.Server))
+	line := e.opt.Log.WithLevel(logging.level)
+	if event.Server != 0 {
+		line = line.Uint32("server", uint32(event.Server))
 	}
-	if ev.Epoch != 0 {
-		l = l.Uint32("epoch", uint32(ev.Epoch))
+	if event.Epoch != 0 {
+		line = line.Uint32("epoch", uint32(event.Epoch))
 	}
-	if ev.Zxid != 0 {
-		l = l.Stringer("zxid", ev.Zxid)
+	if event.Zxid != 0 {
+		line = line.Stringer("zxid", event.Zxid)
 	}
-	if ev.Detail != "" {
-		l = l.Str("why", ev.Detail)
+	if event.Detail != "" {
+		line = line.Str("why", event.Detail)
 	}
-	if ev.Kind == zab.BecameLooking {
+	if event.Kind == zab.BecameLooking {
 		if why := e.problemWith(e.Role().Leader); why != "" { // a leader that refuses this server seems silent
-			l = l.Str("connection", why)
+			line = line.Str("connection", why)
 		}
 	}
-	if ev.Count != 0 {
-		l = l.Int(how.count, ev.Count)
+	if event.Count != 0 {
+		line = line.Int(logging.count, event.Count)
 	}
-	if ev.Kind == zab.ServingStarted && !e.replica.Core().IsLeader() {
-		l = l.Uint64("downloaded_records", e.Counters.Received.Load()-e.receivedAt)
+	if event.Kind == zab.ServingStarted && !e.replica.Core().IsLeader() {
+		line = line.Uint64("downloaded_records", e.Counters.Received.Load()-e.receivedBeforeFollowing)
 	}
-	l.Msg(how.text)
+	line.Msg(logging.text)
 }
 
 // leaderLosses counts how often in a row this server has lost a leader for the same reason, without serving clients in
 // between.
 type leaderLosses struct {
 	why string
-	retry
+	backoff
 }
 
 // note counts an event, and reports whether it only repeats an attempt that keeps failing for the same reason. The
 // longer that goes on, the fewer attempts are logged.
-func (s *leaderLosses) note(ev *zab.Event) (repeated bool) {
-	switch ev.Kind { //nolint:exhaustive // other events repeat nothing
+func (s *leaderLosses) note(event *zab.Event) (repeated bool) {
+	switch event.Kind { //nolint:exhaustive // other events repeat nothing
 	case zab.ServingStarted:
 		*s = leaderLosses{}
 	case zab.BecameFollowing:
 		return !s.worthLogging()
 	case zab.BecameLooking:
-		if ev.Detail != s.why {
-			*s = leaderLosses{why: ev.Detail}
+		if event.Detail != s.why {
+			*s = leaderLosses{why: event.Detail}
 		}
 		s.failures++
 		return !s.worthLogging()
@@ -116,8 +116,8 @@ func (s *leaderLosses) note(ev *zab.Event) (repeated bool) {
 // unheardAfter is how long a server looks for a leader before it logs which servers it does not hear.
 const unheardAfter = 5 * time.Second
 
-// noteMissing logs which servers a new cluster waits for, or an old one to elect a leader. It does so only at the
-// second check, because servers that start together need a moment to connect.
+// noteMissing logs which servers a new cluster waits for, or which ones an existing cluster needs to elect a leader. It does
+// so only at the second check, because servers that start together need a moment to connect.
 func (e *Engine) noteMissing() {
 	missing := e.replica.Election().Missing()
 	why := "a new cluster starts with all its voters: waiting for "
@@ -137,6 +137,6 @@ func (e *Engine) noteMissing() {
 		return
 	}
 	e.missingLogged = true
-	e.why = why + servers(missing)
+	e.why = why + formatServers(missing)
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg(advice)
 }

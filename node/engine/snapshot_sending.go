@@ -39,18 +39,18 @@ const (
 
 // sendSnapshot sends a snapshot on a link, as soon as there is a good one that the log continues.
 func (e *Engine) sendSnapshot(id zab.LinkID) {
-	e.sending.waiting = append(e.sending.waiting, recipient{id, e.linked[id]})
+	e.sending.waiting = append(e.sending.waiting, recipient{id, e.serverOfLink[id]})
 	e.serveRecipients(0)
 }
 
-// serveRecipients does the next step for the links that wait. good is a snapshot that was just read without errors, or
-// 0. Any other is read first, because a server that gets a damaged one can only ask again.
-func (e *Engine) serveRecipients(good zxid.Zxid) {
-	s := &e.sending
+// serveRecipients does the next step for the links that wait. verified is a snapshot that was just read without errors, or
+// 0. Any other snapshot is checked first, because a server that gets a damaged one can only ask again.
+func (e *Engine) serveRecipients(verified zxid.Zxid) {
+	sending := &e.sending
 	now := e.host.Now()
-	s.waiting = slices.DeleteFunc(s.waiting, func(r recipient) bool { return !s.awaits(r.link) })
+	sending.waiting = slices.DeleteFunc(sending.waiting, func(r recipient) bool { return !sending.awaits(r.link) })
 	due := func(r recipient) bool { return now >= e.transferRetry(r.server).at }
-	if !slices.ContainsFunc(s.waiting, due) {
+	if !slices.ContainsFunc(sending.waiting, due) {
 		return
 	}
 	z := e.disk.NewestSnapshot()
@@ -61,16 +61,16 @@ func (e *Engine) serveRecipients(good zxid.Zxid) {
 		}
 		return
 	}
-	if z != good {
+	if z != verified {
 		e.checkSnapshot(z)
 		return
 	}
-	for _, r := range s.waiting {
+	for _, r := range sending.waiting {
 		if due(r) {
 			e.host.Start("snapshot opener", &snapshotOpener{e, r})
 		}
 	}
-	s.waiting = slices.DeleteFunc(s.waiting, due)
+	sending.waiting = slices.DeleteFunc(sending.waiting, due)
 }
 
 // checkSnapshot reads a snapshot to find damage, unless such a check is running, and then serves the recipients.
@@ -178,40 +178,40 @@ func (w closer) Step() worker.Next {
 }
 
 // transferRetry returns when a server may get a snapshot again.
-func (e *Engine) transferRetry(to zxid.ServerID) retry {
+func (e *Engine) transferRetry(to zxid.ServerID) backoff {
 	var t roster.Transfer
 	e.members.roster.use(func(r *roster.Roster) { t = r.Transfer(to) })
-	return retry{failures: t.Failures, at: time.Duration(t.Next)}
+	return backoff{failures: t.Failures, at: time.Duration(t.Next)}
 }
 
-func (e *Engine) setTransferRetry(to zxid.ServerID, next retry) {
+func (e *Engine) setTransferRetry(to zxid.ServerID, next backoff) {
 	t := roster.Transfer{Failures: next.failures, Next: roster.Nanos(next.at)}
 	e.members.roster.use(func(r *roster.Roster) { r.SetTransfer(to, t) })
 }
 
 func (e *Engine) transferEnded(to zxid.ServerID, err error) {
 	if err == nil {
-		e.setTransferRetry(to, retry{})
+		e.setTransferRetry(to, backoff{})
 		return
 	}
-	r := e.transferRetry(to)
-	r.failed(e.host.Now(), transferRetryMin, transferRetryMax)
-	e.setTransferRetry(to, r)
-	if r.worthLogging() {
-		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", r.failures).
+	next := e.transferRetry(to)
+	next.failed(e.host.Now(), transferRetryMin, transferRetryMax)
+	e.setTransferRetry(to, next)
+	if next.worthLogging() {
+		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", next.failures).
 			Msg("a snapshot was not sent to its end; if that goes on, see the other server's log")
 	}
 }
 
-// leaveRecipients lets another server lead if followers wait for a snapshot that this one keeps failing to write.
-func (e *Engine) leaveRecipients() {
-	s := &e.sending
+// handOverForRecipients lets another server lead if followers wait for a snapshot that this one keeps failing to write.
+func (e *Engine) handOverForRecipients() {
+	sending := &e.sending
 	now := e.host.Now()
-	if len(s.waiting) == 0 || now < s.handOverAt {
+	if len(sending.waiting) == 0 || now < sending.handOverAt {
 		return
 	}
 	offered := e.replica.Core().HandOver(0, "this server cannot write the snapshot that a follower needs")
 	if offered {
-		s.handOverAt = now + handOverEvery
+		sending.handOverAt = now + handOverEvery
 	}
 }

@@ -12,7 +12,7 @@ func TestSnapshotIsClosedAfterTheLoopEnds(t *testing.T) {
 	for name, loopEndsFirst := range map[string]bool{"before the open": true, "after the open": false} {
 		t.Run(name, func(t *testing.T) {
 			fsys := &openCounter{FS: vfs.NewMemory()}
-			m := boot(t, fsys, nil, Member{ID: 1, Voter: true})
+			m := bootMachine(t, fsys, nil, Member{ID: 1, Voter: true})
 			m.run(100 * TickEvery)
 			m.set(1000, 0)
 			m.run(100 * TickEvery)

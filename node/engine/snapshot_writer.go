@@ -16,21 +16,21 @@ type snapshotWriter struct {
 	covers   disk.Logged // what the log had when it began
 	digest   uint64
 	began    time.Duration
-	worked   time.Duration // time worked since the last rest
+	worked   time.Duration // time worked since the last pause
 	urgent   atomic.Bool   // a follower waits for it
 }
 
 // The writer works for a moment and pauses for several, so that it hardly slows down reads and writes. While
 // no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
-// snapshot, or while the image piles up in memory.
+// snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
 	paceWork        = time.Millisecond
 	pacePauseFactor = 7 // times the work
 	pacePauseMax    = 50 * time.Millisecond
 )
 
-// errEnding is the reason for abandoning a snapshot.
-var errEnding = errors.New("the server is stopping")
+// errStopping is the reason for abandoning a snapshot.
+var errStopping = errors.New("the server is stopping")
 
 // logLagRetry is how often the writer checks whether this server's own log has caught up.
 const logLagRetry = time.Millisecond
@@ -39,8 +39,8 @@ const logLagRetry = time.Millisecond
 func (w *snapshotWriter) Step() worker.Next {
 	s := w.snapshot
 	start := w.e.host.Now()
-	if w.e.ending.Load() {
-		w.end(errEnding)
+	if w.e.stopping.Load() {
+		w.end(errStopping)
 		return worker.Next{State: worker.Done}
 	}
 	if !s.Taken() {
@@ -60,12 +60,12 @@ func (w *snapshotWriter) Step() worker.Next {
 	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
 		return worker.Next{State: worker.Again}
 	}
-	rest := pacePauseFactor * w.worked
-	if w.e.log.quiet.Load() {
-		rest = w.worked
+	pause := pacePauseFactor * w.worked
+	if w.e.log.isSealed.Load() {
+		pause = w.worked
 	}
 	w.worked = 0
-	return worker.Next{State: worker.Parked, At: now + min(rest, pacePauseMax)}
+	return worker.Next{State: worker.Parked, At: now + min(pause, pacePauseMax)}
 }
 
 // end releases the image of the tree, removes the file after an error, and reports to the event loop.

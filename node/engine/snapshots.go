@@ -14,29 +14,30 @@ type snapshots struct {
 	// covered is what the log had when the newest snapshot began. A restart replays what was logged since then.
 	covered disk.Logged
 
-	// multiSteps counts the steps of the multis that were applied since the start, including those that it replayed.
+	// multiSteps counts the steps of the multis that were applied since the start, including those that were replayed at the
+	// start.
 	multiSteps int64
 
 	// jitter is a random number of extra records before the next snapshot, so that servers do not write theirs at the
 	// same time. It is 0 until it has been chosen at random.
 	jitter int
 
-	// nodes and data are the number of znodes and their bytes when the last snapshot began. They are 0 before the first
+	// nodes and dataBytes are the number of znodes and their bytes when the last snapshot began. They are 0 before the first
 	// one since the start.
-	nodes int64
-	data  int64
+	nodes     int64
+	dataBytes int64
 
 	// countedAt is when snapshotIfQuiet last counted the log's records, and counted is how many there were.
 	countedAt time.Duration
 	counted   int64
 
 	// retryAt is when the next periodic snapshot may begin after one has failed. A snapshot for a follower, or in place
-	// of damaged files, cannot wait that long, and has its own back-off in needed.
-	retryAt time.Duration
-	needed  retry
+	// of damaged files, cannot wait that long, and has its own back-off in neededRetry.
+	retryAt     time.Duration
+	neededRetry backoff
 
-	// received counts the failures to store a snapshot from another server, for the log.
-	received retry
+	// receiveFailures counts the failures to store a snapshot from another server, for the log.
+	receiveFailures backoff
 }
 
 // A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records
@@ -57,39 +58,39 @@ const recordsPerStep = 4
 
 // replaySize returns what a restart would have to replay without any snapshot since the start. A multi counts as many records.
 func (e *Engine) replaySize() disk.Logged {
-	s := &e.snapshots
-	s.multiSteps += e.state.Current().TakeMultiSteps()
+	snapshots := &e.snapshots
+	snapshots.multiSteps += e.state.Current().TakeMultiSteps()
 	logged := e.disk.Logged()
-	logged.Records += recordsPerStep * s.multiSteps
+	logged.Records += recordsPerStep * snapshots.multiSteps
 	return logged
 }
 
 // considerSnapshot starts a snapshot if enough was logged since the last one.
 func (e *Engine) considerSnapshot() {
-	s := &e.snapshots
+	snapshots := &e.snapshots
 	logged := e.replaySize()
-	if s.writer != nil {
+	if snapshots.writer != nil {
 		// A restart also replays what is logged while the snapshot is written, so that must not become too much.
-		records := logged.Records - s.writer.covers.Records
-		bytes := logged.Bytes - s.writer.covers.Bytes
+		records := logged.Records - snapshots.writer.covers.Records
+		bytes := logged.Bytes - snapshots.writer.covers.Bytes
 		if records > replayRecordsMax/4 || bytes > replayBytesMax/4 {
-			s.writer.urgent.Store(true)
+			snapshots.writer.urgent.Store(true)
 		}
 		return
 	}
-	if e.host.Now() < s.retryAt {
+	if e.host.Now() < snapshots.retryAt {
 		return
 	}
-	if s.jitter == 0 {
-		s.jitter = 1 + e.opt.Random.IntN(e.opt.SnapshotRecords/2+1)
+	if snapshots.jitter == 0 {
+		snapshots.jitter = 1 + e.opt.Random.IntN(e.opt.SnapshotRecords/2+1)
 	}
 	// The cost of a snapshot grows with the tree. To keep the cost per write constant, a large tree waits for
 	// twice as many records as it has nodes, or for half as many bytes as it has, plus a share for each node.
 	// The tree's size at the last snapshot counts, because a tree that grows with every record would
 	// otherwise never reach the limit.
-	recordsMin := max(int64(e.opt.SnapshotRecords/2+s.jitter), min(2*s.nodes, replayRecordsMax))
-	bytesMin := max(e.opt.SnapshotBytes, min(s.data/2+s.nodes*nodeCostBytes, replayBytesMax))
-	if logged.Records-s.covered.Records >= recordsMin || logged.Bytes-s.covered.Bytes >= bytesMin {
+	recordsMin := max(int64(e.opt.SnapshotRecords/2+snapshots.jitter), min(2*snapshots.nodes, replayRecordsMax))
+	bytesMin := max(e.opt.SnapshotBytes, min(snapshots.dataBytes/2+snapshots.nodes*nodeCostBytes, replayBytesMax))
+	if logged.Records-snapshots.covered.Records >= recordsMin || logged.Bytes-snapshots.covered.Bytes >= bytesMin {
 		e.startSnapshot()
 	}
 }
@@ -104,22 +105,22 @@ const (
 // snapshotIfQuiet starts the snapshot of a large tree early if the server has time to spare. Replaying a record takes about twice as
 // long as restoring a node, so a restart then spends no more time on the log than on the snapshot (decision 47).
 func (e *Engine) snapshotIfQuiet() {
-	s := &e.snapshots
-	elapsed := e.lastTick - s.countedAt
+	snapshots := &e.snapshots
+	elapsed := e.lastTick - snapshots.countedAt
 	if elapsed < quietPeriod {
 		return
 	}
 	logged := e.disk.Logged().Records
-	perSecond := float64(logged-s.counted) / elapsed.Seconds()
-	s.countedAt = e.lastTick
-	s.counted = logged
+	perSecond := float64(logged-snapshots.counted) / elapsed.Seconds()
+	snapshots.countedAt = e.lastTick
+	snapshots.counted = logged
 	if perSecond >= quietRecords || !e.replica.Core().Serving() {
 		return
 	}
-	if s.writer != nil || s.needed.failures > 0 {
+	if snapshots.writer != nil || snapshots.neededRetry.failures > 0 {
 		return // after a failure, only a snapshot that is due is worth another attempt
 	}
-	if e.Uncovered() >= int64(e.opt.SnapshotRecords/2+s.jitter)+s.nodes/4 {
+	if e.Uncovered() >= int64(e.opt.SnapshotRecords/2+snapshots.jitter)+snapshots.nodes/4 {
 		e.startSnapshot()
 	}
 }
@@ -127,20 +128,20 @@ func (e *Engine) snapshotIfQuiet() {
 // needSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
 // failed.
 func (e *Engine) needSnapshot() {
-	if s := &e.snapshots; s.writer == nil && e.host.Now() >= s.needed.at {
+	if snapshots := &e.snapshots; snapshots.writer == nil && e.host.Now() >= snapshots.neededRetry.at {
 		e.startSnapshot()
 	}
 }
 
 // startSnapshot takes an exact image of the current state. A worker writes it while the server continues.
 func (e *Engine) startSnapshot() {
-	s := &e.snapshots
-	s.jitter = 0
+	snapshots := &e.snapshots
+	snapshots.jitter = 0
 	e.state.Lock()
 	t := e.state.Current().Tree
-	s.nodes = int64(t.NodeCount())
-	s.data = t.DataBytes()
-	s.writer = &snapshotWriter{
+	snapshots.nodes = int64(t.NodeCount())
+	snapshots.dataBytes = t.DataBytes()
+	snapshots.writer = &snapshotWriter{
 		e:        e,
 		snapshot: e.disk.BeginSnapshot(e.state.Current()),
 		digest:   t.Digest(),
@@ -148,7 +149,7 @@ func (e *Engine) startSnapshot() {
 		covers:   e.replaySize(),
 	}
 	e.state.Unlock()
-	e.host.Start("snapshot writer", s.writer)
+	e.host.Start("snapshot writer", snapshots.writer)
 }
 
 // Uncovered returns how many records the newest snapshot lacks, with a multi counted by its steps. The event loop must not step at
@@ -157,21 +158,21 @@ func (e *Engine) Uncovered() int64 { return e.replaySize().Records - e.snapshots
 
 // snapshotDone handles the result of the snapshot writer.
 func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
-	s := &e.snapshots
-	covers := s.writer.covers
-	s.writer = nil
+	snapshots := &e.snapshots
+	covers := snapshots.writer.covers
+	snapshots.writer = nil
 	if err != nil {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
-		s.retryAt = e.host.Now() + snapshotRetry
+		snapshots.retryAt = e.host.Now() + snapshotRetry
 		e.Lack(err)
-		s.needed.failed(e.host.Now(), time.Second, snapshotRetry)
-		if s.needed.failures > 1 {
-			e.leaveRecipients()
+		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
+		if snapshots.neededRetry.failures > 1 {
+			e.handOverForRecipients()
 		}
 		return
 	}
-	s.covered = covers
-	s.needed = retry{}
+	snapshots.covered = covers
+	snapshots.neededRetry = backoff{}
 	if o := e.opt.Observer; o != nil {
 		o.SnapshotWritten(z, digest)
 	}

@@ -34,16 +34,16 @@ func countingSnapshots(n *int, err error) vfs.FS {
 	}}
 }
 
-// TestFailedSnapshot: a server that cannot write a snapshot does not try again all the time.
-func TestFailedSnapshot(t *testing.T) {
+// TestFailedSnapshotIsRetriedRarely: a server that cannot write a snapshot does not try again all the time.
+func TestFailedSnapshotIsRetriedRarely(t *testing.T) {
 	tried := 0
-	m := boot(t, countingSnapshots(&tried, syscall.EIO), nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, countingSnapshots(&tried, syscall.EIO), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
-	for seconds, want := range []int{1, 1, 2} {
+	for halfMinutes, want := range []int{1, 1, 2} {
 		m.set(1000, 0)
 		m.run(snapshotRetry / 2)
 		if tried != want {
-			t.Errorf("after %d half minutes it has tried %d times, want %d", seconds+1, tried, want)
+			t.Errorf("after %d half minutes it has tried %d times, want %d", halfMinutes+1, tried, want)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestSnapshotsFollowTheSize(t *testing.T) {
 		{"large values", 10, 40, 100_000, 2, 4},
 	} {
 		snapshots := 0
-		m := boot(t, countingSnapshots(&snapshots, nil), func(o *Options) { o.SnapshotBytes = 1 << 20 }, Member{ID: 1, Voter: true})
+		m := bootMachine(t, countingSnapshots(&snapshots, nil), func(o *Options) { o.SnapshotBytes = 1 << 20 }, Member{ID: 1, Voter: true})
 		m.run(time.Second)
 		for range test.nodes / 10 {
 			m.create(10)
@@ -80,7 +80,7 @@ func TestSnapshotsFollowTheSize(t *testing.T) {
 // TestMultisCountByTheirSteps: a start replays each step.
 func TestMultisCountByTheirSteps(t *testing.T) {
 	snapshots := 0
-	m := boot(t, countingSnapshots(&snapshots, nil), nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, countingSnapshots(&snapshots, nil), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
 	var body []byte
 	for range m.e.opt.SnapshotRecords/4 + 1 {
@@ -99,7 +99,7 @@ func TestMultisCountByTheirSteps(t *testing.T) {
 func TestQuietPeriodStartsSnapshotEarly(t *testing.T) {
 	const nodes = 20_000
 	snapshots := 0
-	m := boot(t, countingSnapshots(&snapshots, nil), nil, Member{ID: 1, Voter: true})
+	m := bootMachine(t, countingSnapshots(&snapshots, nil), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
 	m.create(nodes)
 	m.run(TickEvery)
@@ -128,7 +128,7 @@ func TestQuietPeriodStartsSnapshotEarly(t *testing.T) {
 func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 	fsys := vfs.NewMemory()
 	for start := range 4 {
-		m := boot(t, fsys, nil, Member{ID: 1, Voter: true})
+		m := bootMachine(t, fsys, nil, Member{ID: 1, Voter: true})
 		m.run(time.Second)
 		for range 4 {
 			m.set(10, 0)
@@ -145,20 +145,20 @@ func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 
 // TestSnapshotForAFollowerIsNotPaced: a snapshot is written without pauses if a follower needs it.
 func TestSnapshotForAFollowerIsNotPaced(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.SnapshotRecords = 1 << 20 }, row(1))
-	p := &peers{}
-	m.e.SetTransport(p)
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.SnapshotRecords = 1 << 20 }, tableRow(1))
+	transport := &peers{}
+	m.e.SetTransport(transport)
 	m.run(3 * time.Second)
 	for range 200 {
 		m.create(20)
 		m.run(TickEvery)
 	}
-	m.perCall = paceWork
+	m.advancePerNow = paceWork
 	m.e.Post(func() { m.askForSnapshot(7) })
 	for range 3 {
 		m.settle()
 	}
-	if len(p.sent) != 1 {
+	if len(transport.sent) != 1 {
 		t.Error("the follower still waits")
 	}
 }
@@ -166,19 +166,19 @@ func TestSnapshotForAFollowerIsNotPaced(t *testing.T) {
 // TestSessionsAreReportedInTime: sessions with the shortest timeout would expire otherwise.
 func TestSessionsAreReportedInTime(t *testing.T) {
 	for _, shortest := range []time.Duration{200 * time.Millisecond, 4 * time.Second, time.Minute} {
-		m := boot(t, vfs.NewMemory(), func(o *Options) { o.MinSession = shortest }, Member{ID: 1, Voter: true})
+		m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.MinSession = shortest }, Member{ID: 1, Voter: true})
 		m.run(time.Second)
-		m.swept = 0
+		m.sweepCalls = 0
 		m.run(shortest)
-		if m.swept < 3 {
-			t.Errorf("active sessions are reported %d times in %s", m.swept, shortest)
+		if m.sweepCalls < 3 {
+			t.Errorf("active sessions are reported %d times in %s", m.sweepCalls, shortest)
 		}
 	}
 }
 
 // TestLeaderSendsTwoSnapshots: a follower refuses the second one, and installs the first.
 func TestLeaderSendsTwoSnapshots(t *testing.T) {
-	leader := boot(t, vfs.NewMemory(), nil, row(1))
+	leader := bootMachine(t, vfs.NewMemory(), nil, tableRow(1))
 	leader.run(2 * time.Second)
 	for range 20 {
 		leader.create(10)
@@ -193,17 +193,17 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 	if _, err := file.ReadAt(raw, 0); err != nil {
 		t.Fatal(err)
 	}
-	f, p := boot(t, vfs.NewMemory(), nil, row(1), row(2)), &peers{}
-	f.e.SetTransport(p)
+	follower, transport := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2)), &peers{}
+	follower.e.SetTransport(transport)
 	const link = 7
-	f.e.Do(func(r *replica.Replica) {
+	follower.e.Do(func(r *replica.Replica) {
 		r.Core().Follow(2)
 		r.Core().LinkUp(link, 2, zab.Incarnation{2})
 		r.Core().Step(link, &zab.Message{Kind: zab.NewEpoch, Epoch: z.Epoch(), Seq: 1})
 	})
-	f.settle()
+	follower.settle()
 	for range 2 {
-		sink, err := f.e.SnapshotBegin(link, z, file.Size)
+		sink, err := follower.e.SnapshotBegin(link, z, file.Size)
 		if err == nil {
 			_, err = sink.Write(raw)
 		}
@@ -214,8 +214,8 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f.run(5 * TickEvery)
-	if f.state.Applied() != z || !slices.Contains(p.closed, link) {
-		t.Errorf("applied %s, want %s; closed links %v, want %d", f.state.Applied(), z, p.closed, link)
+	follower.run(5 * TickEvery)
+	if follower.state.Applied() != z || !slices.Contains(transport.closed, link) {
+		t.Errorf("applied %s, want %s; closed links %v, want %d", follower.state.Applied(), z, transport.closed, link)
 	}
 }

@@ -16,17 +16,17 @@ func (e *Engine) Step() worker.Next {
 	if now := e.host.Now(); now-e.lastTick >= TickEvery/2 || now >= e.tickDue {
 		e.tick()
 	}
-	e.inbox.take(&e.round)
-	for i := range e.round.events {
-		e.handle(&e.round.events[i])
-		e.round.events[i] = event{}
+	e.inbox.take(&e.input)
+	for i := range e.input.events {
+		e.handle(&e.input.events[i])
+		e.input.events[i] = event{}
 	}
 	if e.replica.Core().Redials() != 0 {
 		e.replica.CheckConnections(e.peers.Hears)
 	}
-	e.replica.SubmitAwaited(e.round.submits)
-	if e.round.reads && !e.holding() { // after a hold, release asks for a read index
-		e.replica.ReadIndex(e.round.read)
+	e.replica.SubmitAwaited(e.input.submits)
+	if e.input.readWanted && !e.holding() { // after a hold, releaseClients asks for a read index
+		e.replica.ReadIndex(e.input.readRound)
 	}
 	more := e.carryOut()
 	if o := e.opt.Observer; o != nil {
@@ -49,16 +49,16 @@ func (e *Engine) tick() {
 	}
 	e.replica.Tick(clock.Millis(e.lastTick/time.Millisecond), e.host.WallMs())
 	e.noteHealth()
-	for _, x := range e.replica.Expiries() {
-		if x.SilenceMs > 0 {
+	for _, expiry := range e.replica.Expiries() {
+		if expiry.SilenceMs > 0 {
 			e.Counters.Expired.Add(1)
 		}
-		e.clients.Expired(&x)
+		e.clients.Expired(&expiry)
 	}
 	e.sweepRoster()
-	if e.lastTick >= e.nextLeases {
-		e.nextLeases = e.dueWithin(e.leasesEvery())
-		e.clients.EndLeases(e.leasesEvery())
+	if e.lastTick >= e.nextLeaseCheck {
+		e.nextLeaseCheck = e.dueWithin(e.leaseCheckInterval())
+		e.clients.EndLeases(e.leaseCheckInterval())
 		if e.holding() {
 			e.limitHold()
 		}
@@ -69,7 +69,7 @@ func (e *Engine) tick() {
 			// The pings that arrived during this pause are still unread, so report again after two ticks.
 			e.nextSweep = e.lastTick + min(e.sweepEvery, 2*TickEvery)
 		}
-		e.sweep()
+		e.reportActiveSessions()
 		e.noteMissing()
 		e.noteTable()
 		e.heal()
@@ -83,11 +83,11 @@ func (e *Engine) tick() {
 	}
 }
 
-// sweep reports the active sessions to the leader.
-func (e *Engine) sweep() {
-	heard := e.clients.Sweep(e.sweepEvery)
-	if len(heard) > 0 {
-		e.replica.Touch(heard)
+// reportActiveSessions reports the active sessions to the leader.
+func (e *Engine) reportActiveSessions() {
+	active := e.clients.Sweep(e.sweepEvery)
+	if len(active) > 0 {
+		e.replica.Touch(active)
 	}
 }
 
@@ -124,8 +124,8 @@ func (e *Engine) carryOut() (more bool) {
 		e.noteProgress(rd.Persist)
 		e.log.enqueue(rd.Persist)
 		e.sendAll(&rd)
-		for _, q := range rd.ReadLog {
-			e.host.Start("log reader", &logReader{e, q})
+		for _, read := range rd.ReadLog {
+			e.host.Start("log reader", &logReader{e, read})
 		}
 		for _, id := range rd.SendSnapshot {
 			e.sendSnapshot(id)

@@ -76,7 +76,7 @@ func (e *Engine) votersWithoutVote() (voters []*zab.Member) {
 	if !core.IsLeader() || cfg == nil {
 		return nil
 	}
-	for _, link := range slices.Sorted(maps.Keys(e.linked)) {
+	for _, link := range slices.Sorted(maps.Keys(e.serverOfLink)) {
 		id, inc := core.Sender(link)
 		m := cfg.Member(id)
 		if m == nil || !m.Voter || m.Incarnation == inc {
@@ -99,9 +99,9 @@ type tableFile struct {
 	hash    uint64
 }
 
-// checkTable looks whether this server's file now has the node table with which the replacement of a lost voter was started.
+// checkTable checks whether this server's file now has the node table with which the replacement of a lost voter was started.
 // Any goroutine but the event loop may call it.
-func (e *Engine) checkTable(lost zxid.ServerID, theirs uint64) {
+func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 	if e.opt.ReadTable == nil {
 		return
 	}
@@ -113,7 +113,7 @@ func (e *Engine) checkTable(lost zxid.ServerID, theirs uint64) {
 		e.members.tableFile.Store(file)
 	}
 	// Every hello is compared, since this may be the only one of the replacement among many of an unknown server.
-	if file.hash == theirs {
+	if file.hash == theirHash {
 		e.Post(func() { e.adoptTable(lost, file.members, file.hash) })
 	}
 }
@@ -148,13 +148,13 @@ func (e *Engine) TableWaits() string {
 func describeTable(r *zab.TableRequest, leads bool) string {
 	var changes []string
 	if len(r.Adds) > 0 {
-		changes = append(changes, "also has "+servers(r.Adds))
+		changes = append(changes, "also has "+formatServers(r.Adds))
 	}
 	if len(r.Removes) > 0 {
-		changes = append(changes, "lacks "+servers(r.Removes))
+		changes = append(changes, "lacks "+formatServers(r.Removes))
 	}
 	if len(r.Changes) > 0 {
-		changes = append(changes, "has another row for "+servers(r.Changes))
+		changes = append(changes, "has another row for "+formatServers(r.Changes))
 	}
 	text := "this server's node table " + strings.Join(changes, ", ")
 	switch {
@@ -163,15 +163,15 @@ func describeTable(r *zab.TableRequest, leads bool) string {
 	case !leads:
 		return text + "; the members follow the table that most voters have"
 	case len(r.Elsewhere) > 0:
-		return text + "; the members follow it when most voters have it: restart " + servers(r.Elsewhere) + " with it"
+		return text + "; the members follow it when most voters have it: restart " + formatServers(r.Elsewhere) + " with it"
 	case len(r.Awaits) > 0:
-		return text + "; waiting for " + servers(r.Awaits) + " to run with the same table and catch up"
+		return text + "; waiting for " + formatServers(r.Awaits) + " to run with the same table and catch up"
 	}
 	return text
 }
 
-// servers names some servers in a message.
-func servers(ids []zxid.ServerID) string {
+// formatServers names some servers in a message.
+func formatServers(ids []zxid.ServerID) string {
 	names := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
 	if len(ids) == 1 {
 		return "server " + names

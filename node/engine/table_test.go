@@ -16,7 +16,7 @@ import (
 )
 
 func TestTableRequestsAreDescribed(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		r     zab.TableRequest
 		leads bool
 		want  string
@@ -30,16 +30,16 @@ func TestTableRequestsAreDescribed(t *testing.T) {
 		{zab.TableRequest{Removes: []zxid.ServerID{2, 3}, Elsewhere: []zxid.ServerID{2, 3}, TooFew: true}, true,
 			"this server's node table lacks servers 2, 3; a table cannot remove most voters: use 'zabkeeper node remove', or restore a backup if they are lost"},
 	} {
-		if got := describeTable(&c.r, c.leads); got != c.want {
-			t.Errorf("%+v: %s", c.r, got)
+		if got := describeTable(&test.r, test.leads); got != test.want {
+			t.Errorf("%+v: %s", test.r, got)
 		}
 	}
 }
 
 // A server that moves has its client port on the new host, even if only its earlier row has that port.
 func TestMovedServerHasNewClientAddress(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true, ServerAddress: "a:1", LeaderAddress: "a:2", Row: "a:2:1:participant;a:2181"})
-	if got := m.e.complete(&zab.Member{ID: 1, Address: "b:2:1:participant"}); got != "b:2:1:participant;b:2181" {
+	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true, ServerAddress: "a:1", LeaderAddress: "a:2", Row: "a:2:1:participant;a:2181"})
+	if got := m.e.completeAddress(&zab.Member{ID: 1, Address: "b:2:1:participant"}); got != "b:2:1:participant;b:2181" {
 		t.Error(got)
 	}
 }
@@ -47,15 +47,15 @@ func TestMovedServerHasNewClientAddress(t *testing.T) {
 // A server with a new number has the address of a member that no longer exists, and so connects to itself.
 func TestServerThatMeetsItselfIsNoProblem(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, row(1))
-	for _, who := range []zab.Incarnation{{1}, {2}} {
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, tableRow(1))
+	for _, incarnation := range []zab.Incarnation{{1}, {2}} {
 		log.Reset()
 		for range refusalsUnlogged + 1 {
-			m.e.PeerHello(peer.Hello{Server: 1, Incarnation: who, Refused: peer.ErrHello})
+			m.e.PeerHello(peer.Hello{Server: 1, Incarnation: incarnation, Refused: peer.ErrHello})
 			m.settle()
 		}
-		if got := strings.Contains(log.String(), "problem with another server"); got != (who != zab.Incarnation{1}) {
-			t.Errorf("%x: %s", who, &log)
+		if got := strings.Contains(log.String(), "problem with another server"); got != (incarnation != zab.Incarnation{1}) {
+			t.Errorf("%x: %s", incarnation, &log)
 		}
 	}
 }
@@ -63,10 +63,10 @@ func TestServerThatMeetsItselfIsNoProblem(t *testing.T) {
 // A new cluster waits for ever for a server without an address, or for others that refuse this one. Those that this server
 // has refused itself are not a reason.
 func TestWaitingServerSaysWhatIsBroken(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), nil, row(1), row(2))
+	m := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2))
 	m.run(5 * time.Second)
 	const waits = "waiting for server 2"
-	for _, c := range []struct {
+	for _, test := range []struct {
 		dialled bool
 		refused error
 		want    string
@@ -77,11 +77,11 @@ func TestWaitingServerSaysWhatIsBroken(t *testing.T) {
 		{true, nil, waits},
 	} {
 		for range refusalsUnlogged + 1 {
-			m.e.PeerHello(peer.Hello{Server: 2, Dialled: c.dialled, Refused: c.refused})
+			m.e.PeerHello(peer.Hello{Server: 2, Dialled: test.dialled, Refused: test.refused})
 		}
 		m.settle()
-		if why := m.e.Role().Why; !strings.HasSuffix(why, c.want) {
-			t.Errorf("after %v: %s", c.refused, why)
+		if why := m.e.Role().Why; !strings.HasSuffix(why, test.want) {
+			t.Errorf("after %v: %s", test.refused, why)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestWaitingServerSaysWhatIsBroken(t *testing.T) {
 // A leader that refuses the link says nothing on it, which must not look like a fault of the network.
 func TestRefusalIsLoggedWithTheLostLeader(t *testing.T) {
 	var log bytes.Buffer
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, row(1), row(2), row(3))
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, tableRow(1), tableRow(2), tableRow(3))
 	m.e.Post(func() { m.e.replica.Core().Follow(3) })
 	for range refusalsUnlogged + 1 {
 		for _, id := range []zxid.ServerID{2, 3} {

@@ -34,13 +34,13 @@ func (e *Engine) traceSent(rd *replica.Ready) {
 		e.traceElection(e.opt.Self.ID, rd.Election[i].To, &rd.Election[i].M)
 	}
 	for i := range rd.Send {
-		e.traceMessage(e.opt.Self.ID, e.linked[rd.Send[i].Link], &rd.Send[i].M)
+		e.traceMessage(e.opt.Self.ID, e.serverOfLink[rd.Send[i].Link], &rd.Send[i].M)
 	}
 }
 
 func (e *Engine) traceReceived(link zab.LinkID, messages []*zab.Message) {
 	for _, m := range messages {
-		e.traceMessage(e.linked[link], e.opt.Self.ID, m)
+		e.traceMessage(e.serverOfLink[link], e.opt.Self.ID, m)
 	}
 }
 
@@ -51,14 +51,14 @@ func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
 // traceMessage logs the zxid that a message is about. A proposal is about its last record, as the acknowledgement
 // that answers it. A message about an epoch has counter 0.
 func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
-	about := max(m.Zxid, m.Commit)
+	subject := max(m.Zxid, m.Commit)
 	switch {
 	case m.Kind == zab.NackEpoch:
-		about = zxid.New(m.Accepted, 0)
-	case m.Kind == zab.NewEpoch, about == 0 && m.Epoch != 0:
-		about = zxid.New(m.Epoch, 0)
-	case about == 0 && m.Kind >= zab.PassThrough:
-		about = zxid.New(e.replica.Core().Last().Epoch(), 0)
+		subject = zxid.New(m.Accepted, 0)
+	case m.Kind == zab.NewEpoch, subject == 0 && m.Epoch != 0:
+		subject = zxid.New(m.Epoch, 0)
+	case subject == 0 && m.Kind >= zab.PassThrough:
+		subject = zxid.New(e.replica.Core().Last().Epoch(), 0)
 	}
 	records := 0
 	for _, run := range m.Runs {
@@ -67,12 +67,12 @@ func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
 			if err != nil {
 				break // the end of the run
 			}
-			about = r.Zxid
+			subject = r.Zxid
 			records++
 			run = run[len(r.Raw):]
 		}
 	}
-	e.trace(replica.KindName(m.Kind), from, to, about, "records", records)
+	e.trace(replica.KindName(m.Kind), from, to, subject, "records", records)
 }
 
 func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {

@@ -22,30 +22,30 @@ type threeReplicas struct {
 	replicas [3]*Replica
 	mallocs  [3]uint64
 	bytes    [3]uint64
-	links    [][2]int // follower, leader; a link's number is its place and one
+	links    [][2]int // follower, leader; a link's number is its index plus one
 	replies  int
 	now      clock.Millis
 	counting bool
-	lose     func(m *zab.Message) bool // nil for none
+	drop     func(m *zab.Message) bool // nil for none
 }
 
-func newTrio(t *testing.T) *threeReplicas {
-	r := &threeReplicas{t: t}
+func newThreeReplicas(t *testing.T) *threeReplicas {
+	cluster := &threeReplicas{t: t}
 	var table []zab.Member
-	for i := range r.replicas {
+	for i := range cluster.replicas {
 		table = append(table, zab.Member{ID: zxid.ServerID(i + 1), Voter: true})
 	}
-	for i := range r.replicas {
-		r.replicas[i] = New(Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50,
+	for i := range cluster.replicas {
+		cluster.replicas[i] = New(Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50,
 			Random: rand.New(rand.NewPCG(1, uint64(i))),
 			Zab: zab.Options{Self: zxid.ServerID(i + 1), Incarnation: zab.Incarnation{byte(i + 1)}, Table: table, Timing: zab.DefaultTiming(),
 				HistoryBytes: zab.DefaultHistoryBytes, WindowBytes: zab.DefaultWindowBytes, WindowRecords: zab.DefaultWindowRecords,
 				CounterLimit: zab.DefaultCounterLimit}}, zab.Recovered{}, NewState())
 	}
 	for range 2000 {
-		r.tick()
-		if r.serving() {
-			return r
+		cluster.tick()
+		if cluster.serving() {
+			return cluster
 		}
 	}
 	t.Fatal("three perfect servers found no leader in 20 s of their time")
@@ -53,8 +53,8 @@ func newTrio(t *testing.T) *threeReplicas {
 }
 
 func (r *threeReplicas) serving() bool {
-	for _, s := range r.replicas {
-		if !s.Core().Serving() {
+	for _, server := range r.replicas {
+		if !server.Core().Serving() {
 			return false
 		}
 	}
@@ -63,8 +63,8 @@ func (r *threeReplicas) serving() bool {
 
 func (r *threeReplicas) tick() {
 	r.now += 10
-	for i, s := range r.replicas {
-		r.count(i, func() { s.Tick(r.now, int64(r.now)) })
+	for i, server := range r.replicas {
+		r.count(i, func() { server.Tick(r.now, int64(r.now)) })
 	}
 	r.settle()
 }
@@ -87,21 +87,21 @@ func (r *threeReplicas) count(i int, do func()) {
 func (r *threeReplicas) settle() {
 	for busy := true; busy; {
 		busy = false
-		for i, s := range r.replicas {
+		for i, server := range r.replicas {
 			var rd Ready
-			r.count(i, func() { rd = s.Ready() })
+			r.count(i, func() { rd = server.Ready() })
 			busy = r.carryOut(i, &rd) || busy
 		}
 	}
 }
 
 func (r *threeReplicas) carryOut(i int, rd *Ready) bool {
-	s := r.replicas[i]
+	server := r.replicas[i]
 	for k := range rd.Election {
 		r.replicas[rd.Election[k].To-1].election.Step(&rd.Election[k].M)
 	}
 	for k := range rd.Send {
-		if r.lose != nil && r.lose(&rd.Send[k].M) {
+		if r.drop != nil && r.drop(&rd.Send[k].M) {
 			continue
 		}
 		link := r.links[rd.Send[k].Link-1]
@@ -115,13 +115,13 @@ func (r *threeReplicas) carryOut(i int, rd *Ready) bool {
 		r.links = append(r.links, [2]int{i, int(rd.Dial - 1)})
 		id := zab.LinkID(len(r.links))
 		r.replicas[rd.Dial-1].core.LinkUp(id, zxid.ServerID(i+1), zab.Incarnation{byte(i + 1)})
-		s.core.LinkUp(id, rd.Dial, zab.Incarnation{byte(rd.Dial)})
+		server.core.LinkUp(id, rd.Dial, zab.Incarnation{byte(rd.Dial)})
 	}
 	if n := len(rd.Persist); n > 0 {
-		r.count(i, func() { s.core.Persisted(rd.Persist[n-1].Seq) })
+		r.count(i, func() { server.core.Persisted(rd.Persist[n-1].Seq) })
 	}
 	if rd.Apply {
-		r.count(i, func() { s.Apply(r) })
+		r.count(i, func() { server.Apply(r) })
 	}
 	return rd.Apply || rd.Dial != 0 || len(rd.Send)+len(rd.Persist)+len(rd.Election)+len(rd.Advice) > 0
 }
@@ -145,8 +145,8 @@ func (r *threeReplicas) SessionMoved(uint64, zxid.ServerID, uint64) {}
 
 // server returns the leader or the first follower.
 func (r *threeReplicas) server(role zab.Role) int {
-	for i, s := range r.replicas {
-		if s.Core().Role() == role {
+	for i, server := range r.replicas {
+		if server.Core().Role() == role {
 			return i
 		}
 	}
@@ -156,12 +156,12 @@ func (r *threeReplicas) server(role zab.Role) int {
 
 // submit submits n transactions to replica i and waits for the replies.
 func (r *threeReplicas) submit(i, n int, txn []byte) {
-	was := r.replies
+	before := r.replies
 	framed := bytes.Repeat(tree.Frame(nil, txn), n)
 	r.count(i, func() { r.replicas[i].SubmitAwaited(framed) })
 	r.settle()
-	if r.replies != was+n {
-		r.t.Fatalf("%d of %d transactions were answered", r.replies-was, n)
+	if r.replies != before+n {
+		r.t.Fatalf("%d of %d transactions were answered", r.replies-before, n)
 	}
 }
 
@@ -170,7 +170,7 @@ func (r *threeReplicas) submit(i, n int, txn []byte) {
 // queues that are passed on and not reused.
 func TestWriteAllocations(t *testing.T) {
 	const rounds = 200
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name             string
 		client           zab.Role // of the server whose client writes
 		batch            int
@@ -183,36 +183,36 @@ func TestWriteAllocations(t *testing.T) {
 		{"leader, one", zab.Leading, 1, 20, 12, 2800, 1200},
 		{"follower, one", zab.Following, 1, 20, 16, 2800, 1750},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := newTrio(t)
-			client, leader := r.server(c.client), r.server(zab.Leading)
+		t.Run(test.name, func(t *testing.T) {
+			cluster := newThreeReplicas(t)
+			client, leader := cluster.server(test.client), cluster.server(zab.Leading)
 			follower := client
 			if client == leader {
-				follower = r.server(zab.Following)
+				follower = cluster.server(zab.Following)
 			}
 			create := wire.CreateRequest{Path: []byte("/a"), Data: make([]byte, 100), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
 			set := wire.SetDataRequest{Path: []byte("/a"), Data: make([]byte, 100), Version: -1}
 			origin := zxid.ServerID(client + 1)
-			r.submit(client, 1, tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Origin: origin, Body: create.Append(nil)}))
+			cluster.submit(client, 1, tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Origin: origin, Body: create.Append(nil)}))
 			txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpSetData, Origin: origin, Body: set.Append(nil)})
 			for range rounds {
-				r.submit(client, c.batch, txn)
+				cluster.submit(client, test.batch, txn)
 			}
-			r.counting = true
+			cluster.counting = true
 			for range rounds {
-				r.submit(client, c.batch, txn)
+				cluster.submit(client, test.batch, txn)
 			}
-			for _, s := range []struct {
+			for _, server := range []struct {
 				name          string
 				i             int
 				allocs, bytes float64
-			}{{"leader", leader, c.leader, c.leaderBytes}, {"follower", follower, c.follower, c.followerBytes}} {
-				writes := float64(rounds * c.batch)
-				allocs, bytes := float64(r.mallocs[s.i])/writes, float64(r.bytes[s.i])/writes
-				what := fmt.Sprintf("a write costs the %s %.2f allocations and %.0f bytes", s.name, allocs, bytes)
+			}{{"leader", leader, test.leader, test.leaderBytes}, {"follower", follower, test.follower, test.followerBytes}} {
+				writes := float64(rounds * test.batch)
+				allocs, bytes := float64(cluster.mallocs[server.i])/writes, float64(cluster.bytes[server.i])/writes
+				what := fmt.Sprintf("a write costs the %s %.2f allocations and %.0f bytes", server.name, allocs, bytes)
 				t.Log(what)
-				if allocs > s.allocs || bytes > s.bytes {
-					t.Errorf("%s; the budget is %.2f and %.0f", what, s.allocs, s.bytes)
+				if allocs > server.allocs || bytes > server.bytes {
+					t.Errorf("%s; the budget is %.2f and %.0f", what, server.allocs, server.bytes)
 				}
 			}
 		})
@@ -222,20 +222,20 @@ func TestWriteAllocations(t *testing.T) {
 // TestTickAllocations: ticks without requests allocate almost nothing.
 func TestTickAllocations(t *testing.T) {
 	const ticks = 1000
-	r := newTrio(t)
-	r.counting = true
+	cluster := newThreeReplicas(t)
+	cluster.counting = true
 	for range ticks {
-		r.tick()
+		cluster.tick()
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		role          zab.Role
 		allocs, bytes float64
 	}{{zab.Leading, 3.5, 350}, {zab.Following, 1.5, 190}} {
-		i := r.server(c.role)
-		allocs, bytes := float64(r.mallocs[i])/ticks, float64(r.bytes[i])/ticks
-		t.Logf("a tick with role %v costs %.2f allocations and %.0f bytes", c.role, allocs, bytes)
-		if allocs > c.allocs || bytes > c.bytes {
-			t.Errorf("a tick with role %v costs %.2f allocations and %.0f bytes; the budget is %.2f and %.0f", c.role, allocs, bytes, c.allocs, c.bytes)
+		i := cluster.server(test.role)
+		allocs, bytes := float64(cluster.mallocs[i])/ticks, float64(cluster.bytes[i])/ticks
+		t.Logf("a tick with role %v costs %.2f allocations and %.0f bytes", test.role, allocs, bytes)
+		if allocs > test.allocs || bytes > test.bytes {
+			t.Errorf("a tick with role %v costs %.2f allocations and %.0f bytes; the budget is %.2f and %.0f", test.role, allocs, bytes, test.allocs, test.bytes)
 		}
 	}
 }

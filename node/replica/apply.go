@@ -60,16 +60,16 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 
 // applyRecord applies one record, tells the sink about the result, and returns the cost of both.
 func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
-	txn, res := r.state.applyAndExport(rec, sink)
+	txn, result := r.state.applyAndExport(rec, sink)
 	if txn == nil {
 		return 1
 	}
 	// Reply first, because the end of the session may close the client's connection.
 	if txn.Origin == r.opt.Zab.Self {
-		r.applied(txn)
-		sink.Reply(txn.Request, rec.Zxid, txn, res)
+		r.noteApplied(txn)
+		sink.Reply(txn.Request, rec.Zxid, txn, result)
 	}
-	r.updateSessions(txn, res, sink)
+	r.updateSessions(txn, result, sink)
 	// Rearranging the tree's memory, and the sink's replies and events, take time too.
-	return res.Cost + r.state.Tree.Repacked() + sink.Spent()
+	return result.Cost + r.state.Tree.Repacked() + sink.Spent()
 }

@@ -11,19 +11,19 @@ import (
 // Timestamps do not go back while a clock is adjusted. But if a clock was a year ahead for a moment, TTL
 // nodes must not live a year longer.
 func TestTimestampsAfterClockJump(t *testing.T) {
-	s := newSolo(t, zab.DefaultCounterLimit)
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	stamp := func(wallMs int64) int64 {
-		s.now += 10
-		s.Tick(s.now, wallMs)
-		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpSetData, Origin: 1,
+		leader.now += 10
+		leader.Tick(leader.now, wallMs)
+		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpSetData, Origin: 1,
 			Body: (&wire.SetDataRequest{Path: []byte("/zookeeper"), Version: -1}).Append(nil)}))
-		s.ready()
+		leader.ready()
 		var txn tree.Transaction
-		records := s.disk[len(s.disk)-1].Records
+		records := leader.disk[len(leader.disk)-1].Records
 		if err := tree.DecodeTransaction(records[len(records)-1].Body(), &txn); err != nil {
 			t.Fatal(err)
 		}
-		s.write(len(s.disk))
+		leader.completeWrites(len(leader.disk))
 		return txn.TimeMs
 	}
 	const now, minute, year = 1_000_000_000, 60_000, 365 * 24 * 3600 * 1000

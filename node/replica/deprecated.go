@@ -32,17 +32,17 @@ type Greeter struct {
 	// Open allows servers to follow without an invitation.
 	Open bool
 
-	known *roster.Roster
+	cached *roster.Roster
 }
 
 // roster returns the roster that does the work, with the present values of g's fields.
 func (g *Greeter) roster() *roster.Roster {
-	if g.known == nil {
-		g.known = roster.New(roster.Options{})
+	if g.cached == nil {
+		g.cached = roster.New(roster.Options{})
 	}
-	g.known.SetOptions(roster.Options{Self: g.Self, Table: g.Table, TableHash: g.TableHash, TableDiffers: g.TableDiffers,
+	g.cached.SetOptions(roster.Options{Self: g.Self, Table: g.Table, TableHash: g.TableHash, TableDiffers: g.TableDiffers,
 		Joins: g.Joins, Open: g.Open})
-	return g.known
+	return g.cached
 }
 
 // Know stores the committed configuration, nil for none, and those in force.
@@ -100,21 +100,21 @@ func (g *Greeter) AddGuest(id zxid.ServerID, in Guest) (fresh bool, err error) {
 
 // Guest returns a guest.
 func (g *Greeter) Guest(id zxid.ServerID) (Guest, bool) {
-	pass, known := g.roster().Guest(id)
-	return Guest{At: pass.At, Incarnation: pass.Incarnation, unproven: pass.Unproven}, known
+	pass, exists := g.roster().Guest(id)
+	return Guest{At: pass.At, Incarnation: pass.Incarnation, unproven: pass.Unproven}, exists
 }
 
 // RemoveGuest removes a guest and reports whether it existed.
 func (g *Greeter) RemoveGuest(id zxid.ServerID) bool {
-	_, known := g.Guest(id)
+	_, exists := g.Guest(id)
 	g.roster().RevokePass(id)
-	return known
+	return exists
 }
 
 // Guests calls fn for every guest.
 func (g *Greeter) Guests(fn func(zxid.ServerID, Guest)) {
 	for _, id := range g.roster().Guests() {
-		if guest, known := g.Guest(id); known { // fn may remove guests
+		if guest, exists := g.Guest(id); exists { // fn may remove guests
 			fn(id, guest)
 		}
 	}

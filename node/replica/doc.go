@@ -3,8 +3,8 @@
 //
 // A caller owns one Replica and calls one method at a time: Tick with the two clocks, Message with records and
 // votes from other servers, and SubmitAwaited, ReadIndex and Touch for local clients. What needs no decision of the
-// replica goes straight to one of its cores: Core takes the ends of links and reports of the disk, Election the
-// messages of the election. After any number of inputs the caller calls Ready and carries out the result. If
+// replica goes straight to one of its cores: the caller reports opened and closed links and completed disk work to Core, and
+// refused connections to Election. After any number of inputs the caller calls Ready and carries out the result. If
 // Ready.Apply is set, it calls Apply with the tree locked against readers.
 //
 // The same inputs produce the same outputs: the package reads no clock, uses no global random generator,

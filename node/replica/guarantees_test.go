@@ -13,7 +13,7 @@ import (
 // A server with a full disk does not take over leadership if most others have space.
 func TestServerWithFullDiskRefusesLeadership(t *testing.T) {
 	for _, hasSpace := range []bool{true, false} {
-		r := empty(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true}, zab.Member{ID: 3, Voter: true})
+		r := emptyReplica(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true}, zab.Member{ID: 3, Voter: true})
 		r.Tick(1000, 1000)
 		r.Ready()
 		for id := zxid.ServerID(2); id <= 3; id++ {
@@ -29,7 +29,7 @@ func TestServerWithFullDiskRefusesLeadership(t *testing.T) {
 // A leader with a full disk hands over, unless the others' disks are full too.
 func TestLeaderWithFullDiskStepsDown(t *testing.T) {
 	for _, spaceElsewhere := range []bool{true, false} {
-		r := newTrio(t)
+		r := newThreeReplicas(t)
 		leader := r.replicas[r.server(zab.Leading)]
 		for _, s := range r.replicas {
 			s.SetRoom(s == leader || spaceElsewhere)
@@ -50,24 +50,24 @@ func TestLeaderWithFullDiskStepsDown(t *testing.T) {
 // Reads are answered once this server has applied the records that they must see. The server ignores grants
 // for which it has not asked.
 func TestReadsWaitForTheirIndex(t *testing.T) {
-	s := newSolo(t, zab.DefaultCounterLimit)
-	at := s.State().Zxid
-	s.asked = 7
-	s.merge(zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
-	if got := s.Ready().ReadIndex; got != 5 || len(s.grants) != 1 {
-		t.Errorf("rounds up to %d may be answered, want 5; %d grants wait, want 1", got, len(s.grants))
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
+	at := leader.State().Zxid
+	leader.lastReadRound = 7
+	leader.merge(zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
+	if got := leader.Ready().ReadIndex; got != 5 || len(leader.grants) != 1 {
+		t.Errorf("rounds up to %d may be answered, want 5; %d grants wait, want 1", got, len(leader.grants))
 	}
-	s.Submit(creation(1, "/a"))
+	leader.Submit(createTransaction(1, "/a"))
 	reached := uint64(0)
 	for range 3 {
-		rd := s.Ready()
-		s.disk = append(s.disk, rd.Persist...)
+		rd := leader.Ready()
+		leader.disk = append(leader.disk, rd.Persist...)
 		if rd.Apply {
-			s.Apply(s)
+			leader.Apply(leader)
 		}
 		reached = max(reached, rd.ReadIndex)
-		for ; len(s.disk) > 0; s.disk = s.disk[1:] {
-			s.core.Persisted(s.disk[0].Seq)
+		for ; len(leader.disk) > 0; leader.disk = leader.disk[1:] {
+			leader.core.Persisted(leader.disk[0].Seq)
 		}
 	}
 	if reached != 6 {
@@ -90,7 +90,7 @@ func TestRefusedReconfigurations(t *testing.T) {
 		{"a port for two", 1, wire.ReconfigRequest{NewMembers: []byte(one + ",server.2=a:1:5:observer;6"), ConfigID: -1}, wire.ErrBadArguments},
 		{"a majority that is not there", 1, wire.ReconfigRequest{NewMembers: []byte(one + "," + two), ConfigID: -1}, wire.ErrNewConfigNoQuorum},
 	} {
-		s := newSolo(t, zab.DefaultCounterLimit)
+		s := newLoneLeader(t, zab.DefaultCounterLimit)
 		s.opt.Reconfig = Reconfig{Enabled: true, VotersMin: c.min}
 		txn := tree.Transaction{Op: tree.OpReconfig, Origin: 1, Body: c.req.Append(nil), Settings: tree.SettingOperator}
 		if got := s.tryReconfigure(&txn); got != c.want {
@@ -101,7 +101,7 @@ func TestRefusedReconfigurations(t *testing.T) {
 
 // Origins send their writes again after a change of leader. If a later term proposed the old queue too, they would be carried out twice.
 func TestQueueEndsWithTheTerm(t *testing.T) {
-	s := newSolo(t, zab.DefaultCounterLimit)
+	s := newLoneLeader(t, zab.DefaultCounterLimit)
 	for _, path := range []string{"/a", "/b", "/c", "/d"} {
 		s.submit(path)
 	}

@@ -24,8 +24,8 @@ func (r *Replica) ElectionMessage(m *election.Message) {
 	r.maybeHandOverByPriority(m)
 }
 
-// followsLostLeader reports whether a heartbeat shows that this server waits for a leader that is gone. After it has
-// given that leader up, it may have returned on the word of a server that had not missed it yet. It would then wait
+// followsLostLeader reports whether a heartbeat shows that this server waits for a leader that is gone. After giving that
+// leader up, it may have followed it again, on the advice of a server that had not noticed the loss yet. It would then wait
 // for a second timeout while the others serve.
 func (r *Replica) followsLostLeader(m *election.Message) bool {
 	leader, epoch := r.core.Leader()

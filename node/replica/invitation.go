@@ -46,11 +46,11 @@ func (t Token) Proof(inc zab.Incarnation) []byte {
 	return append([]byte(key.Public().(ed25519.PublicKey)), ed25519.Sign(key, inc[:])...)
 }
 
-// guestScans is how many scans in a row may miss a guest before it loses its permission. A machine has time to restart.
-const guestScans = 5
+// guestMissedScansMax is how many scans in a row may miss a guest before it loses its permission. A machine has time to restart.
+const guestMissedScansMax = 5
 
 // departedGuests returns the znodes of guests that have left for good.
-func (r *Replica) departedGuests() (left []string) {
+func (r *Replica) departedGuests() (paths []string) {
 	missed := make(map[string]int)
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
 		if slices.Contains(r.guests, roster.GuestNumber(data)) {
@@ -58,10 +58,10 @@ func (r *Replica) departedGuests() (left []string) {
 		}
 		path = strings.Clone(path)
 		missed[path] = r.reaper.missed[path] + 1
-		if missed[path] >= guestScans {
-			left = append(left, path)
+		if missed[path] >= guestMissedScansMax {
+			paths = append(paths, path)
 		}
 	}
 	r.reaper.missed = missed
-	return left
+	return paths
 }

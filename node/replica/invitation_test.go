@@ -11,13 +11,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// applied is a state to which a test applies transactions one by one.
-type applied struct {
+// testState is a state to which a test applies transactions one by one.
+type testState struct {
 	*State
 	t *testing.T
 }
 
-func (a *applied) apply(txn []byte, timeMs int64) wire.ErrorCode {
+func (a *testState) apply(txn []byte, timeMs int64) wire.ErrorCode {
 	a.t.Helper()
 	tree.StampTransaction(txn, tree.SettingExtendedTypes, timeMs)
 	next := a.Zxid + 1
@@ -28,7 +28,7 @@ func (a *applied) apply(txn []byte, timeMs int64) wire.ErrorCode {
 	return res.Err
 }
 
-func (a *applied) invite(token Token, by tree.Identity, timeMs, ttlMs int64) wire.ErrorCode {
+func (a *testState) invite(token Token, by tree.Identity, timeMs, ttlMs int64) wire.ErrorCode {
 	req := wire.CreateRequest{Path: []byte(token.Invitation()), ACL: wire.NewACLs(ServersOnly()),
 		Flags: wire.FlagTTL, TTLMs: ttlMs}
 	txn := tree.Transaction{Op: tree.OpCreateTTL, Identities: tree.NewIdentities([]tree.Identity{by}),
@@ -37,40 +37,40 @@ func (a *applied) invite(token Token, by tree.Identity, timeMs, ttlMs int64) wir
 }
 
 func TestTokenAdmitsOneServer(t *testing.T) {
-	s := &applied{NewState(), t}
+	s := &testState{NewState(), t}
 	token, other := Token{1}, Token{2}
 	first, second := zab.Incarnation{1}, zab.Incarnation{2}
-	standing := func(inc zab.Incarnation, proof []byte, wallMs int64, want Standing) {
+	wantStanding := func(inc zab.Incarnation, proof []byte, wallMs int64, want Standing) {
 		t.Helper()
 		if got := s.Standing(inc, proof, wallMs); got != want {
 			t.Errorf("standing %d, want %d", got, want)
 		}
 	}
-	standing(first, token.Proof(first), 0, Uninvited)
+	wantStanding(first, token.Proof(first), 0, Uninvited)
 	if code := s.invite(token, tree.Identity{Scheme: "digest", ID: "eve:x"}, 1000, 500); code != wire.ErrNoAuth {
 		t.Errorf("a client invited a server: %v", code)
 	}
 	if code := s.invite(token, tree.Super, 1000, 500); code != wire.OK {
 		t.Fatal(code)
 	}
-	standing(first, token.Proof(first), 1500, Invited)
-	standing(first, token.Proof(first), 1501, Uninvited) // expired
-	standing(first, token.Proof(second), 1100, Uninvited)
-	standing(first, other.Proof(first), 1100, Uninvited)
-	standing(first, token.Proof(first)[:95], 1100, Uninvited)
-	standing(first, nil, 1100, Uninvited)
+	wantStanding(first, token.Proof(first), 1500, Invited)
+	wantStanding(first, token.Proof(first), 1501, Uninvited) // expired
+	wantStanding(first, token.Proof(second), 1100, Uninvited)
+	wantStanding(first, other.Proof(first), 1100, Uninvited)
+	wantStanding(first, token.Proof(first)[:95], 1100, Uninvited)
+	wantStanding(first, nil, 1100, Uninvited)
 
 	// Both servers connect before the cluster has stored either.
 	for _, inc := range []zab.Incarnation{first, second} {
 		s.apply(Redeem(&Introduction{Server: 4, Row: "server.4=d:1:2", Incarnation: inc, Proof: token.Proof(inc)}), 1200)
 	}
-	standing(first, nil, 1<<40, LetIn)
-	standing(second, token.Proof(second), 1200, Uninvited)
+	wantStanding(first, nil, 1<<40, LetIn)
+	wantStanding(second, token.Proof(second), 1200, Uninvited)
 }
 
-// TestVisitorsFollowDuringASession checks that an ephemeral invitation is not used up, and ends with its session.
-func TestVisitorsFollowDuringASession(t *testing.T) {
-	s := &applied{NewState(), t}
+// TestEphemeralInvitationLastsForItsSession checks that an ephemeral invitation is not used up, and ends with its session.
+func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
+	s := &testState{NewState(), t}
 	token, inc := Token{1}, zab.Incarnation{1}
 	s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Body: tree.AppendSessionBody(nil, 5, [16]byte{}, 0)}), 1000)
 	session := uint64(s.Zxid)
@@ -96,31 +96,31 @@ func TestVisitorsFollowDuringASession(t *testing.T) {
 // TestGuestsThatLeftLoseTheirPermission checks that backups by earlier versions leave nothing for long, and that
 // a guest that is connected keeps its permission.
 func TestGuestsThatLeftLoseTheirPermission(t *testing.T) {
-	s := newSolo(t, zab.DefaultCounterLimit)
-	s.opt.Reaping = Reaping{Interval: 100, PerMinute: 600_000}
-	here, left := zab.Incarnation{1}, zab.Incarnation{2}
-	for inc, row := range map[zab.Incarnation]string{here: "server.4=d:1:2", left: "server.5=e:1:2"} {
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
+	leader.opt.Reaping = Reaping{Interval: 100, PerMinute: 600_000}
+	connected, departed := zab.Incarnation{1}, zab.Incarnation{2}
+	for inc, row := range map[zab.Incarnation]string{connected: "server.4=d:1:2", departed: "server.5=e:1:2"} {
 		body := (&wire.CreateRequest{Path: []byte(roster.GuestPath(inc)), Data: []byte(row), ACL: wire.NewACLs(ServersOnly())}).Append(nil)
-		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body}))
+		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body}))
 	}
-	s.SetGuests([]zxid.ServerID{4})
+	leader.SetGuests([]zxid.ServerID{4})
 	scans := func(n int) {
 		for range n * 10 {
-			s.tick()
-			s.write(len(s.disk))
+			leader.tick()
+			leader.completeWrites(len(leader.disk))
 		}
 	}
-	scans(guestScans - 1)
-	for _, inc := range []zab.Incarnation{here, left} {
-		if got := s.State().Standing(inc, nil, 0); got != LetIn {
+	scans(guestMissedScansMax - 1)
+	for _, inc := range []zab.Incarnation{connected, departed} {
+		if got := leader.State().Standing(inc, nil, 0); got != LetIn {
 			t.Errorf("after a short absence: standing %d", got)
 		}
 	}
 	scans(2)
-	if got := s.State().Standing(left, nil, 0); got != Uninvited {
+	if got := leader.State().Standing(departed, nil, 0); got != Uninvited {
 		t.Errorf("a guest that has left: standing %d", got)
 	}
-	if got := s.State().Standing(here, nil, 0); got != LetIn {
+	if got := leader.State().Standing(connected, nil, 0); got != LetIn {
 		t.Errorf("a guest that is connected: standing %d", got)
 	}
 }

@@ -45,7 +45,7 @@ func (r *Replica) HandOver(to zxid.ServerID) bool {
 // takeOver accepts the successor that a leader has named, without an election. Discovery still decides
 // whether it can lead.
 func (r *Replica) takeOver(successor zxid.ServerID) {
-	r.tookOver = true
+	r.handOverPending = true
 	if successor != r.opt.Zab.Self {
 		r.core.FollowSuccessor(successor)
 		return
@@ -69,9 +69,9 @@ func (r *Replica) SetRoom(hasSpace bool) {
 	}
 }
 
-// stepAside gives up leadership if this server's disk holds the cluster up, and the others are a quorum without it
+// stepDownIfDiskStuck gives up leadership if this server's disk holds the cluster up, and the others are a quorum without it
 // (rule stuck-leader-steps-aside).
-func (r *Replica) stepAside() {
+func (r *Replica) stepDownIfDiskStuck() {
 	if r.core.HeldUpByDisk() && r.election.RoomElsewhere() {
 		r.stepDown("this server's disk does not answer")
 	}

@@ -23,43 +23,43 @@ type tally struct {
 }
 
 // Margin returns which servers may stop; nil unless this server leads and serves. Only voters that have the records up to z
-// on their disks count. awaited reports whether a voter lacks nothing but those.
-func (r *Replica) Margin(z zxid.Zxid) (m *wire.Margin, awaited bool) {
+// on their disks count. awaited reports whether some voter would count if only it had those records.
+func (r *Replica) Margin(z zxid.Zxid) (margin *wire.Margin, awaited bool) {
 	if !r.core.IsLeader() || !r.core.Serving() {
 		return nil, false
 	}
-	t := tally{r.core.Electorates(), map[zxid.ServerID]string{}}
-	for _, v := range slices.Concat(t.voterSets...) {
-		t.doubts[v.ID] = r.doubt(v.ID, z)
-		awaited = awaited || t.doubts[v.ID] != r.doubt(v.ID, 0)
+	voters := tally{r.core.Electorates(), map[zxid.ServerID]string{}}
+	for _, v := range slices.Concat(voters.voterSets...) {
+		voters.doubts[v.ID] = r.doubt(v.ID, z)
+		awaited = awaited || voters.doubts[v.ID] != r.doubt(v.ID, 0)
 	}
-	spare := t.spare(func(zxid.ServerID) bool { return true })
-	m = &wire.Margin{Spare: max(spare, 0)}
+	spare := voters.spare(func(zxid.ServerID) bool { return true })
+	margin = &wire.Margin{Spare: max(spare, 0)}
 	var needed []string
 	for _, id := range r.servers() {
-		s := wire.StopVerdict{Number: uint32(id), Doubt: t.doubts[id]}
-		s.MayStop, s.Why = t.verdict(id)
-		if s.MayStop && id == r.opt.Zab.Self && !t.canElect(id, r.election.Hears) {
-			s.MayStop = false
-			s.Why = "the other voters do not reach each other, so they could not elect a successor"
+		verdict := wire.StopVerdict{Number: uint32(id), Doubt: voters.doubts[id]}
+		verdict.MayStop, verdict.Why = voters.verdict(id)
+		if verdict.MayStop && id == r.opt.Zab.Self && !voters.canElect(id, r.election.Hears) {
+			verdict.MayStop = false
+			verdict.Why = "the other voters do not reach each other, so they could not elect a successor"
 		}
-		if !s.MayStop {
-			m.Spare = 0
+		if !verdict.MayStop {
+			margin.Spare = 0
 			needed = append(needed, fmt.Sprint(id))
 		}
-		m.Servers = append(m.Servers, s)
+		margin.Servers = append(margin.Servers, verdict)
 	}
 	switch {
 	case spare < 0:
-		m.Summary = "Too few voters are in sync: stop no server."
+		margin.Summary = "Too few voters are in sync: stop no server."
 	case len(needed) > 0:
-		m.Summary = "Writes stop if server " + oneOf(needed) + " fails."
+		margin.Summary = "Writes stop if server " + oneOf(needed) + " fails."
 	case spare == 1:
-		m.Summary = "One more server may fail."
+		margin.Summary = "One more server may fail."
 	default:
-		m.Summary = fmt.Sprintf("%d more servers may fail.", spare)
+		margin.Summary = fmt.Sprintf("%d more servers may fail.", spare)
 	}
-	return m, awaited
+	return margin, awaited
 }
 
 // Probe has this leader write a record that changes nothing, unless its log already reaches z. Only a write shows that an
@@ -106,16 +106,16 @@ func (t *tally) spare(has func(zxid.ServerID) bool) int {
 
 // verdict reports whether the cluster commits without a server, and why.
 func (t *tally) verdict(id zxid.ServerID) (mayStop bool, why string) {
-	var left, doubts []string
+	var remaining, doubts []string
 	for _, voter := range slices.Sorted(maps.Keys(t.doubts)) {
 		if doubt := t.doubts[voter]; doubt != "" {
 			doubts = append(doubts, fmt.Sprintf("server %d %s", voter, doubt))
 		} else if voter != id {
-			left = append(left, fmt.Sprint(voter))
+			remaining = append(remaining, fmt.Sprint(voter))
 		}
 	}
 	if t.spare(func(other zxid.ServerID) bool { return other != id }) >= 0 {
-		return true, "the voters in sync without it (" + strings.Join(left, ", ") + ") are a quorum"
+		return true, "the voters in sync without it (" + strings.Join(remaining, ", ") + ") are a quorum"
 	}
 	switch {
 	case len(t.doubts) == 1 && len(doubts) == 0:

@@ -47,7 +47,7 @@ func (r *Replica) fromFollower(m *zab.Message) {
 	switch m.Kind {
 	case TransactionRequest:
 		tree.EachFramed(m.Payload, func(txn []byte) {
-			r.propose(r.refuseOvertaken(txn, zxid.Zxid(m.Seq)))
+			r.propose(r.refuseStaleAttach(txn, zxid.Zxid(m.Seq)))
 		})
 	case SessionTouch:
 		r.touch(m.Payload)
@@ -57,7 +57,7 @@ func (r *Replica) fromFollower(m *zab.Message) {
 		if m.Seq <= math.MaxUint32 {
 			r.core.HandOver(zxid.ServerID(m.Seq), handOverReason)
 		}
-	default: // the broadcast's own
+	default: // the other kinds belong to the broadcast
 	}
 }
 

@@ -23,8 +23,8 @@ type takeback struct {
 	since clock.Millis // when the steps last changed, or were last proposed
 }
 
-// takebackAfter is how long a command may take to complete or undo what it has begun. 'zabkeeper lead' gives up
-// earlier, and a copy clears the tree at once.
+// takebackAfter is how long a command may take to complete or undo what it has begun. 'zabkeeper lead' gives up before that
+// time, and a command that copies another cluster begins to clear the tree at once.
 const takebackAfter clock.Millis = 15_000
 
 // takeBack puts this cluster in charge again if a command was interrupted that had only begun to hand over or to

@@ -13,12 +13,12 @@ import (
 // is in flight, transactions do not wait. If the followers are so far away that a tick passes before they
 // answer, the leader waits only until a batch is on its own disk, so several batches can be in flight.
 type ordering struct {
-	waiting   []byte    // framed transactions in order of arrival
-	newest    zxid.Zxid // the last record of the newest batch
-	inFlight  zxid.Zxid // the same while transactions must wait for that batch, else 0
-	screening screening
-	lastTick  zxid.Zxid // newest at the last tick
-	far       bool      // a batch has taken a whole tick, and is not committed
+	waiting          []byte    // framed transactions in order of arrival
+	newest           zxid.Zxid // the last record of the newest batch
+	inFlight         zxid.Zxid // the same while transactions must wait for that batch, else 0
+	screening        screening
+	newestAtLastTick zxid.Zxid // newest at the last tick
+	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
 }
 
 // waitingBytesMax is the size at which waiting transactions no longer wait for the current batch.
@@ -29,8 +29,8 @@ func (o *ordering) tick(c *zab.Core) {
 	if o.inFlight <= c.Durable() {
 		o.inFlight = 0
 	}
-	o.far = o.lastTick > c.Committed()
-	o.lastTick = o.newest
+	o.followersAreFar = o.newestAtLastTick > c.Committed()
+	o.newestAtLastTick = o.newest
 }
 
 // unbatchedInFlight is the number of transactions in flight that do not make others wait. Without it, two clients
@@ -45,14 +45,14 @@ func (o *ordering) mayOrder(c *zab.Core) bool {
 	if o.inFlight <= c.Committed() {
 		return true // the last batch is done
 	}
-	if o.far && o.inFlight <= c.Durable() {
+	if o.followersAreFar && o.inFlight <= c.Durable() {
 		return true // it is on this server's disk, and the followers are far away
 	}
 	return c.Last()-c.Committed() <= unbatchedInFlight || len(o.waiting) >= waitingBytesMax
 }
 
 // propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
-// and its origin notices a break.
+// and the server that sent it notices the loss of its leader (see outbox).
 func (r *Replica) propose(txn []byte) {
 	if len(txn) > record.BodyMax {
 		txn = tree.Refuse(txn, tree.RefusedTooLong)
@@ -61,8 +61,8 @@ func (r *Replica) propose(txn []byte) {
 		return
 	}
 	r.noteAttach(txn)
-	o := &r.order
-	if len(o.waiting) == 0 && o.mayOrder(r.core) {
+	order := &r.order
+	if len(order.waiting) == 0 && order.mayOrder(r.core) {
 		done := r.proposeNow(txn)
 		if done {
 			return
@@ -70,7 +70,7 @@ func (r *Replica) propose(txn []byte) {
 	}
 	// A leader that renews its epoch cannot propose, but still serves. Any other server has closed every link.
 	if r.core.CanPropose() || r.core.Serving() {
-		o.waiting = tree.Frame(o.waiting, txn)
+		order.waiting = tree.Frame(order.waiting, txn)
 	}
 }
 
@@ -100,18 +100,18 @@ func (r *Replica) stampAndPropose(txn []byte) {
 	r.core.Propose(func(dst []byte) []byte {
 		start := len(dst)
 		dst = append(dst, txn...)
-		tree.StampTransaction(dst[start:], r.opt.Settings, r.wall)
+		tree.StampTransaction(dst[start:], r.opt.Settings, r.wallMs)
 		return dst
 	})
 }
 
 // orderWaiting orders the waiting transactions if they need not wait any longer.
 func (r *Replica) orderWaiting() {
-	o := &r.order
-	if len(o.waiting) == 0 || !o.mayOrder(r.core) {
+	order := &r.order
+	if len(order.waiting) == 0 || !order.mayOrder(r.core) {
 		return
 	}
-	rest := o.waiting
+	rest := order.waiting
 	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() { // the epoch's counter may run out
 		txn, later, _ := tree.CutFramed(rest)
 		done := r.proposeNow(txn)
@@ -120,9 +120,9 @@ func (r *Replica) orderWaiting() {
 		}
 		rest = later
 	}
-	o.waiting = o.waiting[:copy(o.waiting, rest)]
-	if len(rest) == 0 && cap(o.waiting) > 2*waitingBytesMax {
-		o.waiting = nil // do not keep the memory of one huge burst
+	order.waiting = order.waiting[:copy(order.waiting, rest)]
+	if len(rest) == 0 && cap(order.waiting) > 2*waitingBytesMax {
+		order.waiting = nil // do not keep the memory of one huge burst
 	}
 }
 

@@ -5,45 +5,47 @@ import "github.com/zabkeeper/zabkeeper/tree"
 // outbox keeps the transactions of this server's clients until they are applied, so that they outlive the leader, or the link to
 // it (rule resend-behind-a-barrier, decision 24).
 //
-// A break is any time in which this server does not serve. After it, a transaction that was sent may be in some log, in the
-// leader's queue, or nowhere. So the server first sends a barrier. What was not applied before the barrier never will be:
+// An interruption is any time in which this server does not serve. After it, a transaction that was sent may be in some log,
+// in the leader's queue, or nowhere. So the server first sends a barrier. What was not applied before the barrier never will
+// be:
 //
 //   - The same leader orders what came on the old link before what comes on the new one.
 //   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
 //   - An earlier leader that learns of a later one drops its queue (rule renewal-adopts-nothing).
 type outbox struct {
 	// framed has the transactions in order of arrival, in three parts: framed[:head] are applied, framed[head:sent] were
-	// given to a leader, and the rest waits for the end of a break.
+	// given to a leader, and the rest waits for the end of an interruption.
 	framed []byte
 	head   int
 	sent   int
-	// tickets[next:] describe framed[head:sent]. They let applied find a transaction without reading framed, which has
+	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading framed, which has
 	// left the processor's caches by then.
-	tickets []ticket
-	next    int
+	sentIndex []sentTransaction
+	next      int
 
-	// broken is set from the start of a break until the fate of framed[head:sent] is known. Nothing is sent in that time.
-	broken bool
-	// barrier is the request number of the barrier that was sent since the last break; 0 for none.
+	// interrupted is set from the start of an interruption until the fate of framed[head:sent] is known. Nothing is sent in
+	// that time.
+	interrupted bool
+	// barrier is the request number of the barrier that was sent since the last interruption; 0 for none.
 	barrier uint64
 	// barrierIsProof is set if the leader that got framed[head:sent] obeys the last rule above, so that the barrier proves their
 	// fate. Releases up to 0.3.0 do not.
 	barrierIsProof bool
-	// lostOne is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not
+	// checkArrivals is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not
 	// be sent, so the next arrivals are checked.
-	lostOne bool
+	checkArrivals bool
 	// paused is set after a pause of this server, in which a client may have taken its session elsewhere.
 	paused bool
 }
 
-// ticket identifies a transaction that was sent.
-type ticket struct {
+// sentTransaction identifies a transaction that was sent.
+type sentTransaction struct {
 	request uint64
 	bytes   int
 }
 
-// outboxKeep is the largest buffer that an empty outbox keeps.
-const outboxKeep = 4 << 20
+// outboxKeptBytesMax is the largest buffer that an empty outbox keeps.
+const outboxKeptBytesMax = 4 << 20
 
 // Waiters are the clients whose transactions a Replica keeps until they are applied.
 type Waiters interface {
@@ -61,19 +63,19 @@ func (r *Replica) SetWaiters(w Waiters) { r.waiters = w }
 // leader, unless its connection closes. The caller passes all transactions that have arrived since its last call, even if there
 // are none.
 func (r *Replica) SubmitAwaited(framed []byte) {
-	o := &r.outbox
-	r.noteBreak()
-	if o.paused {
-		o.paused = false
+	outbox := &r.outbox
+	r.noteInterruption()
+	if outbox.paused {
+		outbox.paused = false
 		framed = r.dropAbandonedAttaches(framed)
 	}
-	if o.lostOne {
-		o.lostOne = false
+	if outbox.checkArrivals {
+		outbox.checkArrivals = false
 		framed = r.keepAwaited(framed)
 	}
-	o.add(framed)
-	if !o.broken {
-		r.sendRest()
+	outbox.add(framed)
+	if !outbox.interrupted {
+		r.sendUnsent()
 	}
 }
 
@@ -81,7 +83,7 @@ func (r *Replica) SubmitAwaited(framed []byte) {
 func (o *outbox) add(framed []byte) {
 	if len(o.framed)+len(framed) > cap(o.framed) && o.head > len(o.framed)/2 {
 		o.framed = o.framed[:copy(o.framed, o.framed[o.head:])]
-		o.tickets = o.tickets[:copy(o.tickets, o.tickets[o.next:])]
+		o.sentIndex = o.sentIndex[:copy(o.sentIndex, o.sentIndex[o.next:])]
 		o.sent -= o.head
 		o.head = 0
 		o.next = 0
@@ -89,14 +91,14 @@ func (o *outbox) add(framed []byte) {
 	o.framed = append(o.framed, framed...)
 }
 
-// sendRest sends the transactions that no leader has got yet.
-func (r *Replica) sendRest() {
-	o := &r.outbox
-	tree.EachFramed(o.framed[o.sent:], func(txn []byte) {
-		o.tickets = append(o.tickets, ticket{tree.TransactionRequest(txn), tree.FramedBytes(txn)})
+// sendUnsent sends the transactions that no leader has got yet.
+func (r *Replica) sendUnsent() {
+	outbox := &r.outbox
+	tree.EachFramed(outbox.framed[outbox.sent:], func(txn []byte) {
+		outbox.sentIndex = append(outbox.sentIndex, sentTransaction{tree.TransactionRequest(txn), tree.FramedBytes(txn)})
 		r.Submit(txn)
 	})
-	o.sent = len(o.framed)
+	outbox.sent = len(outbox.framed)
 }
 
 // keepAwaited removes in place the transactions that no client awaits.
@@ -107,7 +109,7 @@ func (r *Replica) keepAwaited(framed []byte) []byte {
 		if tree.DecodeTransaction(encoded, &txn) == nil && r.waiters.Awaited(&txn) {
 			kept = tree.Frame(kept, encoded)
 		} else {
-			r.outbox.lostOne = true
+			r.outbox.checkArrivals = true
 		}
 	})
 	return kept
@@ -127,59 +129,60 @@ func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
 	return kept
 }
 
-// noteBreak stops sending while this server does not serve. A barrier that is under way may be lost.
-func (r *Replica) noteBreak() {
+// noteInterruption stops sending while this server does not serve. A barrier that is under way may be lost.
+func (r *Replica) noteInterruption() {
 	if !r.core.Serving() {
-		r.outbox.broken = true
+		r.outbox.interrupted = true
 		r.outbox.barrier = 0
 	}
 }
 
-// resume takes the next step after a break: it sends the barrier, or the transactions that have waited for it.
+// resume takes the next step after an interruption: it sends the barrier, or the transactions that have waited for it.
 func (r *Replica) resume() {
-	o := &r.outbox
-	if !o.broken || !r.core.Serving() {
+	outbox := &r.outbox
+	if !outbox.interrupted || !r.core.Serving() {
 		return
 	}
 	switch {
-	case o.head == o.sent:
-		awaited := r.keepAwaited(o.framed[o.sent:])
-		o.framed = o.framed[:o.sent+len(awaited)]
-		o.broken = false
-		o.barrier = 0
-		o.barrierIsProof = r.core.LeaderAdoptsNothing()
-		tree.EachFramed(o.framed[o.sent:], func([]byte) { r.out.Resent++ })
-		r.sendRest()
-	case o.barrier == 0:
+	case outbox.head == outbox.sent:
+		awaited := r.keepAwaited(outbox.framed[outbox.sent:])
+		outbox.framed = outbox.framed[:outbox.sent+len(awaited)]
+		outbox.interrupted = false
+		outbox.barrier = 0
+		outbox.barrierIsProof = r.core.LeaderAdoptsNothing()
+		tree.EachFramed(outbox.framed[outbox.sent:], func([]byte) { r.out.Resent++ })
+		r.sendUnsent()
+	case outbox.barrier == 0:
 		barrier := tree.Barrier(r.opt.Zab.Self, r.opt.Random.Uint64()) // barriers of earlier runs may still be applied
-		o.barrier = barrier.Request
+		outbox.barrier = barrier.Request
 		r.Submit(tree.AppendTransaction(nil, &barrier))
 	}
 }
 
-// applied notes that a transaction of this server was applied.
-func (r *Replica) applied(txn *tree.Transaction) {
-	o := &r.outbox
+// noteApplied notes that a transaction of this server was applied.
+func (r *Replica) noteApplied(txn *tree.Transaction) {
+	outbox := &r.outbox
 	if txn.IsBarrier() {
-		if txn.Request == o.barrier {
-			r.passBarrier()
+		if txn.Request == outbox.barrier {
+			r.onBarrierApplied()
 		}
 		return
 	}
-	// It is the first one, unless a snapshot contained that, or a leader of an earlier release lost it.
-	start := o.head
-	for i := o.next; i < len(o.tickets); i++ {
-		t := o.tickets[i]
+	// It is usually the oldest transaction in the outbox. Older ones remain only if a snapshot contained them, or if a
+	// leader of an earlier release lost them.
+	start := outbox.head
+	for i := outbox.next; i < len(outbox.sentIndex); i++ {
+		t := outbox.sentIndex[i]
 		if t.request == txn.Request {
 			r.abandon(start)
-			o.head = start + t.bytes
-			o.next = i + 1
+			outbox.head = start + t.bytes
+			outbox.next = i + 1
 			break
 		}
 		start += t.bytes
 	}
-	if o.head == len(o.framed) {
-		o.reset()
+	if outbox.head == len(outbox.framed) {
+		outbox.reset()
 	}
 }
 
@@ -188,38 +191,38 @@ func (o *outbox) reset() {
 	o.framed = o.framed[:0]
 	o.head = 0
 	o.sent = 0
-	o.tickets = o.tickets[:0]
+	o.sentIndex = o.sentIndex[:0]
 	o.next = 0
-	if cap(o.framed) > outboxKeep {
+	if cap(o.framed) > outboxKeptBytesMax {
 		o.framed = nil
-		o.tickets = nil
+		o.sentIndex = nil
 	}
 }
 
-// passBarrier decides about the transactions that were sent, but not applied before the barrier.
-func (r *Replica) passBarrier() {
-	o := &r.outbox
-	if !o.barrierIsProof {
-		r.abandon(o.sent)
+// onBarrierApplied decides about the transactions that were sent, but not applied before the barrier.
+func (r *Replica) onBarrierApplied() {
+	outbox := &r.outbox
+	if !outbox.barrierIsProof {
+		r.abandon(outbox.sent)
 	}
 	// What is left counts as never sent.
-	o.sent = o.head
-	o.tickets = o.tickets[:0]
-	o.next = 0
+	outbox.sent = outbox.head
+	outbox.sentIndex = outbox.sentIndex[:0]
+	outbox.next = 0
 }
 
 // abandon gives up the transactions before end.
 func (r *Replica) abandon(end int) {
-	o := &r.outbox
-	if o.head == end {
+	outbox := &r.outbox
+	if outbox.head == end {
 		return
 	}
 	var txn tree.Transaction
-	tree.EachFramed(o.framed[o.head:end], func(encoded []byte) {
+	tree.EachFramed(outbox.framed[outbox.head:end], func(encoded []byte) {
 		if tree.DecodeTransaction(encoded, &txn) == nil {
 			r.waiters.Abandon(&txn)
 		}
 	})
-	o.head = end
-	o.lostOne = true
+	outbox.head = end
+	outbox.checkArrivals = true
 }

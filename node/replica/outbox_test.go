@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// origin is a follower with clients. The test plays its leader, server 2. Each connection has ten request numbers.
-type origin struct {
+// testFollower is a follower with clients. The test plays its leader, server 2. Each connection has ten request numbers.
+type testFollower struct {
 	loneLeader
 	t         *testing.T
 	link      zab.LinkID
@@ -22,25 +22,25 @@ type origin struct {
 	abandoned []uint64 // requests
 }
 
-func newOrigin(t *testing.T, adoptsNothing bool) *origin {
-	o := &origin{t: t, loneLeader: loneLeader{Replica: empty(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true})}}
-	o.SetWaiters(o)
-	o.Tick(1000, 1000)
-	o.core.Follow(2)
-	o.reconnect(adoptsNothing)
-	return o
+func newTestFollower(t *testing.T, adoptsNothing bool) *testFollower {
+	follower := &testFollower{t: t, loneLeader: loneLeader{Replica: emptyReplica(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true})}}
+	follower.SetWaiters(follower)
+	follower.Tick(1000, 1000)
+	follower.core.Follow(2)
+	follower.reconnect(adoptsNothing)
+	return follower
 }
 
-func (o *origin) Awaited(txn *tree.Transaction) bool {
+func (o *testFollower) Awaited(txn *tree.Transaction) bool {
 	return !slices.Contains(o.closed, txn.Request/10)
 }
 
-func (o *origin) Abandon(txn *tree.Transaction) {
+func (o *testFollower) Abandon(txn *tree.Transaction) {
 	o.closed, o.abandoned = append(o.closed, txn.Request/10), append(o.abandoned, txn.Request)
 }
 
 // step is a step of the event loop in which these writes arrive.
-func (o *origin) step(requests ...uint64) {
+func (o *testFollower) step(requests ...uint64) {
 	var framed []byte
 	for _, n := range requests {
 		framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpDelete, Origin: 1, Request: n})
@@ -64,7 +64,7 @@ func (o *origin) step(requests ...uint64) {
 }
 
 // reconnect replaces the link, and brings the follower up to date.
-func (o *origin) reconnect(adoptsNothing bool) {
+func (o *testFollower) reconnect(adoptsNothing bool) {
 	o.core.LinkDown(o.link)
 	o.step()
 	o.link++
@@ -80,29 +80,29 @@ func (o *origin) reconnect(adoptsNothing bool) {
 	}
 }
 
-func (o *origin) propose(z zxid.Zxid, kind record.Kind, body []byte) {
+func (o *testFollower) propose(z zxid.Zxid, kind record.Kind, body []byte) {
 	prev := o.last.Zxid
 	o.last = record.View(record.Append(nil, o.last.Chain, z, kind, body))
 	o.Message(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: prev, Commit: z, Runs: [][]byte{o.last.Raw}})
 }
 
-func (o *origin) commit(txns ...[]byte) {
+func (o *testFollower) commit(txns ...[]byte) {
 	for _, txn := range txns {
 		o.propose(o.last.Zxid+1, record.Transaction, txn)
 	}
 	o.step()
 }
 
-const aBarrier = 0
+const barrierRequest = 0
 
 // expect checks what the leader has got since the last call, and returns it.
-func (o *origin) expect(want ...uint64) [][]byte {
+func (o *testFollower) expect(want ...uint64) [][]byte {
 	o.t.Helper()
 	var got []uint64
 	for _, encoded := range o.sent {
 		var txn tree.Transaction
 		if tree.DecodeTransaction(encoded, &txn) == nil && txn.IsBarrier() {
-			txn.Request = aBarrier
+			txn.Request = barrierRequest
 		}
 		got = append(got, txn.Request)
 	}
@@ -116,110 +116,110 @@ func (o *origin) expect(want ...uint64) [][]byte {
 
 // After a reset link, writes may still be in the leader's queue. New ones must not overtake those that are not.
 func TestResendWaitsForTheBarrier(t *testing.T) {
-	o := newOrigin(t, true)
-	o.step(11, 12, 13)
-	first := o.expect(11, 12, 13)
-	o.reconnect(true)
-	o.step(14)
-	barrier := o.expect(aBarrier)
-	o.commit(first[0])
-	o.expect()
-	o.commit(barrier...)
-	o.commit(o.expect(12, 13, 14)...)
-	o.reconnect(true)
-	o.step(15)
-	o.expect(15) // nothing was in flight
+	follower := newTestFollower(t, true)
+	follower.step(11, 12, 13)
+	first := follower.expect(11, 12, 13)
+	follower.reconnect(true)
+	follower.step(14)
+	barrier := follower.expect(barrierRequest)
+	follower.commit(first[0])
+	follower.expect()
+	follower.commit(barrier...)
+	follower.commit(follower.expect(12, 13, 14)...)
+	follower.reconnect(true)
+	follower.step(15)
+	follower.expect(15) // nothing was in flight
 }
 
 // A barrier may be lost. If it is not, it says nothing about writes that were sent after it.
-func TestEachBreakNeedsItsOwnBarrier(t *testing.T) {
-	o := newOrigin(t, true)
-	o.step(11)
-	first := o.expect(11)
-	o.reconnect(true)
-	earlier := o.expect(aBarrier)
-	o.commit(first...)
-	o.step(12)
-	o.expect(12)
-	o.reconnect(true)
-	o.expect(aBarrier)
-	o.commit(earlier...)
-	o.expect()
-	o.reconnect(true)
-	o.commit(o.expect(aBarrier)...)
-	o.expect(12)
+func TestEachInterruptionNeedsItsOwnBarrier(t *testing.T) {
+	follower := newTestFollower(t, true)
+	follower.step(11)
+	first := follower.expect(11)
+	follower.reconnect(true)
+	earlier := follower.expect(barrierRequest)
+	follower.commit(first...)
+	follower.step(12)
+	follower.expect(12)
+	follower.reconnect(true)
+	follower.expect(barrierRequest)
+	follower.commit(earlier...)
+	follower.expect()
+	follower.reconnect(true)
+	follower.commit(follower.expect(barrierRequest)...)
+	follower.expect(12)
 }
 
 // A closed connection's last writes may reach the event loop after its earlier ones were dropped.
 func TestClosedConnectionLeavesNoGap(t *testing.T) {
-	o := newOrigin(t, true)
-	o.step(11, 21)
-	o.expect(11, 21)
-	o.reconnect(true)
-	o.closed = []uint64{1}
-	o.commit(o.expect(aBarrier)...)
-	o.closed = []uint64{1, 3}
-	o.step(12, 22, 31)
-	o.step(32, 23)
-	o.expect(21, 22, 23)
+	follower := newTestFollower(t, true)
+	follower.step(11, 21)
+	follower.expect(11, 21)
+	follower.reconnect(true)
+	follower.closed = []uint64{1}
+	follower.commit(follower.expect(barrierRequest)...)
+	follower.closed = []uint64{1, 3}
+	follower.step(12, 22, 31)
+	follower.step(32, 23)
+	follower.expect(21, 22, 23)
 }
 
 // What counts is the leader that got a write, and not the one that gets the barrier.
 func TestNothingIsResentAfterAnOldLeader(t *testing.T) {
-	o := newOrigin(t, false)
-	o.step(11, 21)
-	first := o.expect(11, 21)
-	o.reconnect(true)
-	o.step(12, 22)
-	o.commit(first[0], o.expect(aBarrier)[0])
-	if o.expect(12); !slices.Equal(o.abandoned, []uint64{21}) {
-		t.Errorf("requests %v are abandoned, want 21", o.abandoned)
+	follower := newTestFollower(t, false)
+	follower.step(11, 21)
+	first := follower.expect(11, 21)
+	follower.reconnect(true)
+	follower.step(12, 22)
+	follower.commit(first[0], follower.expect(barrierRequest)[0])
+	if follower.expect(12); !slices.Equal(follower.abandoned, []uint64{21}) {
+		t.Errorf("requests %v are abandoned, want 21", follower.abandoned)
 	}
-	o.reconnect(false)
-	o.commit(o.expect(aBarrier)...)
-	o.expect(12)
-	o.reconnect(true) // now an old leader has had that write, too
-	o.commit(o.expect(aBarrier)...)
-	o.expect()
-	if !slices.Equal(o.abandoned, []uint64{21, 12}) {
-		t.Errorf("requests %v are abandoned, want 21 and 12", o.abandoned)
+	follower.reconnect(false)
+	follower.commit(follower.expect(barrierRequest)...)
+	follower.expect(12)
+	follower.reconnect(true) // now an old leader has had that write, too
+	follower.commit(follower.expect(barrierRequest)...)
+	follower.expect()
+	if !slices.Equal(follower.abandoned, []uint64{21, 12}) {
+		t.Errorf("requests %v are abandoned, want 21 and 12", follower.abandoned)
 	}
 }
 
 // An old leader may lose a write and order the next. The client of the first must not wait for ever.
 func TestSkippedWriteIsAbandoned(t *testing.T) {
-	o := newOrigin(t, false)
-	o.step(11, 21)
-	o.commit(o.expect(11, 21)[1])
-	if !slices.Equal(o.abandoned, []uint64{11}) {
-		t.Errorf("requests %v are abandoned, want 11", o.abandoned)
+	follower := newTestFollower(t, false)
+	follower.step(11, 21)
+	follower.commit(follower.expect(11, 21)[1])
+	if !slices.Equal(follower.abandoned, []uint64{11}) {
+		t.Errorf("requests %v are abandoned, want 11", follower.abandoned)
 	}
 }
 
 // Under steady load the outbox is never empty.
 func TestOutboxDoesNotGrow(t *testing.T) {
-	o := newOrigin(t, true)
-	o.step(1)
+	follower := newTestFollower(t, true)
+	follower.step(1)
 	for n := uint64(1); n < 2000; n++ {
-		sent := o.expect(n)
-		o.step(n + 1)
-		o.commit(sent...)
+		sent := follower.expect(n)
+		follower.step(n + 1)
+		follower.commit(sent...)
 	}
-	if size, tickets := cap(o.outbox.framed), cap(o.outbox.tickets); size > 1000 || tickets > 100 {
-		t.Errorf("%d bytes and %d tickets for two writes in flight", size, tickets)
+	if size, entries := cap(follower.outbox.framed), cap(follower.outbox.sentIndex); size > 1000 || entries > 100 {
+		t.Errorf("%d bytes and %d entries for two writes in flight", size, entries)
 	}
 }
 
 // Some clients hang up right after they have asked to close their session. Their locks must not stay until it expires.
 func TestPauseDropsOnlyAbandonedAttaches(t *testing.T) {
-	o := newOrigin(t, true)
-	o.closed = []uint64{1, 2}
+	follower := newTestFollower(t, true)
+	follower.closed = []uint64{1, 2}
 	framed := tree.AppendFramed(nil, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Request: 11})
 	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpDelete, Origin: 1, Request: 21})
 	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpCloseSession, Origin: 1, Request: 22})
 	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Request: 31})
-	o.Tick(o.Replica.now+clock.PauseMax+1, 1000)
-	o.SubmitAwaited(framed)
-	o.step()
-	o.expect(21, 22, 31)
+	follower.Tick(follower.Replica.now+clock.PauseMax+1, 1000)
+	follower.SubmitAwaited(framed)
+	follower.step()
+	follower.expect(21, 22, 31)
 }

@@ -14,9 +14,9 @@ import (
 type preferred struct {
 	priority      uint8
 	eligibleSince clock.Millis // it has been fit to take over from this server since then
-	eligibleAt    clock.Millis // at its last heartbeat that said so
+	eligibleAt    clock.Millis // the time of its last heartbeat that showed it to be fit; 0 if it is not fit
 	offers        int          // how often any leader has handed over to it lately
-	offeredAt     clock.Millis
+	offeredAt     clock.Millis // when a leader last handed over to it
 }
 
 // isEligible reports whether the server's recent heartbeats say that it could take over.
@@ -31,8 +31,8 @@ const (
 	// eligibleFor is how long a preferred server must be eligible before it gets the leadership. The time doubles with each hand-over,
 	// so that a server that keeps failing disturbs the cluster ever more rarely.
 	eligibleFor clock.Millis = 10_000
-	// offerMemory is how long a hand-over counts.
-	offerMemory clock.Millis = 30 * 60_000
+	// offerExpiry is how long a hand-over counts toward that doubling.
+	offerExpiry clock.Millis = 30 * 60_000
 	// eligibleGapMax is the longest time between two heartbeats of a server that stays fit.
 	eligibleGapMax clock.Millis = 1000
 )
@@ -43,28 +43,28 @@ func (r *Replica) maybeHandOverByPriority(m *election.Message) {
 	if m.Priority <= r.opt.Priority || !slices.Contains(r.local.Peers, m.From) {
 		return
 	}
-	p := r.preferred[m.From]
-	if p == nil {
-		p = &preferred{}
-		r.preferred[m.From] = p
+	candidate := r.preferred[m.From]
+	if candidate == nil {
+		candidate = &preferred{}
+		r.preferred[m.From] = candidate
 	}
 	if !m.Eligible || !m.Connected || !r.core.Prompt(m.From) {
-		p.eligibleAt = 0
+		candidate.eligibleAt = 0
 		return
 	}
-	if !p.isEligible(r.now) {
-		p.eligibleSince = r.now
+	if !candidate.isEligible(r.now) {
+		candidate.eligibleSince = r.now
 	}
-	p.priority = m.Priority
-	p.eligibleAt = r.now
-	if r.now-p.offeredAt > offerMemory {
-		p.offers = 0
+	candidate.priority = m.Priority
+	candidate.eligibleAt = r.now
+	if r.now-candidate.offeredAt > offerExpiry {
+		candidate.offers = 0
 	}
-	if r.now-p.eligibleSince < eligibleFor<<min(p.offers, doublingsMax) {
+	if r.now-candidate.eligibleSince < eligibleFor<<min(candidate.offers, doublingsMax) {
 		return
 	}
 	for _, other := range r.preferred {
-		if other.priority > p.priority && other.isEligible(r.now) {
+		if other.priority > candidate.priority && other.isEligible(r.now) {
 			return
 		}
 	}
@@ -78,8 +78,8 @@ func (r *Replica) forgetPreferred() {
 
 // offeredTo notes that a leader has handed over to id.
 func (r *Replica) offeredTo(id zxid.ServerID) {
-	if p := r.preferred[id]; p != nil {
-		p.offers++
-		p.offeredAt = r.now
+	if candidate := r.preferred[id]; candidate != nil {
+		candidate.offers++
+		candidate.offeredAt = r.now
 	}
 }

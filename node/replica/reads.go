@@ -10,14 +10,14 @@ import (
 // numbers increase, and one round serves all reads that arrived together. Ready.ReadIndex reports when they
 // may be answered.
 func (r *Replica) ReadIndex(round uint64) {
-	r.asked = round
+	r.lastReadRound = round
 	r.core.ReadIndex(round)
 }
 
 // noteGrant stores the leader's answer to a round of reads. It accepts only rounds that this server has asked for, and
 // each only once, so that a faulty leader cannot fill its memory.
 func (r *Replica) noteGrant(g zab.Grant) {
-	if g.Round > r.asked {
+	if g.Round > r.lastReadRound {
 		return
 	}
 	if n := len(r.grants); n > 0 && g.Round <= r.grants[n-1].Round {

@@ -14,7 +14,7 @@ func (r *Replica) Ready() Ready {
 	r.sendForward()
 	r.orderWaiting()
 	r.exchange()
-	r.noteBreak()
+	r.noteInterruption()
 	r.noteBatch()
 	out := r.out
 	r.out = Ready{}
@@ -37,10 +37,10 @@ func (r *Replica) exchange() {
 		switch {
 		case fromElection.Suggestion != nil:
 			r.takeAdvice(fromElection.Suggestion)
-		case r.far(fromElection.Expected):
+		case r.isDistant(fromElection.Expected):
 			r.core.Expect(fromElection.Expected)
-		case r.tookOver:
-			r.tookOver = false
+		case r.handOverPending:
+			r.handOverPending = false
 		default:
 			return
 		}
@@ -59,22 +59,22 @@ func (r *Replica) takeAdvice(s *election.Suggestion) {
 }
 
 // merge adds the broadcast's outputs to the replica's.
-func (r *Replica) merge(z zab.Ready) {
-	o := &r.out.Ready
-	o.Persist = append(o.Persist, z.Persist...)
-	o.Send = append(o.Send, z.Send...)
-	o.Close = append(o.Close, z.Close...)
-	o.ReadLog = append(o.ReadLog, z.ReadLog...)
-	o.SendSnapshot = append(o.SendSnapshot, z.SendSnapshot...)
-	o.Events = append(o.Events, z.Events...)
-	if z.Dial != 0 {
-		o.Dial = z.Dial
+func (r *Replica) merge(fromBroadcast zab.Ready) {
+	out := &r.out.Ready
+	out.Persist = append(out.Persist, fromBroadcast.Persist...)
+	out.Send = append(out.Send, fromBroadcast.Send...)
+	out.Close = append(out.Close, fromBroadcast.Close...)
+	out.ReadLog = append(out.ReadLog, fromBroadcast.ReadLog...)
+	out.SendSnapshot = append(out.SendSnapshot, fromBroadcast.SendSnapshot...)
+	out.Events = append(out.Events, fromBroadcast.Events...)
+	if fromBroadcast.Dial != 0 {
+		out.Dial = fromBroadcast.Dial
 	}
-	if len(z.Deliver) > 0 {
-		r.backlog.add(z.Deliver)
+	if len(fromBroadcast.Deliver) > 0 {
+		r.backlog.add(fromBroadcast.Deliver)
 		r.reportBacklog()
 	}
-	for _, g := range z.Grants {
+	for _, g := range fromBroadcast.Grants {
 		r.noteGrant(g)
 	}
 }
@@ -114,19 +114,19 @@ func (r *Replica) handleEvents(events []zab.Event) {
 
 // refreshLocal updates what the election must know about this server.
 func (r *Replica) refreshLocal() {
-	l := &r.local
-	l.Role = electionRole(r.core)
-	l.Last = r.core.Durable()
-	l.Leader, l.LeaderEpoch = r.core.Leader()
-	l.Established = r.core.Established()
-	l.Live = r.core.Role() != zab.Looking
-	l.Blank = r.core.Blank()
-	l.Eligible = r.core.Eligible()
-	l.Full = r.diskFull || r.core.Stuck()
+	local := &r.local
+	local.Role = electionRole(r.core)
+	local.Last = r.core.Durable()
+	local.Leader, local.LeaderEpoch = r.core.Leader()
+	local.Established = r.core.Established()
+	local.Live = r.core.Role() != zab.Looking
+	local.Blank = r.core.Blank()
+	local.Eligible = r.core.Eligible()
+	local.Full = r.diskFull || r.core.Stuck()
 	if r.serversChanged {
 		r.serversChanged = false
-		l.Electorates = r.core.Electorates()
-		l.Peers = r.peers()
+		local.Electorates = r.core.Electorates()
+		local.Peers = r.peers()
 		r.forgetPreferred()
 	}
 }

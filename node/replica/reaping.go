@@ -19,10 +19,10 @@ type Reaping struct {
 
 // reaper is the leader's list of nodes to remove.
 type reaper struct {
-	next clock.Millis // time of the next scan
-	scan tree.ReapScan
-	idle []string // found by the last step of the scan, and not removed yet
-	pace reapPace
+	nextScan clock.Millis // time of the next scan
+	scan     tree.ReapScan
+	idle     []string // found by the last step of the scan, and not removed yet
+	pace     reapPace
 	// missed says how many scans in a row have missed a guest, by its znode.
 	missed map[string]int
 }
@@ -44,39 +44,39 @@ func (p *reapPace) due(now clock.Millis, perMinute int) bool {
 // reap proposes the removal of idle nodes. The tree checks each one again when it applies the removal, so a
 // node that has got a child by then stays.
 func (r *Replica) reap() {
-	s := &r.reaper
+	reaper := &r.reaper
 	if r.opt.Reaping.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
-		s.scan = tree.ReapScan{}
-		s.idle = nil
-		s.missed = nil
+		reaper.scan = tree.ReapScan{}
+		reaper.idle = nil
+		reaper.missed = nil
 		return
 	}
-	if len(s.idle) == 0 {
+	if len(reaper.idle) == 0 {
 		r.findIdle()
 	}
-	for len(s.idle) > 0 && s.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
-		r.propose(reapTransaction(s.idle[0]))
-		s.idle = s.idle[1:]
-		s.pace.done++
+	for len(reaper.idle) > 0 && reaper.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
+		r.propose(reapTransaction(reaper.idle[0]))
+		reaper.idle = reaper.idle[1:]
+		reaper.pace.done++
 	}
 }
 
 // findIdle takes the next step of the scan, or begins a new scan, when that is due.
 func (r *Replica) findIdle() {
-	o := &r.opt.Reaping
-	s := &r.reaper
-	begins := !s.scan.Running()
-	if begins && r.now < s.next {
+	options := &r.opt.Reaping
+	reaper := &r.reaper
+	begins := !reaper.scan.Running()
+	if begins && r.now < reaper.nextScan {
 		return
 	}
-	if !begins && !s.pace.due(r.now, o.PerMinute) {
+	if !begins && !reaper.pace.due(r.now, options.PerMinute) {
 		return
 	}
-	s.pace = reapPace{from: r.now}
-	s.idle = s.scan.Step(r.state.Tree, r.wall, o.NeverUsedMs)
+	reaper.pace = reapPace{from: r.now}
+	reaper.idle = reaper.scan.Step(r.state.Tree, r.wallMs, options.NeverUsedMs)
 	if begins {
-		s.next = r.now + o.Interval
-		s.idle = append(s.idle, r.departedGuests()...)
+		reaper.nextScan = r.now + options.Interval
+		reaper.idle = append(reaper.idle, r.departedGuests()...)
 	}
 }
 

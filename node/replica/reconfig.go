@@ -16,7 +16,8 @@ import (
 // Reconfig says which changes of the membership clients may make.
 type Reconfig struct {
 	Enabled bool
-	// Address is that of a server without a node table; empty for others. The log has it only if there are other members.
+	// Address is this server's address if it has no node table, and otherwise empty. It enters the log only when other
+	// members are added.
 	Address string
 	// VotersMin is the number of voters that must remain, at least 1.
 	VotersMin int
@@ -42,9 +43,9 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	var req wire.ReconfigRequest
 	body := wire.NewReader(txn.Body)
 	req.Decode(&body)
-	now := r.core.Configuration().Members
+	current := r.core.Configuration().Members
 	// A server without a node table has no address in the log until it gets other members.
-	alone := len(now) == 1 && now[0].Address == "" && r.opt.Reconfig.Address != ""
+	alone := len(current) == 1 && current[0].Address == "" && r.opt.Reconfig.Address != ""
 	byOperator := txn.Settings&tree.SettingOperator != 0 // the origin has checked that
 	switch {
 	case !body.OK():
@@ -59,10 +60,10 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 		return wire.ErrBadVersion
 	}
 	if alone {
-		now = slices.Clone(now)
-		now[0].Address = r.opt.Reconfig.Address
+		current = slices.Clone(current)
+		current[0].Address = r.opt.Reconfig.Address
 	}
-	members, ok := nextMembers(now, &req)
+	members, ok := nextMembers(current, &req)
 	if !ok {
 		return wire.ErrBadArguments
 	}
@@ -93,7 +94,7 @@ func reconfigCode(err error) wire.ErrorCode {
 // nextMembers returns the members that a reconfig asks for: either a complete list, or the current one
 // without the leaving servers and with the joining ones. A joining server replaces a member with the same
 // number. Servers keep their weights and groups.
-func nextMembers(now []zab.Member, req *wire.ReconfigRequest) ([]zab.Member, bool) {
+func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member, bool) {
 	complete := len(req.NewMembers) > 0
 	if complete && len(req.Joining)+len(req.Leaving) > 0 {
 		return nil, false
@@ -106,17 +107,17 @@ func nextMembers(now []zab.Member, req *wire.ReconfigRequest) ([]zab.Member, boo
 	if !ok {
 		return nil, false
 	}
-	grouped := slices.ContainsFunc(now, func(m zab.Member) bool { return m.Voter && m.Vote.Group != 0 })
+	grouped := slices.ContainsFunc(current, func(m zab.Member) bool { return m.Voter && m.Vote.Group != 0 })
 	for i := range joining {
 		m := &joining[i]
-		if present := memberIn(now, m.ID); present != nil {
+		if present := memberIn(current, m.ID); present != nil {
 			m.Vote = present.Vote
 		} else if grouped && m.Voter {
 			return nil, false // its group is unknown
 		}
 	}
 	var staying []zab.Member
-	for _, m := range now {
+	for _, m := range current {
 		if !complete && !slices.Contains(leaving, m.ID) && memberIn(joining, m.ID) == nil {
 			staying = append(staying, m)
 		}

@@ -43,7 +43,7 @@ type Ready struct {
 	// Confirmed is the newest round for which the leader has shown that it still has a quorum; 0 if there is no new one. Unlike
 	// ReadIndex, it does not wait for any record.
 	Confirmed uint64
-	// Resent is the number of clients' transactions that were sent late or again, after a break.
+	// Resent is the number of clients' transactions that were sent late or again, after an interruption of the service.
 	Resent int
 	// Apply asks for a call of Replica.Apply.
 	Apply bool
@@ -74,8 +74,8 @@ type Replica struct {
 	election *election.Core
 	state    *State
 
-	now  clock.Millis // monotonic
-	wall int64        // the timestamp of the next transaction, in milliseconds since the Unix epoch
+	now    clock.Millis // monotonic
+	wallMs int64        // the timestamp of the next transaction, in milliseconds since the Unix epoch
 
 	// appliedAtTick is the last record that was applied before the last Tick.
 	appliedAtTick zxid.Zxid
@@ -91,9 +91,9 @@ type Replica struct {
 	serversChanged bool
 	// guests are the servers that get heartbeats although they are not members; see SetGuests.
 	guests []zxid.ServerID
-	// tookOver is set if a hand-over has made the broadcast lead or follow without the election's advice. The broadcast
+	// handOverPending is set if a hand-over has made the broadcast lead or follow without the election's advice. The broadcast
 	// then has more outputs, which exchange must fetch.
-	tookOver bool
+	handOverPending bool
 	// diskFull is set while the disk has no space for another segment of the log.
 	diskFull bool
 	// preferred are the servers with a higher priority than this one.
@@ -106,18 +106,18 @@ type Replica struct {
 	forward []byte
 	order   ordering
 
-	// asked is the newest round of reads that this server has started. grants are the leader's answers, in order, for which
-	// this server has not applied enough records yet.
-	asked  uint64
-	grants []zab.Grant
+	// lastReadRound is the newest round of reads that this server has started. grants are the leader's answers, in order,
+	// for which this server has not applied enough records yet.
+	lastReadRound uint64
+	grants        []zab.Grant
 
 	// expiry is nil unless this server leads and has the whole table of sessions.
 	expiry  *expiry
 	expired []tree.Expiry // since the last call of Expiries
 	reaper  reaper
 
-	// copied is set if the tree was a copy of another cluster's at the last Apply.
-	copied   bool
+	// wasCopy is set if the tree was a copy of another cluster's at the last Apply.
+	wasCopy  bool
 	takeback takeback
 }
 
@@ -136,7 +136,7 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 		state:          state,
 		serversChanged: true,
 		preferred:      make(map[zxid.ServerID]*preferred),
-		outbox:         outbox{broken: true},
+		outbox:         outbox{interrupted: true},
 	}
 }
 
@@ -164,13 +164,13 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	}
 	r.now = now
 	r.appliedAtTick = r.state.Zxid
-	r.wall = nextTimestamp(r.wall, wallMs)
+	r.wallMs = nextTimestamp(r.wallMs, wallMs)
 	// The broadcast comes first: a leader that was paused for too long must step down before it expires a
 	// session.
 	r.core.Tick(now)
 	r.order.tick(r.core)
 	r.election.Tick(now)
-	r.stepAside()
+	r.stepDownIfDiskStuck()
 	if r.expiry != nil {
 		if paused {
 			r.expiry.discountPause(gap)
@@ -183,13 +183,13 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	r.takeBack()
 }
 
-// clockHoldMs is the largest step back of the wall clock that timestamps hide.
-const clockHoldMs = 60_000
+// clockStepBackMsMax is the largest step back of the wall clock that timestamps hide.
+const clockStepBackMsMax = 60_000
 
 // nextTimestamp returns the timestamp that follows last when the wall clock says now. Small corrections of the
 // clock do not make timestamps go back. After a large one the earlier time was wrong, so it is given up.
 func nextTimestamp(last, now int64) int64 {
-	if last-now > clockHoldMs {
+	if last-now > clockStepBackMsMax {
 		return now
 	}
 	return max(last, now)

@@ -7,8 +7,8 @@ import (
 
 // This file has the names of the roster that packages outside node need.
 
-// HelperNumbers is the first number of followers that are a part of a command, such as a backup. It is far from those of
-// members.
+// HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
+// above the numbers of members.
 const HelperNumbers = roster.HelperNumbers
 
 type (

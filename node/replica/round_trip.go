@@ -6,20 +6,22 @@ import (
 )
 
 // SetRoundTrip reports the measured round trip to a server. Timeouts grow with it (rule timeouts-follow-round-trips).
-func (r *Replica) SetRoundTrip(id zxid.ServerID, took clock.Millis) {
-	r.election.SetRoundTrip(id, took)
-	r.core.SetRoundTrip(id, took)
+func (r *Replica) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
+	r.election.SetRoundTrip(id, roundTrip)
+	r.core.SetRoundTrip(id, roundTrip)
 }
 
 // distantRoundTrip is the round trip from which it is worthwhile to guess what another server does, instead of asking it.
 const distantRoundTrip clock.Millis = 10
 
-func (r *Replica) far(id zxid.ServerID) bool { return r.election.RoundTrip(id) >= distantRoundTrip }
+func (r *Replica) isDistant(id zxid.ServerID) bool {
+	return r.election.RoundTrip(id) >= distantRoundTrip
+}
 
 // CheckConnections gives up a distant leader whose connections on both ports have just ended, as they do with its process
 // (rule dial-ahead). connected reports whether a server is connected to this one's server_port.
 func (r *Replica) CheckConnections(connected func(zxid.ServerID) bool) {
-	if leader := r.core.Redials(); leader != 0 && r.far(leader) && !connected(leader) {
+	if leader := r.core.Redials(); leader != 0 && r.isDistant(leader) && !connected(leader) {
 		r.election.Refused(leader)
 		r.core.Leave("the leader has closed its connections")
 	}

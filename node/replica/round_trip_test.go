@@ -18,7 +18,7 @@ func TestSilentLeaderIsLeftForOneThatWorks(t *testing.T) {
 		"it has only won":               {heard: []zxid.ServerID{1}},
 		"it hears this server's leader": {established: true, heard: []zxid.ServerID{1, 2}},
 	} {
-		r := empty(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true}, zab.Member{ID: 3, Voter: true})
+		r := emptyReplica(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true}, zab.Member{ID: 3, Voter: true})
 		r.Tick(1000, 1000)
 		r.core.Follow(2)
 		r.Ready()

@@ -8,22 +8,26 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The leader screens each transaction before it proposes it, for what Apply must not decide (decision 28).
+// The leader screens each transaction before it proposes it, and makes the checks that Apply must not make: the limit of the
+// tree's size, and versions that would wrap to -1 (decision 28).
 
-// screening accounts for what the leader has proposed, and its tree does not show yet. Two sums take turns, so it needs no
-// memory for each record, and counts one for at most two rounds.
+// screening accounts for what the leader has proposed, and its tree does not show yet. It keeps only two sums, and needs no
+// memory for each record: once all records of older are applied, newer becomes older. So a record may be counted for a while
+// after it is applied.
 type screening struct {
 	older, newer unapplied
-	olderEnds    zxid.Zxid
-	skip         []byte // the last tree.Wrap.Skip that was proposed for the transaction that waits
+	olderEnds    zxid.Zxid // the last record that older includes
+	skip         []byte    // the last tree.Wrap.Skip that was proposed for the transaction that waits
 	reserves     reserves
-	// exchangeAfter is the record before the last multi that a full tree has admitted for what it frees; 0 for none.
-	exchangeAfter zxid.Zxid
+	// neutralMultiAfter is the record before the last multi that a full tree has admitted because it frees as much as it adds; 0
+	// for none.
+	neutralMultiAfter zxid.Zxid
 }
 
+// unapplied sums up proposed transactions: their encoded length, and how much they may enlarge the tree, in bytes.
 type unapplied struct{ length, growth int64 }
 
-func (s *screening) settle(applied, last zxid.Zxid) {
+func (s *screening) dropApplied(applied, last zxid.Zxid) {
 	switch {
 	case applied >= last:
 		s.older = unapplied{}
@@ -38,19 +42,19 @@ func (s *screening) settle(applied, last zxid.Zxid) {
 // screen returns what to propose in the place of txn, usually txn itself. If wait is set, the transaction and all later ones
 // must wait until more is applied.
 func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
-	most := tree.GrowthMax(txn)
-	if most == 0 {
+	growthMax := tree.GrowthMax(txn)
+	if growthMax == 0 {
 		return txn, false
 	}
-	s := &r.order.screening
-	s.settle(r.state.Zxid, r.core.Last())
+	screening := &r.order.screening
+	screening.dropApplied(r.state.Zxid, r.core.Last())
 	if r.state.Tree.VersionsWrap() {
 		txn, wait = r.avoidWrap(txn)
 		if wait {
 			return nil, true
 		}
 	}
-	growth, v := r.judgeGrowth(txn, most)
+	growth, v := r.judgeGrowth(txn, growthMax)
 	switch v {
 	case admit:
 	case postpone:
@@ -62,8 +66,8 @@ func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
 	case refuseReserve:
 		return tree.Refuse(txn, tree.RefusedReserve), false
 	}
-	s.newer.length += int64(len(txn))
-	s.newer.growth += growth
+	screening.newer.length += int64(len(txn))
+	screening.newer.growth += growth
 	return txn, false
 }
 
@@ -78,31 +82,31 @@ const (
 	refuseReserve         // it has a claim, but other sessions have used the reserve up
 )
 
-// judgeGrowth decides whether the tree has room for a transaction that adds at most this much. If so, it also returns the bytes to
-// count until the transaction is applied.
-func (r *Replica) judgeGrowth(txn []byte, most int64) (growth int64, v verdict) {
-	s := &r.order.screening
+// judgeGrowth decides whether the tree has space for a transaction that adds at most this much. If so, it also returns the
+// bytes to count until the transaction is applied.
+func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verdict) {
+	screening := &r.order.screening
 	limit := r.opt.TreeBytesMax
-	used := r.state.Tree.Bytes() + s.older.growth + s.newer.growth
-	if limit == 0 || used+most <= limit/2 { // so rough an estimate must leave enough room for the exact ones
-		return most, admit
+	used := r.state.Tree.Bytes() + screening.older.growth + screening.newer.growth
+	if limit == 0 || used+growthMax <= limit/2 { // the rough estimate is good enough while the tree is at most half full
+		return growthMax, admit
 	}
-	if s.exchangeAfter != 0 && !r.appliedBeyond(s.exchangeAfter) { // the tree still shows znodes whose room is spent
+	if screening.neutralMultiAfter != 0 && !r.appliedBeyond(screening.neutralMultiAfter) { // the tree still shows znodes whose space an admitted multi has already used
 		return 0, postpone
 	}
 	var decoded tree.Transaction
 	if tree.DecodeTransaction(txn, &decoded) != nil {
 		return 0, admit // it will fail
 	}
-	g := r.state.Tree.Growth(&decoded)
-	growth = g.Total()
+	estimate := r.state.Tree.Growth(&decoded)
+	growth = estimate.Total()
 	if growth == 0 || used+growth <= limit {
 		return growth, admit
 	}
-	if decoded.Session == 0 { // a server's own
+	if decoded.Session == 0 { // a server's own transaction
 		return growth, admit
 	}
-	v = r.useReserves(&decoded, g, used+growth)
+	v = r.useReserves(&decoded, estimate, used+growth)
 	if v == admit || v == postpone {
 		return growth, v
 	}
@@ -112,7 +116,7 @@ func (r *Replica) judgeGrowth(txn []byte, most int64) (growth int64, v verdict) 
 	if r.hasUnapplied() { // an earlier transaction may shorten what this one deletes
 		return 0, postpone
 	}
-	s.exchangeAfter = r.core.Last()
+	screening.neutralMultiAfter = r.core.Last()
 	return 0, admit
 }
 
@@ -132,21 +136,21 @@ func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 	if tree.DecodeTransaction(txn, &decoded) != nil {
 		return txn, false
 	}
-	s := &r.order.screening
+	screening := &r.order.screening
 	wrap := r.state.Tree.Wrap(&decoded)
 	if r.hasUnapplied() && wrap.Changes >= 0 {
 		// Until expiry begins, records of earlier leaders may be unapplied, and their length is unknown.
-		return txn, r.expiry == nil || wrap.Changes <= (s.older.length+s.newer.length)/changeBytesMin
+		return txn, r.expiry == nil || wrap.Changes <= (screening.older.length+screening.newer.length)/changeBytesMin
 	}
-	tried := s.skip
-	s.skip = nil
+	previousSkip := screening.skip
+	screening.skip = nil
 	switch {
 	case wrap.Changes != 0:
 		return txn, false
-	case wrap.Skip == nil || len(wrap.Skip) > record.BodyMax || bytes.Equal(wrap.Skip, tried):
+	case wrap.Skip == nil || len(wrap.Skip) > record.BodyMax || bytes.Equal(wrap.Skip, previousSkip):
 		return tree.Refuse(txn, tree.RefusedWrap), false
 	}
-	s.skip = wrap.Skip
+	screening.skip = wrap.Skip
 	r.stampAndPropose(wrap.Skip)
 	return nil, true
 }

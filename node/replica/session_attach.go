@@ -5,22 +5,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// refuseOvertaken returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
-// itself. seen is the last record that the follower had applied by then.
+// refuseStaleAttach returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
+// itself. followerApplied is the last record that the follower had applied by then.
 //
 // While a link holds up an attach, its client may give up and continue the session elsewhere. So the leader refuses an attach if
 // the follower did not know the session's latest one (rule no-attach-for-a-client-that-left). The follower asks again if its client
-// still waits. For followers up to 0.4.0, seen is 0. They get no refusal, because they would tell the client that its session has
-// expired.
-func (r *Replica) refuseOvertaken(encoded []byte, seen zxid.Zxid) []byte {
-	if seen == 0 {
+// still waits. For followers up to 0.4.0, followerApplied is 0. They get no refusal, because they would tell the client that
+// its session has expired.
+func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
+	if followerApplied == 0 {
 		return encoded
 	}
 	session, ok := r.attachedBy(encoded)
-	if !ok || !r.expiry.attachedAfter(session, seen) {
+	if !ok || !r.expiry.attachedAfter(session, followerApplied) {
 		return encoded
 	}
-	r.heardFrom(session)
+	r.noteActive(session)
 	return tree.Refuse(encoded, tree.RefusedOvertaken)
 }
 
@@ -28,7 +28,7 @@ func (r *Replica) refuseOvertaken(encoded []byte, seen zxid.Zxid) []byte {
 // but waits for the answer.
 func (r *Replica) noteAttach(encoded []byte) {
 	if session, ok := r.attachedBy(encoded); ok {
-		r.heardFrom(session)
+		r.noteActive(session)
 		r.expiry.attaching(session, 1)
 	}
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // Servers 2 and 3 attach one session, and the request of server 3 reaches the leader second.
-func TestOvertakenAttachIsRefused(t *testing.T) {
+func TestStaleAttachIsRefused(t *testing.T) {
 	created, attached := zxid.New(1, 1), zxid.New(1, 2)
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name     string
 		inFlight bool      // the first attach is not applied yet
 		password byte      // of the first attach; the session's is 1
@@ -26,27 +26,27 @@ func TestOvertakenAttachIsRefused(t *testing.T) {
 		{name: "the first has a wrong password", password: 9, seen: created, owner: 3},
 		{name: "it is an earlier release", password: 1, seen: 0, owner: 3},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			s := newSolo(t, zab.DefaultCounterLimit)
+		t.Run(test.name, func(t *testing.T) {
+			leader := newLoneLeader(t, zab.DefaultCounterLimit)
 			forward := func(txn tree.Transaction, password byte, seen zxid.Zxid) {
 				txn.Body = tree.AppendSessionBody(nil, 4000, [wire.PasswordBytes]byte{password}, 1)
-				s.fromFollower(&zab.Message{Kind: TransactionRequest, Seq: uint64(seen), Payload: tree.AppendFramed(nil, &txn)})
+				leader.fromFollower(&zab.Message{Kind: TransactionRequest, Seq: uint64(seen), Payload: tree.AppendFramed(nil, &txn)})
 			}
 			commit := func() {
-				for s.ready(); len(s.disk) > 0; s.ready() {
-					s.write(len(s.disk))
+				for leader.ready(); len(leader.disk) > 0; leader.ready() {
+					leader.completeWrites(len(leader.disk))
 				}
 			}
 			forward(tree.Transaction{Op: tree.OpCreateSession, Origin: 4}, 1, 0)
 			commit()
-			forward(tree.Transaction{Op: tree.OpAttachSession, Origin: 2, Session: uint64(created)}, c.password, created)
-			if !c.inFlight {
+			forward(tree.Transaction{Op: tree.OpAttachSession, Origin: 2, Session: uint64(created)}, test.password, created)
+			if !test.inFlight {
 				commit()
 			}
-			forward(tree.Transaction{Op: tree.OpAttachSession, Origin: 3, Session: uint64(created)}, 1, c.seen)
+			forward(tree.Transaction{Op: tree.OpAttachSession, Origin: 3, Session: uint64(created)}, 1, test.seen)
 			commit()
-			if got := slices.Collect(s.State().Tree.SessionsAfter(0)); len(got) != 1 || got[0].Owner != c.owner {
-				t.Errorf("the sessions are %+v, want one at server %d", got, c.owner)
+			if got := slices.Collect(leader.State().Tree.SessionsAfter(0)); len(got) != 1 || got[0].Owner != test.owner {
+				t.Errorf("the sessions are %+v, want one at server %d", got, test.owner)
 			}
 		})
 	}

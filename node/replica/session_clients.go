@@ -14,7 +14,7 @@ type sessionClients struct {
 	closed tree.Identities // of the last session that ended
 }
 
-// note follows a transaction that t has applied.
+// note updates the clients after t has applied a transaction.
 func (c *sessionClients) note(t *tree.Tree, txn *tree.Transaction, res *tree.Result) {
 	if res.Failed() {
 		return
@@ -70,8 +70,8 @@ func (s *State) IdentitiesOf(session uint64) tree.Identities { return s.clients.
 // expiryExamples is how many ephemeral znodes an Expiry names.
 const expiryExamples = 5
 
-// noteExpiry follows the end of a session. The leader reports every expiry. If it did not know the client, because it has
-// restarted or is an earlier release, the client's server reports it too.
+// noteExpiry records the end of a session for Expiries, if it has expired. The leader reports every expiry. If it did not
+// know the client, because it has restarted or is an earlier release, the client's server reports it too.
 func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	if txn.Ending() != tree.Expired {
 		return
@@ -81,12 +81,12 @@ func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	if !r.core.IsLeader() && !knowsMore {
 		return
 	}
-	x := tree.Expiry{Session: res.Session, Client: client.Client(), Ephemerals: len(res.Ephemerals),
+	expiry := tree.Expiry{Session: res.Session, Client: client.Client(), Ephemerals: len(res.Ephemerals),
 		Examples: slices.Clone(res.Ephemerals[:min(len(res.Ephemerals), expiryExamples)])}
 	if r.expiry != nil {
-		x.SilenceMs = int64(r.expiry.silences[res.Session.ID])
+		expiry.SilenceMs = int64(r.expiry.silences[res.Session.ID])
 	}
-	r.expired = append(r.expired, x)
+	r.expired = append(r.expired, expiry)
 }
 
 // Expiries returns the expiries that this server should report, since the last call.

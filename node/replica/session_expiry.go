@@ -14,34 +14,34 @@ import (
 // the table. A session cannot expire before the leader has reached it.
 type expiry struct {
 	granularity clock.Millis
-	lag         clock.Millis // the longest time from a request to its report
+	reportDelay clock.Millis // the longest time from a request to its report
 	start       clock.Millis // when this leader began to serve
 	pausedFor   clock.Millis // total time for which this server was paused; it extends every deadline
 
 	sessions map[uint64]*deadline
 	// buckets lists the sessions by their rounded deadline. A touch adds a session to a later bucket and leaves it
-	// in the earlier one, so an entry counts only if deadline.bucket agrees. All granules before next are done.
-	buckets map[int64][]uint64
-	next    int64
+	// in the earlier one, so an entry counts only if deadline.bucket agrees. All granules before nextBucket are done.
+	buckets    map[int64][]uint64
+	nextBucket int64
 	// silences says how long the clients were silent whose sessions this leader has proposed to close, for the log.
 	silences map[uint64]clock.Millis
 
-	// seen is the last session that scan has reached, and scanned is set when it has reached all.
-	seen    uint64
-	scanned bool
+	// lastScanned is the last session that scan has reached, and scanned is set when it has reached all.
+	lastScanned uint64
+	scanned     bool
 }
 
 type deadline struct {
 	timeout    clock.Millis
-	heard      clock.Millis
+	lastActive clock.Millis
 	bucket     int64
-	attaches   int       // ordered, but not applied
-	lastAttach zxid.Zxid // the last one that this leader has applied; 0 for none
+	attaches   int       // the number of attaches that are ordered, but not applied
+	lastAttach zxid.Zxid // the last attach that this leader has applied; 0 for none
 }
 
-func newExpiry(granularity, lag, now clock.Millis) *expiry {
-	return &expiry{granularity: granularity, lag: lag, start: now, sessions: make(map[uint64]*deadline), buckets: make(map[int64][]uint64),
-		silences: make(map[uint64]clock.Millis), next: int64(now / granularity)}
+func newExpiry(granularity, reportDelay, now clock.Millis) *expiry {
+	return &expiry{granularity: granularity, reportDelay: reportDelay, start: now, sessions: make(map[uint64]*deadline), buckets: make(map[int64][]uint64),
+		silences: make(map[uint64]clock.Millis), nextBucket: int64(now / granularity)}
 }
 
 func (e *expiry) add(session uint64, timeout, now clock.Millis) {
@@ -61,9 +61,9 @@ func (e *expiry) remove(session uint64) {
 }
 
 // attaching counts the transactions that are about to attach a session. It does not expire while there are any.
-func (e *expiry) attaching(session uint64, more int) {
+func (e *expiry) attaching(session uint64, delta int) {
 	if d := e.sessions[session]; d != nil {
-		d.attaches = max(0, d.attaches+more)
+		d.attaches = max(0, d.attaches+delta)
 	}
 }
 
@@ -86,9 +86,9 @@ func (e *expiry) touch(session uint64, now clock.Millis) bool {
 	if d == nil {
 		return false
 	}
-	d.heard = max(d.heard, now)
-	ends := now - e.pausedFor + d.timeout + e.lag
-	bucket := max(int64(ends/e.granularity)+1, e.next)
+	d.lastActive = max(d.lastActive, now)
+	ends := now - e.pausedFor + d.timeout + e.reportDelay
+	bucket := max(int64(ends/e.granularity)+1, e.nextBucket)
 	if bucket > d.bucket {
 		d.bucket = bucket
 		e.buckets[bucket] = append(e.buckets[bucket], session)
@@ -105,12 +105,12 @@ func (e *expiry) scan(t *tree.Tree) {
 		return
 	}
 	n := 0
-	for s := range t.SessionsAfter(e.seen) {
+	for s := range t.SessionsAfter(e.lastScanned) {
 		n++
 		if n > scanMax {
 			return
 		}
-		e.seen = s.ID
+		e.lastScanned = s.ID
 		if e.sessions[s.ID] == nil {
 			e.add(s.ID, clock.Millis(s.TimeoutMs), e.start+e.pausedFor)
 		}
@@ -122,7 +122,9 @@ func (e *expiry) scan(t *tree.Tree) {
 func (e *expiry) discountPause(gap clock.Millis) { e.pausedFor += gap + e.granularity }
 
 // nextDue returns the earliest time at which due can find a session.
-func (e *expiry) nextDue() clock.Millis { return clock.Millis(e.next)*e.granularity + e.pausedFor }
+func (e *expiry) nextDue() clock.Millis {
+	return clock.Millis(e.nextBucket)*e.granularity + e.pausedFor
+}
 
 // overdue is a session whose client has been silent for too long.
 type overdue struct {
@@ -132,19 +134,19 @@ type overdue struct {
 
 // due removes and returns up to limit expired sessions. Call it again for the rest.
 func (e *expiry) due(now clock.Millis, limit int) (out []overdue) {
-	for last := int64((now - e.pausedFor) / e.granularity); e.next <= last; e.next++ {
-		sessions := e.buckets[e.next]
+	for last := int64((now - e.pausedFor) / e.granularity); e.nextBucket <= last; e.nextBucket++ {
+		sessions := e.buckets[e.nextBucket]
 		for i, s := range sessions {
 			if len(out) == limit {
-				e.buckets[e.next] = sessions[i:]
+				e.buckets[e.nextBucket] = sessions[i:]
 				return out
 			}
-			if d := e.sessions[s]; d != nil && d.bucket == e.next && d.attaches == 0 {
+			if d := e.sessions[s]; d != nil && d.bucket == e.nextBucket && d.attaches == 0 {
 				delete(e.sessions, s)
-				out = append(out, overdue{s, now - d.heard})
+				out = append(out, overdue{s, now - d.lastActive})
 			}
 		}
-		delete(e.buckets, e.next)
+		delete(e.buckets, e.nextBucket)
 	}
 	return out
 }

@@ -42,43 +42,43 @@ func TestDeadlineAllowsForTheNextReport(t *testing.T) {
 	}
 }
 
-// TestNewLeaderScansSessionsInParts: a leader that scanned all sessions at once was blocked for so long that
-// it lost its quorum, and so did its successor. Sessions also expire in parts, each after its full timeout.
+// TestNewLeaderScansSessionsInParts: a leader that scanned all sessions at once would be blocked for so long that it would
+// lose its quorum, and so would its successor. Sessions also expire in parts, each after its full timeout.
 func TestNewLeaderScansSessionsInParts(t *testing.T) {
 	const sessions, timeout = 2*scanMax + 500, 4000
-	s := newSolo(t, zab.DefaultCounterLimit)
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	for range sessions {
-		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1,
+		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1,
 			Body: tree.AppendSessionBody(nil, timeout, [wire.PasswordBytes]byte{1}, 1)}))
 	}
-	for s.ready(); len(s.disk) > 0; {
-		s.write(len(s.disk))
+	for leader.ready(); len(leader.disk) > 0; {
+		leader.completeWrites(len(leader.disk))
 	}
 	var last uint64
-	for x := range s.State().Tree.SessionsAfter(0) {
+	for x := range leader.State().Tree.SessionsAfter(0) {
 		last = x.ID
 	}
 
-	s.startExpiry() // as if this server had just become leader
-	began := s.now
-	s.Touch([]uint64{last, 12345})
-	if n := len(s.expiry.sessions); n != 1 {
+	leader.startExpiry() // as if this server had just become leader
+	began := leader.now
+	leader.Touch([]uint64{last, 12345})
+	if n := len(leader.expiry.sessions); n != 1 {
 		t.Errorf("%d sessions have deadlines at once, want only the active one", n)
 	}
-	s.now += 300 // a pause: no client could be heard
-	for known, count := 1, sessions; count > 0; {
-		s.tick()
-		s.write(len(s.disk))
-		now := s.State().Tree.SessionCount()
-		if n := len(s.expiry.sessions); now == sessions && n > known+scanMax || count-now > expireMax {
-			t.Fatalf("at %d: %d deadlines after %d, %d sessions after %d", s.now-began, n, known, now, count)
+	leader.now += 300 // a pause: no client could be heard
+	for deadlines, count := 1, sessions; count > 0; {
+		leader.tick()
+		leader.completeWrites(len(leader.disk))
+		remaining := leader.State().Tree.SessionCount()
+		if n := len(leader.expiry.sessions); remaining == sessions && n > deadlines+scanMax || count-remaining > expireMax {
+			t.Fatalf("at %d: %d deadlines after %d, %d sessions after %d", leader.now-began, n, deadlines, remaining, count)
 		} else {
-			known = n
+			deadlines = n
 		}
-		if now < sessions && s.now < began+timeout+300 {
-			t.Fatalf("a session expired %d ms after the leader began, of which it was paused for 300", s.now-began)
+		if remaining < sessions && leader.now < began+timeout+300 {
+			t.Fatalf("a session expired %d ms after the leader began, of which it was paused for 300", leader.now-began)
 		}
-		if count = now; s.now > began+2*timeout {
+		if count = remaining; leader.now > began+2*timeout {
 			t.Fatalf("%d sessions never expired", count)
 		}
 	}
@@ -89,25 +89,25 @@ func TestNewLeaderScansSessionsInParts(t *testing.T) {
 // killed, the cluster serves clients again, and sessions expire again.
 func TestHandOverIsTakenBack(t *testing.T) {
 	const timeout = 4000
-	s := newSolo(t, zab.DefaultCounterLimit)
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	apply := func(txn *tree.Transaction) {
-		s.Submit(tree.AppendTransaction(nil, txn))
-		for s.ready(); len(s.disk) > 0; s.ready() {
-			s.write(len(s.disk))
+		leader.Submit(tree.AppendTransaction(nil, txn))
+		for leader.ready(); len(leader.disk) > 0; leader.ready() {
+			leader.completeWrites(len(leader.disk))
 		}
 	}
 	apply(&tree.Transaction{Op: tree.OpCreateSession, Origin: 1,
 		Body: tree.AppendSessionBody(nil, timeout, [wire.PasswordBytes]byte{1}, 1)})
 	apply(&tree.Transaction{Op: tree.OpMirror, Origin: 1, Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
 		Body: (&wire.MirrorRequest{Step: wire.MirrorHandOver}).Append(nil)})
-	began := s.now
+	began := leader.now
 	check := func(at clock.Millis, inCharge bool, sessions int) {
 		t.Helper()
-		for s.now < began+at {
-			s.tick()
-			s.write(len(s.disk))
+		for leader.now < began+at {
+			leader.tick()
+			leader.completeWrites(len(leader.disk))
 		}
-		state := s.State().Tree
+		state := leader.State().Tree
 		if now, n := state.Mirror().InCharge(), state.SessionCount(); now != inCharge || n != sessions {
 			t.Errorf("after %d ms: in charge: %v, with %d sessions; want %v with %d", at, now, n, inCharge, sessions)
 		}
@@ -121,56 +121,56 @@ func TestHandOverIsTakenBack(t *testing.T) {
 // removed znodes, the tree is incomplete, and the cluster waits for another command.
 func TestCopyIsTakenBack(t *testing.T) {
 	for _, cleared := range []bool{false, true} {
-		s := newSolo(t, zab.DefaultCounterLimit)
+		leader := newLoneLeader(t, zab.DefaultCounterLimit)
 		apply := func(op tree.Op, body []byte) {
-			s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: op, Origin: 1,
+			leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: op, Origin: 1,
 				Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body}))
-			for s.ready(); len(s.disk) > 0; s.ready() {
-				s.write(len(s.disk))
+			for leader.ready(); len(leader.disk) > 0; leader.ready() {
+				leader.completeWrites(len(leader.disk))
 			}
 		}
 		apply(tree.OpMirror, (&wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true}).Append(nil))
 		if cleared {
-			apply(tree.OpMirror, (&wire.MirrorRequest{Step: wire.MirrorClear, Copy: int64(s.State().Zxid)}).Append(nil))
+			apply(tree.OpMirror, (&wire.MirrorRequest{Step: wire.MirrorClear, Copy: int64(leader.State().Zxid)}).Append(nil))
 		}
-		for began := s.now; s.now < began+takebackAfter+1000; {
-			if s.now < began+takebackAfter-100 && s.State().Tree.Mirror().InCharge() {
+		for began := leader.now; leader.now < began+takebackAfter+1000; {
+			if leader.now < began+takebackAfter-100 && leader.State().Tree.Mirror().InCharge() {
 				t.Fatal("the command has no time to continue")
 			}
-			s.tick()
-			s.write(len(s.disk))
+			leader.tick()
+			leader.completeWrites(len(leader.disk))
 		}
-		m := s.State().Tree.Mirror()
+		m := leader.State().Tree.Mirror()
 		if m.InCharge() == cleared || m.InCharge() != (m.Waits() == "") {
 			t.Errorf("cleared: %v, in charge: %v, waits: %s", cleared, m.InCharge(), m.Waits())
 		}
 	}
 }
 
-// TestCopyLeavesSessionsToTheOriginal: their clients are not heard here. The tree refuses to close such a session, but not if the
-// take-over is ordered first.
+// TestCopyLeavesSessionsToTheOriginal: their clients are not connected here. The tree refuses to close such a session, but
+// not if the take-over is ordered first.
 func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
 	const id, timeout = 1<<56 | 5, 4000
-	s := newSolo(t, zab.DefaultCounterLimit)
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	apply := func(req *wire.MirrorRequest) {
-		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpMirror, Origin: 1,
+		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpMirror, Origin: 1,
 			Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: req.Append(nil)}))
-		for s.ready(); len(s.disk) > 0; s.ready() {
-			s.write(len(s.disk))
+		for leader.ready(); len(leader.disk) > 0; leader.ready() {
+			leader.completeWrites(len(leader.disk))
 		}
 	}
 	apply(&wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true})
 	session := wire.MirrorSession{ID: id, TimeoutMs: timeout}
-	apply(&wire.MirrorRequest{Step: wire.MirrorSessions, Copy: int64(s.State().Zxid), Entries: session.Append(nil)})
-	if !s.State().Tree.FromOriginal(id) {
+	apply(&wire.MirrorRequest{Step: wire.MirrorSessions, Copy: int64(leader.State().Zxid), Entries: session.Append(nil)})
+	if !leader.State().Tree.FromOriginal(id) {
 		t.Fatal("the session was not copied")
 	}
 
-	s.startExpiry() // as if this server had just become leader
-	for began := s.now; s.now < began+2*timeout; {
-		s.tick()
-		if len(s.disk) > 0 {
-			t.Fatalf("the copy proposes a record after %d ms", s.now-began)
+	leader.startExpiry() // as if this server had just become leader
+	for began := leader.now; leader.now < began+2*timeout; {
+		leader.tick()
+		if len(leader.disk) > 0 {
+			t.Fatalf("the copy proposes a record after %d ms", leader.now-began)
 		}
 	}
 }
@@ -178,21 +178,21 @@ func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
 // TestSessionWaitsForItsAttach: a client can send nothing until it has its answer. From then on, its timeout runs again.
 func TestSessionWaitsForItsAttach(t *testing.T) {
 	const timeout = 200
-	s := newSolo(t, zab.DefaultCounterLimit)
+	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	body := tree.AppendSessionBody(nil, timeout, [wire.PasswordBytes]byte{1}, 1)
 	sessionsAfter := func(wait clock.Millis) int { // the disk completes nothing in this time
-		for began := s.now; s.now < began+wait; {
-			s.tick()
+		for began := leader.now; leader.now < began+wait; {
+			leader.tick()
 		}
-		for s.ready(); len(s.disk) > 0; s.ready() {
-			s.write(len(s.disk))
+		for leader.ready(); len(leader.disk) > 0; leader.ready() {
+			leader.completeWrites(len(leader.disk))
 		}
-		return s.State().Tree.SessionCount()
+		return leader.State().Tree.SessionCount()
 	}
-	s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1, Body: body}))
+	leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1, Body: body}))
 	sessionsAfter(0)
-	for session := range s.State().Tree.SessionsAfter(0) {
-		s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Session: session.ID, Body: body}))
+	for session := range leader.State().Tree.SessionsAfter(0) {
+		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Session: session.ID, Body: body}))
 	}
 	if sessionsAfter(2*timeout) != 1 {
 		t.Fatal("the session has expired while its attach was in flight")

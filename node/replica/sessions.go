@@ -12,7 +12,7 @@ import (
 func (r *Replica) Touch(sessions []uint64) {
 	if r.expiry != nil {
 		for _, s := range sessions {
-			r.heardFrom(s)
+			r.noteActive(s)
 		}
 		return
 	}
@@ -29,14 +29,14 @@ func (r *Replica) touch(b []byte) {
 		return
 	}
 	for ; len(b) >= 8; b = b[8:] {
-		r.heardFrom(binary.LittleEndian.Uint64(b))
+		r.noteActive(binary.LittleEndian.Uint64(b))
 	}
 }
 
-// heardFrom restarts a session's timeout, even if a new leader has not reached that session in its table yet.
-func (r *Replica) heardFrom(session uint64) {
-	known := r.expiry.touch(session, r.now)
-	if known {
+// noteActive restarts a session's timeout, even if a new leader has not reached that session in its table yet.
+func (r *Replica) noteActive(session uint64) {
+	exists := r.expiry.touch(session, r.now)
+	if exists {
 		return
 	}
 	if s, ok := r.state.Tree.Session(session); ok {
@@ -57,8 +57,8 @@ func (r *Replica) expire() {
 	}
 	for _, due := range r.expiry.due(r.now, expireMax) {
 		s := due.session
-		if _, known := r.state.Tree.Session(s); !known || r.state.Tree.FromOriginal(s) {
-			continue // a copy lost it, or the original ends it, unless this cluster takes over
+		if _, exists := r.state.Tree.Session(s); !exists || r.state.Tree.FromOriginal(s) {
+			continue // copying has removed the session, or it is up to the original cluster to end it
 		}
 		r.expiry.silences[s] = due.silence
 		closing := tree.Transaction{Op: tree.OpCloseSession, Session: s, Identities: r.state.IdentitiesOf(s)}
@@ -69,13 +69,13 @@ func (r *Replica) expire() {
 // considerExpiry lets a leader begin to expire sessions when it has applied its epoch record, however many later
 // records wait. A copy of another cluster gives all sessions their full timeout again when it takes charge.
 func (r *Replica) considerExpiry() {
-	wasCopy := r.copied
-	r.copied = !r.state.Tree.Mirror().InCharge()
+	wasCopy := r.wasCopy
+	r.wasCopy = !r.state.Tree.Mirror().InCharge()
 	if r.core.Role() != zab.Leading || !r.core.Serving() {
 		return
 	}
 	if r.expiry != nil {
-		if wasCopy && !r.copied {
+		if wasCopy && !r.wasCopy {
 			r.startExpiry()
 		}
 		return
@@ -89,13 +89,13 @@ func (r *Replica) considerExpiry() {
 // session table is complete.
 func (r *Replica) startExpiry() {
 	r.expiry = newExpiry(r.opt.ExpiryGranule, r.opt.ReportPeriod, r.now)
-	r.reaper = reaper{next: r.now + r.opt.Reaping.Interval} // give clients of the old leader time to reconnect
+	r.reaper = reaper{nextScan: r.now + r.opt.Reaping.Interval} // give clients of the old leader time to reconnect
 }
 
 // updateSessions keeps deadlines and connections up to date with the session table.
 func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink Sink) {
 	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
-		r.heardFrom(txn.Session)
+		r.noteActive(txn.Session)
 		r.expiry.attaching(txn.Session, -1)
 		r.expiry.attached(txn.Session, r.state.Zxid)
 	}

@@ -13,20 +13,20 @@ import (
 //
 // covers: G09
 func TestGroupsAreKept(t *testing.T) {
-	now := []zab.Member{
+	current := []zab.Member{
 		{ID: 1, Voter: true, Address: "a:1:2", Vote: quorum.Vote{Group: 1}},
 		{ID: 2, Voter: true, Address: "b:1:2", Vote: quorum.Vote{Weight: 3, Group: 2}},
 		{ID: 3, Voter: true, Address: "c:1:2", Vote: quorum.Vote{Group: 1}},
 	}
-	text := string(configText(&zab.Configuration{Members: now}, 5))
+	text := string(configText(&zab.Configuration{Members: current}, 5))
 	if want := "group.1=1:3\ngroup.2=2\nweight.2=3\nversion=5"; !strings.HasSuffix(text, want) {
 		t.Errorf("got %q, want %q at its end", text, want)
 	}
-	next, ok := nextMembers(now, &wire.ReconfigRequest{Joining: []byte("server.2=d:1:2,server.4=e:1:2:observer")})
-	if !ok || len(next) != 4 || next[1].Vote != now[1].Vote || next[1].Address == now[1].Address {
+	next, ok := nextMembers(current, &wire.ReconfigRequest{Joining: []byte("server.2=d:1:2,server.4=e:1:2:observer")})
+	if !ok || len(next) != 4 || next[1].Vote != current[1].Vote || next[1].Address == current[1].Address {
 		t.Errorf("got %+v, %v", next, ok)
 	}
-	if _, ok := nextMembers(now, &wire.ReconfigRequest{Joining: []byte("server.4=e:1:2")}); ok {
+	if _, ok := nextMembers(current, &wire.ReconfigRequest{Joining: []byte("server.4=e:1:2")}); ok {
 		t.Error("a voter without a group could join a cluster with groups")
 	}
 }
@@ -47,12 +47,12 @@ func TestSharedAddresses(t *testing.T) {
 			t.Errorf("%q could join", text)
 		}
 	}
-	now, _ := nextMembers(nil, &wire.ReconfigRequest{NewMembers: []byte("server.1=a:1:2;5,server.2=a:3:4;5,server.3=b:1:2;5")})
+	current, _ := nextMembers(nil, &wire.ReconfigRequest{NewMembers: []byte("server.1=a:1:2;5,server.2=a:3:4;5,server.3=b:1:2;5")})
 	for _, row := range []struct {
 		joining, leaving string
 		want             bool
 	}{{"", "3", true}, {"server.4=c:1:2;5", "", true}, {"server.4=b:3:4;5", "", false}} {
-		if _, ok := nextMembers(now, &wire.ReconfigRequest{Joining: []byte(row.joining), Leaving: []byte(row.leaving)}); ok != row.want {
+		if _, ok := nextMembers(current, &wire.ReconfigRequest{Joining: []byte(row.joining), Leaving: []byte(row.leaving)}); ok != row.want {
 			t.Errorf("then %q joins and %q leaves: %v", row.joining, row.leaving, ok)
 		}
 	}

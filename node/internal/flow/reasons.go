@@ -15,15 +15,15 @@ const (
 	NoLeader    // the server holds its clients through a change of leader
 	Slowed      // an operator has limited the client's rate
 
-	WritesInFlight // the server has too many, or too many bytes of them
-	WriteWindow    // the connection has as many as it can have without delaying others
+	WritesInFlight // the server has too many writes in flight, or too many bytes of them
+	WriteWindow    // the connection has as many writes in flight as it can have without delaying others
 	OwnQueue       // it has too many unanswered requests
 	AllQueues      // it has a long queue, and all queues together are too long
 
 	UnreadOutput  // the client has not read its replies
-	StalledReader // the same for some time, and the queues have no space for its further requests
+	StalledReader // the client has not read its replies for some time, and the queues have no space for its further requests
 
-	FrameBehindQueue     // its long request would only wait in a queue, and the queues are full
+	FrameBehindQueue     // its long request would do nothing but wait in a queue, and the queues are full
 	FrameOfStalledReader // its long request would keep memory that reading clients need
 	FrameMemory          // other long requests are being received
 
@@ -45,14 +45,14 @@ const (
 	SessionDecided                    // the client has got its session, or must ask again
 	SlowdownChanged                   // an operator has set or ended a slowdown
 	Progress                          // the connection's own backlog has shrunk enough; see State.BelowLowWater
-	Granted                           // a server-wide limit has capacity again, and wakes the connection's worker itself
+	Granted                           // a server-wide limit has capacity again, and has woken the connection's worker directly
 )
 
 // Rule describes the pauses for one reason.
 type Rule struct {
 	Name   string
 	EndsAt Event
-	// Timed is set if the pause also has a deadline, at which the connection looks again.
+	// Timed is set if the pause also has a deadline, at which the connection checks its reason again.
 	Timed bool
 	// Alive is set if the client counts as active, because its pings wait, too.
 	Alive bool

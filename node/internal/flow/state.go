@@ -1,6 +1,6 @@
 package flow
 
-// State is the flow control of one connection. The zero value is a connection that reads, and owes its client nothing.
+// State is the flow control of one connection. The zero value is a connection that is not paused, and has no pending replies.
 type State struct {
 	pause Reason
 	woken bool // an event has ended the pause, but the connection has not stepped yet
@@ -24,20 +24,21 @@ type reader uint8
 const (
 	keepingUp reader = iota
 	behind           // a request has found the output full
-	overdue          // that was ReaderTimeout ago, but the queues have been full since
-	stalled          // further requests are queued
+	overdue          // the output has been full for ReaderTimeout, but the queues have no space for further requests
+	stalled          // the output has been full for ReaderTimeout, and further requests are only queued
 )
 
-// ReaderTimeout is how long full output keeps the server from reading. Clients that read all the time seldom need that long.
+// ReaderTimeout is how long, in nanoseconds, full output keeps the server from reading. Clients that read all the time
+// seldom need that long.
 const ReaderTimeout = 100_000_000
 
-// Backlog is what a connection has accepted, and not yet got rid of.
+// Backlog is what a connection has accepted, but not yet answered or sent.
 type Backlog struct {
-	Requests, RequestsMax int // in its queue
-	Bytes, BytesMax       int // of these requests
-	LongQueue             bool
-	AllQueuesFull         bool
-	OutputFull            bool
+	Requests, RequestsMax int  // in its queue
+	Bytes, BytesMax       int  // of these requests
+	LongQueue             bool // this connection's queue is long enough to be paused when all queues are full
+	AllQueuesFull         bool // the queues of all connections together are at their limit
+	OutputFull            bool // the replies that the client has not read are at their limit
 }
 
 // Pause begins a pause.
@@ -89,8 +90,9 @@ func (s *State) Blocks(b Backlog) Reason {
 	return None
 }
 
-// BlocksLongFrame is Blocks for a request that has yet to claim its memory. One that would have to wait must not take the memory
-// of others. A stalled reader keeps its claim for long if the queues fill up, so it gets none while that memory is in demand.
+// BlocksLongFrame is Blocks for a request that has yet to claim its memory. A request that would have to wait must not take
+// memory that others could use. A stalled reader may keep its memory for a long time if the queues fill up, so it gets none
+// while that memory is in demand.
 func (s *State) BlocksLongFrame(b Backlog, memoryInDemand bool) Reason {
 	if b.Requests > 0 && b.AllQueuesFull {
 		return FrameBehindQueue

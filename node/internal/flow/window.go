@@ -7,8 +7,9 @@ package flow
 const (
 	millisecond = 1_000_000
 
-	// The delay that writers may add to twice the fastest write. Large batches need tens of milliseconds, so the short one applies
-	// only while an interactive client gains from it. Such clients of other servers are not seen here.
+	// The delay that writers may add to twice the fastest write. Large batches need tens of milliseconds, so the shorter
+	// delay applies only while an interactive client benefits from it. This server does not know about interactive clients
+	// of other servers.
 	interactiveDelay = 10 * millisecond
 	bulkDelay        = 100 * millisecond
 
@@ -19,24 +20,24 @@ const (
 	// baselinePeriod is how long even the narrowest windows must be slow until the cluster itself counts as slower.
 	baselinePeriod = 5000 * millisecond
 
-	// writeOverhead is what a write counts beyond its body.
+	// writeOverhead is the number of bytes that a write counts in addition to its body.
 	writeOverhead = 32
-	windowMax     = 64 << 20
+	windowMax     = 64 << 20 // in bytes
 )
 
 // Window limits a connection's writes in flight. One write of any size always fits.
 type Window struct {
-	size   int // 0 before the first write
-	bytes  int
-	writes int
+	size   int // the limit in bytes; 0 before the first write
+	bytes  int // in flight
+	writes int // in flight
 	sample sample
 }
 
-// sample is the write in flight whose time is being taken.
+// sample is the write in flight whose latency is being measured.
 type sample struct {
 	position int   // among the writes in flight, from 1; 0 for none
 	at       int64 // when it was submitted
-	bytes    int   // in flight at that time
+	bytes    int   // the bytes in flight at that time
 }
 
 // Full reports whether the next write must wait.
@@ -64,7 +65,7 @@ func (w *Window) Time(now int64) { w.sample = sample{position: w.writes, at: now
 
 // Complete counts the oldest write as answered, and adjusts the window and the baseline if it was timed. owner identifies the
 // connection.
-func (w *Window) Complete(bodyBytes int, now int64, owner uint64, b *Baseline) {
+func (w *Window) Complete(bodyBytes int, now int64, owner uint64, baseline *Baseline) {
 	w.bytes -= bodyBytes + writeOverhead
 	w.writes--
 	if w.sample.position == 0 {
@@ -75,24 +76,24 @@ func (w *Window) Complete(bodyBytes int, now int64, owner uint64, b *Baseline) {
 		return
 	}
 	took := now - w.sample.at
-	b.note(took, now)
+	baseline.note(took, now)
 	if w.writes == 0 && w.sample.bytes == bodyBytes+writeOverhead && bodyBytes <= interactiveBytes {
-		b.interactive = owner
-		b.interactiveUntil = now + interactivePeriod
+		baseline.interactive = owner
+		baseline.interactiveUntil = now + interactivePeriod
 	}
-	w.adjust(took, b.target(owner, now), b)
+	w.adjust(took, baseline.target(owner, now), baseline)
 }
 
-func (w *Window) adjust(took, target int64, b *Baseline) {
+func (w *Window) adjust(took, target int64, baseline *Baseline) {
 	used := w.sample.bytes
 	switch {
-	case took > target && used >= b.WindowMin:
-		if w.size == b.WindowMin {
-			b.suspect = true
+	case took > target && used >= baseline.WindowMin:
+		if w.size == baseline.WindowMin {
+			baseline.fastestIsSuspect = true
 		}
 		// Aim a little below the target, but do not give up more than seven eighths for one slow sync.
-		aim := int(int64(used) * target / took * 3 / 4)
-		w.size = max(min(w.size, max(aim, w.size/8)), b.WindowMin)
+		wantedSize := int(int64(used) * target / took * 3 / 4)
+		w.size = max(min(w.size, max(wantedSize, w.size/8)), baseline.WindowMin)
 	case took > target || used < w.size: // this connection is not the cause, or needs no more
 	case took <= target/4*3:
 		w.size = min(2*used, windowMax)
@@ -101,27 +102,27 @@ func (w *Window) adjust(took, target int64, b *Baseline) {
 	}
 }
 
-// Baseline is what the windows of a server share: how fast writes can be, and who waits for single ones.
+// Baseline is what the windows of a server share: how fast writes can be, and which connection is interactive.
 type Baseline struct {
 	// WindowMin is the narrowest window. Set it before the first use.
 	WindowMin int
 
-	known   bool
-	fastest int64
+	hasSample bool
+	fastest   int64 // the latency of the fastest write
 
 	// Under a sustained flood, no write is as fast as on an idle cluster, so fastest is not forgotten with time. It is replaced by
 	// the fastest write of a period only if it is suspect, because a connection was too slow even with the narrowest window.
-	periodBegan     int64
-	fastestInPeriod int64
-	suspect         bool
+	periodBegan      int64
+	fastestInPeriod  int64
+	fastestIsSuspect bool
 
 	interactive      uint64 // the connection that was last interactive
 	interactiveUntil int64
 }
 
 func (b *Baseline) note(took, now int64) {
-	if !b.known {
-		b.known = true
+	if !b.hasSample {
+		b.hasSample = true
 		b.fastest = took
 		b.beginPeriod(took, now)
 	}
@@ -130,7 +131,7 @@ func (b *Baseline) note(took, now int64) {
 	if now-b.periodBegan < baselinePeriod {
 		return
 	}
-	if b.suspect {
+	if b.fastestIsSuspect {
 		b.fastest = b.fastestInPeriod
 	}
 	b.beginPeriod(took, now)
@@ -139,7 +140,7 @@ func (b *Baseline) note(took, now int64) {
 func (b *Baseline) beginPeriod(took, now int64) {
 	b.periodBegan = now
 	b.fastestInPeriod = took
-	b.suspect = false
+	b.fastestIsSuspect = false
 }
 
 // target returns how long the writes of a connection may take.

@@ -11,22 +11,22 @@ import (
 // Any server can claim a member's number, and with other name servers even its host name. So this server dials the member's
 // address, and notes which data directory answers there (rule a-number-is-no-identity).
 
-// line is a parsed line of /zookeeper/config.
-type line struct {
-	at wire.EnsembleServer
+// parsedLine is a parsed line of /zookeeper/config.
+type parsedLine struct {
+	server wire.EnsembleServer
 	// valid is false for a server without addresses, such as one that runs alone.
 	valid bool
 	// dialable is the address of its server_port; "" if it has none that others can dial, as with the host 0.0.0.0.
 	dialable string
 }
 
-// parse is the only place where this package reads addresses.
-func parse(text string) line {
+// parseLine is the only place where this package reads addresses.
+func parseLine(text string) parsedLine {
 	at, err := wire.ParseEnsembleServer(text)
 	if err != nil {
-		return line{}
+		return parsedLine{}
 	}
-	l := line{at: at, valid: true}
+	l := parsedLine{server: at, valid: true}
 	if !at.Addresses()[0].Anywhere() {
 		l.dialable = at.ElectionAddress()
 	}
@@ -36,10 +36,10 @@ func parse(text string) line {
 // row is a server as a configuration or the node table has it.
 type row struct {
 	zab.Member
-	line
+	parsedLine
 }
 
-func newRow(m zab.Member) row { return row{m, parse(m.Line())} }
+func newRow(m zab.Member) row { return row{m, parseLine(m.Line())} }
 
 // addresses says where a server is, according to each source. Views share these values, so a change replaces a field, and
 // never writes to what the field refers to.
@@ -53,7 +53,7 @@ type addresses struct {
 	// moved is an address of its server_port that only the node table of another member has.
 	moved string
 	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
-	announced line
+	announced parsedLine
 	// answers says which data directory has answered where, the oldest first.
 	answers []answer
 }
@@ -64,21 +64,21 @@ type answer struct {
 	incarnation zab.Incarnation
 }
 
-// answersMax limits the addresses of one server that are remembered. It has fewer at a time: two in the configurations in
-// force, those in node tables, and its own.
+// answersMax limits the addresses of one server that are remembered. A server has fewer than that at any one time: two in
+// the configurations in force, those in node tables, and its own.
 const answersMax = 8
 
 // lineOf returns m's addresses. It parses them only if m is of a configuration that the roster has not seen yet.
-func (a *addresses) lineOf(m *zab.Member) line {
+func (a *addresses) lineOf(m *zab.Member) parsedLine {
 	for i := range a.configured {
 		if a.configured[i].Address == m.Address {
-			return a.configured[i].line
+			return a.configured[i].parsedLine
 		}
 	}
 	if a.listed != nil && a.listed.Address == m.Address {
-		return a.listed.line
+		return a.listed.parsedLine
 	}
-	return parse(m.Line())
+	return parseLine(m.Line())
 }
 
 // expected returns where the server belongs: by the configurations in force, the newest first, and by the node tables of
@@ -116,8 +116,8 @@ func (a *addresses) atAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return slices.Contains(a.answers, answer{address, inc})
 }
 
-// answeredAt returns the data directory that has last answered at an address; zero for none.
-func (a *addresses) answeredAt(address string) zab.Incarnation {
+// directoryAt returns the data directory that has last answered at an address; zero for none.
+func (a *addresses) directoryAt(address string) zab.Incarnation {
 	for _, known := range a.answers {
 		if known.address == address {
 			return known.incarnation
@@ -126,15 +126,15 @@ func (a *addresses) answeredAt(address string) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reachedAt returns the host of a data directory that has answered at its member's address, if the member has left the one in
-// this server's node table, as after 'node replace'; "" otherwise.
+// reachedAt returns the host of a data directory that has answered at its member's address, if the member no longer has the
+// address in this server's node table, as after 'node replace'; "" otherwise.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
 	if !a.listedWasInForce || slices.Contains(a.answers, answer{a.listed.dialable, inc}) {
 		return ""
 	}
 	for i := range a.configured {
 		if member := &a.configured[i]; slices.Contains(a.answers, answer{member.dialable, inc}) {
-			return member.at.Host
+			return member.server.Host
 		}
 	}
 	return ""
@@ -161,15 +161,15 @@ func appendLimited[V any](list []V, v V, limit int) []V {
 
 // Announce stores the line that a server gives for itself, and reports whether that is new.
 func (r *Roster) Announce(id zxid.ServerID, text string) (isNew bool) {
-	given := parse(text)
-	if given.dialable == "" {
+	parsed := parseLine(text)
+	if parsed.dialable == "" {
 		return false
 	}
 	s := r.recordUnlessFull(id)
-	if s.announced.at.Line() == given.at.Line() {
+	if s.announced.server.Line() == parsed.server.Line() {
 		return false
 	}
-	s.announced = given
+	s.announced = parsed
 	return true
 }
 
@@ -212,7 +212,7 @@ func (r *Roster) memberContacts() (contacts contactList) {
 			m := &cfg.Members[i]
 			members[m.ID] = true
 			if l := r.find(m.ID).lineOf(m); l.valid {
-				add(m.ID, placeOf(&l.at))
+				add(m.ID, placeOf(&l.server))
 			}
 		}
 	}
@@ -228,7 +228,7 @@ func (r *Roster) memberContacts() (contacts contactList) {
 	for i := range contacts {
 		id := contacts[i].ID
 		if announced := r.find(id).announced; announced.valid {
-			add(id, placeOf(&announced.at))
+			add(id, placeOf(&announced.server))
 		}
 	}
 	return contacts
@@ -240,7 +240,7 @@ func (l contactList) index(id zxid.ServerID) int {
 	return slices.IndexFunc(l, func(c Contact) bool { return c.ID == id })
 }
 
-// add adds a place of a server, unless it is incomplete or known.
+// add adds a pair of addresses of a server, unless it is incomplete or already listed.
 func (l *contactList) add(id zxid.ServerID, at Place) {
 	if at.ServerAddress == "" || at.LeaderAddress == "" {
 		return

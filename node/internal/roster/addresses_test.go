@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// production returns server 1 of a cluster with the voters 1 and 2 and the observer 3, on hosts a1 to a3. Its node table has server 2
+// runningRoster returns server 1 of a cluster with the voters 1 and 2 and the observer 3, on hosts a1 to a3. Its node table has server 2
 // on host b2, and a server 4.
-func production() (*Roster, *zab.Configuration) {
+func runningRoster() (*Roster, *zab.Configuration) {
 	cfg := &zab.Configuration{Cluster: [16]byte{7}}
 	var table []zab.Member
 	for i, host := range []string{"a1", "b2", "a3", "a4"} {
@@ -29,7 +29,7 @@ func production() (*Roster, *zab.Configuration) {
 func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 	empty, outsider := zab.Incarnation{8}, zab.Incarnation{9}
 	for id, address := range map[zxid.ServerID]string{2: "a2:2", 3: "a3:2", 4: "a4:2"} {
-		r, _ := production()
+		r, _ := runningRoster()
 		follows := func(inc zab.Incarnation) error { // both claim the right address
 			_, err := r.Greet(&Hello{Server: id, Incarnation: inc, Follows: true, Row: fmt.Sprintf("server.%d=a%d:1:2", id, id)})
 			return err
@@ -50,7 +50,7 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 
 // One server's table is enough for a copy of the data, but not for a vote.
 func TestOneTableGivesNoVote(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Dialled: true, Address: "b2:2"}
 	if _, err := r.Greet(&moved); err == nil {
 		t.Error("the member's address is not tried, although it may lead to the same server")
@@ -69,24 +69,24 @@ func TestOneTableGivesNoVote(t *testing.T) {
 
 // A server that has lost its disk cannot tell outsiders from founders at first. They must not keep the members out.
 func TestMembersDisplaceOutsiders(t *testing.T) {
-	table, _ := production()
+	table, _ := runningRoster()
 	r := New(Options{Self: 1, Table: table.opt.Table})
 	member, outsider := zab.Incarnation{2}, zab.Incarnation{9}
 	r.Answered(2, member, "b2:2")
 	if v, err := r.Greet(&Hello{Server: 2, Incarnation: member, Present: outsider}); err != nil || !v.Replace {
 		t.Errorf("the member after the outsider: %+v, %v", v, err)
 	}
-	for _, in := range []Hello{{Present: member}, {Follows: true}} {
-		in.Server, in.Incarnation = 2, outsider
-		if _, err := r.Greet(&in); err == nil {
-			t.Errorf("accepted: %+v", in)
+	for _, hello := range []Hello{{Present: member}, {Follows: true}} {
+		hello.Server, hello.Incarnation = 2, outsider
+		if _, err := r.Greet(&hello); err == nil {
+			t.Errorf("accepted: %+v", hello)
 		}
 	}
 }
 
 // An empty server may connect while a guest with the same number is reconnecting. It must not keep the guest out.
 func TestGuestsDisplaceOutsiders(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
 	outsider := Hello{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
 	if _, err := r.Greet(&outsider); err != nil {
@@ -99,14 +99,14 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 	if _, err := r.Greet(&outsider); err == nil {
 		t.Error("the outsider has displaced the guest")
 	}
-	if known, _ := r.Guest(5); known.At.Host != "a5" {
-		t.Errorf("the guest is dialled at %s", known.At.Host)
+	if pass, _ := r.Guest(5); pass.At.Host != "a5" {
+		t.Errorf("the guest is dialled at %s", pass.At.Host)
 	}
 }
 
 // While servers are restarted with an edited table, the leader may be the last one to get it.
 func TestTableOfAnotherMemberGivesData(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, Row: "server.2=c2:1:2"}
 	r.Answered(2, moved.Incarnation, "c2:2")
 	if v, err := r.Greet(&moved); err == nil || v.Moved {

@@ -46,8 +46,8 @@ func Reported(m *zab.Message) zxid.Zxid {
 type directory struct {
 	incarnation zab.Incarnation
 	latestRun   uint64    // the newest run that has answered at the server's address
-	runs        []uint64  // the last ones that were accepted
-	progress    zxid.Zxid // that it has reported as durable
+	runs        []uint64  // the last runs that were accepted
+	progress    zxid.Zxid // the highest progress that it has reported as durable
 }
 
 const (
@@ -55,15 +55,15 @@ const (
 	// so a server that starts with another one must not erase what is known of the one that has the vote, or is about to
 	// get it.
 	directoriesMax = 4
-	// runsMax limits directory.runs. More than one is in use only while a copy runs beside its original.
+	// runsMax limits directory.runs. More than one is in use only while a copy runs at the same time as its original.
 	runsMax = 8
 )
 
 // directory returns what is known of a data directory, or nil.
 func (s *server) directory(inc zab.Incarnation) *directory {
-	for _, d := range s.directories {
-		if d.incarnation == inc {
-			return d
+	for _, dir := range s.directories {
+		if dir.incarnation == inc {
+			return dir
 		}
 	}
 	return nil
@@ -76,9 +76,9 @@ func (s *server) noteDirectory(inc zab.Incarnation) *directory {
 	if noted == nil {
 		noted = &directory{incarnation: inc}
 	}
-	others := slices.DeleteFunc(s.directories, func(d *directory) bool { return d == noted })
+	others := slices.DeleteFunc(s.directories, func(dir *directory) bool { return dir == noted })
 	if len(others) == directoriesMax {
-		i := slices.IndexFunc(others, func(d *directory) bool { return d.incarnation != s.boundDirectory() })
+		i := slices.IndexFunc(others, func(dir *directory) bool { return dir.incarnation != s.boundDirectory() })
 		others = slices.Delete(others, i, i+1)
 	}
 	s.directories = append(others, noted)
@@ -86,30 +86,30 @@ func (s *server) noteDirectory(inc zab.Incarnation) *directory {
 }
 
 // noteRun remembers a server that was accepted. Only a run that answers where the server belongs outdates earlier ones: any
-// other may be a copy that was started beside the original.
+// other may be a copy that was started while the original runs.
 func (s *server) noteRun(h *Hello) {
-	d := s.noteDirectory(h.Incarnation)
+	dir := s.noteDirectory(h.Incarnation)
 	if !h.Dialled && !h.Follows {
-		s.heard = h.Incarnation
+		s.heartbeatDirectory = h.Incarnation
 	}
-	if !slices.Contains(d.runs, h.Run) {
-		d.runs = appendLimited(d.runs, h.Run, runsMax)
+	if !slices.Contains(dir.runs, h.Run) {
+		dir.runs = appendLimited(dir.runs, h.Run, runsMax)
 	}
 	expected := s.expected()
-	inPlace := len(expected) == 0 || slices.Contains(expected, h.Address)
-	if h.Dialled && inPlace {
-		d.latestRun = h.Run
+	atExpectedAddress := len(expected) == 0 || slices.Contains(expected, h.Address)
+	if h.Dialled && atExpectedAddress {
+		dir.latestRun = h.Run
 	}
 	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
-	d.progress = max(d.progress, Progress(h.Progress.Epoch(), 0))
+	dir.progress = max(dir.progress, Progress(h.Progress.Epoch(), 0))
 }
 
 // NoteDurable notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory
 // that was accepted last on server_port.
 func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
 	s := r.find(id)
-	if d := s.directory(cmp.Or(inc, s.heard)); d != nil {
-		d.progress = max(d.progress, progress)
+	if dir := s.directory(cmp.Or(inc, s.heartbeatDirectory)); dir != nil {
+		dir.progress = max(dir.progress, progress)
 	}
 }
 
@@ -119,14 +119,14 @@ func (r *Roster) checkCopy(h *Hello) error {
 	if r.voter(h.Server) == nil || s.boundDirectory() != h.Incarnation {
 		return nil // it has no vote
 	}
-	d := s.directory(h.Incarnation)
-	if d == nil || h.Run == 0 {
+	dir := s.directory(h.Incarnation)
+	if dir == nil || h.Run == 0 {
 		return nil // there is nothing to compare
 	}
-	if h.Progress != 0 && h.Progress < d.progress && !slices.Contains(d.runs, h.Run) {
-		return &OlderCopyError{Server: h.Server, Had: d.progress, Has: h.Progress}
+	if h.Progress != 0 && h.Progress < dir.progress && !slices.Contains(dir.runs, h.Run) {
+		return &OlderCopyError{Server: h.Server, Had: dir.progress, Has: h.Progress}
 	}
-	if h.Run != d.latestRun && bootOf(h.Run) <= bootOf(d.latestRun) {
+	if h.Run != dir.latestRun && bootOf(h.Run) <= bootOf(dir.latestRun) {
 		return &OlderCopyError{Server: h.Server}
 	}
 	return nil

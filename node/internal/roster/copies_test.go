@@ -9,7 +9,7 @@ import (
 )
 
 func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	inc := cfg.Member(2).Incarnation
 	refused := func(boot uint64, progress zxid.Zxid) bool {
 		t.Helper()
@@ -45,14 +45,14 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 }
 
 // A copy that is started on another machine must not cost the original its vote.
-func TestCopyBesideTheOriginal(t *testing.T) {
-	r, cfg := production()
+func TestRunningCopyDoesNotOutdateTheOriginal(t *testing.T) {
+	r, cfg := runningRoster()
 	original := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
-	beside := original
-	beside.Run, beside.Progress, beside.Address = RunNumber(2, 0), zxid.New(1, 5), "elsewhere:2"
-	for i, in := range []Hello{original, beside, original} {
-		if _, err := r.Greet(&in); err != nil {
+	duplicate := original
+	duplicate.Run, duplicate.Progress, duplicate.Address = RunNumber(2, 0), zxid.New(1, 5), "elsewhere:2"
+	for i, hello := range []Hello{original, duplicate, original} {
+		if _, err := r.Greet(&hello); err != nil {
 			t.Errorf("hello %d: %v", i+1, err)
 		}
 	}
@@ -60,7 +60,7 @@ func TestCopyBesideTheOriginal(t *testing.T) {
 
 // A voter that is started empty gets no vote without a quorum. An operator may try an older copy of its directory next.
 func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	voter := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
 	if _, err := r.Greet(&voter); err != nil {

@@ -47,7 +47,8 @@ func (e *RivalError) Error() string {
 // OlderCopyError refuses a member whose data directory was replaced by an older copy.
 type OlderCopyError struct {
 	Server zxid.ServerID
-	// It had reported Had as durable, but has started with Has. Both are 0 if it only lacks runs.
+	// It had reported Had as durable, but has started with Has. Both are 0 if the only evidence is that it has been started
+	// fewer times than before.
 	Had, Has zxid.Zxid
 }
 

@@ -53,46 +53,46 @@ type Verdict struct {
 
 // Greet decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
 // other clusters, duplicate server numbers, guests and different node tables.
-func (r *Roster) Greet(h *Hello) (v Verdict, err error) {
+func (r *Roster) Greet(h *Hello) (verdict Verdict, err error) {
 	if h.Server == r.opt.Self {
-		return v, fmt.Errorf("another server was started with this server's number, %d; give each server its own", h.Server)
+		return verdict, fmt.Errorf("another server was started with this server's number, %d; give each server its own", h.Server)
 	}
 	if err := r.checkCluster(h); err != nil {
-		return v, err
+		return verdict, err
 	}
-	claimed := parse(h.Row)
-	v.MayReplaceLost = r.mayReplaceLost(h, &claimed)
-	v.Moved, err = r.checkAddress(h, &claimed)
+	claimed := parseLine(h.Row)
+	verdict.MayReplaceLost = r.mayReplaceLost(h, &claimed)
+	verdict.Moved, err = r.checkAddress(h, &claimed)
 	if err != nil {
-		return v, err
+		return verdict, err
 	}
 	if err := r.checkReplaced(h, &claimed); err != nil {
 		return Verdict{}, err
 	}
 	if err := r.checkCopy(h); err != nil {
-		return v, err
+		return verdict, err
 	}
 	if h.Present != (zab.Incarnation{}) {
 		if h.Present != h.Incarnation && !r.displaces(h) {
-			return v, fmt.Errorf("another server with number %d and a different data directory is already connected; "+
+			return verdict, fmt.Errorf("another server with number %d and a different data directory is already connected; "+
 				"stop one of them", h.Server)
 		}
-		v.Replace = true
+		verdict.Replace = true
 	}
 	if err := r.compareTables(h); err != nil {
-		return v, err
+		return verdict, err
 	}
 	if !r.find(h.Server).relation.isMember() {
-		v.NewGuest, err = r.greetGuest(h, &claimed)
+		verdict.NewGuest, err = r.greetGuest(h, &claimed)
 		if err != nil {
-			return v, err
+			return verdict, err
 		}
 	}
 	r.record(h.Server).noteRun(h)
 	if claimed.valid && claimed.dialable == "" {
-		v.ReachedAt = r.find(h.Server).reachedAt(h.Incarnation)
+		verdict.ReachedAt = r.find(h.Server).reachedAt(h.Incarnation)
 	}
-	return v, nil
+	return verdict, nil
 }
 
 // checkCluster refuses servers of other clusters. If this server has no history, it may have lost its disk; then it belongs
@@ -124,37 +124,37 @@ func (r *Roster) checkCluster(h *Hello) error {
 
 // checkAddress refuses an empty server that has a member's number, until it has answered where that member belongs. A server
 // that has data was admitted before, perhaps by a configuration that this server has missed. moved is Verdict.Moved.
-func (r *Roster) checkAddress(h *Hello, claimed *line) (moved bool, err error) {
+func (r *Roster) checkAddress(h *Hello, claimed *parsedLine) (moved bool, err error) {
 	firstAnswer := r.Answered(h.Server, h.Incarnation, h.Address)
-	s := r.find(h.Server)
-	if !s.relation.isMember() {
+	record := r.find(h.Server)
+	if !record.relation.isMember() {
 		return false, nil
 	}
-	if s.boundDirectory() == h.Incarnation {
-		s.tableHash = h.TableHash
+	if record.boundDirectory() == h.Incarnation {
+		record.tableHash = h.TableHash
 		return false, nil
 	}
 	moved = r.hasMoved(h, claimed)
 	if moved {
-		s.moved = claimed.dialable
+		record.moved = claimed.dialable
 	}
 	// Founders greet each other at once. They have found each other by the time one of them follows.
 	founding := len(r.inForce) == 0 && !h.Follows
-	if h.empty() && !founding && !s.verified(h.Incarnation) {
+	if h.empty() && !founding && !record.verified(h.Incarnation) {
 		return moved, r.wrongAddress(h, claimed)
 	}
 	// Two addresses can lead to one server, and the transport stays with the first that works. So refuse that one once.
 	voter := r.voter(h.Server)
-	if firstAnswer && voter != nil && !s.atAddress(voter, h.Incarnation) {
+	if firstAnswer && voter != nil && !record.atAddress(voter, h.Incarnation) {
 		return moved, fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
-			h.Server, h.Address, s.lineOf(voter).dialable)
+			h.Server, h.Address, record.lineOf(voter).dialable)
 	}
 	return moved, nil
 }
 
 // hasMoved reports whether a server has a new address, and the same node table as a member. Then that member's table has the
 // address too. So a server that has moved gets data while the others are restarted, whichever of them leads.
-func (r *Roster) hasMoved(h *Hello, claimed *line) bool {
+func (r *Roster) hasMoved(h *Hello, claimed *parsedLine) bool {
 	if h.TableHash == 0 || claimed.dialable == "" {
 		return false
 	}
@@ -170,13 +170,13 @@ func (r *Roster) hasMoved(h *Hello, claimed *line) bool {
 }
 
 // wrongAddress is the reason to refuse a server that has not answered where it belongs.
-func (r *Roster) wrongAddress(h *Hello, claimed *line) error {
+func (r *Roster) wrongAddress(h *Hello, claimed *parsedLine) error {
 	if why := r.find(h.Server).problem.handshake; why != "" {
 		return fmt.Errorf("server %d cannot be recognized, because the connection back to it fails: %s", h.Server, why)
 	}
 	where := ""
 	if claimed.valid {
-		where = " at " + claimed.at.ElectionAddress()
+		where = " at " + claimed.server.ElectionAddress()
 	}
 	return fmt.Errorf("a server%s has the number %d, but it is not the one that answers at %s, where this cluster has server %d: "+
 		"if it belongs to another cluster, correct its node table; if server %d has moved, run 'zabkeeper node replace'; "+
@@ -185,17 +185,17 @@ func (r *Roster) wrongAddress(h *Hello, claimed *line) error {
 
 // displaces reports whether a server may replace the connection of another data directory with the same number.
 func (r *Roster) displaces(h *Hello) bool {
-	s := r.find(h.Server)
-	if s.relation == Guest && s.pass.Unproven && !h.empty() {
+	record := r.find(h.Server)
+	if record.relation == Guest && record.pass.Unproven && !h.empty() {
 		return true
 	}
-	switch s.preferredDirectory() {
+	switch record.preferredDirectory() {
 	case h.Incarnation:
 		return true
 	case h.Present:
 		return false
 	}
-	return s.verified(h.Incarnation) && !s.verified(h.Present)
+	return record.verified(h.Incarnation) && !record.verified(h.Present)
 }
 
 // compareTables stops this server if it cannot go on with its node table. To found a cluster, servers must agree on the
@@ -208,8 +208,8 @@ func (r *Roster) compareTables(h *Hello) error {
 		return nil
 	}
 	differences := r.opt.TableDiffers(h.Server, h.TableText)
-	if wrong, is := errors.AsType[*MisconfiguredError](differences); is {
-		return wrong
+	if misconfigured, ok := errors.AsType[*MisconfiguredError](differences); ok {
+		return misconfigured
 	}
 	founding := r.cluster == noCluster && h.empty()
 	if differences != nil && founding {
@@ -220,20 +220,20 @@ func (r *Roster) compareTables(h *Hello) error {
 
 // greetGuest accepts a server that is not a member if the cluster exists and the server says how to reach it. isNew is
 // Verdict.NewGuest.
-func (r *Roster) greetGuest(h *Hello, claimed *line) (isNew bool, err error) {
+func (r *Roster) greetGuest(h *Hello, claimed *parsedLine) (isNew bool, err error) {
 	if r.cluster == noCluster && r.expectedCluster == noCluster {
 		return false, fmt.Errorf("server %d is not in the node table, and this cluster does not exist yet", h.Server)
 	}
-	if !claimed.valid || h.Server == 0 || claimed.at.Number != uint32(h.Server) {
+	if !claimed.valid || h.Server == 0 || claimed.server.Number != uint32(h.Server) {
 		return false, fmt.Errorf("server %d is not a member; start it with --join to add it", h.Server)
 	}
-	pass := Pass{At: claimed.at}
+	pass := Pass{At: claimed.server}
 	listed := r.find(h.Server).listed
 	if listed != nil && claimed.dialable == "" { // it learns its address from this server
 		if !listed.valid {
 			return false, fmt.Errorf("server %d has no address, neither in its own node table nor in this server's", h.Server)
 		}
-		pass.At = listed.at
+		pass.At = listed.server
 	}
 	switch {
 	case r.mayFollow(h):
@@ -256,16 +256,16 @@ func (r *Roster) mayFollow(h *Hello) bool {
 	if r.opt.Open || h.Permission == LetIn {
 		return true
 	}
-	s := r.find(h.Server)
-	if h.Incarnation != (zab.Incarnation{}) && h.Incarnation == s.pass.Incarnation {
+	record := r.find(h.Server)
+	if h.Incarnation != (zab.Incarnation{}) && h.Incarnation == record.pass.Incarnation {
 		return true
 	}
-	return s.listed != nil && s.verified(h.Incarnation)
+	return record.listed != nil && record.verified(h.Incarnation)
 }
 
 // YieldsTo reports whether this server must stop, because another one that it has dialled belongs to another cluster: it is
 // alone in its own, and the other server has a lower number, or is not alone. Call it only for a server that has just
-// started; one that has run for a while goes on, whatever appears.
+// started; a server that has run for a while keeps running in any case.
 func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 	alone := len(r.inForce) == 1 && len(r.inForce[0].Members) == 1
 	if !alone || r.find(id).listed == nil {

@@ -13,7 +13,7 @@ import (
 func noneConnected(zxid.ServerID) bool { return false }
 
 // rosters returns server 1 of three before its cluster is founded, as a member of cluster 7, and standalone.
-func rosters() (blank, member, lone *Roster) {
+func rosters() (blank, member, standalone *Roster) {
 	table := []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
 	differs := func(server zxid.ServerID, text string) error {
 		return fmt.Errorf("the table of server %d says %s", server, text)
@@ -23,23 +23,23 @@ func rosters() (blank, member, lone *Roster) {
 	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}},
 		{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}}, {ID: 3}}}
 	member.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
-	lone = New(Options{Self: 1, Table: table[:1]})
-	return blank, member, lone
+	standalone = New(Options{Self: 1, Table: table[:1]})
+	return blank, member, standalone
 }
 
 func TestGreet(t *testing.T) {
-	blank, member, lone := rosters()
+	blank, member, standalone := rosters()
 	joining := New(Options{Self: 9, Table: blank.opt.Table, Joins: true})
 	restored := New(Options{Self: 1, Table: blank.opt.Table, NoBootstrap: true})
 	ours, foreign := [16]byte{7}, [16]byte{8}
 	right, second := zab.Incarnation{2}, zab.Incarnation{66}
 	const row = "server.4=d:1:2"
-	for _, c := range []struct {
-		name string
-		r    *Roster
-		in   Hello
-		want string // part of the refusal; empty for none
-		v    Verdict
+	for _, test := range []struct {
+		name  string
+		r     *Roster
+		hello Hello
+		want  string // part of the refusal; empty for none
+		v     Verdict
 	}{
 		{"a member", member, Hello{Server: 2, Incarnation: right, Cluster: ours}, "", Verdict{}},
 		{"its own number", member, Hello{Server: 1, Cluster: ours}, "this server's number", Verdict{}},
@@ -63,20 +63,20 @@ func TestGreet(t *testing.T) {
 		{"the others' cluster", blank, Hello{Server: 2, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"the rest of it", blank, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
 		{"a later member of it", blank, Hello{Server: 4, Row: row, Cluster: ours}, "", Verdict{NewGuest: true}},
-		{"the backup of a lost cluster", lone, Hello{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
+		{"the backup of a lost cluster", standalone, Hello{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
 		{"a founder, after the data was lost", restored, Hello{Server: 2, Dialled: true}, "start no new one", Verdict{}},
 		{"its cluster, after the data was lost", restored, Hello{Server: 3, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"a cluster to join", joining, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
 	} {
-		v, err := c.r.Greet(&c.in)
-		if v != c.v || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %+v, %v; want %+v, %q", c.name, v, err, c.v, c.want)
+		v, err := test.r.Greet(&test.hello)
+		if v != test.v || (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %+v, %v; want %+v, %q", test.name, v, err, test.v, test.want)
 		}
 		if wrong := (*MisconfiguredError)(nil); errors.As(err, &wrong) {
-			t.Errorf("%s stops this server: %v", c.name, err)
+			t.Errorf("%s stops this server: %v", test.name, err)
 		}
 	}
-	if _, err := lone.Greet(&Hello{Server: 2, Cluster: ours}); !errors.As(err, new(*MisconfiguredError)) {
+	if _, err := standalone.Greet(&Hello{Server: 2, Cluster: ours}); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a lone server that others know: %v", err)
 	}
 }
@@ -85,23 +85,23 @@ func TestGreet(t *testing.T) {
 // never stop this one with its own table. One that this server has dialled can tell it its own address at any time.
 func TestGreetComparesTables(t *testing.T) {
 	blank, member, _ := rosters()
-	in := Hello{Server: 2, TableHash: 6, TableText: "nonsense"}
-	if _, err := blank.Greet(&in); err != nil {
+	hello := Hello{Server: 2, TableHash: 6, TableText: "nonsense"}
+	if _, err := blank.Greet(&hello); err != nil {
 		t.Errorf("an accepted server with another table: %v", err)
 	}
-	in.Dialled = true
-	if _, err := blank.Greet(&in); !errors.As(err, new(*MisconfiguredError)) {
+	hello.Dialled = true
+	if _, err := blank.Greet(&hello); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a server of the table with another one: %v", err)
 	}
-	if _, err := member.Greet(&in); err != nil {
+	if _, err := member.Greet(&hello); err != nil {
 		t.Errorf("after the founding: %v", err)
 	}
 	member.opt.TableDiffers = func(zxid.ServerID, string) error { return &MisconfiguredError{errors.New("known as a")} }
-	if _, err := member.Greet(&in); !errors.As(err, new(*MisconfiguredError)) {
+	if _, err := member.Greet(&hello); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a server without its own address: %v", err)
 	}
-	in.Server, in.Row = 4, "server.4=d:1:2"
-	if _, err := member.Greet(&in); err != nil {
+	hello.Server, hello.Row = 4, "server.4=d:1:2"
+	if _, err := member.Greet(&hello); err != nil {
 		t.Errorf("a server that is not in the table stops this one: %v", err)
 	}
 }
@@ -135,7 +135,7 @@ func TestGreetRefusesOldCopies(t *testing.T) {
 	_, member, _ := rosters()
 	inc := zab.Incarnation{9}
 	member.Configure(nil, []*zab.Configuration{{Members: []zab.Member{{ID: 2, Voter: true, Incarnation: inc}}}}, noneConnected)
-	for _, c := range []struct {
+	for _, test := range []struct {
 		boot, random uint64
 		dialled, ok  bool
 	}{
@@ -144,9 +144,9 @@ func TestGreetRefusesOldCopies(t *testing.T) {
 		{9, 0, false, true}, {8, 0, true, true}, // runs of unverified servers do not count
 		{8, 1, false, false},
 	} {
-		_, err := member.Greet(&Hello{Server: 2, Incarnation: inc, Run: RunNumber(c.boot, c.random), Dialled: c.dialled})
-		if (err == nil) != c.ok {
-			t.Errorf("run %d/%d: %v", c.boot, c.random, err)
+		_, err := member.Greet(&Hello{Server: 2, Incarnation: inc, Run: RunNumber(test.boot, test.random), Dialled: test.dialled})
+		if (err == nil) != test.ok {
+			t.Errorf("run %d/%d: %v", test.boot, test.random, err)
 		}
 	}
 }
@@ -173,9 +173,9 @@ func TestGuestsAreLimited(t *testing.T) {
 
 func TestOnlyInvitedServersFollow(t *testing.T) {
 	_, member, _ := rosters()
-	greet := func(in Hello) error {
-		in.Follows = true
-		_, err := member.Greet(&in)
+	greet := func(hello Hello) error {
+		hello.Follows = true
+		_, err := member.Greet(&hello)
 		return err
 	}
 	outsider := Hello{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}}
@@ -218,13 +218,13 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 
 func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 	_, member, _ := rosters()
-	back := Endpoint{Dialled: true, Server: 2}
-	member.Failed(back, Failure{Text: "the certificate is for another host", Handshake: true})
+	toServer2 := Endpoint{Dialled: true, Server: 2}
+	member.Failed(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, Row: "server.2=d:1:2"}
-	if err := member.wrongAddress(empty, &line{}); !strings.Contains(err.Error(), "the certificate is for another host") {
+	if err := member.wrongAddress(empty, &parsedLine{}); !strings.Contains(err.Error(), "the certificate is for another host") {
 		t.Errorf("got %v", err)
 	}
-	member.Connected(back)
+	member.Connected(toServer2)
 	if why := member.find(2).problem.handshake; why != "" {
 		t.Errorf("after a good connection: %s", why)
 	}

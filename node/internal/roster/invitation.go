@@ -37,7 +37,9 @@ func GuestPath(inc zab.Incarnation) string {
 }
 
 // GuestNumber returns the number of the guest whose znode has this data; 0 if there is none.
-func GuestNumber(data []byte) zxid.ServerID { return zxid.ServerID(parse(string(data)).at.Number) }
+func GuestNumber(data []byte) zxid.ServerID {
+	return zxid.ServerID(parseLine(string(data)).server.Number)
+}
 
 // ServersOnly returns an entry of an access list that allows only the super user.
 func ServersOnly() wire.ACL {
@@ -88,8 +90,8 @@ func Redeem(h *Hello) []byte {
 var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to " +
 	"another cluster; 'zabkeeper node invite' prints a new one")
 
-// errEarlierWithoutToken also keeps such a program out of elections. Once it knows a leader, it waits for the data in
-// silence.
+// errEarlierWithoutToken refuses a program of a release before 0.4.0 that has no token, even for elections. If such a
+// program learned of a leader, it would wait for the data without reporting an error.
 var errEarlierWithoutToken = errors.New("a zabkeeper before 0.4.0, such as its 'backup create', cannot prove that it may " +
 	"follow; upgrade that program, and start it again")
 

@@ -28,11 +28,11 @@ type Failure struct {
 
 // problem is what has happened at one endpoint since the last good connection.
 type problem struct {
-	failures    int
-	reported    []string // the texts of the failures that were worth reporting
-	explanation string
-	handshake   string // why TLS has failed last; "" if it has not
-	quietSweeps int    // since the last failure; counted only for callers
+	failures           int
+	reported           []string // the texts of the failures that were worth reporting
+	explanation        string
+	handshake          string // why TLS has failed last; "" if it has not
+	sweepsSinceFailure int    // counted only for callers
 }
 
 const (
@@ -45,15 +45,15 @@ const (
 	reasonsMax = 4
 )
 
-// Failed notes a failure, and reports whether to log it: the first one that is not normal, and refusals for other reasons
-// after it.
+// Failed notes a failure, and reports whether to log it: the first failure beyond Failure.Normal is logged, and after it
+// each refusal with a new reason.
 func (r *Roster) Failed(at Endpoint, f Failure) (report bool) {
 	p := r.problemAt(at)
 	if p == nil {
 		return false
 	}
 	p.failures++
-	p.quietSweeps = 0
+	p.sweepsSinceFailure = 0
 	if p.failures <= f.Normal {
 		return false
 	}
@@ -96,8 +96,8 @@ func (r *Roster) Connected(at Endpoint) {
 
 func (r *Roster) sweepCallers() {
 	for host, p := range r.callers {
-		p.quietSweeps++
-		if p.quietSweeps >= callerSweeps {
+		p.sweepsSinceFailure++
+		if p.sweepsSinceFailure >= callerSweeps {
 			delete(r.callers, host)
 		}
 	}

@@ -26,15 +26,15 @@ const (
 	admitted event = iota // it gets a pass: Greet has accepted it, or it was removed while connected
 	added                 // a configuration in force names it
 	removed               // no configuration in force names it
-	left                  // it was not connected at two sweeps in a row
+	departed              // it was not connected at two sweeps in a row
 )
 
 // transitions has the relation after each event.
 var transitions = [...][4]Relation{
-	Outsider:   {admitted: Guest, added: Member, removed: Outsider, left: Outsider},
-	Guest:      {admitted: Guest, added: AddedGuest, removed: Guest, left: Outsider},
-	AddedGuest: {admitted: AddedGuest, added: AddedGuest, removed: Guest, left: Member},
-	Member:     {admitted: AddedGuest, added: Member, removed: Outsider, left: Member},
+	Outsider:   {admitted: Guest, added: Member, removed: Outsider, departed: Outsider},
+	Guest:      {admitted: Guest, added: AddedGuest, removed: Guest, departed: Outsider},
+	AddedGuest: {admitted: AddedGuest, added: AddedGuest, removed: Guest, departed: Member},
+	Member:     {admitted: AddedGuest, added: Member, removed: Outsider, departed: Member},
 }
 
 // apply is the only function that changes a relation.

@@ -16,7 +16,7 @@ import (
 type ReplacedError struct {
 	Server zxid.ServerID
 	At     string // the server_port of the refused machine; "" if it gives none
-	Member string // that of the member
+	Member string // the server_port of the member that has the vote now
 }
 
 func (e *ReplacedError) Error() string {
@@ -41,7 +41,7 @@ func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
 
 // checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. There it may get the
 // vote back, as when a server was started without its volume by mistake.
-func (r *Roster) checkReplaced(h *Hello, claimed *line) error {
+func (r *Roster) checkReplaced(h *Hello, claimed *parsedLine) error {
 	if h.VotesAsOf == 0 || h.VotesAsOf >= r.committedAt {
 		return nil
 	}
@@ -63,9 +63,9 @@ func (r *Roster) checkReplaced(h *Hello, claimed *line) error {
 
 // replacedMachine is the last machine with a server's number that checkReplaced has refused.
 type replacedMachine struct {
-	directory   zab.Incarnation
-	refusal     *ReplacedError // nil for none
-	quietSweeps int
+	directory       zab.Incarnation
+	refusal         *ReplacedError // nil for none
+	sweepsSinceCall int
 }
 
 func (m *replacedMachine) forget(inc zab.Incarnation) {
@@ -76,8 +76,8 @@ func (m *replacedMachine) forget(inc zab.Incarnation) {
 
 // sweep forgets a machine that has not called between two sweeps. One that runs calls several times a second.
 func (m *replacedMachine) sweep() {
-	m.quietSweeps++
-	if m.quietSweeps > 1 {
+	m.sweepsSinceCall++
+	if m.sweepsSinceCall > 1 {
 		*m = replacedMachine{}
 	}
 }

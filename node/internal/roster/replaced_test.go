@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// In production, server 2 has the data directory 2 at a2, and the node table still has it at b2.
+// In runningRoster, server 2 has the data directory 2 at a2, and the node table still has it at b2.
 var formerDirectory = zab.Incarnation{22}
 
 func TestReplacedDirectoryIsRefused(t *testing.T) {
@@ -24,7 +24,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 		"it has never had the vote":          {Hello{}, false},
 		"it knows later members":             {Hello{VotesAsOf: 150}, false},
 	} {
-		r, cfg := production()
+		r, cfg := runningRoster()
 		r.NoteCommitted(committedAt)
 		h := test.hello
 		h.Server, h.Incarnation, h.Cluster, h.Row = 2, formerDirectory, cfg.Cluster, "server.2=b2:1:2"
@@ -36,7 +36,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 }
 
 func TestReplacedMachineIsNamedWhileItRuns(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	r.NoteCommitted(100)
 	_, refusal := r.Greet(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, Row: "server.2=b2:1:2", VotesAsOf: 50})
 	r.Sweep(noneConnected)
@@ -58,7 +58,7 @@ func TestReplacedMachineIsNamedWhileItRuns(t *testing.T) {
 // A server with 0.0.0.0 in its own line takes its host from the others' node tables, which may still have the lost machine.
 func TestReplacementLearnsWhereItWasReached(t *testing.T) {
 	for address, want := range map[string]string{"a2:2": "a2", "b2:2": ""} {
-		r, _ := production()
+		r, _ := runningRoster()
 		if got := hostForServer2(t, r, address); got != want {
 			t.Errorf("it has answered at %s: got the host %q, want %q", address, got, want)
 		}
@@ -78,7 +78,7 @@ func hostForServer2(t *testing.T, r *Roster, address string) string {
 
 // An edited row may be another name of the same machine. Its server must learn that name, or the members never follow the table.
 func TestEditedRowIsNotOutdated(t *testing.T) {
-	before, cfg := production()
+	before, cfg := runningRoster()
 	edited := before.opt
 	edited.TableHash = 7
 	r := New(edited)
@@ -100,7 +100,7 @@ func TestEditedRowIsNotOutdated(t *testing.T) {
 // The configuration names the first data directory of observer 3 for ever.
 func TestReplacedObserverGivesWay(t *testing.T) {
 	former, successor := zab.Incarnation{3}, zab.Incarnation{33}
-	r, cfg := production()
+	r, cfg := runningRoster()
 	r.Answered(3, successor, "a3:2")
 	if _, err := r.Greet(&Hello{Server: 3, Incarnation: former, Cluster: cfg.Cluster, Present: successor}); err == nil {
 		t.Error("the former observer displaces the one at the member's address")
@@ -112,7 +112,7 @@ func TestReplacedObserverGivesWay(t *testing.T) {
 
 // Rule copies-do-not-vote: a voter must not be refused later for what another machine with its number has reported.
 func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	voter := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 5, Follows: true}
 	for _, h := range []Hello{{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster}, voter} {
 		if _, err := r.Greet(&h); err != nil {

@@ -11,7 +11,7 @@ import (
 
 // mayReplaceLost reports whether an empty server with another node table has the number of a voter that is not connected,
 // and another address than that voter.
-func (r *Roster) mayReplaceLost(h *Hello, claimed *line) bool {
+func (r *Roster) mayReplaceLost(h *Hello, claimed *parsedLine) bool {
 	if r.opt.TableHash == 0 || h.TableHash == 0 || h.TableHash == r.opt.TableHash {
 		return false
 	}

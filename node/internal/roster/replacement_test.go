@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyAReplacementAsksForTheTable(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	r.opt.TableHash = 5
 	for name, c := range map[string]struct {
 		change func(*Hello)
@@ -45,7 +45,7 @@ func TestOnlyTheLostRowIsAdopted(t *testing.T) {
 		"another weight":      {func(m []zab.Member) []zab.Member { m[1].Vote.Weight = 3; return m }, false},
 		"the old address":     {func(m []zab.Member) []zab.Member { m[1].Address = "a2:1:2"; return m }, false},
 	} {
-		r, cfg := production()
+		r, cfg := runningRoster()
 		table := slices.Clone(cfg.Members)
 		table[1].Address = "c2:1:2"
 		if adopted := r.AdoptTable(2, c.edit(table), nil, 6); adopted != c.want {

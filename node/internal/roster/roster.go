@@ -10,15 +10,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// HelperNumbers is the first number of followers that are a part of a command, such as a backup. It is far from those of
-// members.
+// HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
+// above the numbers of members.
 const HelperNumbers = 2_000_000_000
 
 const (
 	// guestsMax limits the servers that follow without being members.
 	guestsMax = 64
-	// recordsMax is the number of records from which outsiders get none. Members and guests always do; they have their own
-	// limits.
+	// recordsMax is the number of records at which outsiders no longer get one. Members and guests always get one; they have
+	// their own limits.
 	recordsMax = 4000
 )
 
@@ -72,8 +72,8 @@ type server struct {
 
 	// directories are the data directories that have used this number. The one that was accepted last comes last.
 	directories []*directory
-	// heard is the one that was accepted last on server_port.
-	heard zab.Incarnation
+	// heartbeatDirectory is the one that was accepted last on server_port, and so the one that sends the heartbeats.
+	heartbeatDirectory zab.Incarnation
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
 	// tableHash is that of the node table with which a member was started.
@@ -86,7 +86,7 @@ type server struct {
 	transfer  Transfer
 }
 
-// Pass is what a guest was admitted with.
+// Pass is a guest's admission: its addresses, and which data directory may follow.
 type Pass struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
@@ -122,11 +122,11 @@ func (r *Roster) find(id zxid.ServerID) *server {
 	if s := r.servers[id]; s != nil {
 		return s
 	}
-	return &unknown
+	return &emptyRecord
 }
 
-// unknown is the record of all servers that have none. It is never changed.
-var unknown server
+// emptyRecord is the record of all servers that have none. It is never changed.
+var emptyRecord server
 
 // record returns a server's record, and creates it if necessary.
 func (r *Roster) record(id zxid.ServerID) *server {
@@ -165,7 +165,7 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 	for _, former := range formerRows {
 		if r.find(former.ID).relation == Outsider && connected(former.ID) {
 			// If there are too many guests, it stays an outsider.
-			_, _ = r.Admit(former.ID, Pass{At: former.at, Incarnation: former.Incarnation})
+			_, _ = r.Admit(former.ID, Pass{At: former.server, Incarnation: former.Incarnation})
 		}
 	}
 }
@@ -209,12 +209,12 @@ func (r *Roster) updateRelations() {
 
 // noteRowsInForce notes which rows of the node table the members have, or had when they were last brought in line with it.
 func (r *Roster) noteRowsInForce() {
-	followed := slices.ContainsFunc(r.inForce, func(cfg *zab.Configuration) bool { return cfg.Table == r.opt.TableHash })
+	tableFollowed := slices.ContainsFunc(r.inForce, func(cfg *zab.Configuration) bool { return cfg.Table == r.opt.TableHash })
 	for _, s := range r.servers {
 		if s.listed == nil {
 			continue
 		}
-		if followed || slices.ContainsFunc(s.configured, func(m row) bool { return m.dialable == s.listed.dialable }) {
+		if tableFollowed || slices.ContainsFunc(s.configured, func(m row) bool { return m.dialable == s.listed.dialable }) {
 			s.listedWasInForce = true
 		}
 	}
@@ -274,7 +274,7 @@ func (r *Roster) Sweep(connected func(zxid.ServerID) bool) (forgotten []zxid.Ser
 	return forgotten, contactsChanged
 }
 
-// isPermanent reports whether a server has nothing to lose by staying away.
+// isPermanent reports whether a server keeps its record and its relation however long it is disconnected.
 func (r *Roster) isPermanent(id zxid.ServerID) bool {
 	s := r.find(id)
 	if s.relation.hasPass() {
@@ -290,7 +290,7 @@ func (r *Roster) RevokePass(id zxid.ServerID) {
 	if s == nil {
 		return
 	}
-	s.apply(left)
+	s.apply(departed)
 	s.missing = false
 	switch {
 	case s.relation == Member:
@@ -318,7 +318,7 @@ func (s *server) preferredDirectory() zab.Incarnation {
 	if votes || len(s.configured) == 0 {
 		return s.boundDirectory()
 	}
-	return s.answeredAt(s.configured[0].dialable)
+	return s.directoryAt(s.configured[0].dialable)
 }
 
 // voter returns a voter of the newest configuration; nil if there is no such voter.

@@ -11,15 +11,15 @@ import (
 
 func allConnected(zxid.ServerID) bool { return true }
 
-// with returns cfg with another voter.
-func with(cfg *zab.Configuration, id zxid.ServerID) *zab.Configuration {
+// withVoter returns cfg with another voter.
+func withVoter(cfg *zab.Configuration, id zxid.ServerID) *zab.Configuration {
 	added := zab.Member{ID: id, Voter: true, Incarnation: zab.Incarnation{byte(id)}, Address: fmt.Sprintf("a%d:1:2", id)}
 	return &zab.Configuration{Cluster: cfg.Cluster, Members: append(slices.Clone(cfg.Members), added)}
 }
 
 func TestLifeCycleOfARecord(t *testing.T) {
-	r, before := production()
-	after := with(before, 5)
+	r, before := runningRoster()
+	after := withVoter(before, 5)
 	configure := func(connected func(zxid.ServerID) bool, inForce ...*zab.Configuration) func() {
 		return func() { r.Configure(inForce[0], inForce, connected) }
 	}
@@ -56,7 +56,7 @@ func TestLifeCycleOfARecord(t *testing.T) {
 		relation := r.find(5).relation
 		known := r.servers[5] != nil
 		if relation != step.relation || known != step.known {
-			t.Fatalf("%s: standing %d and known %v, want %d and %v", step.what, relation, known, step.relation, step.known)
+			t.Fatalf("%s: relation %d and known %v, want %d and %v", step.what, relation, known, step.relation, step.known)
 		}
 		dialled := slices.ContainsFunc(r.Contacts(), func(c Contact) bool { return c.ID == 5 })
 		if dialled != (relation != Outsider) {
@@ -70,7 +70,7 @@ func TestLifeCycleOfARecord(t *testing.T) {
 
 // Whatever answers at an address can claim any number. That must neither fill the memory nor keep real servers out.
 func TestOutsidersAreLimitedAndForgotten(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	records := len(r.servers)
 	refusal := Failure{Text: "refused", Explanation: "refused"}
 	for id := range zxid.ServerID(2 * recordsMax) {
@@ -95,7 +95,7 @@ func TestOutsidersAreLimitedAndForgotten(t *testing.T) {
 
 // The event loop reads a view while other goroutines change the roster.
 func TestViewNeverChanges(t *testing.T) {
-	r, cfg := production()
+	r, cfg := runningRoster()
 	first, second := zab.Incarnation{8}, zab.Incarnation{9}
 	r.Answered(2, first, "a2:2")
 	view := r.View()

@@ -10,7 +10,7 @@ type Nanos int64
 // clocks need not agree.
 type roundTrip struct {
 	sent    Nanos // by the other server's clock: when it sent its last heartbeat; 0 before the first
-	arrived Nanos
+	arrived Nanos // by this server's clock: when that heartbeat arrived
 	mean    Nanos // 0 until it is measured
 }
 
@@ -19,35 +19,35 @@ const roundTripMax Nanos = 3e9
 
 // Echo returns the time to return in a heartbeat to a server; 0 if none of its own has arrived.
 func (r *Roster) Echo(to zxid.ServerID, now Nanos) Nanos {
-	t := &r.find(to).roundTrip
-	if t.sent == 0 {
+	trip := &r.find(to).roundTrip
+	if trip.sent == 0 {
 		return 0
 	}
-	return t.sent + now - t.arrived
+	return trip.sent + now - trip.arrived
 }
 
 // Heartbeat notes the times of a heartbeat. If they measure a round trip, it returns the new mean.
 func (r *Roster) Heartbeat(from zxid.ServerID, sent, echo, arrived Nanos) (mean Nanos, measured bool) {
-	t := &r.record(from).roundTrip
-	t.sent = sent
-	t.arrived = arrived
+	trip := &r.record(from).roundTrip
+	trip.sent = sent
+	trip.arrived = arrived
 	took := arrived - echo
 	if echo == 0 || took <= 0 || took > roundTripMax {
 		return 0, false
 	}
-	if t.mean == 0 {
-		t.mean = took
+	if trip.mean == 0 {
+		trip.mean = took
 	} else {
-		t.mean += (took - t.mean) / 8
+		trip.mean += (took - trip.mean) / 8
 	}
-	return t.mean, true
+	return trip.mean, true
 }
 
 // RoundTrip returns the recent round trip to a server, or 0 if it is not known.
 func (r *Roster) RoundTrip(id zxid.ServerID, now Nanos) Nanos {
-	t := &r.find(id).roundTrip
-	if now-t.arrived >= roundTripMax {
+	trip := &r.find(id).roundTrip
+	if now-trip.arrived >= roundTripMax {
 		return 0
 	}
-	return t.mean
+	return trip.mean
 }

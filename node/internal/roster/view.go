@@ -12,10 +12,10 @@ import (
 // View has the addresses of a Roster's servers at one moment. It never changes, so it answers the questions of the
 // broadcast without a lock.
 type View struct {
-	servers []viewed // by ascending number
+	servers []viewEntry // by ascending number
 }
 
-type viewed struct {
+type viewEntry struct {
 	id zxid.ServerID
 	addresses
 }
@@ -25,52 +25,52 @@ func (r *Roster) View() *View {
 	v := &View{}
 	for id, s := range r.servers {
 		if s.relation != Outsider || r.isPermanent(id) {
-			v.servers = append(v.servers, viewed{id, s.addresses})
+			v.servers = append(v.servers, viewEntry{id, s.addresses})
 		}
 	}
-	slices.SortFunc(v.servers, func(a, b viewed) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(v.servers, func(a, b viewEntry) int { return cmp.Compare(a.id, b.id) })
 	return v
 }
 
 func (v *View) find(id zxid.ServerID) *addresses {
-	i, found := slices.BinarySearchFunc(v.servers, id, func(s viewed, id zxid.ServerID) int { return cmp.Compare(s.id, id) })
+	i, found := slices.BinarySearchFunc(v.servers, id, func(s viewEntry, id zxid.ServerID) int { return cmp.Compare(s.id, id) })
 	if !found {
-		return &unknown.addresses
+		return &emptyRecord.addresses
 	}
 	return &v.servers[i].addresses
 }
 
-// AtAddress reports whether a data directory has answered at the address that m has in a configuration, which it must to get
-// the vote of m. The address in this server's node table is not enough, because a table counts only with a quorum.
+// AtAddress reports whether a data directory has answered at the address that m has in a configuration, as it must before it
+// gets the vote of m. The address in this server's node table is not enough, because a table counts only with a quorum.
 func (v *View) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return v.find(m.ID).atAddress(m, inc)
 }
 
 // Complete returns a member's address with the port for clients. A zoo.cfg may give that only in clientPort, so that only
-// the server itself knows it. While the server has not connected, its port in the committed configuration counts, which may
+// the server itself knows it. Until the server has connected, its port in the committed configuration is used. committed may
 // be nil.
 func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
-	known := v.find(m.ID)
-	given := known.lineOf(m)
-	if !given.valid || given.at.ClientPort != 0 {
+	addresses := v.find(m.ID)
+	given := addresses.lineOf(m)
+	if !given.valid || given.server.ClientPort != 0 {
 		return m.Address
 	}
-	source := known.announced.at
+	source := addresses.announced.server
 	if source.ClientPort == 0 && committed != nil {
 		if earlier := committed.Member(m.ID); earlier != nil {
-			source = known.lineOf(earlier).at
+			source = addresses.lineOf(earlier).server
 		}
 	}
 	if source.ClientPort == 0 {
 		return m.Address
 	}
-	whole := given.at
-	whole.ClientPort = source.ClientPort
-	whole.ClientHost = whole.Host
+	completed := given.server
+	completed.ClientPort = source.ClientPort
+	completed.ClientHost = completed.Host
 	if hasOwnClientHost(&source) {
-		whole.ClientHost = source.ClientHost
+		completed.ClientHost = source.ClientHost
 	}
-	return whole.String()
+	return completed.String()
 }
 
 // hasOwnClientHost reports whether clients reach a server at another host than servers do.

@@ -29,7 +29,7 @@ const (
 	// Mirrored lets clients read such a copy.
 	Mirrored
 	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the answers to accepted
-	// requests as the log brings them, but the server accepts no further request (decision 24).
+	// requests as their records are applied, but the server accepts no further request (decision 24).
 	Holding
 )
 

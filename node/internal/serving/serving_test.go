@@ -3,7 +3,7 @@ package serving
 import "testing"
 
 // in returns a machine in this state.
-func in(s State) *Machine {
+func machineIn(s State) *Machine {
 	m := &Machine{}
 	if s == Holding {
 		m.Become(ReadWrite)
@@ -33,7 +33,7 @@ func TestChangesPassThroughClosed(t *testing.T) {
 			if allowed {
 				want = to
 			}
-			m := in(from)
+			m := machineIn(from)
 			refused := panics(func() { m.Become(to) })
 			if refused == allowed || m.State() != want {
 				t.Errorf("from %d to %d: refused: %t, and the state is %d", from, to, refused, m.State())
@@ -46,7 +46,7 @@ func TestChangesPassThroughClosed(t *testing.T) {
 func TestStoppedServerStaysClosed(t *testing.T) {
 	for from := Closed; from <= Holding; from++ {
 		for to := Closed; to <= Holding; to++ {
-			m := in(from)
+			m := machineIn(from)
 			m.Advance(Stopped)
 			m.Become(to)
 			if m.State() != Closed {
@@ -57,7 +57,7 @@ func TestStoppedServerStaysClosed(t *testing.T) {
 }
 
 func TestShutdownOnlyAdvances(t *testing.T) {
-	m := in(ReadWrite)
+	m := machineIn(ReadWrite)
 	m.Advance(Disconnecting)
 	m.Advance(Refusing)
 	if m.Shutdown() != Disconnecting || m.State() != ReadWrite {

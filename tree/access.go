@@ -14,13 +14,13 @@ type Forbidden struct {
 }
 
 // CheckAccess returns the first step of a client's well-formed write that the guard refuses, or nil. Apply never asks a guard.
-func CheckAccess(g *access.Guard, code wire.OpCode, body []byte) *Forbidden {
-	var s Step // Transaction.Steps would move it to the heap
+func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
+	var step Step // Transaction.Steps would move it to the heap
 	switch operationOf(code).access {
 	case accessElsewhere:
 		return nil
 	case accessConfig:
-		if g.Allows([]byte(pathConfig), access.Write) {
+		if guard.Allows([]byte(pathConfig), access.Write) {
 			return nil
 		}
 		return &Forbidden{}
@@ -28,8 +28,8 @@ func CheckAccess(g *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 		index := int32(0)
 		m := wire.NewMultiReader(body)
 		for op, more := m.Next(); more; op, more = m.Next() {
-			s.decodeInMulti(&m.Reader, op)
-			if !g.Allows(s.Path, s.need()) {
+			step.decodeInMulti(&m.Reader, op)
+			if !guard.Allows(step.Path, step.need()) {
 				return &Forbidden{Index: index}
 			}
 			index++
@@ -38,12 +38,12 @@ func CheckAccess(g *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 	case accessRead, accessWrite, accessCreate, accessControl:
 	}
 	r := wire.NewReader(body)
-	s.decode(&r, code)
-	need := s.need()
-	if g.Allows(s.Path, need) {
+	step.decode(&r, code)
+	need := step.need()
+	if guard.Allows(step.Path, need) {
 		return nil
 	}
-	return &Forbidden{MayExist: need == access.Create && g.Allows(s.Path, access.Pass)}
+	return &Forbidden{MayExist: need == access.Create && guard.Allows(step.Path, access.Pass)}
 }
 
 // need returns what the access rules must allow at the step's path.
@@ -58,7 +58,7 @@ func (s *Step) need() access.Need {
 			return access.CreateSequential
 		}
 		return access.Create
-	case accessControl, accessOfSteps, accessConfig, accessElsewhere: // the last three are no steps
+	case accessControl, accessOfSteps, accessConfig, accessElsewhere: // the last three never occur in a Step
 	}
 	return access.Control
 }
@@ -71,6 +71,6 @@ func (t *Tree) childReadable(q *query, child *znode) bool {
 	if q.Guard == nil {
 		return true
 	}
-	var room [256]byte
-	return q.Guard.Allows(child.appendPath(room[:0]), access.Read)
+	var buffer [256]byte
+	return q.Guard.Allows(child.appendPath(buffer[:0]), access.Read)
 }

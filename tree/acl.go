@@ -12,18 +12,18 @@ import (
 
 // acl is one interned ACL. Its raw form is normalized: valid, without duplicates, and with auth expanded.
 type acl struct {
-	id       uint32
-	mark     uint16 // equals Tree.mark if a running image has it
-	chunk    uint32 // the number of the last eventChunk that has it
-	slot     uint32 // its position there
-	refs     int
-	raw      string
-	hash     uint64
-	world    wire.Perms // what anyone may do
-	sasl     wire.Perms // what at least one SASL user may do
-	needs    Settings   // settings that make its schemes valid
-	grants   []grant    // sorted by scheme and id, without duplicates
-	networks []network
+	id        uint32
+	imageMark uint16 // equals Tree.imageMark if a running image has it
+	chunk     uint32 // the number of the last eventChunk that has it
+	slot      uint32 // its position there
+	refs      int
+	raw       string
+	hash      uint64
+	world     wire.Perms // what anyone may do
+	sasl      wire.Perms // what at least one SASL user may do
+	needs     Settings   // settings that make its schemes valid
+	grants    []grant    // sorted by scheme and id, without duplicates
+	networks  []network
 }
 
 // grant is what one identity may do.
@@ -66,12 +66,12 @@ func newACL(id uint32, raw []byte) *acl {
 		}
 		a.grants = append(a.grants, grant{string(e.Scheme), string(e.ID), e.Perms})
 	}
-	a.grants = merged(a.grants)
+	a.grants = mergeGrants(a.grants)
 	return a
 }
 
-// merged sorts grants and combines those for the same identity.
-func merged(grants []grant) []grant {
+// mergeGrants sorts grants and combines those for the same identity.
+func mergeGrants(grants []grant) []grant {
 	slices.SortFunc(grants, func(a, b grant) int { return compareGrant(a, b.scheme, b.id) })
 	kept := grants[:0]
 	for _, g := range grants {
@@ -88,8 +88,8 @@ func compareGrant(g grant, scheme, id string) int {
 	return cmp.Or(strings.Compare(g.scheme, scheme), strings.Compare(g.id, id))
 }
 
-// use interns a normalized list and adds a reference to it.
-func (t *aclTable) use(raw []byte) *acl {
+// intern interns a normalized list and adds a reference to it.
+func (t *aclTable) intern(raw []byte) *acl {
 	a := t.byRaw[string(raw)]
 	if a == nil {
 		id := uint32(len(t.byID))
@@ -126,11 +126,11 @@ func (a *acl) allows(want wire.Perms, ids Identities, settings Settings) (ok boo
 	if a.world&want != 0 {
 		return true, 0
 	}
-	return a.allowsOne(want, ids, settings)
+	return a.allowsAnyIdentity(want, ids, settings)
 }
 
-// allowsOne looks for an identity with one of the wanted permissions.
-func (a *acl) allowsOne(want wire.Perms, ids Identities, settings Settings) (ok bool, cost int) {
+// allowsAnyIdentity looks for an identity with one of the wanted permissions.
+func (a *acl) allowsAnyIdentity(want wire.Perms, ids Identities, settings Settings) (ok bool, cost int) {
 	if settings&SettingSkipACL != 0 || a.raw == aclEmpty {
 		return true, 0
 	}
@@ -142,11 +142,11 @@ func (a *acl) allowsOne(want wire.Perms, ids Identities, settings Settings) (ok 
 			return true, cost
 		case id.code == codeIP:
 			cost += len(a.networks)
-			perms = a.ofAddress(id.id)
+			perms = a.permsOfAddress(id.id)
 		case id.code == codeSASL && string(id.id) == schemeSuper:
 			perms = a.sasl
 		default:
-			perms = a.ofName(id.name(), id.id)
+			perms = a.permsOfName(id.name(), id.id)
 		}
 		if perms&want != 0 {
 			return true, cost
@@ -155,7 +155,7 @@ func (a *acl) allowsOne(want wire.Perms, ids Identities, settings Settings) (ok 
 	return false, cost
 }
 
-func (a *acl) ofName(scheme string, id []byte) wire.Perms {
+func (a *acl) permsOfName(scheme string, id []byte) wire.Perms {
 	i, found := slices.BinarySearchFunc(a.grants, alias(id),
 		func(g grant, id string) int { return compareGrant(g, scheme, id) })
 	if !found {
@@ -164,7 +164,7 @@ func (a *acl) ofName(scheme string, id []byte) wire.Perms {
 	return a.grants[i].perms
 }
 
-func (a *acl) ofAddress(b []byte) (perms wire.Perms) {
+func (a *acl) permsOfAddress(b []byte) (perms wire.Perms) {
 	addr, _ := netip.AddrFromSlice(b)
 	for _, n := range a.networks {
 		if n.prefix.Contains(addr) {
@@ -245,7 +245,7 @@ func checkACLEntry(e wire.ACLEntry, ids Identities, settings Settings) bool {
 		return settings&SettingX509 != 0 && strings.IndexByte(string(e.ID), '=') > 0
 	case schemeAuth:
 		for id := range ids.all {
-			if expands(id) {
+			if isIncludedInAuth(id) {
 				return true
 			}
 		}
@@ -260,8 +260,8 @@ func isPrincipal(s string) bool {
 	return !hasRealm || !strings.ContainsAny(realm, "/@") && strings.Count(name, "/") <= 1
 }
 
-// expands reports whether scheme auth includes id.
-func expands(id identity) bool {
+// isIncludedInAuth reports whether scheme auth includes id.
+func isIncludedInAuth(id identity) bool {
 	return id.code != codeIP && id.code != codeSuper && id.code != codeOther
 }
 
@@ -295,7 +295,7 @@ func appendNormalized(dst []byte, list wire.ACLs, ids Identities, entriesMax int
 		}
 		expanded = append(expanded, e.Perms)
 		for id := range ids.all {
-			if expands(id) {
+			if isIncludedInAuth(id) {
 				add(wire.ACLEntry{Perms: e.Perms, Scheme: []byte(id.name()), ID: id.id})
 			}
 		}

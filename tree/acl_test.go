@@ -19,7 +19,7 @@ func aclOf(perms wire.Perms, scheme, id string) wire.ACL {
 func TestACLForm(t *testing.T) {
 	ids := NewIdentities([]Identity{{"ip", "10.0.0.1"}, {"digest", "u:h"}})
 	all := SettingSASL | SettingX509
-	for _, c := range []struct {
+	for _, test := range []struct {
 		scheme, id string
 		settings   Settings
 		want       bool
@@ -40,8 +40,8 @@ func TestACLForm(t *testing.T) {
 		{"sasl", "u", 0, false}, {"sasl", "u", all, true}, {"x509", "CN=a", 0, false}, {"x509", "CN=a", all, true},
 		{"super", "", all, false}, {"auth", "", 0, true}, {"ensemble", "x", all, false}, {"", "", all, false},
 	} {
-		if got := checkACL(wire.NewACLs(aclOf(1, c.scheme, c.id)), ids, c.settings, 1) == wire.OK; got != c.want {
-			t.Errorf("%s:%s with settings %d: got %v, want %v", c.scheme, c.id, c.settings, got, c.want)
+		if got := checkACL(wire.NewACLs(aclOf(1, test.scheme, test.id)), ids, test.settings, 1) == wire.OK; got != test.want {
+			t.Errorf("%s:%s with settings %d: got %v, want %v", test.scheme, test.id, test.settings, got, test.want)
 		}
 	}
 	onlyIP := NewIdentities([]Identity{{"ip", "10.0.0.1"}, Super})
@@ -52,7 +52,7 @@ func TestACLForm(t *testing.T) {
 
 // covers: A10
 func TestACLMatching(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		entry wire.ACL
 		id    Identity
 		want  bool
@@ -74,12 +74,12 @@ func TestACLMatching(t *testing.T) {
 		{aclOf(0, "world", "anyone"), Identity{"ip", "::1"}, false},
 		{aclOf(1, "digest", "super"), Identity{"super2", ""}, false},
 	} {
-		a := newACL(0, wire.NewACLs(c.entry).Bytes())
-		if got, _ := a.allows(wire.PermRead, NewIdentities([]Identity{c.id}), 0); got != c.want {
-			t.Errorf("%+v for %+v: got %v, want %v", c.entry, c.id, got, c.want)
+		a := newACL(0, wire.NewACLs(test.entry).Bytes())
+		if got, _ := a.allows(wire.PermRead, NewIdentities([]Identity{test.id}), 0); got != test.want {
+			t.Errorf("%+v for %+v: got %v, want %v", test.entry, test.id, got, test.want)
 		}
 		if ok, _ := a.allows(wire.PermRead, Identities{}, SettingSkipACL); !ok {
-			t.Errorf("%+v: refused although ACLs are skipped", c.entry)
+			t.Errorf("%+v: refused although ACLs are skipped", test.entry)
 		}
 	}
 }
@@ -169,12 +169,12 @@ func TestSetACLVersion(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/n", "", 0)
 	f.set("/n", "", -1) // the data version does not count
-	for _, c := range []struct {
+	for _, test := range []struct {
 		version int32
 		want    wire.ErrorCode
 	}{{1, wire.ErrBadVersion}, {0, wire.OK}, {0, wire.ErrBadVersion}, {-1, wire.OK}} {
-		if got := f.setACL("/n", openACL, c.version); got != c.want {
-			t.Errorf("version %d: got %v, want %v", c.version, got, c.want)
+		if got := f.setACL("/n", openACL, test.version); got != test.want {
+			t.Errorf("version %d: got %v, want %v", test.version, got, test.want)
 		}
 	}
 }
@@ -239,7 +239,7 @@ func TestACLsAgainstNaiveComparison(t *testing.T) {
 
 func TestIdentitiesOfAConnectionAreBounded(t *testing.T) {
 	long := Identity{"digest", strings.Repeat("x", IdentitiesBytesMax/2)}
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		list  []Identity
 		whole bool
 		want  int
@@ -249,8 +249,8 @@ func TestIdentitiesOfAConnectionAreBounded(t *testing.T) {
 		"as many as fit":    {make([]Identity, IdentitiesMax), true, IdentitiesMax},
 		"too many":          {make([]Identity, IdentitiesMax+1), false, IdentitiesMax},
 	} {
-		ids, whole := EncodeIdentities(c.list)
-		if whole != c.whole || len(ids.List()) != c.want || len(ids.append(nil)) > IdentitiesBytesMax {
+		ids, whole := EncodeIdentities(test.list)
+		if whole != test.whole || len(ids.List()) != test.want || len(ids.append(nil)) > IdentitiesBytesMax {
 			t.Errorf("%s: got %d identities of %d bytes, whole %v", name, len(ids.List()), len(ids.append(nil)), whole)
 		}
 	}

@@ -9,17 +9,17 @@ import (
 
 // change holds what all operations of one transaction share.
 type change struct {
-	zxid     zxid.Zxid
-	timeMs   int64
-	settings Settings
-	ids      Identities
-	session  uint64
-	origin   zxid.ServerID
-	request  uint64
-	undoable bool // inside a multi: record how to undo each step
-	watched  bool // collect events, because there are watches
-	recorded bool // add the events to the history
-	replayed bool // no client waits for the result
+	zxid          zxid.Zxid
+	timeMs        int64
+	settings      Settings
+	ids           Identities
+	session       uint64
+	origin        zxid.ServerID
+	request       uint64
+	undoable      bool // inside a multi: record how to undo each step
+	watched       bool // collect events, because there are watches
+	keptInHistory bool // add the events to the history
+	replayed      bool // no client waits for the result
 
 	cost            int // cost of the transaction so far
 	parentPathBytes int // total path length of missing parents, see parentPathBytesMax
@@ -36,7 +36,7 @@ func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink Event
 	c := change{
 		zxid: z, timeMs: txn.TimeMs, settings: txn.Settings, ids: txn.Identities,
 		session: txn.Session, origin: txn.Origin, request: txn.Request, watched: w != nil && !w.empty(), replayed: w == nil,
-		recorded: t.history.enabled(), rules: txn.rules,
+		keptInHistory: t.history.enabled(), rules: txn.rules,
 	}
 	t.history.clock.advance(z, txn.TimeMs)
 	res.reset(txn.Op, txn.Session)
@@ -101,63 +101,63 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 		return firstCode(wire.ErrorCode(r.Int()), r.Code())
 	default: // an operation on one znode
 	}
-	var s Step
+	var step Step
 	r := wire.NewReader(txn.Body)
-	s.decode(&r, txn.Op.code())
+	step.decode(&r, txn.Op.code())
 	if !r.OK() {
 		return wire.ErrMarshalling
 	}
-	res.Target = s.Path
-	res.DataBytes = len(s.Data)
-	return t.applyStep(c, &s, &res.OpResult)
+	res.Target = step.Path
+	res.DataBytes = len(step.Data)
+	return t.applyStep(c, &step, &res.OpResult)
 }
 
-func (t *Tree) applyStep(c *change, s *Step, res *OpResult) wire.ErrorCode {
-	switch operationOf(s.Op).action {
+func (t *Tree) applyStep(c *change, step *Step, res *OpResult) wire.ErrorCode {
+	switch operationOf(step.Op).action {
 	case actionCreate:
-		if s.Op != wire.OpCreate || s.Flags == wire.FlagContainer {
+		if step.Op != wire.OpCreate || step.Flags == wire.FlagContainer {
 			res.Type = wire.OpCreate2
 		}
-		return t.create(c, s, res)
+		return t.create(c, step, res)
 	case actionCreateParents:
-		return t.createParents(c, s, res)
+		return t.createParents(c, step, res)
 	case actionDelete:
-		return t.delete(c, s)
+		return t.delete(c, step)
 	case actionDeleteRecursive:
-		return t.deleteRecursive(c, s, res)
+		return t.deleteRecursive(c, step, res)
 	case actionSetData:
-		return t.setData(c, s, res)
+		return t.setData(c, step, res)
 	case actionSetACL:
-		return t.setACL(c, s, res)
+		return t.setACL(c, step, res)
 	case actionCheck:
-		return t.check(c, s)
+		return t.check(c, step)
 	case actionCheckNotExists:
-		return t.checkNotExists(c, s.Path)
+		return t.checkNotExists(c, step.Path)
 	case actionCheckCzxid:
-		return t.checkCzxid(c, s)
+		return t.checkCzxid(c, step)
 	case actionReap:
-		return t.reap(c, s.Path)
-	case actionOwn: // no Step decodes so
+		return t.reap(c, step.Path)
+	case actionOwn: // a Step never has this action
 	}
 	return wire.ErrMarshalling
 }
 
-func (t *Tree) create(c *change, s *Step, res *OpResult) wire.ErrorCode {
-	if code := firstCode(checkCreateMode(s.Op, s, c.settings), checkSlash(s.Path)); code != wire.OK {
+func (t *Tree) create(c *change, step *Step, res *OpResult) wire.ErrorCode {
+	if code := firstCode(checkCreateMode(step.Op, step, c.settings), checkSlash(step.Path)); code != wire.OK {
 		return code
 	}
-	rawACL, code := t.resolveACL(c, s.ACL)
+	rawACL, code := t.resolveACL(c, step.ACL)
 	if code != wire.OK {
 		return code
 	}
-	parent := t.parentOf(s.Path)
+	parent := t.parentOf(step.Path)
 	if parent == nil {
 		return wire.ErrNoNode
 	}
 	if !t.allowed(c, parent, wire.PermCreate) {
 		return wire.ErrNoAuth
 	}
-	n, code := t.place(c, parent, s, rawACL)
+	n, code := t.createChild(c, parent, step, rawACL)
 	if code != wire.OK {
 		return code
 	}
@@ -207,33 +207,33 @@ func (t *Tree) findRemovable(c *change, s *Step) (*znode, wire.ErrorCode) {
 func (t *Tree) remove(c *change, n *znode) {
 	parent := n.parent()
 	c.cost += n.changeCost()
-	c.note(t, undo{kind: undoDelete, node: n, pzxid: parent.pzxid()})
+	c.recordUndo(t, undo{kind: undoDelete, node: n, pzxid: parent.pzxid()})
 	t.addEvents(c, wire.EventNodeDeleted, n)
 	t.detach(n)
-	t.noteChildren(parent, parent.created(), c.zxid)
+	t.updateChildrenStat(parent, parent.created(), c.zxid)
 	if !c.undoable {
 		t.removed = append(t.removed, n)
 	}
 }
 
-// noteChildren updates a node after its list of children has changed.
-func (t *Tree) noteChildren(parent *znode, created int64, pzxid zxid.Zxid) {
-	t.open(parent)
+// updateChildrenStat updates a node after its list of children has changed.
+func (t *Tree) updateChildrenStat(parent *znode, created int64, pzxid zxid.Zxid) {
+	t.beginChange(parent)
 	t.setCreated(parent, created)
-	parent.family().pzxid = pzxid
-	t.seal(parent)
+	parent.extra().pzxid = pzxid
+	t.endChange(parent)
 }
 
 // setCreated sets the number of children that a node of the tree ever had.
 func (t *Tree) setCreated(n *znode, created int64) {
-	family := n.ensureFamily()
-	if (created > 0) == (family.created > 0) {
-		family.created = created
+	extra := n.ensureExtra()
+	if (created > 0) == (extra.created > 0) {
+		extra.created = created
 		return
 	}
 	before := n.memory()
-	family.created = created
-	t.resize(n, 0, 0, n.memory()-before)
+	extra.created = created
+	t.updateTotals(n, 0, 0, n.memory()-before)
 }
 
 func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
@@ -252,7 +252,7 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 		return wire.ErrBadVersion
 	}
 	c.cost += (len(req.Data) + n.dataBytes()) >> 10
-	c.note(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
+	c.recordUndo(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
 	t.changeData(c, n, req.Path, req.Data, r.version+1)
 	res.Stat = n.stat()
 	return wire.OK
@@ -262,10 +262,10 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 // tree would have to put it together.
 func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32) {
 	t.rememberPathHash(n, path)
-	t.open(n)
+	t.beginChange(n)
 	n.revise(revision{c.zxid, c.timeMs, version})
 	t.noteVersion(version)
-	t.seal(n)
+	t.endChange(n)
 	t.replaceData(n, data, !c.undoable)
 	t.addDataEvent(c, n, path)
 }
@@ -309,12 +309,12 @@ func (t *Tree) setACL(c *change, req *Step, res *OpResult) wire.ErrorCode {
 }
 
 func (t *Tree) replaceACL(n *znode, rawACL []byte, aversion int32) {
-	t.open(n)
+	t.beginChange(n)
 	old := n.acl
-	n.acl, n.ensureFamily().aversion = t.acls.use(rawACL).id, aversion
+	n.acl, n.ensureExtra().aversion = t.acls.intern(rawACL).id, aversion
 	t.acls.release(old)
 	t.noteVersion(aversion)
-	t.seal(n)
+	t.endChange(n)
 }
 
 func (t *Tree) check(c *change, req *Step) wire.ErrorCode {
@@ -359,7 +359,7 @@ func (t *Tree) reap(c *change, path []byte) wire.ErrorCode {
 		return wire.ErrNoNode
 	case n.childCount() > 0:
 		return wire.ErrNotEmpty
-	case !n.idle(c.timeMs) && (n.kind != kindContainer || n.created() > 0):
+	case !n.isIdle(c.timeMs) && (n.kind != kindContainer || n.created() > 0):
 		return wire.ErrBadArguments
 	}
 	t.remove(c, n)

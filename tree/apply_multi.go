@@ -25,7 +25,7 @@ type undo struct {
 	revision
 }
 
-func (c *change) note(t *Tree, u undo) {
+func (c *change) recordUndo(t *Tree, u undo) {
 	if c.undoable {
 		t.undos = append(t.undos, u)
 	}
@@ -36,14 +36,14 @@ func (t *Tree) undoStep(u *undo) {
 	switch u.kind {
 	case undoCreate:
 		t.detach(n)
-		t.noteChildren(n.parent(), u.created, u.pzxid)
+		t.updateChildrenStat(n.parent(), u.created, u.pzxid)
 	case undoDelete:
 		t.attach(n)
-		t.noteChildren(n.parent(), n.parent().created(), u.pzxid)
+		t.updateChildrenStat(n.parent(), n.parent().created(), u.pzxid)
 	case undoSetData:
-		t.open(n)
+		t.beginChange(n)
 		n.revise(u.revision)
-		t.seal(n)
+		t.endChange(n)
 		t.replaceData(n, u.data, false)
 	}
 }
@@ -61,18 +61,18 @@ func (t *Tree) multi(c *change, body []byte, res *Result) wire.ErrorCode {
 	for op, more := m.Next(); more; op, more = m.Next() {
 		s.decode(&m.Reader, op)
 		res.Multi = append(res.Multi, OpResult{})
-		r := &res.Multi[len(res.Multi)-1]
+		result := &res.Multi[len(res.Multi)-1]
 		if failed != wire.OK {
-			r.Err = wire.ErrRuntimeInconsistency
+			result.Err = wire.ErrRuntimeInconsistency
 			continue
 		}
-		r.Type = op
+		result.Type = op
 		if c.exhausted() {
 			failed = wire.ErrLimitExceeded
 		} else {
-			failed = t.applyStep(c, &s, r)
+			failed = t.applyStep(c, &s, result)
 		}
-		r.Err = failed
+		result.Err = failed
 	}
 	if failed != wire.OK {
 		t.rollBack(res)

@@ -26,18 +26,18 @@ func TestInitialStats(t *testing.T) {
 func TestStatOfEveryChange(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/p", "abc", 0)
-	created, ms := int64(f.z), f.ms
+	created, ms := int64(f.lastZxid), f.nowMs
 	want := wire.Stat{Czxid: created, Mzxid: created, Pzxid: created, Ctime: ms, Mtime: ms, DataLength: 3}
 	if got := f.stat("/p"); got != want || f.res.Stat != want {
 		t.Errorf("created: got %+v and %+v, want %+v", got, f.res.Stat, want)
 	}
 	f.set("/p", "abc", 0)
-	want.Mzxid, want.Mtime, want.Version = int64(f.z), f.ms, 1
+	want.Mzxid, want.Mtime, want.Version = int64(f.lastZxid), f.nowMs, 1
 	if got := f.stat("/p"); got != want {
 		t.Errorf("set: got %+v, want %+v", got, want)
 	}
 	f.mustCreate("/p/c", "", 1)
-	want.Pzxid, want.Cversion, want.NumChildren = int64(f.z), 1, 1
+	want.Pzxid, want.Cversion, want.NumChildren = int64(f.lastZxid), 1, 1
 	if got := f.stat("/p"); got != want {
 		t.Errorf("child created: got %+v, want %+v", got, want)
 	}
@@ -51,7 +51,7 @@ func TestStatOfEveryChange(t *testing.T) {
 		t.Errorf("acl set: got %+v, want %+v", got, want)
 	}
 	f.delete("/p/c", -1)
-	want.Pzxid, want.Cversion, want.NumChildren = int64(f.z), 2, 0
+	want.Pzxid, want.Cversion, want.NumChildren = int64(f.lastZxid), 2, 0
 	if got := f.stat("/p"); got != want {
 		t.Errorf("child deleted: got %+v, want %+v", got, want)
 	}
@@ -85,7 +85,7 @@ func TestErrorPrecedence(t *testing.T) {
 		req := wire.CreateRequest{Path: []byte(path), ACL: openACL, Flags: flags, TTLMs: ms}
 		return req.AppendTTL(nil)
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name string
 		op   Op
 		body []byte
@@ -134,11 +134,11 @@ func TestErrorPrecedence(t *testing.T) {
 		{"unknown op", Op(77), nil, wire.ErrMarshalling},
 	} {
 		before := f.tree.Digest()
-		if got := f.apply(c.op, c.body); got != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		if got := f.apply(test.op, test.body); got != test.want {
+			t.Errorf("%s: got %v, want %v", test.name, got, test.want)
 		}
-		if got := f.tree.Digest(); got != before || f.tree.LastApplied() != f.z {
-			t.Errorf("%s: digest %x, want %x; last applied %v, want %v", c.name, got, before, f.tree.LastApplied(), f.z)
+		if got := f.tree.Digest(); got != before || f.tree.LastApplied() != f.lastZxid {
+			t.Errorf("%s: digest %x, want %x; last applied %v, want %v", test.name, got, before, f.tree.LastApplied(), f.lastZxid)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestErrorPrecedence(t *testing.T) {
 func TestCheckFormAgreesWithApply(t *testing.T) {
 	f := newFixture(t)
 	badACL := wire.NewACLs(wire.ACL{Perms: 1, ID: wire.ID{Scheme: "auth"}})
-	for _, c := range []struct {
+	for _, test := range []struct {
 		op   wire.OpCode
 		body []byte
 		want wire.ErrorCode
@@ -170,11 +170,11 @@ func TestCheckFormAgreesWithApply(t *testing.T) {
 		{wire.OpDelete, pathVersion("/x", 1), wire.OK},
 		{wire.OpCloseSession, nil, wire.OK},
 	} {
-		got := CheckForm(c.op, c.body, NewIdentities(f.ids), f.settings)
-		op, ok := OpFor(c.op)
-		applied := f.apply(op, c.body)
-		if got != c.want || applied != c.want || !ok {
-			t.Errorf("%v %q: form %v, apply %v, want %v", c.op, c.body, got, applied, c.want)
+		got := CheckForm(test.op, test.body, NewIdentities(f.ids), f.settings)
+		op, ok := OpFor(test.op)
+		applied := f.apply(op, test.body)
+		if got != test.want || applied != test.want || !ok {
+			t.Errorf("%v %q: form %v, apply %v, want %v", test.op, test.body, got, applied, test.want)
 		}
 	}
 	for _, op := range []wire.OpCode{wire.OpCheck, wire.OpCreateSession, wire.OpDeleteContainer, wire.OpGetData, 5000} {
@@ -191,11 +191,11 @@ func TestCheckFormAgreesWithApply(t *testing.T) {
 func TestSequentialNames(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/q", "", 0)
-	for _, c := range []struct{ path, want string }{
+	for _, test := range []struct{ path, want string }{
 		{"/q/s-", "/q/s-0000000000"}, {"/q/", "/q/0000000001"}, {"/q/t", "/q/t0000000002"},
 	} {
-		if got := f.mustCreate(c.path, "", 2); got != c.want {
-			t.Errorf("create %s: got %s, want %s", c.path, got, c.want)
+		if got := f.mustCreate(test.path, "", 2); got != test.want {
+			t.Errorf("create %s: got %s, want %s", test.path, got, test.want)
 		}
 	}
 	f.delete("/q/t0000000002", -1)
@@ -204,13 +204,13 @@ func TestSequentialNames(t *testing.T) {
 	if got := f.mustCreate("/q/s-", "", 3); got != "/q/s-0000000004" {
 		t.Errorf("got %s, want /q/s-0000000004", got)
 	}
-	f.tree.nodes.find("/q").ensureFamily().created = 2147483647
+	f.tree.nodes.find("/q").ensureExtra().created = 2147483647
 	for _, want := range []string{"/q/s-2147483647", "/q/s-2147483648"} {
 		if got := f.mustCreate("/q/s-", "", 2); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	f.tree.nodes.find("/q").ensureFamily().created = 9_999_999_999
+	f.tree.nodes.find("/q").ensureExtra().created = 9_999_999_999
 	for _, want := range []string{"/q/s-9999999999", "/q/s-a0000000010000000000", "/q/s-a0000000010000000001"} {
 		if got := f.mustCreate("/q/s-", "", 2); got != want {
 			t.Errorf("got %s, want %s", got, want)
@@ -221,8 +221,8 @@ func TestSequentialNames(t *testing.T) {
 func TestSessions(t *testing.T) {
 	f := newFixture(t)
 	first, second := f.session, f.newSession()
-	if second != uint64(f.z) || first == second {
-		t.Errorf("session id: got %x, want %x", second, uint64(f.z))
+	if second != uint64(f.lastZxid) || first == second {
+		t.Errorf("session id: got %x, want %x", second, uint64(f.lastZxid))
 	}
 	f.mustCreate("/e1", "", 1)
 	f.origin = 2
@@ -261,7 +261,7 @@ func TestSessions(t *testing.T) {
 	if got := f.apply(OpCloseSession, nil); got != wire.OK || f.tree.NodeCount() != 4 || f.tree.EphemeralCount() != 0 {
 		t.Errorf("close: got %v, %d nodes, %d ephemerals", got, f.tree.NodeCount(), f.tree.EphemeralCount())
 	}
-	z := int64(f.z)
+	z := int64(f.lastZxid)
 	wantEvents := []firedEvent{{1, wire.EventNodeDeleted, "/e1", z}, {1, wire.EventNodeDeleted, "/e20000000001", z}}
 	if got := f.takeEvents(); !reflect.DeepEqual(got, wantEvents) {
 		t.Errorf("close events: got %v, want %v", got, wantEvents)
@@ -302,7 +302,7 @@ func TestMultiReplies(t *testing.T) {
 	err := wire.DecodeMultiResponse(f.res.AppendReply(nil, wire.OpMulti), func(r *wire.MultiResult) {
 		got = append(got, fmt.Sprintf("%d%s@%d", r.Type, r.Path, r.Stat.Mzxid))
 	})
-	z := int64(f.z)
+	z := int64(f.lastZxid)
 	want := []string{
 		"1/p@0", fmt.Sprintf("15/p/s-0000000000@%d", z), "1/p/s-0000000001@0", fmt.Sprintf("15/p/c@%d", z),
 		fmt.Sprintf("5@%d", z), "13@0", "2@0",
@@ -362,7 +362,7 @@ func TestContainersAndTTL(t *testing.T) {
 	f.apply(OpCreateContainer, createBody("/c", "", 0, openACL))
 	f.apply(OpCreateContainer, createBody("/unused", "", 4, openACL))
 	f.mustCreate("/c/x", "", 0)
-	born := f.ms
+	born := f.nowMs
 	if got := f.tree.ReapCandidates(born, 0); len(got) != 0 {
 		t.Errorf("nothing is idle yet: got %v", got)
 	}
@@ -370,13 +370,13 @@ func TestContainersAndTTL(t *testing.T) {
 	if got := f.apply(OpReap, path("/c")); got != wire.ErrNotEmpty {
 		t.Errorf("reap with children: got %v", got)
 	}
-	f.ms += 60
+	f.nowMs += 60
 	f.set("/t0000000001", "", -1) // postpones
-	if got := f.tree.ReapCandidates(f.ms+45, 0); len(got) != 0 {
+	if got := f.tree.ReapCandidates(f.nowMs+45, 0); len(got) != 0 {
 		t.Errorf("a write extends the life of a TTL node: got %v", got)
 	}
 	f.delete("/c/x", -1)
-	now := f.ms + 45
+	now := f.nowMs + 45
 	if got, want := f.tree.ReapCandidates(now, 0), []string{"/c", "/t0000000001"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("candidates: got %v, want %v", got, want)
 	}
@@ -384,7 +384,7 @@ func TestContainersAndTTL(t *testing.T) {
 		[]string{"/c", "/t0000000001", "/unused"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("candidates with unused: got %v, want %v", got, want)
 	}
-	f.session, f.ms = 0, now
+	f.session, f.nowMs = 0, now
 	for p, want := range map[string]wire.ErrorCode{
 		"/c": wire.OK, "/t0000000001": wire.OK, "/unused": wire.OK, "/t": wire.ErrBadArguments,
 		"/gone": wire.ErrNoNode, "/zookeeper/quota": wire.ErrBadArguments,
@@ -404,7 +404,7 @@ func TestSetConfig(t *testing.T) {
 		t.Errorf("standalone server: got %+v, want the initial node", stat)
 	}
 	f.apply(OpSetConfig, []byte("server.1=…\nversion=1"))
-	z := int64(f.z)
+	z := int64(f.lastZxid)
 	f.session, f.ids = f.newSession(), []Identity{Super}
 	if code := f.set("/zookeeper/config", "", -1); code != wire.ErrNoAuth {
 		t.Errorf("setData by a client: got %v", code)

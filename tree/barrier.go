@@ -11,7 +11,7 @@ import (
 const barrierBit = 1 << 63
 
 // Barrier returns a transaction that changes nothing: an empty multi without a session, which every version applies alike. Its
-// origin recognizes it by a request number made from random.
+// origin recognizes it by a request number that is derived from the argument random.
 func Barrier(origin zxid.ServerID, random uint64) Transaction {
 	return Transaction{Op: OpMulti, Origin: origin, Request: barrierBit | random, Body: wire.AppendMultiEnd(nil)}
 }

@@ -22,9 +22,9 @@ const (
 	// ACLEntriesMax bounds one ACL.
 	ACLEntriesMax = 1000
 
-	costOfChange      = 5 // to create or remove a znode
-	quotaBytesPerUnit = 32
-	usualPathBytes    = 256
+	costOfChange      = 5   // the cost of creating or removing a znode
+	quotaBytesPerUnit = 32  // parsing this many bytes of a quota's limits costs one unit
+	usualPathBytes    = 256 // only longer paths cost extra
 )
 
 // pathCost is the surcharge for a long path. A node can have thousands of ancestors, and a change

@@ -37,7 +37,7 @@ func costlyTree(t testing.TB) *fixture {
 
 // costlyOperation returns an operation that succeeds on a costlyTree, and how many znodes it
 // creates. The name must be unique.
-func costlyOperation(r *rand.Rand, name string) (op subOp, made int) {
+func costlyOperation(r *rand.Rand, name string) (op subOp, created int) {
 	deep := "/deep" + strings.Repeat("/d", 1+r.IntN(1000))
 	switch n := r.IntN(1000); {
 	case n == 0:
@@ -65,11 +65,11 @@ func TestNoTransactionExceedsItsBudget(t *testing.T) {
 	refused, rounds := 0, 40
 	for round := range rounds {
 		var body []byte
-		size, made := r.IntN(1<<(12+r.IntN(9))), 0
+		size, created := r.IntN(1<<(12+r.IntN(9))), 0
 		for i := 0; len(body) <= size; i++ {
 			op, n := costlyOperation(r, fmt.Sprintf("%d-%d", round, i))
 			body = append(wire.AppendMultiOp(body, op.op), op.body...)
-			made += n
+			created += n
 		}
 		before := f.tree.Digest()
 		f.apply(OpMulti, wire.AppendMultiEnd(body))
@@ -77,8 +77,8 @@ func TestNoTransactionExceedsItsBudget(t *testing.T) {
 			t.Errorf("a multi of %d bytes costs %d", size, f.res.Cost)
 		}
 		if !f.res.MultiFailed {
-			if f.res.Cost < made*costOfChange {
-				t.Errorf("%d znodes were created for a cost of %d", made, f.res.Cost)
+			if f.res.Cost < created*costOfChange {
+				t.Errorf("%d znodes were created for a cost of %d", created, f.res.Cost)
 			}
 			continue
 		}
@@ -97,7 +97,7 @@ func TestNoTransactionExceedsItsBudget(t *testing.T) {
 	}
 }
 
-func TestOneMultiAgainstOneACL(t *testing.T) {
+func TestACLChecksCountTowardTheBudget(t *testing.T) {
 	f := costlyTree(t)
 	checks := make([]subOp, 100)
 	for i := range checks {
@@ -122,12 +122,12 @@ func TestLongPathsCostMore(t *testing.T) {
 
 func TestEphemeralsOfASessionFitIntoOneTransaction(t *testing.T) {
 	f := newFixture(t)
-	const most = TransactionCostMax / costOfChange
-	for i := range most {
+	const limit = TransactionCostMax / costOfChange
+	for i := range limit {
 		f.mustCreate(fmt.Sprintf("/e%05d", i), "", wire.FlagEphemeral)
 	}
 	if code := f.create("/more", "", wire.FlagEphemeral); code != wire.ErrLimitExceeded {
-		t.Errorf("ephemeral znode %d: %v", most+1, code)
+		t.Errorf("ephemeral znode %d: %v", limit+1, code)
 	}
 	f.mustCreate("/persistent", "", 0)
 	f.delete("/e00000", -1)
@@ -162,23 +162,23 @@ func TestACLEntriesAreBounded(t *testing.T) {
 		return wire.NewACLs(entries...)
 	}
 	f.ids = []Identity{{"digest", "a:b"}}
-	for i, c := range []struct {
+	for i, test := range []struct {
 		entries, identities int
 		want                wire.ErrorCode
 	}{{ACLEntriesMax, 1, wire.OK}, {ACLEntriesMax + 1, 1, wire.ErrInvalidACL}, {ACLEntriesMax / 2, 2, wire.OK},
 		{ACLEntriesMax/2 + 1, 2, wire.ErrInvalidACL}} {
-		f.ids = []Identity{{"digest", "a:b"}, {"digest", "c:d"}}[:c.identities]
+		f.ids = []Identity{{"digest", "a:b"}, {"digest", "c:d"}}[:test.identities]
 		path := fmt.Sprintf("/n%d", i)
-		if got := f.apply(OpCreate, createBody(path, "", 0, list(c.entries))); got != c.want {
-			t.Errorf("%d entries for %d identities: got %v, want %v", c.entries, c.identities, got, c.want)
+		if got := f.apply(OpCreate, createBody(path, "", 0, list(test.entries))); got != test.want {
+			t.Errorf("%d entries for %d identities: got %v, want %v", test.entries, test.identities, got, test.want)
 		}
 		f.create(path, "", 0)
-		if got := CheckForm(wire.OpCreate, createBody(path, "", 0, list(c.entries)), NewIdentities(f.ids),
-			0); (got == wire.OK) != (c.entries <= ACLEntriesMax) {
-			t.Errorf("the form of %d entries: got %v", c.entries, got)
+		if got := CheckForm(wire.OpCreate, createBody(path, "", 0, list(test.entries)), NewIdentities(f.ids),
+			0); (got == wire.OK) != (test.entries <= ACLEntriesMax) {
+			t.Errorf("the form of %d entries: got %v", test.entries, got)
 		}
-		if got := f.setACL(path, list(c.entries), -1); got != c.want {
-			t.Errorf("setACL with %d entries for %d identities: got %v, want %v", c.entries, c.identities, got, c.want)
+		if got := f.setACL(path, list(test.entries), -1); got != test.want {
+			t.Errorf("setACL with %d entries for %d identities: got %v, want %v", test.entries, test.identities, got, test.want)
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 )
 
 // CheckForm checks everything about a client's write that does not depend on the state, in
-// ZooKeeper's order. If it passes, Apply does not refuse the operation for its form either. In body, it lowers limits of
-// deletions that only 38abd04 accepted.
+// ZooKeeper's order. If it passes, Apply does not refuse the operation for its form either. It may change body: it lowers
+// limits of recursive deletions that only release 38abd04 accepted.
 func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) wire.ErrorCode {
 	switch {
 	case op.Class() != wire.ClassWrite:
@@ -104,20 +104,20 @@ type MultiShape struct {
 	FirstGrowing int32
 }
 
-// CheckMulti is CheckForm for a multi. The shape is zero unless the form is right.
+// CheckMulti is CheckForm for a multi. The shape is zero unless the multi is well-formed.
 func CheckMulti(body []byte) (MultiShape, wire.ErrorCode) { return checkMulti(body, true) }
 
 // checkMulti checks that every operation decodes, is allowed in a multi, and has valid flags. Everything
-// else is checked when the operation's turn comes, because it depends on the operations before it. A logged transaction is not
-// fresh: it must stay as it is.
-func checkMulti(body []byte, fresh bool) (MultiShape, wire.ErrorCode) {
+// else is checked when the operation's turn comes, because it depends on the operations before it. fromClient allows it to
+// lower limits in body; a transaction from the log must stay as it is.
+func checkMulti(body []byte, fromClient bool) (MultiShape, wire.ErrorCode) {
 	shape := MultiShape{WellFormed: true}
 	var s Step
 	grows := false
 	m := wire.NewMultiReader(body)
 	for op, more := m.Next(); more; op, more = m.Next() {
 		s.decodeInMulti(&m.Reader, op)
-		if fresh && m.OK() {
+		if fromClient && m.OK() {
 			s.lowerLimit(body[:len(body)-len(m.Rest())])
 		}
 		if !grows && s.Grows() {

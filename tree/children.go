@@ -5,15 +5,15 @@ import "github.com/zabkeeper/zabkeeper/internal/invariant"
 // childList holds a node's children sorted by name. Searches are logarithmic, and a child takes four
 // bytes and a little slack.
 type childList struct {
-	dir         string // the path of the node and a slash, with which the paths of all children begin
-	parent      *znode
-	store       *nodeStore
-	chunks      chunked[nodeID]
-	number      uint32 // in the store
-	count       uint32
-	below       uint32 // number of the parent's descendants
-	belowBytes  int64  // bytes of their data
-	belowMemory int64  // sum of their memory
+	dir              string // the path of the node and a slash, with which the paths of all children begin
+	parent           *znode
+	store            *nodeStore
+	chunks           chunked[nodeID]
+	number           uint32 // identifies this list in nodeStore.lists
+	count            uint32
+	descendants      uint32 // number of the parent's descendants
+	descendantBytes  int64  // bytes of their data
+	descendantMemory int64  // sum of their memory
 }
 
 func (l *childList) at(chunk, at int) *znode { return l.store.at(l.chunks[chunk][at]) }

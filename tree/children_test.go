@@ -10,7 +10,7 @@ func TestAscendingNamesFillChunks(t *testing.T) {
 	l := childList{store: &nodeStore{}}
 	add := func(name string) {
 		n := l.store.allocate()
-		setText(n, n.first(), name, nil)
+		setText(n, n.initialRevision(), name, nil)
 		l.insert(n)
 	}
 	add("zookeeper")

@@ -21,7 +21,7 @@ func (l *chunked[T]) insert(chunk, at int, v T) {
 		*l = slices.Insert(*l, chunk+1, append(make([]T, 0, chunkMax), v))
 	default:
 		cut := chunkMax / 2
-		if at > chunkMax*7/8 { // the next elements probably precede the same ones
+		if at > chunkMax*7/8 { // further elements will probably be inserted at about the same position
 			cut = at
 		}
 		right := append(make([]T, 0, chunkMax), c[cut:]...)

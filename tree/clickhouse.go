@@ -19,8 +19,8 @@ var (
 	keeperVersionNode = virtualNode(wire.PathKeeperVersion, []byte(wire.KeeperVersion))
 )
 
-// appendFilteredList answers OpFilteredList and OpListWithData. Whatever says more than the names of the children needs READ on
-// each of them.
+// appendFilteredList answers OpFilteredList and OpListWithData. A request that reveals more than the names of the children
+// needs READ permission on each of them.
 func (t *Tree) appendFilteredList(op wire.OpCode, r *wire.Reader, q *query, dst []byte) ([]byte, wire.ErrorCode) {
 	var req wire.FilteredListRequest
 	if op == wire.OpFilteredList {
@@ -60,7 +60,7 @@ func (t *Tree) appendListed(dst []byte, n *znode, filter wire.ListFilter, q *que
 	dst = wire.AppendInt(dst, 0)
 	for child := range n.children().all {
 		q.cost++
-		if q.cut = q.budgetSpent(dst); q.cut {
+		if q.truncated = q.budgetSpent(dst); q.truncated {
 			break
 		}
 		if !t.childReadable(q, child) {
@@ -96,7 +96,7 @@ func appendData(dst []byte, nodes []*znode, asked bool, q *query) []byte {
 	dst = wire.AppendInt(dst, int32(len(nodes)))
 	for _, n := range nodes {
 		q.cost += n.dataBytes() >> 10
-		if q.cut = q.cut || q.budgetSpent(dst); q.cut {
+		if q.truncated = q.truncated || q.budgetSpent(dst); q.truncated {
 			break
 		}
 		dst = wire.AppendBuffer(dst, n.data())

@@ -1,14 +1,14 @@
 package tree
 
-// Texts that were replaced, shortened or freed stay in the memory of their block until it is repacked. Tree.Bytes does not count
-// them, so the store reclaims them: it repacks a block whose memory is much larger than its texts, at the end of the
-// transaction. What exceeds the budget of that transaction waits for the next ones.
+// Texts (see text.go) that were replaced, shortened or freed stay in the memory of their block until it is repacked.
+// Tree.Bytes does not count them, so the store reclaims them: it repacks a block whose memory is much larger than its texts,
+// at the end of the transaction. What exceeds the budget of that transaction waits for the next ones.
 const (
-	// unusedBytesKept is how much dead text a store tolerates anywhere. So a queue of small znodes, whose blocks empty one
-	// after the other, is never copied.
-	unusedBytesKept = 512 << 10
-	// wasteBytesKept is how much of a block's memory may be unused in any case.
-	wasteBytesKept = 32 << 10
+	// unusedBytesTolerated is how much unused text a store tolerates in total before it repacks any block. So a queue of small
+	// znodes, whose blocks empty one after the other, is never copied.
+	unusedBytesTolerated = 512 << 10
+	// blockSlackBytes is how much of a block's memory may be unused in any case.
+	blockSlackBytes = 32 << 10
 )
 
 // releaseText notes that n no longer uses this many bytes of its block's text.
@@ -21,7 +21,7 @@ func (n *znode) releaseText(bytes int) {
 func (s *nodeStore) addUnused(number uint32, bytes int) {
 	s.blockSpaces[number].unused += bytes
 	s.unused += bytes
-	if s.unused > unusedBytesKept {
+	if s.unused > unusedBytesTolerated {
 		s.checkFragmentation(number)
 	}
 }
@@ -31,11 +31,11 @@ func (s *nodeStore) clearUnused(number uint32) {
 	s.blockSpaces[number].unused = 0
 }
 
-// checkFragmentation leaves a block to reclaim if it is fragmented.
+// checkFragmentation queues a block for reclaim if it is fragmented.
 func (s *nodeStore) checkFragmentation(number uint32) {
-	r := &s.blockSpaces[number]
-	if !r.due && s.isFragmented(number) {
-		r.due = true
+	space := &s.blockSpaces[number]
+	if !space.queuedForReclaim && s.isFragmented(number) {
+		space.queuedForReclaim = true
 		s.fragmented = append(s.fragmented, number)
 	}
 }
@@ -44,15 +44,15 @@ func (s *nodeStore) checkFragmentation(number uint32) {
 // that the copying stays in proportion to the changes.
 func (s *nodeStore) isFragmented(number uint32) bool {
 	b := s.blocks[number]
-	r := &s.blockSpaces[number]
-	if b == nil || r.used == 0 {
+	space := &s.blockSpaces[number]
+	if b == nil || space.used == 0 {
 		return false
 	}
-	live := int(b.textUsed) - r.unused
-	if r.used < blockNodes && r.unused < live/8 {
-		return false // the rest is room for new nodes
+	live := int(b.textUsed) - space.unused
+	if space.used < blockNodes && space.unused < live/8 {
+		return false // the free space is reserved for new nodes
 	}
-	return int(b.textSize)-live > wasteBytesKept+live*3/8
+	return int(b.textSize)-live > blockSlackBytes+live*3/8
 }
 
 // reclaim repacks fragmented blocks, as far as the budget of the transaction allows.
@@ -61,7 +61,7 @@ func (s *nodeStore) reclaim() {
 		last := len(s.fragmented) - 1
 		number := s.fragmented[last]
 		s.fragmented = s.fragmented[:last]
-		s.blockSpaces[number].due = false
+		s.blockSpaces[number].queuedForReclaim = false
 		if s.isFragmented(number) {
 			s.blocks[number].repack(0, textDemand{})
 		}

@@ -8,10 +8,10 @@ import (
 )
 
 // checkTexts compares the memory of all blocks with the texts in them, and the counts of unused text with the truth.
-func checkTexts(t *testing.T, s *nodeStore, when string) {
+func checkTexts(t *testing.T, store *nodeStore, when string) {
 	t.Helper()
-	var kept, live, unused int
-	for number, b := range s.blocks {
+	var allocated, live, unused int
+	for number, b := range store.blocks {
 		if b == nil {
 			continue
 		}
@@ -19,19 +19,19 @@ func checkTexts(t *testing.T, s *nodeStore, when string) {
 		for i := range b.nodes {
 			used += b.nodes[i].sharedBytes()
 		}
-		if got, want := s.blockSpaces[number].unused, int(b.textUsed)-used; got != want {
-			t.Fatalf("%s: block %d has %d dead bytes, but counts %d", when, number, want, got)
+		if got, want := store.blockSpaces[number].unused, int(b.textUsed)-used; got != want {
+			t.Fatalf("%s: block %d has %d unused bytes, but counts %d", when, number, want, got)
 		}
-		kept += int(b.textSize)
+		allocated += int(b.textSize)
 		live += used
-		unused += s.blockSpaces[number].unused
+		unused += store.blockSpaces[number].unused
 	}
-	if unused != s.unused {
-		t.Fatalf("%s: the blocks have %d dead bytes, but the store counts %d", when, unused, s.unused)
+	if unused != store.unused {
+		t.Fatalf("%s: the blocks have %d unused bytes, but the store counts %d", when, unused, store.unused)
 	}
 	const openBlock = blockNodes * sharedTextMax
-	if most := live*3/2 + len(s.blocks)*wasteBytesKept + unusedBytesKept + openBlock; kept > most {
-		t.Errorf("%s: %d bytes are kept for texts of %d, want at most %d", when, kept, live, most)
+	if limit := live*3/2 + len(store.blocks)*blockSlackBytes + unusedBytesTolerated + openBlock; allocated > limit {
+		t.Errorf("%s: %d bytes are kept for texts of %d, want at most %d", when, allocated, live, limit)
 	}
 }
 
@@ -72,26 +72,26 @@ func TestUnusedBytesAreReclaimed(t *testing.T) {
 
 // TestReclaimContinuesInLaterTransactions: one transaction can leave more unused text than its budget lets it reclaim.
 func TestReclaimContinuesInLaterTransactions(t *testing.T) {
-	var s nodeStore
+	var store nodeStore
 	var nodes []*znode
 	for range 20 * blockNodes {
-		n := s.allocate()
-		setText(n, n.first(), "name", make([]byte, 900))
+		n := store.allocate()
+		setText(n, n.initialRevision(), "name", make([]byte, 900))
 		nodes = append(nodes, n)
 	}
-	s.allowRepacking(0)
+	store.allowRepacking(0)
 	for i, n := range nodes {
 		if i%2 == 0 {
-			s.free(n)
+			store.free(n)
 		}
 	}
-	s.reclaim()
-	if len(s.fragmented) == 0 {
+	store.reclaim()
+	if len(store.fragmented) == 0 {
 		t.Fatal("one transaction has repacked all blocks")
 	}
 	for range 20 {
-		s.allowRepacking(0)
-		s.reclaim()
+		store.allowRepacking(0)
+		store.reclaim()
 	}
-	checkTexts(t, &s, "after further transactions")
+	checkTexts(t, &store, "after further transactions")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// place creates the node that s describes below parent. The caller has checked the client's permission.
-func (t *Tree) place(c *change, parent *znode, s *Step, rawACL []byte) (*znode, wire.ErrorCode) {
+// createChild creates the node that s describes below parent. The caller has checked the client's permission.
+func (t *Tree) createChild(c *change, parent *znode, s *Step, rawACL []byte) (*znode, wire.ErrorCode) {
 	path := s.Path
 	if s.Flags.Sequential() {
 		path = appendSequence(append(t.pathScratch[:0], path...), parent.created())
@@ -29,14 +29,14 @@ func (t *Tree) place(c *change, parent *znode, s *Step, rawACL []byte) (*znode, 
 	if c.settings&SettingEnforceQuota != 0 && t.exceedsQuota(c, parent, path, 1, int64(len(s.Data))) {
 		return nil, wire.ErrQuotaExceeded
 	}
-	u := undo{kind: undoCreate, created: parent.created(), pzxid: parent.pzxid()}
-	t.noteChildren(parent, parent.created()+1, c.zxid)
-	u.node = t.addNode(c, parent, path, s.Data, rawACL, kind, owner)
-	c.note(t, u)
+	undoRecord := undo{kind: undoCreate, created: parent.created(), pzxid: parent.pzxid()}
+	t.updateChildrenStat(parent, parent.created()+1, c.zxid)
+	undoRecord.node = t.addNode(c, parent, path, s.Data, rawACL, kind, owner)
+	c.recordUndo(t, undoRecord)
 	if c.rules.EarlyStatistics {
-		t.measureEarly(u.node)
+		t.measureEarly(undoRecord.node)
 	}
-	return u.node, wire.OK
+	return undoRecord.node, wire.OK
 }
 
 // kindOf returns the kind of the node that s creates, and its owner.
@@ -56,11 +56,11 @@ func (c *change) kindOf(s *Step) (kind nodeKind, owner uint64) {
 func (t *Tree) addNode(c *change, parent *znode, path, data, rawACL []byte, kind nodeKind, owner uint64) *znode {
 	n := t.nodes.allocate()
 	n.czxid, n.ctime, n.kind = c.zxid, c.timeMs, kind
-	n.setPath(parent, n.first(), path, data)
+	n.setPath(parent, n.initialRevision(), path, data)
 	if owner != 0 {
-		n.ensureFamily().owner = owner
+		n.ensureExtra().owner = owner
 	}
-	n.acl = t.acls.use(rawACL).id
+	n.acl = t.acls.intern(rawACL).id
 	t.attach(n)
 	t.addEvents(c, wire.EventNodeCreated, n)
 	c.cost += n.changeCost()

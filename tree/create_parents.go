@@ -44,27 +44,27 @@ func (t *Tree) createParents(c *change, req *Step, res *OpResult) wire.ErrorCode
 	if code != wire.OK {
 		return code
 	}
-	last := bytes.LastIndexByte(req.Path, '/')
-	parent, made, code := t.nearestAncestor(c, req.Path, last)
+	lastSlash := bytes.LastIndexByte(req.Path, '/')
+	parent, existingEnd, code := t.nearestAncestor(c, req.Path, lastSlash)
 	switch {
 	case code != wire.OK:
 		return code
 	case !t.allowed(c, parent, wire.PermCreate):
 		return wire.ErrNoAuth
-	case parent.kind == kindEphemeral && made < last:
+	case parent.kind == kindEphemeral && existingEnd < lastSlash:
 		return wire.ErrNoChildrenForEphemerals
 	}
-	alone := !c.undoable // outside a multi, undo the steps here if one fails
+	standalone := !c.undoable // outside a multi, undo the steps here if one fails
 	c.undoable = true
-	for made < last && code == wire.OK {
-		made = nextSlash(req.Path, made+1)
-		parent, code = t.place(c, parent, &Step{Path: req.Path[:made], Data: []byte{}}, rawACL)
+	for existingEnd < lastSlash && code == wire.OK {
+		existingEnd = nextSlash(req.Path, existingEnd+1)
+		parent, code = t.createChild(c, parent, &Step{Path: req.Path[:existingEnd], Data: []byte{}}, rawACL)
 		res.Count++
 	}
 	if code == wire.OK {
-		parent, code = t.place(c, parent, req, rawACL)
+		parent, code = t.createChild(c, parent, req, rawACL)
 	}
-	if alone {
+	if standalone {
 		c.undoable = false
 		if code != wire.OK {
 			t.undoAll()

@@ -8,11 +8,11 @@ import (
 )
 
 // lowerLimit replaces a limit that clients of 38abd04 ask for, before the transaction is logged: servers of d9e6512 refuse it.
-// The record, whose last field is the limit, ends where read does.
-func (s *Step) lowerLimit(read []byte) {
+// The record, whose last field is the limit, is at the end of decoded.
+func (s *Step) lowerLimit(decoded []byte) {
 	if s.Op == wire.OpDeleteRecursive && s.Limit > wire.DeleteLimitMax && s.Limit <= wire.DeleteLimitAsked {
 		s.Limit = wire.DeleteLimitMax
-		binary.BigEndian.PutUint32(read[len(read)-4:], wire.DeleteLimitMax)
+		binary.BigEndian.PutUint32(decoded[len(decoded)-4:], wire.DeleteLimitMax)
 	}
 }
 
@@ -33,7 +33,7 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 	if code := checkDeleteRecursive(req, limitMax); code != wire.OK {
 		return code
 	}
-	room := TransactionCostMax - c.cost // a budget for the removal alone, enough for DeleteLimitMax nodes
+	budget := TransactionCostMax - c.cost // a budget for the removal alone, enough for DeleteLimitMax nodes
 	top, code := t.findRemovable(c, req)
 	if code != wire.OK {
 		return code
@@ -48,7 +48,7 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 	nodes := []*znode{top} // level by level, so that in reverse order children come before parents
 	for i := 0; i < len(nodes); i++ {
 		n := nodes[i]
-		if room -= n.changeCost(); room < 0 && !c.rules.Unbounded || c.exhausted() {
+		if budget -= n.changeCost(); budget < 0 && !c.rules.Unbounded || c.exhausted() {
 			return wire.ErrLimitExceeded
 		}
 		if n.childCount() == 0 {

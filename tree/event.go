@@ -66,7 +66,7 @@ type pendingEvent struct {
 func (t *Tree) addEvents(c *change, kind wire.EventType, n *znode) {
 	own := t.acls.byID[n.acl]
 	parent := t.acls.byID[n.parent().acl]
-	if c.recorded {
+	if c.keptInHistory {
 		var buffer [pathStackBytes]byte
 		t.history.add(c, kind, n.appendPath(buffer[:0]), own, parent)
 	}
@@ -79,7 +79,7 @@ func (t *Tree) addEvents(c *change, kind wire.EventType, n *znode) {
 // addDataEvent notes that the data of n, which has this path, has changed.
 func (t *Tree) addDataEvent(c *change, n *znode, path []byte) {
 	own := t.acls.byID[n.acl]
-	if c.recorded {
+	if c.keptInHistory {
 		t.history.add(c, wire.EventNodeDataChanged, path, own, nil)
 	}
 	if c.watched {

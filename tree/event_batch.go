@@ -28,10 +28,10 @@ type EventBatch struct {
 }
 
 type batchedEvent struct {
-	acl      *acl
-	from, to uint32 // in frames
-	watches  int32
-	kind     wire.EventType
+	acl        *acl
+	start, end uint32 // the event's position in EventBatch.frames
+	watches    int32  // how many watches the event has fired
+	kind       wire.EventType
 }
 
 const batchedEventBytes = 24 + 4 // with one entry in a watcher group
@@ -77,12 +77,12 @@ func (e *Events) Append(dst []byte, ids Identities, bytesMax int) (_ []byte, cou
 	for cost := 0; !e.Done() && cost < eventsCostMax; cost++ {
 		if i := e.lists[0][0]; i >= e.next {
 			ev := &e.Batch.events[i]
-			if count > 0 && len(dst)+int(ev.to-ev.from) > bytesMax {
+			if count > 0 && len(dst)+int(ev.end-ev.start) > bytesMax {
 				break
 			}
 			readable, compared := ev.acl.allows(wire.PermRead, ids, e.Batch.settings)
-			if readable && e.Guard.Allows(e.Batch.frames[ev.from+eventBytes:ev.to], access.Read) {
-				dst, count = append(dst, e.Batch.frames[ev.from:ev.to]...), count+1
+			if readable && e.Guard.Allows(e.Batch.frames[ev.start+eventBytes:ev.end], access.Read) {
+				dst, count = append(dst, e.Batch.frames[ev.start:ev.end]...), count+1
 			}
 			e.next, cost = i+1, cost+compared
 		}

@@ -60,12 +60,12 @@ func TestBatchesHaveTheSameEvents(t *testing.T) {
 		want, got := &streams{sent: map[WatcherID][]byte{}}, newBatchedStreams()
 		for range 3 {
 			for range random.IntN(15) {
-				id, path, how := WatcherID(random.IntN(4)), []byte(paths[random.IntN(len(paths))]), random.IntN(6)
+				id, path, choice := WatcherID(random.IntN(4)), []byte(paths[random.IntN(len(paths))]), random.IntN(6)
 				for _, r := range []*WatchRegistry{direct, batched} {
-					if how < 4 {
-						r.Add(id, WatchData+WatchKind(how%2), path)
+					if choice < 4 {
+						r.Add(id, WatchData+WatchKind(choice%2), path)
 					} else {
-						r.AddPersistent(id, wire.AddWatchMode(how%2), path)
+						r.AddPersistent(id, wire.AddWatchMode(choice%2), path)
 					}
 				}
 			}
@@ -100,7 +100,7 @@ func TestEventsOfATransactionHaveABudget(t *testing.T) {
 		f.watches.AddPersistent(id, wire.AddWatchMode(id%2), []byte("/services"))
 	}
 	sink, txn := newBatchedStreams(), f.transaction(OpCloseSession, nil)
-	f.tree.Apply(f.z+1, &txn, f.watches, sink, &f.res)
+	f.tree.Apply(f.lastZxid+1, &txn, f.watches, sink, &f.res)
 	if sink.calls > directEventsMax+2*watchers {
 		t.Errorf("Apply made %d calls for %d events and %d watchers", sink.calls, nodes, watchers)
 	}

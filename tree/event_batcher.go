@@ -17,7 +17,7 @@ type watcherGroup struct {
 // subscriber is a watcher's part of a batch.
 type subscriber struct {
 	id            WatcherID
-	once          watcherGroup // the events of its one-shot watches
+	oneShot       watcherGroup // the events of its one-shot watches
 	watcherGroups []*watcherGroup
 }
 
@@ -30,9 +30,9 @@ type batcher struct {
 	subscribers map[WatcherID]*subscriber
 	order       []*subscriber
 
-	parent  string
-	above   []*watcherGroup // of parent and its ancestors
-	reached []*watcherGroup // by the next event
+	parent         string          // the parent of the last event's path
+	ancestorGroups []*watcherGroup // the recursive watchers of parent and its ancestors
+	recipients     []*watcherGroup // the groups that get the next event
 }
 
 // fireBatch has the same effect as fire.
@@ -41,23 +41,23 @@ func (r *WatchRegistry) fireBatch(z zxid.Zxid, settings Settings, steps []pendin
 		below: make(map[*pathWatches]*watcherGroup), subscribers: make(map[WatcherID]*subscriber)}
 	for i := range steps {
 		s := &steps[i]
-		b.reachAbove(s.path)
-		b.reach(&r.data, s.path)
+		b.addRecursiveWatchers(s.path)
+		b.addWatchers(&r.data, s.path)
 		if s.kind == wire.EventNodeDeleted {
-			b.reach(&r.child, s.path)
+			b.addWatchers(&r.child, s.path)
 		}
 		b.add(s.kind, s.path, s.acl)
 		if s.kind != wire.EventNodeDataChanged {
-			b.reach(&r.child, s.parent)
+			b.addWatchers(&r.child, s.parent)
 			b.add(wire.EventNodeChildrenChanged, s.parent, s.parentACL)
 		}
 	}
 	for _, s := range b.order {
 		events := &Events{Batch: b.batch}
-		for _, a := range append(s.watcherGroups, &s.once) {
-			if len(a.events) > 0 {
-				events.lists = append(events.lists, a.events)
-				events.Bytes = min(events.Bytes+a.bytes, len(b.batch.frames))
+		for _, group := range append(s.watcherGroups, &s.oneShot) {
+			if len(group.events) > 0 {
+				events.lists = append(events.lists, group.events)
+				events.Bytes = min(events.Bytes+group.bytes, len(b.batch.frames))
 			}
 		}
 		sink.WatchEvents(s.id, events)
@@ -67,82 +67,82 @@ func (r *WatchRegistry) fireBatch(z zxid.Zxid, settings Settings, steps []pendin
 func (b *batcher) subscriber(id WatcherID) *subscriber {
 	s := b.subscribers[id]
 	if s == nil {
-		s = &subscriber{id: id, once: watcherGroup{watchers: 1}}
+		s = &subscriber{id: id, oneShot: watcherGroup{watchers: 1}}
 		b.subscribers[id], b.order = s, append(b.order, s)
 	}
 	return s
 }
 
-func (b *batcher) subscribe(id WatcherID, a *watcherGroup) {
+func (b *batcher) subscribe(id WatcherID, group *watcherGroup) {
 	s := b.subscriber(id)
-	s.watcherGroups = append(s.watcherGroups, a)
-	a.watchers++
+	s.watcherGroups = append(s.watcherGroups, group)
+	group.watchers++
 }
 
-// reach adds the watchers of path to those of the next event, and removes their one-shot watches.
-func (b *batcher) reach(table *watchTable, path string) {
-	p := table.paths[path]
-	if p == nil {
+// addWatchers adds the watchers of path to those of the next event, and removes their one-shot watches.
+func (b *batcher) addWatchers(table *watchTable, path string) {
+	watches := table.paths[path]
+	if watches == nil {
 		return
 	}
-	if b.at[p] == nil {
-		a := &watcherGroup{}
-		for e := range p.all {
+	if b.at[watches] == nil {
+		group := &watcherGroup{}
+		for e := range watches.all {
 			if e.mode() == modeOneShot {
-				b.reached = append(b.reached, &b.subscriber(e.id()).once)
+				b.recipients = append(b.recipients, &b.subscriber(e.id()).oneShot)
 			} else {
-				b.subscribe(e.id(), a)
+				b.subscribe(e.id(), group)
 			}
 		}
 		b.registry.scratch = table.take(path, b.registry.scratch[:0])
-		if a.watchers == 0 {
+		if group.watchers == 0 {
 			return
 		}
-		b.at[p] = a
+		b.at[watches] = group
 	}
-	b.reached = append(b.reached, b.at[p])
+	b.recipients = append(b.recipients, b.at[watches])
 }
 
-// reachAbove adds the recursive watchers of path's ancestors.
-func (b *batcher) reachAbove(path string) {
+// addRecursiveWatchers adds the recursive watchers of path's ancestors.
+func (b *batcher) addRecursiveWatchers(path string) {
 	if len(b.registry.recursive.count) == 0 {
 		return
 	}
 	if parent := wire.Parent(path); parent != b.parent {
-		b.parent, b.above = parent, b.above[:0]
+		b.parent, b.ancestorGroups = parent, b.ancestorGroups[:0]
 		for ancestor := range b.registry.recursive.candidates(parent) {
-			if p := b.registry.data.paths[ancestor]; p != nil && b.recursive(p).watchers > 0 {
-				b.above = append(b.above, b.below[p])
+			if watches := b.registry.data.paths[ancestor]; watches != nil && b.recursive(watches).watchers > 0 {
+				b.ancestorGroups = append(b.ancestorGroups, b.below[watches])
 			}
 		}
 	}
-	b.reached = append(b.reached, b.above...)
+	b.recipients = append(b.recipients, b.ancestorGroups...)
 }
 
-func (b *batcher) recursive(p *pathWatches) *watcherGroup {
-	if b.below[p] == nil {
-		b.below[p] = &watcherGroup{}
-		for _, e := range p.entries {
+func (b *batcher) recursive(watches *pathWatches) *watcherGroup {
+	if b.below[watches] == nil {
+		b.below[watches] = &watcherGroup{}
+		for _, e := range watches.entries {
 			if e.mode()&modeRecursive != 0 {
-				b.subscribe(e.id(), b.below[p])
+				b.subscribe(e.id(), b.below[watches])
 			}
 		}
 	}
-	return b.below[p]
+	return b.below[watches]
 }
 
-// add adds an event for the watcher groups that were reached.
+// add adds an event for the groups in b.recipients.
 func (b *batcher) add(kind wire.EventType, path string, acl *acl) {
-	if len(b.reached) == 0 {
+	if len(b.recipients) == 0 {
 		return
 	}
 	batch := b.batch
-	ev := batchedEvent{acl: acl, kind: kind, from: uint32(len(batch.frames))}
+	ev := batchedEvent{acl: acl, kind: kind, start: uint32(len(batch.frames))}
 	batch.frames = appendEvent(slices.Grow(batch.frames, eventBytes+len(path)), kind, path, int64(b.zxid))
-	ev.to = uint32(len(batch.frames))
-	for _, a := range b.reached {
-		a.events, a.bytes = append(a.events, int32(len(batch.events))), a.bytes+int(ev.to-ev.from)
-		ev.watches += a.watchers
+	ev.end = uint32(len(batch.frames))
+	for _, group := range b.recipients {
+		group.events, group.bytes = append(group.events, int32(len(batch.events))), group.bytes+int(ev.end-ev.start)
+		ev.watches += group.watchers
 	}
-	batch.events, b.reached = append(batch.events, ev), b.reached[:0]
+	batch.events, b.recipients = append(batch.events, ev), b.recipients[:0]
 }

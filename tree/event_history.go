@@ -32,43 +32,44 @@ type eventChunk struct {
 	events   []pastEvent
 	paths    []byte
 	acls     []*acl
-	aclBytes int64 // of the ACLs that it keeps alive
+	aclBytes int64 // the memory of the ACLs that it keeps alive
 }
 
 // bytes returns the memory of the chunk.
-func (k *eventChunk) bytes() int64 {
-	return int64(cap(k.events)*pastEventBytes+cap(k.paths)) + k.aclBytes
+func (c *eventChunk) bytes() int64 {
+	return int64(cap(c.events)*pastEventBytes+cap(c.paths)) + c.aclBytes
 }
 
 // usedBytes returns the part of its memory that is filled.
-func (k *eventChunk) usedBytes() int64 {
-	return int64(len(k.events)*pastEventBytes+len(k.paths)) + k.aclBytes
+func (c *eventChunk) usedBytes() int64 {
+	return int64(len(c.events)*pastEventBytes+len(c.paths)) + c.aclBytes
 }
 
 // allocateLike gives an empty chunk a little more capacity than its predecessor has used, so that it seldom has to grow.
-func (k *eventChunk) allocateLike(previous *eventChunk) {
-	k.events = make([]pastEvent, 0, len(previous.events)*17/16)
-	k.paths = make([]byte, 0, len(previous.paths)*17/16)
+func (c *eventChunk) allocateLike(previous *eventChunk) {
+	c.events = make([]pastEvent, 0, len(previous.events)*17/16)
+	c.paths = make([]byte, 0, len(previous.paths)*17/16)
 }
 
-func (k *eventChunk) pathStart(i int) uint32 {
+func (c *eventChunk) pathStart(i int) uint32 {
 	if i == 0 {
 		return 0
 	}
-	return k.events[i-1].pathEnd
+	return c.events[i-1].pathEnd
 }
 
-func (k *eventChunk) path(i int) []byte { return k.paths[k.pathStart(i):k.events[i].pathEnd] }
+func (c *eventChunk) path(i int) []byte { return c.paths[c.pathStart(i):c.events[i].pathEnd] }
 
-func (k *eventChunk) last() *pastEvent { return &k.events[len(k.events)-1] }
+func (c *eventChunk) last() *pastEvent { return &c.events[len(c.events)-1] }
 
-// slotOf returns the position of an ACL in the chunk, and adds it if necessary. The ids of ACLs would not do, because they are reused.
-func (k *eventChunk) slotOf(a *acl) uint32 {
-	if a.chunk != k.number {
-		a.chunk = k.number
-		a.slot = uint32(len(k.acls))
-		k.acls = append(k.acls, a)
-		k.aclBytes += aclMemory(len(a.raw))
+// slotOf returns the position of an ACL in the chunk, and adds it if necessary. The chunk cannot use the ids of ACLs,
+// because they are reused.
+func (c *eventChunk) slotOf(a *acl) uint32 {
+	if a.chunk != c.number {
+		a.chunk = c.number
+		a.slot = uint32(len(c.acls))
+		c.acls = append(c.acls, a)
+		c.aclBytes += aclMemory(len(a.raw))
 	}
 	return a.slot
 }
@@ -98,15 +99,15 @@ type eventHistory struct {
 	bytesMax   int64 // 0 if the tree keeps no events
 	chunkBytes int64
 
-	full      []*eventChunk
-	fullBytes int64
-	open      eventChunk
-	lent      uint32 // a cursor may read the chunks up to this number, so their memory is not reused
+	full            []*eventChunk
+	fullBytes       int64
+	open            eventChunk
+	cursorsReadUpTo uint32 // a cursor may read the chunks up to this number, so their memory is not reused
 
 	// What the open chunk had before the current transaction.
 	committedEvents, committedACLs int
 
-	floor pastEvent // only its zxid and clock are set
+	floor pastEvent // the newest event that was dropped; only its zxid and clock matter
 	clock historyClock
 }
 
@@ -141,41 +142,43 @@ func (h *eventHistory) openNext() {
 
 // add notes a step of the current transaction. parent is nil for a change of data.
 func (h *eventHistory) add(c *change, kind wire.EventType, path []byte, own, parent *acl) {
-	k := &h.open
-	k.paths = append(k.paths, path...)
+	chunk := &h.open
+	chunk.paths = append(chunk.paths, path...)
 
 	// The event is filled in place, because copying a struct right after writing its small fields stalls the processor.
-	k.events = append(k.events, pastEvent{})
-	e := k.last()
+	chunk.events = append(chunk.events, pastEvent{})
+	e := chunk.last()
 	e.zxid = c.zxid
 	e.clock = h.clock.now
-	e.pathEnd = uint32(len(k.paths))
+	e.pathEnd = uint32(len(chunk.paths))
 	e.kind = uint8(kind)
 	e.settings = c.settings
-	e.acl = k.slotOf(own)
+	e.acl = chunk.slotOf(own)
 	if parent != nil {
-		e.parentACL = k.slotOf(parent)
+		e.parentACL = chunk.slotOf(parent)
 	}
 }
 
 // undo drops the events of the current transaction.
 func (h *eventHistory) undo() {
-	k := &h.open
-	k.events = k.events[:h.committedEvents]
-	k.paths = k.paths[:k.pathStart(h.committedEvents)]
-	for _, a := range k.acls[h.committedACLs:] {
+	chunk := &h.open
+	chunk.events = chunk.events[:h.committedEvents]
+	chunk.paths = chunk.paths[:chunk.pathStart(h.committedEvents)]
+	for _, a := range chunk.acls[h.committedACLs:] {
 		a.chunk = 0
-		k.aclBytes -= aclMemory(len(a.raw))
+		chunk.aclBytes -= aclMemory(len(a.raw))
 	}
-	k.acls = slices.Delete(k.acls, h.committedACLs, len(k.acls))
-	if h.oversized(k) {
-		k.events = append([]pastEvent(nil), k.events...)
-		k.paths = append([]byte(nil), k.paths...)
+	chunk.acls = slices.Delete(chunk.acls, h.committedACLs, len(chunk.acls))
+	if h.oversized(chunk) {
+		chunk.events = append([]pastEvent(nil), chunk.events...)
+		chunk.paths = append([]byte(nil), chunk.paths...)
 	}
 }
 
 // oversized reports whether a large transaction has made a chunk much larger than usual.
-func (h *eventHistory) oversized(k *eventChunk) bool { return k.bytes()-k.aclBytes > 2*h.chunkBytes }
+func (h *eventHistory) oversized(chunk *eventChunk) bool {
+	return chunk.bytes()-chunk.aclBytes > 2*h.chunkBytes
+}
 
 // commit ends the current transaction.
 func (h *eventHistory) commit() {
@@ -197,7 +200,7 @@ func (h *eventHistory) closeChunk() {
 		h.full = h.full[1:]
 		h.fullBytes -= oldest.bytes()
 		h.floor = *oldest.last()
-		if oldest.number > h.lent && !h.oversized(oldest) {
+		if oldest.number > h.cursorsReadUpTo && !h.oversized(oldest) {
 			h.open.events = oldest.events[:0]
 			h.open.paths = oldest.paths[:0]
 		}

@@ -11,7 +11,7 @@ var virtualNodes nodeStore
 
 func virtualNode(path string, data []byte) *znode {
 	n := virtualNodes.allocate()
-	setText(n, n.first(), path, data)
+	setText(n, n.initialRevision(), path, data)
 	return n
 }
 

@@ -28,7 +28,7 @@ func TestDeleteRecursive(t *testing.T) {
 	f.mustCreate("/ab", "", 0)
 	f.set("/a", "y", -1)
 	before := f.tree.Digest()
-	for _, c := range []struct {
+	for _, test := range []struct {
 		path           string
 		version, limit int32
 		want           wire.ErrorCode
@@ -41,8 +41,8 @@ func TestDeleteRecursive(t *testing.T) {
 		{"/a", -1, 4, wire.ErrLimitExceeded},
 		{"/a", -1, 1, wire.ErrLimitExceeded},
 	} {
-		if code := f.deleteRecursive(c.path, c.version, c.limit); code != c.want || f.tree.Digest() != before {
-			t.Errorf("%+v: got %v", c, code)
+		if code := f.deleteRecursive(test.path, test.version, test.limit); code != test.want || f.tree.Digest() != before {
+			t.Errorf("%+v: got %v", test, code)
 		}
 	}
 	owner := f.session
@@ -53,8 +53,8 @@ func TestDeleteRecursive(t *testing.T) {
 	if got := f.tree.Ephemerals(owner); len(got) != 0 {
 		t.Errorf("the other session still owns %v", got)
 	}
-	if st := f.stat("/"); st.Pzxid != int64(f.z) || st.NumChildren != 2 {
-		t.Errorf("root: got %+v", st)
+	if stat := f.stat("/"); stat.Pzxid != int64(f.lastZxid) || stat.NumChildren != 2 {
+		t.Errorf("root: got %+v", stat)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestHigherLimitsAreLowered(t *testing.T) {
 	higher := deleteRecursiveBody("/a", -1, wire.DeleteLimitAsked)
 	lowered := deleteRecursiveBody("/a", -1, wire.DeleteLimitMax)
 	check := subOp{wire.OpCheck, pathVersion("/a", -1)}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		op         wire.OpCode
 		body, want []byte
 	}{
@@ -71,8 +71,8 @@ func TestHigherLimitsAreLowered(t *testing.T) {
 		{wire.OpMulti, multiBody(check, subOp{wire.OpDeleteRecursive, bytes.Clone(higher)}, check),
 			multiBody(check, subOp{wire.OpDeleteRecursive, lowered}, check)},
 	} {
-		if code := CheckForm(c.op, c.body, Identities{}, 0); code != wire.OK || !bytes.Equal(c.body, c.want) {
-			t.Errorf("%v: %v, %q, want %q", c.op, code, c.body, c.want)
+		if code := CheckForm(test.op, test.body, Identities{}, 0); code != wire.OK || !bytes.Equal(test.body, test.want) {
+			t.Errorf("%v: %v, %q, want %q", test.op, code, test.body, test.want)
 		}
 	}
 	tooHigh := deleteRecursiveBody("/a", -1, wire.DeleteLimitAsked+1)
@@ -89,7 +89,7 @@ func TestLoggedLimitsStay(t *testing.T) {
 	body := multiBody(subOp{wire.OpDeleteRecursive, deleteRecursiveBody("/a", -1, wire.DeleteLimitAsked)})
 	logged, before := bytes.Clone(body), f.tree.Digest()
 	txn := f.transaction(OpMulti, body)
-	f.tree.Apply(f.z+1, &txn, nil, nil, &f.res)
+	f.tree.Apply(f.lastZxid+1, &txn, nil, nil, &f.res)
 	if f.res.Multi[0].Err != wire.ErrBadArguments || f.tree.Digest() != before || !bytes.Equal(txn.Body, logged) {
 		t.Errorf("got %+v, and the transaction %q, want %q", f.res.Multi, txn.Body, logged)
 	}
@@ -122,10 +122,10 @@ func TestDeleteRecursiveFiresDeepestFirst(t *testing.T) {
 	f.deleteRecursive("/a", -1, 0)
 	var got []string
 	for _, e := range f.takeEvents() {
-		if e.zxid != int64(f.z) {
-			t.Errorf("event %+v, want zxid %d", e, f.z)
+		if e.zxid != int64(f.lastZxid) {
+			t.Errorf("event %+v, want zxid %d", e, f.lastZxid)
 		}
-		got = append(got, fmt.Sprintf("%d:%d:%s", e.w, e.kind, e.path))
+		got = append(got, fmt.Sprintf("%d:%d:%s", e.watcher, e.kind, e.path))
 	}
 	want := []string{"1:2:/a/b/c", "1:2:/a/d", "2:4:/a", "1:2:/a/b", "1:2:/a"}
 	if !reflect.DeepEqual(got, want) {
@@ -166,13 +166,13 @@ func TestCreateParents(t *testing.T) {
 	if want := []string{"/a", "/a/b", "/a/b/c0000000000"}; !reflect.DeepEqual(events, want) {
 		t.Errorf("events: got %v, want %v", events, want)
 	}
-	if a, b := f.stat("/a"), f.stat("/a/b"); a.Czxid != int64(f.z) || b.Czxid != int64(f.z) ||
+	if a, b := f.stat("/a"), f.stat("/a/b"); a.Czxid != int64(f.lastZxid) || b.Czxid != int64(f.lastZxid) ||
 		b.EphemeralOwner != 0 || b.DataLength != 0 || b.Cversion != 1 {
 		t.Errorf("parents: got %+v, %+v", a, b)
 	}
 	f.mustCreate("/e", "", 1)
 	before := f.tree.Digest()
-	for _, c := range []struct {
+	for _, test := range []struct {
 		path  string
 		flags wire.CreateFlags
 		want  wire.ErrorCode
@@ -185,8 +185,8 @@ func TestCreateParents(t *testing.T) {
 		{wire.PathExtensions + "/x", 0, wire.ErrBadArguments}, {"/n", 9, wire.ErrBadArguments},
 		{strings.Repeat("/d", 2000), 0, wire.ErrLimitExceeded},
 	} {
-		if code := f.createParents(c.path, c.flags); code != c.want || f.tree.Digest() != before {
-			t.Errorf("%.40s, flags %d: got %v, want %v", c.path, c.flags, code, c.want)
+		if code := f.createParents(test.path, test.flags); code != test.want || f.tree.Digest() != before {
+			t.Errorf("%.40s, flags %d: got %v, want %v", test.path, test.flags, code, test.want)
 		}
 	}
 	for path, flags := range map[string]wire.CreateFlags{"/s/": 2, "/s/.": 2, "/c/c": 4,
@@ -244,9 +244,9 @@ func TestCreateParentsWithinQuotas(t *testing.T) {
 func TestExtensionsInAMulti(t *testing.T) {
 	f := newFixture(t)
 	f.createParents("/old/x", 0)
-	czxid := int64(f.z)
+	czxid := int64(f.lastZxid)
 	before := f.tree.Digest()
-	for _, c := range []struct {
+	for _, test := range []struct {
 		last subOp
 		want wire.ErrorCode
 	}{
@@ -255,15 +255,15 @@ func TestExtensionsInAMulti(t *testing.T) {
 		{subOp{wire.OpCheckCzxid, checkCzxidBody("/old", czxid, -1)}, wire.ErrNoNode},
 		{subOp{wire.OpCheckCzxid, checkCzxidBody("/new", czxid, -1)}, wire.ErrNodeReplaced},
 		{subOp{wire.OpCheckCzxid, checkCzxidBody("/", 0, 7)}, wire.ErrBadVersion},
-		{subOp{wire.OpCheckCzxid, checkCzxidBody("/new", int64(f.z)+1, 1)}, wire.ErrNodeReplaced},
+		{subOp{wire.OpCheckCzxid, checkCzxidBody("/new", int64(f.lastZxid)+1, 1)}, wire.ErrNodeReplaced},
 		{subOp{wire.OpDeleteRecursive, deleteRecursiveBody("/new", -1, 2)}, wire.ErrLimitExceeded},
 	} {
 		code := f.apply(OpMulti, multiBody(subOp{wire.OpCheckCzxid, checkCzxidBody("/old", czxid, 0)},
 			subOp{wire.OpCheckNotExists, pathRecord("/new")},
 			subOp{wire.OpDeleteRecursive, deleteRecursiveBody("/old", -1, 0)},
-			subOp{wire.OpCreateParents, createParentsBody("/new/a/b", "", 0)}, c.last))
-		if code != wire.OK || !f.res.MultiFailed || f.res.Multi[4].Err != c.want || f.tree.Digest() != before {
-			t.Errorf("%+v: got %v, %+v", c, code, f.res.Multi)
+			subOp{wire.OpCreateParents, createParentsBody("/new/a/b", "", 0)}, test.last))
+		if code != wire.OK || !f.res.MultiFailed || f.res.Multi[4].Err != test.want || f.tree.Digest() != before {
+			t.Errorf("%+v: got %v, %+v", test, code, f.res.Multi)
 		}
 	}
 	half := strings.Repeat("/d", 800) // a transaction cannot create more parents in several operations than in one
@@ -274,7 +274,7 @@ func TestExtensionsInAMulti(t *testing.T) {
 	}
 	code := f.apply(OpMulti, multiBody(subOp{wire.OpDeleteRecursive, deleteRecursiveBody("/old", -1, 0)},
 		subOp{wire.OpCreateParents, createParentsBody("/new/a/b", "", 0)},
-		subOp{wire.OpCheckCzxid, checkCzxidBody("/new", int64(f.z)+1, 0)}))
+		subOp{wire.OpCheckCzxid, checkCzxidBody("/new", int64(f.lastZxid)+1, 0)}))
 	if code != wire.OK || f.res.MultiFailed {
 		t.Fatalf("got %v, %+v", code, f.res.Multi)
 	}
@@ -282,7 +282,7 @@ func TestExtensionsInAMulti(t *testing.T) {
 	if err := wire.DecodeMultiResponse(f.res.AppendReply(nil, wire.OpMulti),
 		func(r *wire.MultiResult) { got = append(got, *r) }); err != nil ||
 		got[0].Count != 2 || string(got[1].Path) != "/new/a/b" || got[1].Count != 2 ||
-		got[1].Stat.Czxid != int64(f.z) || got[2].Type != wire.OpCheckCzxid {
+		got[1].Stat.Czxid != int64(f.lastZxid) || got[2].Type != wire.OpCheckCzxid {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
@@ -303,8 +303,8 @@ func TestExtensionsNodeIsNotInTheTree(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, code, want)
 		}
 	}
-	if st := f.stat("/zookeeper"); st.NumChildren != 2 || f.tree.NodeCount() != 4 {
-		t.Errorf("%d children, %d nodes, want 2 and 4", st.NumChildren, f.tree.NodeCount())
+	if stat := f.stat("/zookeeper"); stat.NumChildren != 2 || f.tree.NodeCount() != 4 {
+		t.Errorf("%d children, %d nodes, want 2 and 4", stat.NumChildren, f.tree.NodeCount())
 	}
 	reply, res := f.tree.Read(wire.OpGetACL, pathRecord(wire.PathExtensions), f.reader(), nil)
 	r := wire.NewReader(reply)
@@ -327,7 +327,7 @@ func TestPagesAreBoundedByBytes(t *testing.T) {
 	for i := range 1000 {
 		f.mustCreate("/"+sequenceName(i)+long, "", 0)
 	}
-	for limit, wantMore := range map[int]int{0: wire.FrameBytesMax, 1 << 16: 1 << 16, 1 << 10: 1 << 10,
+	for limit, bytesMax := range map[int]int{0: wire.FrameBytesMax, 1 << 16: 1 << 16, 1 << 10: 1 << 10,
 		8 << 20: wire.FrameBytesMax} {
 		who := f.reader()
 		who.ReplyBytesMax = limit
@@ -339,7 +339,7 @@ func TestPagesAreBoundedByBytes(t *testing.T) {
 			if code != wire.OK {
 				t.Fatal(code)
 			}
-			if size := len(page.Append(nil)) + wire.ReplyHeaderBytes; size > wantMore && page.Entries.Len() > 1 {
+			if size := len(page.Append(nil)) + wire.ReplyHeaderBytes; size > bytesMax && page.Entries.Len() > 1 {
 				t.Errorf("limit %d: a page of %d bytes", limit, size)
 			}
 			for e := range page.Entries.All {

@@ -15,8 +15,8 @@ type fixture struct {
 	tree        *Tree
 	watches     *WatchRegistry
 	events      []firedEvent
-	z           zxid.Zxid
-	ms          int64
+	lastZxid    zxid.Zxid
+	nowMs       int64
 	session     uint64
 	origin      zxid.ServerID
 	conn        uint64 // the client's connection
@@ -28,14 +28,14 @@ type fixture struct {
 }
 
 type firedEvent struct {
-	w    WatcherID
-	kind wire.EventType
-	path string
-	zxid int64
+	watcher WatcherID
+	kind    wire.EventType
+	path    string
+	zxid    int64
 }
 
 func newFixture(t testing.TB) *fixture {
-	f := &fixture{t: t, tree: New(), watches: NewWatchRegistry(), z: zxid.New(1, 0), ms: 1_000_000, origin: 1, conn: 9}
+	f := &fixture{t: t, tree: New(), watches: NewWatchRegistry(), lastZxid: zxid.New(1, 0), nowMs: 1_000_000, origin: 1, conn: 9}
 	f.session = f.newSession()
 	return f
 }
@@ -46,8 +46,8 @@ func (f *fixture) WatchEvent(w WatcherID, ev *Event) {
 
 func (f *fixture) apply(op Op, body []byte) wire.ErrorCode {
 	f.t.Helper()
-	f.z++
-	f.ms += 10
+	f.lastZxid++
+	f.nowMs += 10
 	txn := f.transaction(op, body)
 	encoded := AppendTransaction(nil, &txn)
 	var decoded Transaction
@@ -57,9 +57,9 @@ func (f *fixture) apply(op Op, body []byte) wire.ErrorCode {
 	if f.keepChanges {
 		f.tree.NoteChanges()
 	}
-	f.tree.Apply(f.z, &decoded, f.watches, f, &f.res)
+	f.tree.Apply(f.lastZxid, &decoded, f.watches, f, &f.res)
 	if f.keepChanges {
-		f.changes = append(f.changes, f.tree.AppendChanges(nil, f.z, &decoded, &f.res))
+		f.changes = append(f.changes, f.tree.AppendChanges(nil, f.lastZxid, &decoded, &f.res))
 	}
 	clear(encoded) // the log buffer is reused
 	return f.res.Err
@@ -67,7 +67,7 @@ func (f *fixture) apply(op Op, body []byte) wire.ErrorCode {
 
 func (f *fixture) transaction(op Op, body []byte) Transaction {
 	return Transaction{
-		Op: op, Settings: f.settings, TimeMs: f.ms, Origin: f.origin, Request: RequestNumber(f.conn, 7),
+		Op: op, Settings: f.settings, TimeMs: f.nowMs, Origin: f.origin, Request: RequestNumber(f.conn, 7),
 		Session: f.session, Identities: NewIdentities(f.ids), Body: body,
 	}
 }
@@ -204,7 +204,7 @@ func fullDigest(t *Tree) uint64 {
 		}
 	}
 	invariant.Hold(found == t.nodes.len(), "the index counts %d nodes but has %d", t.nodes.len(), found)
-	invariant.Hold(found == t.nodes.places(), "the tree has %d nodes, but %d are allocated", found, t.nodes.places())
+	invariant.Hold(found == t.nodes.countNodes(), "the tree has %d nodes, but %d are allocated", found, t.nodes.countNodes())
 	for _, s := range t.sessions {
 		sum += s.digestTerm()
 		invariant.Hold(owned[s.ID] == t.EphemeralBytesOf(s.ID), "session %x owns %d bytes, but counts %d", s.ID, owned[s.ID], t.EphemeralBytesOf(s.ID))

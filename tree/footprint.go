@@ -9,11 +9,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// footprint maps the path of each znode that a transaction has touched to whether it existed before. It is nil
+// touchedPaths maps the path of each znode that a transaction has touched to whether it existed before. It is nil
 // on servers that no ZooKeeper server follows.
-type footprint map[string]bool
+type touchedPaths map[string]bool
 
-func (f footprint) note(n *znode, existed bool) {
+func (f touchedPaths) note(n *znode, existed bool) {
 	if f == nil {
 		return
 	}
@@ -24,39 +24,39 @@ func (f footprint) note(n *znode, existed bool) {
 
 // NoteChanges prepares for AppendChanges: the next Apply records which znodes it touches.
 func (t *Tree) NoteChanges() {
-	if t.footprint == nil {
-		t.footprint = make(footprint)
+	if t.touchedPaths == nil {
+		t.touchedPaths = make(touchedPaths)
 	}
-	clear(t.footprint)
+	clear(t.touchedPaths)
 }
 
 // AppendChanges appends the effects of the last record as an entry of ZooKeeper's log. txn is nil if the record
 // is not a transaction. The entry contains the outcome, not the operation: deleted nodes, new nodes, and new
 // data. So ZooKeeper servers can also follow operations that they do not know.
 func (t *Tree) AppendChanges(dst []byte, z zxid.Zxid, txn *Transaction, res *Result) []byte {
-	e := zookeeper.Transaction{Zxid: int64(z)}
+	entry := zookeeper.Transaction{Zxid: int64(z)}
 	if txn == nil || res.Failed() {
-		return zookeeper.AppendTransaction(dst, &e, nil)
+		return zookeeper.AppendTransaction(dst, &entry, nil)
 	}
-	e.Session, e.TimeMs = res.Session.ID, txn.TimeMs
+	entry.Session, entry.TimeMs = res.Session.ID, txn.TimeMs
 	switch txn.Op {
 	case OpCreateSession:
-		return zookeeper.AppendCreateSession(dst, &e, res.Session.TimeoutMs)
+		return zookeeper.AppendCreateSession(dst, &entry, res.Session.TimeoutMs)
 	case OpMirror:
 		// ZooKeeper servers only tell their leader when they have applied the creation of a session. See
 		// migration/learner.Leader.
-		if len(t.footprint) == 0 {
-			e.Session = uint64(z)
-			return zookeeper.AppendCreateSession(dst, &e, markerTimeoutMs)
+		if len(t.touchedPaths) == 0 {
+			entry.Session = uint64(z)
+			return zookeeper.AppendCreateSession(dst, &entry, markerTimeoutMs)
 		}
 	case OpCloseSession:
-		return zookeeper.AppendCloseSession(dst, &e, res.Ephemerals)
+		return zookeeper.AppendCloseSession(dst, &entry, res.Ephemerals)
 	case OpSetACL:
 		n := t.nodes.find(res.Path)
-		return zookeeper.AppendTransaction(dst, &e,
+		return zookeeper.AppendTransaction(dst, &entry,
 			[]zookeeper.Change{{Op: wire.OpSetACL, Path: []byte(res.Path), ACL: t.aclOf(n), Version: n.aversion()}})
 	}
-	return zookeeper.AppendTransaction(dst, &e, t.changes(z))
+	return zookeeper.AppendTransaction(dst, &entry, t.changes(z))
 }
 
 // markerTimeoutMs is short, because no client uses the session.
@@ -64,13 +64,13 @@ const markerTimeoutMs = 1000
 
 func (t *Tree) changes(z zxid.Zxid) []zookeeper.Change {
 	var deleted, written []zookeeper.Change
-	for _, path := range slices.Sorted(maps.Keys(t.footprint)) { // parents first
+	for _, path := range slices.Sorted(maps.Keys(t.touchedPaths)) { // parents first
 		n := t.nodes.find(path)
 		if path == pathConfig {
 			continue
 		}
 		deletion := zookeeper.Change{Op: wire.OpDelete, Path: []byte(path)}
-		if existed := t.footprint[path]; existed && (n == nil || n.czxid == z) {
+		if existed := t.touchedPaths[path]; existed && (n == nil || n.czxid == z) {
 			deleted = append(deleted, deletion)
 		} else if parent := t.nodes.find(wire.Parent(path)); !existed && n == nil && parent != nil {
 			// The transaction created and deleted this node. Its parent still counts it.

@@ -14,43 +14,43 @@ import (
 func TestChangesForZooKeeperAreComplete(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		o, f := newOriginal(t, r), newFixture(t)
-		o.settings = SettingExtendedTypes
+		original, f := newOriginal(t, r), newFixture(t)
+		original.settings = SettingExtendedTypes
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
 		list := []byte(nil)
-		for s := range o.tree.SessionsAfter(0) {
+		for s := range original.tree.SessionsAfter(0) {
 			list = (&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs, Password: s.Password}).Append(list)
 		}
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: list})
-		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: int64(o.z)})
-		o.keepChanges = true
+		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: int64(original.lastZxid)})
+		original.keepChanges = true
 		for range 150 {
 			path := fmt.Sprintf("/%c", 'a'+r.IntN(4))
-			o.session = o.sessions[r.IntN(len(o.sessions))]
+			original.session = original.sessions[r.IntN(len(original.sessions))]
 			switch r.IntN(8) {
 			case 0:
-				o.deleteRecursive(path, -1, 0)
+				original.deleteRecursive(path, -1, 0)
 			case 1:
-				o.createParents(fmt.Sprintf("%s/%c/%c", path, 'a'+r.IntN(3), 'a'+r.IntN(3)), wire.CreateFlags(r.IntN(4)))
+				original.createParents(fmt.Sprintf("%s/%c/%c", path, 'a'+r.IntN(3), 'a'+r.IntN(3)), wire.CreateFlags(r.IntN(4)))
 			case 2: // recreates a node, and creates and deletes another one in the same transaction
-				o.apply(OpMulti, multiBody(subOp{wire.OpDelete, pathVersion(path, -1)},
+				original.apply(OpMulti, multiBody(subOp{wire.OpDelete, pathVersion(path, -1)},
 					subOp{wire.OpCreate, createBody(path, "again", 0, openACL)},
 					subOp{wire.OpCreate, createBody(path+"/short", "", 0, openACL)},
 					subOp{wire.OpSetData, setBody(path, "changed", -1)},
 					subOp{wire.OpDelete, pathVersion(path+"/short", -1)}))
 			case 3: // fails
-				o.apply(OpMulti, multiBody(subOp{wire.OpSetData, setBody("/", "root", -1)},
+				original.apply(OpMulti, multiBody(subOp{wire.OpSetData, setBody("/", "root", -1)},
 					subOp{wire.OpDelete, pathVersion("/none", -1)}))
 			case 4:
-				o.apply(OpCreateTTL, wire.AppendLong(createBody(path+"/ttl", "", wire.FlagTTL, openACL), 5000))
+				original.apply(OpCreateTTL, wire.AppendLong(createBody(path+"/ttl", "", wire.FlagTTL, openACL), 5000))
 			default:
-				o.step()
+				original.step()
 			}
 		}
-		for _, entry := range o.changes {
+		for _, entry := range original.changes {
 			f.mustMirror(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: wire.AppendBuffer(nil, entry)})
 		}
-		if sameNodes(t, seed, o.tree, f.tree); t.Failed() {
+		if sameNodes(t, seed, original.tree, f.tree); t.Failed() {
 			return
 		}
 	}
@@ -71,8 +71,8 @@ func TestMirrorStepsForZooKeeper(t *testing.T) {
 		return txn
 	}
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorStatus})
-	if txn := last(); txn.Op != wire.OpCreateSession || txn.Session != uint64(f.z) {
-		t.Errorf("a status request became operation %d of session %x, want a new session %x", txn.Op, txn.Session, f.z)
+	if txn := last(); txn.Op != wire.OpCreateSession || txn.Session != uint64(f.lastZxid) {
+		t.Errorf("a status request became operation %d of session %x, want a new session %x", txn.Op, txn.Session, f.lastZxid)
 	}
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true})
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorClear, Copy: int64(f.tree.mirror.zxid)})
@@ -91,9 +91,9 @@ func TestBarrierForZooKeeper(t *testing.T) {
 	barrier, before := Barrier(1, 7), f.tree.Digest()
 	var res Result
 	f.tree.NoteChanges()
-	f.tree.Apply(f.z+1, &barrier, nil, nil, &res)
+	f.tree.Apply(f.lastZxid+1, &barrier, nil, nil, &res)
 	var entry zookeeper.Transaction
-	if !entry.Decode(f.tree.AppendChanges(nil, f.z+1, &barrier, &res)) || entry.Op != wire.OpError || entry.Zxid != int64(f.z+1) {
+	if !entry.Decode(f.tree.AppendChanges(nil, f.lastZxid+1, &barrier, &res)) || entry.Op != wire.OpError || entry.Zxid != int64(f.lastZxid+1) {
 		t.Errorf("a barrier became %+v", entry)
 	}
 	if res.Failed() || f.tree.Digest() != before {

@@ -60,34 +60,34 @@ func FuzzApply(f *testing.F) {
 		}); n > 16<<10 {
 			t.Fatalf("decode allocates %d for %d bytes", n, len(b))
 		}
-		fx := newFixture(t)
-		fx.mustCreate("/n", "x", 0)
-		fx.mustCreate("/n/e", "", 1)
-		fx.apply(OpCreateContainer, createBody("/c", "", 0, openACL))
-		fx.watches.AddPersistent(1, wire.WatchRecursive, []byte("/"))
-		fx.watches.AddPersistent(2, wire.WatchPersistent, []byte("/"))
-		before := fx.tree.Digest()
-		fx.tree.prefetch([][]byte{b, AppendTransaction(nil, &txn)})
-		fx.tree.Apply(fx.z+1, &txn, fx.watches, fx, &fx.res)
-		if fx.res.Failed() && fx.tree.Digest() != before {
+		server := newFixture(t)
+		server.mustCreate("/n", "x", 0)
+		server.mustCreate("/n/e", "", 1)
+		server.apply(OpCreateContainer, createBody("/c", "", 0, openACL))
+		server.watches.AddPersistent(1, wire.WatchRecursive, []byte("/"))
+		server.watches.AddPersistent(2, wire.WatchPersistent, []byte("/"))
+		before := server.tree.Digest()
+		server.tree.prefetch([][]byte{b, AppendTransaction(nil, &txn)})
+		server.tree.Apply(server.lastZxid+1, &txn, server.watches, server, &server.res)
+		if server.res.Failed() && server.tree.Digest() != before {
 			t.Fatalf("%+v failed and changed the tree", txn)
 		}
-		fx.res.AppendReply(nil, clientOp(txn.Op))
-		if got, want := fx.tree.Digest(), fullDigest(fx.tree); got != want {
+		server.res.AppendReply(nil, clientOp(txn.Op))
+		if got, want := server.tree.Digest(), fullDigest(server.tree); got != want {
 			t.Fatalf("incremental digest %x, full %x", got, want)
 		}
 		if op := clientOp(txn.Op); txn.Session == 0 && op.Class() == wire.ClassWrite {
 			form := CheckForm(op, txn.Body, txn.Identities, txn.Settings)
-			if form != wire.OK && form != fx.res.Err {
-				t.Fatalf("%+v: form %v, apply %v", txn, form, fx.res.Err)
+			if form != wire.OK && form != server.res.Err {
+				t.Fatalf("%+v: form %v, apply %v", txn, form, server.res.Err)
 			}
-			if form == wire.OK && fx.res.Err == wire.ErrMarshalling {
+			if form == wire.OK && server.res.Err == wire.ErrMarshalling {
 				t.Fatalf("%+v passed CheckForm but does not decode", txn)
 			}
 		}
-		stream, done := fx.tree.BeginImage().Next(nil, 1<<20)
+		stream, done := server.tree.BeginImage().Next(nil, 1<<20)
 		if restored, err := Restore(bytes.NewReader(stream), OneByOne); !done || err != nil ||
-			restored.Digest() != fx.tree.Digest() {
+			restored.Digest() != server.tree.Digest() {
 			t.Fatalf("image after %+v: %v", txn, err)
 		}
 	})
@@ -100,37 +100,37 @@ func FuzzRead(f *testing.F) {
 	f.Add((&wire.ListPageRequest{Path: []byte("/"), Prefix: []byte("z"), Flags: wire.PageStats}).Append(nil))
 	f.Add((&wire.SetWatches{Data: wire.NewStrings("/n", "/x"), Recursive: wire.NewStrings("/")}).AppendPersistent(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fx := newFixture(t)
-		fx.mustCreate("/n", "x", 0)
-		before := fx.tree.Digest()
+		server := newFixture(t)
+		server.mustCreate("/n", "x", 0)
+		before := server.tree.Digest()
 		for op := wire.OpCode(0); op < 2010; op++ {
 			n := allocation.Bytes(func() {
 				switch op.Class() {
 				case wire.ClassRead:
-					fx.tree.Read(op, b, fx.reader(), nil)
+					server.tree.Read(op, b, server.reader(), nil)
 				case wire.ClassWatch:
-					fx.tree.WatchRequest(fx.watches, 1, op, b, fx, nil)
+					server.tree.WatchRequest(server.watches, 1, op, b, server, nil)
 				}
 			})
 			if n > uint64(256*len(b)+64<<10) {
 				t.Fatalf("%v allocates %d for %d bytes", op, n, len(b))
 			}
 		}
-		fx.watches.RemoveWatcher(1)
-		if fx.watches.Count() != 0 || fx.tree.Digest() != before {
-			t.Fatalf("left %d watches, digest %x, want %x", fx.watches.Count(), fx.tree.Digest(), before)
+		server.watches.RemoveWatcher(1)
+		if server.watches.Count() != 0 || server.tree.Digest() != before {
+			t.Fatalf("left %d watches, digest %x, want %x", server.watches.Count(), server.tree.Digest(), before)
 		}
 	})
 }
 
 func sampleImage(t testing.TB) []byte {
 	t.Helper()
-	fx := newFixture(t)
+	server := newFixture(t)
 	for _, body := range [][]byte{createBody("/n", "x", 0, openACL), createBody("/n/e", "", 1, openACL)} {
-		txn := fx.transaction(OpCreate, body)
-		fx.tree.Apply(fx.z, &txn, nil, nil, &fx.res)
+		txn := server.transaction(OpCreate, body)
+		server.tree.Apply(server.lastZxid, &txn, nil, nil, &server.res)
 	}
-	stream, _ := fx.tree.BeginImage().Next(nil, 100)
+	stream, _ := server.tree.BeginImage().Next(nil, 100)
 	return stream
 }
 
@@ -217,19 +217,19 @@ func FuzzMirror(f *testing.F) {
 	txn := append(make([]byte, 31), 2, 0, 0, 0, 2, '/', 'a')
 	f.Add(wire.AppendBuffer(nil, txn))
 	f.Fuzz(func(t *testing.T, entries []byte) {
-		x := newFixture(t)
-		x.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
+		server := newFixture(t)
+		server.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
 		used := allocation.Bytes(func() {
-			x.mirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: entries})
-			x.mirror(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: entries})
-			x.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow})
-			x.mirror(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: entries})
+			server.mirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: entries})
+			server.mirror(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: entries})
+			server.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow})
+			server.mirror(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: entries})
 		})
 		if used > uint64(256*len(entries)+1<<20) {
 			t.Errorf("%d bytes of entries allocate %d", len(entries), used)
 		}
-		stream, _ := x.tree.BeginImage().Next(nil, 1<<30)
-		if restore(t, stream).Digest() != x.tree.Digest() {
+		stream, _ := server.tree.BeginImage().Next(nil, 1<<30)
+		if restore(t, stream).Digest() != server.tree.Digest() {
 			t.Error("the restored tree differs")
 		}
 	})

@@ -18,7 +18,7 @@ type Growth struct {
 	Small int64
 }
 
-// smallDataMax is the longest value of a znode that counts as Growth.Small. It has room for a number or an address.
+// smallDataMax is the longest value of a znode that counts as Growth.Small. That is enough for a number or an address.
 const smallDataMax = 64
 
 // Total returns the sum of all kinds.
@@ -38,7 +38,7 @@ func GrowthMax(encoded []byte) int64 {
 	return fixed + perByte*int64(len(encoded))
 }
 
-// bytesPerByte bounds what each byte of a transaction can add to the tree; 0 if the memory limit has nothing to judge.
+// bytesPerByte bounds what each byte of a transaction can add to the tree; 0 if the memory limit has nothing to check.
 func (g growthType) bytesPerByte() int64 {
 	switch g {
 	case addsNode, changesData, changesACL:
@@ -55,29 +55,29 @@ func (t *Tree) Growth(txn *Transaction) (g Growth) {
 	var lastACL []byte // the steps of a multi usually have the same
 	for s := range txn.Steps {
 		n := t.nodes.findBytes(s.Path)
-		kind := g.kindOf(s, n, txn.Session)
-		var more int64
+		sum := g.kindOf(s, n, txn.Session)
+		var added int64
 		switch operationOf(s.Op).growth {
 		case addsNode:
-			more = creationGrowth(s, n)
+			added = creationGrowth(s, n)
 		case addsNodeAndParents:
-			more = creationGrowth(s, n)
-			if kind == &g.Ephemeral { // its parents outlive the session
+			added = creationGrowth(s, n)
+			if sum == &g.Ephemeral { // its parents outlive the session
 				g.Small += t.parentsGrowth(s.Path)
 			} else {
-				*kind += t.parentsGrowth(s.Path)
+				*sum += t.parentsGrowth(s.Path)
 			}
 		case changesData:
-			more = dataGrowth(s, n)
+			added = dataGrowth(s, n)
 		case changesACL:
 		case growthNone, freesNode, freesSubtree, growthOfSteps, growthUnlimited:
 			continue
 		}
-		*kind += max(0, more)
-		storesACL := more > 0 || s.Op == wire.OpSetACL
+		*sum += max(0, added)
+		storesACL := added > 0 || s.Op == wire.OpSetACL
 		if storesACL && !bytes.Equal(s.ACL.Bytes(), lastACL) {
 			lastACL = s.ACL.Bytes()
-			*kind += t.aclGrowth(s.ACL)
+			*sum += t.aclGrowth(s.ACL)
 		}
 	}
 	return g
@@ -105,7 +105,8 @@ func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
 }
 
 // creationGrowth returns what a create adds without its parents; n is the znode at its path, or nil. Many clients create a znode to
-// make sure that it exists, and expect to hear that it does. But an earlier transaction may delete it, so longer data count.
+// make sure that it exists, and expect the error NodeExists. But an earlier transaction may delete the znode, so data that
+// is longer than the present data counts as growth.
 func creationGrowth(s *Step, n *znode) int64 {
 	if n != nil && !s.Flags.Sequential() {
 		return dataGrowth(s, n)

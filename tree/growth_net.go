@@ -12,27 +12,27 @@ import (
 // A transaction that creates an existing znode will fail, and so enlarges nothing. Clients rely on that error to learn that an
 // earlier attempt has succeeded.
 func (t *Tree) Enlarges(txn *Transaction) bool {
-	b := netGrowth{t: t, changed: map[string]plannedNode{}, acls: map[string]bool{},
+	net := netGrowth{t: t, changed: map[string]plannedNode{}, acls: map[string]bool{},
 		removed: map[*znode]bool{}, freedIn: map[*znode]int64{}}
 	for s := range txn.Steps {
 		switch operationOf(s.Op).growth {
 		case addsNode, addsNodeAndParents:
-			if b.collides(s) {
+			if net.collides(s) {
 				return false
 			}
-			b.create(s)
+			net.create(s)
 		case changesData:
-			b.setData(s)
+			net.setData(s)
 		case changesACL:
-			b.addACL(s.ACL)
+			net.addACL(s.ACL)
 		case freesNode:
-			b.delete(s.Path)
+			net.delete(s.Path)
 		case freesSubtree:
-			b.deleteRecursive(s.Path)
+			net.deleteRecursive(s.Path)
 		case growthNone, growthOfSteps, growthUnlimited:
 		}
 	}
-	return b.bytes > 0
+	return net.bytes > 0
 }
 
 // netGrowth adds up the steps of a transaction without applying them. It credits no byte twice, whatever the steps are.

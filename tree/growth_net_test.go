@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// TestEnlargesAgreesWithApply generates random multis over a few paths, so that their steps meet. None may grow unannounced. Only a few, with
-// recursive deletions, may be taken for larger than they are.
+// TestEnlargesAgreesWithApply generates random multis over a few paths, so that their steps affect each other. Enlarges must
+// report every multi that enlarges the tree. It may wrongly report only a few others, which have recursive deletions.
 func TestEnlargesAgreesWithApply(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	paths := []string{"/a", "/b", "/a/c", "/a/d", "/b/c", "/a/c/e"}
@@ -28,7 +28,7 @@ func TestEnlargesAgreesWithApply(t *testing.T) {
 	}
 	f := newFixture(t)
 	f.mustCreate("/keeps-the-acl", "", 0)
-	admitted, doubted := 0, 0
+	admitted, falseAlarms := 0, 0
 	for round := range 20_000 {
 		steps := make([]subOp, 1+random.IntN(5))
 		for i := range steps {
@@ -43,13 +43,13 @@ func TestEnlargesAgreesWithApply(t *testing.T) {
 		case f.res.Grown > 0 && !enlarges:
 			t.Fatalf("round %d: the tree grew by %d bytes: %.300q", round, f.res.Grown, body)
 		case f.res.Grown <= 0 && enlarges:
-			doubted++
+			falseAlarms++
 		case f.res.Grown <= 0 && len(steps) > 1:
 			admitted++
 		}
 	}
-	if admitted < 200 || doubted > admitted/20 {
-		t.Errorf("of the multis that did not enlarge the tree, %d were admitted, and %d were not", admitted, doubted)
+	if admitted < 200 || falseAlarms > admitted/20 {
+		t.Errorf("of the multis that did not enlarge the tree, %d were admitted, and %d were not", admitted, falseAlarms)
 	}
 }
 

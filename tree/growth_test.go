@@ -14,7 +14,7 @@ func TestGrowth(t *testing.T) {
 	f.mustCreate("/a/b", "", 0)
 	own := wire.NewACLs(wire.WorldAnyone(wire.PermAll &^ wire.PermDelete))
 	deep := wire.CreateRequest{Path: []byte(strings.Repeat("/p", 900)), ACL: openACL}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name string
 		op   Op
 		body []byte
@@ -31,16 +31,16 @@ func TestGrowth(t *testing.T) {
 		{"ACL", OpSetACL, (&wire.SetACLRequest{Path: []byte("/a/b"), ACL: own, Version: -1}).Append(nil), func(g Growth) int64 { return g.Access }},
 		{"clean-up", OpMulti, multiBody(subOp{wire.OpSetData, setBody("/a", "", -1)}, subOp{wire.OpDelete, pathVersion("/a/b", -1)}), nil},
 	} {
-		txn := f.transaction(c.op, c.body)
-		g, most := f.tree.Growth(&txn), GrowthMax(AppendTransaction(nil, &txn))
-		f.apply(c.op, c.body)
+		txn := f.transaction(test.op, test.body)
+		g, upperBound := f.tree.Growth(&txn), GrowthMax(AppendTransaction(nil, &txn))
+		f.apply(test.op, test.body)
 		switch grown := f.res.Grown; {
-		case c.kind == nil:
+		case test.kind == nil:
 			if g.Total() != 0 || grown > 0 {
-				t.Errorf("%s: estimated %+v, and the tree grew by %d", c.name, g, grown)
+				t.Errorf("%s: estimated %+v, and the tree grew by %d", test.name, g, grown)
 			}
-		case c.kind(g) != g.Total() || g.Total() < grown*9/10 || g.Total() > 2*grown || g.Total() > most:
-			t.Errorf("%s: estimated %+v and at most %d, and the tree grew by %d", c.name, g, most, grown)
+		case test.kind(g) != g.Total() || g.Total() < grown*9/10 || g.Total() > 2*grown || g.Total() > upperBound:
+			t.Errorf("%s: estimated %+v and at most %d, and the tree grew by %d", test.name, g, upperBound, grown)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func TestOnlyLargeWatchersAreRefused(t *testing.T) {
 		t.Error("a client may not repeat a watch that it has")
 	}
 	if other := fill(2); other < leaked/3 || other > leaked*2/3 {
-		t.Errorf("another client got %d watches beside %d", other, leaked)
+		t.Errorf("another client got %d watches, and the first one %d", other, leaked)
 	}
 }
 

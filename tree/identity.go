@@ -48,7 +48,7 @@ const (
 
 // EncodeIdentities encodes a list and reports whether it is within the limits. If not, it omits the
 // last identities, which can only reduce the client's rights.
-func EncodeIdentities(list []Identity) (ids Identities, whole bool) {
+func EncodeIdentities(list []Identity) (ids Identities, complete bool) {
 	raw := []byte{0}
 	for i, id := range list {
 		before := len(raw)

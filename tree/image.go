@@ -15,18 +15,18 @@ import (
 type Image struct {
 	tree    *Tree
 	header  imageHeader
-	full    [][]byte // pieces before pending
-	pending []byte
+	full    [][]byte // pieces that Apply has written, and that wait for Next
+	pending []byte   // the piece after those, which is not full yet
 	done    bool
 
-	// The walk visits the sessions first, by id. It skips the early ones: they were already
+	// The walk visits the sessions first, by id. It skips those in skipSessions: they were already
 	// written, or are newer than the image.
-	session  uint64 // the last session visited; math.MaxUint64 after all of them
-	early    map[uint64]struct{}
-	sessions uint64 // number written
+	session      uint64 // the last session visited; math.MaxUint64 after all of them
+	skipSessions map[uint64]struct{}
+	sessions     uint64 // how many sessions were written
 
 	path  string // the last path visited; "" before the root
-	nodes uint64 // number written
+	nodes uint64 // how many nodes were written
 
 	zookeeper *zooKeeperFormat // nil for this program's own format
 }
@@ -34,16 +34,16 @@ type Image struct {
 // BeginImage starts an image of the state at LastApplied. There can be only one at a time.
 func (t *Tree) BeginImage() *Image {
 	invariant.Hold(t.image == nil, "an image is already being taken")
-	img := &Image{tree: t, early: make(map[uint64]struct{}), header: imageHeader{
+	img := &Image{tree: t, skipSessions: make(map[uint64]struct{}), header: imageHeader{
 		lastApplied: t.lastApplied, nodes: uint64(t.nodes.len()),
 		sessions: uint64(len(t.sessions)), acls: uint32(len(t.acls.byRaw)), digest: t.Digest(), mirror: t.mirror,
 	}}
 	img.pending = appendImageHeader(nil, img.header)
 	// No node has the next mark yet, so the image must write each of them. An abandoned image
 	// leaves older marks behind, which must be cleared before they are reused.
-	if t.mark++; t.mark == 0 {
+	if t.imageMark++; t.imageMark == 0 {
 		t.clearMarks()
-		t.mark = 1
+		t.imageMark = 1
 	}
 	t.image = img
 	return img
@@ -53,12 +53,12 @@ func (t *Tree) BeginImage() *Image {
 func (t *Tree) clearMarks() {
 	for _, b := range t.nodes.blocks {
 		for i := 0; b != nil && i < blockNodes; i++ {
-			b.nodes[i].mark = 0
+			b.nodes[i].imageMark = 0
 		}
 	}
 	for _, a := range t.acls.byID {
 		if a != nil {
-			a.mark = 0
+			a.imageMark = 0
 		}
 	}
 }
@@ -76,9 +76,9 @@ func (img *Image) Digest() uint64 { return img.header.digest }
 // caller should not pause. It has the same rules for locks as Next.
 func (img *Image) Backlogged() bool { return len(img.full) > 0 }
 
-// imageTouch is called before n changes. It writes n to a running image that does not have it yet.
-func (t *Tree) imageTouch(n *znode) {
-	if t.image != nil && n.mark != t.mark {
+// preserveInImage is called before n changes. It writes n to a running image that does not have it yet.
+func (t *Tree) preserveInImage(n *znode) {
+	if t.image != nil && n.imageMark != t.imageMark {
 		img := t.image
 		if img.pending = img.emit(img.pending, n); len(img.pending) >= imagePieceBytes {
 			img.full, img.pending = append(img.full, img.pending), nil
@@ -90,14 +90,14 @@ func (t *Tree) imageTouch(n *znode) {
 // while their buffer grows.
 const imagePieceBytes = 1 << 20
 
-// imageSession is imageTouch for a session.
-func (t *Tree) imageSession(s *session) {
+// preserveSessionInImage is preserveInImage for a session.
+func (t *Tree) preserveSessionInImage(s *session) {
 	img := t.image
 	if img == nil || s.ID <= img.session {
 		return
 	}
-	if _, early := img.early[s.ID]; !early {
-		img.early[s.ID] = struct{}{}
+	if _, skipSessions := img.skipSessions[s.ID]; !skipSessions {
+		img.skipSessions[s.ID] = struct{}{}
 		img.pending = img.emitSession(img.pending, s)
 	}
 }
@@ -105,7 +105,7 @@ func (t *Tree) imageSession(s *session) {
 // imageNewSession keeps a session out of a running image.
 func (t *Tree) imageNewSession(id uint64) {
 	if t.image != nil && id > t.image.session {
-		t.image.early[id] = struct{}{}
+		t.image.skipSessions[id] = struct{}{}
 	}
 }
 
@@ -119,10 +119,10 @@ func (img *Image) emit(dst []byte, n *znode) []byte {
 	if img.zookeeper != nil {
 		return img.emitForZooKeeper(dst, n)
 	}
-	n.mark = img.tree.mark
+	n.imageMark = img.tree.imageMark
 	img.nodes++
-	if a := img.tree.acls.byID[n.acl]; a.mark != n.mark {
-		a.mark = n.mark
+	if a := img.tree.acls.byID[n.acl]; a.imageMark != n.imageMark {
+		a.imageMark = n.imageMark
 		dst = appendImageACL(dst, a)
 	}
 	return appendImageNode(dst, n)
@@ -164,11 +164,11 @@ func (img *Image) nextSessions(dst []byte, limit int) ([]byte, int) {
 		}
 		limit--
 		img.session = s.ID
-		if _, early := img.early[s.ID]; !early {
+		if _, skipSessions := img.skipSessions[s.ID]; !skipSessions {
 			dst = img.emitSession(dst, s)
 		}
 	}
-	img.session, img.early = math.MaxUint64, nil
+	img.session, img.skipSessions = math.MaxUint64, nil
 	return dst, limit
 }
 
@@ -183,7 +183,7 @@ func (img *Image) nextNodes(dst []byte, limit int) (_ []byte, more bool) {
 	var w walker
 	var last *znode
 	for end := len(dst) + imagePieceBytes; n != nil && limit > 0 && len(dst) < end; limit-- {
-		if n.mark != img.tree.mark {
+		if n.imageMark != img.tree.imageMark {
 			dst = img.emit(dst, n)
 		}
 		last, n = n, w.next(n)
@@ -198,7 +198,7 @@ func (img *Image) nextNodes(dst []byte, limit int) (_ []byte, more bool) {
 func (img *Image) Close() {
 	if !img.done {
 		img.done = true
-		img.full, img.pending, img.early = nil, nil, nil
+		img.full, img.pending, img.skipSessions = nil, nil, nil
 		img.tree.image = nil
 	}
 }

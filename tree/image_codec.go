@@ -27,7 +27,7 @@ const (
 	headerBytes       = 1 + 8 + 8 + 8 + 4 + 8 + 1 + 1 + 8 // and Mirror.Forward
 	sessionBytes      = 8 + 4 + 4 + 8 + 16
 	nodeFixedBytes    = 7*8 + 2*4 + 4 + 1 + 1 + 4
-	// recordBytesMax bounds a record. It has room for a path and data that each filled a request.
+	// recordBytesMax bounds a record. That is enough for a path and data that each filled a request.
 	recordBytesMax = 64 << 20
 )
 
@@ -139,8 +139,8 @@ func decodeImageNode(n *znode, b []byte) bool {
 	r := revision{zxid.Zxid(v[1]), int64(v[4]), int32(binary.LittleEndian.Uint32(b))}
 	aversion := int32(binary.LittleEndian.Uint32(b[4:]))
 	if zxid.Zxid(v[2]) != n.czxid || v[5] != 0 || v[6] != 0 || aversion != 0 {
-		f := n.ensureFamily()
-		f.pzxid, f.created, f.owner, f.aversion = zxid.Zxid(v[2]), int64(v[5]), v[6], aversion
+		extra := n.ensureExtra()
+		extra.pzxid, extra.created, extra.owner, extra.aversion = zxid.Zxid(v[2]), int64(v[5]), v[6], aversion
 	}
 	n.acl = binary.LittleEndian.Uint32(b[8:])
 	hasData := b[13]

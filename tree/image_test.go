@@ -74,9 +74,9 @@ func TestRestoredTreeBehavesTheSame(t *testing.T) {
 		{Op: OpReap, Body: pathRecord("/c")},
 		{Op: OpCloseSession, Session: f.session},
 	} {
-		f.z++
-		f.tree.Apply(f.z, &txn, nil, nil, &f.res)
-		restored.Apply(f.z, &txn, nil, nil, &res)
+		f.lastZxid++
+		f.tree.Apply(f.lastZxid, &txn, nil, nil, &f.res)
+		restored.Apply(f.lastZxid, &txn, nil, nil, &res)
 		if res.Err != f.res.Err || res.Path != f.res.Path || restored.Digest() != f.tree.Digest() {
 			t.Errorf("step %d: got %v %q, want %v %q", i, res.Err, res.Path, f.res.Err, f.res.Path)
 		}

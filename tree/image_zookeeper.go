@@ -43,10 +43,10 @@ func (img *Image) ZooKeeperDigest() uint64 { return img.zookeeper.digest }
 
 // emitForZooKeeper writes a node, after those of its ancestors that the image does not have yet.
 func (img *Image) emitForZooKeeper(dst []byte, n *znode) []byte {
-	if parent := n.parent(); parent != nil && parent.mark != img.tree.mark {
+	if parent := n.parent(); parent != nil && parent.imageMark != img.tree.imageMark {
 		dst = img.emitForZooKeeper(dst, parent)
 	}
-	n.mark = img.tree.mark
+	n.imageMark = img.tree.imageMark
 	img.nodes++
 	z := img.zookeeper
 	z.path = n.appendPath(z.path[:0])

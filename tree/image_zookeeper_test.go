@@ -27,18 +27,18 @@ func (c *configReader) Node(n *wire.MirrorNode) error {
 func TestZooKeeperImage(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		o := newOriginal(t, r)
+		original := newOriginal(t, r)
 		for range r.IntN(200) {
-			o.step()
+			original.step()
 		}
-		own, _ := o.tree.BeginImage().Next(nil, 1<<20)
+		own, _ := original.tree.BeginImage().Next(nil, 1<<20)
 		want := restore(t, own)
-		img := o.tree.BeginZooKeeperImage([]byte("members"))
+		img := original.tree.BeginZooKeeperImage([]byte("members"))
 		var stream []byte
 		for done := false; !done; {
 			stream, done = img.Next(stream, 1+r.IntN(5))
 			for r.IntN(3) > 0 {
-				o.step()
+				original.step()
 			}
 		}
 		got := &configReader{Loader: NewLoader()}

@@ -25,46 +25,46 @@ func (t *Tree) Subtree(path string) (Subtree, bool) {
 	return Subtree{}, false
 }
 
-// A search visits at most so many znodes, which takes about a millisecond, and only the first children of a znode that has
-// very many.
+// A search visits at most searchVisitsMax znodes, which takes about a millisecond, and at most searchChildrenMax children of
+// one znode.
 const (
 	searchVisitsMax   = 50_000
 	searchChildrenMax = 20_000
 )
 
-// LargestSubtrees returns up to most subtrees, the largest first. Each is as specific as it can be: if one child holds more
+// LargestSubtrees returns up to limit subtrees, the largest first. Each is as specific as it can be: if one child holds more
 // than half of a subtree, the children are listed in its place. So the answer is /app/jobs rather than /app, but not one
-// of a million jobs. The subtrees do not overlap, except that the root comes first if its own children are the many.
-func (t *Tree) LargestSubtrees(most int) []Subtree { return t.LargestBelow(pathRoot, most) }
+// of a million jobs. The subtrees do not overlap, except that the root comes first if it has many small children itself.
+func (t *Tree) LargestSubtrees(limit int) []Subtree { return t.LargestBelow(pathRoot, limit) }
 
 // LargestBelow is LargestSubtrees for the subtree at path.
-func (t *Tree) LargestBelow(path string, most int) []Subtree {
+func (t *Tree) LargestBelow(path string, limit int) []Subtree {
 	root := t.nodes.find(path)
-	if most <= 0 || root == nil {
+	if limit <= 0 || root == nil {
 		return nil
 	}
-	search := subtreeSearch{most: most, visits: searchVisitsMax}
+	search := subtreeSearch{limit: limit, visits: searchVisitsMax}
 	var found []Subtree
-	open := search.largestChildren(root)
-	if root.childCount() > searchChildrenMax/20 && open[0].bytes < root.subtreeMemory()/20 {
+	candidates := search.largestChildren(root)
+	if root.childCount() > searchChildrenMax/20 && candidates[0].bytes < root.subtreeMemory()/20 {
 		found = append(found, root.measure())
 	}
-	for len(open) > 0 && len(found) < most {
-		next := open[0]
-		open = open[1:]
+	for len(candidates) > 0 && len(found) < limit {
+		next := candidates[0]
+		candidates = candidates[1:]
 		children := search.largestChildren(next.node)
 		if len(children) == 0 || children[0].bytes <= next.bytes/2 {
 			found = append(found, next.node.measure())
 			continue
 		}
 		for _, child := range children {
-			open = search.keep(open, child)
+			candidates = search.insertBySize(candidates, child)
 		}
 	}
 	return found
 }
 
-type subtreeSearch struct{ most, visits int }
+type subtreeSearch struct{ limit, visits int }
 
 type sizedNode struct {
 	node  *znode
@@ -78,19 +78,19 @@ func (s *subtreeSearch) largestChildren(n *znode) (list []sizedNode) {
 			break
 		}
 		s.visits--
-		list = s.keep(list, sizedNode{child, child.subtreeMemory()})
+		list = s.insertBySize(list, sizedNode{child, child.subtreeMemory()})
 	}
 	return list
 }
 
-// keep adds w to a list of the largest subtrees, after those of the same size.
-func (s *subtreeSearch) keep(list []sizedNode, w sizedNode) []sizedNode {
-	if len(list) == s.most {
-		if w.bytes <= list[s.most-1].bytes {
+// insertBySize adds candidate to a list of the largest subtrees, after those of the same size.
+func (s *subtreeSearch) insertBySize(list []sizedNode, candidate sizedNode) []sizedNode {
+	if len(list) == s.limit {
+		if candidate.bytes <= list[s.limit-1].bytes {
 			return list
 		}
-		list = list[:s.most-1]
+		list = list[:s.limit-1]
 	}
-	at, _ := slices.BinarySearchFunc(list, w, func(a, b sizedNode) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), -1) })
-	return slices.Insert(list, at, w)
+	at, _ := slices.BinarySearchFunc(list, candidate, func(a, b sizedNode) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), -1) })
+	return slices.Insert(list, at, candidate)
 }

@@ -21,11 +21,11 @@ func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]by
 	if code != wire.OK {
 		return dst, code
 	}
-	room := pageBytesMax
+	bytesLeft := pageBytesMax
 	if q.ReplyBytesMax > 0 {
-		room = min(room, q.ReplyBytesMax)
+		bytesLeft = min(bytesLeft, q.ReplyBytesMax)
 	}
-	room -= wire.ReplyHeaderBytes + 4 + 1 + wire.StatBytes
+	bytesLeft -= wire.ReplyHeaderBytes + 4 + 1 + wire.StatBytes
 	start, count, more := len(dst), int32(0), false
 	dst = wire.AppendInt(dst, 0)
 	first := req.After
@@ -46,7 +46,7 @@ func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]by
 			return false
 		}
 		dst = t.appendPageEntry(dst, child, name, req.Flags, q)
-		if more = count > 0 && len(dst)-start-4 > room; more {
+		if more = count > 0 && len(dst)-start-4 > bytesLeft; more {
 			dst = dst[:before]
 			return false
 		}
@@ -60,9 +60,9 @@ func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]by
 
 func (t *Tree) appendPageEntry(dst []byte, child *znode, name string, flags int32, q *query) []byte {
 	q.cost++
-	known := flags&wire.PageStats != 0 && t.childReadable(q, child)
-	dst = wire.AppendBool(wire.AppendString(dst, name), known)
-	if known {
+	hasStat := flags&wire.PageStats != 0 && t.childReadable(q, child)
+	dst = wire.AppendBool(wire.AppendString(dst, name), hasStat)
+	if hasStat {
 		stat := child.stat()
 		if flags&wire.PageKinds != 0 {
 			stat.EphemeralOwner = child.pageKind()

@@ -66,7 +66,7 @@ func TestCreatesEphemeral(t *testing.T) {
 		b = append(wire.AppendMultiOp(b, wire.OpCreate2), create(flags)...)
 		return wire.AppendMultiEnd(b)
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		what string
 		op   wire.OpCode
 		body []byte
@@ -80,8 +80,8 @@ func TestCreatesEphemeral(t *testing.T) {
 		{"multi with", wire.OpMulti, multi(wire.FlagEphemeral), true},
 		{"delete", wire.OpDelete, create(wire.FlagEphemeral), false},
 	} {
-		if got := CreatesEphemeral(c.op, c.body); got != c.want {
-			t.Errorf("%s: %v", c.what, got)
+		if got := CreatesEphemeral(test.op, test.body); got != test.want {
+			t.Errorf("%s: %v", test.what, got)
 		}
 	}
 }

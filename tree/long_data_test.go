@@ -19,7 +19,7 @@ func TestDigestOfLongData(t *testing.T) {
 		if got, want := f.tree.Digest(), fullDigest(f.tree); got != want {
 			t.Fatalf("%s: digest %x, want %x", after, got, want)
 		}
-		if got := len(f.tree.longTerms); got != remembered {
+		if got := len(f.tree.longDataTerms); got != remembered {
 			t.Fatalf("%s: %d terms are remembered, want %d", after, got, remembered)
 		}
 	}
@@ -29,7 +29,7 @@ func TestDigestOfLongData(t *testing.T) {
 	check("short data", f.set("/a", long("e")[1:], -1), 0)
 	check("long data again", f.set("/a", long("f"), -1), 1)
 
-	clear(f.tree.longTerms) // as after a restore
+	clear(f.tree.longDataTerms) // as after a restore
 	check("an unknown term", f.set("/a", long("g"), -1), 1)
 
 	check("delete", f.delete("/a", -1), 0)

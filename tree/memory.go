@@ -1,13 +1,13 @@
 package tree
 
-// What things take in memory apart from their texts; TestBytesFollowTheHeap compares the sums with the heap. The counts depend
-// only on the replicated state, so they are the same on every server and after a restart.
+// The memory that nodes, ACLs and sessions take, apart from their names and data; TestBytesFollowTheHeap compares the sums
+// with the heap. The counts depend only on the replicated state, so they are the same on every server and after a restart.
 const (
-	nodeBytes    = 48 + revisionBytes + 18 // with its place in the index and in its parent's list
+	nodeBytes    = 48 + revisionBytes + 18 // with its entry in the index and in its parent's list
 	ownerBytes   = 80                      // more for an ephemeral or TTL node
 	parentBytes  = 190                     // more for a node that has had children, and its path
 	ownTextBytes = 56                      // more for a long text, and a sixteenth, because the allocator rounds up
-	aclBytes     = 250                     // and thrice its length, because it is also kept decoded
+	aclBytes     = 250                     // and three times its length, because it is also kept decoded
 
 	// SessionBytes is what a session takes, with its deadline on the leader.
 	SessionBytes = 256
@@ -49,7 +49,7 @@ func (n *znode) memory() int64 {
 // subtreeMemory returns what n and its descendants take.
 func (n *znode) subtreeMemory() int64 {
 	if l := n.children(); l != nil {
-		return n.memory() + l.belowMemory
+		return n.memory() + l.descendantMemory
 	}
 	return n.memory()
 }

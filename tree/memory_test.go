@@ -12,7 +12,7 @@ import (
 )
 
 func TestBytesFollowTheHeap(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name  string
 		count int
 		add   func(f *fixture, path string)
@@ -40,13 +40,13 @@ func TestBytesFollowTheHeap(t *testing.T) {
 	} {
 		f := newFixture(t)
 		heap, counted := liveBytes(), f.tree.Bytes()
-		for i := range c.count {
-			c.add(f, fmt.Sprintf("/node-%010d", i))
+		for i := range test.count {
+			test.add(f, fmt.Sprintf("/node-%010d", i))
 		}
 		heap, counted = liveBytes()-heap, f.tree.Bytes()-counted
-		t.Logf("%s: %d bytes each, %d counted", c.name, heap/int64(c.count), counted/int64(c.count))
+		t.Logf("%s: %d bytes each, %d counted", test.name, heap/int64(test.count), counted/int64(test.count))
 		if counted < heap*2/3 || counted > heap*3/2 {
-			t.Errorf("%s take %d bytes, but %d are counted", c.name, heap, counted)
+			t.Errorf("%s take %d bytes, but %d are counted", test.name, heap, counted)
 		}
 		runtime.KeepAlive(f)
 	}

@@ -41,11 +41,11 @@ func (t *Tree) FromOriginal(session uint64) bool {
 }
 
 // mirrorSteps has every step of OpMirror. The steps are requests of an operator's command, which may repeat them, and of
-// several commands at a time. So each one is refused unless the tree is in a phase that it fits.
+// several commands at a time. So each one is refused unless the tree is in a phase that allows it.
 var mirrorSteps = [...]struct {
-	phases phases
-	whole  func(entries []byte) bool // checks the entries; nil if there must be none
-	do     func(*Tree, *change, *wire.MirrorRequest) wire.ErrorCode
+	phases       phases
+	validEntries func(entries []byte) bool // checks the entries; nil if there must be none
+	do           func(*Tree, *change, *wire.MirrorRequest) wire.ErrorCode
 }{
 	wire.MirrorStatus:       {anyPhase, nil, func(*Tree, *change, *wire.MirrorRequest) wire.ErrorCode { return wire.OK }},
 	wire.MirrorBegin:        {anyPhase, nil, (*Tree).beginCopy},
@@ -74,7 +74,7 @@ func checkMirror(body []byte) wire.ErrorCode {
 	if req.Decode(&r); !r.OK() {
 		return wire.ErrMarshalling
 	}
-	if whole := mirrorSteps[req.Step].whole; whole == nil && len(req.Entries) > 0 || whole != nil && !whole(req.Entries) {
+	if validEntries := mirrorSteps[req.Step].validEntries; validEntries == nil && len(req.Entries) > 0 || validEntries != nil && !validEntries(req.Entries) {
 		return wire.ErrMarshalling
 	}
 	return wire.OK
@@ -101,9 +101,9 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 		}
 		m.untouched = m.untouched && req.Step == wire.MirrorFollow && req.Zxid == 0
 	}
-	own := *c // with c itself, the call through the table would cost every transaction an allocation
-	code := step.do(t, &own, &req)
-	*c = own
+	changeCopy := *c // with c itself, the call through the table would cost every transaction an allocation
+	code := step.do(t, &changeCopy, &req)
+	*c = changeCopy
 	if req.Step != wire.MirrorStatus {
 		t.history.forget(c.zxid) // a copy changes the tree without events
 	}
@@ -164,7 +164,7 @@ func (t *Tree) handOver(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	return wire.OK
 }
 
-// forwardClients says where clients go that this cluster does not serve.
+// forwardClients stores the servers to which this cluster forwards the clients that it does not serve.
 func (t *Tree) forwardClients(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
 	t.mirror.Forward = string(req.Entries)
 	return wire.OK

@@ -8,18 +8,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// entries yields the records in b. It sets whole to false if the last one is truncated.
+// entries yields the records in b. It sets valid to false if the last one is truncated.
 func entries[E any, P interface {
 	*E
 	Decode(*wire.Reader)
-}](b []byte, whole *bool) func(func(*E) bool) {
+}](b []byte, valid *bool) func(func(*E) bool) {
 	return func(yield func(*E) bool) {
 		r := wire.NewReader(b)
 		for len(r.Rest()) > 0 {
 			var e E
 			P(&e).Decode(&r)
 			if !r.OK() {
-				*whole = false
+				*valid = false
 				return
 			}
 			if !yield(&e) {
@@ -40,19 +40,19 @@ func (l *loggedTransaction) Decode(r *wire.Reader) {
 }
 
 func validSessionList(list []byte) bool {
-	whole := true
-	for s := range entries[wire.MirrorSession](list, &whole) {
-		whole = whole && s.ID != 0
+	valid := true
+	for s := range entries[wire.MirrorSession](list, &valid) {
+		valid = valid && s.ID != 0
 	}
-	return whole
+	return valid
 }
 
 func validNodeList(list []byte) bool {
-	whole := true
-	for n := range entries[wire.MirrorNode](list, &whole) {
-		whole = whole && wellFormed(n)
+	valid := true
+	for n := range entries[wire.MirrorNode](list, &valid) {
+		valid = valid && wellFormed(n)
 	}
-	return whole
+	return valid
 }
 
 // wellFormed reports whether a znode of the original can be part of a tree.
@@ -62,10 +62,10 @@ func wellFormed(n *wire.MirrorNode) bool {
 }
 
 func validTransactionList(list []byte) bool {
-	whole := true
-	for range entries[loggedTransaction](list, &whole) {
+	valid := true
+	for range entries[loggedTransaction](list, &valid) {
 	}
-	return whole
+	return valid
 }
 
 // forwardBytesMax limits Mirror.Forward.
@@ -75,8 +75,8 @@ func fitsForwardLimit(servers []byte) bool { return len(servers) <= forwardBytes
 
 // copySessions adds sessions of the original.
 func (t *Tree) copySessions(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
-	whole := true // checkMirror has checked the entries
-	for s := range entries[wire.MirrorSession](req.Entries, &whole) {
+	valid := true // checkMirror has checked the entries
+	for s := range entries[wire.MirrorSession](req.Entries, &valid) {
 		t.adoptSession(s.ID, s.TimeoutMs, s.Password)
 	}
 	return wire.OK
@@ -84,8 +84,8 @@ func (t *Tree) copySessions(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
 
 // copyNodes adds znodes of the original, parents first.
 func (t *Tree) copyNodes(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
-	whole := true
-	for n := range entries[wire.MirrorNode](req.Entries, &whole) {
+	valid := true
+	for n := range entries[wire.MirrorNode](req.Entries, &valid) {
 		if code := t.restoreNode(n); code != wire.OK {
 			return code
 		}
@@ -138,7 +138,7 @@ func (t *Tree) adoptSession(id uint64, timeoutMs int32, password [wire.PasswordB
 		t.addSession(s)
 		return s
 	}
-	t.imageSession(s)
+	t.preserveSessionInImage(s)
 	t.digest -= s.digestTerm()
 	s.TimeoutMs, s.Password = timeoutMs, password
 	t.digest += s.digestTerm()
@@ -157,13 +157,13 @@ func (t *Tree) ownerOf(id uint64) *session {
 
 // restoreNode adds a znode with the original's version, times and zxids. It overwrites the system nodes, which
 // already exist, except /zookeeper/config.
-func (t *Tree) restoreNode(m *wire.MirrorNode) wire.ErrorCode {
-	n, parent := t.nodes.findBytes(m.Path), t.parentOf(m.Path)
+func (t *Tree) restoreNode(source *wire.MirrorNode) wire.ErrorCode {
+	n, parent := t.nodes.findBytes(source.Path), t.parentOf(source.Path)
 	isNew := n == nil
 	switch {
-	case isClusterSpecific(m.Path):
+	case isClusterSpecific(source.Path):
 		return wire.OK
-	case !isNew && string(m.Path) != pathRoot && string(m.Path) != pathSystem && string(m.Path) != pathQuota:
+	case !isNew && string(source.Path) != pathRoot && string(source.Path) != pathSystem && string(source.Path) != pathQuota:
 		return wire.OK // the client repeated the request
 	case isNew:
 		if parent == nil || parent.kind == kindEphemeral {
@@ -171,28 +171,28 @@ func (t *Tree) restoreNode(m *wire.MirrorNode) wire.ErrorCode {
 		}
 		n = t.nodes.allocate()
 	default:
-		t.open(n)
+		t.beginChange(n)
 		t.acls.release(n.acl)
-		t.setCreated(n, m.Created)
+		t.setCreated(n, source.Created)
 	}
-	n.czxid, n.ctime = zxid.Zxid(m.Czxid), m.Ctime
-	r := revision{zxid.Zxid(m.Mzxid), m.Mtime, m.Version}
-	if m.Pzxid != m.Czxid || m.Created != 0 || m.Aversion != 0 || m.Owner != 0 || !isNew {
-		family := n.ensureFamily()
-		family.pzxid, family.created, family.aversion, family.owner = zxid.Zxid(m.Pzxid), m.Created, m.Aversion, m.Owner
+	n.czxid, n.ctime = zxid.Zxid(source.Czxid), source.Ctime
+	r := revision{zxid.Zxid(source.Mzxid), source.Mtime, source.Version}
+	if source.Pzxid != source.Czxid || source.Created != 0 || source.Aversion != 0 || source.Owner != 0 || !isNew {
+		extra := n.ensureExtra()
+		extra.pzxid, extra.created, extra.aversion, extra.owner = zxid.Zxid(source.Pzxid), source.Created, source.Aversion, source.Owner
 	}
-	n.acl = t.acls.use(storedACL(m.ACL)).id
+	n.acl = t.acls.intern(storedACL(source.ACL)).id
 	if !isNew {
 		n.revise(r)
-		t.noteVersion(min(m.Version, m.Aversion))
-		t.seal(n)
-		t.replaceData(n, m.Data, false)
+		t.noteVersion(min(source.Version, source.Aversion))
+		t.endChange(n)
+		t.replaceData(n, source.Data, false)
 		return wire.OK
 	}
-	if n.kind = nodeKind(m.Kind); n.kind == kindEphemeral {
-		t.ownerOf(m.Owner)
+	if n.kind = nodeKind(source.Kind); n.kind == kindEphemeral {
+		t.ownerOf(source.Owner)
 	}
-	n.setPath(parent, r, m.Path, m.Data)
+	n.setPath(parent, r, source.Path, source.Data)
 	t.attach(n)
 	return wire.OK
 }

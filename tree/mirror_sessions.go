@@ -1,6 +1,6 @@
 package tree
 
-// This file finds the sessions that the replacement of a tree concerns. Only replies depend on it, never the state.
+// This file finds the sessions that are affected when a tree is replaced. Only replies depend on it, never the state.
 
 // outdatedMax is how many sessions one step of a restore ends.
 const outdatedMax = 1000
@@ -19,8 +19,8 @@ func (t *Tree) outdatedSessions(c *change) (ids []uint64) {
 	return ids
 }
 
-// LongestLease returns the longest timeout, in ms, of a session that has ephemeral znodes: for so long after its last answer, a
-// client may believe that it holds a lock. It looks at no more sessions than a transaction can afford.
+// LongestLease returns the longest timeout, in ms, of a session that has ephemeral znodes: for that long after its last
+// answer, a client may believe that it holds a lock. It looks at no more sessions than a transaction can afford.
 func (t *Tree) LongestLease() (ms int32) {
 	cost := 0
 	for s := range t.sessionsAfter(0) {
@@ -31,7 +31,7 @@ func (t *Tree) LongestLease() (ms int32) {
 			continue
 		}
 		for id := range s.ephemerals.nodes {
-			if !isClusterSpecific([]byte(t.nodes.at(id).path())) { // the invitation of a backup is no lock
+			if !isClusterSpecific([]byte(t.nodes.at(id).path())) { // the invitation of a backup is not a lock
 				ms = s.TimeoutMs
 				break
 			}

@@ -6,7 +6,7 @@ import (
 )
 
 // Mirror says which cluster is in charge of this tree: this one, unless the tree is a copy of another cluster's or another
-// cluster takes this one's place. While another one is, only OpMirror changes the znodes.
+// cluster is taking over. While another cluster is in charge, only OpMirror changes the znodes.
 type Mirror struct {
 	phase wire.MirrorPhase
 	zxid  zxid.Zxid // the last record of the original in the copy; while copying or handed over, where that began
@@ -43,7 +43,7 @@ func (m *Mirror) Successor() (from zxid.Zxid, taken, final bool) {
 }
 
 // TakeBack returns the requests that put this cluster back in charge if the command that began to change that was interrupted,
-// or none if only another command can: then the tree is incomplete, or belongs to another cluster.
+// or none if that needs another command: then the tree is incomplete, or belongs to another cluster.
 func (m *Mirror) TakeBack() (requests [][]byte) {
 	finish := wire.MirrorRequest{Step: wire.MirrorFinish}
 	switch {

@@ -13,33 +13,33 @@ import (
 // original plays the role of ZooKeeper: it has a tree, and the log that a ZooKeeper server would write.
 type original struct {
 	*fixture
-	r        *rand.Rand
+	random   *rand.Rand
 	log      [][]byte
 	sessions []uint64
 }
 
-func newOriginal(t *testing.T, r *rand.Rand) *original {
-	o := &original{fixture: &fixture{t: t, tree: New(), watches: NewWatchRegistry(), z: zxid.New(3, 0), ms: 1_000_000,
-		conn: 9}, r: r}
+func newOriginal(t *testing.T, random *rand.Rand) *original {
+	o := &original{fixture: &fixture{t: t, tree: New(), watches: NewWatchRegistry(), lastZxid: zxid.New(3, 0), nowMs: 1_000_000,
+		conn: 9}, random: random}
 	o.openSession()
 	return o
 }
 
-// note writes a transaction to the log as ZooKeeper does, followed by a digest.
-func (o *original) note(session uint64, op wire.OpCode, record []byte) {
-	b := wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, int64(session)), 7), int64(o.z))
-	b = append(wire.AppendInt(wire.AppendLong(b, o.ms), int32(op)), record...)
+// appendToLog writes a transaction to the log as ZooKeeper does, followed by a digest.
+func (o *original) appendToLog(session uint64, op wire.OpCode, record []byte) {
+	b := wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, int64(session)), 7), int64(o.lastZxid))
+	b = append(wire.AppendInt(wire.AppendLong(b, o.nowMs), int32(op)), record...)
 	o.log = append(o.log, wire.AppendLong(wire.AppendInt(b, 2), 12345))
 }
 
 func (o *original) openSession() {
 	o.session = o.newSession()
 	o.sessions = append(o.sessions, o.session)
-	o.note(o.session, wire.OpCreateSession, wire.AppendInt(nil, 4000))
+	o.appendToLog(o.session, wire.OpCreateSession, wire.AppendInt(nil, 4000))
 }
 
-// created returns the log record of the create that has just succeeded.
-func (o *original) created(path string, ephemeral bool) []byte {
+// createRecord returns the log record of the create that has just succeeded.
+func (o *original) createRecord(path string, ephemeral bool) []byte {
 	n := o.tree.node([]byte(path))
 	b := wire.AppendBuffer(wire.AppendString(nil, path), n.data())
 	b = append(b, o.tree.acls.byID[n.acl].raw...)
@@ -48,29 +48,29 @@ func (o *original) created(path string, ephemeral bool) []byte {
 
 // step runs a random operation. There are only a few paths, so nodes are often created and deleted.
 func (o *original) step() {
-	path := fmt.Sprintf("/%c", 'a'+o.r.IntN(4))
-	for o.r.IntN(3) > 0 && len(path) < 8 {
-		path += fmt.Sprintf("/%c", 'a'+o.r.IntN(3))
+	path := fmt.Sprintf("/%c", 'a'+o.random.IntN(4))
+	for o.random.IntN(3) > 0 && len(path) < 8 {
+		path += fmt.Sprintf("/%c", 'a'+o.random.IntN(3))
 	}
-	o.session = o.sessions[o.r.IntN(len(o.sessions))]
+	o.session = o.sessions[o.random.IntN(len(o.sessions))]
 	code, op, record := wire.OK, wire.OpError, []byte(nil)
-	switch o.r.IntN(12) {
+	switch o.random.IntN(12) {
 	case 0, 1, 2, 3:
-		flags := wire.CreateFlags(o.r.IntN(4))
+		flags := wire.CreateFlags(o.random.IntN(4))
 		if code = o.create(path, path+"!", flags); code == wire.OK {
-			op, record = wire.OpCreate, o.created(o.res.Path, flags.Ephemeral())
+			op, record = wire.OpCreate, o.createRecord(o.res.Path, flags.Ephemeral())
 		}
 	case 4, 5, 6:
 		code, op, record = o.delete(path, -1), wire.OpDelete, wire.AppendString(nil, path)
 	case 7, 8:
-		data := fmt.Sprint(o.r.IntN(1000))
+		data := fmt.Sprint(o.random.IntN(1000))
 		if code = o.set(path, data, -1); code == wire.OK {
 			op = wire.OpSetData
 			record = wire.AppendInt(wire.AppendString(wire.AppendString(nil, path), data), o.res.Stat.Version)
 		}
 	case 9:
 		acl := wire.NewACLs(wire.WorldAnyone(wire.PermAll),
-			wire.ACL{Perms: 1, ID: wire.ID{Scheme: "ip", ID: fmt.Sprintf("10.0.0.%d", o.r.IntN(9))}})
+			wire.ACL{Perms: 1, ID: wire.ID{Scheme: "ip", ID: fmt.Sprintf("10.0.0.%d", o.random.IntN(9))}})
 		if code = o.setACL(path, acl, -1); code == wire.OK {
 			op = wire.OpSetACL
 			record = wire.AppendInt(append(wire.AppendString(nil, path), acl.Bytes()...), o.res.Stat.Aversion)
@@ -94,7 +94,7 @@ func (o *original) step() {
 	if code != wire.OK {
 		op, record = wire.OpError, wire.AppendInt(nil, int32(code))
 	}
-	o.note(o.session, op, record)
+	o.appendToLog(o.session, op, record)
 }
 
 // snapshotNode encodes a node in its current state.
@@ -128,45 +128,45 @@ func (f *fixture) mustMirror(req wire.MirrorRequest) {
 // log from the point where the snapshot began. Then every field of every node must equal the original's.
 func TestCopyOfFuzzySnapshot(t *testing.T) {
 	for seed := range uint64(300) {
-		r := rand.New(rand.NewPCG(seed, 1))
-		o, f := newOriginal(t, r), newFixture(t)
-		for range r.IntN(200) {
-			o.step()
+		random := rand.New(rand.NewPCG(seed, 1))
+		original, f := newOriginal(t, random), newFixture(t)
+		for range random.IntN(200) {
+			original.step()
 		}
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
-		start, at := len(o.log), o.z
+		start, at := len(original.log), original.lastZxid
 		var list []byte
-		for s := range o.tree.SessionsAfter(0) {
+		for s := range original.tree.SessionsAfter(0) {
 			list = (&wire.MirrorSession{ID: s.ID, TimeoutMs: s.TimeoutMs,
 				Password: zookeeper.SessionPassword(s.ID)}).Append(list)
 		}
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: list})
-		for n := o.tree.root; n != nil; {
-			f.mustMirror(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: snapshotNode(o.tree, n.path())})
+		for n := original.tree.root; n != nil; {
+			f.mustMirror(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: snapshotNode(original.tree, n.path())})
 			path := n.path()
-			for r.IntN(2) > 0 {
-				o.step()
+			for random.IntN(2) > 0 {
+				original.step()
 			}
-			n = o.tree.nextAfterPath(path)
+			n = original.tree.nextAfterPath(path)
 		}
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: int64(at)})
-		for range r.IntN(50) {
-			o.step()
+		for range random.IntN(50) {
+			original.step()
 		}
-		for i := start; i < len(o.log); {
+		for i := start; i < len(original.log); {
 			var batch []byte
-			for range 1 + r.IntN(5) {
-				if i < len(o.log) {
-					batch = wire.AppendBuffer(batch, o.log[i])
+			for range 1 + random.IntN(5) {
+				if i < len(original.log) {
+					batch = wire.AppendBuffer(batch, original.log[i])
 					i++
 				}
 			}
 			f.mustMirror(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: batch})
-			if r.IntN(10) == 0 { // the reply was lost, and the client repeats the request
+			if random.IntN(10) == 0 { // the reply was lost, and the client repeats the request
 				f.mustMirror(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: batch})
 			}
 		}
-		sameNodes(t, seed, o.tree, f.tree)
+		sameNodes(t, seed, original.tree, f.tree)
 		if got, want := f.tree.digest, fullDigest(f.tree); got != want {
 			t.Errorf("seed %d: digest %x, want %x", seed, got, want)
 		}
@@ -206,13 +206,13 @@ func sameNodes(t *testing.T, seed uint64, want, got *Tree) {
 func TestCopyTakesOver(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/own", "", 0)
-	refused := func(req wire.MirrorRequest, want wire.ErrorCode) {
+	wantRefused := func(req wire.MirrorRequest, want wire.ErrorCode) {
 		t.Helper()
 		if code := f.mirror(req); code != want {
 			t.Errorf("step %d: %v, want %v", req.Step, code, want)
 		}
 	}
-	refused(wire.MirrorRequest{Step: wire.MirrorBegin}, wire.ErrNotEmpty)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorBegin}, wire.ErrNotEmpty)
 	if code := f.delete("/own", -1); code != wire.OK {
 		t.Fatal(code)
 	}
@@ -223,13 +223,13 @@ func TestCopyTakesOver(t *testing.T) {
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
 	stale := int64(f.tree.mirror.zxid)
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
-	refused(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: stale, Zxid: 1}, wire.ErrBadArguments)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: stale, Zxid: 1}, wire.ErrBadArguments)
 	const owner = 1<<56 | 5
 	s := wire.MirrorSession{ID: owner, TimeoutMs: 4000}
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: s.Append(nil)})
 	n := wire.MirrorNode{Path: []byte("/lock"), ACL: openACL, Kind: wire.NodeEphemeral, Owner: owner}
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: n.Append(nil)})
-	refused(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: []byte{1}}, wire.ErrMarshalling)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorNodes, Entries: []byte{1}}, wire.ErrMarshalling)
 	at := int64(zxid.New(7, 3))
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: at})
 
@@ -242,21 +242,21 @@ func TestCopyTakesOver(t *testing.T) {
 		t.Errorf("a session of the original expired here: %v", code)
 	}
 	f.session = own
-	refused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: at}, wire.ErrMirrorBehind) // epoch 1 is below 7
-	f.z = zxid.New(8, 0)
-	refused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: at + 1}, wire.ErrMirrorBehind)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: at}, wire.ErrMirrorBehind) // epoch 1 is below 7
+	f.lastZxid = zxid.New(8, 0)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: at + 1}, wire.ErrMirrorBehind)
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: at})
 	f.mustCreate("/new", "", 0)
 
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorHandOver})
-	last := int64(f.z)
+	last := int64(f.lastZxid)
 	if code := f.create("/late", "", 0); code != wire.ErrSessionMoved {
 		t.Errorf("a client wrote after the cluster had handed over: %v", code)
 	}
-	refused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: last + 1}, wire.ErrMirrorBehind)
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: last + 1}, wire.ErrMirrorBehind)
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: last})
 	f.mustCreate("/late", "", 0)
-	refused(wire.MirrorRequest{Step: wire.MirrorHandOver, Zxid: last}, wire.ErrBadArguments) // it would lose /late
+	wantRefused(wire.MirrorRequest{Step: wire.MirrorHandOver, Zxid: last}, wire.ErrBadArguments) // it would lose /late
 	f.delete("/late", -1)
 	f.session = owner
 	if code := f.apply(OpCloseSession, nil); code != wire.OK || f.tree.NodeCount() != wire.EmptyNodes+1 {
@@ -264,8 +264,8 @@ func TestCopyTakesOver(t *testing.T) {
 	}
 }
 
-// TestClear removes an unfinished copy in several transactions.
-func TestClear(t *testing.T) {
+// TestClearRemovesACopyInSteps removes an unfinished copy in several transactions.
+func TestClearRemovesACopyInSteps(t *testing.T) {
 	f := newFixture(t)
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorBegin})
 	const nodes, sessions = 120_000, 60_000
@@ -334,7 +334,7 @@ func TestInvitationsAreNotCopied(t *testing.T) {
 func TestHandOverIsFinal(t *testing.T) {
 	f := newFixture(t)
 	f.mustMirror(wire.MirrorRequest{Step: wire.MirrorHandOver})
-	at := int64(f.z)
+	at := int64(f.lastZxid)
 	if code := f.mirror(wire.MirrorRequest{Step: wire.MirrorHandOver, Zxid: at - 1}); code != wire.ErrBadArguments {
 		t.Errorf("the last step with another number: %v", code)
 	}

@@ -21,8 +21,9 @@ type MissedEvents struct {
 	chunks []*eventChunk
 	first  int // the first event in the first chunk
 
-	// The cursor looks for the creations of vanished znodes first, and then starts again for the other watches. Clients pass every
-	// event to all watchers of its path, so a late creation could be a recursive watcher's last event for a deleted znode.
+	// The cursor looks for the creations of vanished znodes (created and deleted again) first, and then starts again for the
+	// other watches. Clients pass every event to all watchers of its path. If such a creation came last, a recursive watcher
+	// would believe that the deleted znode exists.
 	vanished map[string]bool
 	chunk    int
 	at       int
@@ -92,7 +93,7 @@ func (t *Tree) MissedEvents(req *wire.SetWatches, a Absence) *MissedEvents {
 	}
 	slices.Sort(m.recursiveLengths)
 	m.recursiveLengths = slices.Compact(m.recursiveLengths)
-	t.history.lent = t.history.open.number
+	t.history.cursorsReadUpTo = t.history.open.number
 	return m
 }
 
@@ -124,8 +125,8 @@ func (m *MissedEvents) Bytes() int { return m.bytes }
 // all cursors, and a size in bytes. The caller must be allowed to read t.
 func (m *MissedEvents) Dropped(t *Tree) iter.Seq2[uint32, int64] {
 	return func(yield func(uint32, int64) bool) {
-		for _, k := range m.chunks {
-			if k.number >= t.history.oldestChunk() || !yield(k.number, k.bytes()) {
+		for _, chunk := range m.chunks {
+			if chunk.number >= t.history.oldestChunk() || !yield(chunk.number, chunk.bytes()) {
 				return
 			}
 		}
@@ -155,25 +156,25 @@ func (m *MissedEvents) Step(bytesMax int, send func(*Event)) {
 }
 
 // next returns the event at the cursor, and advances.
-func (m *MissedEvents) next() (k *eventChunk, e *pastEvent, path string) {
-	k = m.chunks[m.chunk]
-	e, path = &k.events[m.at], alias(k.path(m.at))
+func (m *MissedEvents) next() (chunk *eventChunk, e *pastEvent, path string) {
+	chunk = m.chunks[m.chunk]
+	e, path = &chunk.events[m.at], alias(chunk.path(m.at))
 	m.at++
-	if m.at == len(k.events) {
+	if m.at == len(chunk.events) {
 		m.chunk++
 		m.at = 0
 	}
 	m.cost += 1 + pathCost(len(path))
-	return k, e, path
+	return chunk, e, path
 }
 
 // stepVanished fires an exists watch if the next event has created its znode. The server keeps the watch, because removing it would
 // take the state's lock. Clients ignore an event that nothing waits for.
 func (m *MissedEvents) stepVanished(send func(*Event)) {
-	k, e, path := m.next()
+	chunk, e, path := m.next()
 	if wire.EventType(e.kind) == wire.EventNodeCreated && m.vanished[path] {
 		delete(m.vanished, path)
-		send(m.eventOf(wire.EventNodeCreated, path, -1, k.acls[e.acl], e.settings))
+		send(m.eventOf(wire.EventNodeCreated, path, -1, chunk.acls[e.acl], e.settings))
 	}
 	if len(m.vanished) == 0 || m.chunk == len(m.chunks) {
 		m.vanished = nil
@@ -184,16 +185,16 @@ func (m *MissedEvents) stepVanished(send func(*Event)) {
 
 // stepWatched does for the next event what WatchRegistry.fire has done for it.
 func (m *MissedEvents) stepWatched(send func(*Event)) {
-	k, e, path := m.next()
+	chunk, e, path := m.next()
 	kind := wire.EventType(e.kind)
 	if m.persistent[path] || m.watchedFromAbove(path) {
-		send(m.eventOf(kind, path, int64(e.zxid), k.acls[e.acl], e.settings))
+		send(m.eventOf(kind, path, int64(e.zxid), chunk.acls[e.acl], e.settings))
 	}
 	if kind == wire.EventNodeDataChanged || len(m.persistent) == 0 {
 		return
 	}
 	if parent := wire.Parent(path); m.persistent[parent] {
-		send(m.eventOf(wire.EventNodeChildrenChanged, parent, int64(e.zxid), k.acls[e.parentACL], e.settings))
+		send(m.eventOf(wire.EventNodeChildrenChanged, parent, int64(e.zxid), chunk.acls[e.parentACL], e.settings))
 	}
 }
 

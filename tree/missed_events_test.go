@@ -52,19 +52,19 @@ func TestMissedEventsEqualLiveEvents(t *testing.T) {
 	} {
 		f, r := newFixtureWithHistory(t, 8000), rand.New(rand.NewPCG(1, 2))
 		f.tree.WatchRequest(f.watches, 1, wire.OpSetWatches2, req.AppendPersistent(nil), f, nil)
-		var stalled []*MissedEvents
+		var cursors []*MissedEvents
 		var wanted [][]firedEvent
 		for range 60 {
-			absence := Absence{Since: f.z}
+			absence := Absence{Since: f.lastZxid}
 			for range r.IntN(100) {
 				f.changeAtRandom(r)
 			}
 			if !f.tree.HasEvents(absence) {
-				t.Fatalf("%s: the history lacks the last %d transactions", name, f.z-absence.Since)
+				t.Fatalf("%s: the history lacks the last %d transactions", name, f.lastZxid-absence.Since)
 			}
-			stalled, wanted = append(stalled, f.tree.MissedEvents(req, absence)), append(wanted, f.takeEvents())
+			cursors, wanted = append(cursors, f.tree.MissedEvents(req, absence)), append(wanted, f.takeEvents())
 		}
-		for i, m := range stalled { // the history has long dropped what most of them read
+		for i, m := range cursors { // the history has long dropped what most of them read
 			if got := drain(m); !slices.Equal(got, wanted[i]) {
 				t.Fatalf("%s: replay %d has %v, want %v", name, i, got, wanted[i])
 			}
@@ -75,7 +75,7 @@ func TestMissedEventsEqualLiveEvents(t *testing.T) {
 func TestHistoryIsBounded(t *testing.T) {
 	const limit = 100_000
 	f := newFixtureWithHistory(t, limit)
-	start := f.z
+	start := f.lastZxid
 	check := func(after string) {
 		t.Helper()
 		if used, _ := f.tree.KeptEventBytes(); used > limit+limit/4 {
@@ -94,10 +94,10 @@ func TestHistoryIsBounded(t *testing.T) {
 	if !f.tree.HasEvents(Absence{Since: start}) {
 		t.Error("failed transactions have displaced events")
 	}
-	before := f.z
+	before := f.lastZxid
 	f.apply(OpMulti, multiBody(steps...))
 	check("a large multi")
-	if f.tree.HasEvents(Absence{Since: before}) || !f.tree.HasEvents(Absence{Since: f.z}) {
+	if f.tree.HasEvents(Absence{Since: before}) || !f.tree.HasEvents(Absence{Since: f.lastZxid}) {
 		t.Error("want a history that begins after the multi that is too large for it")
 	}
 	for range 10_000 {
@@ -108,12 +108,12 @@ func TestHistoryIsBounded(t *testing.T) {
 
 func TestOldEventsAreLeftOut(t *testing.T) {
 	f := newFixtureWithHistory(t, 8000)
-	absence := Absence{Since: f.z, AgeMsMax: 1000}
+	absence := Absence{Since: f.lastZxid, AgeMsMax: 1000}
 	f.mustCreate("/old", "", 0)
-	f.ms += 2000
+	f.nowMs += 2000
 	f.mustCreate("/recent", "", 0)
-	f.z += 1 << 32 // a new leader, whose clock is far ahead
-	f.ms += 3_600_000
+	f.lastZxid += 1 << 32 // a new leader, whose clock is far ahead
+	f.nowMs += 3_600_000
 	f.mustCreate("/new", "", 0)
 	if got := drain(f.tree.MissedEvents(watchAll, absence)); len(got) != 2 || got[0].path != "/recent" {
 		t.Errorf("got %v, want the events of /recent and /new", got)
@@ -122,7 +122,7 @@ func TestOldEventsAreLeftOut(t *testing.T) {
 
 func TestVanishedZnodesComeFirst(t *testing.T) {
 	f := newFixtureWithHistory(t, 8000)
-	since := f.z
+	since := f.lastZxid
 	f.mustCreate("/a", "", 0)
 	f.delete("/a", -1)
 	req := &wire.SetWatches{Exist: wire.NewStrings("/a", "/never"), Recursive: wire.NewStrings("/")}
@@ -139,7 +139,7 @@ func TestVanishedZnodesComeFirst(t *testing.T) {
 // A restore and a migration both change the tree with the steps of a copy.
 func TestCopyEndsTheHistory(t *testing.T) {
 	f := newFixtureWithHistory(t, 8000)
-	before := Absence{Since: f.z}
+	before := Absence{Since: f.lastZxid}
 	f.mustCreate("/a", "", 0)
 	step := func(req wire.MirrorRequest) wire.ErrorCode { return f.apply(OpMirror, req.Append(nil)) }
 	begin := wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true}
@@ -148,17 +148,17 @@ func TestCopyEndsTheHistory(t *testing.T) {
 	}
 	f.ids = []Identity{{Scheme: "super"}}
 	if code := step(wire.MirrorRequest{Step: wire.MirrorStatus}); code != wire.OK || !f.tree.HasEvents(before) {
-		t.Fatalf("a question has got %v, or has ended the history", code)
+		t.Fatalf("a status request has got %v, or has ended the history", code)
 	}
 	step(begin)
-	if f.tree.HasEvents(Absence{Since: f.z}) {
+	if f.tree.HasEvents(Absence{Since: f.lastZxid}) {
 		t.Error("a copy offers a replay, although its clients have the zxids of another cluster")
 	}
-	step(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: int64(f.z)})
+	step(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: int64(f.lastZxid)})
 	if code := step(wire.MirrorRequest{Step: wire.MirrorFinish}); code != wire.OK {
 		t.Fatal(code)
 	}
-	after := Absence{Since: f.z}
+	after := Absence{Since: f.lastZxid}
 	f.mustCreate("/b", "", 0)
 	if f.tree.HasEvents(before) || !f.tree.HasEvents(after) {
 		t.Error("want a history that begins after the copy")

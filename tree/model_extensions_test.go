@@ -92,21 +92,21 @@ func (m *model) checkCzxid(path string, czxid int64, version int32) wire.ErrorCo
 }
 
 // page compares one page with the same part of the model's sorted names.
-func (w *twin) page(t *rapid.T) {
+func (w *treeAndModel) page(t *rapid.T) {
 	path := randomPath.Draw(t, "path")
 	part := rapid.SampledFrom([]string{"", "a", "a-", "b", "c0", "z"})
 	prefix, after := part.Draw(t, "prefix"), part.Draw(t, "after")
 	limit := rapid.Int32Range(0, 3).Draw(t, "limit")
-	page, code := w.f.page(&wire.ListPageRequest{Path: []byte(path), Prefix: []byte(prefix), After: []byte(after),
+	page, code := w.fixture.page(&wire.ListPageRequest{Path: []byte(path), Prefix: []byte(prefix), After: []byte(after),
 		Limit: limit, Flags: wire.PageStats})
-	if _, ok := w.m.nodes[path]; !ok {
+	if _, ok := w.model.nodes[path]; !ok {
 		if code != wire.ErrNoNode {
 			t.Fatalf("page of %s: got %v, want none", path, code)
 		}
 		return
 	}
 	var want []string
-	for _, name := range w.m.children(path) {
+	for _, name := range w.model.children(path) {
 		if strings.HasPrefix(name, prefix) && name > after {
 			want = append(want, name)
 		}
@@ -118,11 +118,11 @@ func (w *twin) page(t *rapid.T) {
 	var got []string
 	for e := range page.Entries.All {
 		got = append(got, string(e.Name))
-		if stat := w.f.stat(strings.TrimSuffix(path, "/") + "/" + string(e.Name)); !e.HasStat || e.Stat != stat {
+		if stat := w.fixture.stat(strings.TrimSuffix(path, "/") + "/" + string(e.Name)); !e.HasStat || e.Stat != stat {
 			t.Fatalf("child %s: got stat %+v, %v, want %+v", e.Name, e.Stat, e.HasStat, stat)
 		}
 	}
-	if code != wire.OK || !slices.Equal(got, want) || page.More != more || page.Stat != w.f.stat(path) {
+	if code != wire.OK || !slices.Equal(got, want) || page.More != more || page.Stat != w.fixture.stat(path) {
 		t.Fatalf("page of %s, prefix %q, after %q, limit %d: got %v, more %v, %v; want %v, %v", path, prefix, after,
 			limit, got, page.More, code, want, more)
 	}

@@ -236,36 +236,36 @@ func randomStep(t *rapid.T, check bool) step {
 	}
 }
 
-// twin runs a tree, its model and images of the tree side by side.
-type twin struct {
-	f        *fixture
-	m        *model
+// treeAndModel runs a tree, its model and images of the tree side by side.
+type treeAndModel struct {
+	fixture  *fixture
+	model    *model
 	sessions []uint64
 	image    *Image
 	stream   []byte
 }
 
-func (w *twin) single(t *rapid.T) {
+func (w *treeAndModel) single(t *rapid.T) {
 	s := randomStep(t, false)
 	w.pickSession(t)
 	op, _ := OpFor(s.op)
-	got := w.f.apply(op, s.body())
+	got := w.fixture.apply(op, s.body())
 	path, want := "", wire.ErrSessionExpired
-	if w.m.sessions[w.f.session] {
-		path, want = w.m.step(int64(w.f.z), s, w.f.session)
+	if w.model.sessions[w.fixture.session] {
+		path, want = w.model.step(int64(w.fixture.lastZxid), s, w.fixture.session)
 	}
 	if got != want {
 		t.Fatalf("%+v: got %v, want %v", s, got, want)
 	}
-	if path != "" && w.f.res.Path != path {
-		t.Fatalf("%+v: created %q, want %q", s, w.f.res.Path, path)
+	if path != "" && w.fixture.res.Path != path {
+		t.Fatalf("%+v: created %q, want %q", s, w.fixture.res.Path, path)
 	}
 }
 
-func (w *twin) multi(t *rapid.T) {
+func (w *treeAndModel) multi(t *rapid.T) {
 	w.pickSession(t)
-	saved, failed := w.m.clone(), wire.OK
-	alive := w.m.sessions[w.f.session]
+	saved, failed := w.model.clone(), wire.OK
+	alive := w.model.sessions[w.fixture.session]
 	var ops []subOp
 	var want []wire.ErrorCode
 	for range rapid.IntRange(0, 5).Draw(t, "ops") {
@@ -275,69 +275,69 @@ func (w *twin) multi(t *rapid.T) {
 			want = append(want, wire.ErrRuntimeInconsistency)
 			continue
 		}
-		_, failed = w.m.step(int64(w.f.z)+1, s, w.f.session)
+		_, failed = w.model.step(int64(w.fixture.lastZxid)+1, s, w.fixture.session)
 		want = append(want, failed)
 	}
 	if failed != wire.OK || !alive {
-		w.m.nodes = saved
+		w.model.nodes = saved
 	}
-	before := w.f.tree.Digest()
-	code := w.f.apply(OpMulti, multiBody(ops...))
+	before := w.fixture.tree.Digest()
+	code := w.fixture.apply(OpMulti, multiBody(ops...))
 	if !alive {
 		if code != wire.ErrSessionExpired {
 			t.Fatalf("multi of a dead session: got %v", code)
 		}
 		return
 	}
-	if code != wire.OK || len(w.f.res.Multi) != len(want) || w.f.res.MultiFailed != (failed != wire.OK) {
-		t.Fatalf("multi: got %v, %d results, failed %v; want %v", code, len(w.f.res.Multi), w.f.res.MultiFailed, want)
+	if code != wire.OK || len(w.fixture.res.Multi) != len(want) || w.fixture.res.MultiFailed != (failed != wire.OK) {
+		t.Fatalf("multi: got %v, %d results, failed %v; want %v", code, len(w.fixture.res.Multi), w.fixture.res.MultiFailed, want)
 	}
 	for i := range want {
-		if w.f.res.Multi[i].Err != want[i] {
-			t.Fatalf("multi result %d: got %v, want %v", i, w.f.res.Multi[i].Err, want[i])
+		if w.fixture.res.Multi[i].Err != want[i] {
+			t.Fatalf("multi result %d: got %v, want %v", i, w.fixture.res.Multi[i].Err, want[i])
 		}
 	}
-	if after := w.f.tree.Digest(); failed != wire.OK && after != before {
+	if after := w.fixture.tree.Digest(); failed != wire.OK && after != before {
 		t.Fatalf("failed multi changed the digest from %x to %x", before, after)
 	}
 }
 
-func (w *twin) pickSession(t *rapid.T) {
-	w.f.session = rapid.SampledFrom(w.sessions).Draw(t, "session")
+func (w *treeAndModel) pickSession(t *rapid.T) {
+	w.fixture.session = rapid.SampledFrom(w.sessions).Draw(t, "session")
 }
 
-func (w *twin) openSession(*rapid.T) {
-	id := w.f.newSession()
-	w.m.sessions[id] = true
+func (w *treeAndModel) openSession(*rapid.T) {
+	id := w.fixture.newSession()
+	w.model.sessions[id] = true
 	w.sessions = append(w.sessions, id)
 }
 
 // attachSession attaches a session with another timeout, and with its own again.
-func (w *twin) attachSession(t *rapid.T) {
+func (w *treeAndModel) attachSession(t *rapid.T) {
 	w.pickSession(t)
 	want := wire.ErrSessionExpired
-	if w.m.sessions[w.f.session] {
+	if w.model.sessions[w.fixture.session] {
 		want = wire.OK
 	}
 	for _, timeout := range []int32{rapid.Int32Range(1, 9).Draw(t, "timeout"), 4000} {
-		if got := w.f.apply(OpAttachSession,
-			AppendSessionBody(nil, timeout, [16]byte{1, 2, 3}, w.f.conn)); got != want {
-			t.Fatalf("attach %x: got %v, want %v", w.f.session, got, want)
+		if got := w.fixture.apply(OpAttachSession,
+			AppendSessionBody(nil, timeout, [16]byte{1, 2, 3}, w.fixture.conn)); got != want {
+			t.Fatalf("attach %x: got %v, want %v", w.fixture.session, got, want)
 		}
 	}
 }
 
-func (w *twin) closeSession(t *rapid.T) {
+func (w *treeAndModel) closeSession(t *rapid.T) {
 	w.pickSession(t)
-	got := w.f.apply(OpCloseSession, nil)
-	if want := w.m.close(int64(w.f.z), w.f.session); got != want {
-		t.Fatalf("close %x: got %v, want %v", w.f.session, got, want)
+	got := w.fixture.apply(OpCloseSession, nil)
+	if want := w.model.close(int64(w.fixture.lastZxid), w.fixture.session); got != want {
+		t.Fatalf("close %x: got %v, want %v", w.fixture.session, got, want)
 	}
 }
 
-func (w *twin) nextPiece(t *rapid.T) {
+func (w *treeAndModel) nextPiece(t *rapid.T) {
 	if w.image == nil {
-		w.image, w.stream = w.f.tree.BeginImage(), nil
+		w.image, w.stream = w.fixture.tree.BeginImage(), nil
 	}
 	done := false
 	w.stream, done = w.image.Next(w.stream, rapid.IntRange(1, 4).Draw(t, "nodes"))
@@ -355,7 +355,7 @@ func (w *twin) nextPiece(t *rapid.T) {
 	w.image = nil
 }
 
-func (w *twin) giveUpImage(*rapid.T) {
+func (w *treeAndModel) giveUpImage(*rapid.T) {
 	if w.image != nil {
 		w.image.Close()
 		w.image = nil
@@ -363,51 +363,51 @@ func (w *twin) giveUpImage(*rapid.T) {
 }
 
 // compare checks that the tree equals the model and that all totals are correct.
-func (w *twin) compare(t *rapid.T) {
-	if got, want := w.f.tree.NodeCount(), len(w.m.nodes); got != want {
+func (w *treeAndModel) compare(t *rapid.T) {
+	if got, want := w.fixture.tree.NodeCount(), len(w.model.nodes); got != want {
 		t.Fatalf("tree has %d nodes, model %d", got, want)
 	}
-	for path, n := range w.m.nodes {
+	for path, n := range w.model.nodes {
 		w.compareNode(t, path, n)
 		w.compareSubtree(t, path)
 	}
 	var sessions []uint64
-	for s := range w.f.tree.SessionsAfter(0) {
+	for s := range w.fixture.tree.SessionsAfter(0) {
 		sessions = append(sessions, s.ID)
 	}
-	if want := slices.Sorted(maps.Keys(w.m.sessions)); !slices.Equal(sessions, want) {
+	if want := slices.Sorted(maps.Keys(w.model.sessions)); !slices.Equal(sessions, want) {
 		t.Fatalf("sessions: got %x, want %x", sessions, want)
 	}
-	if got, want := w.f.tree.Digest(), fullDigest(w.f.tree); got != want {
+	if got, want := w.fixture.tree.Digest(), fullDigest(w.fixture.tree); got != want {
 		t.Fatalf("incremental digest %x, full %x", got, want)
 	}
 	size := int64(0)
-	for path, n := range w.m.nodes {
+	for path, n := range w.model.nodes {
 		size += int64(len(path) + len(n.data))
 	}
-	if got := w.f.tree.DataBytes(); got != size {
+	if got := w.fixture.tree.DataBytes(); got != size {
 		t.Fatalf("tree has %d bytes, model %d", got, size)
 	}
 }
 
-func (w *twin) compareSubtree(t *rapid.T, top string) {
+func (w *treeAndModel) compareSubtree(t *rapid.T, top string) {
 	var count, bytes int64
-	for path, n := range w.m.nodes {
+	for path, n := range w.model.nodes {
 		if path == top || strings.HasPrefix(path, strings.TrimSuffix(top, "/")+"/") {
 			count, bytes = count+1, bytes+int64(len(n.data))
 		}
 	}
-	if c, b := w.f.tree.nodes.find(top).subtree(); c != count || b != bytes {
+	if c, b := w.fixture.tree.nodes.find(top).subtree(); c != count || b != bytes {
 		t.Fatalf("subtree of %s: got %d nodes and %d bytes, want %d and %d", top, c, b, count, bytes)
 	}
 }
 
-func (w *twin) compareNode(t *rapid.T, path string, n modelNode) {
-	data, stat, code := w.f.get(path)
+func (w *treeAndModel) compareNode(t *rapid.T, path string, n modelNode) {
+	data, stat, code := w.fixture.get(path)
 	if code != wire.OK || data != n.data {
 		t.Fatalf("%s: got %q, %v, want %q", path, data, code, n.data)
 	}
-	children := w.m.children(path)
+	children := w.model.children(path)
 	base := int64(0) // children that exist from the start
 	switch path {
 	case "/":
@@ -422,7 +422,7 @@ func (w *twin) compareNode(t *rapid.T, path string, n modelNode) {
 		t.Fatalf("%s: got %+v, want %+v, cversion %d, %d children", path, stat, n, cversion, len(children))
 	}
 	req := wire.PathWatchRequest{Path: []byte(path)}
-	reply, _ := w.f.tree.Read(wire.OpGetChildren, req.Append(nil), w.f.reader(), nil)
+	reply, _ := w.fixture.tree.Read(wire.OpGetChildren, req.Append(nil), w.fixture.reader(), nil)
 	var got []string
 	r := wire.NewReader(reply)
 	for name := range r.Strings().All {
@@ -435,42 +435,42 @@ func (w *twin) compareNode(t *rapid.T, path string, n modelNode) {
 
 func TestTreeBehavesLikeItsModelAndItsImages(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := &twin{f: newFixture(t), m: newModel()}
-		w.m.sessions[w.f.session] = true
-		w.sessions = []uint64{w.f.session}
+		both := &treeAndModel{fixture: newFixture(t), model: newModel()}
+		both.model.sessions[both.fixture.session] = true
+		both.sessions = []uint64{both.fixture.session}
 		rt.Repeat(map[string]func(*rapid.T){
-			"":             w.compare,
-			"single":       w.single,
-			"single2":      w.single,
-			"multi":        w.multi,
-			"page":         w.page,
-			"openSession":  w.openSession,
-			"closeSession": w.closeSession,
-			"attach":       w.attachSession,
-			"nextPiece":    w.nextPiece,
-			"nextPiece2":   w.nextPiece,
-			"giveUpImage":  w.giveUpImage,
+			"":             both.compare,
+			"single":       both.single,
+			"single2":      both.single,
+			"multi":        both.multi,
+			"page":         both.page,
+			"openSession":  both.openSession,
+			"closeSession": both.closeSession,
+			"attach":       both.attachSession,
+			"nextPiece":    both.nextPiece,
+			"nextPiece2":   both.nextPiece,
+			"giveUpImage":  both.giveUpImage,
 		})
 	})
 }
 
 func TestChildListAgainstSortedSlice(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		l := childList{store: &nodeStore{}}
+		list := childList{store: &nodeStore{}}
 		live := map[string]*znode{}
 		size := rapid.IntRange(1, 2000).Draw(rt, "size")
 		step := rapid.SampledFrom([]int{1, 7, 389}).Draw(rt, "step")
 		name := func(i int) string { return fmt.Sprintf("/%05d", i*step%2003) }
 		for i := range size {
-			n := l.store.allocate()
-			setText(n, n.first(), name(i), nil)
+			n := list.store.allocate()
+			setText(n, n.initialRevision(), name(i), nil)
 			live[n.path()] = n
-			l.insert(n)
+			list.insert(n)
 		}
 		for range rapid.IntRange(0, size).Draw(rt, "deletes") {
 			path := name(rapid.IntRange(0, size-1).Draw(rt, "victim"))
 			if n := live[path]; n != nil {
-				l.remove(n)
+				list.remove(n)
 				delete(live, path)
 			}
 		}
@@ -480,18 +480,18 @@ func TestChildListAgainstSortedSlice(t *testing.T) {
 		}
 		slices.Sort(want)
 		var got []string
-		for n := range l.all {
+		for n := range list.all {
 			got = append(got, n.path())
 		}
-		if !slices.Equal(got, want) || int(l.count) != len(want) {
-			rt.Fatalf("list has %d of %d, count %d", len(got), len(want), l.count)
+		if !slices.Equal(got, want) || int(list.count) != len(want) {
+			rt.Fatalf("list has %d of %d, count %d", len(got), len(want), list.count)
 		}
 		probe := fmt.Sprintf("%05d", rapid.IntRange(0, 2003).Draw(rt, "probe"))
 		i, found := slices.BinarySearch(want, "/"+probe)
 		if found {
 			i++
 		}
-		after := l.after("/" + probe)
+		after := list.after("/" + probe)
 		if i == len(want) && after != nil || i < len(want) && (after == nil || after.path() != want[i]) {
 			rt.Fatalf("after %s: got %v", probe, after)
 		}

@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
-// places counts the nodes of a store and checks the counters of its blocks.
-func (s *nodeStore) places() (used int) {
+// countNodes counts the nodes of a store and checks the counters of its blocks.
+func (s *nodeStore) countNodes() (used int) {
 	open, vacant, idle := 0, 0, 0
 	for number, b := range s.blocks {
-		r := s.blockSpaces[number]
+		space := s.blockSpaces[number]
 		if b == nil {
 			vacant++
 			continue
@@ -22,20 +22,20 @@ func (s *nodeStore) places() (used int) {
 				live++
 			}
 		}
-		invariant.Hold(live == r.used && int(r.fresh) == live+len(r.left),
-			"a block has %d nodes and %d places left, counts %d of %d",
-			live, len(r.left), r.used, r.fresh)
-		if r.used < blockNodes {
+		invariant.Hold(live == space.used && int(space.slotsEverUsed) == live+len(space.freeSlots),
+			"a block has %d nodes and %d free slots, counts %d of %d",
+			live, len(space.freeSlots), space.used, space.slotsEverUsed)
+		if space.used < blockNodes {
 			open++
 		}
-		if r.used == 0 {
+		if space.used == 0 {
 			idle++
 		}
-		used += r.used
+		used += space.used
 	}
-	invariant.Hold(open == len(s.open) && vacant == len(s.vacant) && idle == s.idle,
-		"%d blocks with room, %d vacant, %d idle; noted are %d, %d, %d",
-		open, vacant, idle, len(s.open), len(s.vacant), s.idle)
+	invariant.Hold(open == len(s.openBlocks) && vacant == len(s.releasedBlocks) && idle == s.emptyBlocks,
+		"%d blocks with a free slot, %d vacant, %d idle; noted are %d, %d, %d",
+		open, vacant, idle, len(s.openBlocks), len(s.releasedBlocks), s.emptyBlocks)
 	return used
 }
 
@@ -44,14 +44,14 @@ func (s *nodeStore) places() (used int) {
 func TestNodeStore(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		var s nodeStore
+		var store nodeStore
 		var live []*znode
 		value := map[*znode]int64{}
 		for step := range 30_000 {
 			grow := step/5000%2 == 0 // alternate between growing and shrinking
 			if len(live) == 0 || r.IntN(10) < 3 != grow {
-				n := s.allocate()
-				if n.ctime != 0 || value[n] != 0 || s.at(n.id) != n {
+				n := store.allocate()
+				if n.ctime != 0 || value[n] != 0 || store.at(n.id) != n {
 					t.Fatalf("seed %d: got a node that is not empty, or whose id is wrong", seed)
 				}
 				n.ctime = int64(step) + 1
@@ -66,16 +66,16 @@ func TestNodeStore(t *testing.T) {
 				t.Fatalf("seed %d: got %d in a node, want %d", seed, n.ctime, value[n])
 			}
 			delete(value, n)
-			s.free(n)
+			store.free(n)
 		}
-		if got := s.places(); got != len(live) {
+		if got := store.countNodes(); got != len(live) {
 			t.Fatalf("seed %d: %d nodes are allocated, want %d", seed, got, len(live))
 		}
 		for _, n := range live {
-			s.free(n)
+			store.free(n)
 		}
-		if s.places() != 0 || len(s.blocks)-len(s.vacant) != 1 {
-			t.Fatalf("seed %d: %d empty blocks are kept, want 1", seed, len(s.blocks)-len(s.vacant))
+		if store.countNodes() != 0 || len(store.blocks)-len(store.releasedBlocks) != 1 {
+			t.Fatalf("seed %d: %d empty blocks are kept, want 1", seed, len(store.blocks)-len(store.releasedBlocks))
 		}
 	}
 }

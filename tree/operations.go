@@ -72,7 +72,7 @@ const (
 	accessElsewhere // it names no znode of a client, and only operators or servers may send it
 )
 
-// growthType says how an operation changes Tree.Bytes, and so how the memory limit judges it.
+// growthType says how an operation changes Tree.Bytes, and so how the memory limit applies to it.
 type growthType uint8
 
 const (

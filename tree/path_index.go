@@ -21,7 +21,7 @@ type pathIndex struct {
 }
 
 // indexShard is a hash table with open addressing. The entries are nearly in the order of their hashes, so that a larger
-// table gets them in the order of its places.
+// table gets them in the order of its slots.
 type indexShard struct {
 	entries []indexEntry
 	used    int
@@ -32,7 +32,7 @@ func (s *indexShard) homeSlot(hash uint32) int {
 	return int(uint64(hash) * uint64(len(s.entries)) >> 32)
 }
 
-// next returns the place after i.
+// next returns the slot after i.
 func (s *indexShard) next(i int) int {
 	if i++; i == len(s.entries) {
 		return 0
@@ -40,7 +40,7 @@ func (s *indexShard) next(i int) int {
 	return i
 }
 
-// distance returns how many places j is after i.
+// distance returns how many slots j is after i.
 func (s *indexShard) distance(i, j int) int {
 	if j < i {
 		j += len(s.entries)
@@ -59,8 +59,8 @@ func newPathIndex() *pathIndex { return &pathIndex{seed: maphash.MakeSeed()} }
 func (x *pathIndex) len() int { return x.count }
 
 func (x *pathIndex) hash(n *znode) uint64 {
-	var room [pathStackBytes]byte
-	return maphash.Bytes(x.seed, n.appendPath(room[:0]))
+	var buffer [pathStackBytes]byte
+	return maphash.Bytes(x.seed, n.appendPath(buffer[:0]))
 }
 
 // find returns the node with the given path, or nil.
@@ -116,11 +116,11 @@ func (x *pathIndex) insert(n *znode) {
 	h := x.hash(n)
 	s := &x.shards[h>>56]
 	s.reserve(1)
-	s.place(indexEntry{uint32(h), n.id})
+	s.insertEntry(indexEntry{uint32(h), n.id})
 	x.count++
 }
 
-func (s *indexShard) place(e indexEntry) {
+func (s *indexShard) insertEntry(e indexEntry) {
 	i := s.homeSlot(e.hash)
 	for s.entries[i].id != 0 {
 		i = s.next(i)
@@ -129,7 +129,7 @@ func (s *indexShard) place(e indexEntry) {
 	s.used++
 }
 
-// reserve makes room for n more entries.
+// reserve makes space for n more entries.
 func (s *indexShard) reserve(n int) {
 	size := (s.used+n)*16/13 + 1
 	if size <= len(s.entries) {
@@ -139,7 +139,7 @@ func (s *indexShard) reserve(n int) {
 	s.entries, s.used = make([]indexEntry, max(size, len(old)*5/4+4)), 0
 	for _, e := range old {
 		if e.id != 0 {
-			s.place(e)
+			s.insertEntry(e)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (q *indexQueue) add(x *pathIndex, n *znode, path []byte) {
 }
 
 // insertAll adds the queued nodes.
-func (x *pathIndex) insertAll(q *indexQueue, together Together) {
+func (x *pathIndex) insertAll(q *indexQueue, runTasks Together) {
 	tasks := make([]func(), 0, indexShards)
 	for i := range x.shards {
 		tasks = append(tasks, func() {
@@ -172,12 +172,12 @@ func (x *pathIndex) insertAll(q *indexQueue, together Together) {
 			}
 			for _, piece := range q[i] {
 				for _, e := range piece {
-					x.shards[i].place(e)
+					x.shards[i].insertEntry(e)
 				}
 			}
 		})
 	}
-	together(tasks...)
+	runTasks(tasks...)
 }
 
 // remove removes a node that is in the index, and moves later entries into the gap if they belong there.

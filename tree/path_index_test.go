@@ -10,36 +10,36 @@ import (
 func TestPathIndex(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		x, twin := newPathIndex(), map[string]*znode{}
+		index, reference := newPathIndex(), map[string]*znode{}
 		paths := make([]string, 3000)
 		for i := range paths {
 			paths[i] = fmt.Sprintf("/p/%d", i)
 		}
 		for range 20_000 {
 			path := paths[r.IntN(len(paths))]
-			if n := twin[path]; n == nil {
-				n = x.allocate()
-				setText(n, n.first(), path, nil)
-				x.insert(n)
-				twin[path] = n
+			if n := reference[path]; n == nil {
+				n = index.allocate()
+				setText(n, n.initialRevision(), path, nil)
+				index.insert(n)
+				reference[path] = n
 			} else if r.IntN(3) > 0 {
-				x.remove(n)
-				x.free(n)
-				delete(twin, path)
+				index.remove(n)
+				index.free(n)
+				delete(reference, path)
 			}
 		}
-		if x.len() != len(twin) {
-			t.Fatalf("seed %d: %d nodes, want %d", seed, x.len(), len(twin))
+		if index.len() != len(reference) {
+			t.Fatalf("seed %d: %d nodes, want %d", seed, index.len(), len(reference))
 		}
 		for _, path := range paths {
-			if got := x.find(path); got != twin[path] || x.findBytes([]byte(path)) != got {
-				t.Fatalf("seed %d: %s: got %p, want %p", seed, path, got, twin[path])
+			if got := index.find(path); got != reference[path] || index.findBytes([]byte(path)) != got {
+				t.Fatalf("seed %d: %s: got %p, want %p", seed, path, got, reference[path])
 			}
 		}
-		for _, n := range twin {
-			x.remove(n)
+		for _, n := range reference {
+			index.remove(n)
 		}
-		if x.len() != 0 || x.find(paths[0]) != nil {
+		if index.len() != 0 || index.find(paths[0]) != nil {
 			t.Errorf("seed %d: the index is not empty after all nodes were removed", seed)
 		}
 	}
@@ -50,20 +50,20 @@ func TestPathIndex(t *testing.T) {
 func TestPathIndexClosesGaps(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		x := newPathIndex()
-		var in []*znode
-		for len(in) < 13*indexShards/2 {
-			n := x.allocate()
-			setText(n, n.first(), fmt.Sprintf("/%d/%d", seed, len(in)), nil)
-			x.insert(n)
-			in = append(in, n)
+		index := newPathIndex()
+		var inserted []*znode
+		for len(inserted) < 13*indexShards/2 {
+			n := index.allocate()
+			setText(n, n.initialRevision(), fmt.Sprintf("/%d/%d", seed, len(inserted)), nil)
+			index.insert(n)
+			inserted = append(inserted, n)
 		}
-		r.Shuffle(len(in), func(i, j int) { in[i], in[j] = in[j], in[i] })
-		for i, n := range in {
-			x.remove(n)
-			for _, left := range in[i+1 : min(i+20, len(in))] {
-				if x.find(left.path()) != left {
-					t.Fatalf("seed %d: removing %s also lost %s", seed, n.path(), left.path())
+		r.Shuffle(len(inserted), func(i, j int) { inserted[i], inserted[j] = inserted[j], inserted[i] })
+		for i, n := range inserted {
+			index.remove(n)
+			for _, remaining := range inserted[i+1 : min(i+20, len(inserted))] {
+				if index.find(remaining.path()) != remaining {
+					t.Fatalf("seed %d: removing %s also lost %s", seed, n.path(), remaining.path())
 				}
 			}
 		}

@@ -34,9 +34,9 @@ func (t *Tree) prefetch(transactions [][]byte) {
 			n++
 		}
 	}
-	seen := uint64(0)
+	sum := uint64(0)
 	for _, h := range hashes[:n] { // at once, because the search for an entry waits for it
-		seen += t.nodes.touch(h)
+		sum += t.nodes.touch(h)
 	}
 	found := 0
 	for _, h := range hashes[:n] {
@@ -46,15 +46,15 @@ func (t *Tree) prefetch(transactions [][]byte) {
 		}
 	}
 	for _, node := range nodes[:found] {
-		seen += uint64(node.czxid) + uint64(node.kind) // a node can be in two cache lines
+		sum += uint64(node.czxid) + uint64(node.kind) // a node can be in two cache lines
 	}
 	for _, node := range nodes[:found] {
-		seen += uint64(node.name()[0])
+		sum += uint64(node.name()[0])
 		if data := node.data(); len(data) > 0 {
-			seen += uint64(data[len(data)/2]) + uint64(data[len(data)-1])
+			sum += uint64(data[len(data)/2]) + uint64(data[len(data)-1])
 		}
 	}
-	t.prefetched += seen
+	t.prefetched += sum
 }
 
 // transactionPath returns the path of an encoded transaction; nil if it has none or is a multi.

@@ -13,7 +13,7 @@ import (
 // body, and none if there is no path.
 func TestTransactionPath(t *testing.T) {
 	ids := NewIdentities([]Identity{{"digest", "me:x"}, {"ip", "127.0.0.1"}})
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		txn  Transaction
 		want string
 	}{
@@ -32,8 +32,8 @@ func TestTransactionPath(t *testing.T) {
 		"length cut short": {Transaction{Op: OpSetData, Body: []byte{0, 0}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := transactionPath(AppendTransaction(nil, &c.txn)); string(got) != c.want {
-				t.Errorf("got %q, want %q", got, c.want)
+			if got := transactionPath(AppendTransaction(nil, &test.txn)); string(got) != test.want {
+				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
 	}

@@ -18,8 +18,8 @@ type quota struct {
 	path          string
 	limits, stats *znode // stats is nil while a client has not created it
 	dirty         bool
-	once          bool // there are no limits: statistics are written once, when their node is created
-	early         *subtreeSize
+	statsOnly     bool         // there are no limits: statistics are written once, when their node is created
+	earlySize     *subtreeSize // the size that measureEarly has found; nil otherwise
 }
 
 type subtreeSize struct{ count, bytes int64 }
@@ -45,13 +45,13 @@ func (t *Tree) quotaAttached(n *znode) {
 	if target, ok := quotaTarget(n, quotaLimitsName); ok {
 		q := &quota{path: target, limits: n, stats: t.nodes.find(pathQuota + target + quotaStatsName)}
 		t.quotas[target] = q
-		t.limit(target, true)
+		t.markQuotaTarget(target, true)
 		t.quotaDirty(q)
 	}
 	if target, ok := quotaTarget(n, quotaStatsName); ok {
 		q := t.quotas[target]
 		if q == nil {
-			q = &quota{path: target, once: true}
+			q = &quota{path: target, statsOnly: true}
 		}
 		q.stats = n
 		t.quotaDirty(q)
@@ -61,15 +61,15 @@ func (t *Tree) quotaAttached(n *znode) {
 func (t *Tree) quotaDetached(n *znode) {
 	if target, ok := quotaTarget(n, quotaLimitsName); ok {
 		delete(t.quotas, target)
-		t.limit(target, false)
+		t.markQuotaTarget(target, false)
 	}
 	if target, ok := quotaTarget(n, quotaStatsName); ok && t.quotas[target] != nil {
 		t.quotas[target].stats = nil
 	}
 }
 
-// limit marks the target of a quota, if it exists.
-func (t *Tree) limit(target string, hasQuota bool) {
+// markQuotaTarget marks the target of a quota, if it exists.
+func (t *Tree) markQuotaTarget(target string, hasQuota bool) {
 	if n := t.nodes.find(target); n != nil {
 		n.hasQuota = hasQuota
 	}
@@ -93,9 +93,9 @@ func (t *Tree) quotaDirty(q *quota) {
 // measureEarly is for formats.Rules.EarlyStatistics. It is called after n was created.
 func (t *Tree) measureEarly(n *znode) {
 	for _, q := range t.dirtyQuotas {
-		if q.once && q.stats == n {
+		if q.statsOnly && q.stats == n {
 			count, bytes := t.quotaUse(q)
-			q.early = &subtreeSize{count, bytes}
+			q.earlySize = &subtreeSize{count, bytes}
 		}
 	}
 }
@@ -105,11 +105,11 @@ func (t *Tree) measureEarly(n *znode) {
 func (t *Tree) flushQuotas() {
 	for _, q := range t.dirtyQuotas {
 		q.dirty = false
-		current := t.quotas[q.path] == q || q.once && t.nodes.find(q.stats.path()) == q.stats
+		current := t.quotas[q.path] == q || q.statsOnly && t.nodes.find(q.stats.path()) == q.stats
 		if q.stats != nil && current {
 			count, bytes := t.quotaUse(q)
-			if q.early != nil {
-				count, bytes = q.early.count, q.early.bytes
+			if q.earlySize != nil {
+				count, bytes = q.earlySize.count, q.earlySize.bytes
 			}
 			text := strconv.AppendInt([]byte("count="), count, 10)
 			text = strconv.AppendInt(append(text, ",bytes="...), bytes, 10)

@@ -51,11 +51,11 @@ type ReadResult struct {
 // query is the state of one read.
 type query struct {
 	*Reader
-	start int // where the answer begins in dst
-	cost  int
-	cut   bool // the answer was cut off, because it cost too much
-	watch WatchKind
-	path  []byte
+	start     int // where the answer begins in dst
+	cost      int
+	truncated bool // the answer was cut off, because it cost too much
+	watch     WatchKind
+	path      []byte
 
 	trialBytes int // the lower budget of ReadFits; 0 for a real read
 }
@@ -88,14 +88,14 @@ func (q *query) overBudgetError() wire.ErrorCode {
 func (t *Tree) Read(op wire.OpCode, body []byte, who *Reader, dst []byte) ([]byte, ReadResult) {
 	q := query{Reader: who, start: len(dst)}
 	dst, code := t.read(op, body, &q, dst)
-	overBudgetError := code == wire.OK && (q.cut || q.exceeds(dst, 0))
-	if overBudgetError {
+	overBudget := code == wire.OK && (q.truncated || q.exceeds(dst, 0))
+	if overBudget {
 		dst, code, q.watch = dst[:q.start], q.overBudgetError(), WatchNone
 	}
-	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost, TooMuch: overBudgetError}
+	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost, TooMuch: overBudget}
 }
 
-// trialBytesPerUnit limits the cost of ReadFits. Few reads visit more znodes than one for this many bytes of their answer.
+// trialBytesPerUnit limits the cost of ReadFits. Few reads visit more than one znode for this many bytes of their answer.
 const trialBytesPerUnit = 8
 
 // ReadFits reports whether Read would append at most bytesMax bytes, which must be positive. It gives up as soon as the answer
@@ -104,7 +104,7 @@ func (t *Tree) ReadFits(op wire.OpCode, body []byte, who *Reader, bytesMax int) 
 	unchanged := *who
 	q := query{Reader: &unchanged, trialBytes: bytesMax}
 	dst, _ := t.read(op, body, &q, nil)
-	return !q.cut && !q.budgetSpent(dst)
+	return !q.truncated && !q.budgetSpent(dst)
 }
 
 func (t *Tree) read(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {
@@ -117,11 +117,11 @@ func (t *Tree) read(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, 
 		}
 		return t.readWatched(op, &req, q, dst)
 	}
-	return t.answer(op, body, q, dst)
+	return t.readUnwatched(op, body, q, dst)
 }
 
-// answer handles the reads that cannot set a watch.
-func (t *Tree) answer(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {
+// readUnwatched handles the reads that cannot set a watch.
+func (t *Tree) readUnwatched(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {
 	r := wire.NewReader(body)
 	code := wire.ErrUnimplemented
 	switch op {
@@ -189,7 +189,7 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 	switch op {
 	case wire.OpGetData:
 		q.cost += n.dataBytes() >> 10
-		if q.cut = q.exceeds(dst, n.dataBytes()); q.cut {
+		if q.truncated = q.exceeds(dst, n.dataBytes()); q.truncated {
 			return dst, wire.OK
 		}
 		dst = wire.AppendBuffer(dst, n.data())
@@ -246,11 +246,11 @@ const namesPerUnit = 16
 func appendChildren(dst []byte, n *znode, q *query) []byte {
 	count := n.childCount()
 	q.cost += count / namesPerUnit
-	if q.cut = q.budgetSpent(dst); q.cut {
+	if q.truncated = q.budgetSpent(dst); q.truncated {
 		return dst
 	}
 	size := n.listBytes()
-	if q.cut = q.exceeds(dst, size); q.cut {
+	if q.truncated = q.exceeds(dst, size); q.truncated {
 		return dst
 	}
 	dst = wire.AppendInt(slices.Grow(dst, size), int32(count))
@@ -330,7 +330,7 @@ func (t *Tree) appendMultiRead(body []byte, q *query, dst []byte) ([]byte, wire.
 	start := len(dst)
 	m := wire.NewMultiReader(body)
 	for op, more := m.Next(); more; op, more = m.Next() {
-		if q.cut = q.cut || q.budgetSpent(dst); q.cut {
+		if q.truncated = q.truncated || q.budgetSpent(dst); q.truncated {
 			return dst, wire.OK
 		}
 		before := len(dst)

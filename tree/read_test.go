@@ -18,7 +18,7 @@ func TestReadErrorsAndWatches(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/a", "", 0)
 	f.apply(OpCreate, createBody("/locked", "", 0, wire.NewACLs(wire.WorldAnyone(wire.PermWrite))))
-	for _, c := range []struct {
+	for _, test := range []struct {
 		op    wire.OpCode
 		body  []byte
 		err   wire.ErrorCode
@@ -53,11 +53,11 @@ func TestReadErrorsAndWatches(t *testing.T) {
 		{wire.OpMultiRead, multiBody(subOp{wire.OpExists, watchRecord("/a")}), wire.ErrMarshalling, WatchNone},
 		{wire.OpMultiRead, multiBody(subOp{wire.OpGetData, watchRecord("/a")}), wire.OK, WatchNone},
 	} {
-		dst, res := f.tree.Read(c.op, c.body, f.reader(), []byte("head"))
-		if res.Err != c.err || res.Watch != c.watch || !strings.HasPrefix(string(dst), "head") || c.err != wire.OK &&
+		dst, res := f.tree.Read(test.op, test.body, f.reader(), []byte("head"))
+		if res.Err != test.err || res.Watch != test.watch || !strings.HasPrefix(string(dst), "head") || test.err != wire.OK &&
 			len(dst) != 4 {
-			t.Errorf("%v %q: got %v, watch %d, %d bytes; want %v, watch %d", c.op, c.body, res.Err, res.Watch,
-				len(dst), c.err, c.watch)
+			t.Errorf("%v %q: got %v, watch %d, %d bytes; want %v, watch %d", test.op, test.body, res.Err, res.Watch,
+				len(dst), test.err, test.watch)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func TestHotPathAllocations(t *testing.T) {
 		t.Errorf("getData: got %v allocations, want 0", n)
 	}
 	txn := f.transaction(OpSetData, setBody("/a", "atad", -1))
-	if n := testing.AllocsPerRun(100, func() { f.tree.Apply(f.z, &txn, nil, nil, &f.res) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { f.tree.Apply(f.lastZxid, &txn, nil, nil, &f.res) }); n != 0 {
 		t.Errorf("setData: got %v allocations, want 0", n)
 	}
 }

@@ -30,7 +30,7 @@ func (s *ReapScan) Step(t *Tree, nowMs, maxNeverUsedMs int64) []string {
 			}
 			unused := n.kind == kindContainer && n.created() == 0 && n.childCount() == 0 &&
 				maxNeverUsedMs > 0 && nowMs-n.ctime > maxNeverUsedMs
-			if unused || n.idle(nowMs) {
+			if unused || n.isIdle(nowMs) {
 				paths = append(paths, n.path())
 			}
 		}

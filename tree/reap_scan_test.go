@@ -14,7 +14,7 @@ func TestReapScanHasBoundedSteps(t *testing.T) {
 	found := map[string]bool{}
 	var s ReapScan
 	for first := true; first || s.Running(); first = false {
-		paths := s.Step(f.tree, f.ms+100, 1)
+		paths := s.Step(f.tree, f.nowMs+100, 1)
 		if len(paths) > reapScanBlocks*blockNodes {
 			t.Fatalf("one step has found %d nodes", len(paths))
 		}

@@ -187,12 +187,12 @@ func (r *recorder) copyOriginal(t *testing.T) {
 	began := int64(r.z)
 	for step(wire.MirrorRequest{Step: wire.MirrorClear, Copy: began}).Mirror.More {
 	}
-	o := newOriginal(t, r.Rand)
+	original := newOriginal(t, r.Rand)
 	step(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: began, Zxid: int64(zxid.New(3, 0)), Readable: true})
 	for range 300 {
-		o.step()
+		original.step()
 	}
-	for _, entry := range o.log {
+	for _, entry := range original.log {
 		step(wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: wire.AppendBuffer(nil, entry)})
 	}
 	r.next() // clients cannot write to a copy

@@ -6,7 +6,7 @@ type Refusal byte
 
 // The refusals.
 const (
-	RefusedTooLong Refusal = iota // for a record
+	RefusedTooLong Refusal = iota // the transaction does not fit into a record
 	RefusedGrowth                 // the tree has reached the leader's limit
 	RefusedWrap                   // it would make a version -1
 

@@ -8,8 +8,8 @@ import (
 
 // replayAll applies transactions of the original to a complete copy.
 func (t *Tree) replayAll(c *change, req *wire.MirrorRequest) wire.ErrorCode {
-	whole := true // checkMirror has checked it
-	for txn := range entries[loggedTransaction](req.Entries, &whole) {
+	valid := true // checkMirror has checked it
+	for txn := range entries[loggedTransaction](req.Entries, &valid) {
 		if code := t.replay(c, &txn.Transaction); code != wire.OK {
 			return code
 		}
@@ -83,7 +83,7 @@ func (t *Tree) replayCreate(c *change, n *znode, step *zookeeper.Change) {
 		created = parent.created() + 1
 	}
 	if created > parent.created() {
-		t.noteChildren(parent, created, c.zxid)
+		t.updateChildrenStat(parent, created, c.zxid)
 	}
 	if n != nil {
 		return
@@ -113,5 +113,5 @@ func (t *Tree) replayDelete(c *change, n *znode, step *zookeeper.Change) {
 		}
 		t.remove(c, n)
 	}
-	t.noteChildren(parent, parent.created(), newest)
+	t.updateChildrenStat(parent, parent.created(), newest)
 }

@@ -26,21 +26,21 @@ func OneByOne(tasks ...func()) {
 
 // restorer builds a tree from the records of an image.
 type restorer struct {
-	t      *Tree
-	header imageHeader
-	acls   map[uint32]*acl // by the image's ids
-	nodes  uint64
-	began  bool // the header has been read
-	end    []byte
+	t          *Tree
+	header     imageHeader
+	acls       map[uint32]*acl // by the image's ids
+	nodes      uint64
+	headerRead bool // the header has been read
+	endRecord  []byte
 
-	siblings *childList // of the last node, because siblings are usually adjacent
-	quotas   []*znode
-	queue    indexQueue // nodes that have never had children, and so are not the parent of others
-	queued   bool       // the index has got the queue, and takes further nodes at once
+	siblings      *childList // of the last node, because siblings are usually adjacent
+	quotas        []*znode
+	queue         indexQueue // nodes that have never had children, and so are not the parent of others
+	queueInserted bool       // the queue is in the index, so further nodes are inserted directly
 
-	// early has the nodes that came before their parents or their sessions, by the path of the parent. An image has a changed node
-	// before its turn, so in that of a busy server, most nodes can be early.
-	early map[string]*[]nodeID
+	// orphans has the nodes that came before their parents or their sessions, by the path of the parent. A node that changes
+	// while an image is taken is written at once, so in the image of a busy server most nodes can be orphans.
+	orphans map[string]*[]nodeID
 }
 
 // Restore reads an image and returns its tree. It returns ErrCorrupt if anything is missing or duplicated, or if the
@@ -49,34 +49,34 @@ type restorer struct {
 // It works on three pieces of the image together: it reads one, decodes the nodes of the one before, and adds those of
 // the one before that to the tree.
 func Restore(r io.Reader, together Together) (*Tree, error) {
-	rs := restorer{t: newTree(), acls: make(map[uint32]*acl), early: make(map[string]*[]nodeID)}
+	restorer := restorer{t: newTree(), acls: make(map[uint32]*acl), orphans: make(map[string]*[]nodeID)}
 	var decoding, decoded []*part
-	for last, next, free := new(piece), new(piece), new(piece); rs.end == nil || len(decoding)+len(decoded) > 0; last, next, free = next, free, last {
+	for previous, next, spare := new(piece), new(piece), new(piece); restorer.endRecord == nil || len(decoding)+len(decoded) > 0; previous, next, spare = next, spare, previous {
 		var readErr, addErr error
-		tasks := []func(){func() { addErr = rs.add(decoded) }}
-		if next.parts, next.others = nil, nil; rs.end == nil {
-			tasks = append(tasks, func() { readErr = next.read(r, last) })
+		tasks := []func(){func() { addErr = restorer.add(decoded) }}
+		if next.parts, next.others = nil, nil; restorer.endRecord == nil {
+			tasks = append(tasks, func() { readErr = next.read(r, previous) })
 		}
 		for _, p := range decoding {
-			tasks = append(tasks, func() { p.decode(rs.t, rs.acls) })
+			tasks = append(tasks, func() { p.decode(restorer.t, restorer.acls) })
 		}
 		together(tasks...)
 		if addErr != nil {
 			return nil, addErr
 		}
 		for _, b := range next.others {
-			if err := rs.record(b[0], b[recordPrefixBytes:]); err != nil {
+			if err := restorer.record(b[0], b[recordPrefixBytes:]); err != nil {
 				return nil, err
 			}
 		}
 		if readErr != nil {
-			return nil, fmt.Errorf("%w: record after %d nodes: %w", ErrCorrupt, rs.nodes, readErr)
+			return nil, fmt.Errorf("%w: record after %d nodes: %w", ErrCorrupt, restorer.nodes, readErr)
 		}
 		decoding, decoded = next.parts, decoding
 	}
-	rs.t.nodes.insertAll(&rs.queue, together)
-	rs.queued = true
-	return rs.t, rs.finish()
+	restorer.t.nodes.insertAll(&restorer.queue, together)
+	restorer.queueInserted = true
+	return restorer.t, restorer.finish()
 }
 
 var (
@@ -87,7 +87,7 @@ var (
 func (rs *restorer) record(kind byte, b []byte) error {
 	ok := false
 	switch {
-	case (kind == recordHeader) == rs.began:
+	case (kind == recordHeader) == rs.headerRead:
 		return fmt.Errorf("%w: %w: %q after %d nodes", ErrCorrupt, errRecordOrder, kind, rs.nodes)
 	case kind == recordHeader:
 		if len(b) > 0 {
@@ -101,7 +101,7 @@ func (rs *restorer) record(kind byte, b []byte) error {
 	case kind == recordSession:
 		ok = rs.readSession(b)
 	case kind == recordEnd:
-		rs.end, ok = b, len(b) == 8
+		rs.endRecord, ok = b, len(b) == 8
 	}
 	if !ok {
 		return fmt.Errorf("%w: invalid %q record of %d bytes after %d nodes", ErrCorrupt, kind, len(b), rs.nodes)
@@ -114,7 +114,7 @@ func (rs *restorer) readHeader(b []byte) bool {
 	if len(b) < headerBytes || len(b) > headerBytes+forwardBytesMax || b[0] != formats.ImageVersion {
 		return false
 	}
-	rs.began = true
+	rs.headerRead = true
 	u64 := binary.LittleEndian.Uint64
 	rs.header = imageHeader{
 		lastApplied: zxid.Zxid(u64(b[1:])), nodes: u64(b[9:]), sessions: u64(b[17:]),
@@ -137,7 +137,7 @@ func (rs *restorer) readACL(b []byte) bool {
 	if !r.OK() || len(r.Rest()) > 0 || rs.acls[id] != nil || rs.t.acls.byRaw[string(raw)] != nil {
 		return false
 	}
-	a := rs.t.acls.use(raw)
+	a := rs.t.acls.intern(raw)
 	a.refs = 0 // add counts the references
 	rs.acls[id] = a
 	return true
@@ -164,15 +164,15 @@ func (rs *restorer) readSession(b []byte) bool {
 // add adds decoded nodes to the tree.
 func (rs *restorer) add(parts []*part) error {
 	t := rs.t
-	for _, p := range parts {
-		if !p.valid {
-			return fmt.Errorf("%w: invalid node after %d nodes", ErrCorrupt, rs.nodes+uint64(p.count))
+	for _, part := range parts {
+		if !part.valid {
+			return fmt.Errorf("%w: invalid node after %d nodes", ErrCorrupt, rs.nodes+uint64(part.count))
 		}
-		t.nodes.add(p.nodes, p.count)
-		t.digest += p.digest
+		t.nodes.add(part.nodes, part.count)
+		t.digest += part.digest
 		i := 0
-		for b := range p.encoded {
-			n, path := &p.nodes.nodes[i], imagePath(b)
+		for b := range part.encoded {
+			n, path := &part.nodes.nodes[i], imagePath(b)
 			i++
 			t.acls.byID[n.acl].refs++
 			if !rs.findParent(n, alias(path)) {
@@ -182,13 +182,13 @@ func (rs *restorer) add(parts []*part) error {
 			if err := rs.connect(n, path); err != nil {
 				return err
 			}
-			if n.familyIndex != 0 && len(rs.early) > 0 {
-				if err := rs.adoptEarly(n); err != nil {
+			if n.extraIndex != 0 && len(rs.orphans) > 0 {
+				if err := rs.adoptOrphans(n); err != nil {
 					return err
 				}
 			}
 		}
-		rs.nodes += uint64(p.count)
+		rs.nodes += uint64(part.count)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (rs *restorer) connect(n *znode, path []byte) error {
 	if strings.HasPrefix(n.dir(), pathQuota) {
 		rs.quotas = append(rs.quotas, n)
 	}
-	if n.familyIndex != 0 || rs.queued {
+	if n.extraIndex != 0 || rs.queueInserted {
 		rs.t.nodes.insert(n)
 	} else {
 		rs.queue.add(rs.t.nodes, n, path)
@@ -232,31 +232,31 @@ func (rs *restorer) connect(n *znode, path []byte) error {
 	return nil
 }
 
-// postpone keeps an early node for adoptEarly.
+// postpone keeps an orphan for adoptOrphans.
 func (rs *restorer) postpone(n *znode, parent string) {
-	waiting := rs.early[parent]
+	waiting := rs.orphans[parent]
 	if waiting == nil {
 		waiting = new([]nodeID)
-		rs.early[strings.Clone(parent)] = waiting
+		rs.orphans[strings.Clone(parent)] = waiting
 	}
 	*waiting = append(*waiting, n.id)
 }
 
-// adoptEarly adds the early nodes below a node of the tree, except those that still lack their sessions. It must be called as soon as
-// that node has arrived, or all further descendants of an early node would be early, too.
-func (rs *restorer) adoptEarly(top *znode) error {
+// adoptOrphans adds the orphans below a node of the tree, except those that still lack their sessions. It must be called as soon as
+// that node has arrived, or all further descendants of an orphan would become orphans, too.
+func (rs *restorer) adoptOrphans(top *znode) error {
 	var room [pathStackBytes]byte
 	path := room[:0]
 	for parents := []*znode{top}; len(parents) > 0; {
 		parent := parents[len(parents)-1]
 		parents = parents[:len(parents)-1]
 		path = parent.appendPath(path[:0])
-		waiting := rs.early[string(path)]
+		waiting := rs.orphans[string(path)]
 		if waiting == nil || parent.kind == kindEphemeral {
 			continue
 		}
 		parentPath := string(path)
-		delete(rs.early, parentPath)
+		delete(rs.orphans, parentPath)
 		for _, id := range *waiting {
 			n := rs.t.nodes.at(id)
 			if rs.lacksSession(n) {
@@ -268,7 +268,7 @@ func (rs *restorer) adoptEarly(top *znode) error {
 			if err := rs.connect(n, path); err != nil {
 				return err
 			}
-			if n.familyIndex != 0 {
+			if n.extraIndex != 0 {
 				parents = append(parents, n)
 			}
 		}
@@ -276,16 +276,16 @@ func (rs *restorer) adoptEarly(top *znode) error {
 	return nil
 }
 
-// adoptRest adds the nodes that are still early at the end of the image: ephemeral ones, and the children of a node whose Stat does
-// not show that it has any.
+// adoptRest adds the nodes that are still orphans at the end of the image: ephemeral ones, and the children of a node whose
+// Stat does not show that it has any.
 func (rs *restorer) adoptRest() error {
-	for _, path := range slices.Sorted(maps.Keys(rs.early)) { // parents first
+	for _, path := range slices.Sorted(maps.Keys(rs.orphans)) { // parents first
 		if parent := rs.t.nodes.find(path); parent != nil {
-			if err := rs.adoptEarly(parent); err != nil {
+			if err := rs.adoptOrphans(parent); err != nil {
 				return err
 			}
 		}
-		if rs.early[path] != nil {
+		if rs.orphans[path] != nil {
 			return fmt.Errorf("%w: a node below %q has no parent or no session", ErrCorrupt, path)
 		}
 	}
@@ -299,7 +299,7 @@ func (rs *restorer) finish() error {
 		nodes: rs.nodes, sessions: uint64(len(t.sessions)), acls: uint32(len(t.acls.byRaw)),
 		lastApplied: rs.header.lastApplied, digest: rs.header.digest, mirror: rs.header.mirror,
 	}
-	if binary.LittleEndian.Uint64(rs.end) != got.nodes || got != rs.header {
+	if binary.LittleEndian.Uint64(rs.endRecord) != got.nodes || got != rs.header {
 		return fmt.Errorf("%w: the totals differ from the header: got %+v, want %+v", ErrCorrupt, got, rs.header)
 	}
 	for _, a := range t.acls.byID {

@@ -15,10 +15,10 @@ const (
 
 // piece is a piece of an image.
 type piece struct {
-	bytes  []byte   // whole records, and the beginning of the next one
-	whole  int      // length of the whole records
-	others [][]byte // the records that are not nodes
-	parts  []*part
+	bytes         []byte   // whole records, and the beginning of the next one
+	completeBytes int      // length of the whole records
+	others        [][]byte // the records that are not nodes
+	parts         []*part
 }
 
 // part contains the records of up to blockNodes nodes, and the nodes when they are decoded.
@@ -32,8 +32,8 @@ type part struct {
 
 // read reads the piece after last. It is longer than pieceBytes if a record is.
 func (p *piece) read(r io.Reader, last *piece) error {
-	p.bytes, p.whole = append(p.bytes[:0], last.bytes[last.whole:]...), 0
-	for size := max(firstPieceBytes, min(2*len(last.bytes), pieceBytes)); p.whole == 0; size *= 2 {
+	p.bytes, p.completeBytes = append(p.bytes[:0], last.bytes[last.completeBytes:]...), 0
+	for size := max(firstPieceBytes, min(2*len(last.bytes), pieceBytes)); p.completeBytes == 0; size *= 2 {
 		have := len(p.bytes)
 		if size <= have {
 			continue
@@ -41,23 +41,23 @@ func (p *piece) read(r io.Reader, last *piece) error {
 		p.bytes = slices.Grow(p.bytes, size-have)[:size]
 		n, err := io.ReadFull(r, p.bytes[have:])
 		p.bytes = p.bytes[:have+n]
-		if cutErr := p.cut(len(last.bytes) == 0, err != nil); cutErr != nil {
+		if cutErr := p.split(len(last.bytes) == 0, err != nil); cutErr != nil {
 			return cutErr
 		}
-		if err != nil && p.whole == 0 {
+		if err != nil && p.completeBytes == 0 {
 			return err
 		}
 	}
 	return nil
 }
 
-// cut finds the whole records. The first one of an image must not be a node. If more follows, the nodes that do not fill a
+// split finds the whole records. The first one of an image must not be a node. If more follows, the nodes that do not fill a
 // block are left for the next piece, unless they are large.
-func (p *piece) cut(first, last bool) error {
-	p.parts, p.others, p.whole = nil, nil, 0
+func (p *piece) split(first, last bool) error {
+	p.parts, p.others, p.completeBytes = nil, nil, 0
 	begin, nodes, others := 0, 0, 0 // the part that is not full: where it begins, its nodes, and how many others precede it
-	for kind := byte(0); kind != recordEnd && len(p.bytes)-p.whole >= recordPrefixBytes; {
-		b := p.bytes[p.whole:]
+	for kind := byte(0); kind != recordEnd && len(p.bytes)-p.completeBytes >= recordPrefixBytes; {
+		b := p.bytes[p.completeBytes:]
 		n := binary.LittleEndian.Uint32(b[1:])
 		if n > recordBytesMax {
 			return fmt.Errorf("%w: %d bytes, at most %d", errRecordTooLong, n, recordBytesMax)
@@ -66,23 +66,23 @@ func (p *piece) cut(first, last bool) error {
 		if size > len(b) {
 			break
 		}
-		if kind = b[0]; kind == recordNode && (p.whole > 0 || !first) {
+		if kind = b[0]; kind == recordNode && (p.completeBytes > 0 || !first) {
 			nodes++
 		} else {
 			p.others = append(p.others, b[:size])
 		}
 		last = last || kind == recordEnd
-		if p.whole += size; nodes == blockNodes {
-			p.parts = append(p.parts, &part{records: p.bytes[begin:p.whole]})
-			begin, nodes, others = p.whole, 0, len(p.others)
+		if p.completeBytes += size; nodes == blockNodes {
+			p.parts = append(p.parts, &part{records: p.bytes[begin:p.completeBytes]})
+			begin, nodes, others = p.completeBytes, 0, len(p.others)
 		}
 	}
 	switch {
 	case nodes == 0:
 	case last || len(p.parts) == 0 && len(p.bytes) >= pieceBytes:
-		p.parts = append(p.parts, &part{records: p.bytes[begin:p.whole]})
+		p.parts = append(p.parts, &part{records: p.bytes[begin:p.completeBytes]})
 	default:
-		p.whole, p.others = begin, p.others[:others]
+		p.completeBytes, p.others = begin, p.others[:others]
 	}
 	return nil
 }

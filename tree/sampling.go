@@ -2,15 +2,15 @@ package tree
 
 import "iter"
 
-// SampleWatches iterates over up to most watched paths of each table, chosen at random, and the number of watches that each stands
-// for. The numbers are exact if there are no more paths.
-func (r *WatchRegistry) SampleWatches(most int) iter.Seq2[string, float64] {
+// SampleWatches iterates over up to limit watched paths of each table, chosen at random, and the number of watches that each
+// stands for. The numbers are exact if there are no more paths.
+func (r *WatchRegistry) SampleWatches(limit int) iter.Seq2[string, float64] {
 	return func(yield func(string, float64) bool) {
 		for _, t := range [...]*watchTable{&r.data, &r.child} {
-			left := min(most, len(t.paths))
-			weight := float64(len(t.paths)) / float64(max(left, 1))
+			remaining := min(limit, len(t.paths))
+			weight := float64(len(t.paths)) / float64(max(remaining, 1))
 			for path, p := range t.paths {
-				if left--; left < 0 {
+				if remaining--; remaining < 0 {
 					break
 				}
 				if !yield(path, weight*float64(p.count())) {
@@ -21,19 +21,19 @@ func (r *WatchRegistry) SampleWatches(most int) iter.Seq2[string, float64] {
 	}
 }
 
-// SampleEphemerals iterates over up to most of a session's ephemeral znodes, chosen at random. Of paths longer than pathBytesMax,
-// it yields that many bytes and one more.
-func (t *Tree) SampleEphemerals(session uint64, most, pathBytesMax int) iter.Seq[string] {
+// SampleEphemerals iterates over up to limit of a session's ephemeral znodes, chosen at random. Of paths longer than
+// pathBytesMax, it yields that many bytes and one more.
+func (t *Tree) SampleEphemerals(session uint64, limit, pathBytesMax int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		s := t.sessions[session]
-		if s == nil || s.ephemerals == nil || most <= 0 {
+		if s == nil || s.ephemerals == nil || limit <= 0 {
 			return
 		}
 		for id := range s.ephemerals.nodes {
 			n := t.nodes.at(id)
 			dir := n.dir()[:min(len(n.dir()), pathBytesMax+1)]
 			path := append([]byte(dir), n.name()[:min(len(n.name()), pathBytesMax+1-len(dir))]...)
-			if most--; !yield(string(path)) || most == 0 {
+			if limit--; !yield(string(path)) || limit == 0 {
 				return
 			}
 		}

@@ -79,7 +79,7 @@ func (ids Identities) Remember(before Identities) Identities {
 type Expiry struct {
 	Session    Session
 	Client     Client
-	SilenceMs  int64    // for how long its client was not heard; 0 if another server decided
+	SilenceMs  int64    // for how long its client was silent; 0 if another server decided
 	Ephemerals int      // how many znodes ended with it
 	Examples   []string // the first of them
 }

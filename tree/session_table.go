@@ -43,7 +43,7 @@ func (s *session) canAddEphemeral(path []byte) bool {
 	return s.ephemerals == nil || s.ephemerals.cost+changeCost(len(path), 0) <= TransactionCostMax
 }
 
-func (s *session) own(n *znode) {
+func (s *session) addEphemeral(n *znode) {
 	if s.ephemerals == nil {
 		s.ephemerals = &ephemerals{nodes: make(map[nodeID]struct{})}
 	}
@@ -73,11 +73,11 @@ func (t *Tree) ephemeralsOf(s *session) []*znode {
 	for _, id := range slices.Sorted(maps.Keys(s.ephemerals.nodes)) {
 		nodes = append(nodes, t.nodes.at(id))
 	}
-	slices.SortFunc(nodes, func(a, b *znode) int {
-		if a.czxid != b.czxid {
-			return cmp.Compare(a.czxid, b.czxid)
+	slices.SortFunc(nodes, func(a, decoded *znode) int {
+		if a.czxid != decoded.czxid {
+			return cmp.Compare(a.czxid, decoded.czxid)
 		}
-		return comparePaths(a, b)
+		return comparePaths(a, decoded)
 	})
 	return nodes
 }
@@ -197,7 +197,7 @@ func (t *Tree) addSession(s *session) {
 }
 
 func (t *Tree) createSession(c *change, body []byte, res *Result) wire.ErrorCode {
-	b, ok := decodeSessionBody(body)
+	decoded, ok := decodeSessionBody(body)
 	id := uint64(c.zxid)
 	if c.session != 0 {
 		id = c.session
@@ -206,7 +206,7 @@ func (t *Tree) createSession(c *change, body []byte, res *Result) wire.ErrorCode
 	if !ok || id == 0 || t.sessions[id] != nil {
 		return wire.ErrMarshalling
 	}
-	s := &session{Session: Session{ID: id, TimeoutMs: b.timeoutMs, Owner: c.origin, Nonce: b.nonce, Password: b.password}}
+	s := &session{Session: Session{ID: id, TimeoutMs: decoded.timeoutMs, Owner: c.origin, Nonce: decoded.nonce, Password: decoded.password}}
 	s.began = c.zxid
 	t.addSession(s)
 	res.Session = s.Session
@@ -214,7 +214,7 @@ func (t *Tree) createSession(c *change, body []byte, res *Result) wire.ErrorCode
 }
 
 func (t *Tree) attachSession(c *change, body []byte, res *Result) wire.ErrorCode {
-	b, ok := decodeSessionBody(body)
+	decoded, ok := decodeSessionBody(body)
 	if !ok {
 		return wire.ErrMarshalling
 	}
@@ -222,12 +222,12 @@ func (t *Tree) attachSession(c *change, body []byte, res *Result) wire.ErrorCode
 	if s == nil {
 		return wire.ErrSessionExpired
 	}
-	if s.Password != b.password {
+	if s.Password != decoded.password {
 		return wire.ErrSessionPassword
 	}
-	t.imageSession(s)
+	t.preserveSessionInImage(s)
 	t.digest -= s.digestTerm()
-	s.TimeoutMs, s.Owner, s.Nonce = b.timeoutMs, c.origin, b.nonce
+	s.TimeoutMs, s.Owner, s.Nonce = decoded.timeoutMs, c.origin, decoded.nonce
 	t.digest += s.digestTerm()
 	res.Session = s.Session
 	return wire.OK
@@ -235,9 +235,9 @@ func (t *Tree) attachSession(c *change, body []byte, res *Result) wire.ErrorCode
 
 // MayAttach reports whether an OpAttachSession names a session that exists, and has its password.
 func (t *Tree) MayAttach(txn *Transaction) bool {
-	b, ok := decodeSessionBody(txn.Body)
+	decoded, ok := decodeSessionBody(txn.Body)
 	s := t.sessions[txn.Session]
-	return ok && s != nil && s.Password == b.password
+	return ok && s != nil && s.Password == decoded.password
 }
 
 // closeSession ends a session. It does not check the owner, because the request may come from the
@@ -261,7 +261,7 @@ func (t *Tree) endSession(c *change, s *session) []string {
 		t.remove(c, n)
 	}
 	invariant.Hold(s.ephemerals == nil || len(s.ephemerals.nodes) == 0, "session %x still has ephemeral nodes", s.ID)
-	t.imageSession(s)
+	t.preserveSessionInImage(s)
 	t.digest -= s.digestTerm()
 	delete(t.sessions, s.ID)
 	t.recent = nil

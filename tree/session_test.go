@@ -87,7 +87,7 @@ func TestEphemeralsAreDeletedInOrder(t *testing.T) {
 	f.watches.AddPersistent(1, wire.WatchRecursive, []byte("/"))
 	f.apply(OpCloseSession, nil)
 	for i := range want {
-		want[i].zxid = int64(f.z)
+		want[i].zxid = int64(f.lastZxid)
 	}
 	if got := f.takeEvents(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -19,7 +19,7 @@ import (
 // A text of more than sharedTextMax bytes has its own piece of memory, so that copying the others takes little time.
 const (
 	sharedTextMax = 1 << 10
-	ownText       = math.MaxUint32 // znode.text of a node whose family has the text
+	ownText       = math.MaxUint32 // znode.text of a node whose nodeExtra has the text
 )
 
 // revision is what every change of a node's data sets. Most nodes were never changed, and store none.
@@ -31,12 +31,12 @@ type revision struct {
 
 const revisionBytes = 8 + 8 + 4
 
-// first returns the revision of a node that was never changed.
-func (n *znode) first() revision { return revision{mzxid: n.czxid, mtime: n.ctime} }
+// initialRevision returns the revision of a node that was never changed.
+func (n *znode) initialRevision() revision { return revision{mzxid: n.czxid, mtime: n.ctime} }
 
 func (n *znode) revision() revision {
 	if !n.revised {
-		return n.first()
+		return n.initialRevision()
 	}
 	b := n.revisionBytes()
 	return revision{zxid.Zxid(binary.LittleEndian.Uint64(b[:])), int64(binary.LittleEndian.Uint64(b[8:])),
@@ -70,23 +70,23 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 		invariant.Hold(false, "invalid node size: name %d bytes, data %d bytes", len(name), len(data))
 	}
 	begin := 0
-	isNew, was := n.nameLen == 0, n.sharedBytes()
-	if n.revised = r != n.first(); n.revised {
+	isNew, oldBytes := n.nameLen == 0, n.sharedBytes()
+	if n.revised = r != n.initialRevision(); n.revised {
 		begin = revisionBytes
 	}
 	if n.text == ownText {
-		n.family().text = nil
+		n.extra().text = nil
 	}
-	if was > 0 {
-		n.releaseText(was)
+	if oldBytes > 0 {
+		n.releaseText(oldBytes)
 	}
 	n.text, n.nameLen = 0, 0 // reserve need not copy the old text
 	var b []byte
 	if block := n.block(); begin+size > sharedTextMax || !block.mayReserve(begin+size) {
 		b = make([]byte, begin+size)
-		n.text, n.ensureFamily().text = ownText, unsafe.Pointer(&b[begin])
+		n.text, n.ensureExtra().text = ownText, unsafe.Pointer(&b[begin])
 	} else {
-		at := block.reserve(begin+size, textDemand{nodes: isNew, longer: !isNew && begin+size > 2*was})
+		at := block.reserve(begin+size, textDemand{nodes: isNew, longer: !isNew && begin+size > 2*oldBytes})
 		b = unsafe.Slice((*byte)(unsafe.Add(block.text, at)), begin+size)
 		n.text = at + uint32(begin)
 	}
@@ -100,14 +100,15 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 }
 
-// textDemand is the kind of text that needs room. More of its kind probably follow.
+// textDemand is the kind of text that needs space. More texts of that kind probably follow.
 type textDemand struct {
-	nodes  bool // of a new node
+	nodes  bool // it belongs to a new node
 	longer bool // much longer than the text that it replaces
 }
 
-// Repacking a block copies up to 2 MiB, and one transaction can touch every block. So it has a budget, which is local because
-// the layout is. Beyond it, a text that does not fit gets its own piece of memory until it changes again.
+// Repacking a block copies up to 2 MiB, and one transaction can touch every block. So it has a budget, which may differ
+// between servers, as the layout of their memory does. Beyond it, a text that does not fit gets its own piece of memory
+// until it changes again.
 const (
 	repackCostMax      = 10_000 // in the units of budget.go; more for a long transaction, which fills blocks
 	repackCost         = 100    // to visit the nodes of a block
@@ -124,45 +125,45 @@ func (s *nodeStore) mayRepack() bool { return s.repackMax == 0 || s.repacked < s
 // Repacked returns what the last Apply has spent on rearranging memory, in the units of Result.Cost. It differs between servers.
 func (t *Tree) Repacked() int { return t.nodes.repacked }
 
-// mayReserve reports whether size bytes are free, or the budget allows making room. A block that is being restored has no store.
+// mayReserve reports whether size bytes are free, or the budget allows repacking. A block that is being restored has no store.
 func (b *nodeBlock) mayReserve(size int) bool {
 	return int(b.textSize-b.textUsed) >= size || b.store == nil || b.store.mayRepack()
 }
 
 // reserve returns where size bytes of b's text are free.
-func (b *nodeBlock) reserve(size int, d textDemand) uint32 {
+func (b *nodeBlock) reserve(size int, demand textDemand) uint32 {
 	if int(b.textSize-b.textUsed) < size {
-		b.repack(size, d)
+		b.repack(size, demand)
 	}
 	at := b.textUsed
 	b.textUsed += uint32(size)
 	return at
 }
 
-// repack copies the texts in use to new memory, which has room for size more bytes and for what probably follows.
-func (b *nodeBlock) repack(size int, d textDemand) {
+// repack copies the texts in use to new memory, which has space for size more bytes and for what probably follows.
+func (b *nodeBlock) repack(size int, demand textDemand) {
 	nodes := 1
 	used := size
-	var member nodeID // tells the number of the block
+	var anyNodeID nodeID // tells the number of the block
 	for i := range b.nodes {
-		member = max(member, b.nodes[i].id)
+		anyNodeID = max(anyNodeID, b.nodes[i].id)
 		if bytes := b.nodes[i].sharedBytes(); bytes > 0 {
 			nodes++
 			used += bytes
 		}
 	}
 	spare := 0
-	if d.nodes {
+	if demand.nodes {
 		spare = min(3*used, used/nodes*(blockNodes-nodes))
 	}
-	if unused := int(b.textUsed) + size - used; d.longer {
+	if unused := int(b.textUsed) + size - used; demand.longer {
 		spare += used / 4
 	} else if unused > 0 {
 		spare += min(used/4, 2*unused) // for changes
 	}
 	if b.store != nil {
 		b.store.repacked += repackCost + (used+spare)/repackBytesPerUnit
-		b.store.clearUnused(uint32(member >> blockBits))
+		b.store.clearUnused(uint32(anyNodeID >> blockBits))
 	}
 	old := b.text
 	b.allocateText(used + spare)
@@ -199,7 +200,7 @@ func (n *znode) sharedBytes() int {
 // start returns where n's name begins.
 func (n *znode) start() unsafe.Pointer {
 	if n.text == ownText {
-		return n.family().text
+		return n.extra().text
 	}
 	return unsafe.Add(n.block().text, n.text)
 }

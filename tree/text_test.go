@@ -23,9 +23,9 @@ func TestShrinkingDataFreesMemory(t *testing.T) {
 	}
 }
 
-// TestTexts gives the nodes of a few blocks new data of any length, and new revisions. Each node must keep its own, also after
+// TestNodesKeepTheirTexts gives the nodes of a few blocks new data of any length, and new revisions. Each node must keep its own, also after
 // its neighbours have moved, and the unused memory must stay small.
-func TestTexts(t *testing.T) {
+func TestNodesKeepTheirTexts(t *testing.T) {
 	type content struct {
 		name string
 		data []byte
@@ -33,7 +33,7 @@ func TestTexts(t *testing.T) {
 	}
 	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		var s nodeStore
+		var store nodeStore
 		want := map[*znode]content{}
 		var nodes []*znode
 		data := func() []byte {
@@ -45,7 +45,7 @@ func TestTexts(t *testing.T) {
 		for step := range 20_000 {
 			rev := revision{zxid.Zxid(step), int64(r.IntN(9)), int32(r.IntN(3))}
 			if len(nodes) < 2*blockNodes && r.IntN(3) == 0 {
-				n := s.allocate()
+				n := store.allocate()
 				n.czxid = zxid.Zxid(step)
 				c := content{strings.Repeat("n", 1+r.IntN(20)), data(), rev}
 				setText(n, c.revision, c.name, c.data)
@@ -60,7 +60,7 @@ func TestTexts(t *testing.T) {
 			c := want[n]
 			switch r.IntN(8) {
 			case 0:
-				s.free(n)
+				store.free(n)
 				delete(want, n)
 				nodes[i] = nodes[len(nodes)-1]
 				nodes = nodes[:len(nodes)-1]
@@ -80,15 +80,15 @@ func TestTexts(t *testing.T) {
 					c.name, len(c.data), c.revision)
 			}
 		}
-		for _, b := range s.blocks {
+		for _, b := range store.blocks {
 			used, count := 0, 0
 			for i := range b.nodes {
 				if bytes := b.nodes[i].sharedBytes(); bytes > 0 {
 					used, count = used+bytes, count+1
 				}
 			}
-			if most := used / max(count, 1) * blockNodes * 3 / 2; int(b.textSize) > most {
-				t.Errorf("seed %d: a block has %d bytes for %d texts of %d bytes, want at most %d", seed, b.textSize, count, used, most)
+			if limit := used / max(count, 1) * blockNodes * 3 / 2; int(b.textSize) > limit {
+				t.Errorf("seed %d: a block has %d bytes for %d texts of %d bytes, want at most %d", seed, b.textSize, count, used, limit)
 			}
 		}
 	}
@@ -96,26 +96,26 @@ func TestTexts(t *testing.T) {
 
 // TestTextsOfFreedNodes: a few nodes that remain must not keep the memory of all texts.
 func TestTextsOfFreedNodes(t *testing.T) {
-	var s nodeStore
+	var store nodeStore
 	var nodes []*znode
 	data := bytes.Repeat([]byte("x"), 900)
 	for range 3 * blockNodes {
-		n := s.allocate()
-		setText(n, n.first(), "name", data)
+		n := store.allocate()
+		setText(n, n.initialRevision(), "name", data)
 		nodes = append(nodes, n)
 	}
 	for i, n := range nodes {
 		if i%100 != 0 {
-			s.free(n)
-			s.reclaim()
+			store.free(n)
+			store.reclaim()
 		}
 	}
 	kept := 0
-	for _, b := range s.blocks {
+	for _, b := range store.blocks {
 		kept += int(b.textSize)
 	}
-	if most := len(nodes) * len(data) / 4; kept > most {
-		t.Errorf("%d bytes are kept for 1/100 of the nodes, want at most %d", kept, most)
+	if limit := len(nodes) * len(data) / 4; kept > limit {
+		t.Errorf("%d bytes are kept for 1/100 of the nodes, want at most %d", kept, limit)
 	}
 	for i := 0; i < len(nodes); i += 100 {
 		if n := nodes[i]; n.name() != "name" || !bytes.Equal(n.data(), data) {
@@ -126,12 +126,12 @@ func TestTextsOfFreedNodes(t *testing.T) {
 
 // TestUpdatesReserveNoSpaceForNewNodes: a restore leaves blocks of large nodes half empty.
 func TestUpdatesReserveNoSpaceForNewNodes(t *testing.T) {
-	var s nodeStore
+	var store nodeStore
 	data := bytes.Repeat([]byte("x"), 900)
 	var n *znode
 	for range blockNodes / 2 {
-		n = s.allocate()
-		setText(n, n.first(), "name", data)
+		n = store.allocate()
+		setText(n, n.initialRevision(), "name", data)
 	}
 	b := n.block()
 	b.repack(0, textDemand{})
@@ -145,17 +145,17 @@ func TestUpdatesReserveNoSpaceForNewNodes(t *testing.T) {
 }
 
 func TestFillingEmptyNodesCopiesRarely(t *testing.T) {
-	var s nodeStore
+	var store nodeStore
 	var nodes []*znode
 	for range blockNodes {
-		n := s.allocate()
-		setText(n, n.first(), "name", nil)
+		n := store.allocate()
+		setText(n, n.initialRevision(), "name", nil)
 		nodes = append(nodes, n)
 	}
 	data, b, copied := bytes.Repeat([]byte("x"), 900), nodes[0].block(), 0
 	for _, n := range nodes {
 		old := b.text
-		if setText(n, n.first(), "name", data); b.text != old {
+		if setText(n, n.initialRevision(), "name", data); b.text != old {
 			copied += int(b.textUsed)
 		}
 	}

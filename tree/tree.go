@@ -24,35 +24,35 @@ const PathInvitations = pathConfig + "/invitation-"
 
 // Tree is the replicated state of one server. See the package comment for its locking rules.
 type Tree struct {
-	nodes       *pathIndex
-	root        *znode
-	acls        aclTable
-	sessions    map[uint64]*session
-	order       sessionOrder
-	reapable    int               // number of containers and TTL nodes
-	quotas      map[string]*quota // by the path that they limit
-	dirtyQuotas []*quota
-	lastApplied zxid.Zxid
-	digest      uint64
-	digests     digestLog
-	history     eventHistory
-	dataBytes   int64 // total size of paths and data
-	memory      int64 // of all nodes
-	wraps       bool  // a version is or was below -1
-	ephemerals  int
-	mirror      Mirror
+	nodes        *pathIndex
+	root         *znode
+	acls         aclTable
+	sessions     map[uint64]*session
+	order        sessionOrder      // the sessions, sorted by id
+	reapable     int               // number of containers and TTL nodes
+	quotas       map[string]*quota // by the path that they limit
+	dirtyQuotas  []*quota
+	lastApplied  zxid.Zxid
+	digest       uint64
+	digests      digestLog
+	history      eventHistory
+	dataBytes    int64 // total size of paths and data
+	memory       int64 // of all nodes
+	versionsWrap bool  // a version is or was below -1
+	ephemerals   int   // the number of ephemeral nodes
+	mirror       Mirror
 
-	image *Image
-	mark  uint16
+	image     *Image // the image that is being taken; nil for none
+	imageMark uint16 // identifies the current image; see znode.imageMark
 
-	footprint footprint
+	touchedPaths touchedPaths
 
 	hashed   *znode // the node of lastHash
 	lastHash pathHash
 
 	recent *session // see recentSession
 
-	longTerms map[*znode]uint64 // see addDataTerm
+	longDataTerms map[*znode]uint64 // see addDataTerm
 
 	prefetched uint64 // keeps the compiler from removing Prefetch's reads
 
@@ -70,8 +70,8 @@ func newTree() *Tree {
 		acls:     aclTable{byRaw: make(map[string]*acl)},
 		sessions: make(map[uint64]*session),
 
-		quotas:    make(map[string]*quota),
-		longTerms: make(map[*znode]uint64),
+		quotas:        make(map[string]*quota),
+		longDataTerms: make(map[*znode]uint64),
 	}
 }
 
@@ -82,13 +82,13 @@ func New() *Tree {
 	read := wire.NewACLs(wire.WorldAnyone(wire.PermRead)).Bytes()
 	for _, path := range [...]string{pathRoot, pathSystem, pathQuota} {
 		n := t.nodes.allocate()
-		n.acl = t.acls.use(open).id
-		n.setPath(t.parentOf([]byte(path)), n.first(), []byte(path), []byte{})
+		n.acl = t.acls.intern(open).id
+		n.setPath(t.parentOf([]byte(path)), n.initialRevision(), []byte(path), []byte{})
 		t.attach(n)
 	}
 	config := t.nodes.allocate()
-	config.acl, config.ensureFamily().aversion = t.acls.use(read).id, -1
-	config.setPath(t.parentOf([]byte(pathConfig)), config.first(), []byte(pathConfig), []byte{})
+	config.acl, config.ensureExtra().aversion = t.acls.intern(read).id, -1
+	config.setPath(t.parentOf([]byte(pathConfig)), config.initialRevision(), []byte(pathConfig), []byte{})
 	t.attach(config)
 	return t
 }
@@ -127,7 +127,7 @@ func (t *Tree) parentOf(path []byte) *znode {
 // attach adds a complete node, whose ACL is already counted, to the tree and to every index. The
 // caller updates the parent's own fields.
 func (t *Tree) attach(n *znode) {
-	t.footprint.note(n, false)
+	t.touchedPaths.note(n, false)
 	t.nodes.insert(n)
 	invariant.Hold(t.link(n), "a node is added twice")
 	t.digest += t.statTerm(n)
@@ -144,13 +144,13 @@ func (t *Tree) link(n *znode) bool {
 		return false
 	}
 	n.hasQuota = len(t.quotas) > 0 && t.quotas[n.path()] != nil
-	t.resize(n, 1, int64(n.dataBytes()), n.memory())
+	t.updateTotals(n, 1, int64(n.dataBytes()), n.memory())
 	t.noteVersion(min(n.revision().version, n.aversion()))
-	n.mark = t.mark
+	n.imageMark = t.imageMark
 	t.dataBytes += int64(n.pathLen() + n.dataBytes())
 	switch n.kind {
 	case kindEphemeral:
-		t.sessions[n.owner()].own(n)
+		t.sessions[n.owner()].addEphemeral(n)
 		t.ephemerals++
 	case kindContainer, kindTTL:
 		t.reapable++
@@ -161,11 +161,11 @@ func (t *Tree) link(n *znode) bool {
 
 // detach is the inverse of attach. The node's memory and its ACL reference are kept until the transaction ends.
 func (t *Tree) detach(n *znode) {
-	t.footprint.note(n, true)
+	t.touchedPaths.note(n, true)
 	invariant.Hold(n.childCount() == 0, "a node with children is removed")
-	t.imageTouch(n)
+	t.preserveInImage(n)
 	t.quotaDetached(n)
-	t.resize(n, -1, -int64(n.dataBytes()), -n.memory())
+	t.updateTotals(n, -1, -int64(n.dataBytes()), -n.memory())
 	switch n.kind {
 	case kindEphemeral:
 		t.sessions[n.owner()].removeEphemeral(n)
@@ -181,13 +181,13 @@ func (t *Tree) detach(n *znode) {
 	n.siblings().remove(n)
 }
 
-// resize updates the subtree totals of n's ancestors, and marks the quotas that cover n.
-func (t *Tree) resize(n *znode, count int32, bytes, memory int64) {
+// updateTotals updates the subtree totals of n's ancestors, and marks the quotas that cover n.
+func (t *Tree) updateTotals(n *znode, count int32, bytes, memory int64) {
 	t.memory += memory
 	for l := n.siblings(); l != nil; l = l.parent.siblings() {
-		l.below += uint32(count)
-		l.belowBytes += bytes
-		l.belowMemory += memory
+		l.descendants += uint32(count)
+		l.descendantBytes += bytes
+		l.descendantMemory += memory
 	}
 	if len(t.quotas) == 0 || count == 0 && bytes == 0 {
 		return
@@ -199,10 +199,10 @@ func (t *Tree) resize(n *znode, count int32, bytes, memory int64) {
 	}
 }
 
-// replaceData replaces n's data with a copy of data. With overwrite, no one needs the old data any more, so the new ones may
-// take their place.
+// replaceData replaces n's data with a copy of data. With overwrite, no one needs the old data any more, so the new data may
+// overwrite it.
 func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
-	t.imageTouch(n)
+	t.preserveInImage(n)
 	t.removeDataTerm(n)
 	old := n.dataBytes()
 	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText // a long one would keep all its memory
@@ -218,7 +218,7 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	if delta := int64(len(data) - old); delta != 0 {
 		t.dataBytes += delta
 		memory := textMemory(int(n.nameLen)+len(data)) - textMemory(int(n.nameLen)+old)
-		t.resize(n, 0, delta, memory)
+		t.updateTotals(n, 0, delta, memory)
 		if n.kind == kindEphemeral {
 			t.sessions[n.owner()].ephemerals.memory += memory
 		}
@@ -228,7 +228,7 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 // Lives reports whether a znode exists at path and its time to live has not passed.
 func (t *Tree) Lives(path string, nowMs int64) bool {
 	n := t.nodes.find(path)
-	return n != nil && !n.idle(nowMs)
+	return n != nil && !n.isIdle(nowMs)
 }
 
 // WithPrefix returns the siblings whose paths begin with prefix, and their data, which is valid only during the call.
@@ -251,8 +251,8 @@ func (t *Tree) IsEphemeral(path string) bool {
 	return n != nil && n.kind == kindEphemeral
 }
 
-// idle reports whether a container or TTL node may be reaped.
-func (n *znode) idle(nowMs int64) bool {
+// isIdle reports whether a container or TTL node may be reaped.
+func (n *znode) isIdle(nowMs int64) bool {
 	if n.childCount() > 0 {
 		return false
 	}

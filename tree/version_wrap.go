@@ -20,11 +20,11 @@ type Wrap struct {
 }
 
 // VersionsWrap reports whether a version has become negative. Until then, Wrap finds nothing.
-func (t *Tree) VersionsWrap() bool { return t.wraps }
+func (t *Tree) VersionsWrap() bool { return t.versionsWrap }
 
 func (t *Tree) noteVersion(version int32) {
 	if version < -1 {
-		t.wraps = true
+		t.versionsWrap = true
 	}
 }
 

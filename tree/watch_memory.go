@@ -29,8 +29,8 @@ func (r *WatchRegistry) Of(id WatcherID) (count int, bytes int64) {
 	return count, bytes
 }
 
-// Admits reports whether there is room for a connection's watch, if all watches should stay within limit; 0 means no limit. Beyond
-// the limit, only connections that hold more than half as much as the largest one have none, so that a client that leaks
+// Admits reports whether a connection may add a watch, if all watches should stay within limit; 0 means no limit. Beyond
+// the limit, it refuses only connections that hold more than half as much as the largest one, so that a client that leaks
 // watches does not stop the others.
 func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit int64) bool {
 	more := WatchBytes(len(path))
@@ -38,8 +38,8 @@ func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit 
 	if limit == 0 || total <= limit/2 {
 		return true
 	}
-	own, most := r.compareWithLargest(id)
-	if total <= limit || own+more <= most/2 {
+	own, largestBytes := r.compareWithLargest(id)
+	if total <= limit || own+more <= largestBytes/2 {
 		return true
 	}
 	if kind == WatchChild {
@@ -49,11 +49,11 @@ func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit 
 }
 
 // compareWithLargest returns the bytes of a connection's watches, and those of the largest known watcher, which it may become.
-func (r *WatchRegistry) compareWithLargest(id WatcherID) (own, most int64) {
+func (r *WatchRegistry) compareWithLargest(id WatcherID) (own, largestBytes int64) {
 	_, own = r.Of(id)
-	_, most = r.Of(r.largest)
-	if own > most {
+	_, largestBytes = r.Of(r.largest)
+	if own > largestBytes {
 		r.largest = id
 	}
-	return own, max(own, most)
+	return own, max(own, largestBytes)
 }

@@ -17,13 +17,13 @@ func liveBytes() int64 {
 
 // TestMemoryOfWatches checks the figures in docs/reference/limits.md: 132 bytes for a watch on its own
 // path, including 18 for the path, 88 bytes for the only watch of a client, and 28 for each further watcher of a path. The limits
-// leave some room for other Go releases.
+// leave a margin for other Go releases.
 func TestMemoryOfWatches(t *testing.T) {
 	const n = 100_000
-	for _, c := range []struct {
-		name string
-		add  func(w *WatchRegistry, i int)
-		most int64
+	for _, test := range []struct {
+		name     string
+		add      func(w *WatchRegistry, i int)
+		bytesMax int64
 	}{
 		{"paths of one watcher", func(w *WatchRegistry, i int) {
 			w.Add(1, WatchData, []byte(fmt.Sprintf("/services/%08d", i)))
@@ -38,21 +38,21 @@ func TestMemoryOfWatches(t *testing.T) {
 		before := liveBytes()
 		w := NewWatchRegistry()
 		for i := range n {
-			c.add(w, i)
+			test.add(w, i)
 		}
 		each := (liveBytes() - before) / n
-		t.Logf("%s: %d bytes a watch", c.name, each)
-		if each > c.most {
-			t.Errorf("%s: %d bytes a watch, at most %d", c.name, each, c.most)
+		t.Logf("%s: %d bytes a watch", test.name, each)
+		if each > test.bytesMax {
+			t.Errorf("%s: %d bytes a watch, at most %d", test.name, each, test.bytesMax)
 		}
 		if counted := w.Bytes() / n; counted < each*3/4 || counted > each*5/4 {
-			t.Errorf("%s: %d bytes a watch are counted, but it takes %d", c.name, counted, each)
+			t.Errorf("%s: %d bytes a watch are counted, but it takes %d", test.name, counted, each)
 		}
 		for i := range n {
 			w.RemoveWatcher(WatcherID(i + 1))
 		}
 		if w.Bytes() != 0 {
-			t.Errorf("%s: %d bytes are counted without a watch", c.name, w.Bytes())
+			t.Errorf("%s: %d bytes are counted without a watch", test.name, w.Bytes())
 		}
 	}
 }

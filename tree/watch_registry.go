@@ -34,8 +34,8 @@ const (
 type watchEntry uint64
 
 const (
-	entryRound = 1 << 3
-	entryBits  = 4
+	entryRound = 1 << 3 // the bit that says in which round of sweeping the entry was listed
+	entryBits  = 4      // the bits below the WatcherID
 )
 
 func (e watchEntry) id() WatcherID   { return WatcherID(e >> entryBits) }
@@ -95,29 +95,30 @@ func (p *pathWatches) find(id WatcherID) (int, bool) {
 type watchTable struct {
 	paths    map[string]*pathWatches
 	watchers map[WatcherID]*watcherPaths
-	old      map[WatcherID][]*pathWatches // the former lists of watchers in the middle of a round
+	oldLists map[WatcherID][]*pathWatches // the former lists of watchers in the middle of a round
 	total    int
 	// pathMemory is what the paths take, without their entries.
 	pathMemory int64
 }
 
 // watcherPaths lists the paths that a client watches. Fired one-shot watches leave stale elements. Once they outnumber
-// the live ones, a round moves the live ones to a new list, a few with each new watch, because a client can have millions.
+// the live ones, a round of sweeping moves the live ones to a new list, a few with each new watch, because a client can have
+// millions.
 type watcherPaths struct {
-	list   []*pathWatches // the paths of entries with this round's bit; watchTable.old has the others
+	list   []*pathWatches // the paths of entries with this round's bit; watchTable.oldLists has the others
 	memory int64
 	live   int32
 	round  uint8 // entryRound or 0
 }
 
 const (
-	sweepSlack  = 16
-	sweepAtOnce = 4
+	sweepSlack  = 16 // this many stale elements never start a round
+	sweepAtOnce = 4  // the elements that each new watch sweeps
 )
 
 func newWatchTable() watchTable {
 	return watchTable{paths: make(map[string]*pathWatches), watchers: make(map[WatcherID]*watcherPaths),
-		old: make(map[WatcherID][]*pathWatches)}
+		oldLists: make(map[WatcherID][]*pathWatches)}
 }
 
 // add adds modes to a watch and returns those that are new.
@@ -151,7 +152,7 @@ func (t *watchTable) add(id WatcherID, path []byte, mode watchMode) watchMode {
 
 // sweep drops some stale elements, and duplicates of paths that were watched again after their watch had fired.
 func (t *watchTable) sweep(id WatcherID, w *watcherPaths) {
-	old := t.old[id]
+	old := t.oldLists[id]
 	if len(old) == 0 {
 		if len(w.list) <= 2*int(w.live)+sweepSlack {
 			return
@@ -166,8 +167,8 @@ func (t *watchTable) sweep(id WatcherID, w *watcherPaths) {
 			w.list = append(w.list, p)
 		}
 	}
-	if t.old[id] = old; len(old) == 0 {
-		delete(t.old, id)
+	if t.oldLists[id] = old; len(old) == 0 {
+		delete(t.oldLists, id)
 	}
 }
 
@@ -179,7 +180,7 @@ func (t *watchTable) forget(id WatcherID, p *pathWatches) {
 	w.memory -= WatchBytes(len(p.path))
 	if w.live == 0 {
 		delete(t.watchers, id)
-		delete(t.old, id)
+		delete(t.oldLists, id)
 	}
 }
 
@@ -228,17 +229,17 @@ func (t *watchTable) take(path string, ids []WatcherID) []WatcherID {
 	return ids
 }
 
-// remove looks at up to most of a watcher's paths and removes its watches there. It returns the paths of recursive
+// remove looks at up to limit of a watcher's paths and removes its watches there. It returns the paths of recursive
 // ones, and whether the watcher has more.
-func (t *watchTable) remove(id WatcherID, most int) (recursive []string, more bool) {
+func (t *watchTable) remove(id WatcherID, limit int) (recursive []string, more bool) {
 	w := t.watchers[id]
-	for ; w != nil && w.live > 0; most-- {
-		if most == 0 {
+	for ; w != nil && w.live > 0; limit-- {
+		if limit == 0 {
 			return recursive, true
 		}
 		if len(w.list) == 0 {
-			w.list = t.old[id]
-			delete(t.old, id)
+			w.list = t.oldLists[id]
+			delete(t.oldLists, id)
 		}
 		last := len(w.list) - 1
 		p := w.list[last]

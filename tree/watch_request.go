@@ -65,16 +65,16 @@ func addWatch(w *WatchRegistry, id WatcherID, req *wire.PathModeRequest, dst []b
 // missed. It does so even for znodes that the client may no longer read, because the client's copy
 // is outdated anyway. Paths are sent back as valid UTF-8, which strict clients require.
 func (t *Tree) setWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches, sink EventSink) {
-	tell := func(kind wire.EventType, path []byte) {
+	notify := func(kind wire.EventType, path []byte) {
 		sink.WatchEvent(id, &Event{Type: kind, Path: strings.ToValidUTF8(string(path), "\uFFFD"), Zxid: -1})
 	}
 	renew := func(paths wire.Strings, kind WatchKind, changed wire.EventType, last func(*znode) zxid.Zxid) {
 		for path := range paths.All {
 			switch n := t.node(path); {
 			case n == nil:
-				tell(wire.EventNodeDeleted, path)
+				notify(wire.EventNodeDeleted, path)
 			case int64(last(n)) > req.RelativeZxid:
-				tell(changed, path)
+				notify(changed, path)
 			default:
 				w.Add(id, kind, path)
 			}
@@ -83,7 +83,7 @@ func (t *Tree) setWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches, 
 	renew(req.Data, WatchData, wire.EventNodeDataChanged, func(n *znode) zxid.Zxid { return n.revision().mzxid })
 	for path := range req.Exist.All {
 		if n := t.node(path); n != nil {
-			tell(wire.EventNodeCreated, path)
+			notify(wire.EventNodeCreated, path)
 		} else {
 			w.Add(id, WatchData, path)
 		}

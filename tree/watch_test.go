@@ -14,11 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// text formats each event as one word, without its zxid.
-func text(events []firedEvent) []string {
+// eventStrings formats each event as one word, without its zxid.
+func eventStrings(events []firedEvent) []string {
 	var words []string
 	for _, e := range events {
-		words = append(words, fmt.Sprintf("%d:%s(%s)", e.w, map[wire.EventType]string{
+		words = append(words, fmt.Sprintf("%d:%s(%s)", e.watcher, map[wire.EventType]string{
 			wire.EventNodeCreated: "Created", wire.EventNodeDeleted: "Deleted",
 			wire.EventNodeDataChanged: "Data", wire.EventNodeChildrenChanged: "Children",
 		}[e.kind], e.path))
@@ -29,11 +29,11 @@ func text(events []firedEvent) []string {
 func (f *fixture) wantEvents(name string, want ...string) {
 	f.t.Helper()
 	for _, e := range f.events {
-		if e.zxid != int64(f.z) {
-			f.t.Errorf("%s: event zxid %x, want %x", name, e.zxid, uint64(f.z))
+		if e.zxid != int64(f.lastZxid) {
+			f.t.Errorf("%s: event zxid %x, want %x", name, e.zxid, uint64(f.lastZxid))
 		}
 	}
-	if got := text(f.takeEvents()); !reflect.DeepEqual(got, want) {
+	if got := eventStrings(f.takeEvents()); !reflect.DeepEqual(got, want) {
 		f.t.Errorf("%s: got %v, want %v", name, got, want)
 	}
 }
@@ -126,7 +126,7 @@ func TestPersistentAndRecursiveWatches(t *testing.T) {
 	f.mustCreate("/w/x", "", 0)
 	f.events = f.events[2:] // of /w, as before
 	f.wantEvents("persistent stays", "2:Created(/w/x)", "1:Children(/w)")
-	for _, c := range []struct {
+	for _, test := range []struct {
 		op   wire.OpCode
 		kind int32
 		want wire.ErrorCode
@@ -138,8 +138,8 @@ func TestPersistentAndRecursiveWatches(t *testing.T) {
 		{wire.OpRemoveWatches, 0, wire.ErrMarshalling}, {wire.OpRemoveWatches, 4, wire.OK},
 		{wire.OpRemoveWatches, 3, wire.ErrNoWatcher},
 	} {
-		if got := f.request(1, c.op, pathMode("/w", c.kind)); got != c.want {
-			t.Errorf("%v type %d: got %v, want %v", c.op, c.kind, got, c.want)
+		if got := f.request(1, test.op, pathMode("/w", test.kind)); got != test.want {
+			t.Errorf("%v type %d: got %v, want %v", test.op, test.kind, got, test.want)
 		}
 	}
 	f.watches.RemoveWatcher(2)
@@ -153,7 +153,7 @@ func TestSetWatchesCatchUp(t *testing.T) {
 	for _, path := range []string{"/same", "/set", "/kids", "/gone"} {
 		f.mustCreate(path, "", 0)
 	}
-	seen := int64(f.z)
+	seen := int64(f.lastZxid)
 	f.set("/set", "", -1)
 	f.mustCreate("/kids/k", "", 0)
 	f.mustCreate("/new", "", 0)
@@ -174,7 +174,7 @@ func TestSetWatchesCatchUp(t *testing.T) {
 			t.Errorf("catch-up zxid: got %d, want -1", e.zxid)
 		}
 	}
-	got, want := text(f.takeEvents()), []string{"1:Data(/set)", "1:Deleted(/gone)", "1:Created(/new)",
+	got, want := eventStrings(f.takeEvents()), []string{"1:Data(/set)", "1:Deleted(/gone)", "1:Created(/new)",
 		"1:Deleted(/gone)", "1:Children(/kids)"}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("catch-up: got %v, want %v", got, want)
@@ -225,7 +225,7 @@ func TestEventsAreFilteredByACL(t *testing.T) {
 	private := wire.NewACLs(wire.WorldAnyone(wire.PermCreate | wire.PermWrite))
 	for i, body := range [][]byte{createBody("/p", "", 0, private), createBody("/p/c", "", 0, openACL)} {
 		txn := f.transaction(OpCreate, body)
-		f.tree.Apply(f.z+1, &txn, w, sink, &f.res)
+		f.tree.Apply(f.lastZxid+1, &txn, w, sink, &f.res)
 		if f.res.Err != wire.OK {
 			t.Fatalf("create %d: %v", i, f.res.Err)
 		}
@@ -254,7 +254,7 @@ func TestManyWatchersOfOnePath(t *testing.T) {
 		f.watch(w, wire.OpGetData, "/w")
 	}
 	f.set("/w", "", -1)
-	if len(f.events) != 10_000 || f.events[0].w != 1 || f.events[9999].w != 10_000 {
+	if len(f.events) != 10_000 || f.events[0].watcher != 1 || f.events[9999].watcher != 10_000 {
 		t.Errorf("got %d events", len(f.events))
 	}
 }
@@ -262,20 +262,20 @@ func TestManyWatchersOfOnePath(t *testing.T) {
 // TestLeavingWatchersAreRemovedTogether: moving the remaining entries for each watcher that leaves would take quadratic time.
 func TestLeavingWatchersAreRemovedTogether(t *testing.T) {
 	const watchers = 1000
-	r := NewWatchRegistry()
+	registry := NewWatchRegistry()
 	for id := range WatcherID(watchers) {
-		r.Add(id, WatchData, []byte("/w"))
+		registry.Add(id, WatchData, []byte("/w"))
 	}
-	p := r.data.paths["/w"]
+	p := registry.data.paths["/w"]
 	moves := 0
 	for id := range WatcherID(watchers - 1) {
 		before := len(p.entries)
-		r.RemoveWatcher(id)
+		registry.RemoveWatcher(id)
 		if len(p.entries) != before {
 			moves += before
 		}
-		if p.count() != r.Count() || len(p.entries) > 2*p.count() {
-			t.Fatalf("%d entries stand for %d of %d watches", len(p.entries), p.count(), r.Count())
+		if p.count() != registry.Count() || len(p.entries) > 2*p.count() {
+			t.Fatalf("%d entries stand for %d of %d watches", len(p.entries), p.count(), registry.Count())
 		}
 	}
 	if moves > 2*watchers {
@@ -296,64 +296,64 @@ type watchKey struct {
 func TestWatchRegistryAgainstModel(t *testing.T) {
 	paths := []string{"/", "/a", "/a/b", "/c"}
 	rapid.Check(t, func(rt *rapid.T) {
-		r, m := NewWatchRegistry(), watchModel{}
+		registry, m := NewWatchRegistry(), watchModel{}
 		for range rapid.IntRange(1, 200).Draw(rt, "steps") {
 			path := rapid.SampledFrom(paths).Draw(rt, "path")
 			w := WatcherID(rapid.IntRange(1, 3).Draw(rt, "watcher"))
 			switch rapid.IntRange(0, 6).Draw(rt, "step") {
 			case 0:
-				r.Add(w, WatchData, []byte(path))
+				registry.Add(w, WatchData, []byte(path))
 				m[watchKey{false, path, w, modeOneShot}] = true
 			case 1:
-				r.Add(w, WatchChild, []byte(path))
+				registry.Add(w, WatchChild, []byte(path))
 				m[watchKey{true, path, w, modeOneShot}] = true
 			case 2:
-				r.AddPersistent(w, wire.WatchPersistent, []byte(path))
+				registry.AddPersistent(w, wire.WatchPersistent, []byte(path))
 				m[watchKey{false, path, w, modePersistent}] = true
 				m[watchKey{true, path, w, modePersistent}] = true
 			case 3:
-				r.AddPersistent(w, wire.WatchRecursive, []byte(path))
+				registry.AddPersistent(w, wire.WatchRecursive, []byte(path))
 				m[watchKey{false, path, w, modeRecursive}] = true
 			case 4:
-				r.RemoveWatcher(w)
-				for k := range m {
-					if k.w == w {
-						delete(m, k)
+				registry.RemoveWatcher(w)
+				for key := range m {
+					if key.w == w {
+						delete(m, key)
 					}
 				}
 			case 5:
 				kind := wire.WatcherType(rapid.IntRange(1, 5).Draw(rt, "kind"))
-				if got, want := r.Remove(w, kind, []byte(path)), m.remove(w, kind, path); got != want {
+				if got, want := registry.Remove(w, kind, []byte(path)), m.remove(w, kind, path); got != want {
 					rt.Fatalf("remove %d of %d on %s: got %v, want %v", kind, w, path, got, want)
 				}
 			case 6:
-				got, want := sortedUnique(r.takeData(path, nil)), m.take(path)
+				got, want := sortedUnique(registry.takeData(path, nil)), m.take(path)
 				if fmt.Sprint(got) != fmt.Sprint(want) {
 					rt.Fatalf("data event on %s: got %v, want %v", path, got, want)
 				}
 			}
 			recursive := 0
-			for k := range m {
-				if k.mode == modeRecursive {
+			for key := range m {
+				if key.mode == modeRecursive {
 					recursive++
 				}
 			}
-			for _, n := range r.recursive.count {
+			for _, n := range registry.recursive.count {
 				recursive -= n
 			}
 			if recursive != 0 {
 				rt.Fatalf("recursive watches: %d more than counted", recursive)
 			}
-			for id, list := range r.data.watchers {
+			for id, list := range registry.data.watchers {
 				if len(list.list) > 2*int(list.live)+sweepSlack+1 {
 					rt.Fatalf("watcher %d: %d elements in the reverse index for %d watches", id, len(list.list), list.live)
 				}
 			}
 		}
 		for w := range WatcherID(4) {
-			r.RemoveWatcher(w)
+			registry.RemoveWatcher(w)
 		}
-		if len(r.data.paths)+len(r.child.paths)+len(r.data.watchers)+len(r.child.watchers)+r.Count() != 0 {
+		if len(registry.data.paths)+len(registry.child.paths)+len(registry.data.watchers)+len(registry.child.watchers)+registry.Count() != 0 {
 			rt.Fatalf("the registry is not empty after all watches were removed")
 		}
 	})
@@ -361,14 +361,14 @@ func TestWatchRegistryAgainstModel(t *testing.T) {
 
 func (m watchModel) remove(w WatcherID, kind wire.WatcherType, path string) bool {
 	had := false
-	for k := range m {
+	for key := range m {
 		match := kind == wire.WatcherAny ||
-			kind == wire.WatcherChildren && k.child && k.mode == modeOneShot ||
-			kind == wire.WatcherData && !k.child && k.mode == modeOneShot ||
-			kind == wire.WatcherPersistent && k.mode == modePersistent ||
-			kind == wire.WatcherPersistentRecursive && k.mode == modeRecursive
-		if k.w == w && k.path == path && match {
-			delete(m, k)
+			kind == wire.WatcherChildren && key.child && key.mode == modeOneShot ||
+			kind == wire.WatcherData && !key.child && key.mode == modeOneShot ||
+			kind == wire.WatcherPersistent && key.mode == modePersistent ||
+			kind == wire.WatcherPersistentRecursive && key.mode == modeRecursive
+		if key.w == w && key.path == path && match {
+			delete(m, key)
 			had = true
 		}
 	}
@@ -377,16 +377,16 @@ func (m watchModel) remove(w WatcherID, kind wire.WatcherType, path string) bool
 
 func (m watchModel) take(path string) []WatcherID {
 	var ids []WatcherID
-	for k := range m {
-		if k.child {
+	for key := range m {
+		if key.child {
 			continue
 		}
-		above := k.path == "/" || len(path) > len(k.path) && path[:len(k.path)] == k.path && path[len(k.path)] == '/'
-		if k.path == path || k.mode == modeRecursive && above {
-			ids = append(ids, k.w)
+		above := key.path == "/" || len(path) > len(key.path) && path[:len(key.path)] == key.path && path[len(key.path)] == '/'
+		if key.path == path || key.mode == modeRecursive && above {
+			ids = append(ids, key.w)
 		}
-		if k.path == path && k.mode == modeOneShot {
-			delete(m, k)
+		if key.path == path && key.mode == modeOneShot {
+			delete(m, key)
 		}
 	}
 	return sortedUnique(ids)
@@ -394,65 +394,65 @@ func (m watchModel) take(path string) []WatcherID {
 
 // A connection that keeps renewing its watches must not use more and more memory.
 func TestFiredWatchesAreSwept(t *testing.T) {
-	r := NewWatchRegistry()
-	r.Add(1, WatchData, []byte("/stays"))
-	r.Add(2, WatchData, []byte("/busy"))
+	registry := NewWatchRegistry()
+	registry.Add(1, WatchData, []byte("/stays"))
+	registry.Add(2, WatchData, []byte("/busy"))
 	for i := range 1000 {
 		path := "/busy"
 		if i%2 == 0 {
 			path = fmt.Sprintf("/once%d", i)
 		}
-		r.Add(1, WatchData, []byte(path))
-		r.takeData(path, nil)
+		registry.Add(1, WatchData, []byte(path))
+		registry.takeData(path, nil)
 	}
-	r.Add(1, WatchData, []byte("/busy"))
-	if w := r.data.watchers[1]; len(w.list)+len(r.data.old[1]) > 3*sweepSlack {
-		t.Errorf("reverse index: got %d elements for 2 watches", len(w.list)+len(r.data.old[1]))
+	registry.Add(1, WatchData, []byte("/busy"))
+	if w := registry.data.watchers[1]; len(w.list)+len(registry.data.oldLists[1]) > 3*sweepSlack {
+		t.Errorf("reverse index: got %d elements for 2 watches", len(w.list)+len(registry.data.oldLists[1]))
 	}
 	var got []string
-	r.ForEachDataWatch(func(path string, id WatcherID) { got = append(got, fmt.Sprint(path, id)) }, func() {})
+	registry.ForEachDataWatch(func(path string, id WatcherID) { got = append(got, fmt.Sprint(path, id)) }, func() {})
 	slices.Sort(got)
 	if want := []string{"/busy1", "/stays1"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("left: got %v, want %v", got, want)
 	}
-	if connections, paths, total := r.DataWatchCounts(); connections != 1 || paths != 2 || total != 2 {
+	if connections, paths, total := registry.DataWatchCounts(); connections != 1 || paths != 2 || total != 2 {
 		t.Errorf("counts: got %d, %d, %d, want 1, 2, 2", connections, paths, total)
 	}
-	r.RemoveWatcher(1)
-	if r.Count() != 0 || len(r.data.paths) != 0 {
-		t.Errorf("left over: %d watches on %d paths", r.Count(), len(r.data.paths))
+	registry.RemoveWatcher(1)
+	if registry.Count() != 0 || len(registry.data.paths) != 0 {
+		t.Errorf("left over: %d watches on %d paths", registry.Count(), len(registry.data.paths))
 	}
 }
 
 // TestManyWatches: a client's watches are listed and removed in pieces, and the registry can change in between.
 func TestManyWatches(t *testing.T) {
 	const pieces = 5
-	r := NewWatchRegistry()
+	registry := NewWatchRegistry()
 	for i := range pieces * watchesAtOnce {
-		r.Add(1, WatchData, fmt.Appendf(nil, "/old%d", i))
-		r.Add(1, WatchChild, fmt.Appendf(nil, "/old%d", i))
+		registry.Add(1, WatchData, fmt.Appendf(nil, "/old%d", i))
+		registry.Add(1, WatchChild, fmt.Appendf(nil, "/old%d", i))
 	}
-	r.Add(2, WatchData, []byte("/stays"))
+	registry.Add(2, WatchData, []byte("/stays"))
 	paused, listed := 0, 0
-	r.ForEachDataWatch(func(path string, _ WatcherID) {
+	registry.ForEachDataWatch(func(path string, _ WatcherID) {
 		if !strings.HasPrefix(path, "/new") {
 			listed++
 		}
 	}, func() {
-		r.Add(2, WatchData, fmt.Appendf(nil, "/new%d", paused))
+		registry.Add(2, WatchData, fmt.Appendf(nil, "/new%d", paused))
 		paused++
 	})
 	if paused < pieces || listed != pieces*watchesAtOnce+1 {
 		t.Errorf("%d watches were listed with %d pauses", listed, paused)
 	}
 	for more := true; more; {
-		before := r.Count()
-		more = r.RemoveSome(1)
-		if removed := before - r.Count(); removed > 2*watchesAtOnce {
+		before := registry.Count()
+		more = registry.RemoveSome(1)
+		if removed := before - registry.Count(); removed > 2*watchesAtOnce {
 			t.Errorf("%d watches were removed at once", removed)
 		}
 	}
-	if left := r.Count(); left != 1+paused {
+	if left := registry.Count(); left != 1+paused {
 		t.Errorf("%d watches are left, want %d", left, 1+paused)
 	}
 }
@@ -460,34 +460,34 @@ func TestManyWatches(t *testing.T) {
 // TestWatchedPathsAreSwept: whatever clients watch and whatever fires, the list of a client's paths stays complete, and
 // not much longer than necessary.
 func TestWatchedPathsAreSwept(t *testing.T) {
-	r := NewWatchRegistry()
+	registry := NewWatchRegistry()
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200_000 {
 		id, path := WatcherID(1+random.IntN(3)), fmt.Sprintf("/%d", random.IntN(300))
 		switch random.IntN(8) {
 		case 0:
-			r.takeData(path, nil)
+			registry.takeData(path, nil)
 		case 1:
-			r.Remove(id, wire.WatcherAny, []byte(path))
+			registry.Remove(id, wire.WatcherAny, []byte(path))
 		default:
-			r.Add(id, WatchData, []byte(path))
+			registry.Add(id, WatchData, []byte(path))
 		}
-		if w := r.data.watchers[id]; w != nil && len(w.list)+len(r.data.old[id]) > 5*int(w.live)+5*sweepSlack {
-			t.Fatalf("%d and %d elements for %d watches", len(w.list), len(r.data.old[id]), w.live)
+		if w := registry.data.watchers[id]; w != nil && len(w.list)+len(registry.data.oldLists[id]) > 5*int(w.live)+5*sweepSlack {
+			t.Fatalf("%d and %d elements for %d watches", len(w.list), len(registry.data.oldLists[id]), w.live)
 		}
 	}
 	for id := WatcherID(1); id <= 3; id++ {
-		r.RemoveWatcher(id)
+		registry.RemoveWatcher(id)
 	}
-	if r.Count() != 0 || len(r.data.paths) != 0 {
-		t.Errorf("%d watches on %d paths are left", r.Count(), len(r.data.paths))
+	if registry.Count() != 0 || len(registry.data.paths) != 0 {
+		t.Errorf("%d watches on %d paths are left", registry.Count(), len(registry.data.paths))
 	}
 }
 
 func TestWatchRequestsWithNulls(t *testing.T) {
 	f := newFixture(t)
 	null := nullPath()
-	for _, c := range []struct {
+	for _, test := range []struct {
 		op   wire.OpCode
 		body []byte
 		want wire.ErrorCode
@@ -501,9 +501,9 @@ func TestWatchRequestsWithNulls(t *testing.T) {
 		{wire.OpRemoveWatches, append(null, 0, 0, 0, 3), wire.ErrNoWatcher},
 		{wire.OpAddWatch, append(null, 0, 0, 0, 0), wire.ErrBadArguments},
 	} {
-		_, got := f.tree.WatchRequest(f.watches, 3, c.op, c.body, f, nil)
-		if got != c.want || len(f.takeEvents()) != 0 || f.watches.Count() != 0 {
-			t.Errorf("%v %q: got %v, %d watches; want %v and none", c.op, c.body, got, f.watches.Count(), c.want)
+		_, got := f.tree.WatchRequest(f.watches, 3, test.op, test.body, f, nil)
+		if got != test.want || len(f.takeEvents()) != 0 || f.watches.Count() != 0 {
+			t.Errorf("%v %q: got %v, %d watches; want %v and none", test.op, test.body, got, f.watches.Count(), test.want)
 		}
 	}
 }

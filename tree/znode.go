@@ -18,7 +18,8 @@ const (
 	kindCount
 )
 
-// znode is one node of the tree. It has 48 bytes, without its text and its family. It has no pointers; see nodeBlock.
+// znode is one node of the tree. It has 48 bytes, without its text (see text.go) and its nodeExtra. It has no pointers; see
+// nodeBlock.
 type znode struct {
 	czxid   zxid.Zxid
 	ctime   int64
@@ -26,110 +27,110 @@ type znode struct {
 	nameLen uint32
 	dataLen int32 // -1 for null
 
-	id          nodeID
-	list        uint32 // the number of the list that contains the node; 0 for the root
-	acl         uint32
-	familyIndex uint16 // the number of the node's family in its block; 0 for none
-	mark        uint16 // equals Tree.mark if a running image need not write this node (any more)
-	kind        nodeKind
+	id         nodeID
+	list       uint32 // the number of the list that contains the node; 0 for the root
+	acl        uint32
+	extraIndex uint16 // the number of the node's nodeExtra in its block; 0 for none
+	imageMark  uint16 // equals Tree.imageMark if a running image need not write this node (any more)
+	kind       nodeKind
 	// hasQuota marks the target of a quota. It saves a quota lookup for each ancestor.
 	hasQuota bool
 	revised  bool // the text has a revision
 }
 
-// family holds the fields that most nodes do not need: only nodes that have or had children, an
+// nodeExtra holds the fields that most nodes do not need: only nodes that have or had children, an
 // owner, a long text or a changed ACL have one.
-type family struct {
+type nodeExtra struct {
 	children *childList     // nil until the first one
 	text     unsafe.Pointer // the name, if the text is not in the memory of the block
 	created  int64          // number of children ever created; numbers sequential nodes and never decreases
 	pzxid    zxid.Zxid
 	owner    uint64 // session of an ephemeral, ttl in ms of a TTL node
 	aversion int32  // how often the ACL has changed
-	place    uint16 // of the node in its block
+	slot     uint16 // the node's slot in its block
 }
 
-// family returns nil if n has none.
-func (n *znode) family() *family {
-	if n.familyIndex == 0 {
+// extra returns nil if n has none.
+func (n *znode) extra() *nodeExtra {
+	if n.extraIndex == 0 {
 		return nil
 	}
-	return n.block().families[n.familyIndex-1]
+	return n.block().extras[n.extraIndex-1]
 }
 
-// ensureFamily returns n's family, which it creates if necessary.
-func (n *znode) ensureFamily() *family {
-	if n.familyIndex == 0 {
+// ensureExtra returns n's nodeExtra, which it creates if necessary.
+func (n *znode) ensureExtra() *nodeExtra {
+	if n.extraIndex == 0 {
 		b := n.block()
-		b.families = append(b.families, &family{pzxid: n.czxid, place: n.id.place()})
-		n.familyIndex = uint16(len(b.families))
+		b.extras = append(b.extras, &nodeExtra{pzxid: n.czxid, slot: n.id.slot()})
+		n.extraIndex = uint16(len(b.extras))
 	}
-	return n.family()
+	return n.extra()
 }
 
-// dropFamily moves the last family of the block to the place of n's.
-func (n *znode) dropFamily() {
-	f := n.family()
-	if f == nil {
+// dropExtra removes n's nodeExtra, and moves the last one of the block into the gap.
+func (n *znode) dropExtra() {
+	extra := n.extra()
+	if extra == nil {
 		return
 	}
 	b := n.block()
-	if f.children != nil {
-		b.store.removeList(f.children)
+	if extra.children != nil {
+		b.store.removeList(extra.children)
 	}
-	last := len(b.families) - 1
-	moved := b.families[last]
-	b.families[n.familyIndex-1], b.nodes[moved.place-1].familyIndex = moved, n.familyIndex
-	b.families[last] = nil
-	b.families, n.familyIndex = b.families[:last], 0
+	last := len(b.extras) - 1
+	moved := b.extras[last]
+	b.extras[n.extraIndex-1], b.nodes[moved.slot-1].extraIndex = moved, n.extraIndex
+	b.extras[last] = nil
+	b.extras, n.extraIndex = b.extras[:last], 0
 }
 
 // pzxid returns the last change to the list of children, or the node's creation if there was none.
 func (n *znode) pzxid() zxid.Zxid {
-	if f := n.family(); f != nil {
-		return f.pzxid
+	if extra := n.extra(); extra != nil {
+		return extra.pzxid
 	}
 	return n.czxid
 }
 
 func (n *znode) created() int64 {
-	if f := n.family(); f != nil {
-		return f.created
+	if extra := n.extra(); extra != nil {
+		return extra.created
 	}
 	return 0
 }
 
 func (n *znode) owner() uint64 {
-	if f := n.family(); f != nil {
-		return f.owner
+	if extra := n.extra(); extra != nil {
+		return extra.owner
 	}
 	return 0
 }
 
 func (n *znode) aversion() int32 {
-	if f := n.family(); f != nil {
-		return f.aversion
+	if extra := n.extra(); extra != nil {
+		return extra.aversion
 	}
 	return 0
 }
 
 // children returns the list of n's children; nil if it never had any.
 func (n *znode) children() *childList {
-	if f := n.family(); f != nil {
-		return f.children
+	if extra := n.extra(); extra != nil {
+		return extra.children
 	}
 	return nil
 }
 
 // ensureChildren returns the list of n's children, which it creates if necessary.
 func (n *znode) ensureChildren() *childList {
-	f := n.ensureFamily()
-	if f.children == nil {
+	extra := n.ensureExtra()
+	if extra.children == nil {
 		store := n.block().store
-		f.children = &childList{dir: strings.TrimSuffix(n.path(), "/") + "/", parent: n, store: store}
-		store.addList(f.children)
+		extra.children = &childList{dir: strings.TrimSuffix(n.path(), "/") + "/", parent: n, store: store}
+		store.addList(extra.children)
 	}
-	return f.children
+	return extra.children
 }
 
 // siblings returns the list that contains n; nil for the root.
@@ -167,7 +168,7 @@ func (n *znode) childCount() int {
 func (n *znode) subtree() (count, bytes int64) {
 	count, bytes = 1, int64(n.dataBytes())
 	if l := n.children(); l != nil {
-		count, bytes = count+int64(l.below), bytes+l.belowBytes
+		count, bytes = count+int64(l.descendants), bytes+l.descendantBytes
 	}
 	return count, bytes
 }
@@ -185,7 +186,7 @@ func (n *znode) stat() wire.Stat {
 	}
 }
 
-// pathHash is what a path contributes to the terms of its node.
+// pathHash is what a path contributes to its node's terms of the digest, which is a sum.
 type pathHash struct{ stat, data uint64 }
 
 func hashPath(path []byte) pathHash {
@@ -195,8 +196,8 @@ func hashPath(path []byte) pathHash {
 // pathHash remembers the last node, because a change to one needs up to four terms.
 func (t *Tree) pathHash(n *znode) *pathHash {
 	if t.hashed != n {
-		var room [pathStackBytes]byte
-		t.rememberPathHash(n, n.appendPath(room[:0]))
+		var buffer [pathStackBytes]byte
+		t.rememberPathHash(n, n.appendPath(buffer[:0]))
 	}
 	return &t.lastHash
 }
@@ -231,16 +232,16 @@ func (t *Tree) addDataTerm(n *znode) {
 	term := t.dataTerm(n)
 	t.digest += term
 	if n.dataLen >= longDataBytes {
-		t.longTerms[n] = term
+		t.longDataTerms[n] = term
 	}
 }
 
 // removeDataTerm is the inverse of addDataTerm. It also works for restored nodes, whose terms are not remembered.
 func (t *Tree) removeDataTerm(n *znode) {
 	if n.dataLen >= longDataBytes {
-		if term, known := t.longTerms[n]; known {
+		if term, known := t.longDataTerms[n]; known {
 			t.digest -= term
-			delete(t.longTerms, n)
+			delete(t.longDataTerms, n)
 			return
 		}
 	}
@@ -255,12 +256,12 @@ func dataTermAt(n *znode, path *pathHash) uint64 {
 	return h
 }
 
-// open and seal surround a change to n's fields. Together they update the digest, and open writes
+// beginChange and endChange surround a change to n's fields. Together they update the digest, and beginChange writes
 // the old version to a running image.
-func (t *Tree) open(n *znode) {
-	t.footprint.note(n, true)
-	t.imageTouch(n)
+func (t *Tree) beginChange(n *znode) {
+	t.touchedPaths.note(n, true)
+	t.preserveInImage(n)
 	t.digest -= t.statTerm(n)
 }
 
-func (t *Tree) seal(n *znode) { t.digest += t.statTerm(n) }
+func (t *Tree) endChange(n *znode) { t.digest += t.statTerm(n) }

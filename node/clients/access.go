@@ -13,7 +13,7 @@ import (
 // accessState is what a connection knows about the access rules. Its guard is in Conn.reader.
 type accessState struct {
 	rules     *access.Rules // for which the guard was made; nil if it must be made again
-	refusedBy *access.Rules // the first rules that have refused the client; see Service.followPolicy
+	refusedBy *access.Rules // the first rules that have refused the client; see Service.applyReloadedPolicy
 	who       string        // its identities, for the log; "" until they are needed
 }
 
@@ -45,7 +45,7 @@ func (c *Conn) newGuard(rules *access.Rules) *access.Guard {
 	return rules.Guard(ids)
 }
 
-// forgetGuard follows a change of the client's identities. mu is held.
+// forgetGuard must be called when the client's identities change. mu is held.
 func (c *Conn) forgetGuard() {
 	c.reader.Guard = nil
 	c.access = accessState{refusedBy: c.access.refusedBy}
@@ -64,7 +64,7 @@ func (c *Conn) reportRefusal(operation string, r access.Refusal) (logged bool) {
 		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
 		c.s.Counters.AccessRefused.Add(1)
 	}
-	return c.s.notices.add(n, occasion{client: c.remote, operation: operation, path: r.Path})
+	return c.s.notices.add(n, firstRequest{client: c.remote, operation: operation, path: r.Path})
 }
 
 // who returns the client's identities as the rules name them, but without hashes of passwords. mu is held.
@@ -79,8 +79,8 @@ func (c *Conn) who() string {
 	return c.access.who
 }
 
-// reportRead reports what the guard has refused during a read, if anything. The audit log gets no more entries than the log, because
-// reads could crowd out the changes there. mu is held.
+// reportRead reports what the guard has refused during a read, if anything. A refusal goes to the audit log only if it is
+// also logged, because the audit log could otherwise fill up with reads and lose the entries for changes. mu is held.
 func (c *Conn) reportRead(op wire.OpCode) {
 	if !c.reader.Guard.Refused() {
 		return
@@ -101,9 +101,9 @@ func (c *Conn) reportEvents() {
 // forbiddenWrite is a write that the rules have refused, until it is answered.
 type forbiddenWrite struct {
 	access.Refusal
-	step      int32
+	step      int32  // the index of the refused operation in a multi
 	mayExist  bool   // see tree.Forbidden
-	auditName string // of the operation
+	auditName string // the operation's name in the audit log
 }
 
 // checkAccess gives a well-formed write its error if the rules refuse it. It is then never proposed. mu is held.
@@ -133,8 +133,9 @@ func (c *Conn) managesMembers(op tree.Op, body []byte) bool {
 	return (op == tree.OpReconfig || isInvitation(op, body)) && c.isAdmitted(auth.Manage)
 }
 
-// settleForbidden decides on the error of a refused write in its turn, and reports the refusal. The state is locked, and mu is held.
-func (c *Conn) settleForbidden(r *request) {
+// resolveForbidden chooses the error of a refused write once all earlier requests are answered, and reports the refusal. The
+// state is locked, and mu is held.
+func (c *Conn) resolveForbidden(r *request) {
 	f := r.forbidden
 	if f.mayExist && c.s.exists(pathOf(r.op, r.body)) {
 		r.code = wire.ErrNodeExists

@@ -27,26 +27,26 @@ type sharedServer struct {
 }
 
 func newSharedServer(t *testing.T, change ...func(*Options)) *sharedServer {
-	v := &sharedServer{}
-	v.policy.Store(&policy.Policy{Passwords: sasl.NewDigestMD5(map[string]string{"a": "pw", "b": "pw"})})
-	providers, err := auth.New(auth.Options{SASL: true, Policy: &v.policy})
+	srv := &sharedServer{}
+	srv.policy.Store(&policy.Policy{Passwords: sasl.NewDigestMD5(map[string]string{"a": "pw", "b": "pw"})})
+	providers, err := auth.New(auth.Options{SASL: true, Policy: &srv.policy})
 	if err != nil {
 		t.Fatal(err)
 	}
-	v.server = newServer(t, append(change, func(o *Options) {
+	srv.server = newServer(t, append(change, func(o *Options) {
 		o.Auth = providers
-		o.Log = zerolog.New(&v.log)
+		o.Log = zerolog.New(&srv.log)
 		o.Audit = func(e *Audited) {
 			if e.AccessRule != "" {
-				v.audited = append(v.audited, strings.Join([]string{e.Operation, e.Znode, e.Result, e.AccessRule}, " "))
+				srv.audited = append(srv.audited, strings.Join([]string{e.Operation, e.Znode, e.Result, e.AccessRule}, " "))
 			}
 		}
 	})...)
-	p := v.connected()
+	client := srv.connected()
 	for _, path := range []string{"/t", "/t/a", "/t/b"} {
-		p.expect(wire.OpCreate, create(path, 0), wire.OK)
+		client.expect(wire.OpCreate, create(path, 0), wire.OK)
 	}
-	return v
+	return srv
 }
 
 // ruleFor returns a rule whose writers are these SASL users.
@@ -58,18 +58,18 @@ func ruleFor(path string, users ...string) access.Rule {
 	return rule
 }
 
-func (v *sharedServer) setRules(rules ...access.Rule) {
-	next := *v.policy.Load()
+func (srv *sharedServer) setRules(rules ...access.Rule) {
+	next := *srv.policy.Load()
 	next.Rules = access.New(rules)
-	v.policy.Store(&next)
+	srv.policy.Store(&next)
 }
 
 // logged returns the lines that have this text, among those that the next sweep writes.
-func (v *sharedServer) logged(text string) (lines []string) {
-	v.log.Reset()
-	v.s.Sweep(time.Second)
-	v.settle()
-	for line := range strings.Lines(v.log.String()) {
+func (srv *sharedServer) logged(text string) (lines []string) {
+	srv.log.Reset()
+	srv.service.Sweep(time.Second)
+	srv.settle()
+	for line := range strings.Lines(srv.log.String()) {
 		if strings.Contains(line, text) {
 			lines = append(lines, line)
 		}
@@ -77,39 +77,39 @@ func (v *sharedServer) logged(text string) (lines []string) {
 	return lines
 }
 
-// as returns a client that has logged in.
-func (v *sharedServer) as(user, password string) *peer {
-	v.t.Helper()
-	p := v.connected()
-	p.logIn(user, password)
-	return p
+// loggedInAs returns a client that has logged in.
+func (srv *sharedServer) loggedInAs(user, password string) *peer {
+	srv.t.Helper()
+	client := srv.connected()
+	client.logIn(user, password)
+	return client
 }
 
 func (p *peer) logIn(user, password string) {
-	p.v.t.Helper()
+	p.srv.t.Helper()
 	login := sasl.NewDigestMD5Client(user, password)
 	token, err := login.First()
 	if err != nil {
-		p.v.t.Fatal(err)
+		p.srv.t.Fatal(err)
 	}
 	for done := false; !done; {
 		p.write(1, wire.OpSASL, (&wire.SASLToken{Token: token}).Append(nil))
-		p.v.settle()
+		p.srv.settle()
 		r := wire.NewReader(p.out[wire.FrameHeaderBytes+wire.ReplyHeaderBytes:])
 		p.out = nil
 		if token, done, err = login.Respond(r.Buffer()); err != nil {
-			p.v.t.Fatalf("%s logs in with %s: %v", user, password, err)
+			p.srv.t.Fatalf("%s logs in with %s: %v", user, password, err)
 		}
 	}
 }
 
 // expect sends a request, and checks that its reply with this code is all that arrives.
 func (p *peer) expect(op wire.OpCode, body []byte, want wire.ErrorCode) {
-	p.v.t.Helper()
+	p.srv.t.Helper()
 	p.write(1, op, body)
-	p.v.settle()
+	p.srv.settle()
 	if got := p.replies(); !slices.Equal(got, []string{fmt.Sprintf("1:%d", want)}) {
-		p.v.t.Errorf("%s %s: got %v, want the code %d", op, pathOf(op, body), got, want)
+		p.srv.t.Errorf("%s %s: got %v, want the code %d", op, pathOf(op, body), got, want)
 	}
 }
 
@@ -125,78 +125,78 @@ func recursiveWatch(path string) []byte {
 }
 
 func TestRefusalsAreExplained(t *testing.T) {
-	v := newSharedServer(t)
-	a, b, stranger := v.as("a", "pw"), v.as("b", "pw"), v.connected()
-	v.setRules(ruleFor("/t/a", "a"))
-	before := v.zxid
+	srv := newSharedServer(t)
+	a, b, anonymous := srv.loggedInAs("a", "pw"), srv.loggedInAs("b", "pw"), srv.connected()
+	srv.setRules(ruleFor("/t/a", "a"))
+	before := srv.zxid
 	for range 2 {
 		b.expect(wire.OpSetData, set("/t/a"), wire.ErrNoAuth)
 		b.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
 	}
-	stranger.expect(wire.OpMulti, multiOfCreates("/t/b/n", "/t/a/n"), wire.ErrNoAuth)
-	if v.zxid != before {
+	anonymous.expect(wire.OpMulti, multiOfCreates("/t/b/n", "/t/a/n"), wire.ErrNoAuth)
+	if srv.zxid != before {
 		t.Error("a refused write was proposed")
 	}
 	a.expect(wire.OpSetData, set("/t/a"), wire.OK)
 
-	lines := v.logged("an access rule has refused")
+	lines := srv.logged("an access rule has refused")
 	const first = `"identities":"ip:10.0.0.1 sasl:b","operation":"setData","path":"/t/a","rule":"/t/a","needs":"write"`
 	if len(lines) != 3 || !strings.Contains(lines[0], first) {
 		t.Errorf("want a line for each client and list, got %q", lines)
 	}
 	want := []string{"setData /t/a failure /t/a", "getData /t/a failure /t/a", "setData /t/a failure /t/a", "multiOperation /t/a/n failure /t/a"}
-	if !slices.Equal(v.audited, want) || v.s.Counters.AccessRefused.Load() != 5 {
-		t.Errorf("counted %d, and audited %q", v.s.Counters.AccessRefused.Load(), v.audited)
+	if !slices.Equal(srv.audited, want) || srv.service.Counters.AccessRefused.Load() != 5 {
+		t.Errorf("counted %d, and audited %q", srv.service.Counters.AccessRefused.Load(), srv.audited)
 	}
 }
 
 func TestRefusedMultiNamesItsStep(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "a"))
-	p := v.connected()
-	p.write(1, wire.OpMulti, multiOfCreates("/t/b/n", "/t/a/n"))
-	v.settle()
-	if want := wire.AppendMultiEnd(wire.AppendMultiError(wire.AppendMultiError(nil, wire.OK), wire.ErrNoAuth)); !bytes.HasSuffix(p.out, want) {
-		t.Errorf("got %x, want %x at its end", p.out, want)
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "a"))
+	client := srv.connected()
+	client.write(1, wire.OpMulti, multiOfCreates("/t/b/n", "/t/a/n"))
+	srv.settle()
+	if want := wire.AppendMultiEnd(wire.AppendMultiError(wire.AppendMultiError(nil, wire.OK), wire.ErrNoAuth)); !bytes.HasSuffix(client.out, want) {
+		t.Errorf("got %x, want %x at its end", client.out, want)
 	}
 }
 
 func TestTrialOnlyReports(t *testing.T) {
-	v := newSharedServer(t)
+	srv := newSharedServer(t)
 	rule := ruleFor("/t/a", "a")
 	rule.Trial = true
-	v.setRules(rule)
-	v.logged("")
-	b := v.as("b", "pw")
+	srv.setRules(rule)
+	srv.logged("")
+	b := srv.loggedInAs("b", "pw")
 	b.expect(wire.OpSetData, set("/t/a"), wire.OK)
 	b.expect(wire.OpGetData, get("/t/a"), wire.OK)
-	if lines := v.logged("would have refused"); len(lines) != 2 || v.audited != nil {
-		t.Errorf("logged %q, and audited %q", lines, v.audited)
+	if lines := srv.logged("would have refused"); len(lines) != 2 || srv.audited != nil {
+		t.Errorf("logged %q, and audited %q", lines, srv.audited)
 	}
 }
 
 func TestNoticesHaveALimit(t *testing.T) {
-	v := newSharedServer(t)
+	srv := newSharedServer(t)
 	for i := range noticesMax + 10 {
-		v.s.notices.add(notice{message: "noticed", who: fmt.Sprint(i)}, occasion{})
+		srv.service.notices.add(notice{message: "noticed", who: fmt.Sprint(i)}, firstRequest{})
 	}
-	if lines := v.logged("noticed"); len(lines) != noticesMax {
+	if lines := srv.logged("noticed"); len(lines) != noticesMax {
 		t.Errorf("%d lines", len(lines))
 	}
-	v.now += refusalEvery
-	if len(v.logged("more clients in a minute")) != 1 || !v.s.notices.add(notice{message: "noticed", who: "0"}, occasion{}) {
+	srv.now += refusalLogInterval
+	if len(srv.logged("more clients in a minute")) != 1 || !srv.service.notices.add(notice{message: "noticed", who: "0"}, firstRequest{}) {
 		t.Error("after a minute, the log must say that it has left some out, and begin again")
 	}
 }
 
-func TestMembersPassTheirParents(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/"), ruleFor("/t/a", "a"), ruleFor("/missing/a", "a"))
-	a, b := v.as("a", "pw"), v.as("b", "pw")
+func TestMembersSeeThatTheParentsOfTheirSubtreeExist(t *testing.T) {
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/"), ruleFor("/t/a", "a"), ruleFor("/missing/a", "a"))
+	a, b := srv.loggedInAs("a", "pw"), srv.loggedInAs("b", "pw")
 	a.expect(wire.OpExists, get("/t"), wire.OK)
 	a.expect(wire.OpCreate, create("/t", 0), wire.ErrNodeExists)
-	if v.audited != nil {
-		t.Errorf("audited %q", v.audited)
+	if srv.audited != nil {
+		t.Errorf("audited %q", srv.audited)
 	}
 	a.expect(wire.OpCreate, create("/missing", 0), wire.ErrNoAuth)
 	a.expect(wire.OpGetChildren, get("/t"), wire.ErrNoAuth)
@@ -206,27 +206,27 @@ func TestMembersPassTheirParents(t *testing.T) {
 
 // TestSharedRepliesObeyTheRules: b may see the Stat of /t/a/large, by which a server finds a shared reply, but not its data.
 func TestSharedRepliesObeyTheRules(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "a"), ruleFor("/t/a/large/b", "b"))
-	a, b := v.as("a", "pw"), v.as("b", "pw")
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "a"), ruleFor("/t/a/large/b", "b"))
+	a, b := srv.loggedInAs("a", "pw"), srv.loggedInAs("b", "pw")
 	a.expect(wire.OpCreate, create("/t/a/large", 100_000), wire.OK)
 	for range 3 {
 		a.expect(wire.OpGetData, get("/t/a/large"), wire.OK)
 	}
-	if shared := v.s.replies.find(wire.OpGetData, []byte("/t/a/large")); shared == nil || shared.body == nil {
+	if shared := srv.service.replies.find(wire.OpGetData, []byte("/t/a/large")); shared == nil || shared.body == nil {
 		t.Fatal("the reply is not shared")
 	}
 	b.expect(wire.OpGetData, get("/t/a/large"), wire.ErrNoAuth)
-	v.connected().expect(wire.OpGetData, get("/t/a/large"), wire.ErrNoAuth)
-	v.setRules(ruleFor("/t/a"))
+	srv.connected().expect(wire.OpGetData, get("/t/a/large"), wire.ErrNoAuth)
+	srv.setRules(ruleFor("/t/a"))
 	a.expect(wire.OpGetData, get("/t/a/large"), wire.ErrNoAuth)
 }
 
 func TestEventsObeyTheRules(t *testing.T) {
 	for _, count := range []int{1, 3000} { // one by one, and in a batch
-		v := newSharedServer(t)
-		v.setRules(ruleFor("/t/a", "a"))
-		outsider, late := v.connected(), v.connected()
+		srv := newSharedServer(t)
+		srv.setRules(ruleFor("/t/a", "a"))
+		outsider, late := srv.connected(), srv.connected()
 		outsider.expect(wire.OpAddWatch, recursiveWatch("/"), wire.OK)
 		late.expect(wire.OpAddWatch, recursiveWatch("/t/a"), wire.OK)
 		late.logIn("a", "pw")
@@ -234,7 +234,7 @@ func TestEventsObeyTheRules(t *testing.T) {
 		for i := range count {
 			paths = append(paths, fmt.Sprint("/t/a/", i))
 		}
-		v.as("a", "pw").expect(wire.OpMulti, multiOfCreates(append(paths, "/t/b/open")...), wire.OK)
+		srv.loggedInAs("a", "pw").expect(wire.OpMulti, multiOfCreates(append(paths, "/t/b/open")...), wire.OK)
 		if outside, inside := len(outsider.replies()), len(late.replies()); outside != 1 || inside != count {
 			t.Errorf("of %d hidden events and an open one, the outsider got %d and the member %d", count, outside, inside)
 		}
@@ -242,70 +242,70 @@ func TestEventsObeyTheRules(t *testing.T) {
 }
 
 func TestNewRulesDisconnectRefusedClients(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "typo"))
-	refused, watcher, bystander := v.as("a", "pw"), v.as("a", "pw"), v.as("b", "pw")
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "typo"))
+	refused, watcher, bystander := srv.loggedInAs("a", "pw"), srv.loggedInAs("a", "pw"), srv.loggedInAs("b", "pw")
 	refused.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
 	watcher.expect(wire.OpAddWatch, recursiveWatch("/t/a"), wire.OK)
-	v.as("b", "pw").expect(wire.OpSetData, set("/t/b"), wire.OK)
-	internal := v.connected()
-	internal.c.from.Internal = true
+	srv.loggedInAs("b", "pw").expect(wire.OpSetData, set("/t/b"), wire.OK)
+	internal := srv.connected()
+	internal.conn.from.Internal = true
 	internal.expect(wire.OpSetData, set("/t/a"), wire.OK)
 
-	same := *v.policy.Load()
-	v.policy.Store(&same)
-	if v.logged(""); refused.ended || watcher.ended {
+	same := *srv.policy.Load()
+	srv.policy.Store(&same)
+	if srv.logged(""); refused.writeClosed || watcher.writeClosed {
 		t.Error("a reload with the same rules has closed a connection")
 	}
-	v.setRules(ruleFor("/t/a", "a"))
-	if v.logged(""); !refused.ended || !watcher.ended || bystander.ended {
-		t.Errorf("closed: the refused client %v, the watcher %v, the bystander %v", refused.ended, watcher.ended, bystander.ended)
+	srv.setRules(ruleFor("/t/a", "a"))
+	if srv.logged(""); !refused.writeClosed || !watcher.writeClosed || bystander.writeClosed {
+		t.Errorf("closed: the refused client %v, the watcher %v, the bystander %v", refused.writeClosed, watcher.writeClosed, bystander.writeClosed)
 	}
 }
 
 func TestLogNamesUsersOfOldPasswords(t *testing.T) {
-	v := newSharedServer(t)
-	v.as("a", "pw")
-	v.as("b", "pw")
+	srv := newSharedServer(t)
+	srv.loggedInAs("a", "pw")
+	srv.loggedInAs("b", "pw")
 	changed := sasl.NewDigestMD5(map[string]string{"a": "new", "b": "pw"})
-	v.policy.Store(&policy.Policy{Passwords: changed.WithOld(map[string]string{"a": "pw"})})
-	if lines := v.logged("password"); len(lines) != 1 || !strings.Contains(lines[0], `sasl:a","message":"a client still uses an old`) {
+	srv.policy.Store(&policy.Policy{Passwords: changed.WithOld(map[string]string{"a": "pw"})})
+	if lines := srv.logged("password"); len(lines) != 1 || !strings.Contains(lines[0], `sasl:a","message":"a client still uses an old`) {
 		t.Errorf("after the reload: %q", lines)
 	}
-	v.s.notices.forget()
-	v.as("a", "new")
-	if lines := v.logged("password"); lines != nil {
+	srv.service.notices.forget()
+	srv.loggedInAs("a", "new")
+	if lines := srv.logged("password"); lines != nil {
 		t.Errorf("after a login with the new password: %q", lines)
 	}
-	v.as("a", "pw")
-	if lines := v.logged("still uses an old password"); len(lines) != 1 {
+	srv.loggedInAs("a", "pw")
+	if lines := srv.logged("still uses an old password"); len(lines) != 1 {
 		t.Errorf("after a login with the old password: %q", lines)
 	}
-	v.policy.Store(&policy.Policy{Passwords: changed})
-	if lines := v.logged("no longer valid"); len(lines) != 1 {
+	srv.policy.Store(&policy.Policy{Passwords: changed})
+	if lines := srv.logged("no longer valid"); len(lines) != 1 {
 		t.Errorf("after its removal: %q", lines)
 	}
 }
 
 func TestLongMessagesHideNamesInsideRules(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "a"))
-	page := v.dial()
-	page.c.from.Internal = true
-	if got := page.c.PathOf(&LongMessage{path: "/t/a/hidden"}); got != "/t/a/…" {
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "a"))
+	page := srv.dial()
+	page.conn.from.Internal = true
+	if got := page.conn.PathOf(&LongMessage{path: "/t/a/hidden"}); got != "/t/a/…" {
 		t.Errorf("got %s", got)
 	}
 }
 
 func TestReplayedEventsObeyTheRules(t *testing.T) {
-	v := newSharedServer(t, replayEvents)
-	v.s.state.Current().Tree.KeepEvents(1 << 20)
-	v.connected().expect(wire.OpSetData, set("/t"), wire.OK) // the history begins
-	outsider, seen := v.absent()
-	member, memberSeen := v.absent()
+	srv := newSharedServer(t, replayEvents)
+	srv.service.state.Current().Tree.KeepEvents(1 << 20)
+	srv.connected().expect(wire.OpSetData, set("/t"), wire.OK) // the history begins
+	outsider, seen := srv.clientWithoutWatches()
+	member, memberSeen := srv.clientWithoutWatches()
 	member.logIn("a", "pw")
-	v.connected().expect(wire.OpMulti, multiOfCreates("/t/a/1", "/t/b/open", "/t/a/2"), wire.OK)
-	v.setRules(ruleFor("/t/a", "a")) // those at the time of the replay count
+	srv.connected().expect(wire.OpMulti, multiOfCreates("/t/a/1", "/t/b/open", "/t/a/2"), wire.OK)
+	srv.setRules(ruleFor("/t/a", "a")) // those at the time of the replay count
 	outside, _ := outsider.renew(renewalOfRoot(seen))
 	inside, _ := member.renew(renewalOfRoot(memberSeen))
 	if outside != 1 || inside != 3 {

@@ -19,7 +19,7 @@ const (
 	activityPeriod  = time.Second
 	activityPeriods = 5 // and the current one
 	samplesMax      = 1024
-	requestWeight   = 256 // a request weighs as much as so many bytes
+	requestWeight   = 256 // added to the bytes of each request, so that short requests are sampled, too
 	randomBits      = 24
 
 	samplePathBytesMax = 200
@@ -30,7 +30,7 @@ const (
 type Activity struct {
 	Session                 uint64
 	Client                  *tree.Client
-	Path                    string  // of a multi, the first; an ancestor if it is long; "" if there is none
+	Path                    string  // for a multi, its first path; an ancestor if the path is long; "" if there is none
 	Requests, Writes, Bytes float64 // per second
 }
 
@@ -38,7 +38,7 @@ type sample struct {
 	session        uint64
 	client         *tree.Client
 	path           string
-	priority       uint64 // the highest threshold at which it stays
+	priority       uint64 // the highest threshold at which it stays in the sample
 	bytes          uint32
 	request, write bool
 }
@@ -96,7 +96,8 @@ func (a *activity) add(s sample) {
 	}
 }
 
-// Activity returns an estimate of the traffic in the last seconds, in parts.
+// Activity returns an estimate of the traffic in the last seconds, with one entry for each sampled frame. The caller adds
+// them up.
 func (s *Service) Activity() (list []Activity) {
 	a := &s.activity
 	a.mu.Lock()
@@ -106,16 +107,16 @@ func (s *Service) Activity() (list []Activity) {
 	a.mu.Unlock()
 	seconds := max(s.host.Now()-periods[0].began, activityPeriod).Seconds()
 	for _, p := range periods {
-		for _, one := range p.samples {
-			rate := max(1, float64(p.threshold)/float64(one.weight())) / seconds
-			part := Activity{Session: one.session, Client: one.client, Path: one.path, Bytes: rate * float64(one.bytes)}
-			if one.request {
-				part.Requests = rate
+		for _, frame := range p.samples {
+			rate := max(1, float64(p.threshold)/float64(frame.weight())) / seconds
+			entry := Activity{Session: frame.session, Client: frame.client, Path: frame.path, Bytes: rate * float64(frame.bytes)}
+			if frame.request {
+				entry.Requests = rate
 			}
-			if one.write {
-				part.Writes = rate
+			if frame.write {
+				entry.Writes = rate
 			}
-			list = append(list, part)
+			list = append(list, entry)
 		}
 	}
 	return list
@@ -126,10 +127,10 @@ type sampling struct {
 	// last is the state of the connection's sequence of random numbers.
 	last uint64
 
-	// client is shared by the connection's samples. It was made when the connection had clientOf identities. Identities
+	// client is shared by the connection's samples. It was made when the connection had identityCount identities. Identities
 	// are only ever added, so another number means that client is out of date.
-	client   *tree.Client
-	clientOf int
+	client        *tree.Client
+	identityCount int
 }
 
 // shouldSample decides whether a frame of this weight is in the sample. It runs for every frame. mu is held.
@@ -157,11 +158,11 @@ func (c *Conn) sample(path []byte, s sample) {
 	if len(path) > samplePathBytesMax {
 		path = path[:max(1, bytes.LastIndexByte(path[:samplePathBytesMax+1], '/'))]
 	}
-	if c.sampling.clientOf != len(c.idList) {
+	if c.sampling.identityCount != len(c.idList) {
 		client := tree.ClientOf(c.idList)
 		client.Identities = slices.Clone(client.Identities[:min(len(client.Identities), identitiesShownMax)])
 		c.sampling.client = &client
-		c.sampling.clientOf = len(c.idList)
+		c.sampling.identityCount = len(c.idList)
 	}
 	s.session = c.reader.Session
 	s.client = c.sampling.client

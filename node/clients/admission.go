@@ -10,7 +10,7 @@ import (
 type admission struct {
 	writesMax int
 	bytesMax  int
-	throttle  int // number of writes above which connections without any wait, too; 0 for no limit
+	throttle  int // above this number of writes, connections without a write in flight wait, too; 0 for no limit
 
 	overLimit atomic.Bool // bytes is above bytesMax
 
@@ -23,6 +23,7 @@ type admission struct {
 // writeBytesMax is the limit for the bytes of all writes in flight.
 const writeBytesMax = 64 << 20
 
+// enter counts writes that were submitted.
 func (a *admission) enter(writes, bytes int) {
 	a.mu.Lock()
 	a.writes += writes
@@ -43,12 +44,12 @@ func (a *admission) leave(writes, bytes int) {
 	a.mu.Lock()
 	a.writes -= writes
 	a.bytes -= bytes
-	relieved := a.bytes <= a.bytesMax && a.overLimit.Load()
-	if relieved {
+	backBelowLimit := a.bytes <= a.bytesMax && a.overLimit.Load()
+	if backBelowLimit {
 		a.overLimit.Store(false)
 	}
 	var waiting []*Conn
-	if len(a.waiting) > 0 && (relieved || !a.full()) {
+	if len(a.waiting) > 0 && (backBelowLimit || !a.full()) {
 		waiting = a.waiting
 		a.waiting = nil
 	}
@@ -66,8 +67,9 @@ func (a *admission) full() bool {
 func (a *admission) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
 // admits reports whether a connection may send more requests. If not, the connection is woken when it should
-// ask again. writing is set if it has writes in flight. If it begins with a long write, longBytes is the size of that. These bytes
-// count from now on, or all connections that are woken together could pass before the first of them has submitted its write.
+// ask again. writing is set if it has writes in flight. If it begins with a long write, longBytes is the size of that write.
+// These bytes count from now on, or all connections that are woken together could pass before the first of them has
+// submitted its write.
 func (a *admission) admits(c *Conn, writing bool, longBytes int) (ok, throttled bool) {
 	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {

@@ -47,7 +47,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.completeRefusedMulti(&r, start, code)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
-	took := c.answered(&r, z, len(c.out.buf)-start, c.s.batchTime())
+	took := c.countReply(&r, z, len(c.out.buf)-start, c.s.batchTime())
 	c.s.writes.Add(took)
 	if r.op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
@@ -68,7 +68,7 @@ func (c *Conn) expectsResult(sequence uint64) bool {
 // answerable reports whether the first request in the queue can be answered now. mu is held.
 func (c *Conn) answerable(r *request) bool {
 	if r.kind == waitIndex {
-		return r.round <= c.s.reached.Load()
+		return r.round <= c.s.reachedRound.Load()
 	}
 	return r.kind == waitTurn
 }
@@ -116,7 +116,7 @@ func (c *Conn) advance() {
 // execute answers the first request in the queue, or closes the connection instead. The state is locked, and mu is held.
 func (c *Conn) execute(r *request) (answered bool) {
 	if r.forbidden != nil {
-		c.settleForbidden(r)
+		c.resolveForbidden(r)
 	}
 	z := c.s.state.Current().Zxid
 	header := wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: r.code}
@@ -155,7 +155,7 @@ func (c *Conn) execute(r *request) (answered bool) {
 
 	// The guess for the next reply is a maximum that slowly decays.
 	c.queue.answerBytes = max(size, c.queue.answerBytes-c.queue.answerBytes/64)
-	took := c.answered(r, z, size, c.replyTime())
+	took := c.countReply(r, z, size, c.replyTime())
 	c.unreported.latency.Add(took)
 	switch {
 	case finalAnswer(r.code) || unknownOp:
@@ -173,10 +173,10 @@ func (c *Conn) execute(r *request) (answered bool) {
 // A client with many watches sends several setWatches. If the connection breaks between their replies, it must ask again from
 // the same zxid, so these replies do not advance its zxid (rule events-before-zxids).
 func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
-	var room [64]byte
+	var scratch [64]byte
 	state := c.s.state.Current()
 	c.s.state.Watches.Lock()
-	body, code := state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, room[:0])
+	body, code := state.Tree.WatchRequest(state.Watches, tree.WatcherID(c.id), r.op, r.body, eventsTo{c}, scratch[:0])
 	c.countWatches()
 	if code == wire.OK {
 		body = c.replayFor(r, body)
@@ -192,7 +192,7 @@ func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
 		c.out.buf = append(c.out.buf, body...)
 	}
 	c.out.buf = wire.EndFrame(c.out.buf, start)
-	c.answered(r, zxid.Zxid(header.Zxid), len(c.out.buf)-start, c.s.host.Now())
+	c.countReply(r, zxid.Zxid(header.Zxid), len(c.out.buf)-start, c.s.host.Now())
 	c.checkOutput()
 }
 
@@ -223,8 +223,8 @@ func (c *Conn) event(ev *tree.Event) {
 	}
 	frame := ev.Frame()
 	c.out.event(frame)
-	shouldSample := c.shouldSample(len(frame))
-	if shouldSample {
+	sampled := c.shouldSample(len(frame))
+	if sampled {
 		c.sample([]byte(ev.Path), sample{bytes: uint32(len(frame))})
 	}
 	c.s.Counters.WatchBytes.Add(uint64(len(frame)))
@@ -255,7 +255,7 @@ func (c *Conn) mayStillReply() bool {
 // resetCost begins a series of replies. mu is held.
 func (c *Conn) resetCost() {
 	c.cost = 0
-	c.clockUntil = 0
+	c.clockValidUntilCost = 0
 }
 
 // clockCost is the work after which replyTime reads the clock again: some tens of microseconds.
@@ -264,20 +264,20 @@ const clockCost = 100
 // replyTime returns when a read counts as answered. Short reads that leave together share one reading of the clock, which would
 // otherwise take 2 % of their time. mu is held.
 func (c *Conn) replyTime() time.Duration {
-	if c.cost >= c.clockUntil {
+	if c.cost >= c.clockValidUntilCost {
 		c.clockAt = c.s.host.Now()
-		c.clockUntil = c.cost + clockCost
+		c.clockValidUntilCost = c.cost + clockCost
 	}
 	return c.clockAt
 }
 
-// answered counts a reply of this many bytes and returns how long it took.
-func (c *Conn) answered(r *request, z zxid.Zxid, bytes int, at time.Duration) time.Duration {
+// countReply counts a reply of this many bytes and returns how long it took.
+func (c *Conn) countReply(r *request, z zxid.Zxid, bytes int, at time.Duration) time.Duration {
 	now := int64(at)
 	took := time.Duration(now - r.at)
-	c.stats.traffic.answered(bytes, now)
-	shouldSample := c.shouldSample(bytes)
-	if shouldSample {
+	c.stats.traffic.addReply(bytes, now)
+	sampled := c.shouldSample(bytes)
+	if sampled {
 		c.sampleFrame(r.op, r.body, bytes, false)
 	}
 	if !c.zxidAdvanced {

@@ -10,7 +10,7 @@ import (
 
 // A server under load refuses no request. It stops reading from the connection, so that further requests wait in the client. Each
 // such pause has one reason, and package flow has the table of reasons. This file has the only ways into a pause and out of it, and
-// the order in which a request meets the limits:
+// the order in which a request is checked against the limits:
 //
 //	Question                                   Asked by         Limits in
 //	is there memory to receive it?             frameMustWait    frame_budget.go
@@ -156,7 +156,7 @@ func (c *Conn) backlog() flow.Backlog {
 	}
 }
 
-// requestMustWait returns why a complete request cannot begin yet, and gets in line for what it lacks. mu is held.
+// requestMustWait returns why a complete request cannot begin yet, and requests the permit that it lacks, if any. mu is held.
 func (c *Conn) requestMustWait(request []byte) flow.Reason {
 	reason := flow.None
 	switch op := opOf(request); op.Class() {
@@ -177,7 +177,7 @@ func (c *Conn) requestMustWait(request []byte) flow.Reason {
 	if reason != flow.None {
 		return reason
 	}
-	slowed := c.mustWait(request) // last, because it uses up the client's turn
+	slowed := c.slowdownDelays(request) // last, because it counts against the rate of a slowdown
 	if slowed {
 		return flow.Slowed
 	}

@@ -15,58 +15,58 @@ import (
 // body sends a read, and returns the body of its reply.
 func (p *peer) body(op wire.OpCode, request []byte) []byte {
 	p.write(1, op, request)
-	p.v.settle()
+	p.srv.settle()
 	r := wire.NewReader(p.out)
 	reply := r.Buffer()
 	if !r.OK() || len(r.Rest()) > 0 {
-		p.v.t.Fatalf("got %d bytes that are not one frame", len(p.out))
+		p.srv.t.Fatalf("got %d bytes that are not one frame", len(p.out))
 	}
 	p.out = nil
 	return reply[wire.ReplyHeaderBytes:]
 }
 
 // slowReader returns a client that has asked for a znode, and reads nothing yet.
-func (v *server) slowReader(path string) *peer {
-	p := v.connected()
-	p.room = 0
-	p.write(1, wire.OpGetData, getAndWatch(path))
-	v.settle()
-	return p
+func (srv *server) slowReader(path string) *peer {
+	client := srv.connected()
+	client.sendSpace = 0
+	client.write(1, wire.OpGetData, getAndWatch(path))
+	srv.settle()
+	return client
 }
 
-func wantPause(t *testing.T, p *peer, want flow.Reason) {
+func wantPause(t *testing.T, client *peer, want flow.Reason) {
 	t.Helper()
-	if got := p.c.Paused(); got != want {
+	if got := client.conn.Paused(); got != want {
 		t.Errorf("the pause is %q, want %q", got, want)
 	}
 }
 
-func TestHerdSharesOneReply(t *testing.T) {
+func TestManyReadersShareOneReply(t *testing.T) {
 	const size = 500_000
-	v := newServer(t, func(o *Options) { o.UnreadBytesMax = 8 * size })
-	writer := v.connected()
+	srv := newServer(t, func(o *Options) { o.UnreadBytesMax = 8 * size })
+	writer := srv.connected()
 	writer.call(wire.OpCreate, create("/large", size))
 	for range 100 {
-		wantPause(t, v.slowReader("/large"), flow.UnreadOutput)
+		wantPause(t, srv.slowReader("/large"), flow.UnreadOutput)
 	}
-	if unread := v.s.unread.Load(); unread < 2*size || unread > 4*size {
+	if unread := srv.service.unread.Load(); unread < 2*size || unread > 4*size {
 		t.Errorf("the replies take %d bytes, want two of their own and a shared one", unread)
 	}
 	writer.call(wire.OpSetData, set("/large"))
-	for _, p := range v.clients[1:] {
-		p.allowOutput(2 * size)
-		v.settle()
-		if len(p.out) < size {
-			t.Fatalf("a reader got %d bytes", len(p.out))
+	for _, client := range srv.clients[1:] {
+		client.allowOutput(2 * size)
+		srv.settle()
+		if len(client.out) < size {
+			t.Fatalf("a reader got %d bytes", len(client.out))
 		}
-		expect(t, p, "1:0", "event")
+		expect(t, client, "1:0", "event")
 	}
-	if unread := v.s.unread.Load(); unread != 0 {
+	if unread := srv.service.unread.Load(); unread != 0 {
 		t.Errorf("%d bytes still count as unread", unread)
 	}
-	v.sweep()
-	v.sweep()
-	if v.s.replies.inUse.Load() {
+	srv.sweep()
+	srv.sweep()
+	if srv.service.replies.inUse.Load() {
 		t.Error("the reply is kept although no one reads it")
 	}
 }
@@ -102,16 +102,16 @@ func TestSharedRepliesEqualEncodedOnes(t *testing.T) {
 		sharing.body(wire.OpGetChildren, getAndWatch("/a"))
 		plain.body(wire.OpGetChildren, getAndWatch("/a"))
 	}
-	if last := sharing.v.s.replies.find(wire.OpGetChildren2, []byte("/a")); last == nil || last.body == nil {
+	if last := sharing.srv.service.replies.find(wire.OpGetChildren2, []byte("/a")); last == nil || last.body == nil {
 		t.Error("nothing was shared")
 	}
 }
 
 func TestSharedReplyKeepsEachReadersLimits(t *testing.T) {
-	v := newServer(t)
-	owner, unauthenticatedClient, smallReader := v.connected(), v.connected(), v.connected()
-	for _, p := range []*peer{owner, smallReader} {
-		p.call(wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("app:secret")}).Append(nil))
+	srv := newServer(t)
+	owner, unauthenticatedClient, smallReader := srv.connected(), srv.connected(), srv.connected()
+	for _, client := range []*peer{owner, smallReader} {
+		client.call(wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("app:secret")}).Append(nil))
 	}
 	secret := wire.CreateRequest{Path: []byte("/secret"), Data: make([]byte, 200_000),
 		ACL: wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "auth"}})}
@@ -122,76 +122,76 @@ func TestSharedReplyKeepsEachReadersLimits(t *testing.T) {
 			t.Fatalf("the owner got %d bytes", got)
 		}
 	}
-	for p, want := range map[*peer]wire.ErrorCode{unauthenticatedClient: wire.ErrNoAuth, smallReader: wire.ErrReplyTooLarge} {
-		if got := p.call(wire.OpGetData, get("/secret")); got != fmt.Sprint(int32(want)) {
+	for client, want := range map[*peer]wire.ErrorCode{unauthenticatedClient: wire.ErrNoAuth, smallReader: wire.ErrReplyTooLarge} {
+		if got := client.call(wire.OpGetData, get("/secret")); got != fmt.Sprint(int32(want)) {
 			t.Errorf("got %s, want %d", got, want)
 		}
 	}
 }
 
 // withLowReplyMemory returns a server with ten large znodes, and two clients whose unread replies take the memory for all.
-func withLowReplyMemory(t *testing.T) (v *server, first, second *peer) {
-	v = newServer(t, func(o *Options) {
+func withLowReplyMemory(t *testing.T) (srv *server, first, second *peer) {
+	srv = newServer(t, func(o *Options) {
 		o.UnreadBytesMax = 1_200_000
 		o.CostlySteps = 1
 	})
-	writer := v.connected()
+	writer := srv.connected()
 	for i := range 10 {
 		writer.call(wire.OpCreate, create(fmt.Sprint("/", i), 400_000))
 	}
-	return v, v.slowReader("/0"), v.slowReader("/1")
+	return srv, srv.slowReader("/0"), srv.slowReader("/1")
 }
 
 func TestReadsOfDifferentLargeZnodesWaitForMemory(t *testing.T) {
-	v, first, second := withLowReplyMemory(t)
+	srv, first, second := withLowReplyMemory(t)
 	readers := []*peer{first, second}
 	for i := 2; i < 10; i++ {
-		p := v.connected()
-		p.room = 0
+		client := srv.connected()
+		client.sendSpace = 0
 		if i%2 == 1 { // the read is queued
-			p.write(0, wire.OpSync, syncOf("/"))
+			client.write(0, wire.OpSync, syncOf("/"))
 		}
-		p.write(1, wire.OpGetData, get(fmt.Sprint("/", i)))
-		v.settle()
-		readers = append(readers, p)
+		client.write(1, wire.OpGetData, get(fmt.Sprint("/", i)))
+		srv.settle()
+		readers = append(readers, client)
 	}
 	wantPause(t, readers[2], flow.ReplyMemory)
-	if got := v.clients[0].call(wire.OpGetData, get("/")); got != "0" {
+	if got := srv.clients[0].call(wire.OpGetData, get("/")); got != "0" {
 		t.Errorf("a short read got %q", got)
 	}
-	v.sweep()
-	if heard := v.sweep(); len(heard) != len(readers) {
-		t.Errorf("%d of %d waiting clients count as active", len(heard), len(readers))
+	srv.sweep()
+	if active := srv.sweep(); len(active) != len(readers) {
+		t.Errorf("%d of %d waiting clients count as active", len(active), len(readers))
 	}
-	for i, p := range readers {
-		p.allowOutput(1 << 20)
-		v.settle()
-		if got := p.replies(); p.closed || !slices.Contains(got, "1:0") {
-			t.Errorf("reader %d got %v; closed: %t", i, got, p.closed)
+	for i, client := range readers {
+		client.allowOutput(1 << 20)
+		srv.settle()
+		if got := client.replies(); client.closed || !slices.Contains(got, "1:0") {
+			t.Errorf("reader %d got %v; closed: %t", i, got, client.closed)
 		}
 	}
-	if unread, free := v.s.unread.Load(), v.s.replyPermits.free; unread != 0 || free != 1 {
+	if unread, free := srv.service.unread.Load(), srv.service.replyPermits.free; unread != 0 || free != 1 {
 		t.Errorf("%d bytes count as unread, and %d permits are free", unread, free)
 	}
 }
 
 func TestOnlyAReaderWithoutProgressIsClosed(t *testing.T) {
-	v, slow, frozen := withLowReplyMemory(t)
+	srv, slow, frozen := withLowReplyMemory(t)
 	pass := func() {
 		for range stalledAfter/time.Second + 2 {
-			v.now += time.Second
+			srv.now += time.Second
 			slow.undelivered++
-			v.s.Sweep(time.Second)
-			v.settle()
+			srv.service.Sweep(time.Second)
+			srv.settle()
 		}
 	}
 	pass()
 	if frozen.closed {
 		t.Fatal("a client was disconnected, although no other one waits")
 	}
-	waiting := v.connected()
+	waiting := srv.connected()
 	waiting.write(1, wire.OpGetData, get("/2"))
-	v.settle()
+	srv.settle()
 	pass()
 	expect(t, waiting, "1:0")
 	if slow.closed || !frozen.closed {
@@ -200,68 +200,68 @@ func TestOnlyAReaderWithoutProgressIsClosed(t *testing.T) {
 }
 
 func TestManyWatchesNeedAPermit(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.CostlySteps = 4 })
+	srv := newServer(t, func(o *Options) { o.CostlySteps = 4 })
 	var paths []string
 	for i := range 1000 {
 		paths = append(paths, fmt.Sprint("/missing-", i))
 	}
 	many := (&wire.SetWatches{Exist: wire.NewStrings(paths...)}).Append(nil)
-	leaving, quitter, renewing, bystander := v.connected(), v.connected(), v.connected(), v.connected()
+	leaving, aborted, renewing, bystander := srv.connected(), srv.connected(), srv.connected(), srv.connected()
 	leaving.call(wire.OpSetWatches, many)
 
-	held, heldToDrop := v.s.watchPermits.request(func() {}), v.s.dropPermits.request(func() {})
-	leaving.left = true
-	quitter.write(1, wire.OpSetWatches, many)
+	held, heldToDrop := srv.service.watchPermits.request(func() {}), srv.service.dropPermits.request(func() {})
+	leaving.disconnected = true
+	aborted.write(1, wire.OpSetWatches, many)
 	renewing.write(1, wire.OpSetWatches, many)
-	v.settle()
-	for _, p := range []*peer{leaving, quitter, renewing} {
-		wantPause(t, p, flow.WatchPermit)
+	srv.settle()
+	for _, client := range []*peer{leaving, aborted, renewing} {
+		wantPause(t, client, flow.WatchPermit)
 	}
 	if got := bystander.call(wire.OpSetWatches, renewal(1<<40, "/")); got != "0" {
 		t.Errorf("the renewal of one watch got %q", got)
 	}
-	quitter.c.abort()
-	v.settle()
+	aborted.conn.abort()
+	srv.settle()
 
 	held.release()
 	heldToDrop.release()
-	v.settle()
+	srv.settle()
 	expect(t, renewing, "1:0")
-	if watches, free := v.s.state.Current().Watches.Count(), v.s.watchPermits.free; watches != len(paths)+1 || free != 1 {
+	if watches, free := srv.service.state.Current().Watches.Count(), srv.service.watchPermits.free; watches != len(paths)+1 || free != 1 {
 		t.Errorf("%d watches are left, and %d permits are free", watches, free)
 	}
 }
 
 func TestWindowHoldsBackAFlood(t *testing.T) {
 	const writes = 100
-	v := newServer(t)
-	flood, quiet := v.connected(), v.connected()
+	srv := newServer(t)
+	flood, quiet := srv.connected(), srv.connected()
 	quiet.call(wire.OpSetData, set("/"))
 	for i := range writes {
 		flood.write(int32(i), wire.OpSetData, setTo(20_000))
 	}
 	for range 5 {
-		v.stepClients()
-		v.now += time.Second
-		v.apply(-1)
+		srv.stepClients()
+		srv.now += time.Second
+		srv.apply(-1)
 	}
-	v.stepClients()
+	srv.stepClients()
 	wantPause(t, flood, flow.WriteWindow)
-	if inFlight := flood.c.queue.writes; inFlight != 2 {
+	if inFlight := flood.conn.queue.writes; inFlight != 2 {
 		t.Errorf("%d slow writes are in flight, want as many as fill the narrowest window", inFlight)
 	}
-	v.settle()
+	srv.settle()
 	if got := len(flood.replies()); got != writes {
 		t.Errorf("%d of %d writes were answered", got, writes)
 	}
 }
 
 func TestShortRepliesDoNotWaitForMemory(t *testing.T) {
-	v, _, _ := withLowReplyMemory(t)
-	p := v.clients[0]
-	p.call(wire.OpCreate, create("/list", 0))
+	srv, _, _ := withLowReplyMemory(t)
+	client := srv.clients[0]
+	client.call(wire.OpCreate, create("/list", 0))
 	for i := range 1000 {
-		p.call(wire.OpCreate, create(fmt.Sprint("/list/", i), 0))
+		client.call(wire.OpCreate, create(fmt.Sprint("/list/", i), 0))
 	}
 	multiRead := func(path string) []byte {
 		return wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpGetData), get(path)...))
@@ -271,40 +271,40 @@ func TestShortRepliesDoNotWaitForMemory(t *testing.T) {
 		wire.OpGetChildren:          get("/list"),
 		wire.OpGetAllChildrenNumber: syncOf("/"),
 	} {
-		atOnce, queued := v.connected(), v.connected()
+		atOnce, queued := srv.connected(), srv.connected()
 		atOnce.write(1, op, body)
 		queued.write(0, wire.OpSync, syncOf("/"))
 		queued.write(1, op, body)
-		v.settle()
+		srv.settle()
 		expect(t, atOnce, "1:0")
 		expect(t, queued, "0:0", "1:0")
 	}
-	p.write(1, wire.OpMultiRead, multiRead("/2"))
-	v.settle()
-	wantPause(t, p, flow.ReplyMemory)
+	client.write(1, wire.OpMultiRead, multiRead("/2"))
+	srv.settle()
+	wantPause(t, client, flow.ReplyMemory)
 }
 
 func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 	const limit = 4 << 20
 	for name, perMulti := range map[string]int{"single events": 1, "batches": 2500} {
 		t.Run(name, func(t *testing.T) {
-			v := newServer(t, func(o *Options) { o.UnreadBytesMax = limit })
-			writer, watcher := v.connected(), v.connected()
+			srv := newServer(t, func(o *Options) { o.UnreadBytesMax = limit })
+			writer, watcher := srv.connected(), srv.connected()
 			path := "/" + strings.Repeat("x", 200)
 			writer.call(wire.OpCreate, create(path, 0))
 			writer.call(wire.OpCreate, create("/large", 100_000))
 			watcher.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(path)}).Append(nil))
-			watcher.room = 0
+			watcher.sendSpace = 0
 			changes := wire.AppendMultiEnd(bytes.Repeat(append(wire.AppendMultiOp(nil, wire.OpSetData), set(path)...), perMulti))
-			for v.s.unread.Load() < limit/8*5 {
+			for srv.service.unread.Load() < limit/8*5 {
 				writer.call(wire.OpMulti, changes)
 			}
 			if got := writer.call(wire.OpGetData, get("/large")); got != "0" {
 				t.Errorf("a long read got %q", got)
 			}
 			watcher.allowOutput(2 * limit)
-			v.settle()
-			if all, events := v.s.unread.Load(), v.s.unreadEvents.Load(); all != 0 || events != 0 || watcher.closed {
+			srv.settle()
+			if all, events := srv.service.unread.Load(), srv.service.unreadEvents.Load(); all != 0 || events != 0 || watcher.closed {
 				t.Errorf("%d bytes still count as unread, %d as events; the watcher is closed: %t", all, events, watcher.closed)
 			}
 		})
@@ -312,24 +312,24 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 }
 
 func TestWaitingKeepsNoDeadClientAlive(t *testing.T) {
-	v, _, _ := withLowReplyMemory(t)
-	p := v.slowReader("/2")
-	wantPause(t, p, flow.ReplyMemory)
-	v.sweep()
-	p.hungUp = true
-	if session, _ := p.c.Session(); slices.Contains(v.sweep(), session) {
+	srv, _, _ := withLowReplyMemory(t)
+	client := srv.slowReader("/2")
+	wantPause(t, client, flow.ReplyMemory)
+	srv.sweep()
+	client.hungUp = true
+	if session, _ := client.conn.Session(); slices.Contains(srv.sweep(), session) {
 		t.Error("a client that has closed its connection counts as active")
 	}
 }
 
 // TestWatchesAreDroppedWhileRenewalsWait: until they are, they count toward the limit, and further clients would be disconnected for them.
 func TestWatchesAreDroppedWhileRenewalsWait(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.CostlySteps = 4 })
-	leaving := v.moveIn("/a", 1000)
-	v.s.watchPermits.request(func() {})
-	leaving.left = true
-	v.settle()
-	if watches := v.s.state.Current().Watches.Count(); watches != 0 {
+	srv := newServer(t, func(o *Options) { o.CostlySteps = 4 })
+	leaving := srv.reconnectWithWatches("/a", 1000)
+	srv.service.watchPermits.request(func() {})
+	leaving.disconnected = true
+	srv.settle()
+	if watches := srv.service.state.Current().Watches.Count(); watches != 0 {
 		t.Errorf("%d watches are left", watches)
 	}
 }

@@ -10,7 +10,7 @@ import (
 // catchUpTime is how long a server that only lags may need to apply what a client has seen on another one.
 const catchUpTime = 2 * time.Second
 
-// missingZxid is a zxid that a client has seen and this server had not applied, and when the client came.
+// missingZxid is a zxid that a client has seen and this server had not applied, and when that client connected.
 type missingZxid struct {
 	seen zxid.Zxid
 	at   time.Duration

@@ -8,7 +8,7 @@ import (
 
 // A connection ends in one of two ways. closeWhenSent lets it send its output, then closes the sending side, and reads
 // input for a while longer. abortLocked closes the socket at once, and discards output and requests. In both cases the
-// connection's own goroutine then reads an error, and removes the connection in gone.
+// connection's own goroutine then reads an error, and removes the connection in onDisconnect.
 
 // closeGracefully closes the connection after sending all pending output.
 func (c *Conn) closeGracefully() {
@@ -21,14 +21,14 @@ func (c *Conn) closeGracefully() {
 func (c *Conn) closeWhenSent() {
 	c.stage = max(c.stage, draining)
 	if c.out.len() == 0 && !c.out.sending {
-		c.finish()
+		c.closeSendingSide()
 	}
 	c.wake(flow.Closed)
 }
 
-// finish closes the sending side. Input is still read for a while, so that no reset destroys the last reply.
+// closeSendingSide ends the output. Input is still read for a while, so that no reset destroys the last reply.
 // mu is held.
-func (c *Conn) finish() {
+func (c *Conn) closeSendingSide() {
 	if c.stage == closed {
 		return
 	}
@@ -81,8 +81,8 @@ func (c *Conn) dropQueue() (writes, bytes int) {
 	return writes, bytes
 }
 
-// end drops all further input. Pending output is still sent.
-func (c *Conn) end() worker.State {
+// endInput drops all further input. Pending output is still sent.
+func (c *Conn) endInput() worker.State {
 	c.phase = ending
 	return worker.Again
 }
@@ -106,7 +106,7 @@ func (c *Conn) linger() worker.State {
 // onDisconnect cleans up after a client that has disconnected.
 func (c *Conn) onDisconnect() worker.State {
 	c.abort()
-	c.s.forget(c)
+	c.s.removeConnection(c)
 	c.in.drop()
 	c.in.received(0, nil)
 	c.phase = unwatching

@@ -24,7 +24,7 @@ type Socket interface {
 	// CloseWrite closes the sending side.
 	CloseWrite()
 	Close()
-	// Wake makes a connection step again that waits for resume. It may be called with any lock held.
+	// Wake makes a parked connection step again. It may be called with any lock held.
 	Wake()
 	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has sent
 	// so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
@@ -46,43 +46,43 @@ type Inspector interface {
 type phase uint8
 
 const (
-	greeting   phase = iota // nothing received yet
-	asking                  // received a four-letter word
-	connecting              // receiving the client's first request
-	attaching               // creating a session, or taking it over
-	inSession               // handling the requests of a session
-	forwarded               // another cluster serves the client
-	ending                  // everything was answered; further input is dropped
-	unwatching              // the client is gone, but its watches are not
+	greeting      phase = iota // nothing received yet
+	answeringWord              // received a four-letter word
+	connecting                 // receiving the client's first request
+	attaching                  // creating a session, or taking it over
+	inSession                  // handling the requests of a session
+	forwarded                  // another cluster serves the client
+	ending                     // everything was answered; further input is dropped
+	unwatching                 // the client is gone, but its watches are not
 )
 
 // Conn is a client's connection. Only one goroutine at a time steps it and supplies its bytes.
 type Conn struct {
-	s      *Service
-	id     uint64
-	socket Socket
-	from   auth.Connection
-	remote string // with the port
-	place  int    // in the directory
-	opened int64  // ms since the Unix epoch
+	s              *Service
+	id             uint64
+	socket         Socket
+	from           auth.Connection
+	remote         string // with the port
+	directoryIndex int    // its index in directory.order
+	openedMs       int64  // ms since the Unix epoch
 
 	// Only the goroutine that steps the connection uses these:
-	in            input
-	claim         *claim // for the frame that is being received; nil unless it is long
-	frameBytesMax int
-	phase         phase
-	hello         *hello        // while attaching
-	parked        bool          // the last step has ended with a pause
-	wakeAt        time.Duration // the deadline of that pause; 0 for none
-	permit        *permit       // for a costly step, granted or not; usually nil
-	keepsPermit   bool          // the current step waits for it
+	in             input
+	claim          *claim // for the frame that is being received; nil unless it is long
+	frameBytesMax  int
+	phase          phase
+	connectRequest *connectRequest // while attaching
+	parked         bool            // the last step has ended with a pause
+	wakeAt         time.Duration   // the deadline of that pause; 0 for none
+	permit         *permit         // for a costly step, granted or not; usually nil
+	keepsPermit    bool            // the current step waits for it
 
 	// Other goroutines read these without mu:
 	session     atomic.Uint64
 	lease       lease
-	grown       atomic.Int64 // what its writes have added to the tree's bytes
+	treeGrowth  atomic.Int64 // how much its writes have added to the tree's bytes
 	tlsBytes    atomic.Int64 // its part of Service.tlsBytes
-	heard       atomic.Bool  // a frame was received since the last sweep
+	active      atomic.Bool  // a frame was received since the last sweep
 	isForwarded atomic.Bool  // another cluster serves the client
 
 	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the
@@ -122,10 +122,10 @@ type Conn struct {
 
 	queued int // its part of Service.queued
 
-	closedAt        time.Duration // when the sending side was closed after the last reply; 0 before, and if it was cut
+	closedAt        time.Duration // when the sending side was closed after the last reply; 0 before that, and after an abort
 	awaitsLoopSince time.Duration // since when a request has waited for the event loop to renew its token; 0 if none does
 
-	// waitsForIndex is set while the connection is in Service.indexed, because a sync in its queue waits for a read
+	// waitsForIndex is set while the connection is in Service.awaitingIndex, because a sync in its queue waits for a read
 	// index.
 	waitsForIndex bool
 
@@ -140,11 +140,11 @@ type stepState struct {
 	large       int         // size of the request if it is a large one
 	pending     submission  // transactions that go to the event loop together, at the end of the step
 	forecast    forecast    // for the read that is answered next
-	stat        encodedStat // of its znode
+	stat        encodedStat // of the znode of that read
 
-	// clockAt is the latest reading of the clock, and clockUntil the cost from which it is out of date; see replyTime.
-	clockAt    time.Duration
-	clockUntil int
+	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again; see replyTime.
+	clockAt             time.Duration
+	clockValidUntilCost int
 }
 
 // client says who is connected, and what it may do.
@@ -239,7 +239,7 @@ func (c *Conn) step() worker.State {
 	switch c.phase {
 	case greeting:
 		return c.greet()
-	case asking:
+	case answeringWord:
 		return c.answerWord()
 	case connecting:
 		return c.connect()
@@ -248,7 +248,7 @@ func (c *Conn) step() worker.State {
 	case inSession:
 		return c.serve()
 	case forwarded:
-		return c.more()
+		return c.awaitInput()
 	case unwatching:
 		return c.dropWatches()
 	case ending:
@@ -256,8 +256,8 @@ func (c *Conn) step() worker.State {
 	return c.linger()
 }
 
-// more asks for more input, or ends the connection if there will be none.
-func (c *Conn) more() worker.State {
+// awaitInput asks for more input, or ends the connection if there will be none.
+func (c *Conn) awaitInput() worker.State {
 	if c.in.err != nil {
 		return c.onDisconnect()
 	}
@@ -272,7 +272,7 @@ func (c *Conn) greet() worker.State {
 	b := c.in.bytes()
 	if len(b) < wire.FrameHeaderBytes {
 		c.in.need = wire.FrameHeaderBytes
-		return c.more()
+		return c.awaitInput()
 	}
 	if string(b[:4]) == wire.Routed {
 		c.from.Routed = true
@@ -282,7 +282,7 @@ func (c *Conn) greet() worker.State {
 	c.phase = connecting
 	_, isWord := wire.FourLetterWord([4]byte(b[:4]))
 	if isWord && c.s.opt.Word != nil {
-		c.phase = asking
+		c.phase = answeringWord
 		c.mu.Lock()
 		c.stats.traffic.Received++
 		c.mu.Unlock()
@@ -293,15 +293,15 @@ func (c *Conn) greet() worker.State {
 // answerWord answers a four-letter word, including any arguments after it.
 func (c *Conn) answerWord() worker.State {
 	b := c.in.bytes()
-	answer, more := c.s.opt.Word(c, string(b[:4]), b[4:])
-	if more > 0 {
-		c.in.need = len(b) + more
-		return c.more()
+	answer, missing := c.s.opt.Word(c, string(b[:4]), b[4:])
+	if missing > 0 {
+		c.in.need = len(b) + missing
+		return c.awaitInput()
 	}
 	c.mu.Lock()
 	c.out.grow()
 	c.out.buf = append(c.out.buf, answer...)
 	c.stage = max(c.stage, draining)
 	c.mu.Unlock()
-	return c.end()
+	return c.endInput()
 }

@@ -30,12 +30,12 @@ type ConnectionThrottle struct {
 type tokenBucket struct {
 	opt ConnectionThrottle
 
-	mu      sync.Mutex
-	tokens  int
-	filled  time.Duration     // when tokens were last added
-	stepped time.Duration     // when drop last changed
-	drop    float64           // share of connections refused at random
-	missing latency.NumberSum // tokens missing at each request
+	mu            sync.Mutex
+	tokens        int
+	filledAt      time.Duration     // when tokens were last added
+	dropChangedAt time.Duration     // when dropShare last changed
+	dropShare     float64           // share of connections refused at random
+	missing       latency.NumberSum // tokens missing at each request
 }
 
 func (b *tokenBucket) init(o ConnectionThrottle, now time.Duration) {
@@ -44,8 +44,8 @@ func (b *tokenBucket) init(o ConnectionThrottle, now time.Duration) {
 	}
 	b.opt = o
 	b.tokens = o.Tokens
-	b.filled = now
-	b.stepped = now
+	b.filledAt = now
+	b.dropChangedAt = now
 }
 
 // weight returns the tokens that a connection costs.
@@ -72,7 +72,7 @@ func (b *tokenBucket) take(cost int, now time.Duration, random float64) bool {
 	b.refill(now)
 	b.missing.Add(o.Tokens - b.tokens)
 	b.adjustDrop(now)
-	if random < b.drop || b.tokens < cost {
+	if random < b.dropShare || b.tokens < cost {
 		return false
 	}
 	b.tokens -= cost
@@ -81,11 +81,11 @@ func (b *tokenBucket) take(cost int, now time.Duration, random float64) bool {
 
 // refill adds the tokens of the periods that have passed. b.mu is held.
 func (b *tokenBucket) refill(now time.Duration) {
-	periods := (now - b.filled) / b.opt.FillTime
+	periods := (now - b.filledAt) / b.opt.FillTime
 	if periods <= 0 {
 		return
 	}
-	b.filled += periods * b.opt.FillTime
+	b.filledAt += periods * b.opt.FillTime
 	missing := int64(b.opt.Tokens - b.tokens)
 	useful := min(int64(periods), missing) // so that the product cannot overflow
 	b.tokens += int(min(missing, useful*int64(b.opt.FillCount)))
@@ -94,19 +94,19 @@ func (b *tokenBucket) refill(now time.Duration) {
 // adjustDrop adjusts the share that is refused at random. b.mu is held.
 func (b *tokenBucket) adjustDrop(now time.Duration) {
 	o := &b.opt
-	if o.FreezeTime <= 0 || now-b.stepped < o.FreezeTime {
+	if o.FreezeTime <= 0 || now-b.dropChangedAt < o.FreezeTime {
 		return
 	}
 	missing := o.Tokens - b.tokens
 	switch {
 	case missing >= o.Tokens:
-		b.drop = min(1, b.drop+o.DropIncrease)
+		b.dropShare = min(1, b.dropShare+o.DropIncrease)
 	case float64(missing) <= o.DecreaseRatio*float64(o.Tokens):
-		b.drop = max(0, b.drop-o.DropDecrease)
+		b.dropShare = max(0, b.dropShare-o.DropDecrease)
 	default:
 		return
 	}
-	b.stepped = now
+	b.dropChangedAt = now
 }
 
 // TokenDeficit describes how many tokens were missing when clients connected, and the share of clients that
@@ -119,7 +119,7 @@ type TokenDeficit struct {
 func (b *tokenBucket) deficit() TokenDeficit {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return TokenDeficit{b.drop, b.missing}
+	return TokenDeficit{b.dropShare, b.missing}
 }
 
 // takeTokens takes the tokens for this kind of session from the bucket. If there are too few, it logs that and returns false.

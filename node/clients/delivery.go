@@ -19,7 +19,7 @@ type delivery struct {
 	// postpones it, so a client that keeps writing causes no system call.
 	checkAt time.Duration
 
-	// lost is set if the connection was cut with writes in flight, or during a drain with an answer in transit.
+	// lost is set if the connection was aborted with writes in flight, or during a drain with an answer in transit.
 	lost bool
 }
 
@@ -28,7 +28,7 @@ const (
 	deliveryCheckEvery = time.Second
 	// lingerTimeout is how long the input of a closed connection is still read.
 	lingerTimeout = time.Second
-	// lingerMax is the same while the answer to a write may still be on its way. It is longer than any drain.
+	// lingerMax is the limit for that while the answer to a write may still be on its way. It is longer than any drain.
 	lingerMax = 10 * time.Second
 )
 
@@ -71,7 +71,7 @@ func (c *Conn) hungUp() bool {
 	return ok && socket.HungUp()
 }
 
-// losesAnswers reports whether cutting the connection now may destroy the answer to a write that its client waits for.
+// losesAnswers reports whether aborting the connection now may destroy the answer to a write that its client waits for.
 // mu is held.
 func (c *Conn) losesAnswers() bool {
 	if !c.delivery.inTransit {
@@ -87,12 +87,12 @@ func (c *Conn) losesAnswers() bool {
 func (c *Conn) lingers(now time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.answersUnderWay(now)
+	return c.mayLoseAnswerOnClose(now)
 }
 
-// answersUnderWay reports whether closing the socket of a connection that has sent everything could still destroy the
+// mayLoseAnswerOnClose reports whether closing the socket of a connection that has sent everything could still destroy the
 // answer to a write. mu is held.
-func (c *Conn) answersUnderWay(now time.Duration) bool {
+func (c *Conn) mayLoseAnswerOnClose(now time.Duration) bool {
 	if !c.delivery.answered {
 		return false
 	}

@@ -19,18 +19,19 @@ type directory struct {
 	byHost    map[string]int   // how many connections each address has
 
 	// order has the connections in order of creation, because a walk over a map would make the simulator's runs differ.
-	// A connection that ends leaves nil at its Conn.place, until more than half of the entries are nil.
+	// A connection that ends leaves nil at its Conn.directoryIndex, until more than half of the entries are nil.
 	order []*Conn
 
 	// departed are the sessions whose connections have ended with activity that no sweep has seen.
 	departed []uint64
 }
 
-// departedMax bounds directory.departed. The timeout of a further session counts from the report before.
+// departedMax bounds directory.departed. If a session does not fit, its last activity is not reported, and its timeout
+// counts from the previous report.
 const departedMax = 100_000
 
-// init chooses a random first connection number out of 2^47. So a logged reply of an earlier run of this
-// server does not find a new connection.
+// init chooses a random first connection number out of 2^47. So a transaction that an earlier run of this server has
+// submitted is not taken for the request of a new connection.
 func (d *directory) init(host worker.Host, machine *serving.Machine) {
 	d.serving = machine
 	var b [8]byte
@@ -42,21 +43,21 @@ func (d *directory) init(host worker.Host, machine *serving.Machine) {
 }
 
 // add assigns a number to a connection. It returns false if there are too many, with the limit and its setting.
-func (d *directory) add(c *Conn, perHost, most int) (ok bool, limit int, setting string) {
+func (d *directory) add(c *Conn, perHostMax, totalMax int) (ok bool, limit int, setting string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
 	case d.serving.Shutdown() == serving.Stopped:
 		return false, 0, ""
-	case perHost > 0 && d.byHost[c.from.Address] >= perHost:
-		return false, perHost, "max_client_connections"
-	case most > 0 && len(d.conns) >= most:
-		return false, most, "max_connections, LimitNOFILE"
+	case perHostMax > 0 && d.byHost[c.from.Address] >= perHostMax:
+		return false, perHostMax, "max_client_connections"
+	case totalMax > 0 && len(d.conns) >= totalMax:
+		return false, totalMax, "max_connections, LimitNOFILE"
 	}
 	d.next++
 	c.id = d.next
 	d.conns[c.id] = c
-	c.place = len(d.order)
+	c.directoryIndex = len(d.order)
 	d.order = append(d.order, c)
 	d.byHost[c.from.Address]++
 	return true, 0, ""
@@ -66,18 +67,18 @@ func (d *directory) remove(c *Conn) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.conns, c.id)
-	d.order[c.place] = nil
+	d.order[c.directoryIndex] = nil
 	if len(d.order) > 64 && len(d.order) > 2*len(d.conns) {
-		d.order = d.present()
-		for i, o := range d.order {
-			o.place = i
+		d.order = d.listLocked()
+		for i, other := range d.order {
+			other.directoryIndex = i
 		}
 	}
 	session := c.session.Load()
 	if d.bySession[session] == c {
 		delete(d.bySession, session)
 	}
-	if session != 0 && c.heard.Load() && len(d.departed) < departedMax {
+	if session != 0 && c.active.Load() && len(d.departed) < departedMax {
 		d.departed = append(d.departed, session)
 	}
 	d.byHost[c.from.Address]--
@@ -119,10 +120,11 @@ func (d *directory) attach(session uint64, c *Conn) (old *Conn) {
 func (d *directory) all() []*Conn {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.present()
+	return d.listLocked()
 }
 
-func (d *directory) present() []*Conn {
+// listLocked returns the entries of order that are not nil. mu is held.
+func (d *directory) listLocked() []*Conn {
 	list := make([]*Conn, 0, len(d.conns))
 	for _, c := range d.order {
 		if c != nil {

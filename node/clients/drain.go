@@ -8,10 +8,10 @@ import (
 
 // drainingClients are the connections of a server that is about to stop. Only the event loop uses them.
 type drainingClients struct {
-	staying []*Conn // still served
-	leaving []*Conn // get their last answers
-	group   int     // how many begin to leave at a time
-	inDoubt int     // how many have left with writes in flight, as when a hold ends
+	staying   []*Conn // still served
+	leaving   []*Conn // no further requests are accepted, and they get their last answers
+	groupSize int     // how many begin to leave at a time
+	inDoubt   int     // how many have disconnected with writes in flight, as when a hold ends
 }
 
 // Clients leave in groups, so that they do not all arrive at the other servers at once.
@@ -21,26 +21,26 @@ const (
 )
 
 // TurnAway refuses all further clients. Those that have a session go on until they are disconnected.
-func (s *Service) TurnAway() (disconnectGroup func() (left, inDoubt int)) {
+func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
 	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
 	all := s.directory.all()
-	d := &drainingClients{staying: all, group: max(groupMin, len(all)/groupsMax+1)}
+	d := &drainingClients{staying: all, groupSize: max(groupMin, len(all)/groupsMax+1)}
 	return d.disconnectGroup
 }
 
 // disconnectGroup stops accepting the requests of one more group of clients, and closes the connections that have all their
-// answers (rule drain-leaves-no-doubt). It returns how many clients are left, and how many have left without the answer
-// to a write.
-func (d *drainingClients) disconnectGroup() (left, inDoubt int) {
-	n := min(d.group, len(d.staying))
+// answers (rule drain-leaves-no-doubt). It returns how many clients are still connected, and how many have disconnected
+// without the answer to a write.
+func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
+	n := min(d.groupSize, len(d.staying))
 	d.leaving = append(d.leaving, d.staying[:n]...)
 	d.staying = d.staying[n:]
 	d.leaving = slices.DeleteFunc(d.leaving, func(c *Conn) bool {
-		gone := c.stepDrain()
-		if gone && c.leftInDoubt() {
+		done := c.stepDrain()
+		if done && c.leftInDoubt() {
 			d.inDoubt++
 		}
-		return gone
+		return done
 	})
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
@@ -57,7 +57,7 @@ func (c *Conn) leftInDoubt() bool {
 
 // stepDrain takes a connection one step toward its end, and reports whether the process may end without harm to its
 // client.
-func (c *Conn) stepDrain() (gone bool) {
+func (c *Conn) stepDrain() (done bool) {
 	if !c.isClient.Load() || c.isForwarded.Load() {
 		return true // it has no session on this server
 	}
@@ -68,7 +68,7 @@ func (c *Conn) stepDrain() (gone bool) {
 	defer c.mu.Unlock()
 	if c.stage == closed { // closing the socket before the client does could destroy the last answers
 		now := c.s.host.Now()
-		return int64(now) >= c.deadline.Load() && !c.answersUnderWay(now)
+		return int64(now) >= c.deadline.Load() && !c.mayLoseAnswerOnClose(now)
 	}
 	c.stage = max(c.stage, leaving)
 	awaitsSession := !c.connected && c.waitsUntil.Load() != 0

@@ -9,115 +9,115 @@ import (
 )
 
 func TestDrain(t *testing.T) {
-	v := newServer(t)
-	busy, idle := v.connected(), v.connected()
-	disconnectGroup := v.s.TurnAway()
-	if late := v.dial(); late.hello(wire.ConnectResponse{}).SessionID != 0 || !late.ended {
+	srv := newServer(t)
+	busy, idle := srv.connected(), srv.connected()
+	disconnectGroup := srv.service.TurnAway()
+	if late := srv.dial(); late.connect(wire.ConnectResponse{}).SessionID != 0 || !late.writeClosed {
 		t.Error("a new client got a session")
 	}
 	busy.write(1, wire.OpCreate, create("/accepted", 1))
 	busy.write(2, wire.OpGetData, get("/accepted"))
 	busy.step()
-	if left, _ := disconnectGroup(); left != 2 || busy.ended || !idle.ended {
-		t.Fatalf("%d clients are left; the busy one was disconnected: %v, the idle one: %v", left, busy.ended, idle.ended)
+	if remaining, _ := disconnectGroup(); remaining != 2 || busy.writeClosed || !idle.writeClosed {
+		t.Fatalf("%d clients are left; the busy one was disconnected: %v, the idle one: %v", remaining, busy.writeClosed, idle.writeClosed)
 	}
 	busy.write(3, wire.OpCreate, create("/late", 1))
-	v.settle()
-	before := v.zxid
-	idle.left = true
+	srv.settle()
+	before := srv.zxid
+	idle.disconnected = true
 	disconnectGroup()
-	v.settle()
-	if got := busy.replies(); !slices.Equal(got, []string{"1:0", "2:0"}) || !busy.ended || v.zxid != before {
-		t.Errorf("got %v; disconnected: %v", got, busy.ended)
+	srv.settle()
+	if got := busy.replies(); !slices.Equal(got, []string{"1:0", "2:0"}) || !busy.writeClosed || srv.zxid != before {
+		t.Errorf("got %v; disconnected: %v", got, busy.writeClosed)
 	}
-	if left, _ := disconnectGroup(); left != 1 {
-		t.Errorf("%d clients are left, want the one that has not hung up", left)
+	if remaining, _ := disconnectGroup(); remaining != 1 {
+		t.Errorf("%d clients are left, want the one that has not hung up", remaining)
 	}
-	v.now += lingerTimeout
-	if left, inDoubt := disconnectGroup(); left != 0 || inDoubt != 0 {
-		t.Errorf("the server waits for %d clients that never hang up, and %d are in doubt", left, inDoubt)
+	srv.now += lingerTimeout
+	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 0 {
+		t.Errorf("the server waits for %d clients that never hang up, and %d are in doubt", remaining, inDoubt)
 	}
 }
 
 // What the socket has accepted is not received yet. A reset would destroy it.
-func TestDrainWaitsForAnswersUnderWay(t *testing.T) {
-	v := newServer(t)
-	slowLink, slowReader, reader := v.connected(), v.connected(), v.connected()
+func TestDrainWaitsForAnswersInTransit(t *testing.T) {
+	srv := newServer(t)
+	slowLink, slowReader, reader := srv.connected(), srv.connected(), srv.connected()
 	slowLink.write(1, wire.OpCreate, create("/a", 1))
 	slowReader.write(1, wire.OpCreate, create("/b", 1))
 	reader.write(1, wire.OpGetData, get("/a"))
-	v.settle()
+	srv.settle()
 	slowLink.undelivered, reader.undelivered = 100, 100
-	disconnectGroup := v.s.TurnAway()
+	disconnectGroup := srv.service.TurnAway()
 	disconnectGroup()
 	for range 5 {
-		v.now += lingerTimeout / 2
+		srv.now += lingerTimeout / 2
 		slowReader.write(2, wire.OpPing, nil)
-		v.settle()
-		v.sweep()
+		srv.settle()
+		srv.sweep()
 	}
-	if left, _ := disconnectGroup(); left != 2 || slowLink.closed || slowReader.closed {
+	if remaining, _ := disconnectGroup(); remaining != 2 || slowLink.closed || slowReader.closed {
 		t.Fatalf("%d clients are left, want the two that have written; closed: the slow link %t, the slow reader %t",
-			left, slowLink.closed, slowReader.closed)
+			remaining, slowLink.closed, slowReader.closed)
 	}
-	v.now += lingerTimeout
-	v.sweep()
-	if left, _ := disconnectGroup(); left != 1 || slowLink.closed {
-		t.Errorf("%d clients are left, want the one on the slow link", left)
+	srv.now += lingerTimeout
+	srv.sweep()
+	if remaining, _ := disconnectGroup(); remaining != 1 || slowLink.closed {
+		t.Errorf("%d clients are left, want the one on the slow link", remaining)
 	}
-	v.now += lingerMax
-	v.sweep()
-	if left, inDoubt := disconnectGroup(); left != 0 || inDoubt != 1 {
-		t.Errorf("at the limit, %d clients are left and %d in doubt, want 0 and 1", left, inDoubt)
+	srv.now += lingerMax
+	srv.sweep()
+	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 1 {
+		t.Errorf("at the limit, %d clients are left and %d in doubt, want 0 and 1", remaining, inDoubt)
 	}
 }
 
 // Output that is lost after the last answer to a write has arrived, such as events or the end of a TLS stream, leaves no doubt.
 func TestDrainForgetsDeliveredAnswers(t *testing.T) {
-	v := newServer(t)
-	lostEarly, lostLate := v.connected(), v.connected()
+	srv := newServer(t)
+	lostEarly, lostLate := srv.connected(), srv.connected()
 	lostEarly.write(1, wire.OpCreate, create("/a", 1))
 	lostLate.write(1, wire.OpCreate, create("/b", 1))
-	v.settle()
-	v.now += deliveryCheckEvery
+	srv.settle()
+	srv.now += deliveryCheckEvery
 	lostEarly.write(2, wire.OpPing, nil)
-	v.settle()
+	srv.settle()
 	lostEarly.undelivered = 20
-	disconnectGroup := v.s.TurnAway()
+	disconnectGroup := srv.service.TurnAway()
 	disconnectGroup()
 	lostLate.undelivered = 24
-	v.now += lingerTimeout
-	v.sweep()
-	if left, inDoubt := disconnectGroup(); left != 0 || inDoubt != 0 {
-		t.Errorf("%d clients are left and %d in doubt, although all have their answers", left, inDoubt)
+	srv.now += lingerTimeout
+	srv.sweep()
+	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 0 {
+		t.Errorf("%d clients are left and %d in doubt, although all have their answers", remaining, inDoubt)
 	}
 }
 
 // Without a quorum, the hold ends before the drain does.
 func TestDrainCountsClientsInDoubt(t *testing.T) {
-	v := newServer(t)
-	busy := v.connected()
-	v.connected()
+	srv := newServer(t)
+	busy := srv.connected()
+	srv.connected()
 	busy.write(1, wire.OpCreate, create("/accepted", 1))
 	busy.step()
-	disconnectGroup := v.s.TurnAway()
-	v.s.Hold()
-	v.s.LimitHold(time.Minute, true)
-	v.now += time.Minute
-	if left, inDoubt := disconnectGroup(); left != 0 || inDoubt != 1 {
-		t.Errorf("%d clients are left and %d in doubt, want 0 and 1", left, inDoubt)
+	disconnectGroup := srv.service.TurnAway()
+	srv.service.Hold()
+	srv.service.LimitHold(time.Minute, true)
+	srv.now += time.Minute
+	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 1 {
+		t.Errorf("%d clients are left and %d in doubt, want 0 and 1", remaining, inDoubt)
 	}
 }
 
 func TestClientsLeaveInGroups(t *testing.T) {
-	v := newServer(t)
+	srv := newServer(t)
 	for range 2*groupMin + 1 {
-		v.connected()
+		srv.connected()
 	}
-	disconnectGroup := v.s.TurnAway()
+	disconnectGroup := srv.service.TurnAway()
 	for _, want := range []int{groupMin, 2 * groupMin, 2*groupMin + 1} {
 		disconnectGroup()
-		if got := len(slices.DeleteFunc(slices.Clone(v.clients), func(p *peer) bool { return !p.ended })); got != want {
+		if got := len(slices.DeleteFunc(slices.Clone(srv.clients), func(client *peer) bool { return !client.writeClosed })); got != want {
 			t.Errorf("%d clients were disconnected, want %d", got, want)
 		}
 	}

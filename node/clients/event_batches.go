@@ -30,7 +30,7 @@ func (s *Service) WatchEvents(w tree.WatcherID, events *tree.Events) {
 	if s.batch == nil || s.batch.batch != events.Batch {
 		s.batch = &sharedBatch{batch: events.Batch}
 		s.batch.bytes = int64(events.Batch.Bytes())
-		s.batch.ofEvents = s.batch.bytes
+		s.batch.eventBytes = s.batch.bytes
 		for kind, watches := range events.Batch.All() {
 			s.Counters.Watchers[kind].Add(watches)
 			s.spent++
@@ -71,7 +71,7 @@ func (c *Conn) nextEvents() []byte {
 		return c.nextMissedEvents()
 	}
 	held := o.pieces[0].events
-	o.unsent = c.copyEvents(held, slices.Grow(takeBuffer(), outBufferKeep))
+	o.unsent = c.copyEvents(held, slices.Grow(takeBuffer(), reusedBufferBytesMax))
 	if held.Done() {
 		c.unpin(o.popPiece().shared)
 	}
@@ -80,7 +80,7 @@ func (c *Conn) nextEvents() []byte {
 
 func (c *Conn) copyEvents(held *heldEvents, empty []byte) []byte {
 	held.Guard = c.guard()
-	b, count := held.Append(empty, held.ids, outBufferKeep)
+	b, count := held.Append(empty, held.ids, reusedBufferBytesMax)
 	c.reportEvents()
 	c.s.Counters.WatchBytes.Add(uint64(len(b)))
 	c.stats.traffic.Sent += uint64(count)

@@ -36,33 +36,33 @@ type expiryBurst struct {
 }
 
 // Expired logs an expiry. The event loop calls it without a lock.
-func (s *Service) Expired(x *tree.Expiry) {
-	l := &s.expiries
+func (s *Service) Expired(expiry *tree.Expiry) {
+	state := &s.expiries
 	now := s.host.Now()
-	if l.lines == 0 || now-l.began >= expiryPeriod {
-		l.began = now
-		l.lines = 0
+	if state.lines == 0 || now-state.began >= expiryPeriod {
+		state.began = now
+		state.lines = 0
 	}
-	address := cmp.Or(x.Client.Address, "unknown")
-	if l.lines >= expiryLinesMax {
-		if l.expiryBurst == nil {
-			l.expiryBurst = &expiryBurst{began: now, clients: map[string]int{}, servers: map[string]int{}}
+	address := cmp.Or(expiry.Client.Address, "unknown")
+	if state.lines >= expiryLinesMax {
+		if state.expiryBurst == nil {
+			state.expiryBurst = &expiryBurst{began: now, clients: map[string]int{}, servers: map[string]int{}}
 		}
-		l.expiryBurst.add(x, address)
+		state.expiryBurst.add(expiry, address)
 		return
 	}
-	l.lines++
-	e := s.opt.Log.Info().Str("session", fmt.Sprintf("0x%x", x.Session.ID)).Str("client", address)
-	if len(x.Client.Identities) > 0 {
-		e.Str("identities", escaped(x.Client.Identities))
+	state.lines++
+	e := s.opt.Log.Info().Str("session", fmt.Sprintf("0x%x", expiry.Session.ID)).Str("client", address)
+	if len(expiry.Client.Identities) > 0 {
+		e.Str("identities", escaped(expiry.Client.Identities))
 	}
-	e.Uint32("client_server", uint32(x.Session.Owner))
-	if x.SilenceMs > 0 {
-		e.Int64("silence_ms", x.SilenceMs)
+	e.Uint32("client_server", uint32(expiry.Session.Owner))
+	if expiry.SilenceMs > 0 {
+		e.Int64("silence_ms", expiry.SilenceMs)
 	}
-	e.Int32("timeout_ms", x.Session.TimeoutMs).Int("ephemerals", x.Ephemerals)
-	if len(x.Examples) > 0 {
-		e.Str("paths", escaped(x.Examples))
+	e.Int32("timeout_ms", expiry.Session.TimeoutMs).Int("ephemerals", expiry.Ephemerals)
+	if len(expiry.Examples) > 0 {
+		e.Str("paths", escaped(expiry.Examples))
 	}
 	e.Msg("session expired: its client was silent for too long")
 }
@@ -77,24 +77,24 @@ func escaped(texts []string) string {
 	return strings.Join(list, ", ")
 }
 
-func (t *expiryBurst) add(x *tree.Expiry, address string) {
-	t.sessions++
-	t.ephemerals += x.Ephemerals
-	t.servers[strconv.Itoa(int(x.Session.Owner))]++
-	if len(t.clients) < burstAddressesMax || t.clients[address] > 0 {
-		t.clients[address]++
+func (b *expiryBurst) add(expiry *tree.Expiry, address string) {
+	b.sessions++
+	b.ephemerals += expiry.Ephemerals
+	b.servers[strconv.Itoa(int(expiry.Session.Owner))]++
+	if len(b.clients) < burstAddressesMax || b.clients[address] > 0 {
+		b.clients[address]++
 	}
 }
 
 // summarizeExpiries logs the expiries that got no line of their own.
 func (s *Service) summarizeExpiries(now time.Duration) {
-	t := s.expiries.expiryBurst
-	if t == nil || now-t.began < expirySummaryAfter {
+	burst := s.expiries.expiryBurst
+	if burst == nil || now-burst.began < expirySummaryAfter {
 		return
 	}
 	s.expiries.expiryBurst = nil
-	s.opt.Log.Warn().Int("sessions", t.sessions).Int("ephemerals", t.ephemerals).Str("clients", mostFrequent(t.clients)).
-		Str("client_servers", mostFrequent(t.servers)).Msg("more sessions expired; 'zabkeeper history --since 10m' lists each")
+	s.opt.Log.Warn().Int("sessions", burst.sessions).Int("ephemerals", burst.ephemerals).Str("clients", mostFrequent(burst.clients)).
+		Str("client_servers", mostFrequent(burst.servers)).Msg("more sessions expired; 'zabkeeper history --since 10m' lists each")
 }
 
 func mostFrequent(counts map[string]int) string {
@@ -108,12 +108,12 @@ func mostFrequent(counts map[string]int) string {
 }
 
 // expireLocally closes and logs a local session that has expired.
-func (s *Service) expireLocally(l *localSession, now time.Duration) {
-	x := tree.Expiry{Session: tree.Session{ID: l.id, TimeoutMs: int32(l.timeout.Milliseconds()), Owner: s.opt.Server},
-		SilenceMs: (now - l.deadline + l.timeout).Milliseconds()}
-	if l.conn != nil {
-		x.Client = l.conn.Client()
-		l.conn.closeGracefully()
+func (s *Service) expireLocally(session *localSession, now time.Duration) {
+	expiry := tree.Expiry{Session: tree.Session{ID: session.id, TimeoutMs: int32(session.timeout.Milliseconds()), Owner: s.opt.Server},
+		SilenceMs: (now - session.deadline + session.timeout).Milliseconds()}
+	if session.conn != nil {
+		expiry.Client = session.conn.Client()
+		session.conn.closeGracefully()
 	}
-	s.Expired(&x)
+	s.Expired(&expiry)
 }

@@ -20,17 +20,17 @@ import (
 // server is a Service whose environment the test controls: the clock, the event loop, and the order in which
 // workers step.
 type server struct {
-	t       testing.TB
-	s       *Service
-	now     time.Duration
-	started []worker.Worker
-	submits []byte // not applied yet
-	round   uint64 // of read indexes
-	asked   bool   // a read index was requested
-	wakes   int    // calls of Wake
-	zxid    zxid.Zxid
-	res     tree.Result
-	clients []*peer
+	t                  testing.TB
+	service            *Service
+	now                time.Duration
+	started            []worker.Worker
+	submits            []byte // not applied yet
+	round              uint64 // the current round of read indexes
+	readIndexRequested bool   // a read index was requested
+	wakes              int    // calls of Wake
+	zxid               zxid.Zxid
+	result             tree.Result
+	clients            []*peer
 }
 
 func newServer(t testing.TB, change ...func(*Options)) *server {
@@ -46,91 +46,91 @@ func newServer(t testing.TB, change ...func(*Options)) *server {
 	}
 	first := replica.NewState()
 	first.Watches = tree.NewWatchRegistry()
-	v := &server{t: t, now: time.Second, round: 1, zxid: zxid.New(1, 0)}
-	v.s = New(o, v, state.New(first), v)
-	v.s.SetMode(state.ReadWrite, false)
-	return v
+	srv := &server{t: t, now: time.Second, round: 1, zxid: zxid.New(1, 0)}
+	srv.service = New(o, srv, state.New(first), srv)
+	srv.service.SetMode(state.ReadWrite, false)
+	return srv
 }
 
 // Now, WallMs, Random and Start implement worker.Host.
-func (v *server) Now() time.Duration { return v.now }
-func (v *server) WallMs() int64      { return int64(v.now / time.Millisecond) }
-func (v *server) Random(b []byte)    { clear(b) }
+func (srv *server) Now() time.Duration { return srv.now }
+func (srv *server) WallMs() int64      { return int64(srv.now / time.Millisecond) }
+func (srv *server) Random(b []byte)    { clear(b) }
 
-func (v *server) Start(_ string, w worker.Worker) (wake func()) {
-	v.started = append(v.started, w)
+func (srv *server) Start(_ string, w worker.Worker) (wake func()) {
+	srv.started = append(srv.started, w)
 	return func() {}
 }
 
 // Submit, ReadIndex and Wake implement Loop.
-func (v *server) Submit(framed []byte) { v.submits = append(v.submits, framed...) }
-func (v *server) Wake(bool)            { v.wakes++ }
+func (srv *server) Submit(framed []byte) { srv.submits = append(srv.submits, framed...) }
+func (srv *server) Wake(bool)            { srv.wakes++ }
 
-func (v *server) ReadIndex() uint64 {
-	v.asked = true
-	return v.round
+func (srv *server) ReadIndex() uint64 {
+	srv.readIndexRequested = true
+	return srv.round
 }
 
 // apply applies submitted transactions: the first n, or all.
-func (v *server) apply(n int) {
-	v.s.state.Lock()
-	for ; n != 0 && len(v.submits) > 0; n-- {
-		encoded, _, _ := tree.CutFramed(v.submits)
+func (srv *server) apply(n int) {
+	srv.service.state.Lock()
+	for ; n != 0 && len(srv.submits) > 0; n-- {
+		encoded, _, _ := tree.CutFramed(srv.submits)
 		var txn tree.Transaction
 		if err := tree.DecodeTransaction(encoded, &txn); err != nil {
-			v.t.Fatal(err)
+			srv.t.Fatal(err)
 		}
-		v.zxid++
-		st := v.s.state.Current()
-		st.Zxid = v.zxid
-		st.Spans = record.ExtendSpans(st.Spans, v.zxid)
-		st.Tree.Apply(v.zxid, &txn, st.Watches, v.s, &v.res)
-		v.s.Reply(txn.Request, v.zxid, &txn, &v.res)
-		if !v.res.Failed() {
+		srv.zxid++
+		st := srv.service.state.Current()
+		st.Zxid = srv.zxid
+		st.Spans = record.ExtendSpans(st.Spans, srv.zxid)
+		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
+		srv.service.Reply(txn.Request, srv.zxid, &txn, &srv.result)
+		if !srv.result.Failed() {
 			switch txn.Op {
 			case tree.OpCreateSession, tree.OpAttachSession:
-				v.s.SessionMoved(v.res.Session.ID, txn.Origin, txn.Request)
+				srv.service.SessionMoved(srv.result.Session.ID, txn.Origin, txn.Request)
 			case tree.OpCloseSession:
-				v.s.SessionClosed(&v.res)
+				srv.service.SessionClosed(&srv.result)
 			default:
-				v.s.Written(&txn, &v.res)
+				srv.service.Written(&txn, &srv.result)
 			}
 		}
-		_, v.submits, _ = tree.CutFramed(v.submits) // there may be new ones by now
+		_, srv.submits, _ = tree.CutFramed(srv.submits) // there may be new ones by now
 	}
-	v.s.state.NoteApplied()
-	v.s.state.Unlock()
-	v.s.Flush(false)
+	srv.service.state.NoteApplied()
+	srv.service.state.Unlock()
+	srv.service.Flush(false)
 }
 
-// grant answers the syncs that asked for a read index.
-func (v *server) grant() {
-	v.asked = false
-	v.round++
-	v.s.state.RLock()
-	v.s.ReadIndexReached(v.round - 1)
-	v.s.state.RUnlock()
-	v.s.Flush(false)
+// grantReadIndex answers the syncs that asked for a read index.
+func (srv *server) grantReadIndex() {
+	srv.readIndexRequested = false
+	srv.round++
+	srv.service.state.RLock()
+	srv.service.ReadIndexReached(srv.round - 1)
+	srv.service.state.RUnlock()
+	srv.service.Flush(false)
 }
 
 // settle steps all workers until nothing more happens.
-func (v *server) settle() {
+func (srv *server) settle() {
 	for moved := true; moved; {
 		moved = false
-		for _, w := range v.started {
+		for _, w := range srv.started {
 			for w.Step().State == worker.Again {
 				moved = true
 			}
 		}
-		for _, p := range v.clients {
-			moved = p.step() || moved
+		for _, client := range srv.clients {
+			moved = client.step() || moved
 		}
-		if len(v.submits) > 0 {
-			v.apply(-1)
+		if len(srv.submits) > 0 {
+			srv.apply(-1)
 			moved = true
 		}
-		if v.asked {
-			v.grant()
+		if srv.readIndexRequested {
+			srv.grantReadIndex()
 			moved = true
 		}
 	}
@@ -138,17 +138,17 @@ func (v *server) settle() {
 
 // peer is a client and the socket between it and its server.
 type peer struct {
-	v      *server
-	c      *Conn
-	in     []byte // sent by the client, but not read by the server yet
-	left   bool   // the client has disconnected
-	out    []byte // received by the client
-	room   int    // free space in the socket for output
-	rest   []byte // output that waits for the socket
-	awake  bool
-	state  worker.State
-	closed bool
-	ended  bool // the server has closed its sending side
+	srv           *server
+	conn          *Conn
+	in            []byte       // sent by the client, but not read by the server yet
+	disconnected  bool         // the client has disconnected
+	out           []byte       // received by the client
+	sendSpace     int          // free space in the socket for output
+	pendingOutput []byte       // output that waits for the socket
+	awake         bool         // Wake was called since the last step
+	state         worker.State // the result of the last step
+	closed        bool         // the server has closed the socket
+	writeClosed   bool         // the server has closed its sending side
 
 	recalled bool // the server has taken the client back from another cluster
 
@@ -156,14 +156,14 @@ type peer struct {
 	undelivered int  // bytes that the socket has accepted, and the client's machine has not got
 }
 
-func (v *server) dial() *peer {
-	v.t.Helper()
-	p := &peer{v: v, room: 1 << 30, awake: true}
-	if p.c = v.s.Open(p, auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5"); p.c == nil {
-		v.t.Fatal("refused")
+func (srv *server) dial() *peer {
+	srv.t.Helper()
+	client := &peer{srv: srv, sendSpace: 1 << 30, awake: true}
+	if client.conn = srv.service.Open(client, auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5"); client.conn == nil {
+		srv.t.Fatal("refused")
 	}
-	v.clients = append(v.clients, p)
-	return p
+	srv.clients = append(srv.clients, client)
+	return client
 }
 
 // step steps the connection once and reports whether there was anything to do.
@@ -176,36 +176,36 @@ func (p *peer) step() bool {
 			return false
 		}
 	case worker.Input:
-		if len(p.in) == 0 && !p.left && !p.closed {
+		if len(p.in) == 0 && !p.disconnected && !p.closed {
 			return false
 		}
-		if p.left || p.closed {
-			p.c.Buffer()
-			p.c.Received(0, errors.New("the connection is closed"))
+		if p.disconnected || p.closed {
+			p.conn.Buffer()
+			p.conn.Received(0, errors.New("the connection is closed"))
 			break
 		}
-		n := copy(p.c.Buffer(), p.in)
+		n := copy(p.conn.Buffer(), p.in)
 		p.in = p.in[n:]
-		p.c.Received(n, nil)
+		p.conn.Received(n, nil)
 	}
 	p.awake = false
-	p.state = p.c.Step().State
+	p.state = p.conn.Step().State
 	return true
 }
 
 func (p *peer) Send(b []byte) (int, error) {
-	n := min(len(b), p.room)
-	p.room -= n
+	n := min(len(b), p.sendSpace)
+	p.sendSpace -= n
 	p.out = append(p.out, b[:n]...)
 	return n, nil
 }
 
-func (p *peer) SendRest(b []byte) { p.rest = append([]byte(nil), b...) }
-func (p *peer) CloseWrite()       { p.ended = true }
+func (p *peer) SendRest(b []byte) { p.pendingOutput = append([]byte(nil), b...) }
+func (p *peer) CloseWrite()       { p.writeClosed = true }
 func (p *peer) Close()            { p.closed = true }
 func (p *peer) Wake()             { p.awake = true }
 
-func (p *peer) HungUp() bool     { return p.hungUp || p.left }
+func (p *peer) HungUp() bool     { return p.hungUp || p.disconnected }
 func (p *peer) Undelivered() int { return p.undelivered }
 
 // The other cluster never answers.
@@ -214,13 +214,13 @@ func (p *peer) Recall()                  { p.recalled = true }
 
 // allowOutput lets the client read this many bytes.
 func (p *peer) allowOutput(n int) {
-	p.room += n
-	if k := min(len(p.rest), p.room); k > 0 {
-		p.out = append(p.out, p.rest[:k]...)
-		p.rest, p.room = p.rest[k:], p.room-k
-		if len(p.rest) == 0 {
-			p.rest = nil
-			p.c.Sent(nil)
+	p.sendSpace += n
+	if accepted := min(len(p.pendingOutput), p.sendSpace); accepted > 0 {
+		p.out = append(p.out, p.pendingOutput[:accepted]...)
+		p.pendingOutput, p.sendSpace = p.pendingOutput[accepted:], p.sendSpace-accepted
+		if len(p.pendingOutput) == 0 {
+			p.pendingOutput = nil
+			p.conn.Sent(nil)
 		}
 	}
 }
@@ -251,17 +251,17 @@ func (p *peer) replies() (list []string) {
 	return list
 }
 
-// hello sends the client's connect request, with an earlier session if there is one.
-func (p *peer) hello(session wire.ConnectResponse) wire.ConnectResponse {
+// connect sends the client's connect request, with an earlier session if there is one.
+func (p *peer) connect(session wire.ConnectResponse) wire.ConnectResponse {
 	req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:]}
 	p.in = wire.EndFrame(req.Append(wire.BeginFrame(p.in)), 0)
-	p.v.settle()
-	return p.welcome()
+	p.srv.settle()
+	return p.readConnectResponse()
 }
 
-// welcome reads the reply to hello.
-func (p *peer) welcome() (answer wire.ConnectResponse) {
-	p.v.t.Helper()
+// readConnectResponse reads the reply to a connect request.
+func (p *peer) readConnectResponse() (answer wire.ConnectResponse) {
+	p.srv.t.Helper()
 	if len(p.out) < 4 {
 		return answer
 	}
@@ -273,13 +273,13 @@ func (p *peer) welcome() (answer wire.ConnectResponse) {
 }
 
 // connected returns a client with a session.
-func (v *server) connected() *peer {
-	v.t.Helper()
-	p := v.dial()
-	if a := p.hello(wire.ConnectResponse{}); a.SessionID == 0 {
-		v.t.Fatal("no session")
+func (srv *server) connected() *peer {
+	srv.t.Helper()
+	client := srv.dial()
+	if answer := client.connect(wire.ConnectResponse{}); answer.SessionID == 0 {
+		srv.t.Fatal("no session")
 	}
-	return p
+	return client
 }
 
 func create(path string, size int) []byte {

@@ -6,7 +6,8 @@ import "sync"
 // reconnects. So if a connection got an error for a watch or a lock, the server closes it once memory is free again. Its
 // session continues (decision 32).
 
-// reconnectLimits says, for each Part, below how many bytes a connection is closed; 0 for never.
+// reconnectLimits has a number of bytes for each Part. The connection is closed when the usage of that part falls below it;
+// 0 for never.
 type reconnectLimits [parts]int64
 
 func (r *reconnectLimits) isDue(usage *[parts]Usage) bool {
@@ -18,30 +19,30 @@ func (r *reconnectLimits) isDue(usage *[parts]Usage) bool {
 	return false
 }
 
-// highestReconnectLimits has the highest marks of all connections, so that a sweep seldom has to visit them. Its lock may be taken while any other is
-// held.
+// highestReconnectLimits has the highest reconnectLimits of all connections, so that a sweep seldom has to visit them. Its
+// lock may be taken while any other is held.
 type highestReconnectLimits struct {
 	mu      sync.Mutex
 	highest reconnectLimits
 }
 
-func (rs *highestReconnectLimits) add(r reconnectLimits) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
+func (h *highestReconnectLimits) add(r reconnectLimits) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	for part, below := range r {
-		rs.highest[part] = max(rs.highest[part], below)
+		h.highest[part] = max(h.highest[part], below)
 	}
 }
 
-func (rs *highestReconnectLimits) take() reconnectLimits {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	highest := rs.highest
-	rs.highest = reconnectLimits{}
+func (h *highestReconnectLimits) take() reconnectLimits {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	highest := h.highest
+	h.highest = reconnectLimits{}
 	return highest
 }
 
-// reconnectBelow has the connection closed when a part has fewer than these bytes. mu is held.
+// reconnectBelow makes a later sweep close the connection, once the part uses fewer than these bytes. mu is held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {
 	c.reconnectLimits[part] = bytes
 	c.s.highestReconnectLimits.add(c.reconnectLimits)

@@ -40,20 +40,20 @@ type frameBudgets struct {
 const mediumFrameBytes = 160 << 10
 
 // init gives bytesMax to large frames, and smaller shares to the others.
-func (in *frameBudgets) init(bytesMax int) {
-	in.small.bytesMax = bytesMax / 16
-	in.medium.bytesMax = bytesMax / 4
-	in.large.bytesMax = bytesMax
-	in.unauthenticated.bytesMax = unauthenticatedBytesMax
+func (b *frameBudgets) init(bytesMax int) {
+	b.small.bytesMax = bytesMax / 16
+	b.medium.bytesMax = bytesMax / 4
+	b.large.bytesMax = bytesMax
+	b.unauthenticated.bytesMax = unauthenticatedBytesMax
 }
 
-func (in *frameBudgets) all() [4]*frameBudget {
-	return [...]*frameBudget{&in.small, &in.medium, &in.large, &in.unauthenticated}
+func (b *frameBudgets) all() [4]*frameBudget {
+	return [...]*frameBudget{&b.small, &b.medium, &b.large, &b.unauthenticated}
 }
 
 // contended reports whether the frames of clients with a session wait for memory.
-func (in *frameBudgets) contended() bool {
-	return in.small.contended.Load() || in.medium.contended.Load() || in.large.contended.Load()
+func (b *frameBudgets) contended() bool {
+	return b.small.contended.Load() || b.medium.contended.Load() || b.large.contended.Load()
 }
 
 // unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
@@ -71,63 +71,63 @@ type claim struct {
 // stalledAfter is how long a client may neither send nor read while others wait for its memory.
 const stalledAfter = 5 * time.Second
 
-func (in *frameBudget) add(cl *claim) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.waiting = append(in.waiting, cl)
-	in.grant()
+func (b *frameBudget) add(cl *claim) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waiting = append(b.waiting, cl)
+	b.grant()
 }
 
 // remove ends a claim, whether or not it was granted, and wakes the connections that get its memory.
-func (in *frameBudget) remove(cl *claim) {
-	isIt := func(other *claim) bool { return other == cl }
-	in.mu.Lock()
+func (b *frameBudget) remove(cl *claim) {
+	isClaim := func(other *claim) bool { return other == cl }
+	b.mu.Lock()
 	if cl.granted.Load() {
-		in.bytes -= cl.bytes
-		in.granted = slices.DeleteFunc(in.granted, isIt)
+		b.bytes -= cl.bytes
+		b.granted = slices.DeleteFunc(b.granted, isClaim)
 	} else {
-		in.waiting = slices.DeleteFunc(in.waiting, isIt)
+		b.waiting = slices.DeleteFunc(b.waiting, isClaim)
 	}
-	next := in.grant()
-	in.mu.Unlock()
+	next := b.grant()
+	b.mu.Unlock()
 	for _, c := range next {
 		c.socket.Wake()
 	}
 }
 
 // grant grants the oldest claims that fit, and returns their connections. A single claim always fits. mu is held.
-func (in *frameBudget) grant() (conns []*Conn) {
-	for len(in.waiting) > 0 {
-		first := in.waiting[0]
-		if in.bytes > 0 && in.bytes+first.bytes > in.bytesMax {
+func (b *frameBudget) grant() (conns []*Conn) {
+	for len(b.waiting) > 0 {
+		first := b.waiting[0]
+		if b.bytes > 0 && b.bytes+first.bytes > b.bytesMax {
 			break
 		}
-		in.waiting[0] = nil
-		in.waiting = in.waiting[1:]
-		in.bytes += first.bytes
-		in.granted = append(in.granted, first)
+		b.waiting[0] = nil
+		b.waiting = b.waiting[1:]
+		b.bytes += first.bytes
+		b.granted = append(b.granted, first)
 		first.granted.Store(true)
 		conns = append(conns, first.conn)
 	}
-	in.contended.Store(len(in.waiting) > 0)
+	b.contended.Store(len(b.waiting) > 0)
 	return conns
 }
 
 // isBusy reports whether more than half of the budget is taken, or claims wait for it.
-func (in *frameBudget) isBusy() bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.bytes > in.bytesMax/2 || len(in.waiting) > 0
+func (b *frameBudget) isBusy() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.bytes > b.bytesMax/2 || len(b.waiting) > 0
 }
 
 // stalled returns the claims whose clients send nothing although others wait for the memory.
-func (in *frameBudget) stalled(now time.Duration) (list []*claim) {
-	if !in.contended.Load() {
+func (b *frameBudget) stalled(now time.Duration) (list []*claim) {
+	if !b.contended.Load() {
 		return nil
 	}
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	for _, cl := range in.granted {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, cl := range b.granted {
 		since := time.Duration(cl.silentSince.Load())
 		if since > 0 && now-since >= stalledAfter {
 			list = append(list, cl)
@@ -139,8 +139,8 @@ func (in *frameBudget) stalled(now time.Duration) (list []*claim) {
 // closeStalled closes the connections that keep others from sending long requests. Their sessions continue.
 func (s *Service) closeStalled(now time.Duration) {
 	var stalled []*claim
-	for _, in := range s.frameBudgets.all() {
-		stalled = append(stalled, in.stalled(now)...)
+	for _, budget := range s.frameBudgets.all() {
+		stalled = append(stalled, budget.stalled(now)...)
 	}
 	for _, cl := range stalled {
 		cl.silentSince.Store(0)
@@ -156,7 +156,7 @@ func (c *Conn) moreOfLongFrame() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage >= draining {
-		return c.end()
+		return c.endInput()
 	}
 	if reason := c.frameMustWait(); reason != flow.None {
 		return c.pause(reason)
@@ -168,8 +168,8 @@ func (c *Conn) moreOfLongFrame() worker.State {
 // awaitClient notes that the frame keeps its memory until the client does something.
 func (cl *claim) awaitClient() { cl.silentSince.Store(int64(max(cl.conn.s.host.Now(), 1))) }
 
-// ownFrameBudget returns the budget from which the connection claims memory. A claim costs a client only four bytes, so those without a session or a
-// required login must not compete with the others. mu is held.
+// ownFrameBudget returns the budget from which the connection claims memory. A client needs to send only four bytes to make
+// a claim, so clients without a session or a required login must not compete with the others. mu is held.
 func (c *Conn) ownFrameBudget() *frameBudget {
 	switch {
 	case !c.connected, !c.admitted && !c.isAdmitted(auth.UseTree):
@@ -192,7 +192,7 @@ func (c *Conn) endClaim() {
 	c.claim = nil
 }
 
-// queueUnit is the step in which queues are counted, so that short queues cost no shared counter.
+// queueUnit is the step in which queues are counted, so that short queues need not update the shared counter.
 const queueUnit = 16 << 10
 
 // countQueue updates Service.queued. Writes in flight are not part of it, because the admission counts them. mu is held.

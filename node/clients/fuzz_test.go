@@ -22,18 +22,18 @@ func FuzzClientBytes(f *testing.F) {
 	f.Add(true, []byte{0, 0x0f, 0xff, 0xff, 1})
 	f.Add(true, []byte{0x80, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, connected bool, sent []byte) {
-		v := newServer(t)
-		var p *peer
+		srv := newServer(t)
+		var client *peer
 		if connected {
-			p = v.connected()
+			client = srv.connected()
 		} else {
-			p = v.dial()
+			client = srv.dial()
 		}
-		p.in = append(p.in, sent...)
+		client.in = append(client.in, sent...)
 		n := allocation.Bytes(func() {
-			v.settle()
-			p.left = true
-			v.settle()
+			srv.settle()
+			client.disconnected = true
+			srv.settle()
 		})
 		if limit := uint64(300*len(sent) + 256<<10); n > limit {
 			t.Errorf("%d bytes allocated for %d, want at most %d", n, len(sent), limit)

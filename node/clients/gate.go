@@ -29,8 +29,8 @@ func (c *Conn) isAdmitted(need auth.Need) bool {
 	return c.s.gate().Admit(need, &c.from, c.idList) == nil
 }
 
-// requireAdmission asks the gate for a request that needs its consent. It logs and returns the refusal, or returns nil.
-// mu is held.
+// requireAdmission asks the gate whether the client may make a request that has this need. It logs and returns the refusal,
+// or returns nil. mu is held.
 func (c *Conn) requireAdmission(need auth.Need) *auth.RefusalError {
 	return c.s.logRefusal(c.s.gate().Admit(need, &c.from, c.idList), c.remote)
 }
@@ -78,8 +78,8 @@ func isInvitation(op tree.Op, body []byte) bool {
 
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can
-// make up a login and take an open root, so the access lists of all other znodes must give the owner the permissions in
-// everywhere.
+// make up a login and take an open root, so the access lists of all other znodes must also give the owner the permissions in
+// the parameter everywhere.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connectio
 	gate := s.gate()
 	need := auth.UseTree
 	if auth.IsSuper(ids) {
-		need = auth.Connect // a request has only one login, and SASL cannot be that
+		need = auth.Connect // a request has only one login, so it cannot also have a SASL login
 	}
 	if refusal := gate.Admit(need, from, ids); refusal != nil {
 		return s.logRefusal(refusal, remote)

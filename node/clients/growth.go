@@ -39,11 +39,11 @@ func (c *Conn) admitsSession(req *wire.ConnectRequest) bool {
 	if bytes <= limit/2 {
 		return true
 	}
-	few := c.s.sessionRequests.add(c.from.Address, c.s.host.Now())
+	askedForFew := c.s.sessionRequests.add(c.from.Address, c.s.host.Now())
 	if bytes <= limit {
 		return true
 	}
-	if few && bytes <= limit+limit/8 {
+	if askedForFew && bytes <= limit+limit/8 {
 		return true
 	}
 	if bytes <= limit+limit/4 && (req.Operator || c.isAdmitted(auth.Manage)) {
@@ -62,12 +62,12 @@ type sessionRequests struct {
 }
 
 const (
-	sessionRequestsPeriod = time.Minute
-	sessionRequestsFew    = 20
-	sessionRequestsMax    = 4096 // addresses
+	sessionRequestsPeriod    = time.Minute
+	sessionRequestsAllowance = 20
+	sessionRequestsMax       = 4096 // addresses
 )
 
-// add counts a request, and reports whether the address has made few.
+// add counts a request, and reports whether the address is still within its allowance.
 func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -75,8 +75,8 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 		// Addresses that asked for many start with their allowance used up, or they would take the reserve again.
 		next := map[string]int{}
 		for address, count := range n.counts {
-			if count > 2*sessionRequestsFew && now-n.since < 2*sessionRequestsPeriod {
-				next[address] = sessionRequestsFew
+			if count > 2*sessionRequestsAllowance && now-n.since < 2*sessionRequestsPeriod {
+				next[address] = sessionRequestsAllowance
 			}
 		}
 		n.since = now
@@ -85,7 +85,7 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 	if len(n.counts) < sessionRequestsMax || n.counts[address] > 0 {
 		n.counts[address]++
 	}
-	return n.counts[address] <= sessionRequestsFew
+	return n.counts[address] <= sessionRequestsAllowance
 }
 
 func (n *sessionRequests) all() map[string]int {

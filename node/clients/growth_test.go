@@ -20,7 +20,7 @@ func watching(path string) []byte {
 // call sends a request and returns the error of its reply.
 func (p *peer) call(op wire.OpCode, body []byte) string {
 	p.write(1, op, body)
-	p.v.settle()
+	p.srv.settle()
 	return strings.TrimPrefix(strings.Join(p.replies(), " "), "1:")
 }
 
@@ -37,18 +37,18 @@ func logs(t *testing.T, log *bytes.Buffer, words ...string) {
 
 func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
 	var log bytes.Buffer
-	v := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*ConnectionBytes, zerolog.New(&log) })
+	srv := newServer(t, func(o *Options) { o.SessionsBytesMax, o.Log = 100*ConnectionBytes, zerolog.New(&log) })
 	connect := func(address string, req wire.ConnectRequest) wire.ConnectResponse {
-		p := &peer{v: v, room: 1 << 30, awake: true}
-		p.c = v.s.Open(p, auth.Connection{Address: address}, address+":1")
-		v.clients = append(v.clients, p)
+		client := &peer{srv: srv, sendSpace: 1 << 30, awake: true}
+		client.conn = srv.service.Open(client, auth.Connection{Address: address}, address+":1")
+		srv.clients = append(srv.clients, client)
 		req.TimeoutMs = 10_000
-		p.in = wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
-		v.settle()
-		answer := p.welcome()
+		client.in = wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
+		srv.settle()
+		answer := client.readConnectResponse()
 		if answer.SessionID == 0 {
-			p.left = true
-			v.settle()
+			client.disconnected = true
+			srv.settle()
 		}
 		return answer
 	}
@@ -72,28 +72,28 @@ func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
 	if connect("10.0.0.1", wire.ConnectRequest{Operator: true}).SessionID == 0 {
 		t.Error("an operator got no session")
 	}
-	v.s.Sweep(0)
+	srv.service.Sweep(0)
 	logs(t, &log, "memory for the sessions", `"largest_client":"10.0.0.1"`)
 	logs(t, &log, "a new session was refused", "10.0.0.1:1")
 }
 
 func TestWarningsNameSubtreeClientAndQuota(t *testing.T) {
 	var log bytes.Buffer
-	v := newServer(t, func(o *Options) { o.TreeBytesMax, o.Log = 100_000, zerolog.New(&log) })
-	p := v.connected()
+	srv := newServer(t, func(o *Options) { o.TreeBytesMax, o.Log = 100_000, zerolog.New(&log) })
+	client := srv.connected()
 	limits := wire.CreateRequest{Path: []byte("/zookeeper/quota/app/zookeeper_limits"), Data: []byte("count=5,bytes=-1"),
 		ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
 	for _, body := range [][]byte{create("/app", 0), create("/app/jobs", 0), create("/zookeeper/quota/app", 0), limits.Append(nil)} {
-		p.call(wire.OpCreate, body)
+		client.call(wire.OpCreate, body)
 	}
-	if v.s.Sweep(0); log.Len() > 0 && strings.Contains(log.String(), "warn") {
+	if srv.service.Sweep(0); log.Len() > 0 && strings.Contains(log.String(), "warn") {
 		t.Fatalf("a small tree causes a warning: %s", &log)
 	}
 	for i := range 8 {
-		p.call(wire.OpCreate, create(fmt.Sprint("/app/jobs/", i), 10_000))
+		client.call(wire.OpCreate, create(fmt.Sprint("/app/jobs/", i), 10_000))
 	}
-	v.s.Sweep(0)
-	v.s.Sweep(0)
+	srv.service.Sweep(0)
+	srv.service.Sweep(0)
 	logs(t, &log, "memory for the tree", `"largest_subtree":"/app/jobs"`, `"largest_client":"10.0.0.1:5"`)
 	logs(t, &log, "exceeds a quota", "/app", "10.0.0.1:5")
 	if n := strings.Count(log.String(), `"warn"`); n != 2 {
@@ -105,46 +105,46 @@ func TestWarningsNameSubtreeClientAndQuota(t *testing.T) {
 // server keeps them once.
 func TestBatchedEvents(t *testing.T) {
 	const nodes = 3000
-	v := newServer(t)
-	writer := v.connected()
+	srv := newServer(t)
+	writer := srv.connected()
 	var watchers []*peer
 	for range 20 {
-		p := v.connected()
-		p.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/"), Mode: int32(wire.WatchRecursive)}).Append(nil))
-		p.room = 0
-		watchers = append(watchers, p)
+		client := srv.connected()
+		client.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/"), Mode: int32(wire.WatchRecursive)}).Append(nil))
+		client.sendSpace = 0
+		watchers = append(watchers, client)
 	}
-	few := v.connected()
+	few := srv.connected()
 	few.call(wire.OpExists, watching(fmt.Sprint("/", nodes-1)))
 	var multi []byte
 	for i := range nodes {
 		multi = append(wire.AppendMultiOp(multi, wire.OpCreate), create(fmt.Sprint("/", i), 0)...)
 	}
 	writer.call(wire.OpMulti, wire.AppendMultiEnd(multi))
-	if unread := v.s.unread.Load(); unread == 0 || unread > 3*nodes*100 {
+	if unread := srv.service.unread.Load(); unread == 0 || unread > 3*nodes*100 {
 		t.Errorf("%d bytes count as unread", unread)
 	}
 	if got := few.replies(); !slices.Equal(got, []string{"event"}) {
 		t.Errorf("the client with one watch got %q", got)
 	}
-	for _, p := range watchers {
-		p.write(1, wire.OpGetData, get("/0"))
+	for _, client := range watchers {
+		client.write(1, wire.OpGetData, get("/0"))
 	}
-	v.settle()
+	srv.settle()
 	writer.call(wire.OpSetData, set("/0"))
-	watchers[0].left = true
-	watchers[1].c.closeGracefully()
-	for _, p := range watchers[1:] {
-		p.allowOutput(1 << 30)
+	watchers[0].disconnected = true
+	watchers[1].conn.closeGracefully()
+	for _, client := range watchers[1:] {
+		client.allowOutput(1 << 30)
 	}
-	v.settle()
-	for i, p := range watchers[1:] {
-		got := p.replies()
+	srv.settle()
+	for i, client := range watchers[1:] {
+		got := client.replies()
 		if reply := slices.Index(got, "1:0"); len(got) != nodes+2 || reply < nodes {
 			t.Errorf("watcher %d got %d frames, and its reply after %d of them", i+1, len(got), reply)
 		}
 	}
-	if unread := v.s.unread.Load(); unread != 0 || !watchers[1].ended {
-		t.Errorf("%d bytes still count as unread; the connection that was to close has ended: %t", unread, watchers[1].ended)
+	if unread := srv.service.unread.Load(); unread != 0 || !watchers[1].writeClosed {
+		t.Errorf("%d bytes still count as unread; the connection that was to close has ended: %t", unread, watchers[1].writeClosed)
 	}
 }

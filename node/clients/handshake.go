@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// hello is what a connection keeps of the client's connect request while it gets its session.
-type hello struct {
+// connectRequest is what a connection keeps of the client's connect request while it gets its session.
+type connectRequest struct {
 	session   uint64 // 0 for a new one
 	timeoutMs int32
 	password  [wire.PasswordBytes]byte
@@ -29,7 +29,7 @@ type hello struct {
 func (c *Conn) connect() worker.State {
 	payload, ok := c.in.frame(c.frameBytesMax)
 	if ok && payload == nil {
-		return c.more()
+		return c.awaitInput()
 	}
 	c.isClient.Store(true) // before the mode is read, so that SetMode finds it
 	if !ok {
@@ -77,7 +77,7 @@ func (c *Conn) connect() worker.State {
 // rejectConnection closes the connection without an answer, which makes a client try its next server.
 func (c *Conn) rejectConnection() worker.State {
 	c.closeGracefully()
-	return c.end()
+	return c.endInput()
 }
 
 // modeAdmits reports whether a server in this mode serves the client that sent req.
@@ -100,13 +100,13 @@ func (c *Conn) beginAttach(req *wire.ConnectRequest, mode state.Mode) {
 	c.hasReadOnly = req.HasReadOnly
 	c.command = req.Operator
 	c.hidden = mode == state.Hidden
-	c.hello = &hello{session: uint64(req.SessionID), timeoutMs: c.s.clampTimeout(req.TimeoutMs), mode: mode}
+	c.connectRequest = &connectRequest{session: uint64(req.SessionID), timeoutMs: c.s.clampTimeout(req.TimeoutMs), mode: mode}
 	if len(req.Password) == wire.PasswordBytes {
-		copy(c.hello.password[:], req.Password)
+		copy(c.connectRequest.password[:], req.Password)
 	}
 	c.deadline.Store(0)
-	timeout := time.Duration(c.hello.timeoutMs) * time.Millisecond
-	c.waitsUntil.Store(int64(c.s.host.Now() + min(leaderSoon, timeout/4)))
+	timeout := time.Duration(c.connectRequest.timeoutMs) * time.Millisecond
+	c.waitsUntil.Store(int64(c.s.host.Now() + min(leaderWaitMax, timeout/4)))
 	c.phase = attaching
 }
 
@@ -119,7 +119,7 @@ func (c *Conn) awaitLeader() worker.State {
 	defer c.mu.Unlock()
 	switch {
 	case c.stage >= draining:
-		return c.end()
+		return c.endInput()
 	case c.s.state.Mode() != state.Closed:
 		return worker.Again
 	}
@@ -141,32 +141,32 @@ func (s *Service) clampTimeout(ms int32) int32 {
 // attach creates the session, or takes it over from an earlier connection. It is called again until that has
 // succeeded or failed.
 func (c *Conn) attach() worker.State {
-	if c.sessionMustWait(c.hello) {
+	if c.sessionMustWait(c.connectRequest) {
 		return worker.Parked
 	}
-	if !c.hello.submitted && c.abandonedByClient() {
+	if !c.connectRequest.submitted && c.abandonedByClient() {
 		c.abort()
-		return c.end()
+		return c.endInput()
 	}
-	if !c.hello.submitted {
-		outcome := c.attachLocal(c.hello)
+	if !c.connectRequest.submitted {
+		outcome := c.attachLocal(c.connectRequest)
 		if outcome == localUnknown {
-			c.submitSession(c.hello)
+			c.submitSession(c.connectRequest)
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.stage >= draining:
-		return c.end()
+		return c.endInput()
 	case c.attachAgain:
 		c.attachAgain = false
-		c.hello.submitted = false
+		c.connectRequest.submitted = false
 		return worker.Again
 	case !c.connected:
 		return c.pause(flow.AwaitingSession)
 	}
-	c.hello = nil
+	c.connectRequest = nil
 	c.phase = inSession
 	return worker.Again
 }
@@ -175,19 +175,19 @@ func (c *Conn) attach() worker.State {
 // using the session elsewhere by now, so its request must not be carried out (rule no-attach-for-a-client-that-left). A
 // server that was frozen finds such requests when it wakes up.
 func (c *Conn) abandonedByClient() bool {
-	return c.hello.session != 0 && c.hungUp()
+	return c.connectRequest.session != 0 && c.hungUp()
 }
 
 // submitSession submits a transaction that creates a session, or attaches an existing one to this connection.
-func (c *Conn) submitSession(h *hello) {
-	h.submitted = true
-	c.lease.begin(c.s.host.Now(), h.timeoutMs)
-	txn := tree.Transaction{Op: tree.OpAttachSession, Origin: c.s.opt.Server, Session: h.session}
-	if h.session == 0 {
+func (c *Conn) submitSession(req *connectRequest) {
+	req.submitted = true
+	c.lease.begin(c.s.host.Now(), req.timeoutMs)
+	txn := tree.Transaction{Op: tree.OpAttachSession, Origin: c.s.opt.Server, Session: req.session}
+	if req.session == 0 {
 		txn.Op = tree.OpCreateSession
-		c.s.host.Random(h.password[:])
+		c.s.host.Random(req.password[:])
 	}
-	txn.Body = tree.AppendSessionBody(nil, h.timeoutMs, h.password, c.id)
+	txn.Body = tree.AppendSessionBody(nil, req.timeoutMs, req.password, c.id)
 	c.mu.Lock()
 	c.queue.sequence++
 	txn.Request = tree.RequestNumber(c.id, c.queue.sequence)
@@ -197,9 +197,10 @@ func (c *Conn) submitSession(h *hello) {
 	c.s.loop.Wake(false) // many clients may connect at once; let the loop order them together
 }
 
-// attachOvertaken handles an attach that the leader has refused, because another one came first. Only the client knows which of the
-// two it wants, so this one is repeated only while the client is sure to wait for it. mu is held.
-func (c *Conn) attachOvertaken() {
+// onStaleAttach handles an attach that the leader has refused, because another attach of the same session was ordered first.
+// Only the client knows which of the two it wants, so this one is repeated only while the client is sure to wait for it. mu
+// is held.
+func (c *Conn) onStaleAttach() {
 	if c.mayHaveGivenUp(c.s.host.Now()) {
 		c.closeWhenSent()
 		return
@@ -220,32 +221,33 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 		return
 	}
 	if res.Failed() {
-		c.refuse()
+		c.refuseSession()
 		return
 	}
 	if c.lease.nearlyExpired(c.s.host.Now()) { // the transaction took so long that the session may be about to expire
-		c.cutUnconfirmed()
+		c.abortUnconfirmed()
 		return
 	}
-	c.welcome(&res.Session)
+	c.acceptSession(&res.Session)
 }
 
-// welcome sends the client its session. mu is held.
-func (c *Conn) welcome(s *tree.Session) {
+// acceptSession sends the client its session. mu is held.
+func (c *Conn) acceptSession(s *tree.Session) {
 	c.session.Store(s.ID)
 	c.reader.Session = s.ID
 	c.timeoutMs = s.TimeoutMs
 	c.password = s.Password
 	c.connected = true
-	c.heard.Store(true) // report the session soon, because its lease has been running since the request
+	c.active.Store(true) // report the session soon, because its lease has been running since the request
 	c.s.logClient(c, "client connected")
 	c.answerConnect(&wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID),
 		Password: s.Password, ReadOnly: c.readOnly})
 	c.wake(flow.SessionDecided)
 }
 
-// refuse answers the connect request with zeros and closes the connection. mu is held.
-func (c *Conn) refuse() {
+// refuseSession answers the connect request with zeros, which means that the session has expired, and closes the connection.
+// mu is held.
+func (c *Conn) refuseSession() {
 	c.answerConnect(&wire.ConnectResponse{})
 	c.closeWhenSent()
 }
@@ -256,5 +258,5 @@ func (c *Conn) answerConnect(answer *wire.ConnectResponse) {
 	start := len(c.out.buf)
 	c.out.buf = wire.EndFrame(answer.Append(wire.BeginFrame(c.out.buf)), start)
 	c.stats.traffic.Received++
-	c.stats.traffic.answered(len(c.out.buf)-start, int64(c.s.host.Now()))
+	c.stats.traffic.addReply(len(c.out.buf)-start, int64(c.s.host.Now()))
 }

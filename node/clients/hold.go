@@ -20,8 +20,8 @@ func (s *Service) Hold() {
 	s.forgetReports()
 }
 
-// release lets the clients go on after a hold.
-func (s *Service) release() {
+// endHold lets the clients continue after a hold.
+func (s *Service) endHold() {
 	s.EndLeases(0)
 	s.releasedAt.Store(int64(s.host.Now()))
 	s.serving.Become(serving.ReadWrite)
@@ -32,7 +32,7 @@ func (s *Service) release() {
 }
 
 // LimitHold disconnects the held clients that should try another server. isolated is how long this server has had
-// reason to think that others serve clients. alone reports that it hears no quorum.
+// reason to think that others serve clients. alone reports that it has no contact with a quorum.
 func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.directory.all() {
@@ -55,7 +55,7 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	timeout := time.Duration(c.timeoutMs) * time.Millisecond
 	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
 	isolatedTooLong := isolated > timeout/4
-	// A majority that this server does not hear may be counting the timeout down. The client needs the last third to
+	// A majority that this server cannot reach may be counting the timeout down. The client needs the last third to
 	// reconnect, which is also what its own timer leaves it.
 	mayExpire := alone && c.lease.age(now) >= timeout*2/3
 	if isolatedTooLong || mayExpire {

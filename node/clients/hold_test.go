@@ -10,22 +10,22 @@ import (
 )
 
 // sweep reports the active sessions, and returns them.
-func (v *server) sweep() []uint64 { return v.s.Sweep(100 * time.Millisecond) }
+func (srv *server) sweep() []uint64 { return srv.service.Sweep(100 * time.Millisecond) }
 
-// lose returns the only submitted transaction, which is not applied.
-func (v *server) lose() *tree.Transaction {
-	v.t.Helper()
+// takeSubmitted removes and returns the only submitted transaction, so that it is never applied.
+func (srv *server) takeSubmitted() *tree.Transaction {
+	srv.t.Helper()
 	var txn tree.Transaction
-	encoded, rest, _ := tree.CutFramed(v.submits)
+	encoded, rest, _ := tree.CutFramed(srv.submits)
 	if err := tree.DecodeTransaction(encoded, &txn); err != nil || len(rest) > 0 {
-		v.t.Fatalf("want one transaction: %v", err)
+		srv.t.Fatalf("want one transaction: %v", err)
 	}
-	v.submits = nil
+	srv.submits = nil
 	return &txn
 }
 
-// ask sends a connect request, which the server submits.
-func (p *peer) ask(session wire.ConnectResponse) {
+// requestSession sends a connect request, and steps the connection until it has submitted it. Nothing is applied.
+func (p *peer) requestSession(session wire.ConnectResponse) {
 	req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:]}
 	p.in = wire.EndFrame(req.Append(wire.BeginFrame(p.in)), 0)
 	for p.step() {
@@ -34,24 +34,24 @@ func (p *peer) ask(session wire.ConnectResponse) {
 
 // Accepted requests are answered during a hold, and later ones after it. The hold does not count against throttle.refuse_wait.
 func TestHeldClientsGetNoAnswer(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.Throttle.RefuseWait = time.Second })
-	p := v.connected()
-	p.write(1, wire.OpCreate, create("/a", 0))
-	p.step()
-	v.s.Hold()
-	p.write(wire.XidPing, wire.OpPing, nil)
-	p.write(2, wire.OpGetData, get("/a"))
-	v.settle()
-	expect(t, p, "1:0")
-	v.now += 2 * time.Second
-	v.s.SetMode(state.ReadWrite, false)
-	v.settle()
-	expect(t, p, "-2:0", "2:0")
+	srv := newServer(t, func(o *Options) { o.Throttle.RefuseWait = time.Second })
+	client := srv.connected()
+	client.write(1, wire.OpCreate, create("/a", 0))
+	client.step()
+	srv.service.Hold()
+	client.write(wire.XidPing, wire.OpPing, nil)
+	client.write(2, wire.OpGetData, get("/a"))
+	srv.settle()
+	expect(t, client, "1:0")
+	srv.now += 2 * time.Second
+	srv.service.SetMode(state.ReadWrite, false)
+	srv.settle()
+	expect(t, client, "-2:0", "2:0")
 }
 
 // The session's timeout is 10 s.
 func TestLimitsOfAHold(t *testing.T) {
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		age, isolated time.Duration // in ms
 		alone, closed bool
 	}{
@@ -62,43 +62,43 @@ func TestLimitsOfAHold(t *testing.T) {
 		"alone":                {age: 6600, alone: true},
 		"alone with old lease": {age: 6700, alone: true, closed: true},
 	} {
-		v := newServer(t)
-		p := v.connected()
-		v.s.Hold()
-		v.now += c.age * time.Millisecond
-		v.s.EndLeases(time.Second)
-		v.s.LimitHold(c.isolated*time.Millisecond, c.alone)
-		if counted := v.s.Counters.HoldClosed.Load() + v.s.Counters.Unconfirmed.Load(); p.closed != c.closed || (counted == 1) != c.closed {
-			t.Errorf("%s: closed is %t, and %d are counted", name, p.closed, counted)
+		srv := newServer(t)
+		client := srv.connected()
+		srv.service.Hold()
+		srv.now += test.age * time.Millisecond
+		srv.service.EndLeases(time.Second)
+		srv.service.LimitHold(test.isolated*time.Millisecond, test.alone)
+		if counted := srv.service.Counters.HoldClosed.Load() + srv.service.Counters.Unconfirmed.Load(); client.closed != test.closed || (counted == 1) != test.closed {
+			t.Errorf("%s: closed is %t, and %d are counted", name, client.closed, counted)
 		}
 	}
 }
 
 // A report may be lost with the link, so the grant of a later round must not confirm it.
 func TestReportIsRepeatedAfterABreak(t *testing.T) {
-	v := newServer(t)
-	p := v.connected()
-	v.now += 5 * time.Second
-	v.sweep()
-	v.s.Hold()
-	if heard := v.sweep(); len(heard) > 0 {
-		t.Errorf("sessions %x are reported without a leader", heard)
+	srv := newServer(t)
+	client := srv.connected()
+	srv.now += 5 * time.Second
+	srv.sweep()
+	srv.service.Hold()
+	if active := srv.sweep(); len(active) > 0 {
+		t.Errorf("sessions %x are reported without a leader", active)
 	}
-	v.s.SetMode(state.ReadWrite, false)
-	v.grant()
-	v.now += time.Second
-	if heard := v.sweep(); len(heard) != 1 {
-		t.Errorf("sessions %x are reported after the hold, want one", heard)
+	srv.service.SetMode(state.ReadWrite, false)
+	srv.grantReadIndex()
+	srv.now += time.Second
+	if active := srv.sweep(); len(active) != 1 {
+		t.Errorf("sessions %x are reported after the hold, want one", active)
 	}
-	v.now += 2100 * time.Millisecond
-	if v.s.EndLeases(time.Second); !p.closed {
+	srv.now += 2100 * time.Millisecond
+	if srv.service.EndLeases(time.Second); !client.closed {
 		t.Error("the client is still connected, although no report has been confirmed for 8 of its 10 s")
 	}
 }
 
 // A client that has hung up, or waited long, may be on another server by now. A late attach would take its session from there.
 func TestAbandonedAttachIsNotResent(t *testing.T) {
-	for _, c := range []struct {
+	for _, test := range []struct {
 		waited          time.Duration
 		hungUp, awaited bool
 	}{
@@ -106,15 +106,15 @@ func TestAbandonedAttachIsNotResent(t *testing.T) {
 		{waited: 1100 * time.Millisecond},
 		{hungUp: true},
 	} {
-		v := newServer(t)
-		session := v.dial().hello(wire.ConnectResponse{})
-		p := v.dial()
-		p.ask(session)
-		attach := v.lose()
-		v.now += c.waited
-		p.hungUp = c.hungUp
-		if got := v.s.Awaited(attach); got != c.awaited || p.closed == c.awaited {
-			t.Errorf("%+v: awaited is %t, closed is %t", c, got, p.closed)
+		srv := newServer(t)
+		session := srv.dial().connect(wire.ConnectResponse{})
+		client := srv.dial()
+		client.requestSession(session)
+		attach := srv.takeSubmitted()
+		srv.now += test.waited
+		client.hungUp = test.hungUp
+		if got := srv.service.Awaited(attach); got != test.awaited || client.closed == test.awaited {
+			t.Errorf("%+v: awaited is %t, closed is %t", test, got, client.closed)
 		}
 	}
 }
@@ -123,20 +123,20 @@ func TestAbandonedAttachIsNotResent(t *testing.T) {
 // still be applied, the session is over.
 func TestLocalSessionAfterALostWrite(t *testing.T) {
 	for _, lost := range []bool{true, false} {
-		v := newServer(t, func(o *Options) { o.LocalSessions.Enabled = true })
-		first, second := v.dial(), v.dial()
-		session := first.hello(wire.ConnectResponse{})
+		srv := newServer(t, func(o *Options) { o.LocalSessions.Enabled = true })
+		first, second := srv.dial(), srv.dial()
+		session := first.connect(wire.ConnectResponse{})
 		first.write(1, wire.OpCreate, create("/a", 0))
 		first.step()
-		write := v.lose()
-		second.ask(session)
+		write := srv.takeSubmitted()
+		second.requestSession(session)
 		if !lost {
-			v.s.Abandon(write)
-		} else if v.s.Awaited(write) {
+			srv.service.Abandon(write)
+		} else if srv.service.Awaited(write) {
 			t.Error("the write of a closed connection is awaited")
 		}
-		v.settle()
-		if answered := len(second.out) > 0; !answered || (second.welcome().SessionID == session.SessionID) != lost {
+		srv.settle()
+		if answered := len(second.out) > 0; !answered || (second.readConnectResponse().SessionID == session.SessionID) != lost {
 			t.Errorf("lost is %t: the client was not answered (%t), or wrongly", lost, !answered)
 		}
 	}

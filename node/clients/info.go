@@ -39,7 +39,7 @@ func (c *Conn) Info() Info {
 		Remote:       c.remote,
 		Session:      c.session.Load(),
 		TimeoutMs:    c.timeoutMs,
-		OpenedMs:     c.opened,
+		OpenedMs:     c.openedMs,
 		Queued:       c.queue.len(),
 		Received:     s.traffic.Received,
 		Sent:         s.traffic.Sent,
@@ -73,7 +73,7 @@ func (c *Conn) Session() (id uint64, remote string) {
 }
 
 // Grown returns the bytes that the connection's writes have added to the tree.
-func (c *Conn) Grown() int64 { return c.grown.Load() }
+func (c *Conn) Grown() int64 { return c.treeGrowth.Load() }
 
 // Watcher returns the connection's number in the registry of watches.
 func (c *Conn) Watcher() tree.WatcherID { return tree.WatcherID(c.id) }

@@ -8,33 +8,33 @@ import (
 
 // TestPacketsNeverFall: the traffic of closed connections still counts until it is reset.
 func TestPacketsNeverFall(t *testing.T) {
-	v := newServer(t)
+	srv := newServer(t)
 	check := func(when string, wantReceived, wantSent uint64) {
 		t.Helper()
-		if got, waiting := v.s.Traffic(); got.Received != wantReceived || got.Sent != wantSent || waiting != 0 {
+		if got, waiting := srv.service.Traffic(); got.Received != wantReceived || got.Sent != wantSent || waiting != 0 {
 			t.Errorf("%s: got %d received, %d sent, %d waiting, want %d and %d", when, got.Received, got.Sent, waiting, wantReceived, wantSent)
 		}
 	}
-	one, two := v.connected(), v.connected()
+	one, two := srv.connected(), srv.connected()
 	for range 10 {
 		one.write(1, wire.OpGetData, get("/"))
 		two.write(1, wire.OpGetData, get("/"))
 	}
-	v.settle()
+	srv.settle()
 	check("connected", 22, 22)
-	one.left = true
-	v.settle()
+	one.disconnected = true
+	srv.settle()
 	check("one has gone", 22, 22)
-	v.s.ResetConnections()
+	srv.service.ResetConnections()
 	check("the connections count again", 22, 22)
-	v.s.ResetTraffic()
+	srv.service.ResetTraffic()
 	check("the server counts again", 0, 0)
 	two.write(1, wire.OpGetData, get("/"))
-	v.settle()
-	two.left = true
-	v.settle()
+	srv.settle()
+	two.disconnected = true
+	srv.settle()
 	check("both have gone", 1, 1)
-	if got, _ := v.s.Traffic(); got.BytesReceived == 0 || got.BytesReceived > 100 || got.LastAnswer != int(got.BytesSent) || got.LeastAnswer != got.LongestAnswer {
+	if got, _ := srv.service.Traffic(); got.BytesReceived == 0 || got.BytesReceived > 100 || got.LastAnswer != int(got.BytesSent) || got.LeastAnswer != got.LongestAnswer {
 		t.Errorf("bytes of one request and its answer: %+v", got)
 	}
 }

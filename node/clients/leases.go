@@ -136,45 +136,45 @@ func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.confirm(round, s.
 // renewLease extends c's lease by the confirmed reports, if it has a lease. It closes the connection if they were
 // confirmed too late.
 func (s *Service) renewLease(c *Conn) {
-	l := &c.lease
-	r := &s.reports
-	from := l.from.Load()
+	lease := &c.lease
+	reports := &s.reports
+	from := lease.from.Load()
 	if from == 0 {
 		return
 	}
 	if c.session.Load() == 0 {
 		// The transaction for the session is not applied yet, so it was not committed at the time that this server has
 		// reached. A leader counts the timeout only from when it applies that transaction.
-		l.from.Store(max(from, int64(r.reached)))
+		lease.from.Store(max(from, int64(reports.reached)))
 		return
 	}
-	if l.first == 0 || l.first > r.confirmed {
+	if lease.first == 0 || lease.first > reports.confirmed {
 		return // no report of this session was confirmed since the last renewal
 	}
-	if int64(r.confirmedAt) >= from+l.timeout.Load() {
+	if int64(reports.confirmedAt) >= from+lease.timeout.Load() {
 		s.endLease(c) // the session may have expired before the report arrived
 		return
 	}
-	if l.latest <= r.confirmed {
-		l.from.Store(int64(l.latest))
-		l.clearReports()
+	if lease.latest <= reports.confirmed {
+		lease.from.Store(int64(lease.latest))
+		lease.clearReports()
 		return
 	}
-	l.from.Store(int64(l.first))
-	l.first = l.latest
+	lease.from.Store(int64(lease.first))
+	lease.first = lease.latest
 }
 
 // hasLeasedSession reports whether the connection has a global session.
 func (c *Conn) hasLeasedSession() bool { return c.lease.exists() && c.session.Load() != 0 }
 
-// forgetReports gives up the reports that are not confirmed, and has their sessions reported again. They may be lost
-// with the link, so the grant of a later round must not confirm them.
+// forgetReports gives up the reports that are not confirmed, and marks their sessions as active, so that they are reported
+// again. They may be lost with the link, so the grant of a later round must not confirm them.
 func (s *Service) forgetReports() {
 	for _, c := range s.directory.all() {
 		s.renewLease(c)
 		if c.lease.exists() && c.lease.first != 0 {
 			c.lease.clearReports()
-			c.heard.Store(true)
+			c.active.Store(true)
 		}
 	}
 	s.reports.unconfirmed = nil
@@ -203,11 +203,11 @@ func (s *Service) EndLeases(interval time.Duration) {
 func (s *Service) endLease(c *Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cutUnconfirmed()
+	c.abortUnconfirmed()
 }
 
-// cutUnconfirmed closes a connection whose lease has ended. mu is held.
-func (c *Conn) cutUnconfirmed() {
+// abortUnconfirmed closes a connection whose lease has ended. mu is held.
+func (c *Conn) abortUnconfirmed() {
 	if c.stage == closed {
 		return
 	}

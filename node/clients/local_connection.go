@@ -15,16 +15,16 @@ func (s *Service) newSessionsAreLocal(mode state.Mode) bool {
 
 // attachLocal gives the client a local session if it asked for one. localUnknown means that the replicated
 // session table decides.
-func (c *Conn) attachLocal(h *hello) localOutcome {
-	session := tree.Session{ID: h.session, TimeoutMs: h.timeoutMs}
+func (c *Conn) attachLocal(req *connectRequest) localOutcome {
+	session := tree.Session{ID: req.session, TimeoutMs: req.timeoutMs}
 	outcome := localUnknown
-	if h.session == 0 && c.s.newSessionsAreLocal(h.mode) {
-		outcome = c.newLocal(&session, h.mode)
-	} else if tree.IsLocalSession(h.session) {
-		outcome = c.takeOverLocal(h)
-		session.Password = h.password
+	if req.session == 0 && c.s.newSessionsAreLocal(req.mode) {
+		outcome = c.newLocal(&session, req.mode)
+	} else if tree.IsLocalSession(req.session) {
+		outcome = c.takeOverLocal(req)
+		session.Password = req.password
 	}
-	if outcome == localUnknown && h.mode == state.ReadOnly {
+	if outcome == localUnknown && req.mode == state.ReadOnly {
 		// It may be a global session that continues, and that a server without a leader does not know.
 		outcome = localElsewhere
 	}
@@ -34,10 +34,10 @@ func (c *Conn) attachLocal(h *hello) localOutcome {
 	switch outcome {
 	case localDone:
 		c.local = true
-		c.readOnly = h.mode == state.ReadOnly
-		c.welcome(&session)
+		c.readOnly = req.mode == state.ReadOnly
+		c.acceptSession(&session)
 	case localRefused:
-		c.refuse()
+		c.refuseSession()
 	case localElsewhere:
 		c.closeWhenSent()
 	default: // the client gets no answer yet
@@ -46,34 +46,34 @@ func (c *Conn) attachLocal(h *hello) localOutcome {
 }
 
 // takeOverLocal moves an existing local session to this connection, and closes the connection that had it.
-func (c *Conn) takeOverLocal(h *hello) localOutcome {
+func (c *Conn) takeOverLocal(req *connectRequest) localOutcome {
 	s := c.s
-	outcome, old := s.locals.attach(c, h, s.host.Now())
+	outcome, old := s.locals.attach(c, req, s.host.Now())
 	for outcome == localClose {
 		old.closeGracefully()
-		outcome, old = s.locals.attach(c, h, s.host.Now())
+		outcome, old = s.locals.attach(c, req, s.host.Now())
 	}
 	if outcome != localUnknown {
 		return outcome
 	}
 	// A session of a read-only server exists on no other server, so it has ended. But a global session that came from a
 	// ZooKeeper may have the same bits in its id.
-	if h.session&localIDReadOnly != 0 && !s.knowsSession(h.session) {
+	if req.session&localIDReadOnly != 0 && !s.knowsSession(req.session) {
 		return localRefused
 	}
 	return localUnknown
 }
 
-// newLocal creates a session for t. Its id must not be in the replicated table either, because the counter of
-// ids can wrap around.
-func (c *Conn) newLocal(t *tree.Session, mode state.Mode) localOutcome {
+// newLocal creates a local session with the timeout in created, and stores its id and password there. The id must not be in
+// the replicated table either, because the counter of ids can wrap around.
+func (c *Conn) newLocal(created *tree.Session, mode state.Mode) localOutcome {
 	s := c.s
-	s.host.Random(t.Password[:])
-	t.ID = s.locals.newID(mode)
-	for s.knowsSession(t.ID) {
-		t.ID = s.locals.newID(mode)
+	s.host.Random(created.Password[:])
+	created.ID = s.locals.newID(mode)
+	for s.knowsSession(created.ID) {
+		created.ID = s.locals.newID(mode)
 	}
-	session := &localSession{id: t.ID, password: t.Password, conn: c, timeout: time.Duration(t.TimeoutMs) * time.Millisecond}
+	session := &localSession{id: created.ID, password: created.Password, conn: c, timeout: time.Duration(created.TimeoutMs) * time.Millisecond}
 	session.began = s.state.Applied()
 	added := s.locals.add(session, mode, s.host.Now())
 	if !added {
@@ -85,8 +85,8 @@ func (c *Conn) newLocal(t *tree.Session, mode state.Mode) localOutcome {
 func (s *Service) knowsSession(id uint64) bool {
 	s.state.RLock()
 	defer s.state.RUnlock()
-	_, known := s.state.Current().Tree.Session(id)
-	return known
+	_, exists := s.state.Current().Tree.Session(id)
+	return exists
 }
 
 // upgrade turns the session into a global one, with a transaction before the one that needs it. Later

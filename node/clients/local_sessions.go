@@ -66,8 +66,8 @@ type localSession struct {
 	waiting []*Conn
 }
 
-// release wakes the connections that wait for writes of an earlier connection.
-func (s *localSession) release() {
+// wakeWaiting wakes the connections that wait for writes of an earlier connection.
+func (s *localSession) wakeWaiting() {
 	for _, c := range s.waiting {
 		c.socket.Wake()
 	}
@@ -77,12 +77,12 @@ func (s *localSession) release() {
 // localSessions is the table of sessions known only to this server. All of them end when the server disconnects
 // its clients, because the results of their writes in flight are then unknown.
 type localSessions struct {
-	mu      sync.Mutex
-	byID    map[uint64]*localSession
-	serving *serving.Machine
-	ids     uint64 // the part of ids that is unique to this run; see LocalIDs
-	counter uint64
-	scanned time.Duration // the last call of expire
+	mu              sync.Mutex
+	byID            map[uint64]*localSession
+	serving         *serving.Machine
+	ids             uint64 // the part of ids that is unique to this run; see LocalIDs
+	counter         uint64
+	expiryCheckedAt time.Duration // the time of the last call of expire
 }
 
 func (l *localSessions) init(ids uint64, machine *serving.Machine) {
@@ -96,7 +96,7 @@ func (l *localSessions) removeAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, id := range l.sorted() {
-		l.byID[id].release()
+		l.byID[id].wakeWaiting()
 	}
 	clear(l.byID)
 }
@@ -160,14 +160,14 @@ const (
 
 // attach moves a session to another connection. Its reads must include the writes of the previous connection,
 // so that connection is closed first, and the new one waits for its writes.
-func (l *localSessions) attach(c *Conn, h *hello, now time.Duration) (localOutcome, *Conn) {
+func (l *localSessions) attach(c *Conn, req *connectRequest, now time.Duration) (localOutcome, *Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := l.byID[h.session]
+	s := l.byID[req.session]
 	switch {
 	case s == nil:
 		return localUnknown, nil
-	case subtle.ConstantTimeCompare(s.password[:], h.password[:]) != 1:
+	case subtle.ConstantTimeCompare(s.password[:], req.password[:]) != 1:
 		return localRefused, nil
 	case s.conn != nil:
 		old := s.conn
@@ -178,7 +178,7 @@ func (l *localSessions) attach(c *Conn, h *hello, now time.Duration) (localOutco
 		return localWait, nil
 	}
 	s.conn = c
-	s.timeout = time.Duration(h.timeoutMs) * time.Millisecond
+	s.timeout = time.Duration(req.timeoutMs) * time.Millisecond
 	s.deadline = now + s.timeout
 	return localDone, nil
 }
@@ -204,7 +204,7 @@ func (l *localSessions) addWritesInFlight(id uint64, n int) {
 	}
 	s.writes += n
 	if s.writes == 0 {
-		s.release()
+		s.wakeWaiting()
 	}
 }
 
@@ -229,7 +229,7 @@ func (l *localSessions) remove(id uint64) {
 	defer l.mu.Unlock()
 	if s := l.byID[id]; s != nil {
 		delete(l.byID, id)
-		s.release()
+		s.wakeWaiting()
 	}
 }
 
@@ -252,13 +252,13 @@ func (l *localSessions) touch(id uint64, now time.Duration) bool {
 func (l *localSessions) expire(now, pauseMax time.Duration) (expired []*localSession) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	gap := now - l.scanned
-	slept := l.scanned > 0 && gap > pauseMax
-	l.scanned = now
+	gap := now - l.expiryCheckedAt
+	wasPaused := l.expiryCheckedAt > 0 && gap > pauseMax
+	l.expiryCheckedAt = now
 	var ended []uint64
 	for id, s := range l.byID {
 		switch {
-		case slept:
+		case wasPaused:
 			s.deadline += gap
 		case s.deadline < now && !s.upgrading:
 			ended = append(ended, id)
@@ -268,7 +268,7 @@ func (l *localSessions) expire(now, pauseMax time.Duration) (expired []*localSes
 	for _, id := range ended {
 		s := l.byID[id]
 		delete(l.byID, id)
-		s.release()
+		s.wakeWaiting()
 		expired = append(expired, s)
 	}
 	return expired

@@ -81,7 +81,7 @@ func (c *Conn) noteLongWrite(op wire.OpCode, body []byte) {
 		path: string(pathOf(op, body)), size: int64(size), limit: int64(c.s.opt.FrameBytesMax), setting: "frame_bytes_max"})
 }
 
-// noteLongReply warns of a reply that a client cannot take, or soon cannot, if it has the same limit as the server. A multiRead
+// noteLongReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. A multiRead
 // is long because of its client's batch, not because of one znode. mu is held.
 func (c *Conn) noteLongReply(op wire.OpCode, path []byte, size int) {
 	if !c.nearsFrameLimit(size) || op == wire.OpMultiRead || c.reader.Native {
@@ -116,11 +116,11 @@ func (s *Service) reportLong(kind, message string, r refusal) {
 	r.code = diagnosis.LargeZnode
 	s.refused(message, r)
 	m := LongMessage{Kind: kind, Bytes: r.size, Limit: r.limit, at: s.host.Now()}
-	m.path = strings.Clone(r.path[:min(len(r.path), pathBytesShown+1)])
+	m.path = strings.Clone(r.path[:min(len(r.path), printedPathBytesMax+1)])
 	s.logLock.Lock()
 	defer s.logLock.Unlock()
-	s.long = slices.DeleteFunc(s.long, func(other LongMessage) bool { return other.path == m.path })
-	s.long = append(s.long[max(0, len(s.long)+1-longMessagesKept):], m)
+	s.longMessages = slices.DeleteFunc(s.longMessages, func(other LongMessage) bool { return other.path == m.path })
+	s.longMessages = append(s.longMessages[max(0, len(s.longMessages)+1-longMessagesKept):], m)
 }
 
 // LongMessages returns the latest long messages within a time before now.
@@ -128,19 +128,19 @@ func (s *Service) LongMessages(within time.Duration) []LongMessage {
 	since := s.host.Now() - within
 	s.logLock.Lock()
 	defer s.logLock.Unlock()
-	return slices.DeleteFunc(slices.Clone(s.long), func(m LongMessage) bool { return m.at < since })
+	return slices.DeleteFunc(slices.Clone(s.longMessages), func(m LongMessage) bool { return m.at < since })
 }
 
-// PathOf returns the path of a message for the asker of a four-letter word, who has no login. Names that it could not list
-// itself are replaced by an ellipsis, unless it is an operator. Names that the access rules hide from anyone are always replaced,
-// because the web page asks as an operator. The caller holds no lock.
+// PathOf returns the path of a message for a client that has sent a four-letter word, and so has no login. Names that it
+// could not list itself are replaced by an ellipsis, unless it is an operator. Names that the access rules hide from
+// anonymous clients are always replaced, because the web page asks as an operator. The caller holds no lock.
 func (c *Conn) PathOf(m *LongMessage) string {
 	c.mu.Lock()
 	isOperator := c.isAdmitted(auth.Manage)
 	mayRead := c.isAdmitted(auth.UseTree) && c.s.state.Mode() == state.ReadWrite
 	who := tree.Reader{Identities: c.reader.Identities, Settings: c.reader.Settings}
 	c.mu.Unlock()
-	anyone := c.s.AccessRules().Guard(nil)
+	anonymous := c.s.AccessRules().Guard(nil)
 	c.s.state.RLock()
 	defer c.s.state.RUnlock()
 	t := c.s.state.Current().Tree
@@ -151,9 +151,9 @@ func (c *Conn) PathOf(m *LongMessage) string {
 		parent := wire.PathWatchRequest{Path: []byte(m.path[:max(end, 1)])}
 		_, res := t.Read(wire.OpExists, parent.Append(nil), &who, nil)
 		mayList := isOperator || mayRead && res.Err == wire.OK
-		if !mayList || !anyone.Allows(parent.Path, access.Read) {
-			return shownPath(m.path[:end+1]) + "…"
+		if !mayList || !anonymous.Allows(parent.Path, access.Read) {
+			return printablePath(m.path[:end+1]) + "…"
 		}
 	}
-	return shownPath(m.path)
+	return printablePath(m.path)
 }

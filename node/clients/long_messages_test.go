@@ -29,21 +29,21 @@ func TestLongMessagesNameTheirZnodes(t *testing.T) {
 	server.settle()
 	client.write(5, wire.OpCreate, create("/list/above", 1_300_000))
 	server.settle()
-	server.s.Sweep(time.Second)
+	server.service.Sweep(time.Second)
 	for _, path := range []string{"/list", "/closed/near", "/list/above"} {
 		if !strings.Contains(log.String(), `"path":"`+path+`"`) {
 			t.Errorf("the log does not name %s: %s", path, log.String())
 		}
 	}
 	var got []string
-	for _, m := range server.s.LongMessages(time.Minute) {
-		got = append(got, m.Kind+" "+server.dial().c.PathOf(&m))
+	for _, m := range server.service.LongMessages(time.Minute) {
+		got = append(got, m.Kind+" "+server.dial().conn.PathOf(&m))
 	}
 	if want := []string{"reply /list", "request /closed/…", "request /list/above"}; !slices.Equal(got, want) {
 		t.Errorf("a client without a login learns %q, want %q", got, want)
 	}
 	server.now += 2 * time.Minute
-	if left := server.s.LongMessages(time.Minute); len(left) > 0 {
+	if left := server.service.LongMessages(time.Minute); len(left) > 0 {
 		t.Errorf("old messages are still reported: %v", left)
 	}
 }
@@ -63,8 +63,8 @@ func TestLongSetWatches(t *testing.T) {
 		server.settle()
 		client.in = rest
 		server.settle()
-		if got := client.replies(); !slices.Equal(got, want) || client.ended != (want == nil) {
-			t.Errorf("%d bytes: got %q, closed %v", size, got, client.ended)
+		if got := client.replies(); !slices.Equal(got, want) || client.writeClosed != (want == nil) {
+			t.Errorf("%d bytes: got %q, closed %v", size, got, client.writeClosed)
 		}
 	}
 }
@@ -79,8 +79,8 @@ func TestLongMultiRead(t *testing.T) {
 		client.write(2, wire.OpMultiRead, read)
 		client.write(3, wire.OpCreate, create("/b", 0))
 		server.settle()
-		if got := client.replies(); !slices.Equal(got, want) || client.ended != (limit == 0) {
-			t.Errorf("limit %d: got %q, closed %v", limit, got, client.ended)
+		if got := client.replies(); !slices.Equal(got, want) || client.writeClosed != (limit == 0) {
+			t.Errorf("limit %d: got %q, closed %v", limit, got, client.writeClosed)
 		}
 	}
 }

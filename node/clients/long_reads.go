@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A long reply is admitted before it is encoded: it needs a permit, and unless it is shared, there is none while clients have too
-// much output to read. So a full network makes reads wait, and only a client that reads nothing loses its connection.
+// A long reply is admitted before it is encoded: it needs a permit. While clients have too much unread output, only shared
+// replies get one. So a full network makes reads wait, and only a client that reads nothing loses its connection.
 
 // forecast is what the server knows about a read before it answers it. It is valid while the state stays locked.
 type forecast struct {
@@ -19,8 +19,8 @@ type forecast struct {
 }
 
 const (
-	// usualNameBytes and longNameBytes are guesses for the entries of a list: the one for any list, and the other for deciding
-	// whether the cache can have it.
+	// usualNameBytes and longNameBytes are guesses for the length of a child's name. The first predicts whether a list is
+	// long. The second is an upper guess, which decides whether it is worth looking in the cache.
 	usualNameBytes = 64
 	longNameBytes  = 2 << 10
 )
@@ -62,16 +62,16 @@ func (c *Conn) forecastShareable(op wire.OpCode, body []byte) {
 	var stat wire.Stat
 	r := wire.NewReader(c.stat[:])
 	stat.Decode(&r)
-	usual, most := int64(stat.DataLength), int64(stat.DataLength)
+	usualBytes, maxBytes := int64(stat.DataLength), int64(stat.DataLength)
 	if op != wire.OpGetData {
-		usual = int64(stat.NumChildren) * usualNameBytes
-		most = int64(stat.NumChildren) * longNameBytes
+		usualBytes = int64(stat.NumChildren) * usualNameBytes
+		maxBytes = int64(stat.NumChildren) * longNameBytes
 	}
-	if most < int64(c.s.opt.LongBytes) {
+	if maxBytes < int64(c.s.opt.LongBytes) {
 		return
 	}
 	last := c.s.replies.find(op, result.Path)
-	c.forecast.long = last != nil || usual >= int64(c.s.opt.LongBytes)
+	c.forecast.long = last != nil || usualBytes >= int64(c.s.opt.LongBytes)
 	if last == nil || last.body == nil || last.stat != c.stat || !c.accepts(len(last.body)) {
 		return
 	}
@@ -113,21 +113,23 @@ func (c *Conn) offerReply(op wire.OpCode, request []byte, start int) {
 	}
 }
 
-// readMustWait returns why a read cannot be answered in this step, and gets in line. The state is locked, and mu is held.
+// readMustWait returns why a read cannot be answered in this step, and requests the permit that it needs. The state is
+// locked, and mu is held.
 func (c *Conn) readMustWait(op wire.OpCode, body []byte) flow.Reason {
 	c.forecastRead(op, body)
 	if !c.forecast.long {
 		return flow.None
 	}
-	inLine := c.permit != nil && c.permit.from == &c.s.replyPermits // since before another client got the same reply
-	if c.forecast.shared != nil && !inLine {
+	awaitsReplyPermit := c.permit != nil && c.permit.from == &c.s.replyPermits // it began to wait before the reply became shared
+	if c.forecast.shared != nil && !awaitsReplyPermit {
 		return c.acquire(&c.s.readPermits)
 	}
 	return c.acquire(&c.s.replyPermits)
 }
 
-// lacksReplyMemory reports whether the queued read in c.forecast must wait. It then gets in line, and the sender continues. Queued
-// reads need no permit otherwise, because only the event loop and the sender answer them. mu is held.
+// lacksReplyMemory reports whether the queued read in c.forecast must wait. It then requests a permit, and the sender
+// continues when that is granted. Queued reads need no permit otherwise, because only the event loop and the sender answer
+// them. mu is held.
 func (c *Conn) lacksReplyMemory() bool {
 	if !c.forecast.long || c.forecast.shared != nil || !c.s.replyMemoryIsLow() {
 		return false
@@ -166,8 +168,8 @@ func (s *Service) closeStalledReaders(now time.Duration) {
 	}
 }
 
-// readingMark changes whenever a client reads.
-type readingMark struct {
+// readProgress changes whenever a client reads.
+type readProgress struct {
 	pieces      uint64 // that were passed to the socket
 	undelivered int    // in the socket
 }
@@ -177,10 +179,10 @@ func (c *Conn) observeReading(now time.Duration) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := &c.out
-	mark := readingMark{o.taken, c.undelivered() - o.len()}
-	if mark != o.mark || len(o.unsent) == 0 {
-		o.mark = mark
-		o.markedAt = now
+	progress := readProgress{o.sendCount, c.undelivered() - o.len()}
+	if progress != o.progress || len(o.unsent) == 0 {
+		o.progress = progress
+		o.progressAt = now
 	}
-	return now - o.markedAt
+	return now - o.progressAt
 }

@@ -30,13 +30,13 @@ const (
 	loopTokenPeriodMin = 10 * time.Millisecond
 )
 
-func (v *loopToken) expired(now time.Duration) bool {
-	until := v.until.Load()
+func (t *loopToken) expired(now time.Duration) bool {
+	until := t.until.Load()
 	return until != 0 && int64(now) > until
 }
 
 // grace returns how long connections wait for a stalled loop before they look at their leases themselves.
-func (v *loopToken) grace() time.Duration { return 2 * time.Duration(v.period.Load()) }
+func (t *loopToken) grace() time.Duration { return 2 * time.Duration(t.period.Load()) }
 
 // renewLoopToken renews the token. If that had expired, it first disconnects the clients whose sessions may have expired by
 // now, or could expire before the loop knows whether it still has a leader. Then it wakes the remaining connections.
@@ -75,7 +75,7 @@ func (c *Conn) checkLoopToken() bool {
 		c.awaitsLoopSince = now
 	}
 	if now-c.awaitsLoopSince >= c.s.loopToken.grace() && c.lease.nearlyExpired(now) {
-		c.cutUnconfirmed()
+		c.abortUnconfirmed()
 	}
 	return false
 }
@@ -85,6 +85,6 @@ func (c *Conn) checkLoopToken() bool {
 func (c *Conn) checkLeaseOfQueue() {
 	now := c.s.host.Now()
 	if c.s.loopToken.expired(now) && c.lease.nearlyExpired(now) {
-		c.cutUnconfirmed()
+		c.abortUnconfirmed()
 	}
 }

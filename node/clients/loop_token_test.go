@@ -11,47 +11,47 @@ import (
 
 func TestStalledLoopSilencesConnections(t *testing.T) {
 	const period = 125 * time.Millisecond
-	v := newServer(t)
-	p := v.connected()
+	srv := newServer(t)
+	client := srv.connected()
 	answersPing := func() bool {
-		p.write(wire.XidPing, wire.OpPing, nil)
-		p.awake = true // its alarm
-		v.settle()
-		return len(p.replies()) > 0
+		client.write(wire.XidPing, wire.OpPing, nil)
+		client.awake = true // as its timer would
+		srv.settle()
+		return len(client.replies()) > 0
 	}
-	v.s.EndLeases(period)
-	v.now += loopTokenPeriods * period
+	srv.service.EndLeases(period)
+	srv.now += loopTokenPeriods * period
 	if !answersPing() {
-		t.Fatal("no answer while the loop vouches")
+		t.Fatal("no answer while the loop token is valid")
 	}
-	v.now += time.Second
-	if answersPing() || p.closed {
-		t.Fatalf("an answer without the loop, or the connection was closed (%t) early in its lease", p.closed)
+	srv.now += time.Second
+	if answersPing() || client.closed {
+		t.Fatalf("an answer without the loop, or the connection was closed (%t) early in its lease", client.closed)
 	}
-	v.s.EndLeases(period)
-	if v.settle(); len(p.replies()) != 1 {
+	srv.service.EndLeases(period)
+	if srv.settle(); len(client.replies()) != 1 {
 		t.Fatal("the waiting ping was not answered when the loop returned")
 	}
 
-	v.now += 7 * time.Second
-	if answersPing() || p.closed {
-		t.Fatalf("an answer without the loop, or the connection was closed (%t) before the loop could return", p.closed)
+	srv.now += 7 * time.Second
+	if answersPing() || client.closed {
+		t.Fatalf("an answer without the loop, or the connection was closed (%t) before the loop could return", client.closed)
 	}
-	v.now += 2 * period
-	if answersPing() || !p.closed {
+	srv.now += 2 * period
+	if answersPing() || !client.closed {
 		t.Error("the connection is open after 8 of its lease's 10 s")
 	}
 }
 
 // After a pause of the process, the loop may run before a connection sees its request.
 func TestReturningLoopEndsLeasesThatAreOver(t *testing.T) {
-	v := newServer(t)
-	old := v.connected()
-	v.s.EndLeases(time.Second)
-	v.now += 3 * time.Second
-	young := v.connected()
-	v.now += 7 * time.Second
-	if v.s.EndLeases(time.Second); !old.closed || young.closed {
+	srv := newServer(t)
+	old := srv.connected()
+	srv.service.EndLeases(time.Second)
+	srv.now += 3 * time.Second
+	young := srv.connected()
+	srv.now += 7 * time.Second
+	if srv.service.EndLeases(time.Second); !old.closed || young.closed {
 		t.Errorf("closed after 10 of 10 s: %t; after 7: %t", old.closed, young.closed)
 	}
 }
@@ -59,29 +59,29 @@ func TestReturningLoopEndsLeasesThatAreOver(t *testing.T) {
 // The server may have been cut off during its pause, and needs two periods to notice that.
 func TestReturningLoopEndsLeasesThatAreNearlyOver(t *testing.T) {
 	const period = 125 * time.Millisecond
-	v := newServer(t)
-	p := v.connected()
-	v.s.EndLeases(period)
-	v.now += 10*time.Second - period
-	if v.s.EndLeases(period); !p.closed {
+	srv := newServer(t)
+	client := srv.connected()
+	srv.service.EndLeases(period)
+	srv.now += 10*time.Second - period
+	if srv.service.EndLeases(period); !client.closed {
 		t.Error("the connection stays open, and would get answers after its lease")
 	}
 }
 
 // The records up to a read index may wait for a stalled disk. The grant is proof enough.
 func TestGrantRenewsTheLease(t *testing.T) {
-	v := newServer(t)
-	p := v.connected()
+	srv := newServer(t)
+	client := srv.connected()
 	for range 20 {
-		v.now += time.Second
-		v.s.EndLeases(time.Second / 2)
-		p.write(wire.XidPing, wire.OpPing, nil)
-		p.step()
-		v.sweep()
-		v.s.ReadIndexConfirmed(v.round)
-		v.round++
+		srv.now += time.Second
+		srv.service.EndLeases(time.Second / 2)
+		client.write(wire.XidPing, wire.OpPing, nil)
+		client.step()
+		srv.sweep()
+		srv.service.ReadIndexConfirmed(srv.round)
+		srv.round++
 	}
-	if p.closed {
+	if client.closed {
 		t.Error("the client was disconnected, although the leader has confirmed every report")
 	}
 }
@@ -90,21 +90,21 @@ func TestGrantRenewsTheLease(t *testing.T) {
 // the leader may be lost, so the grants of the next one must not renew its lease.
 func TestClosedServerRenewsNoLease(t *testing.T) {
 	for _, reportsWhileClosed := range []bool{false, true} {
-		v := newServer(t)
-		p := v.connected()
-		began := p.c.LeaseStart()
-		p.room = 0
-		v.now += time.Second
-		p.write(wire.XidPing, wire.OpPing, nil)
-		p.step()
+		srv := newServer(t)
+		client := srv.connected()
+		began := client.conn.LeaseStart()
+		client.sendSpace = 0
+		srv.now += time.Second
+		client.write(wire.XidPing, wire.OpPing, nil)
+		client.step()
 		if !reportsWhileClosed {
-			v.sweep()
+			srv.sweep()
 		}
-		v.s.SetMode(state.Closed, true)
-		v.sweep()
-		v.grant()
-		v.sweep()
-		if got := p.c.LeaseStart(); got != began {
+		srv.service.SetMode(state.Closed, true)
+		srv.sweep()
+		srv.grantReadIndex()
+		srv.sweep()
+		if got := client.conn.LeaseStart(); got != began {
 			t.Errorf("reported while closed: %v; the lease begins at %v, want %v", reportsWhileClosed, got, began)
 		}
 	}
@@ -112,13 +112,13 @@ func TestClosedServerRenewsNoLease(t *testing.T) {
 
 func TestAbandonedAttachIsDropped(t *testing.T) {
 	for _, local := range []bool{false, true} {
-		v := newServer(t, func(o *Options) { o.LocalSessions.Enabled = local })
-		current, stale := v.dial(), v.dial()
-		session := current.hello(wire.ConnectResponse{})
+		srv := newServer(t, func(o *Options) { o.LocalSessions.Enabled = local })
+		current, stale := srv.dial(), srv.dial()
+		session := current.connect(wire.ConnectResponse{})
 		stale.hungUp = true
-		if answer := stale.hello(session); answer.SessionID != 0 || !stale.closed || current.ended || current.closed {
+		if answer := stale.connect(session); answer.SessionID != 0 || !stale.closed || current.writeClosed || current.closed {
 			t.Errorf("local %t: the request of a client that had left got session %x; its new connection was closed: %t",
-				local, answer.SessionID, current.ended || current.closed)
+				local, answer.SessionID, current.writeClosed || current.closed)
 		}
 	}
 }
@@ -126,44 +126,44 @@ func TestAbandonedAttachIsDropped(t *testing.T) {
 // Prompt grants say nothing about a silent client, and the record that ends its session may be among those that wait.
 func TestLaggingServerEndsTheLeaseOfASilentClient(t *testing.T) {
 	for _, lags := range []bool{false, true} {
-		v := newServer(t)
-		p := v.connected()
+		srv := newServer(t)
+		client := srv.connected()
 		for range 10 {
-			v.sweep()
+			srv.sweep()
 			if lags {
-				v.s.ReadIndexConfirmed(v.round)
-				v.round++
+				srv.service.ReadIndexConfirmed(srv.round)
+				srv.round++
 			} else {
-				v.grant()
+				srv.grantReadIndex()
 			}
-			v.now += 900 * time.Millisecond
-			v.s.EndLeases(time.Second / 2)
+			srv.now += 900 * time.Millisecond
+			srv.service.EndLeases(time.Second / 2)
 		}
-		if p.closed != lags {
-			t.Errorf("the server lags: %t; it has disconnected a client that was silent for 9 of its 10 s: %t", lags, p.closed)
+		if client.closed != lags {
+			t.Errorf("the server lags: %t; it has disconnected a client that was silent for 9 of its 10 s: %t", lags, client.closed)
 		}
 	}
 }
 
 // The sender needs no event loop, and a slow reader can keep it busy with a long queue for longer than a session lasts.
 func TestQueuedReadsDoNotOutlastTheLease(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.RequestsPerClient = 50 })
-	p := v.connected()
-	p.call(wire.OpCreate, create("/large", 300_000))
-	p.room = 0
+	srv := newServer(t, func(o *Options) { o.RequestsPerClient = 50 })
+	client := srv.connected()
+	client.call(wire.OpCreate, create("/large", 300_000))
+	client.sendSpace = 0
 	for xid := range int32(100) {
-		p.write(xid, wire.OpGetData, get("/large"))
+		client.write(xid, wire.OpGetData, get("/large"))
 	}
-	v.s.EndLeases(125 * time.Millisecond)
-	v.pass(2 * flow.ReaderTimeout)
+	srv.service.EndLeases(125 * time.Millisecond)
+	srv.advanceTime(2 * flow.ReaderTimeout)
 	for second := 1; second <= 9; second++ {
-		p.allowOutput(310_000)
-		v.pass(time.Second)
-		if second < 8 && p.closed {
+		client.allowOutput(310_000)
+		srv.advanceTime(time.Second)
+		if second < 8 && client.closed {
 			t.Fatalf("the connection was closed after %d of its lease's 10 s", second)
 		}
 	}
-	if !p.closed {
+	if !client.closed {
 		t.Error("the client still gets answers after 9 of its lease's 10 s, although the event loop has stalled")
 	}
 }

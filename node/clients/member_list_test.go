@@ -19,31 +19,31 @@ func TestServerZero(t *testing.T) {
 		serverZero, command bool
 		want                string
 	}{{true, false, zero}, {true, true, text}, {false, false, text}} {
-		v := newServer(t, func(o *Options) { o.ServerZero = test.serverZero })
+		srv := newServer(t, func(o *Options) { o.ServerZero = test.serverZero })
 		txn := tree.Transaction{Op: tree.OpSetConfig, Body: []byte(text)}
-		st := v.s.state.Current()
-		st.Tree.Apply(v.zxid, &txn, st.Watches, v.s, &v.res)
-		p := v.dial()
+		st := srv.service.state.Current()
+		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
+		client := srv.dial()
 		req := wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, Operator: test.command}
-		p.in = wire.EndFrame(req.Append(wire.BeginFrame(p.in)), 0)
-		v.settle()
-		session := p.welcome()
-		p.write(1, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
-		v.settle()
+		client.in = wire.EndFrame(req.Append(wire.BeginFrame(client.in)), 0)
+		srv.settle()
+		session := client.readConnectResponse()
+		client.write(1, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
+		srv.settle()
 		var h wire.ReplyHeader
 		var got wire.DataResponse
-		r := wire.NewReader(p.out[4:])
+		r := wire.NewReader(client.out[4:])
 		h.Decode(&r)
-		if got.Decode(&r); string(got.Data) != test.want || int(got.Stat.DataLength) != len(test.want) || len(p.out) != 4+int(binary.BigEndian.Uint32(p.out)) {
+		if got.Decode(&r); string(got.Data) != test.want || int(got.Stat.DataLength) != len(test.want) || len(client.out) != 4+int(binary.BigEndian.Uint32(client.out)) {
 			t.Errorf("%+v: got %+v, %q", test, got, got.Data)
 		}
-		p.out = nil
+		client.out = nil
 		hidden := wire.SetACLRequest{Path: []byte(configPath), ACL: wire.NewACLs(wire.ACL{Perms: 1, ID: wire.ID{Scheme: "ip", ID: "10.9.9.9"}}), Version: -1}
-		txn = tree.Transaction{Op: tree.OpSetACL, Origin: 1, Session: uint64(session.SessionID), Request: tree.RequestNumber(p.c.id, 0), Identities: superIdentities, Body: hidden.Append(nil)}
-		st.Tree.Apply(v.zxid, &txn, st.Watches, v.s, &v.res)
-		p.write(2, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
-		v.settle()
-		if n := len(p.out); n != wire.FrameHeaderBytes+wire.ReplyHeaderBytes || !slices.Equal(p.replies(), []string{fmt.Sprintf("2:%d", wire.ErrNoAuth)}) {
+		txn = tree.Transaction{Op: tree.OpSetACL, Origin: 1, Session: uint64(session.SessionID), Request: tree.RequestNumber(client.conn.id, 0), Identities: superIdentities, Body: hidden.Append(nil)}
+		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
+		client.write(2, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
+		srv.settle()
+		if n := len(client.out); n != wire.FrameHeaderBytes+wire.ReplyHeaderBytes || !slices.Equal(client.replies(), []string{fmt.Sprintf("2:%d", wire.ErrNoAuth)}) {
 			t.Errorf("%+v: an error of %d bytes", test, n)
 		}
 	}
@@ -53,15 +53,15 @@ func TestServerZero(t *testing.T) {
 func TestMemberList(t *testing.T) {
 	const stored = "server.1=a:1:2:participant;a:2181\nversion=100000000"
 	const shown = "server.1=a:1:2:participant\nversion=0"
-	v := newServer(t, func(o *Options) { o.MemberList.ZooKeeper = &memberlist.Files{} })
-	st := v.s.state.Current()
-	st.Tree.Apply(v.zxid, &tree.Transaction{Op: tree.OpSetConfig, Body: []byte(stored)}, st.Watches, v.s, &v.res)
-	p := v.connected()
+	srv := newServer(t, func(o *Options) { o.MemberList.ZooKeeper = &memberlist.Files{} })
+	st := srv.service.state.Current()
+	st.Tree.Apply(srv.zxid, &tree.Transaction{Op: tree.OpSetConfig, Body: []byte(stored)}, st.Watches, srv.service, &srv.result)
+	client := srv.connected()
 	ask := func(op wire.OpCode, path string) *wire.Reader {
-		p.out = nil
-		p.write(1, op, get(path))
-		v.settle()
-		r := wire.NewReader(p.out[wire.FrameHeaderBytes+wire.ReplyHeaderBytes:])
+		client.out = nil
+		client.write(1, op, get(path))
+		srv.settle()
+		r := wire.NewReader(client.out[wire.FrameHeaderBytes+wire.ReplyHeaderBytes:])
 		return &r
 	}
 	for _, want := range []string{shown, stored} {

@@ -54,11 +54,11 @@ func (s *Service) memoryWithoutTLS() [parts]Usage {
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
 	defer s.state.Watches.Unlock()
-	now := s.state.Current()
+	current := s.state.Current()
 	return [...]Usage{
-		{PartTree, now.Tree.Bytes(), s.opt.TreeBytesMax},
-		{PartWatches, now.Watches.Bytes(), s.opt.WatchesBytesMax},
-		{PartSessions, sessions + int64(now.Tree.SessionCount())*tree.SessionBytes, s.opt.SessionsBytesMax},
+		{PartTree, current.Tree.Bytes(), s.opt.TreeBytesMax},
+		{PartWatches, current.Watches.Bytes(), s.opt.WatchesBytesMax},
+		{PartSessions, sessions + int64(current.Tree.SessionCount())*tree.SessionBytes, s.opt.SessionsBytesMax},
 	}
 }
 
@@ -71,12 +71,13 @@ type Holders struct {
 	ClientBytes  int64
 }
 
-// pathBytesShown bounds a path in logs and metrics.
-const pathBytesShown = 200
+// printedPathBytesMax bounds a path in logs and metrics.
+const printedPathBytesMax = 200
 
-func shownPath(path string) string {
-	if len(path) > pathBytesShown {
-		path = path[:pathBytesShown] + "…"
+// printablePath shortens and escapes a path for logs and metrics.
+func printablePath(path string) string {
+	if len(path) > printedPathBytesMax {
+		path = path[:printedPathBytesMax] + "…"
 	}
 	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that no character of a client reorders the line
 	return quoted[1 : len(quoted)-1]
@@ -97,7 +98,7 @@ func (s *Service) Largest(u Usage) Holders {
 // largestInTree names the largest subtree, and the client that has added the most, if that is more than a hundredth.
 func (s *Service) largestInTree(treeBytes int64) (h Holders) {
 	for _, c := range s.directory.all() {
-		grown := c.grown.Load()
+		grown := c.treeGrowth.Load()
 		if grown > max(h.ClientBytes, treeBytes/100) {
 			h = c.asHolder(grown)
 		}
@@ -105,7 +106,7 @@ func (s *Service) largestInTree(treeBytes int64) (h Holders) {
 	s.state.RLock()
 	largest := s.state.Current().Tree.LargestSubtrees(1)[0]
 	s.state.RUnlock()
-	h.Subtree = shownPath(largest.Path)
+	h.Subtree = printablePath(largest.Path)
 	h.SubtreeBytes = largest.Bytes
 	return h
 }
@@ -164,16 +165,16 @@ func (s *Service) watchers() (list []watcher) {
 // warnOfMemory logs the parts that are near their limits, each once a minute, and that they no longer are.
 func (s *Service) warnOfMemory(now time.Duration) {
 	for _, u := range s.Memory() {
-		warnedAt := s.warned[u.Part]
-		if warnedAt != 0 && now-warnedAt < refusalEvery {
+		warnedAt := s.warnedAt[u.Part]
+		if warnedAt != 0 && now-warnedAt < refusalLogInterval {
 			continue
 		}
 		switch {
 		case u.NearLimit():
-			s.warned[u.Part] = max(now, 1)
+			s.warnedAt[u.Part] = max(now, 1)
 			s.logNearLimit(u)
 		case warnedAt != 0:
-			s.warned[u.Part] = 0
+			s.warnedAt[u.Part] = 0
 			s.opt.Log.Info().Int64("bytes", u.Bytes).Int64("limit", u.Max).
 				Msgf("the memory for the %s is no longer near its limit", u.Part)
 		}

@@ -19,7 +19,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 	case serving.Closed: // there are no clients to disconnect
 	case serving.Holding:
 		if next == serving.ReadWrite {
-			s.release()
+			s.endHold()
 			return
 		}
 		sessions := s.disconnectAll(gracefully)
@@ -76,11 +76,11 @@ func (s *Service) Close() {
 // holding reports whether the clients wait for a leader.
 func (s *Service) holding() bool { return s.serving.State() == serving.Holding }
 
-// leaderSoon is how long new clients may wait after this server has started or lost its leader. An election usually
+// leaderWaitMax is how long new clients may wait after this server has started or lost its leader. An election usually
 // takes a fraction of it.
-const leaderSoon = time.Second
+const leaderWaitMax = time.Second
 
 // expectLeader lets new clients wait for a leader during the next moments, instead of being refused.
-func (s *Service) expectLeader() { s.leaderUntil.Store(int64(s.host.Now() + leaderSoon)) }
+func (s *Service) expectLeader() { s.leaderUntil.Store(int64(s.host.Now() + leaderWaitMax)) }
 
 func (s *Service) expectsLeader() bool { return int64(s.host.Now()) < s.leaderUntil.Load() }

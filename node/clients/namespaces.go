@@ -45,8 +45,8 @@ func (n *Namespaces) List() (list []Namespace) {
 func (n *Namespaces) change(name string, do func(*Namespace)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	of := n.list[name]
-	if of == nil {
+	namespace := n.list[name]
+	if namespace == nil {
 		if name == "" || len(n.list) >= namespacesMax {
 			return
 		}
@@ -57,14 +57,14 @@ func (n *Namespaces) change(name string, do func(*Namespace)) {
 		if n.list == nil {
 			n.list = make(map[string]*Namespace)
 		}
-		of = &Namespace{Name: name}
-		n.list[of.Name] = of
+		namespace = &Namespace{Name: name}
+		n.list[namespace.Name] = namespace
 	}
-	do(of)
+	do(namespace)
 }
 
 func (n *Namespaces) exceeded(path []byte) {
-	n.change(string(namespaceOf(path)), func(of *Namespace) { of.QuotaExceeded++ })
+	n.change(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
 }
 
 // namespaceOf returns the first component of a path, or nothing if it is too long.
@@ -84,10 +84,10 @@ func namespaceOf(path []byte) []byte {
 
 // tally collects sizes of requests, which usually have the same namespace, so that most need no lock.
 type tally struct {
-	name string            // the namespace of the latest requests
-	sum  latency.NumberSum // their sizes, since the last flush
-	in   *Namespaces
-	of   func(*Namespace) *latency.NumberSum // selects the sum that flush adds to: reads or writes
+	name       string            // the namespace of the latest requests
+	sum        latency.NumberSum // their sizes, since the last flush
+	namespaces *Namespaces
+	selectSum  func(*Namespace) *latency.NumberSum // selects the sum that flush adds to: reads or writes
 }
 
 func (t *tally) add(path []byte, size int) {
@@ -100,7 +100,7 @@ func (t *tally) add(path []byte, size int) {
 
 func (t *tally) flush() {
 	if t.sum.Count > 0 {
-		t.in.change(t.name, func(n *Namespace) { t.of(n).Merge(t.sum) })
+		t.namespaces.change(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
 		t.sum = latency.NumberSum{}
 	}
 }
@@ -114,14 +114,14 @@ func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 		s.replies.clear()
 	}
 	if txn.Op != tree.OpMulti {
-		s.written.add(res.Target, res.DataBytes)
+		s.writtenBytes.add(res.Target, res.DataBytes)
 		return
 	}
 	for step := range txn.Steps {
 		switch step.Op {
 		case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid:
 		default:
-			s.written.add(step.Path, len(step.Data))
+			s.writtenBytes.add(step.Path, len(step.Data))
 		}
 	}
 }

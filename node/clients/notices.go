@@ -8,7 +8,7 @@ import (
 )
 
 // Service.refused logs one client a minute for each message. But an operator who introduces rules or changes a password needs the
-// list of all clients that are concerned. So these lines are limited for each client's identities.
+// list of all clients that are affected. So these lines are limited for each client's identities.
 
 // noticesMax limits the notices in a minute.
 const noticesMax = 1000
@@ -18,43 +18,43 @@ type notice struct {
 	message string
 	who     string // the client's identities
 	rule    string // the path of an access rule; "" for none
-	list    string // the rule's list that would let the client in
+	list    string // "read" or "write": the rule's list that would admit the client
 }
 
-// occasion is the first request that has caused a notice.
-type occasion struct {
+// firstRequest is the first request that has caused a notice.
+type firstRequest struct {
 	client, operation, path string
 }
 
 type dueNotice struct {
 	notice
-	occasion
+	firstRequest
 }
 
 // notices collects lines for the next sweep. Its lock may be taken while any other is held.
 type notices struct {
 	mu      sync.Mutex
-	known   map[notice]bool
-	since   time.Duration // when known was last emptied
+	logged  map[notice]bool
+	since   time.Duration // when logged was last emptied
 	due     []dueNotice
-	omitted bool // known was full when another notice came
+	omitted bool // logged was full when another notice came
 }
 
 // add reports whether the notice will be logged.
-func (ns *notices) add(n notice, o occasion) bool {
+func (ns *notices) add(n notice, o firstRequest) bool {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	if ns.known[n] {
+	if ns.logged[n] {
 		return false
 	}
-	if len(ns.known) >= noticesMax {
+	if len(ns.logged) >= noticesMax {
 		ns.omitted = true
 		return false
 	}
-	if ns.known == nil {
-		ns.known = map[notice]bool{}
+	if ns.logged == nil {
+		ns.logged = map[notice]bool{}
 	}
-	ns.known[n] = true
+	ns.logged[n] = true
 	ns.due = append(ns.due, dueNotice{n, o})
 	return true
 }
@@ -63,7 +63,7 @@ func (ns *notices) add(n notice, o occasion) bool {
 func (ns *notices) forget() {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	ns.known = nil
+	ns.logged = nil
 }
 
 // write logs the new notices. The caller holds no lock.
@@ -71,17 +71,17 @@ func (ns *notices) write(log *zerolog.Logger, now time.Duration) {
 	ns.mu.Lock()
 	due, omitted := ns.due, false
 	ns.due = nil
-	if now-ns.since >= refusalEvery {
+	if now-ns.since >= refusalLogInterval {
 		omitted = ns.omitted
-		ns.known = nil
+		ns.logged = nil
 		ns.since = now
 		ns.omitted = false
 	}
 	ns.mu.Unlock()
 	for _, n := range due {
-		e := log.Warn().Str("client", n.client).Str("identities", shownPath(n.who))
+		e := log.Warn().Str("client", n.client).Str("identities", printablePath(n.who))
 		if n.rule != "" {
-			e.Str("operation", n.operation).Str("path", shownPath(n.path)).Str("rule", n.rule).Str("needs", n.list)
+			e.Str("operation", n.operation).Str("path", printablePath(n.path)).Str("rule", n.rule).Str("needs", n.list)
 		}
 		e.Msg(n.message)
 	}

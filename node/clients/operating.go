@@ -8,8 +8,8 @@ import (
 )
 
 // Operator logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
-// cluster. It logs a refusal, unless the client only tries whether it may.
-func (c *Conn) Operator(scheme string, credentials []byte, tries bool) error {
+// cluster. It logs a refusal, unless probing is set, which means that the client only wants to know whether it may.
+func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if scheme != "" {
@@ -27,7 +27,7 @@ func (c *Conn) Operator(scheme string, credentials []byte, tries bool) error {
 		c.deadline.Store(0) // the command has its own limits
 		return nil
 	}
-	if !tries {
+	if !probing {
 		_ = c.s.logRefusal(refusal, c.remote)
 	}
 	return refusal
@@ -37,7 +37,7 @@ func (c *Conn) Operator(scheme string, credentials []byte, tries bool) error {
 func (s *Service) Sync() (reached func() bool) {
 	round := s.loop.ReadIndex()
 	s.loop.Wake(false)
-	return func() bool { return s.reached.Load() >= round }
+	return func() bool { return s.reachedRound.Load() >= round }
 }
 
 // EndLocalSessions ends the local sessions that match, and returns how many they were.

@@ -12,15 +12,15 @@ import (
 // events can reach it, because the server stops reading requests earlier.
 const outBytesMax = 64 << 20
 
-// outBufferKeep is the largest output buffer that is reused.
-const outBufferKeep = 64 << 10
+// reusedBufferBytesMax is the largest output buffer that is reused.
+const reusedBufferBytesMax = 64 << 10
 
 var outBuffers = sync.Pool{New: func() any { b := make([]byte, 0, 4096); return &b }}
 
 func takeBuffer() []byte { return (*outBuffers.Get().(*[]byte))[:0] }
 
 func recycle(b []byte) {
-	if b != nil && cap(b) <= outBufferKeep {
+	if b != nil && cap(b) <= reusedBufferBytesMax {
 		b = b[:0]
 		outBuffers.Put(&b)
 	}
@@ -33,23 +33,23 @@ type output struct {
 	pieces      []piece       // follow unsent
 	buf         []byte        // follows the pieces
 
-	piecesBytes int          // at least their length
-	ownBytes    int          // the length of those that are not shared
-	eventBytes  int          // the part of ownBytes that is events
-	unread      atomic.Int64 // this connection's part of Service.unread
-	ofEvents    int64        // and of Service.unreadEvents
-	pinned      atomic.Int64 // the shared memory that it keeps alive
+	piecesBytes  int          // at least their length
+	ownBytes     int          // the length of those that are not shared
+	eventBytes   int          // the part of ownBytes that is events
+	unread       atomic.Int64 // this connection's part of Service.unread
+	unreadEvents int64        // its part of Service.unreadEvents
+	pinned       atomic.Int64 // the shared memory that it keeps alive
 
-	replays      atomic.Int32 // among the pieces
+	replays      atomic.Int32 // how many of the pieces are replays
 	replayPermit *permit      // see addReplay; usually nil
 
 	sending   bool    // a goroutine is sending it
 	scheduled bool    // in the sender's queue or the event loop's list of connections to flush
 	permit    *permit // for a queued read that waits for memory; usually nil
 
-	taken    uint64 // counts the buffers that were passed to the socket
-	mark     readingMark
-	markedAt time.Duration
+	sendCount  uint64        // counts the buffers that were passed to the socket
+	progress   readProgress  // see Conn.observeReading
+	progressAt time.Duration // when progress last changed
 }
 
 // piece is a part of the output: a full buffer, the body of a shared reply, or events that are copied once the socket is writable.
@@ -65,9 +65,9 @@ type piece struct {
 
 // sharedMemory counts as unread output once, while any connection holds it.
 type sharedMemory struct {
-	bytes    int64
-	ofEvents int64 // all of the bytes, or none
-	holders  atomic.Int32
+	bytes      int64
+	eventBytes int64 // all of the bytes, or none
+	holders    atomic.Int32
 }
 
 func (o *output) len() int { return len(o.unsent) + o.piecesBytes + len(o.buf) }
@@ -94,7 +94,7 @@ func (o *output) growForWrites(writes int) {
 // event adds an event. It starts a new buffer rather than enlarge a long one. Many clients can get the same events, and
 // the event loop would have to copy all their buffers at once.
 func (o *output) event(frame []byte) {
-	if len(o.buf) > 0 && len(o.buf)+len(frame) > outBufferKeep {
+	if len(o.buf) > 0 && len(o.buf)+len(frame) > reusedBufferBytesMax {
 		o.closeEvents()
 	}
 	o.grow()
@@ -111,7 +111,7 @@ func (o *output) closeBuffer() {
 // closeEvents is closeBuffer for a buffer that events have filled. A longer one has replies.
 func (o *output) closeEvents() {
 	o.closeBuffer()
-	if last := &o.pieces[len(o.pieces)-1]; last.length <= outBufferKeep {
+	if last := &o.pieces[len(o.pieces)-1]; last.length <= reusedBufferBytesMax {
 		last.eventBytes = last.length
 		o.eventBytes += last.length
 	}
@@ -134,7 +134,7 @@ func (c *Conn) pin(shared *sharedMemory) {
 	c.out.pinned.Add(shared.bytes)
 	holders := shared.holders.Add(1)
 	if holders == 1 {
-		c.s.countUnread(shared.bytes, shared.ofEvents)
+		c.s.countUnread(shared.bytes, shared.eventBytes)
 	}
 }
 
@@ -146,7 +146,7 @@ func (c *Conn) unpin(shared *sharedMemory) {
 	c.out.pinned.Add(-shared.bytes)
 	holders := shared.holders.Add(-1)
 	if holders == 0 {
-		c.s.countUnread(-shared.bytes, -shared.ofEvents)
+		c.s.countUnread(-shared.bytes, -shared.eventBytes)
 	}
 }
 
@@ -210,37 +210,37 @@ func (o *output) next() []byte {
 // much as a small buffer holds. mu is held.
 func (c *Conn) outputFull() bool {
 	n := c.out.len()
-	return n >= c.s.opt.StepBytes || n >= outBufferKeep/4 && c.s.replyMemoryIsLow()
+	return n >= c.s.opt.StepBytes || n >= reusedBufferBytesMax/4 && c.s.replyMemoryIsLow()
 }
 
-// countOutput updates Service.unread and has connections closed if there is too much. Small buffers do not count. mu is
-// held.
+// countOutput updates Service.unread and asks the sender to close connections if there is too much. Small buffers do not
+// count. mu is held.
 func (c *Conn) countOutput() {
 	n := int64(c.out.ownBytes + cap(c.out.buf))
 	if c.out.unsentOwner == nil {
 		n += int64(cap(c.out.unsent))
 	}
-	ofEvents := int64(c.out.eventBytes)
-	if n <= outBufferKeep {
+	eventBytes := int64(c.out.eventBytes)
+	if n <= reusedBufferBytesMax {
 		n = 0
-		ofEvents = 0
+		eventBytes = 0
 	}
-	more := n - c.out.unread.Load()
-	moreEvents := ofEvents - c.out.ofEvents
-	if more == 0 && moreEvents == 0 {
+	delta := n - c.out.unread.Load()
+	eventsDelta := eventBytes - c.out.unreadEvents
+	if delta == 0 && eventsDelta == 0 {
 		return
 	}
 	c.out.unread.Store(n)
-	c.out.ofEvents = ofEvents
-	c.s.countUnread(more, moreEvents)
+	c.out.unreadEvents = eventBytes
+	c.s.countUnread(delta, eventsDelta)
 }
 
-func (s *Service) countUnread(more, moreEvents int64) {
-	s.unreadEvents.Add(moreEvents)
-	unread := s.unread.Add(more)
+func (s *Service) countUnread(delta, eventsDelta int64) {
+	s.unreadEvents.Add(eventsDelta)
+	unread := s.unread.Add(delta)
 	s.replyPermits.grant()
-	if more > 0 && s.opt.UnreadBytesMax > 0 && unread > s.opt.UnreadBytesMax {
-		s.sender.contended.Store(true)
+	if delta > 0 && s.opt.UnreadBytesMax > 0 && unread > s.opt.UnreadBytesMax {
+		s.sender.mustShed.Store(true)
 		s.sender.wake()
 	}
 }
@@ -267,7 +267,7 @@ func (s *Service) shedOutput() {
 
 // checkOutput counts the output and closes the connection of a client that does not read it. mu is held.
 func (c *Conn) checkOutput() {
-	if c.out.len() > outBufferKeep {
+	if c.out.len() > reusedBufferBytesMax {
 		c.checkLongOutput()
 	}
 }
@@ -298,7 +298,7 @@ func (c *Conn) Sent(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.out.unsent == nil: // the connection was cut
+	case c.out.unsent == nil: // the connection was aborted
 	case err != nil:
 		c.abortLocked()
 	default:
@@ -330,14 +330,14 @@ func (c *Conn) sendAll() {
 			recycle(b)
 			continue
 		}
-		c.out.taken++
+		c.out.sendCount++
 		c.countOutput()
 		c.mu.Unlock()
 		n, err := c.socket.Send(b)
 		c.mu.Lock()
 		switch {
 		case c.out.unsent == nil:
-			return // the connection was cut; sending stays set, because nothing more will be sent
+			return // the connection was aborted; sending stays set, because nothing more will be sent
 		case err != nil:
 			c.abortLocked()
 			return
@@ -355,7 +355,7 @@ func (c *Conn) sendAll() {
 	c.countOutput()
 	c.out.sending = false
 	if c.stage >= draining {
-		c.finish()
+		c.closeSendingSide()
 		return
 	}
 	c.flow.NoteSent(c.queue.len() > 0)

@@ -10,15 +10,15 @@ import (
 
 // pace says how a connection is slowed. The goroutine that steps it changes it, with Conn.mu held.
 type pace struct {
-	// by is the strictest slowdown that matches the client; nil for none. It was chosen among these slowdowns, when the client had
-	// this many identities, and is chosen again if either changes.
-	by         *slowdown
-	among      *[]*slowdown
-	identities int
-	// changedAt is when by last changed. Requests that had arrived by then may have waited for a slowdown.
+	// slowdown is the strictest one that matches the client; nil for none. It was chosen from the list chosenFrom, when the
+	// client had identityCount identities, and is chosen again if either changes.
+	slowdown      *slowdown
+	chosenFrom    *[]*slowdown
+	identityCount int
+	// changedAt is when slowdown last changed. Requests that had arrived by then may have waited for a slowdown.
 	changedAt time.Duration
 
-	due   time.Duration // of the next request; 0 if it has no turn yet
+	due   time.Duration // when the next request may pass; 0 if it has not been given a turn yet
 	until time.Duration // when to look again, if the current step waits
 
 	// confirmedAt is when the client last asked the leader to confirm a lease; 0 if it never has.
@@ -46,8 +46,8 @@ const (
 // timerSlack is how far requests may catch up, because timers are late.
 const timerSlack = 20 * time.Millisecond
 
-// mustWait reports whether a request, which has at least a header, waits until c.pace.until. mu is held.
-func (c *Conn) mustWait(request []byte) bool {
+// slowdownDelays reports whether a request, which has at least a header, waits until c.pace.until. mu is held.
+func (c *Conn) slowdownDelays(request []byte) bool {
 	op := opOf(request)
 	confirms := isConfirmation(op, request[wire.RequestHeaderBytes:])
 	if confirms {
@@ -59,8 +59,8 @@ func (c *Conn) mustWait(request []byte) bool {
 	return c.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms)
 }
 
-// longFrameMustWait is mustWait for a request that has yet to claim its memory. It waits now, because later it would keep that memory
-// from clients that are not slowed. mu is held.
+// longFrameMustWait is slowdownDelays for a request that has yet to claim its memory. It waits now, because later it would
+// keep that memory from clients that are not slowed. mu is held.
 func (c *Conn) longFrameMustWait() bool {
 	if c.phase != inSession {
 		return false
@@ -68,33 +68,34 @@ func (c *Conn) longFrameMustWait() bool {
 	return c.waitsForTurn(false, false)
 }
 
-// waitsForTurn applies the slowdown to a request. free is set if no slowdown holds it back, and confirms if it confirms a lease.
-func (c *Conn) waitsForTurn(free, confirms bool) bool {
-	p := &c.pace
-	if p.restoring > 0 {
-		p.restoring--
+// waitsForTurn applies the slowdown to a request. neverSlowed is set for the kinds of request that always pass, and confirms
+// if it confirms a lease.
+func (c *Conn) waitsForTurn(neverSlowed, confirms bool) bool {
+	pace := &c.pace
+	if pace.restoring > 0 {
+		pace.restoring--
 		return false
 	}
-	if c.slowdown() == nil || free {
+	if c.slowdown() == nil || neverSlowed {
 		return false
 	}
 
 	now := c.s.host.Now()
-	part := time.Duration(c.timeoutMs) * time.Millisecond / 32
-	if now-p.exemptedSince >= confirmationPeriod*part {
-		p.exemptedSince = now
-		p.exempted = 0
+	unit := time.Duration(c.timeoutMs) * time.Millisecond / 32
+	if now-pace.exemptedSince >= confirmationPeriod*unit {
+		pace.exemptedSince = now
+		pace.exempted = 0
 	}
-	holdsLease := p.confirmedAt != 0 && now < p.confirmedAt+confirmationGivenUp*part
-	overdueAt := p.confirmedAt + confirmationOverdue*part
+	holdsLease := pace.confirmedAt != 0 && now < pace.confirmedAt+confirmationGivenUp*unit
+	overdueAt := pace.confirmedAt + confirmationOverdue*unit
 	exempt := confirms || (holdsLease && now >= overdueAt)
-	if exempt && p.exempted < exemptedMax {
-		p.exempted++
+	if exempt && pace.exempted < exemptedMax {
+		pace.exempted++
 		return false
 	}
 	waits := c.awaitTurn(c.timeoutMs)
 	if waits && holdsLease && now < overdueAt {
-		p.until = min(p.until, overdueAt)
+		pace.until = min(pace.until, overdueAt)
 	}
 	return waits
 }
@@ -122,21 +123,21 @@ func isConfirmation(op wire.OpCode, body []byte) bool {
 	return false
 }
 
-// sessionMustWait is mustWait for a connect request. If it returns true, the connection waits. Only new sessions do.
-func (c *Conn) sessionMustWait(h *hello) bool {
+// sessionMustWait is slowdownDelays for a connect request. If it returns true, the connection waits. Only new sessions do.
+func (c *Conn) sessionMustWait(req *connectRequest) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.session != 0 {
+	if req.session != 0 {
 		c.pace.restoring = restoringMax
 		return false
 	}
-	if h.submitted || c.connected || c.stage >= draining {
+	if req.submitted || c.connected || c.stage >= draining {
 		return false
 	}
 	if c.slowdown() == nil {
 		return false
 	}
-	waits := c.awaitTurn(h.timeoutMs)
+	waits := c.awaitTurn(req.timeoutMs)
 	if waits {
 		c.pause(flow.Slowed)
 	}
@@ -146,21 +147,22 @@ func (c *Conn) sessionMustWait(h *hello) bool {
 // awaitTurn takes a turn at the connection's slowdown, unless it has one. If the turn has not come, it sets pace.until and returns
 // true. No turn is more than a fifth of the session's timeout away.
 func (c *Conn) awaitTurn(timeoutMs int32) (waits bool) {
-	p := &c.pace
+	pace := &c.pace
 	now := c.s.host.Now()
-	if p.due == 0 {
+	if pace.due == 0 {
 		latest := now + time.Duration(timeoutMs)*time.Millisecond/5
-		p.due = c.s.slowdowns.takeTurn(p.by, now, latest)
+		pace.due = c.s.slowdowns.takeTurn(pace.slowdown, now, latest)
 	}
-	if now >= p.due {
-		p.due = 0
+	if now >= pace.due {
+		pace.due = 0
 		return false
 	}
-	p.until = p.due
+	pace.until = pace.due
 	return true
 }
 
-// takeTurn returns when the next request may pass d. A request that cannot wait for its turn passes earlier, and uses none up.
+// takeTurn returns when the next request may pass the slowdown d. If that is after latest, it passes at latest instead, and
+// does not count against the rate.
 func (s *slowdowns) takeTurn(d *slowdown, now, latest time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,13 +177,13 @@ func (s *slowdowns) takeTurn(d *slowdown, now, latest time.Duration) time.Durati
 
 // slowdown returns the slowdown that holds for the client; nil for none.
 func (c *Conn) slowdown() *slowdown {
-	p := &c.pace
+	pace := &c.pace
 	list := c.s.slowdowns.list.Load()
-	if list == p.among && len(c.idList) == p.identities {
-		return p.by
+	if list == pace.chosenFrom && len(c.idList) == pace.identityCount {
+		return pace.slowdown
 	}
-	p.among = list
-	p.identities = len(c.idList)
+	pace.chosenFrom = list
+	pace.identityCount = len(c.idList)
 	var strictest *slowdown
 	if list != nil && !c.from.Internal {
 		client := tree.ClientOf(c.idList)
@@ -191,10 +193,10 @@ func (c *Conn) slowdown() *slowdown {
 			}
 		}
 	}
-	if strictest != p.by {
-		p.changedAt = c.s.host.Now()
-		p.by = strictest
-		p.due = 0
+	if strictest != pace.slowdown {
+		pace.changedAt = c.s.host.Now()
+		pace.slowdown = strictest
+		pace.due = 0
 	}
-	return p.by
+	return pace.slowdown
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Each step has a budget, but thousands of clients can ask for a costly step at the same moment. The event loop would wait behind all
-// of them, for the state's lock and for a processor, and its server would lose the lead. So a costly step needs a permit, for which
-// the connection waits without any lock. Pings, writes and short reads need none.
+// of them, for the state's lock and for a processor, and its server would lose its leadership. So a costly step needs a
+// permit, for which the connection waits without any lock. Pings, writes and short reads need none.
 
 // semaphore hands out permits in the order of the requests.
 type semaphore struct {
@@ -23,7 +23,7 @@ type semaphore struct {
 	waiting []*permit
 }
 
-// permit is a place in a semaphore's line, and later the right to make one costly step.
+// permit is an entry in a semaphore's queue, and once it is granted, the right to make one costly step.
 type permit struct {
 	from     *semaphore
 	wake     func() // called when it is granted; it must take no lock of a connection
@@ -40,7 +40,7 @@ func (s *semaphore) init(permits int, reason flow.Reason) {
 	}
 }
 
-// request gets in line. wake is called even if the permit is granted at once.
+// request queues a request for a permit. wake is called even if the permit is granted at once.
 func (s *semaphore) request(wake func()) *permit {
 	p := &permit{from: s, wake: wake}
 	s.mu.Lock()
@@ -51,12 +51,12 @@ func (s *semaphore) request(wake func()) *permit {
 	return p
 }
 
-// release gives a permit back, or leaves the line.
+// release gives a permit back, or withdraws the request for it.
 func (p *permit) release() {
 	s := p.from
 	s.mu.Lock()
 	p.returned = true
-	p.wake = nil // the line must not keep a connection alive that has ended
+	p.wake = nil // the queue must not keep a connection alive that has ended
 	if p.granted.Load() {
 		s.free++
 	}
@@ -95,7 +95,7 @@ func (s *semaphore) grantOne() (wake func()) {
 	return wake
 }
 
-// acquire returns flow.None if this step has a permit of s. Otherwise the connection gets in line, and must pause for the returned
+// acquire returns flow.None if this step has a permit of s. Otherwise the connection requests one, and must pause for the returned
 // reason. Only the goroutine that steps the connection calls it.
 func (c *Conn) acquire(s *semaphore) flow.Reason {
 	if c.permit == nil || c.permit.from != s {
@@ -108,8 +108,8 @@ func (c *Conn) acquire(s *semaphore) flow.Reason {
 	return s.reason
 }
 
-// endPermit is called at the end of each step. A permit is good for one step, including what that sends, and a connection stays in
-// line only for as long as it asks.
+// endPermit is called at the end of each step. A permit is good for one step, including what that sends, and a connection
+// stays in the semaphore's queue only for as long as each step asks again.
 func (c *Conn) endPermit() {
 	if !c.keepsPermit {
 		c.releasePermit()

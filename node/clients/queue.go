@@ -17,7 +17,7 @@ const (
 // request is a request that has not been answered yet.
 type request struct {
 	kind      kind
-	list      bool // its reply can be long
+	mayBeLong bool // its reply can be long
 	submitted bool // waitCommit: the event loop has its transaction
 	xid       int32
 	op        wire.OpCode
@@ -25,7 +25,7 @@ type request struct {
 	bodyBytes int32           // of a submitted write, which no longer has its body
 	multi     tree.MultiShape // of a well-formed multi
 	forbidden *forbiddenWrite // nil unless the access rules have refused it
-	sequence  uint64          // waitCommit: of its transaction
+	sequence  uint64          // waitCommit: the number of its transaction
 	round     uint64          // waitIndex: the read index that covers it
 	at        int64           // arrival, for the latency
 	body      []byte
@@ -45,14 +45,14 @@ type queue struct {
 	head          int
 	submittedUpTo int // all writes before this index are submitted
 
-	// Numbers of requests between head and looked:
-	writes int
-	syncs  int
-	reads  int
-	lists  int
+	// Numbers of requests from head up to submittedUpTo:
+	writes    int
+	syncs     int
+	reads     int
+	longReads int // reads whose replies can be long
 	// Totals of the queue:
-	indexes int // syncs
-	bytes   int // to limit what a client can queue
+	allSyncs int
+	bytes    int // to limit what a client can queue
 
 	sequence    uint64 // of the last write
 	answerBytes int    // estimated maximum size of replies to reads
@@ -66,11 +66,11 @@ func (q *queue) push(r request) {
 	q.items = append(q.items, r)
 	q.bytes += len(r.body)
 	if r.kind == waitIndex {
-		q.indexes++
+		q.allSyncs++
 	}
 }
 
-// countNext counts the request at index looked and moves on to the next.
+// countNext counts the request at submittedUpTo, and moves on to the next.
 func (q *queue) countNext() {
 	q.count(&q.items[q.submittedUpTo], 1)
 	q.submittedUpTo++
@@ -85,18 +85,18 @@ func (q *queue) count(r *request, n int) {
 	case waitTurn:
 		q.reads += n
 	}
-	if r.list {
-		q.lists += n
+	if r.mayBeLong {
+		q.longReads += n
 	}
 }
 
-// pop removes the first request, which look has counted.
+// pop removes the first request, which countNext has counted.
 func (q *queue) pop() {
 	r := q.first()
 	q.count(r, -1)
 	q.bytes -= len(r.body)
 	if r.kind == waitIndex {
-		q.indexes--
+		q.allSyncs--
 	}
 	*r = request{}
 	q.head++
@@ -123,14 +123,14 @@ const queueItemsKept = 256
 // Limits for the requests between two submitted writes: their number, the number of those with long replies,
 // and the expected bytes of all replies.
 const (
-	betweenReadsMax = 1024
-	betweenListsMax = 4
-	betweenBytesMax = 1 << 20
+	betweenReadsMax     = 1024
+	betweenLongReadsMax = 4
+	betweenBytesMax     = 1 << 20
 	// answerBytesGuess is the expected size of a client's first replies.
 	answerBytesGuess = 16 << 10
 )
 
-// maySubmit reports whether the write at index looked may be submitted now.
+// maySubmit reports whether the write at submittedUpTo may be submitted now.
 func (q *queue) maySubmit() bool {
 	if q.submittedUpTo == q.head {
 		return true
@@ -142,5 +142,5 @@ func (q *queue) maySubmit() bool {
 	if q.syncs > 0 {
 		return false // its answer may come after the write is applied
 	}
-	return q.reads <= betweenReadsMax && q.lists <= betweenListsMax && q.reads*q.answerBytes <= betweenBytesMax
+	return q.reads <= betweenReadsMax && q.longReads <= betweenLongReadsMax && q.reads*q.answerBytes <= betweenBytesMax
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// refusalEvery is how often each kind of refusal is logged.
-const refusalEvery = time.Minute
+// refusalLogInterval is how often each kind of refusal is logged.
+const refusalLogInterval = time.Minute
 
-// refusal says which limit a client has met.
+// refusal has the details of a log entry about a client that was refused or disconnected.
 type refusal struct {
 	client  string
 	path    string
-	size    int64 // 0 if it says nothing
+	size    int64 // 0 to leave it out
 	limit   int64
 	setting string // what an operator can change; "" for nothing
 	metric  string // counts all refusals of this kind; "" for none
@@ -28,8 +28,8 @@ type refusal struct {
 func (s *Service) refused(message string, r refusal) {
 	now := s.host.Now()
 	s.logLock.Lock()
-	last, known := s.loggedAt[message]
-	due := !known || now-last >= refusalEvery
+	last, loggedBefore := s.loggedAt[message]
+	due := !loggedBefore || now-last >= refusalLogInterval
 	if due {
 		s.loggedAt[message] = now
 	}
@@ -47,7 +47,7 @@ func (s *Service) refused(message string, r refusal) {
 			e.Err(r.cause)
 		}
 		if r.path != "" {
-			e.Str("path", shownPath(r.path))
+			e.Str("path", printablePath(r.path))
 		}
 		if r.size > 0 {
 			e.Int64("size", r.size)
@@ -74,7 +74,7 @@ const errNoAnswer = wire.ErrConnectionLoss
 // is locked, and mu is held.
 func (c *Conn) refusedWrite(txn *tree.Transaction, res *tree.Result) {
 	if res.Err == wire.ErrNoAuth && (txn.Op == tree.OpReconfig || isInvitation(txn.Op, txn.Body)) {
-		_ = c.requireAdmission(auth.Manage) // logs why the access list was asked
+		_ = c.requireAdmission(auth.Manage) // logs why the client is no operator, so that the ACL had to decide
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
 		c.refusedByLeader(why, res)
@@ -167,7 +167,7 @@ func (s *Service) treeResumeBytes() int64 {
 // noteGrowth accounts for a write that has succeeded. mu is held.
 func (c *Conn) noteGrowth(res *tree.Result) {
 	if res.Grown != 0 {
-		c.grown.Add(res.Grown)
+		c.treeGrowth.Add(res.Grown)
 	}
 	if res.OverQuota != "" {
 		c.s.refused("a write exceeds a quota, but was accepted; only hard quotas refuse writes, and only with enforce_quota",

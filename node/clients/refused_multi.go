@@ -9,7 +9,7 @@ import (
 // a well-formed multi gets a result for each step, even if it is refused as a whole. The error also stays in the header, because kazoo
 // raises an exception only for that, and its own recipes ignore the results (decision 32).
 
-// refuseRequest answers a request with the error in r.code, in its turn. mu is held.
+// refuseRequest answers a request with the error in r.code, after the earlier requests. mu is held.
 func (c *Conn) refuseRequest(r *request, body []byte) {
 	if r.op == wire.OpMulti {
 		r.multi, _ = tree.CheckMulti(body) // a malformed one has no steps to answer

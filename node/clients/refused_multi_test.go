@@ -10,9 +10,9 @@ import (
 )
 
 // refuseFirst does with the first submitted transaction what a leader does to refuse it.
-func (v *server) refuseFirst(why tree.Refusal) {
-	first, rest, _ := tree.CutFramed(v.submits)
-	v.submits = append(tree.Frame(nil, tree.Refuse(first, why)), rest...)
+func (srv *server) refuseFirst(why tree.Refusal) {
+	first, rest, _ := tree.CutFramed(srv.submits)
+	srv.submits = append(tree.Frame(nil, tree.Refuse(first, why)), rest...)
 }
 
 func (p *peer) stepAll() {
@@ -27,14 +27,14 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 	multi = append(wire.AppendMultiOp(multi, wire.OpCreate), create("/a", 0)...)
 	multi = wire.AppendMultiEnd(append(wire.AppendMultiOp(multi, wire.OpSetData), set("/a")...))
 	byLeader := func(why tree.Refusal) func(*peer) {
-		return func(p *peer) {
-			p.stepAll()
-			p.v.refuseFirst(why)
+		return func(client *peer) {
+			client.stepAll()
+			client.srv.refuseFirst(why)
 		}
 	}
 	const later = wire.ErrRuntimeInconsistency
 	atLimit := []wire.ErrorCode{wire.OK, wire.ErrMarshalling, later}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name    string
 		refuse  func(*peer)
 		header  wire.ErrorCode
@@ -43,45 +43,45 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 		{"full tree", byLeader(tree.RefusedGrowth), wire.ErrMarshalling, atLimit},
 		{"version", byLeader(tree.RefusedWrap), wire.ErrMarshalling, atLimit},
 		{"too long", byLeader(tree.RefusedTooLong), wire.ErrMarshalling, atLimit},
-		{"ClickHouse", func(p *peer) {
-			p.c.reader.Keeper = true
-			byLeader(tree.RefusedGrowth)(p)
+		{"ClickHouse", func(client *peer) {
+			client.conn.reader.Keeper = true
+			byLeader(tree.RefusedGrowth)(client)
 		}, wire.OK, atLimit},
-		{"read-only", func(p *peer) { p.c.readOnly = true }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
-		{"throttled", func(p *peer) {
-			p.v.s.opt.Throttle.RefuseWait = time.Millisecond
-			for len(p.in) > 0 { // until the server has read it
-				n := copy(p.c.Buffer(), p.in)
-				p.in = p.in[n:]
-				p.c.Received(n, nil)
+		{"read-only", func(client *peer) { client.conn.readOnly = true }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
+		{"throttled", func(client *peer) {
+			client.srv.service.opt.Throttle.RefuseWait = time.Millisecond
+			for len(client.in) > 0 { // until the server has read it
+				n := copy(client.conn.Buffer(), client.in)
+				client.in = client.in[n:]
+				client.conn.Received(n, nil)
 			}
-			p.v.now += time.Second
-			p.state = p.c.Step().State
+			client.srv.now += time.Second
+			client.state = client.conn.Step().State
 		}, wire.ErrThrottledOp, []wire.ErrorCode{wire.ErrThrottledOp, later, later}},
 	} {
-		p := newServer(t).connected()
-		p.write(1, wire.OpMulti, multi)
-		c.refuse(p)
-		p.v.settle()
-		r := wire.NewReader(p.out[wire.FrameHeaderBytes:])
+		client := newServer(t).connected()
+		client.write(1, wire.OpMulti, multi)
+		test.refuse(client)
+		client.srv.settle()
+		r := wire.NewReader(client.out[wire.FrameHeaderBytes:])
 		var header wire.ReplyHeader
 		header.Decode(&r)
 		var results []wire.ErrorCode
 		err := wire.DecodeMultiResponse(r.Rest(), func(res *wire.MultiResult) { results = append(results, res.Err) })
-		if err != nil || header.Err != c.header || !slices.Equal(results, c.results) {
-			t.Errorf("%s: the header has %d, and the results are %d: %v", c.name, header.Err, results, err)
+		if err != nil || header.Err != test.header || !slices.Equal(results, test.results) {
+			t.Errorf("%s: the header has %d, and the results are %d: %v", test.name, header.Err, results, err)
 		}
 	}
 }
 
 // TestARefusedEmptyMultiHasAnEnd, because the C client reads results until it finds the end.
 func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
-	p := newServer(t).connected()
-	p.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
-	p.c.readOnly = true
-	p.v.settle()
+	client := newServer(t).connected()
+	client.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
+	client.conn.readOnly = true
+	client.srv.settle()
 
-	r := wire.NewReader(p.out[wire.FrameHeaderBytes:])
+	r := wire.NewReader(client.out[wire.FrameHeaderBytes:])
 	var header wire.ReplyHeader
 	header.Decode(&r)
 	if header.Err != wire.ErrNotReadOnly || !slices.Equal(r.Rest(), wire.AppendMultiEnd(nil)) {
@@ -91,23 +91,23 @@ func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
 
 // TestALockWithoutReserveGetsNoError: recipes give up at an error, but start again after a reconnect.
 func TestALockWithoutReserveGetsNoError(t *testing.T) {
-	v := newServer(t)
-	p := v.connected()
-	p.room = 0 // so that the connection cannot close at once
-	p.write(1, wire.OpCreate, create("/earlier", 0))
-	p.write(2, wire.OpCreate, create("/lock", 0))
-	p.write(3, wire.OpCreate, create("/later", 0))
-	p.stepAll()
-	v.apply(1)
-	v.refuseFirst(tree.RefusedReserve)
-	v.settle()
-	p.allowOutput(1 << 20)
-	if got := p.replies(); !slices.Equal(got, []string{"1:0"}) || !p.ended {
-		t.Errorf("the client got %q; its connection has ended: %t", got, p.ended)
+	srv := newServer(t)
+	client := srv.connected()
+	client.sendSpace = 0 // so that the connection cannot close at once
+	client.write(1, wire.OpCreate, create("/earlier", 0))
+	client.write(2, wire.OpCreate, create("/lock", 0))
+	client.write(3, wire.OpCreate, create("/later", 0))
+	client.stepAll()
+	srv.apply(1)
+	srv.refuseFirst(tree.RefusedReserve)
+	srv.settle()
+	client.allowOutput(1 << 20)
+	if got := client.replies(); !slices.Equal(got, []string{"1:0"}) || !client.writeClosed {
+		t.Errorf("the client got %q; its connection has ended: %t", got, client.writeClosed)
 	}
-	p.left = true
-	v.settle()
-	if writes := v.s.admission.writes; writes != 0 {
+	client.disconnected = true
+	srv.settle()
+	if writes := srv.service.admission.writes; writes != 0 {
 		t.Errorf("%d writes still count as in flight", writes)
 	}
 }
@@ -115,25 +115,25 @@ func TestALockWithoutReserveGetsNoError(t *testing.T) {
 // TestALockBeyondItsShareRestartsWhenMemoryIsFree: a client that has filled the tree itself gets errors. If one of them has hit a
 // lock, only a reconnect restarts that.
 func TestALockBeyondItsShareRestartsWhenMemoryIsFree(t *testing.T) {
-	v := newServer(t)
-	locker, writer := v.connected(), v.connected()
+	srv := newServer(t)
+	locker, writer := srv.connected(), srv.connected()
 	writer.call(wire.OpCreate, create("/large", 100_000))
-	for p, why := range map[*peer]tree.Refusal{locker: tree.RefusedShare, writer: tree.RefusedGrowth} {
-		p.write(1, wire.OpCreate, create("/a", 0))
-		p.stepAll()
-		v.refuseFirst(why)
-		v.settle()
-		if got := p.replies(); !slices.Equal(got, []string{"1:-5"}) {
+	for client, why := range map[*peer]tree.Refusal{locker: tree.RefusedShare, writer: tree.RefusedGrowth} {
+		client.write(1, wire.OpCreate, create("/a", 0))
+		client.stepAll()
+		srv.refuseFirst(why)
+		srv.settle()
+		if got := client.replies(); !slices.Equal(got, []string{"1:-5"}) {
 			t.Errorf("refusal %d: got %q", why, got)
 		}
 	}
-	v.s.Sweep(0)
-	if locker.ended {
+	srv.service.Sweep(0)
+	if locker.writeClosed {
 		t.Fatal("it was disconnected while the tree was full")
 	}
 	writer.call(wire.OpSetData, set("/large"))
-	v.s.Sweep(0)
-	if !locker.ended || writer.ended {
-		t.Errorf("disconnected are: the client with the lock %t, the other %t", locker.ended, writer.ended)
+	srv.service.Sweep(0)
+	if !locker.writeClosed || writer.writeClosed {
+		t.Errorf("disconnected are: the client with the lock %t, the other %t", locker.writeClosed, writer.writeClosed)
 	}
 }

@@ -1,21 +1,21 @@
 package clients
 
-// followPolicy visits all connections after users, passwords and access rules were reloaded. The caller holds no lock.
+// applyReloadedPolicy visits all connections after users, passwords and access rules were reloaded. The caller holds no lock.
 //
-// Requests meet new rules at once. But a recipe that has got an error, or whose event was withheld, waits until its client
+// New rules apply to requests at once. But a recipe that has got an error, or whose event was withheld, waits until its client
 // reconnects. So the connections that earlier rules have refused must reconnect, as in forced_reconnect.go.
-func (s *Service) followPolicy() {
-	now := s.opt.Auth.Policy()
-	if now == s.policy {
+func (s *Service) applyReloadedPolicy() {
+	current := s.opt.Auth.Policy()
+	if current == s.policy {
 		return
 	}
-	s.policy = now
+	s.policy = current
 	s.notices.forget()
 	for _, c := range s.directory.all() {
 		c.mu.Lock()
 		if c.stage < draining {
 			c.reportPassword()
-			if by := c.access.refusedBy; by != nil && by != now.Rules {
+			if refusedBy := c.access.refusedBy; refusedBy != nil && refusedBy != current.Rules {
 				s.refused("a client was disconnected, so that it asks again for what the earlier access rules have refused",
 					refusal{client: c.remote})
 				c.closeWhenSent()
@@ -35,5 +35,5 @@ func (c *Conn) reportPassword() {
 	if !accepted {
 		message = "a client is connected with a password that is no longer valid, so it cannot log in again"
 	}
-	c.s.notices.add(notice{message: message, who: c.who()}, occasion{client: c.remote})
+	c.s.notices.add(notice{message: message, who: c.who()}, firstRequest{client: c.remote})
 }

@@ -11,9 +11,10 @@ import (
 )
 
 // A client that renews its watches can get the events that it has missed (decision 60). The renewal puts a cursor on the tree's
-// history into the output, before its reply. Later events queue behind the cursor, so none is lost or repeated at the seam.
+// history into the output, before its reply. Later events queue behind the cursor, so none is lost or repeated where the
+// replay ends and live events begin.
 
-// replay is a part of a connection's output that is searched for and encoded only when the socket has room.
+// replay is a part of a connection's output that is searched for and encoded only when the socket is writable.
 type replay struct {
 	*tree.MissedEvents
 	dropped []*sharedMemory // what it keeps alive, although the history has dropped it
@@ -43,7 +44,8 @@ func (c *Conn) replayRequestOf(op wire.OpCode, body []byte) (req replayRequest, 
 	since, asked := catchup.Decode(r.Rest())
 	req.exact = asked && op == wire.OpSetWatches2
 	if !req.exact {
-		// Such a client's zxid is that of its last reply, which may be days old. It has certainly got the events from before its break.
+		// Such a client's zxid is that of its last reply, which may be days old. It has certainly got the events from before
+		// its connection broke.
 		since = req.watches.RelativeZxid
 		req.absence.AgeMsMax = 2 * int64(c.timeoutMs)
 	}
@@ -53,7 +55,7 @@ func (c *Conn) replayRequestOf(op wire.OpCode, body []byte) (req replayRequest, 
 	return req, since > 0 && canMiss && (req.exact || c.s.opt.ReplayEvents)
 }
 
-// asksForReplay reports whether a complete request does so. mu is held.
+// asksForReplay reports whether a complete request asks for missed events. mu is held.
 func (c *Conn) asksForReplay(request []byte) bool {
 	_, asks := c.replayRequestOf(opOf(request), request[wire.RequestHeaderBytes:])
 	return asks
@@ -87,8 +89,8 @@ func (c *Conn) replayFor(r *request, dst []byte) []byte {
 	return dst
 }
 
-// sessionExistedAt reports whether the events after z have all happened during the session. A newcomer must not learn names that were
-// readable only before its time (rule replay-equals-live). The state is locked, and mu is held.
+// sessionExistedAt reports whether the events after z have all happened during the session. A new session must not learn
+// names that were readable only before it began (rule replay-equals-live). The state is locked, and mu is held.
 func (c *Conn) sessionExistedAt(z zxid.Zxid) bool {
 	began, exists := c.s.locals.beginning(c.reader.Session)
 	if !exists {
@@ -100,7 +102,7 @@ func (c *Conn) sessionExistedAt(z zxid.Zxid) bool {
 // eventsSuffice reports whether the events after z are all that a client lacks. Otherwise it must read everything again. The state is
 // locked, and mu is held.
 func (c *Conn) eventsSuffice(z zxid.Zxid) bool {
-	// Earlier rules, of this server or another one, may have hidden znodes and events from the client; see followPolicy.
+	// Earlier rules, of this server or another one, may have hidden znodes and events from the client; see applyReloadedPolicy.
 	if c.guard() != nil {
 		return false
 	}
@@ -119,8 +121,8 @@ func (c *Conn) noteShortHistory(t *tree.Tree) {
 		metric: "watch_replays_short"})
 }
 
-// addReplay appends a cursor to the output. It takes over the permit of the current step, so that a crowd's replays run one after the
-// other, and the sender has time for other clients. mu is held.
+// addReplay appends a cursor to the output. It takes over the permit of the current step, so that the replays of many
+// clients run one after the other, and the sender has time for other clients. mu is held.
 func (c *Conn) addReplay(missed *tree.MissedEvents) {
 	o := &c.out
 	if len(o.buf) > 0 {
@@ -149,7 +151,7 @@ func (o *output) releaseReplayPermit() {
 func (c *Conn) nextMissedEvents() []byte {
 	o := &c.out
 	r := o.pieces[0].replay
-	b := slices.Grow(takeBuffer(), outBufferKeep)
+	b := slices.Grow(takeBuffer(), reusedBufferBytesMax)
 	r.Step(c.s.opt.LongBytes, func(ev *tree.Event) {
 		if c.maySee(ev) {
 			b = append(b, ev.Frame()...)
@@ -218,7 +220,7 @@ func (c *Conn) pinDroppedEvents(r *replay) {
 		}
 		shared := c.s.droppedEvents[number]
 		if shared == nil {
-			shared = &sharedMemory{bytes: bytes, ofEvents: bytes}
+			shared = &sharedMemory{bytes: bytes, eventBytes: bytes}
 			c.s.droppedEvents[number] = shared
 		}
 		c.pin(shared)

@@ -16,9 +16,9 @@ import (
 )
 
 func newServerWithHistory(t *testing.T, bytes int64, change ...func(*Options)) *server {
-	v := newServer(t, change...)
-	v.s.state.Current().Tree.KeepEvents(bytes)
-	return v
+	srv := newServer(t, change...)
+	srv.service.state.Current().Tree.KeepEvents(bytes)
+	return srv
 }
 
 func replayEvents(o *Options) { o.ReplayEvents = true }
@@ -31,36 +31,36 @@ func exactRenewalOfRoot(seen int64) []byte { return catchup.Append(renewalOfRoot
 
 // renew returns how many events come before the reply to a setWatches2, and whether that says "complete".
 func (p *peer) renew(body []byte) (events int, complete bool) {
-	p.v.t.Helper()
+	p.srv.t.Helper()
 	p.write(1, wire.OpSetWatches2, body)
-	p.v.settle()
+	p.srv.settle()
 	complete = bytes.HasSuffix(p.out, []byte(catchup.Complete))
 	got := p.replies()
 	if slices.Index(got, "1:0") != len(got)-1 || len(got) == 0 {
-		p.v.t.Fatalf("got %v, want events and then the reply", got)
+		p.srv.t.Fatalf("got %v, want events and then the reply", got)
 	}
 	return len(got) - 1, complete
 }
 
-// absent returns a client without watches, and the zxid that it has seen.
-func (v *server) absent() (*peer, int64) {
-	p := v.connected()
-	return p, p.zxidOf(wire.OpGetData, get("/"))
+// clientWithoutWatches returns a client without watches, and the zxid that it has seen.
+func (srv *server) clientWithoutWatches() (*peer, int64) {
+	client := srv.connected()
+	return client, client.zxidOf(wire.OpGetData, get("/"))
 }
 
-// churn causes this many events of about 1 KB.
-func (p *peer) churn(events int) {
+// causeEvents causes this many events of about 1 KB.
+func (p *peer) causeEvents(events int) {
 	path := "/" + strings.Repeat("x", 1000)
 	p.write(1, wire.OpCreate, create(path, 0))
 	for range events - 1 {
 		p.write(1, wire.OpSetData, set(path))
 	}
-	p.v.settle()
+	p.srv.settle()
 	p.out = nil
 }
 
 func TestWhoGetsMissedEvents(t *testing.T) {
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		setting      bool
 		historyBytes int64
 		body         func(int64) []byte
@@ -78,14 +78,14 @@ func TestWhoGetsMissedEvents(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer
-			v := newServerWithHistory(t, c.historyBytes, func(o *Options) { o.ReplayEvents, o.Log = c.setting, zerolog.New(&log) })
-			p, seen := v.absent()
-			v.connected().churn(30)
-			events, complete := p.renew(c.body(seen))
-			if short := v.s.Counters.ReplaysShort.Load(); events != c.events || complete != c.complete || short != c.short {
-				t.Errorf("got %d events, complete: %t, %d short histories; want %+v", events, complete, short, c)
+			srv := newServerWithHistory(t, test.historyBytes, func(o *Options) { o.ReplayEvents, o.Log = test.setting, zerolog.New(&log) })
+			client, seen := srv.clientWithoutWatches()
+			srv.connected().causeEvents(30)
+			events, complete := client.renew(test.body(seen))
+			if short := srv.service.Counters.ReplaysShort.Load(); events != test.events || complete != test.complete || short != test.short {
+				t.Errorf("got %d events, complete: %t, %d short histories; want %+v", events, complete, short, test)
 			}
-			if v.s.Sweep(0); c.short > 0 && c.historyBytes > 0 {
+			if srv.service.Sweep(0); test.short > 0 && test.historyBytes > 0 {
 				logs(t, &log, "may have missed watch events", "watch_history_bytes", "watch_replays_short")
 			}
 		})
@@ -94,90 +94,90 @@ func TestWhoGetsMissedEvents(t *testing.T) {
 
 func TestNoEventsFromBeforeTheSession(t *testing.T) {
 	for _, kind := range []string{"global", "local", "upgraded"} {
-		v := newServerWithHistory(t, 1<<20, replayEvents, func(o *Options) { o.LocalSessions = LocalSessions{kind != "global", true} })
-		writer := v.connected()
+		srv := newServerWithHistory(t, 1<<20, replayEvents, func(o *Options) { o.LocalSessions = LocalSessions{kind != "global", true} })
+		writer := srv.connected()
 		early := writer.zxidOf(wire.OpCreate, create("/a", 0))
 		writer.zxidOf(wire.OpCreate, create("/before", 0))
-		p, seen := v.absent()
+		client, seen := srv.clientWithoutWatches()
 		if kind == "upgraded" {
 			ephemeral := wire.CreateRequest{Path: []byte("/e"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: wire.FlagEphemeral}
-			seen = p.zxidOf(wire.OpCreate, ephemeral.Append(nil))
+			seen = client.zxidOf(wire.OpCreate, ephemeral.Append(nil))
 		}
 		writer.zxidOf(wire.OpCreate, create("/during", 0))
 		for _, body := range [][]byte{renewalOfRoot(0), renewalOfRoot(early), exactRenewalOfRoot(early), exactRenewalOfRoot(seen + 100)} {
-			if events, complete := p.renew(body); events > 0 || complete {
+			if events, complete := client.renew(body); events > 0 || complete {
 				t.Errorf("%s session: got %d events, complete: %t, for a zxid outside of it", kind, events, complete)
 			}
 		}
-		if events, complete := p.renew(exactRenewalOfRoot(seen)); events != 1 || !complete {
+		if events, complete := client.renew(exactRenewalOfRoot(seen)); events != 1 || !complete {
 			t.Errorf("%s session: got %d events, complete: %t; want the one of its own time", kind, events, complete)
 		}
 	}
 }
 
 func TestReplayObeysTheACLsOfItsTime(t *testing.T) {
-	v := newServerWithHistory(t, 1<<20)
-	p, seen := v.absent()
-	writer := v.connected()
+	srv := newServerWithHistory(t, 1<<20)
+	client, seen := srv.clientWithoutWatches()
+	writer := srv.connected()
 	adminOnly := wire.NewACLs(wire.WorldAnyone(wire.PermAdmin))
 	writer.zxidOf(wire.OpCreate, (&wire.CreateRequest{Path: []byte("/a"), ACL: adminOnly}).Append(nil))
 	writer.zxidOf(wire.OpSetACL, (&wire.SetACLRequest{Path: []byte("/a"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Version: -1}).Append(nil))
 	writer.zxidOf(wire.OpSetData, set("/a"))
-	if events, _ := p.renew(exactRenewalOfRoot(seen)); events != 1 {
+	if events, _ := client.renew(exactRenewalOfRoot(seen)); events != 1 {
 		t.Errorf("got %d events, want only the one after the znode became readable", events)
 	}
 }
 
 // A server disconnects the clients that earlier rules have refused, so that their recipes read everything again.
 func TestCorrectedRulesCauseResync(t *testing.T) {
-	v := newSharedServer(t)
-	v.s.state.Current().Tree.KeepEvents(1 << 20)
-	v.setRules(ruleFor("/t/a", "typo"))
-	p := v.as("a", "pw")
-	p.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
-	seen := p.zxidOf(wire.OpGetData, get("/t/b"))
-	v.setRules(ruleFor("/t/a", "a"))
-	if _, complete := p.renew(exactRenewalOfRoot(seen)); complete {
+	srv := newSharedServer(t)
+	srv.service.state.Current().Tree.KeepEvents(1 << 20)
+	srv.setRules(ruleFor("/t/a", "typo"))
+	client := srv.loggedInAs("a", "pw")
+	client.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
+	seen := client.zxidOf(wire.OpGetData, get("/t/b"))
+	srv.setRules(ruleFor("/t/a", "a"))
+	if _, complete := client.renew(exactRenewalOfRoot(seen)); complete {
 		t.Error("the client is told that it lacks nothing, although it has never read /t/a")
 	}
 }
 
 func TestRolledBackServerClaimsNoCompleteReplay(t *testing.T) {
-	v := newServerWithHistory(t, 1<<20)
-	p, last := v.absent()
-	v.zxid = zxid.New(3, 0)
-	v.connected().churn(1)
+	srv := newServerWithHistory(t, 1<<20)
+	client, last := srv.clientWithoutWatches()
+	srv.zxid = zxid.New(3, 0)
+	srv.connected().causeEvents(1)
 	for _, lost := range []int64{last + 1, int64(zxid.New(2, 1))} {
-		if events, complete := p.renew(exactRenewalOfRoot(lost)); events > 0 || complete {
+		if events, complete := client.renew(exactRenewalOfRoot(lost)); events > 0 || complete {
 			t.Errorf("got %d events, complete: %t, after %#x, which the server has never had", events, complete, lost)
 		}
 	}
-	if events, complete := p.renew(exactRenewalOfRoot(last)); events != 1 || !complete {
+	if events, complete := client.renew(exactRenewalOfRoot(last)); events != 1 || !complete {
 		t.Errorf("got %d events, complete: %t, after the last transaction of an earlier epoch", events, complete)
 	}
 }
 
 func TestReplaysRunOneAfterTheOther(t *testing.T) {
-	v := newServerWithHistory(t, 1<<20, func(o *Options) { o.CostlySteps = 4 })
-	first, seen := v.absent()
-	second, _ := v.absent()
+	srv := newServerWithHistory(t, 1<<20, func(o *Options) { o.CostlySteps = 4 })
+	first, seen := srv.clientWithoutWatches()
+	second, _ := srv.clientWithoutWatches()
 	seen++ // the second session has begun
-	v.connected().churn(500)
-	for _, p := range []*peer{first, second} {
-		p.write(1, wire.OpSetWatches2, exactRenewalOfRoot(seen))
-		for p.step() {
+	srv.connected().causeEvents(500)
+	for _, client := range []*peer{first, second} {
+		client.write(1, wire.OpSetWatches2, exactRenewalOfRoot(seen))
+		for client.step() {
 		}
 	}
-	if len(first.out) == 0 || second.c.Paused() != flow.WatchPermit {
-		t.Fatalf("the first client has got %d bytes, and the second waits for: %s", len(first.out), second.c.Paused())
+	if len(first.out) == 0 || second.conn.Paused() != flow.WatchPermit {
+		t.Fatalf("the first client has got %d bytes, and the second waits for: %s", len(first.out), second.conn.Paused())
 	}
-	first.room = 0
-	v.settle()
+	first.sendSpace = 0
+	srv.settle()
 	if got := len(second.replies()); got != 501 {
 		t.Errorf("behind a client that does not read, another one has got %d frames, want 501", got)
 	}
 	first.allowOutput(1 << 30)
-	v.settle()
+	srv.settle()
 	if got := len(first.replies()); got != 501 {
 		t.Errorf("the slow client has got %d frames, want 501", got)
 	}
@@ -185,34 +185,34 @@ func TestReplaysRunOneAfterTheOther(t *testing.T) {
 
 func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	const history = 1 << 20
-	v := newServerWithHistory(t, history)
-	a, b, writer := v.connected(), v.connected(), v.connected()
+	srv := newServerWithHistory(t, history)
+	first, second, writer := srv.connected(), srv.connected(), srv.connected()
 	seen := writer.zxidOf(wire.OpGetData, get("/"))
-	writer.churn(500)
-	for _, p := range []*peer{a, b} {
-		p.room = 0
-		p.write(1, wire.OpSetWatches2, catchup.Append(
+	writer.causeEvents(500)
+	for _, client := range []*peer{first, second} {
+		client.sendSpace = 0
+		client.write(1, wire.OpSetWatches2, catchup.Append(
 			(&wire.SetWatches{Persistent: wire.NewStrings("/" + strings.Repeat("x", 1000))}).AppendPersistent(nil), seen))
 	}
-	v.settle()
-	v.s.Sweep(0)
-	before := v.s.unread.Load()
+	srv.settle()
+	srv.service.Sweep(0)
+	before := srv.service.unread.Load()
 	other := "/" + strings.Repeat("y", 1000)
 	writer.zxidOf(wire.OpCreate, create(other, 0))
 	for range 1500 {
 		writer.zxidOf(wire.OpSetData, set(other))
 	}
-	v.s.Sweep(0)
-	v.s.Sweep(0)
-	if more := v.s.unread.Load() - before; more < 500_000 || more > 900_000 {
+	srv.service.Sweep(0)
+	srv.service.Sweep(0)
+	if more := srv.service.unread.Load() - before; more < 500_000 || more > 900_000 {
 		t.Errorf("the 500 KB that two replays share count as %d bytes", more)
 	}
-	a.allowOutput(1 << 30)
-	b.c.abort()
-	v.settle()
-	v.s.Sweep(0)
-	if got, left := len(a.replies()), v.s.unread.Load(); got != 501 || left != 0 || len(v.s.droppedEvents) > 0 {
-		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, len(v.s.droppedEvents))
+	first.allowOutput(1 << 30)
+	second.conn.abort()
+	srv.settle()
+	srv.service.Sweep(0)
+	if got, left := len(first.replies()), srv.service.unread.Load(); got != 501 || left != 0 || len(srv.service.droppedEvents) > 0 {
+		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, len(srv.service.droppedEvents))
 	}
 }
 

@@ -197,7 +197,7 @@ func (c *Conn) limitWriteReply(r *request, start int) {
 func (c *Conn) refuseReply(r *request, start, limit int, code wire.ErrorCode) {
 	size := c.payloadBytes(start)
 	c.failReply(start, code)
-	if cap(c.out.buf) > outBufferKeep && start == 0 {
+	if cap(c.out.buf) > reusedBufferBytesMax && start == 0 {
 		c.out.buf = append(make([]byte, 0, 4096), c.out.buf...) // free the large buffer
 	}
 	c.s.Counters.ReplyRefused.Add(1)

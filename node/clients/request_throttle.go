@@ -28,7 +28,7 @@ func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	if limit <= 0 || neverRefused(op) {
 		return false
 	}
-	if c.pace.by != nil { // an operator has slowed it, and was promised that no request fails
+	if c.pace.slowdown != nil { // an operator has slowed it, and was promised that no request fails
 		return false
 	}
 	since := max(c.in.at, time.Duration(c.s.releasedAt.Load()), c.pace.changedAt)
@@ -61,13 +61,13 @@ func (c *Conn) reserveLarge(n int) bool {
 }
 
 func (c *Conn) reserve(n int) bool {
-	most := int64(c.s.opt.Throttle.LargeBytesMax)
+	limit := int64(c.s.opt.Throttle.LargeBytesMax)
 	reserved := c.s.Counters.largeBytes.Add(int64(n))
-	if most > 0 && reserved > most {
+	if limit > 0 && reserved > limit {
 		c.s.Counters.largeBytes.Add(-int64(n))
 		c.s.Counters.LargeRejected.Add(1)
 		c.s.refused("a client was disconnected, because there is no room for its large request", refusal{client: c.remote,
-			size: int64(n), limit: most, setting: "throttle.large_bytes_max", metric: "large_requests_rejected"})
+			size: int64(n), limit: limit, setting: "throttle.large_bytes_max", metric: "large_requests_rejected"})
 		return false
 	}
 	c.large = n

@@ -31,7 +31,7 @@ func (c *Conn) serve() worker.State {
 	if ok && payload == nil {
 		return c.receive()
 	}
-	c.heard.Store(true)
+	c.active.Store(true)
 	accepts, reads := c.prepare(payload)
 	if !accepts {
 		return worker.Parked
@@ -42,9 +42,9 @@ func (c *Conn) serve() worker.State {
 	c.mu.Lock()
 	c.stateLocked = reads
 	c.resetCost()
-	syncsBefore := c.queue.indexes
+	syncsBefore := c.queue.allSyncs
 	next := c.requests()
-	asksForIndex := c.queue.indexes > syncsBefore
+	asksForIndex := c.queue.allSyncs > syncsBefore
 	c.stateLocked = false
 	submitted := c.submit()
 	c.countQueue()
@@ -72,10 +72,10 @@ func (c *Conn) receive() worker.State {
 		c.mu.Unlock()
 		if !fits {
 			c.closeGracefully()
-			return c.end()
+			return c.endInput()
 		}
 	}
-	return c.more()
+	return c.awaitInput()
 }
 
 // prepare reports whether this server accepts requests now, and whether the step reads the state. If it
@@ -120,7 +120,7 @@ func (c *Conn) requests() worker.State {
 	}
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		if c.stage >= draining {
-			return c.end()
+			return c.endInput()
 		}
 		if reason := c.backlogBlocks(); reason != flow.None {
 			if c.claim != nil && c.outputFull() {
@@ -128,29 +128,29 @@ func (c *Conn) requests() worker.State {
 			}
 			return c.pause(reason)
 		}
-		p, ok := c.nextRequest()
-		if ok && p == nil {
+		payload, ok := c.nextRequest()
+		if ok && payload == nil {
 			return worker.Input
 		}
-		if n > 0 && c.s.admission.overLimit.Load() && !readsState(p) {
+		if n > 0 && c.s.admission.overLimit.Load() && !readsState(payload) {
 			return worker.Again // prepare decides about each write
 		}
 		if !ok {
 			c.refuseFrame()
 			return c.endRequests()
 		}
-		if len(p) < wire.RequestHeaderBytes {
+		if len(payload) < wire.RequestHeaderBytes {
 			return c.endRequests()
 		}
-		reserved := c.reserveLarge(len(p))
+		reserved := c.reserveLarge(len(payload))
 		if !reserved {
 			return c.endRequests()
 		}
-		if reason := c.requestMustWait(p); reason != flow.None {
+		if reason := c.requestMustWait(payload); reason != flow.None {
 			return c.pause(reason)
 		}
 		c.in.skip(c.in.need)
-		c.request(p)
+		c.request(payload)
 		c.forecast.shared = nil // a request that is ignored has not used it
 		c.releaseLarge(&c.large)
 	}
@@ -160,18 +160,18 @@ func (c *Conn) requests() worker.State {
 // endRequests closes the connection after its pending output, because its next request cannot be handled. mu is held.
 func (c *Conn) endRequests() worker.State {
 	c.closeWhenSent()
-	return c.end()
+	return c.endInput()
 }
 
 // request handles one request. mu is held.
-func (c *Conn) request(p []byte) {
-	xid := int32(binary.BigEndian.Uint32(p))
-	op := opOf(p)
-	body := p[wire.RequestHeaderBytes:]
+func (c *Conn) request(payload []byte) {
+	xid := int32(binary.BigEndian.Uint32(payload))
+	op := opOf(payload)
+	body := payload[wire.RequestHeaderBytes:]
 	if c.stage == leaving {
 		return
 	}
-	size := wire.FrameHeaderBytes + len(p)
+	size := wire.FrameHeaderBytes + len(payload)
 	c.stats.traffic.Received++
 	c.stats.traffic.BytesReceived += uint64(size)
 	sampled := c.shouldSample(requestWeight + size)
@@ -190,7 +190,7 @@ func (c *Conn) request(p []byte) {
 	switch op.Class() {
 	case wire.ClassRead, wire.ClassWatch:
 		r.body = body
-		r.list = canBeLong(op)
+		r.mayBeLong = canBeLong(op)
 		c.answerOrEnqueue(&r)
 	case wire.ClassWrite, wire.ClassReconfig:
 		c.write(&r, body)

@@ -24,7 +24,7 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 		c.onSessionResult(res)
 	case tree.OpAttachSession:
 		if why, refused := txn.Refused(); refused && why == tree.RefusedOvertaken {
-			c.attachOvertaken()
+			c.onStaleAttach()
 		} else {
 			s.Counters.Renewed.Add(1)
 			c.onSessionResult(res)
@@ -115,25 +115,25 @@ func (s *Service) waitForIndex(c *Conn) {
 	}
 	c.waitsForIndex = true
 	s.indexLock.Lock()
-	s.indexed = append(s.indexed, c)
+	s.awaitingIndex = append(s.awaitingIndex, c)
 	s.indexLock.Unlock()
 }
 
 // ReadIndexReached answers the syncs up to this round.
 func (s *Service) ReadIndexReached(round uint64) {
-	s.reached.Store(round)
+	s.reachedRound.Store(round)
 	s.ReadIndexConfirmed(round)
 	s.reports.reach(round)
 	s.indexLock.Lock()
-	conns := s.indexed
-	s.indexed = nil
+	conns := s.awaitingIndex
+	s.awaitingIndex = nil
 	s.indexLock.Unlock()
 	for _, c := range conns {
 		c.mu.Lock()
 		c.waitsForIndex = false
 		if c.stage < draining {
 			c.advance()
-			if c.queue.indexes > 0 {
+			if c.queue.allSyncs > 0 {
 				s.waitForIndex(c)
 			}
 		}
@@ -179,7 +179,7 @@ func (s *Service) Flush(busy bool) {
 		s.firstWindow.Store(int64(s.baseline.FirstWindow()))
 	}
 	s.countEvent()
-	s.written.flush()
+	s.writtenBytes.flush()
 	s.batch = nil
 	s.batchAt = 0
 	switch {

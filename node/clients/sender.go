@@ -10,12 +10,12 @@ import (
 // answerRemaining continues where advance stopped. Only the sender calls it.
 func (c *Conn) answerRemaining() {
 	c.mu.Lock()
-	late := c.flow.Deferred() && !c.outputFull()
-	if !late {
+	canAnswer := c.flow.Deferred() && !c.outputFull()
+	if !canAnswer {
 		c.endQueuePermit()
 	}
 	c.mu.Unlock()
-	if !late {
+	if !canAnswer {
 		return // the client must read first; then sendAll queues it again
 	}
 	c.s.state.RLock()
@@ -41,9 +41,9 @@ func (c *Conn) endQueuePermit() {
 // batch. It also answers requests that waited for space in the output, and closes connections when clients leave too much
 // unread, or have too many watches.
 type sender struct {
-	wake      func()
-	shed      func()
-	contended atomic.Bool // shed must be called
+	wake     func()
+	shed     func()
+	mustShed atomic.Bool // shed must be called
 
 	mu     sync.Mutex
 	queue  []*Conn
@@ -69,8 +69,8 @@ func (s *sender) close() {
 }
 
 func (s *sender) Step() worker.Next {
-	contended := s.contended.Swap(false)
-	if contended {
+	mustShed := s.mustShed.Swap(false)
+	if mustShed {
 		s.shed()
 	}
 	if s.next == len(s.batch) {

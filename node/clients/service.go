@@ -104,9 +104,9 @@ type Counters struct {
 	LargeRejected atomic.Uint64 // large_requests_rejected
 	TooLong       atomic.Uint64 // requests of more than FrameBytesMax, which end the connection
 	Ahead         atomic.Uint64 // connections of clients that have seen a later zxid than this server
-	QuotaExceeded atomic.Uint64 // writes
+	QuotaExceeded atomic.Uint64 // writes that a quota has refused
 	TooCostly     atomic.Uint64 // writes that change too much for one transaction
-	TooManyOwned  atomic.Uint64 // ephemeral znodes that their sessions may not have as well
+	TooManyOwned  atomic.Uint64 // ephemeral znodes that were refused, because their sessions have too many
 	AccessRefused atomic.Uint64 // requests and events that the access rules have refused
 	AccessTrials  atomic.Uint64 // those that rules on trial would have refused
 	GrowthRefused [parts]atomic.Uint64
@@ -116,9 +116,9 @@ type Counters struct {
 	Ended         atomic.Uint64 // connections
 	Renewed       atomic.Uint64 // sessions that continued on a new connection
 	Silent        atomic.Uint64 // connections without a connect request in time
-	BadHandshakes atomic.Uint64 // of TLS
+	BadHandshakes atomic.Uint64 // failed TLS handshakes
 	Handshaking   atomic.Int64  // connections that have begun a handshake of TLS and not completed it
-	WatchBytes    atomic.Uint64 // of events
+	WatchBytes    atomic.Uint64 // bytes of the watch events that were sent
 	Replays       atomic.Uint64 // renewals of watches that got missed events, if there were any
 	ReplaysShort  atomic.Uint64 // renewals for which the history did not reach back far enough
 	Reads, Writes latency.Meter
@@ -134,7 +134,7 @@ type Service struct {
 	serving         *serving.Machine
 	host            worker.Host
 	Counters        Counters
-	packets         packets
+	closedTraffic   closedTraffic
 	admission       admission
 	frameBudgets    frameBudgets
 	replies         replyCache
@@ -149,7 +149,7 @@ type Service struct {
 	activity        activity
 	slowdowns       slowdowns
 	loopToken       loopToken
-	reached         atomic.Uint64 // the last completed round of read indexes
+	reachedRound    atomic.Uint64 // the last completed round of read indexes
 
 	unreadEvents atomic.Int64 // the part of unread that is events
 
@@ -175,14 +175,14 @@ type Service struct {
 	notices notices
 	policy  *policy.Policy // that the last sweep has seen
 
-	indexLock sync.Mutex
-	indexed   []*Conn // connections with waiting syncs
+	indexLock     sync.Mutex
+	awaitingIndex []*Conn // connections with waiting syncs
 
 	// Only the event loop uses these:
 	reports  reports
 	baseline flow.Baseline
 	expiries expiryLog
-	warned   [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
+	warnedAt [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 
 	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the tree's units. The
 	// replica adds it to the cost of applying, to decide when a step has taken long enough.
@@ -193,18 +193,18 @@ type Service struct {
 	batchAt time.Duration // see batchTime; 0 until the batch has a reply
 
 	// The event loop collects these while it applies a batch of records, so that it takes their locks only once, in Flush:
-	dirty    []*Conn           // connections with new output
-	writes   latency.Histogram // how long the answered writes took
-	written  tally             // bytes that the clients of all servers have written
-	event    *tree.Event       // the latest event
-	notified int               // how many clients got that event
-	batch    *sharedBatch      // the latest batch of events
+	dirty        []*Conn           // connections with new output
+	writes       latency.Histogram // how long the answered writes took
+	writtenBytes tally             // bytes that the clients of all servers have written
+	event        *tree.Event       // the latest event
+	notified     int               // how many clients got that event
+	batch        *sharedBatch      // the latest batch of events
 
-	logLock     sync.Mutex
-	toLog       []func()
-	loggedAt    map[string]time.Duration // when each kind of refusal was last logged
-	long        []LongMessage            // the oldest first
-	missingZxid missingZxid              // the oldest one that this server has not made up
+	logLock      sync.Mutex
+	toLog        []func()
+	loggedAt     map[string]time.Duration // when each kind of refusal was last logged
+	longMessages []LongMessage            // the oldest first
+	missingZxid  missingZxid              // the oldest one that this server has not caught up with
 }
 
 // New returns a service without connections.
@@ -225,7 +225,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		loggedAt:  map[string]time.Duration{},
 		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests},
 	}
-	s.written = tally{in: &s.Counters.Namespaces, of: bytesWritten}
+	s.writtenBytes = tally{namespaces: &s.Counters.Namespaces, selectSum: bytesWritten}
 	if o.WriteBytesMax > 0 {
 		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
 	}
@@ -262,10 +262,10 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 		socket:        socket,
 		from:          from,
 		remote:        remote,
-		opened:        s.host.WallMs(),
+		openedMs:      s.host.WallMs(),
 		queue:         queue{answerBytes: answerBytesGuess},
 		frameBytesMax: s.opt.FrameBytesMax,
-		unreported:    unreportedReads{bytes: tally{in: &s.Counters.Namespaces, of: bytesRead}},
+		unreported:    unreportedReads{bytes: tally{namespaces: &s.Counters.Namespaces, selectSum: bytesRead}},
 	}
 	if err := c.addIdentities([]tree.Identity{{Scheme: "ip", ID: from.Address}}); err != nil {
 		return nil
@@ -292,22 +292,22 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 
 // logClient logs an event of a client if debug logging is on.
 func (s *Service) logClient(c *Conn, what string) {
-	if l := s.opt.Log.Debug(); l.Enabled() {
-		l.Str("client", c.remote).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
+	if entry := s.opt.Log.Debug(); entry.Enabled() {
+		entry.Str("client", c.remote).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
 	}
 }
 
-// forget removes a connection that has ended, except for its watches.
-func (s *Service) forget(c *Conn) {
+// removeConnection removes a connection that has ended, except for its watches.
+func (s *Service) removeConnection(c *Conn) {
 	s.Counters.Ended.Add(1)
 	c.countTLS(0)
 	if c.session.Load() != 0 {
 		s.logClient(c, "client disconnected")
 	}
-	s.packets.Lock()
+	s.closedTraffic.Lock()
 	s.directory.remove(c)
-	s.packets.take(c)
-	s.packets.Unlock()
+	s.closedTraffic.take(c)
+	s.closedTraffic.Unlock()
 	c.mu.Lock()
 	c.reportReads()
 	c.mu.Unlock()

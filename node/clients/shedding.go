@@ -23,16 +23,16 @@ func (s *Service) Relieve() int {
 func (d *directory) newestOfLargestHosts() []*Conn {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	most := 0
+	largestCount := 0
 	for _, n := range d.byHost {
-		most = max(most, n)
+		largestCount = max(largestCount, n)
 	}
 	list := make([]*Conn, 0, (len(d.conns)+9)/10)
 	for _, c := range slices.Backward(d.order) {
 		if len(list) == cap(list) {
 			break
 		}
-		if c != nil && d.byHost[c.from.Address] > most/2 {
+		if c != nil && d.byHost[c.from.Address] > largestCount/2 {
 			list = append(list, c)
 		}
 	}

@@ -8,14 +8,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// TestRelieve: the newest connections of the address with the most connections are closed, and for a second no client
-// takes it.
+// TestRelieve: the newest connections of the address with the most connections are closed, and new connections are refused
+// for a second.
 func TestRelieve(t *testing.T) {
-	v := newServer(t)
+	srv := newServer(t)
 	open := func(address string) *peer {
-		p := &peer{v: v}
-		p.c = v.s.Open(p, auth.Connection{Address: address}, address)
-		return p
+		client := &peer{srv: srv}
+		client.conn = srv.service.Open(client, auth.Connection{Address: address}, address)
+		return client
 	}
 	var few, many []*peer
 	for range 5 {
@@ -25,48 +25,48 @@ func TestRelieve(t *testing.T) {
 		many = append(many, open("10.0.0.2"))
 	}
 	few = append(few, open("10.0.0.1"))
-	if n := v.s.Relieve(); n != 3 {
+	if n := srv.service.Relieve(); n != 3 {
 		t.Errorf("%d of 21 connections were closed, want 3", n)
 	}
-	for i, p := range append(few, many...) {
-		if want := i >= len(few)+12; p.closed != want {
-			t.Errorf("connection %d: closed is %v, want %v", i, p.closed, want)
+	for i, client := range append(few, many...) {
+		if want := i >= len(few)+12; client.closed != want {
+			t.Errorf("connection %d: closed is %v, want %v", i, client.closed, want)
 		}
 	}
-	if open("10.0.0.3").c != nil {
-		t.Error("a new connection took the room")
+	if open("10.0.0.3").conn != nil {
+		t.Error("a new connection was accepted at once")
 	}
-	v.now += refuseAfterShedding
-	if open("10.0.0.3").c == nil {
+	srv.now += refuseAfterShedding
+	if open("10.0.0.3").conn == nil {
 		t.Error("a second later, a new connection was refused")
 	}
 }
 
 // TestUnreadOutput: if the output exceeds its limit although long reads wait at half of it, the client with the most is disconnected.
 func TestUnreadOutput(t *testing.T) {
-	v := newServer(t, func(o *Options) { o.UnreadBytesMax = 1 << 20 })
-	writer := v.connected()
+	srv := newServer(t, func(o *Options) { o.UnreadBytesMax = 1 << 20 })
+	writer := srv.connected()
 	var readers []*peer
 	for i, kb := range []int{200, 200, 900} {
 		path := fmt.Sprint("/", i)
 		writer.write(int32(i), wire.OpCreate, create(path, kb<<10))
-		v.settle()
-		p := v.connected()
-		p.room = 0
-		p.write(1, wire.OpGetData, get(path))
-		v.settle()
-		readers = append(readers, p)
+		srv.settle()
+		client := srv.connected()
+		client.sendSpace = 0
+		client.write(1, wire.OpGetData, get(path))
+		srv.settle()
+		readers = append(readers, client)
 	}
-	for i, p := range readers {
-		if want := i == 2; p.closed != want {
-			t.Errorf("client %d: closed is %v, want %v", i, p.closed, want)
+	for i, client := range readers {
+		if want := i == 2; client.closed != want {
+			t.Errorf("client %d: closed is %v, want %v", i, client.closed, want)
 		}
 	}
-	for _, p := range readers {
-		p.allowOutput(1 << 30)
+	for _, client := range readers {
+		client.allowOutput(1 << 30)
 	}
-	v.settle()
-	if unread := v.s.unread.Load(); unread != 0 || v.s.Counters.SlowClosed.Load() != 1 {
-		t.Errorf("%d bytes count as unread, %d clients were disconnected", unread, v.s.Counters.SlowClosed.Load())
+	srv.settle()
+	if unread := srv.service.unread.Load(); unread != 0 || srv.service.Counters.SlowClosed.Load() != 1 {
+		t.Errorf("%d bytes count as unread, %d clients were disconnected", unread, srv.service.Counters.SlowClosed.Load())
 	}
 }

@@ -17,8 +17,8 @@ import (
 type Slowdown struct {
 	Name    string
 	Matches func(tree.Client) bool
-	Rate    float64 // a second
-	Left    time.Duration
+	Rate    float64       // requests per second
+	Left    time.Duration // how long it stays in force
 }
 
 // slowdownsMax limits the slowdowns in force.
@@ -63,16 +63,16 @@ func (s *slowdowns) remove(drop func(*slowdown) bool) (removed []*slowdown) {
 
 // Slow puts a slowdown in force, in place of one with the same name.
 func (s *Service) Slow(d Slowdown) error {
-	l := &s.slowdowns
+	table := &s.slowdowns
 	defer s.wakeSlowed()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	list := slices.DeleteFunc(slices.Clone(l.all()), func(old *slowdown) bool { return old.Name == d.Name })
+	table.mu.Lock()
+	defer table.mu.Unlock()
+	list := slices.DeleteFunc(slices.Clone(table.all()), func(old *slowdown) bool { return old.Name == d.Name })
 	if len(list) >= slowdownsMax {
 		return fmt.Errorf("%d addresses and identities are slowed, which is the limit; release some, or name a network", slowdownsMax)
 	}
 	list = append(list, &slowdown{Slowdown: d, until: s.host.Now() + d.Left})
-	l.list.Store(&list)
+	table.list.Store(&list)
 	return nil
 }
 

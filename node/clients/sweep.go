@@ -8,14 +8,14 @@ import (
 
 // Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
 // since the last call. every is the period of the calls.
-func (s *Service) Sweep(every time.Duration) (heard []uint64) {
+func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	now := s.host.Now()
-	heard = s.sweepConnections(now)
-	heard = append(heard, s.sweepDeparted(now)...)
+	activeSessions = s.sweepConnections(now)
+	activeSessions = append(activeSessions, s.sweepDeparted(now)...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
-	for _, l := range s.locals.expire(now, pauseMax) {
-		s.expireLocally(l, now)
+	for _, session := range s.locals.expire(now, pauseMax) {
+		s.expireLocally(session, now)
 	}
 	s.closeStalled(now)
 	s.closeStalledReaders(now)
@@ -26,14 +26,14 @@ func (s *Service) Sweep(every time.Duration) (heard []uint64) {
 	s.endSlowdowns(now)
 	s.reconnectRefusedClients()
 	s.activity.rotatePeriod(now)
-	s.followPolicy()
+	s.applyReloadedPolicy()
 	s.writeLog(now)
-	return heard
+	return activeSessions
 }
 
 // sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the
 // read index whose grant will confirm that the leader got this report; see lease.
-func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
+func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
 	expectsLeader := s.expectsLeader()
 	holding := s.holding()
 	open := s.serving.State().Open()
@@ -62,10 +62,10 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 			continue
 		}
 		if holding {
-			c.heard.Store(true) // for the first report after the hold
+			c.active.Store(true) // for the first report after the hold
 			continue
 		}
-		heard = append(heard, id)
+		activeSessions = append(activeSessions, id)
 		if open { // otherwise the report may reach no leader, and this connection only waits for its last answers to leave
 			c.lease.reported(now)
 		}
@@ -73,21 +73,21 @@ func (s *Service) sweepConnections(now time.Duration) (heard []uint64) {
 	if anyLease && !holding {
 		s.reports.add(s.loop.ReadIndex(), now)
 	}
-	return heard
+	return activeSessions
 }
 
 // sweepDeparted returns the global sessions that were active on connections that have ended since. Their timeouts, too, must count
 // from the last request. During a hold, they wait for the first report after it.
-func (s *Service) sweepDeparted(now time.Duration) (heard []uint64) {
+func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	if s.holding() {
 		return nil
 	}
 	for _, id := range s.directory.takeDeparted() {
 		if local := s.locals.touch(id, now); !local {
-			heard = append(heard, id)
+			activeSessions = append(activeSessions, id)
 		}
 	}
-	return heard
+	return activeSessions
 }
 
 // timedOut reports whether the connection is past its deadline, and need not stay for an answer that is on its way.
@@ -103,11 +103,11 @@ func (c *Conn) timedOut(now time.Duration) bool {
 //
 // A paused connection does not read up to the end of its stream, so the system must tell whether the client is still there.
 func (c *Conn) takeActivity() bool {
-	heard := c.heard.Swap(false)
+	active := c.active.Swap(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reportReads()
-	return heard || c.flow.Alive(c.stage >= draining) && !c.hungUp()
+	return active || c.flow.Alive(c.stage >= draining) && !c.hungUp()
 }
 
 // logLaterMax limits the log entries that clients can cause between two sweeps.

@@ -11,24 +11,24 @@ import (
 // Otherwise the session's timeout would count from an earlier request.
 func TestLastRequestOfAConnectionIsReported(t *testing.T) {
 	for _, holds := range []bool{false, true} {
-		v := newServer(t)
-		active, silent := v.connected(), v.connected()
-		v.sweep()
+		srv := newServer(t)
+		active, silent := srv.connected(), srv.connected()
+		srv.sweep()
 		active.call(wire.OpGetData, get("/"))
-		active.left = true
-		silent.left = true
-		v.settle()
+		active.disconnected = true
+		silent.disconnected = true
+		srv.settle()
 		if holds {
-			v.s.Hold()
-			v.sweep() // this report reaches no leader
-			v.s.SetMode(state.ReadWrite, false)
+			srv.service.Hold()
+			srv.sweep() // this report reaches no leader
+			srv.service.SetMode(state.ReadWrite, false)
 		}
-		want := []uint64{active.c.session.Load()}
-		if heard := v.sweep(); !slices.Equal(heard, want) {
-			t.Errorf("with a hold: %t; reported %x, want %x", holds, heard, want)
+		want := []uint64{active.conn.session.Load()}
+		if active := srv.sweep(); !slices.Equal(active, want) {
+			t.Errorf("with a hold: %t; reported %x, want %x", holds, active, want)
 		}
-		if heard := v.sweep(); len(heard) > 0 {
-			t.Errorf("with a hold: %t; reported %x again", holds, heard)
+		if active := srv.sweep(); len(active) > 0 {
+			t.Errorf("with a hold: %t; reported %x again", holds, active)
 		}
 	}
 }

@@ -3,7 +3,7 @@ package clients
 // What encryption adds to ConnectionBytes. The buffer for a record grows with the longest one, and never shrinks.
 const (
 	tlsIdleBytes        = 14 << 10
-	tlsRecordBytes      = 40 << 10 // more once the client has sent a record that is not short
+	tlsRecordBytes      = 40 << 10 // added once the client has sent a record that is not short
 	tlsShortRecordBytes = 2 << 10
 )
 

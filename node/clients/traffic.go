@@ -15,8 +15,8 @@ type Traffic struct {
 	lastAt                                 int64 // monotonic, ns
 }
 
-// answered counts a reply of this many bytes.
-func (t *Traffic) answered(bytes int, at int64) {
+// addReply counts a reply of this many bytes.
+func (t *Traffic) addReply(bytes int, at int64) {
 	t.Sent++
 	t.BytesSent += uint64(bytes)
 	if t.LeastAnswer == 0 || bytes < t.LeastAnswer {
@@ -42,15 +42,15 @@ func (t *Traffic) add(o *Traffic) {
 	}
 }
 
-// packets counts the traffic of closed connections. Its lock is taken before those of the directory and of
+// closedTraffic counts the traffic of closed connections. Its lock is taken before those of the directory and of
 // connections, so that a connection that is just closing is counted exactly once.
-type packets struct {
+type closedTraffic struct {
 	sync.Mutex
 	traffic Traffic
 }
 
 // take adds c's counters to those of closed connections and resets c's. The lock is held.
-func (p *packets) take(c *Conn) {
+func (p *closedTraffic) take(c *Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.traffic.add(&c.stats.traffic)
@@ -60,9 +60,9 @@ func (p *packets) take(c *Conn) {
 // Traffic returns the traffic since the start or the last ResetTraffic, and the number of unanswered
 // requests.
 func (s *Service) Traffic() (t Traffic, outstanding int) {
-	s.packets.Lock()
-	defer s.packets.Unlock()
-	t = s.packets.traffic
+	s.closedTraffic.Lock()
+	defer s.closedTraffic.Unlock()
+	t = s.closedTraffic.traffic
 	for _, c := range s.directory.all() {
 		c.mu.Lock()
 		t.add(&c.stats.traffic)
@@ -74,17 +74,17 @@ func (s *Service) Traffic() (t Traffic, outstanding int) {
 
 // ResetTraffic resets the server's counters, but not those of single connections.
 func (s *Service) ResetTraffic() {
-	s.packets.Lock()
-	defer s.packets.Unlock()
-	s.packets.traffic = Traffic{}
+	s.closedTraffic.Lock()
+	defer s.closedTraffic.Unlock()
+	s.closedTraffic.traffic = Traffic{}
 	for _, c := range s.directory.all() {
 		c.mu.Lock()
 		t := &c.stats.traffic
 		// This wraps around, until the connection's own counters are added.
-		s.packets.traffic.Received -= t.Received
-		s.packets.traffic.Sent -= t.Sent
-		s.packets.traffic.BytesReceived -= t.BytesReceived
-		s.packets.traffic.BytesSent -= t.BytesSent
+		s.closedTraffic.traffic.Received -= t.Received
+		s.closedTraffic.traffic.Sent -= t.Sent
+		s.closedTraffic.traffic.BytesReceived -= t.BytesReceived
+		s.closedTraffic.traffic.BytesSent -= t.BytesSent
 		t.LastAnswer = 0
 		t.LeastAnswer = 0
 		t.LongestAnswer = 0
@@ -94,10 +94,10 @@ func (s *Service) ResetTraffic() {
 
 // ResetConnections resets the counters of all connections.
 func (s *Service) ResetConnections() {
-	s.packets.Lock()
-	defer s.packets.Unlock()
+	s.closedTraffic.Lock()
+	defer s.closedTraffic.Unlock()
 	for _, c := range s.directory.all() {
-		s.packets.take(c)
+		s.closedTraffic.take(c)
 	}
 }
 

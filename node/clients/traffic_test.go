@@ -9,23 +9,23 @@ import (
 
 // TestLatencyOfAQueuedReadIncludesItsWait: short reads share a reading of the clock, but only within a step.
 func TestLatencyOfAQueuedReadIncludesItsWait(t *testing.T) {
-	v := newServer(t)
-	p := v.connected()
-	p.zxidOf(wire.OpGetData, get("/"))
-	p.write(2, wire.OpSetData, set("/"))
-	p.write(3, wire.OpGetData, get("/"))
-	for p.step() {
+	srv := newServer(t)
+	client := srv.connected()
+	client.zxidOf(wire.OpGetData, get("/"))
+	client.write(2, wire.OpSetData, set("/"))
+	client.write(3, wire.OpGetData, get("/"))
+	for client.step() {
 	}
 	const wait = 40 * time.Millisecond
-	v.now += wait
-	v.settle()
-	if got := p.c.stats.lastLatency; got != wait {
+	srv.now += wait
+	srv.settle()
+	if got := client.conn.stats.lastLatency; got != wait {
 		t.Errorf("the read behind a write took %v, want %v", got, wait)
 	}
 
-	v.now += wait
-	p.zxidOf(wire.OpGetData, get("/"))
-	if got := p.c.stats.lastLatency; got != 0 {
+	srv.now += wait
+	client.zxidOf(wire.OpGetData, get("/"))
+	if got := client.conn.stats.lastLatency; got != 0 {
 		t.Errorf("a read that did not wait took %v", got)
 	}
 }

@@ -9,11 +9,11 @@ import (
 // limit, a server refuses only what has no other bound, ever more watches on znodes that do not exist, and it makes that client
 // reconnect when memory is free again. For all other watches, it disconnects the largest watchers (decision 32).
 
-// watchUse is what a connection has had of the memory for watches. Conn.mu guards it.
+// watchUse tracks how much of the memory for watches a connection has used. Conn.mu guards it.
 type watchUse struct {
 	// peak is the most that its watches have taken. It may always return to that, because watches that fire are set again.
 	peak int64
-	// borrowed is by how much it has raised peak since there was last room for it; at most watchBytesBorrowed.
+	// borrowed is by how much it has raised peak since the watches were last below their limit; at most watchBytesBorrowed.
 	borrowed int64
 }
 
@@ -49,14 +49,14 @@ func (c *Conn) refuseWatch(start int) {
 	c.failReply(start, c.memoryLimitCode())
 }
 
-// countWatches follows a change of the connection's watches, and has connections closed if there are far too many. The watches are
-// locked, and mu is held.
+// countWatches must be called when the connection's watches change. It asks the sender to close connections if there are far
+// too many watches. The watches are locked, and mu is held.
 func (c *Conn) countWatches() {
 	watches := c.s.state.Current().Watches
 	_, own := watches.Of(tree.WatcherID(c.id))
 	c.watching.peak = max(c.watching.peak, own)
 	if c.s.watchesOverflow(watches.Bytes()) {
-		c.s.sender.contended.Store(true)
+		c.s.sender.mustShed.Store(true)
 		c.s.sender.wake()
 	}
 }
@@ -65,8 +65,8 @@ func (c *Conn) countWatches() {
 // counting as freed memory.
 func (s *Service) watchesResumeBytes() int64 { return s.opt.WatchesBytesMax - s.opt.WatchesBytesMax/16 }
 
-// watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin takes in the
-// clients of a server that has failed.
+// watchesOverflow reports whether the watches are so far beyond their limit that clients must leave. The margin leaves space
+// for the clients that move here when another server fails.
 func (s *Service) watchesOverflow(bytes int64) bool {
 	limit := s.opt.WatchesBytesMax
 	return limit > 0 && bytes > limit+limit/2

@@ -22,38 +22,38 @@ func newWatchedServer(t *testing.T, log *bytes.Buffer) *server {
 
 // leakWatches watches ever new missing znodes until that is refused.
 func (p *peer) leakWatches(prefix string) {
-	p.v.t.Helper()
+	p.srv.t.Helper()
 	for i := range 2000 {
 		if p.call(wire.OpExists, watchedPath(prefix, i)) == "-5" {
 			return
 		}
 	}
-	p.v.t.Fatal("no watch was refused")
+	p.srv.t.Fatal("no watch was refused")
 }
 
 func watchedPath(prefix string, i int) []byte { return watching(fmt.Sprintf("%s%04d", prefix, i)) }
 
-// moveIn returns a client that has reconnected with this many watches of 140 bytes.
-func (v *server) moveIn(prefix string, count int) *peer {
-	v.t.Helper()
-	p := v.connected()
+// reconnectWithWatches returns a client that has reconnected with this many watches of 140 bytes.
+func (srv *server) reconnectWithWatches(prefix string, count int) *peer {
+	srv.t.Helper()
+	client := srv.connected()
 	body := wire.AppendInt(wire.AppendInt(wire.AppendLong(nil, 0), 0), int32(count))
 	for i := range count {
 		body = wire.AppendString(body, fmt.Sprintf("%s%08d", prefix, i))
 	}
-	if code := p.call(wire.OpSetWatches, wire.AppendInt(body, 0)); code != "0" {
-		v.t.Fatalf("setWatches got %s", code)
+	if code := client.call(wire.OpSetWatches, wire.AppendInt(body, 0)); code != "0" {
+		srv.t.Fatalf("setWatches got %s", code)
 	}
-	return p
+	return client
 }
 
 func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 	var log bytes.Buffer
-	v := newWatchedServer(t, &log)
-	leaker, other := v.connected(), v.connected()
-	leaker.c.remote = "leaker:1"
+	srv := newWatchedServer(t, &log)
+	leaker, other := srv.connected(), srv.connected()
+	leaker.conn.remote = "leaker:1"
 	leaker.leakWatches("/leak")
-	if used := v.s.Memory()[PartWatches].Bytes; used > watchLimit+watchBytesBorrowed {
+	if used := srv.service.Memory()[PartWatches].Bytes; used > watchLimit+watchBytesBorrowed {
 		t.Fatalf("the watches take %d bytes", used)
 	}
 	for i := range 200 {
@@ -68,36 +68,36 @@ func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 			t.Errorf("the leaker's %s got %s", op, code)
 		}
 	}
-	v.s.Sweep(0)
+	srv.service.Sweep(0)
 	logs(t, &log, "memory for the watches", `"largest_client":"leaker:1"`)
 	logs(t, &log, "a watch was refused", "leaker:1", "watches_bytes_max")
 
-	again := v.moveIn("/a", 300)
+	again := srv.reconnectWithWatches("/a", 300)
 	if !leaker.closed || other.closed || again.closed {
 		t.Errorf("far beyond the limit, closed are: the leaker %t, the others %t and %t", leaker.closed, other.closed, again.closed)
 	}
 }
 
 func TestARefusedWatcherReconnectsWhenMemoryIsFree(t *testing.T) {
-	v := newWatchedServer(t, new(bytes.Buffer))
-	leaves, bystander, refused := v.moveIn("/a", 300), v.moveIn("/b", 10), v.connected()
+	srv := newWatchedServer(t, new(bytes.Buffer))
+	leaves, bystander, refused := srv.reconnectWithWatches("/a", 300), srv.reconnectWithWatches("/b", 10), srv.connected()
 	refused.leakWatches("/r")
-	v.s.Sweep(0)
-	if refused.ended {
+	srv.service.Sweep(0)
+	if refused.writeClosed {
 		t.Fatal("it was disconnected while the watches were full")
 	}
-	leaves.left = true
-	v.settle()
-	v.s.Sweep(0)
-	if !refused.ended || bystander.ended {
-		t.Errorf("disconnected are: the refused client %t, another one %t", refused.ended, bystander.ended)
+	leaves.disconnected = true
+	srv.settle()
+	srv.service.Sweep(0)
+	if !refused.writeClosed || bystander.writeClosed {
+		t.Errorf("disconnected are: the refused client %t, another one %t", refused.writeClosed, bystander.writeClosed)
 	}
 }
 
 func TestAClientMayReturnToTheWatchesThatItHad(t *testing.T) {
 	const count = 300
-	v := newWatchedServer(t, new(bytes.Buffer))
-	writer, cache := v.connected(), v.connected()
+	srv := newWatchedServer(t, new(bytes.Buffer))
+	writer, cache := srv.connected(), srv.connected()
 	for i := range count {
 		writer.call(wire.OpCreate, create(fmt.Sprintf("/k%04d", i), 0))
 		cache.call(wire.OpGetData, watchedPath("/k", i))
@@ -107,7 +107,7 @@ func TestAClientMayReturnToTheWatchesThatItHad(t *testing.T) {
 	}
 	cache.replies()
 	for i := range 5 { // none of them is as large as the cache was
-		v.moveIn(fmt.Sprint("/", i), 145)
+		srv.reconnectWithWatches(fmt.Sprint("/", i), 145)
 	}
 	for i := range count {
 		if code := cache.call(wire.OpExists, watchedPath("/k", i)); code != "-101" {
@@ -116,10 +116,10 @@ func TestAClientMayReturnToTheWatchesThatItHad(t *testing.T) {
 	}
 }
 
-func TestAWatcherThatMovesInCountsAsTheLargest(t *testing.T) {
-	v := newWatchedServer(t, new(bytes.Buffer))
-	v.moveIn("/a", 800)
-	small := v.connected()
+func TestAWatcherThatReconnectsCountsAsTheLargest(t *testing.T) {
+	srv := newWatchedServer(t, new(bytes.Buffer))
+	srv.reconnectWithWatches("/a", 800)
+	small := srv.connected()
 	for i := range 100 {
 		if code := small.call(wire.OpExists, watchedPath("/s", i)); code != "-101" {
 			t.Fatalf("watch %d of a small client got %s", i, code)
@@ -128,8 +128,8 @@ func TestAWatcherThatMovesInCountsAsTheLargest(t *testing.T) {
 }
 
 func TestLeakedWatchesOnExistingZnodesHaveABound(t *testing.T) {
-	v := newWatchedServer(t, new(bytes.Buffer))
-	writer, leaker := v.connected(), v.connected()
+	srv := newWatchedServer(t, new(bytes.Buffer))
+	writer, leaker := srv.connected(), srv.connected()
 	for i := 0; i < 200 && !leaker.closed; i++ {
 		path := fmt.Sprint("/", i, strings.Repeat("x", 1000))
 		writer.call(wire.OpCreate, create(path, 0))

@@ -171,10 +171,10 @@ func TestCopyEndsTheHistory(t *testing.T) {
 // A tree that comes from a snapshot has none of the events that led to it.
 func TestHistoryBeginsWhenItIsSwitchedOn(t *testing.T) {
 	f := newFixture(t)
-	before := Absence{Since: f.z}
+	before := Absence{Since: f.lastZxid}
 	f.mustCreate("/a", "", 0)
 	f.tree.KeepEvents(8000)
-	if f.tree.HasEvents(before) || !f.tree.HasEvents(Absence{Since: f.z}) {
+	if f.tree.HasEvents(before) || !f.tree.HasEvents(Absence{Since: f.lastZxid}) {
 		t.Error("want a history that begins after the last transaction")
 	}
 }
@@ -182,7 +182,7 @@ func TestHistoryBeginsWhenItIsSwitchedOn(t *testing.T) {
 func TestMissedEventsHaveTheACLsOfLiveEvents(t *testing.T) {
 	hidden := wire.NewACLs(wire.WorldAnyone(wire.PermAll &^ wire.PermRead))
 	created, listed := wire.EventNodeCreated, wire.EventNodeChildrenChanged
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		parent, child wire.ACLs
 		settings      Settings
 		want          []wire.EventType
@@ -192,10 +192,10 @@ func TestMissedEventsHaveTheACLsOfLiveEvents(t *testing.T) {
 		"without ACLs":  {parent: hidden, child: hidden, settings: SettingSkipACL, want: []wire.EventType{created, listed}},
 	} {
 		f := newFixtureWithHistory(t, 8000)
-		f.settings = c.settings
-		f.apply(OpCreate, createBody("/a", "", 0, c.parent))
-		absence := Absence{Since: f.z, Exists: true}
-		f.apply(OpCreate, createBody("/a/b", "", 0, c.child))
+		f.settings = test.settings
+		f.apply(OpCreate, createBody("/a", "", 0, test.parent))
+		absence := Absence{Since: f.lastZxid, Exists: true}
+		f.apply(OpCreate, createBody("/a/b", "", 0, test.child))
 		f.delete("/a/b", -1)
 		req := &wire.SetWatches{Exist: wire.NewStrings("/a/b"), Persistent: wire.NewStrings("/a")}
 		var got []wire.EventType
@@ -204,8 +204,8 @@ func TestMissedEventsHaveTheACLsOfLiveEvents(t *testing.T) {
 				got = append(got, ev.Type)
 			}
 		})
-		if got = slices.Compact(got); !slices.Equal(got, c.want) {
-			t.Errorf("%s: a client may see %v, want %v", name, got, c.want)
+		if got = slices.Compact(got); !slices.Equal(got, test.want) {
+			t.Errorf("%s: a client may see %v, want %v", name, got, test.want)
 		}
 	}
 }

@@ -317,20 +317,20 @@ func TestReplayedEventsObeyTheRules(t *testing.T) {
 }
 
 func TestLoginCountsAfterARefusal(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "a"))
-	p := v.connected()
-	p.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
-	p.logIn("a", "pw")
-	p.expect(wire.OpGetData, get("/t/a"), wire.OK)
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "a"))
+	client := srv.connected()
+	client.expect(wire.OpGetData, get("/t/a"), wire.ErrNoAuth)
+	client.logIn("a", "pw")
+	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }
 
 func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
-	v := newSharedServer(t)
-	v.setRules(ruleFor("/t/a", "anyone"))
-	p := v.connected()
-	if err := p.c.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}); err != nil {
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/t/a", "anyone"))
+	client := srv.connected()
+	if err := client.conn.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}); err != nil {
 		t.Fatal(err)
 	}
-	p.expect(wire.OpGetData, get("/t/a"), wire.OK)
+	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

@@ -217,30 +217,30 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 }
 
 func TestOnlyTheSettingLeavesOutOldEvents(t *testing.T) {
-	v := newServerWithHistory(t, 1<<20, replayEvents)
-	p, seen := v.absent()
-	st := v.s.state.Current()
-	timeoutMs := int64(p.c.timeoutMs)
+	srv := newServerWithHistory(t, 1<<20, replayEvents)
+	client, seen := srv.clientWithoutWatches()
+	st := srv.service.state.Current()
+	timeoutMs := int64(client.conn.timeoutMs)
 	for _, timeMs := range []int64{1, 2 * timeoutMs, 3 * timeoutMs} {
-		v.zxid++
-		st.Zxid = v.zxid
-		st.Tree.Apply(v.zxid, &tree.Transaction{Op: tree.OpSetData, TimeMs: timeMs, Body: set("/")}, nil, nil, &v.res)
+		srv.zxid++
+		st.Zxid = srv.zxid
+		st.Tree.Apply(srv.zxid, &tree.Transaction{Op: tree.OpSetData, TimeMs: timeMs, Body: set("/")}, nil, nil, &srv.result)
 	}
-	if events, _ := p.renew(renewalOfRoot(seen)); events != 2 {
+	if events, _ := client.renew(renewalOfRoot(seen)); events != 2 {
 		t.Errorf("with the setting, got %d events, want the two within twice the session timeout", events)
 	}
-	if events, complete := p.renew(exactRenewalOfRoot(seen)); events != 3 || !complete {
+	if events, complete := client.renew(exactRenewalOfRoot(seen)); events != 3 || !complete {
 		t.Errorf("on request, got %d events, complete: %t; want all three", events, complete)
 	}
 }
 
 func TestSettingFiresExistsForAVanishedZnode(t *testing.T) {
-	v := newServerWithHistory(t, 1<<20, replayEvents)
-	p, seen := v.absent()
-	writer := v.connected()
+	srv := newServerWithHistory(t, 1<<20, replayEvents)
+	client, seen := srv.clientWithoutWatches()
+	writer := srv.connected()
 	writer.zxidOf(wire.OpCreate, create("/a", 0))
 	writer.zxidOf(wire.OpDelete, (&wire.PathVersionRequest{Path: []byte("/a"), Version: -1}).Append(nil))
-	if events, _ := p.renew((&wire.SetWatches{RelativeZxid: seen, Exist: wire.NewStrings("/a")}).AppendPersistent(nil)); events != 1 {
+	if events, _ := client.renew((&wire.SetWatches{RelativeZxid: seen, Exist: wire.NewStrings("/a")}).AppendPersistent(nil)); events != 1 {
 		t.Errorf("got %d events, want the creation", events)
 	}
 }

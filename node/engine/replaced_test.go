@@ -10,7 +10,7 @@ import (
 )
 
 func TestReplacedServerServesNoClients(t *testing.T) {
-	m := boot(t, vfs.NewMemory(), func(o *Options) { o.ReadOnlyAfter = time.Second }, Member{ID: 1, Voter: true})
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.ReadOnlyAfter = time.Second }, Member{ID: 1, Voter: true})
 	m.run(2 * time.Second)
 	// The configuration of a single server cannot change, so the engine gets another data directory instead.
 	modeWith := func(directory zab.Incarnation) state.Mode {

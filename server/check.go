@@ -48,6 +48,9 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err != nil || textOnly {
 		return t, "", warnings, err
 	}
+	if skipped := p.skipUnusableLine(ctx); skipped != nil {
+		warnings = append(warnings, *skipped)
+	}
 	survey, err := p.rehearse()
 	mistakes, more := p.checkMachine(ctx, survey != nil || err != nil)
 	if outdated := p.outdatedFiles(); outdated != nil && len(t.Rows) == 1 {

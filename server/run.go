@@ -133,6 +133,13 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 			return err
 		}
 	}
+	skipped := p.skipUnusableLine(ctx)
+	if skipped != nil {
+		log.Warn().Msg(skipped.String())
+	}
+	if err := noteUnusedLine(p.Config.Data, skipped != nil); err != nil {
+		return err
+	}
 	o, err := p.options(log)
 	if err != nil {
 		return misconfigured(err)

@@ -1,0 +1,63 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+)
+
+// A standalone ZooKeeper never listens at the host in its only server line, so many such lines name a host that does not exist. The
+// server then runs as if it had no line; see docs/decisions/0039.
+
+// unusedLineFile is in the data directory of a standalone server that has never listened at the host in its server line.
+const unusedLineFile = "unused-line"
+
+// skipUnusableLine removes the only server line of a standalone server from the plan, if its host is not this machine. It then returns a
+// warning. A server that has run with its line keeps it: others may have joined since, and the address may only be late.
+func (p *Plan) skipUnusableLine(ctx context.Context) *config.Problem {
+	c := p.Config
+	if p.ZooCfg == "" || len(p.Table.Rows) != 1 || c.VotersMin < 2 {
+		return nil
+	}
+	own, host := p.own(), p.own().Host
+	if own.ServerPort == 0 || c.ListenOnAll || isWildcard(host) {
+		return nil
+	}
+	if _, err := os.Stat(filepath.Join(c.Data, unusedLineFile)); err != nil && inCluster(c.Data) {
+		return nil
+	}
+	if !isElsewhere(ctx, host) {
+		return nil
+	}
+	p.Table = config.Standalone(c.ID)
+	p.Table.Rows[0].ClientPort = own.ClientPort
+	return &config.Problem{Value: host, What: "the only server line names a host that is not this machine, so the server ignores it, as ZooKeeper does",
+		Fix: "correct it if servers or backups on other machines must connect"}
+}
+
+// isElsewhere reports whether a host has no address, or one that this machine does not have.
+func isElsewhere(ctx context.Context, host string) bool {
+	if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+		return ctx.Err() == nil
+	}
+	return errno.Is(portIsFree(ctx, net.JoinHostPort(host, "0")), syscall.EADDRNOTAVAIL)
+}
+
+// noteUnusedLine records for the next start whether this one has skipped the server line.
+func noteUnusedLine(dir string, skipped bool) error {
+	file := filepath.Join(dir, unusedLineFile)
+	if !skipped {
+		_ = os.Remove(file) // most servers have none
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	return os.WriteFile(file, nil, 0o644)
+}

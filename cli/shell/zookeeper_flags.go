@@ -8,6 +8,9 @@ import (
 // ZooKeeperFlags translates the flags of ZooKeeper's shell, which have one dash, for 'zabkeeper cli' and for a link
 // with the name zkCli.sh.
 func ZooKeeperFlags(args []string) []string {
+	if len(args) > 1 && args[0] == "container" && args[1] == "zkCli.sh" { // from 'docker run IMAGE zkCli.sh'
+		args = args[1:]
+	}
 	if len(args) == 0 || !slices.Contains([]string{"zkCli.sh", "cli", "shell"}, args[0]) {
 		return args
 	}

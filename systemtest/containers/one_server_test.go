@@ -1,0 +1,30 @@
+package containers
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+)
+
+// TestServerLineForAnUnknownHost: a standalone ZooKeeper runs with such a line, so compose files have it.
+func TestServerLineForAnUnknownHost(t *testing.T) {
+	network.Need(t)
+	t.Parallel()
+	s := start{variables: "ZOO_SERVERS=server.1=nowhere:2888:3888;2181", zooKeeper: [][2]string{inOfficial}, serves: "/data"}
+	s.check(t, s.prepare(t))
+}
+
+// TestShellAsTheImagesCommand: the official image's manual connects with 'docker run IMAGE zkCli.sh'.
+func TestShellAsTheImagesCommand(t *testing.T) {
+	network.Need(t)
+	t.Parallel()
+	c := (&start{}).prepare(t)
+	awaitServer(t, c, 2181, "/usr/bin/zabkeeper", "container")
+	c.Enter = []string{"nsenter", "--target", strconv.Itoa(c.PID()), "--net"}
+	out, err := c.Command("/usr/bin/zabkeeper", "container", "zkCli.sh", "-server", "localhost", "ls", "/").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "[zookeeper]") {
+		t.Errorf("%v: %s", err, out)
+	}
+}

@@ -5,6 +5,7 @@ WORKDIR /src
 COPY . .
 RUN GOFLAGS=-tags=timetzdata make build && install -D bin/zabkeeper /image/usr/bin/zabkeeper && \
     ln -s zabkeeper /image/usr/bin/zkServer.sh && ln -s zabkeeper /image/usr/bin/zkCli.sh && mkdir -m 1777 /image/tmp && \
+    mkdir /image/bin && ln -s ../usr/bin/zkServer.sh ../usr/bin/zkCli.sh /image/bin && \
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
     cp packaging/container/etc/* /image/etc && \
     mkdir -p /volumes/data /volumes/datalog /confluent/data /confluent/log /bitnami/zookeeper/data

@@ -39,8 +39,14 @@ func New(t testing.TB, root, name, hosts string) *Container {
 		c.Write("etc/"+name, text, 0o644)
 	}
 	c.Write("etc/hosts", []byte(hosts), 0o644)
+	if err := os.Mkdir(filepath.Join(root, "bin"), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	for _, script := range []string{"zkServer.sh", "zkCli.sh"} {
 		if err := os.Symlink("zabkeeper", filepath.Join(root, "usr/bin", script)); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Symlink("../usr/bin/"+script, filepath.Join(root, "bin", script)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -16,8 +16,8 @@ func TestServerLineForAnUnknownHost(t *testing.T) {
 	s.check(t, s.prepare(t))
 }
 
-// TestShellAsTheImagesCommand: the official image's manual connects with 'docker run IMAGE zkCli.sh'.
-func TestShellAsTheImagesCommand(t *testing.T) {
+// TestScriptsAsInTheOfficialImage: its manual connects with 'docker run IMAGE zkCli.sh', and its working directory has bin.
+func TestScriptsAsInTheOfficialImage(t *testing.T) {
 	network.Need(t)
 	t.Parallel()
 	c := (&start{}).prepare(t)
@@ -25,6 +25,10 @@ func TestShellAsTheImagesCommand(t *testing.T) {
 	c.Enter = []string{"nsenter", "--target", strconv.Itoa(c.PID()), "--net"}
 	out, err := c.Command("/usr/bin/zabkeeper", "container", "zkCli.sh", "-server", "localhost", "ls", "/").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "[zookeeper]") {
+		t.Errorf("%v: %s", err, out)
+	}
+	out, err = c.Command("./bin/zkServer.sh", "status").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "Mode: standalone") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -125,3 +125,12 @@ func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
 		t.Errorf("the voter is refused after a restart: %v", err)
 	}
 }
+
+func TestVoterThatHasMissedAChangeIsNotReplaced(t *testing.T) {
+	r, cfg := runningRoster()
+	r.NoteCommitted(100)
+	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Row: "server.2=a2:1:2", VotesAsOf: 50}
+	if _, err := r.Greet(&h); err != nil {
+		t.Error(err)
+	}
+}

@@ -138,7 +138,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 		user, _, _ := strings.Cut(c.credentials, ":")
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("the servers refused the login of %q; check user and password", user))
 	case err != nil && dialing.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
-		return nil, &UnreachableError{o.Servers, attempts.reasons(o.Servers), c.guessed}
+		return nil, &UnreachableError{o.Servers, attempts.reasons(context.WithoutCancel(ctx), o.Servers), c.guessed}
 	case err != nil:
 		return nil, err
 	}
@@ -199,13 +199,18 @@ func ignoresWords(ctx context.Context, server string) bool {
 	return Mute(err) && ctx.Err() == nil
 }
 
-func (a *connectAttempts) reasons(servers []string) map[string]string {
+func (a *connectAttempts) reasons(ctx context.Context, servers []string) map[string]string {
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	last := maps.Clone(a.last)
+	a.mu.Unlock()
 	reasons := map[string]string{}
 	for _, server := range servers {
-		reasons[server] = "no answer"
-		if err := a.last[server]; err != nil {
+		switch err := last[server]; {
+		case err == nil:
+			reasons[server] = "no answer"
+		case errors.Is(err, client.ErrNotServing), errors.Is(err, errOtherPort):
+			reasons[server] = ReasonOrTLS(ctx, server, err)
+		default:
 			reasons[server] = Reason(err)
 		}
 	}
@@ -224,3 +229,14 @@ func isHopeless(err error) bool {
 
 // Reason returns in a few words why a connection could not be made.
 func Reason(err error) string { return remote.Reason(err) }
+
+// ReasonOrTLS is Reason for a server that has hung up or stayed silent. It first checks whether the port accepts only TLS, because
+// such a port does one or the other to a plain connection.
+func ReasonOrTLS(ctx context.Context, server string, err error) string {
+	ctx, cancel := context.WithTimeout(ctx, AskTime)
+	defer cancel()
+	if (remote.Asker{}).AcceptsOnlyTLS(ctx, server) {
+		return "the port accepts only TLS; add --ca and --cert, or set $ZABKEEPER_CA and $ZABKEEPER_CERT"
+	}
+	return Reason(err)
+}

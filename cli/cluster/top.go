@@ -87,18 +87,21 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	// It is usual that all servers but the local one refuse, so they do not log it.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
-	reasons, refusing, tooOld := map[string]string{}, "", false
+	reasons, refusing, unsupported := map[string]string{}, "", false
 	for range c.Servers {
 		got := <-results
-		switch {
-		case got.err == nil:
+		if got.err == nil {
 			return got.server, nil
+		}
+		reason := Reason(got.err)
+		switch {
 		case errors.Is(got.err, top.ErrNotOperator):
 			refusing = got.server
 		case errors.Is(got.err, top.ErrUnsupported):
-			tooOld = true
+			unsupported = true
+			reason = ReasonOrTLS(ctx, got.server, got.err)
 		}
-		reasons[got.server] = printable.Line(Reason(got.err))
+		reasons[got.server] = printable.Line(reason)
 	}
 	unreachable := &UnreachableError{c.Servers, reasons, c.guessed}
 	switch {
@@ -111,7 +114,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			err = fmt.Errorf("%w; this command cannot log in with SASL, only with a digest or a certificate", err)
 		}
 		return "", console.Failed(err)
-	case tooOld:
+	case unsupported:
 		return "", console.Failed(errors.New(strings.Replace(unreachable.Error(), "cannot reach", "cannot ask", 1)))
 	}
 	return "", console.Exit(console.StatusNoServers, unreachable)

@@ -64,7 +64,7 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 	leader := diagnosis.Leader(check.servers)
 	if leader == nil {
-		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, statusFailure(check.servers)))
+		return nil, console.Failed(fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, check.whyNoLeader()))
 	}
 	self, err := check.askForMargin(ctx, leader)
 	if err != nil {
@@ -74,6 +74,18 @@ func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 		return verdict, nil
 	}
 	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
+}
+
+// whyNoLeader also names a failure of TLS, because a script that waits for a yes would otherwise wait forever without a hint.
+func (check *stopCheck) whyNoLeader() error {
+	err := statusFailure(check.servers)
+	for i := range check.servers {
+		s := &check.servers[i]
+		if s.Failure != nil && s.Failure.Code == diagnosis.TLSFailed {
+			return fmt.Errorf("%w; %s: %s", err, s.Address, printable.Line(s.Failure.Evidence))
+		}
+	}
+	return err
 }
 
 // askForMargin returns the leader's answer, which has a margin.

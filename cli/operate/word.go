@@ -69,6 +69,9 @@ const refusalByRules = "refused: this server has access rules"
 // ask sends a word to a server, as an operator if the server refuses it to others.
 func ask(c *cobra.Command, server, word string) (string, error) {
 	answer, err := cluster.Word(c.Context(), server, word, cluster.AskTime)
+	if cluster.Mute(err) {
+		return "", errors.New(cluster.ReasonOrTLS(c.Context(), server, err))
+	}
 	if err != nil {
 		return "", errors.New(cluster.Reason(err))
 	}

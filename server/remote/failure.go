@@ -27,7 +27,7 @@ func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	check := time.AfterFunc(a.Timeout/2, func() {
-		if a.acceptsOnlyTLS(ctx, address) {
+		if a.AcceptsOnlyTLS(ctx, address) {
 			cancel(errOnlyTLS)
 		}
 	})
@@ -42,9 +42,9 @@ func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	return answer, err
 }
 
-// acceptsOnlyTLS reports whether a port hangs up on five plain bytes, and answers a handshake. It tries the bytes first, because a
+// AcceptsOnlyTLS reports whether a port hangs up on five plain bytes, and answers a handshake. It tries the bytes first, because a
 // frozen server without TLS would later log the handshake as a client's malformed request.
-func (a Asker) acceptsOnlyTLS(ctx context.Context, address string) bool {
+func (a Asker) AcceptsOnlyTLS(ctx context.Context, address string) bool {
 	nc, err := a.dialer()(ctx, "tcp", address)
 	if err != nil {
 		return false

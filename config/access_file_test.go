@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -95,17 +96,27 @@ func TestOldPasswordsInBothFiles(t *testing.T) {
 	}
 }
 
-// TestAccessFileClosesJoins: with access rules, a server needs a token to join by default, because every server that follows
-// the cluster receives all znodes.
-func TestAccessFileClosesJoins(t *testing.T) {
+// TestWhoMayJoinWithAZooCfg: every server that follows the cluster receives all znodes. So by default it needs a token if there are
+// access rules, and if ZooKeeper would have kept its ports for servers closed.
+func TestWhoMayJoinWithAZooCfg(t *testing.T) {
 	for more, want := range map[string]bool{
 		"":                                    true,
 		"joinWithoutToken=false":              false,
 		"accessFile=a":                        false,
 		"accessFile=a\njoinWithoutToken=true": true,
+
+		"server.1=zk1:2888:3888":                                  false,
+		"server.1=0.0.0.0:2888:3888":                              false,
+		"server.1=localhost:2888:3888":                            true,
+		"server.1=localhost:2888:3888\nquorumListenOnAllIPs=true": false,
+		"server.1=zk1:2888:3888\njoinWithoutToken=true":           true,
+		"server.1=zk1:2888:3888\nstandaloneEnabled=false":         true,
+		"server.1=zk1:2888:3888\nserver.2=zk2:2888:3888":          true,
 	} {
-		file := filepath.Join(t.TempDir(), "zoo.cfg")
-		if err := os.WriteFile(file, []byte("dataDir=data\nclientPort=2181\n"+more), 0o600); err != nil {
+		dir := t.TempDir()
+		file := filepath.Join(dir, "zoo.cfg")
+		text := "dataDir=" + dir + "\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n" + more
+		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		c, _, _, err := LoadZooCfg(file)

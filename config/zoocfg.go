@@ -84,6 +84,7 @@ func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []p
 	z.finishAdmin()
 	z.clientAddress()
 	z.finishTable()
+	z.decideWhoMayJoin()
 	z.applyPriorities()
 	z.applyTiming()
 	z.problems = append(z.problems, z.config.Validate(nil)...)
@@ -147,11 +148,6 @@ func (z *zooCfg) applyBasicKeys() {
 	}
 	z.config.AccessFile = z.text("accessFile")
 	locate(z.file, []*string{&z.config.AccessFile})
-	// ZooKeeper lets anyone follow. With access rules, that would give every client a backup of all znodes.
-	z.config.JoinWithoutToken = z.config.AccessFile == ""
-	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
-		z.config.JoinWithoutToken = open
-	}
 	z.config.OperatorProof = z.isOn("operatorProof")
 	z.config.ReplayWatchEvents = z.isOn("replayWatchEvents")
 	z.applyMemoryLimits()

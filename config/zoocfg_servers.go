@@ -145,3 +145,16 @@ func (z *zooCfg) finishTable() {
 		z.warn(role.property, "ignored: the server line says participant", "add :observer to the server line")
 	}
 }
+
+// decideWhoMayJoin sets JoinWithoutToken. A follower gets all znodes, whatever their ACLs. A ZooKeeper ensemble lets anyone follow, but
+// a standalone ZooKeeper does not, and access rules would be worthless that way.
+func (z *zooCfg) decideWhoMayJoin() {
+	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
+		z.config.JoinWithoutToken = open
+		return
+	}
+	standalone := len(z.table.Rows) == 1 && z.isOn("standaloneEnabled")
+	reachable := z.config.ListenOnAll || !isLoopback(z.table.Rows[0].Host)
+	needsToken := z.config.AccessFile != "" || standalone && reachable
+	z.config.JoinWithoutToken = !needsToken
+}

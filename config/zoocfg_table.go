@@ -65,7 +65,7 @@ var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zoo
 		{"accessFile", ownKey, inBoth, textRule, "", "not in ZooKeeper", by("`access_file`")},
 		{"replayWatchEvents", ownKey, inBoth, flagRule, "false", "not in ZooKeeper", by("`replay_watch_events`")},
 		{"joinWithoutToken", ownKey, inBoth, flagRule, "true", "not in ZooKeeper",
-			by("`join_without_token`; with `accessFile`, the default is false")},
+			by("`join_without_token`; the default is false with `accessFile`, and for a standalone server whose line is not on loopback")},
 		{"operatorProof", ownKey, inBoth, flagRule, "true", "not in ZooKeeper", by("`operator_proof`")},
 	})
 

@@ -134,6 +134,9 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 		}
 	}
 	skipped := p.skipUnusableLine(ctx)
+	if err := ctx.Err(); err != nil {
+		return err // an interrupted lookup says nothing about the line
+	}
 	if skipped != nil {
 		log.Warn().Msg(skipped.String())
 	}

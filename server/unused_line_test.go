@@ -96,3 +96,19 @@ func TestEnsembleOfOneKeepsItsLine(t *testing.T) {
 		t.Errorf("got %v, want a failure to listen", err)
 	}
 }
+
+// TestStopDuringLookupKeepsTheLineUnused: looking up a host that does not exist can take many seconds, so a signal may well interrupt it.
+func TestStopDuringLookupKeepsTheLineUnused(t *testing.T) {
+	dir := t.TempDir()
+	if err := serveUntilReady(t, writeOneLine(t, dir, foreignAddress, "")); err != nil {
+		t.Fatal(err)
+	}
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	if err := Serve(stopped, writeOneLine(t, dir, "nowhere.invalid", ""), io.Discard, false); err != nil {
+		t.Errorf("the interrupted start: %v", err)
+	}
+	if err := serveUntilReady(t, writeOneLine(t, dir, foreignAddress, "")); err != nil {
+		t.Errorf("the next start: %v", err)
+	}
+}

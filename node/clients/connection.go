@@ -191,7 +191,7 @@ type stats struct {
 
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
 func (c *Conn) Buffer() []byte {
-	return c.in.nextBuffer(c.s.frameBudgets.contended() || c.s.admission.overLimit.Load())
+	return c.in.nextBuffer(c.s.frameBudgets.contended() || c.s.admission.overLimit.Load() || c.s.pipelinesWait())
 }
 
 // ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller

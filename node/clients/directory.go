@@ -3,6 +3,7 @@ package clients
 import (
 	"encoding/binary"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/worker"
@@ -11,6 +12,7 @@ import (
 // directory finds connections by number and by session.
 type directory struct {
 	serving *serving.Machine
+	size    atomic.Int64 // of conns
 
 	mu        sync.Mutex
 	next      uint64 // the number of the newest connection
@@ -57,6 +59,7 @@ func (d *directory) add(c *Conn, perHostMax, totalMax int) (ok bool, limit int, 
 	d.next++
 	c.id = d.next
 	d.conns[c.id] = c
+	d.size.Store(int64(len(d.conns)))
 	c.directoryIndex = len(d.order)
 	d.order = append(d.order, c)
 	d.byHost[c.from.Address]++
@@ -67,6 +70,7 @@ func (d *directory) remove(c *Conn) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.conns, c.id)
+	d.size.Store(int64(len(d.conns)))
 	d.order[c.directoryIndex] = nil
 	if len(d.order) > 64 && len(d.order) > 2*len(d.conns) {
 		d.order = d.listLocked()
@@ -134,8 +138,4 @@ func (d *directory) listLocked() []*Conn {
 	return list
 }
 
-func (d *directory) count() int {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return len(d.conns)
-}
+func (d *directory) count() int { return int(d.size.Load()) }

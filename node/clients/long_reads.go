@@ -118,7 +118,7 @@ func (c *Conn) offerReply(op wire.OpCode, request []byte, start int) {
 func (c *Conn) readMustWait(op wire.OpCode, body []byte) flow.Reason {
 	c.forecastRead(op, body)
 	if !c.forecast.long {
-		return flow.None
+		return c.shortReadMustWait()
 	}
 	awaitsReplyPermit := c.permit != nil && c.permit.from == &c.s.replyPermits // it began to wait before the reply became shared
 	if c.forecast.shared != nil && !awaitsReplyPermit {
@@ -131,7 +131,15 @@ func (c *Conn) readMustWait(op wire.OpCode, body []byte) flow.Reason {
 // continues when that is granted. Queued reads need no permit otherwise, because only the event loop and the sender answer
 // them. mu is held.
 func (c *Conn) lacksReplyMemory() bool {
-	if !c.forecast.long || c.forecast.shared != nil || !c.s.replyMemoryIsLow() {
+	if !c.forecast.long {
+		return c.queuedShortReadMustWait()
+	}
+	return c.forecast.shared == nil && c.awaitReplyMemory()
+}
+
+// awaitReplyMemory requests a permit for a queued read if memory is low, and reports whether the read must wait for it. mu is held.
+func (c *Conn) awaitReplyMemory() bool {
+	if !c.s.replyMemoryIsLow() {
 		return false
 	}
 	if c.out.permit == nil {
@@ -150,7 +158,7 @@ func (s *Service) replyMemoryIsLow() bool {
 
 // closeStalledReaders closes the connections whose unread output keeps the reads of others waiting, if their clients read nothing.
 func (s *Service) closeStalledReaders(now time.Duration) {
-	if !s.replyPermits.contended.Load() {
+	if !s.replyPermits.contended.Load() && !s.pipelinesWait() {
 		return
 	}
 	for _, c := range s.directory.all() {

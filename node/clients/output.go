@@ -40,6 +40,9 @@ type output struct {
 	unreadEvents int64        // its part of Service.unreadEvents
 	pinned       atomic.Int64 // the shared memory that it keeps alive
 
+	// countsAll is set if even a small buffer counts as unread, because a pipeline has filled it. That ends when all is sent.
+	countsAll bool
+
 	replays      atomic.Int32 // how many of the pieces are replays
 	replayPermit *permit      // see addReplay; usually nil
 
@@ -221,7 +224,7 @@ func (c *Conn) countOutput() {
 		n += int64(cap(c.out.unsent))
 	}
 	eventBytes := int64(c.out.eventBytes)
-	if n <= reusedBufferBytesMax {
+	if n <= reusedBufferBytesMax && !c.out.countsAll {
 		n = 0
 		eventBytes = 0
 	}
@@ -239,6 +242,7 @@ func (s *Service) countUnread(delta, eventsDelta int64) {
 	s.unreadEvents.Add(eventsDelta)
 	unread := s.unread.Add(delta)
 	s.replyPermits.grant()
+	s.pipelinePermits.grant()
 	if delta > 0 && s.opt.UnreadBytesMax > 0 && unread > s.opt.UnreadBytesMax {
 		s.sender.mustShed.Store(true)
 		s.sender.wake()
@@ -267,7 +271,7 @@ func (s *Service) shedOutput() {
 
 // checkOutput counts the output and closes the connection of a client that does not read it. mu is held.
 func (c *Conn) checkOutput() {
-	if c.out.len() > reusedBufferBytesMax {
+	if c.out.len() > reusedBufferBytesMax || c.out.countsAll {
 		c.checkLongOutput()
 	}
 }
@@ -352,6 +356,7 @@ func (c *Conn) sendAll() {
 		}
 		c.endUnsent()
 	}
+	c.out.countsAll = false
 	c.countOutput()
 	c.out.sending = false
 	if c.stage >= draining {

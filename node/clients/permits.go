@@ -10,7 +10,7 @@ import (
 
 // Each step has a budget, but thousands of clients can ask for a costly step at the same moment. The event loop would wait behind all
 // of them, for the state's lock and for a processor, and its server would lose its leadership. So a costly step needs a
-// permit, for which the connection waits without any lock. Pings, writes and short reads need none.
+// permit, for which the connection waits without any lock. Pings, writes and single short reads need none.
 
 // semaphore hands out permits in the order of the requests.
 type semaphore struct {
@@ -132,6 +132,11 @@ func (s *Service) initPermits() {
 	s.readPermits.init(s.opt.CostlySteps, flow.ReadPermit)
 	s.replyPermits.init(s.opt.CostlySteps, flow.ReplyMemory)
 	s.replyPermits.closed = s.replyMemoryIsLow
+
+	// Pipelines leave a processor free even if there are only two. The links wait until all connections that were woken before them have
+	// run, and on that processor each of these only takes a moment to pause.
+	s.pipelinePermits.init(max(s.opt.CostlySteps-1, min(s.opt.CostlySteps, 1)), flow.PipelinePermit)
+	s.pipelinePermits.closed = s.replyMemoryIsLow
 }
 
 // manyWatchesBytes returns the size of a request or of a connection's watches above which changing them needs a permit.

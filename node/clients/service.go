@@ -158,6 +158,8 @@ type Service struct {
 	readPermits  semaphore // for shared replies
 	replyPermits semaphore // for other long ones
 
+	pipelinePermits semaphore // for many short replies in a row
+
 	firstWindow atomic.Int64 // the size of a connection's window for its first write
 
 	// refuseUntil is the time until which Open refuses every connection, because the machine has run out of file descriptors or

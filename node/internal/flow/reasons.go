@@ -31,6 +31,8 @@ const (
 	ReadPermit  // other connections are sending shared replies
 	ReplyMemory // other connections are encoding long replies, or clients have yet to read too many
 
+	PipelinePermit // other connections of a crowd are encoding many short replies, or clients have yet to read too many
+
 	Reasons // the number of reasons
 )
 
@@ -84,6 +86,8 @@ var rules = [Reasons]Rule{
 	WatchPermit: {Name: "permit for watches", EndsAt: Granted, Alive: true},
 	ReadPermit:  {Name: "permit for a shared reply", EndsAt: Granted, Alive: true},
 	ReplyMemory: {Name: "memory for long replies", EndsAt: Granted, Alive: true},
+
+	PipelinePermit: {Name: "permit for pipelined reads", EndsAt: Granted, Alive: true},
 }
 
 // Rule returns the reason's row of the table.

@@ -153,9 +153,11 @@ func (w workload) run(t *testing.T, programs map[string][]string) {
 	load.leak()
 	apps.mustRun("begin late")
 	config.change()
+	var leftAt uint64 // at least the follower's last zxid
 	if w.followerDown {
 		w.checkServer(t, restarted)
 		restarted.Kill()
+		leftAt = cluster.LastZxid()
 	}
 	for _, how := range w.rounds {
 		load.rewrite(how.of(w.sizes))
@@ -165,10 +167,7 @@ func (w workload) run(t *testing.T, programs map[string][]string) {
 	load.storm()
 	load.stampede()
 	if w.followerDown {
-		cluster.Start(restarted)
-		load.storm()
-		cluster.AwaitServing(restarted)
-		t.Logf("the follower has installed a snapshot: %v", strings.Contains(restarted.ReadLog(), "snapshot from the leader installed"))
+		load.returnWithSnapshot(restarted, leftAt)
 	}
 	w.startFromBusySnapshot(t, load, restarted)
 	config.change()
@@ -183,6 +182,44 @@ func (w workload) run(t *testing.T, programs map[string][]string) {
 	t.Logf("all recipes work %v after the cure", time.Since(deletedAt).Round(time.Millisecond))
 }
 
+// returnWithSnapshot starts a follower once the other servers have deleted the log that it lacks, so that it must hold two trees.
+func (l *load) returnWithSnapshot(follower *processes.Server, leftAt uint64) {
+	for _, address := range l.servers {
+		server := l.cluster.ServerAt(address)
+		l.churnUntil(server, "deleted its old log", func() bool { return logBase(l.t, server) > leftAt })
+	}
+	l.cluster.Start(follower)
+	l.storm()
+	l.cluster.AwaitServing(follower)
+	if !strings.Contains(follower.ReadLog(), "snapshot from the leader installed") {
+		l.t.Errorf("server %d has returned without installing a snapshot", follower.ID)
+	}
+}
+
+// logBase returns the zxid before the first record of a server's log.
+func logBase(t *testing.T, server *processes.Server) uint64 {
+	segments, err := filepath.Glob(filepath.Join(server.Data, "log", "log.*"))
+	if err != nil || len(segments) == 0 {
+		t.Fatalf("server %d has no log: %v", server.ID, err)
+	}
+	base, err := strconv.ParseUint(strings.TrimPrefix(filepath.Base(segments[0]), "log."), 16, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return base
+}
+
+// churnUntil keeps the tree changing until a server has done something.
+func (l *load) churnUntil(server *processes.Server, what string, done func() bool) {
+	deadline := time.Now().Add(4 * time.Minute)
+	for ; !done(); pause(l.t.Context()) {
+		if !server.Running() || time.Now().After(deadline) {
+			l.t.Fatalf("server %d has not %s under load", server.ID, what)
+		}
+		l.churn()
+	}
+}
+
 // startFromBusySnapshot checks that a server can start with the tree that it has accepted, also if that changed during its snapshot.
 func (w workload) startFromBusySnapshot(t *testing.T, l *load, server *processes.Server) {
 	restart := func() {
@@ -194,13 +231,7 @@ func (w workload) startFromBusySnapshot(t *testing.T, l *load, server *processes
 	restart() // the first snapshot after a start is due soon, whatever the size of the tree
 	written := func() int { return strings.Count(server.ReadLog(), "snapshot written") }
 	before := written()
-	deadline := time.Now().Add(2 * time.Minute)
-	for ; written() == before; pause(t.Context()) {
-		if !server.Running() || time.Now().After(deadline) {
-			t.Fatalf("server %d has written no snapshot under load", server.ID)
-		}
-		l.churn()
-	}
+	l.churnUntil(server, "written a snapshot", func() bool { return written() > before })
 	restart()
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -23,8 +24,7 @@ func newHelperNumber() uint32 { return replica.HelperNumbers + rand.Uint32N(100_
 // sharesMachineWithMember reports whether one of the servers has an address of this machine. Its ports are not free, even while it is down.
 func sharesMachineWithMember(servers []wire.EnsembleServer) bool {
 	return slices.ContainsFunc(servers, func(s wire.EnsembleServer) bool {
-		_, err := portIfFree(s.Host, 0, false)
-		return err == nil
+		return portIsFree(context.Background(), net.JoinHostPort(s.Host, "0")) == nil
 	})
 }
 

@@ -400,27 +400,34 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	if len(ports) != 3 {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
+	return choosePorts(own, ports, len(f.Ports) > 0)
+}
+
+// choosePorts sets the three ports of a row. It keeps each one open until it has them all, because the system could otherwise
+// offer the same free port twice.
+func choosePorts(own *config.Row, wanted []int, required bool) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
-		port, err := portIfFree(own.Host, ports[i], len(f.Ports) > 0)
+		l, err := listenPreferring(own.Host, wanted[i], required)
 		if err != nil {
 			return err
 		}
-		*chosen = port
+		defer l.Close() //nolint:errcheck // it has accepted nothing
+		*chosen = l.Addr().(*net.TCPAddr).AddrPort().Port()
 	}
 	return nil
 }
 
-// portIfFree returns port if this host can listen on it. Otherwise it returns an error if the user asked for
-// that port, or else a free one.
-func portIfFree(host string, port int, required bool) (uint16, error) {
+// listenPreferring listens on port if this host can. Otherwise it returns an error if the user asked for that port, or else
+// listens on a free one.
+func listenPreferring(host string, port int, required bool) (net.Listener, error) {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil && required {
-		return 0, fmt.Errorf("--ports: %w", err)
+		return nil, fmt.Errorf("--ports: %w", err)
 	}
 	if err != nil {
 		if l, err = net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
-			return 0, fmt.Errorf("--host %s: %w", host, err)
+			return nil, fmt.Errorf("--host %s: %w", host, err)
 		}
 	}
-	return l.Addr().(*net.TCPAddr).AddrPort().Port(), l.Close()
+	return l, nil
 }

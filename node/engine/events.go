@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
@@ -16,9 +18,15 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 		e.handleEvent(&rd.Events[i])
 	}
 	// A server that tries to lead learns of newer members from its followers, without any record or event.
-	if e.replica.Core().Configuration() != e.members.committed {
+	learned := e.replica.Core().Configuration() != e.members.committed
+	if learned || slices.ContainsFunc(rd.Persist, dropsRecords) {
 		e.refreshPeers()
 	}
+}
+
+// dropsRecords reports whether an operation removes records from the end of the log, and so perhaps an uncommitted configuration.
+func dropsRecords(op zab.PersistOp) bool {
+	return op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall
 }
 
 // handleEvent keeps the statistics, and tells the transport about members.
@@ -36,7 +44,7 @@ func (e *Engine) handleEvent(event *zab.Event) {
 		e.receivedBeforeFollowing = e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.noteSynchronized()
-		e.refreshPeers() // synchronization may have removed a configuration from the log
+		e.noteOwnVote()
 		e.noteLeaderFound()
 		if e.replica.Core().IsLeader() {
 			e.Counters.LeadsSince.Store(int64(e.host.Now()))

@@ -35,7 +35,7 @@ type ConnectionThrottle struct {
 	RenewWeight   int  `toml:"renew_session_weight" range:"1,1<<16"`
 }
 
-func (c *Config) validateReplay(p *Problems) {
+func (c *Config) validateWatchHistory(p *Problems) {
 	if c.ReplayWatchEvents && c.WatchHistoryBytes == 0 {
 		p.add("", 0, "replay_watch_events", "there are no events to replay, because watch_history_bytes is 0",
 			"remove one of the two settings")

@@ -415,7 +415,7 @@ func (z *zooCfg) collectFlags(flags []property) {
 			z.warn(p, "ZooKeeper and this server read this key only in zoo.cfg", "write "+property{key: short, value: p.value}.shown()+" there")
 		case key.readFrom == asFlag && prefixed:
 			z.warn(p, "ZooKeeper and this server read this property only without the prefix", "write -D"+short)
-		case key.readFrom == inBoth && !prefixed && key.effect.needless == "":
+		case key.readFrom == inFileOrFlag && !prefixed && key.effect.needless == "":
 			z.warn(p, "ZooKeeper and this server read this property only with its prefix", "write -D"+flagPrefix+short)
 		default:
 			z.add(short, key, p, key.rule.read(p.value))

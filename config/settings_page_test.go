@@ -215,7 +215,7 @@ func exceptions(b *strings.Builder, keys []zooKey, text func(effect) string) {
 // name is what the page calls a rule.
 func (r *rule) name() string {
 	names := map[string]string{flagRule.text: "switch", trueRule.text: "`true`", exactTrueRule.text: "`true`", yesRule.text: "`yes`",
-		notFalseRule.text: "not `false`", notNoRule.text: "not `no`", integerRule.text: "integer", numberRule.text: "number", textRule.text: ""}
+		notFalseRule.text: "not `false`", notNoRule.text: "not `no`", integerRule.text: "integer", numberRule.text: "number", anyTextRule.text: ""}
 	if name, short := names[r.text]; short {
 		return name
 	}

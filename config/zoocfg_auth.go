@@ -104,7 +104,7 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 func (z *zooCfg) javaProperties() javaProperties {
 	all := maps.Clone(z.system)
 	for name, v := range z.values {
-		if v.key.readFrom == inBoth {
+		if v.key.readFrom == inFileOrFlag {
 			all[flagPrefix+name] = v.property
 		}
 	}

@@ -14,7 +14,7 @@ func zooMemory() (keys []zooKey) {
 		if name == "watch_history_bytes" {
 			preset = "8388608"
 		}
-		keys = append(keys, zooKey{name, ownKey, inBoth, textRule, preset, "not in ZooKeeper", by("`" + name + "`")})
+		keys = append(keys, zooKey{name, ownKey, inFileOrFlag, anyTextRule, preset, "not in ZooKeeper", handledBy("`" + name + "`")})
 	}
 	return keys
 }

@@ -51,7 +51,7 @@ var (
 	realRule  = rule{isNumber, "a decimal fraction", readReal, true, "write a number", []string{"0.5", ".5", "1e-3", "-1", "abc", ""}}
 	hoursRule = rule{"a time", "hours; since 3.10 also with ms, s, m, h or d", readHours, true,
 		"write hours like 24, or a unit like 30m, 12h or 1d", []string{"1", "0", "abc"}}
-	textRule    = rule{"text", "text", func(s string) any { return s }, false, "", nil}
+	anyTextRule = rule{"text", "text", func(s string) any { return s }, false, "", nil}
 	clientsRule = choice("one of the choices", "need", "want", "none")
 	roleRule    = choice("a role", "participant", "observer")
 )

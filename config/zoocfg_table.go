@@ -12,10 +12,10 @@ const millisecond = int64(time.Millisecond)
 type keySource int
 
 const (
-	inFile  keySource = iota // only in zoo.cfg
-	inBoth                   // in zoo.cfg, and as -Dzookeeper.KEY=VALUE on Java's command line
-	asFlag                   // only as -DKEY=VALUE on Java's command line; this server also reads it in zoo.cfg
-	nowhere                  // ZooKeeper's documentation names it, but its source does not read it
+	inFile       keySource = iota // only in zoo.cfg
+	inFileOrFlag                  // in zoo.cfg, and as -Dzookeeper.KEY=VALUE on Java's command line
+	asFlag                        // only as -DKEY=VALUE on Java's command line; this server also reads it in zoo.cfg
+	nowhere                       // ZooKeeper's documentation names it, but its source does not read it
 )
 
 // zooKey is a setting of ZooKeeper's server: how ZooKeeper reads it, and what it does here.
@@ -48,7 +48,7 @@ type effect struct {
 
 func sets(ours string) effect                    { return effect{sets: ours, unit: 1} }
 func setsTime(ours string) effect                { return effect{sets: ours, unit: millisecond} }
-func by(text string) effect                      { return effect{handledBy: text} }
+func handledBy(text string) effect               { return effect{handledBy: text} }
 func needless(why string) effect                 { return effect{needless: why} }
 func unsupported(what, fix string) effect        { return effect{unsupported: what, fix: fix} }
 func refused(what, fix string) effect            { return effect{refused: what, fix: fix} }
@@ -59,14 +59,14 @@ func (e effect) except(difference string) effect { e.difference = difference; re
 // zooTable has every setting of ZooKeeper 3.4 to 3.10, and some that only this server has. docs/zookeeper-settings.md is made from it.
 var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zooNetwork, zooAuthentication, zooAdminKeys,
 	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, zooMemory(), []zooKey{
-		{"priority.", ownKey, inBoth, textRule, "0", "not in ZooKeeper", by("`priority=` in the node table")},
-		{"timing.", ownKey, inBoth, textRule, "", "not in ZooKeeper", by("the same key in `[timing]`")},
-		{"operators", ownKey, inBoth, textRule, "this machine", "not in ZooKeeper", by("`operators`")},
-		{"accessFile", ownKey, inBoth, textRule, "", "not in ZooKeeper", by("`access_file`")},
-		{"replayWatchEvents", ownKey, inBoth, flagRule, "false", "not in ZooKeeper", by("`replay_watch_events`")},
-		{"joinWithoutToken", ownKey, inBoth, flagRule, "true", "not in ZooKeeper",
-			by("`join_without_token`; the default is false with `accessFile`, and for a standalone server whose line is not on loopback")},
-		{"operatorProof", ownKey, inBoth, flagRule, "true", "not in ZooKeeper", by("`operator_proof`")},
+		{"priority.", ownKey, inFileOrFlag, anyTextRule, "0", "not in ZooKeeper", handledBy("`priority=` in the node table")},
+		{"timing.", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("the same key in `[timing]`")},
+		{"operators", ownKey, inFileOrFlag, anyTextRule, "this machine", "not in ZooKeeper", handledBy("`operators`")},
+		{"accessFile", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("`access_file`")},
+		{"replayWatchEvents", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", handledBy("`replay_watch_events`")},
+		{"joinWithoutToken", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper",
+			handledBy("`join_without_token`; the default is false with `accessFile`, and for a standalone server whose line is not on loopback")},
+		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", handledBy("`operator_proof`")},
 	})
 
 // ownKey is zooKey.since of a setting that ZooKeeper does not have, and ignores.
@@ -144,76 +144,76 @@ const (
 )
 
 var zooBasics = []zooKey{
-	{"dataDir", "3.4", inFile, textRule, "", "", by("`data`")},
-	{"dataLogDir", "3.4", inFile, textRule, "`dataDir`", "", by("the directory of the log")},
-	{"clientPort", "3.4", inFile, numberRule, "", "", by("`client_address`")},
-	{"clientPortAddress", "3.4", inFile, textRule, "all addresses", "", by("`client_address`")},
+	{"dataDir", "3.4", inFile, anyTextRule, "", "", handledBy("`data`")},
+	{"dataLogDir", "3.4", inFile, anyTextRule, "`dataDir`", "", handledBy("the directory of the log")},
+	{"clientPort", "3.4", inFile, numberRule, "", "", handledBy("`client_address`")},
+	{"clientPortAddress", "3.4", inFile, anyTextRule, "all addresses", "", handledBy("`client_address`")},
 	{"tickTime", "3.4", inFile, numberRule, "3000", "", setsTime("tick_time")},
 	{"minSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("min_session_timeout").ifBelow(0, 0)},
 	{"maxSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("max_session_timeout").ifBelow(0, 0)},
 	{"maxClientCnxns", "3.4", inFile, numberRule, "60", "", sets("max_client_connections").ifBelow(0, 0).except("`conf` shows 0 for no limit")},
-	{"maxCnxns", "3.6", inBoth, integerRule, "0", "ServerCnxnFactory.initMaxCnxns",
+	{"maxCnxns", "3.6", inFileOrFlag, integerRule, "0", "ServerCnxnFactory.initMaxCnxns",
 		sets("max_connections").ifBelow(0, 0)},
 	{"clientPortListenBacklog", "3.5", inFile, numberRule, "-1", "", needless("the system's limit applies").except("`conf` shows -1")},
-	{"4lw.commands.whitelist", "3.4", inBoth, textRule, "`srvr`", "FourLetterCommands.isEnabled",
-		by("`four_letter_words`")},
+	{"4lw.commands.whitelist", "3.4", inFileOrFlag, anyTextRule, "`srvr`", "FourLetterCommands.isEnabled",
+		handledBy("`four_letter_words`")},
 	{"jute.maxbuffer", "3.4", asFlag, integerRule, "1048575", "BinaryInputArchive",
 		sets("frame_bytes_max").except("the limit for requests can be 1 KiB to 15 MiB; above 16 MiB, it raises `read_bytes_max`")},
-	{"jute.maxbuffer.extrasize", "3.5", inBoth, integerRule, "`jute.maxbuffer`", "BinaryInputArchive",
+	{"jute.maxbuffer.extrasize", "3.5", inFileOrFlag, integerRule, "`jute.maxbuffer`", "BinaryInputArchive",
 		needless("the log has no limit of its own")},
 	{"readonlymode.enabled", "3.4", asFlag, trueRule, "false", "QuorumPeer.run", sets("read_only_mode")},
 	{"localSessionsEnabled", "3.5", inFile, flagRule, "false", "", sets("local_sessions.enabled")},
 	{"localSessionsUpgradingEnabled", "3.5", inFile, flagRule, "false", "", sets("local_sessions.upgrade")},
-	{"jvm.pause.", "3.5", inFile, textRule, "", "", needless(noJVM)},
-	{"jmx.log4j.", "3.4", inBoth, textRule, "", "ManagedUtil.registerLog4jMBeans", needless(noJVM)},
-	{"log.", "3.4", inBoth, textRule, "", "logback.xml", needless("the log goes to standard output, or to `log.file`")},
-	{"root.logger", "3.4", inBoth, textRule, "", "log4j.properties", needless("see `--log-level`")},
-	{"console.threshold", "3.4", inBoth, textRule, "", "log4j.properties", needless("see `--log-level`")},
-	{"traceFile", "3.4", nowhere, textRule, "", "", needless("see `--log-level`")},
-	{"tracelog.", "3.4", inBoth, textRule, "", "log4j.properties", needless("see `--log-level`")},
-	{"auditlog.", "3.6", inBoth, textRule, "", "log4j.properties", needless("the audit log is in `dataDir`")},
+	{"jvm.pause.", "3.5", inFile, anyTextRule, "", "", needless(noJVM)},
+	{"jmx.log4j.", "3.4", inFileOrFlag, anyTextRule, "", "ManagedUtil.registerLog4jMBeans", needless(noJVM)},
+	{"log.", "3.4", inFileOrFlag, anyTextRule, "", "logback.xml", needless("the log goes to standard output, or to `log.file`")},
+	{"root.logger", "3.4", inFileOrFlag, anyTextRule, "", "log4j.properties", needless("see `--log-level`")},
+	{"console.threshold", "3.4", inFileOrFlag, anyTextRule, "", "log4j.properties", needless("see `--log-level`")},
+	{"traceFile", "3.4", nowhere, anyTextRule, "", "", needless("see `--log-level`")},
+	{"tracelog.", "3.4", inFileOrFlag, anyTextRule, "", "log4j.properties", needless("see `--log-level`")},
+	{"auditlog.", "3.6", inFileOrFlag, anyTextRule, "", "log4j.properties", needless("the audit log is in `dataDir`")},
 }
 
 var zooMembers = []zooKey{
-	{"server.", "3.4", inFile, textRule, "", "QuorumPeer.QuorumServer", by("a row of the node table").except("of several addresses, only the first is used; server 0 is server 256 in messages")},
-	{"group.", "3.4", inFile, textRule, "", "QuorumHierarchical.parse", by("`group=` in the node table")},
-	{"weight.", "3.4", inFile, textRule, "1", "QuorumHierarchical.parse", by("`weight=` in the node table")},
-	{"version", "3.5", inFile, textRule, "", "QuorumPeerConfig.parse", needless("the log has the version")},
-	{"dynamicConfigFile", "3.5", inFile, textRule, "", "", by("more server lines, which the server updates")},
-	{"peerType", "3.4", inFile, roleRule, "participant", "", by("only a warning if the server line differs")},
-	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", by("`voters_min`: 2, or 1 with `false`")},
+	{"server.", "3.4", inFile, anyTextRule, "", "QuorumPeer.QuorumServer", handledBy("a row of the node table").except("of several addresses, only the first is used; server 0 is server 256 in messages")},
+	{"group.", "3.4", inFile, anyTextRule, "", "QuorumHierarchical.parse", handledBy("`group=` in the node table")},
+	{"weight.", "3.4", inFile, anyTextRule, "1", "QuorumHierarchical.parse", handledBy("`weight=` in the node table")},
+	{"version", "3.5", inFile, anyTextRule, "", "QuorumPeerConfig.parse", needless("the log has the version")},
+	{"dynamicConfigFile", "3.5", inFile, anyTextRule, "", "", handledBy("more server lines, which the server updates")},
+	{"peerType", "3.4", inFile, roleRule, "participant", "", handledBy("only a warning if the server line differs")},
+	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", handledBy("`voters_min`: 2, or 1 with `false`")},
 	{"reconfigEnabled", "3.5", inFile, flagRule, "false", "", sets("reconfig_enabled")},
 	{"quorumListenOnAllIPs", "3.4", inFile, flagRule, "false", "", sets("listen_on_all")},
-	{"initLimit", "3.4", inFile, numberRule, "", "", by("`timing.init_limit`, an upper bound").orIgnoredIfInvalid()},
-	{"syncLimit", "3.4", inFile, numberRule, "", "", by("`timing.sync_limit`, an upper bound").orIgnoredIfInvalid()},
+	{"initLimit", "3.4", inFile, numberRule, "", "", handledBy("`timing.init_limit`, an upper bound").orIgnoredIfInvalid()},
+	{"syncLimit", "3.4", inFile, numberRule, "", "", handledBy("`timing.sync_limit`, an upper bound").orIgnoredIfInvalid()},
 	{"connectToLearnerMasterLimit", "3.6", inFile, numberRule, "`initLimit`", "", needless(ownElection)},
 	{"electionAlg", "3.4", inFile, numberRule, "3", "", needless("there is one algorithm")},
-	{"leaderServes", "3.4", inBoth, notNoRule, "yes", "Leader.lead", unsupported("the leader serves clients as well", "")},
+	{"leaderServes", "3.4", inFileOrFlag, notNoRule, "yes", "Leader.lead", unsupported("the leader serves clients as well", "")},
 	{"observerMasterPort", "3.6", inFile, numberRule, "0", "", unsupported("observers follow the leader, not each other", "")},
-	{"oraclePath", "3.7", inFile, textRule, "", "", unsupported("no oracle is supported: with two servers, both must be up", "")},
-	{"multiAddress.enabled", "3.6", inBoth, flagRule, "false", "",
+	{"oraclePath", "3.7", inFile, anyTextRule, "", "", unsupported("no oracle is supported: with two servers, both must be up", "")},
+	{"multiAddress.enabled", "3.6", inFileOrFlag, flagRule, "false", "",
 		needless("only the first address is used")},
-	{"multiAddress.reachabilityCheckEnabled", "3.6", inBoth, flagRule, "true", "", needless("only the first address is used")},
-	{"multiAddress.reachabilityCheckTimeoutMs", "3.6", inBoth, numberRule, "1000", "",
+	{"multiAddress.reachabilityCheckEnabled", "3.6", inFileOrFlag, flagRule, "true", "", needless("only the first address is used")},
+	{"multiAddress.reachabilityCheckTimeoutMs", "3.6", inFileOrFlag, numberRule, "1000", "",
 		needless("only the first address is used")},
-	{"cnxTimeout", "3.4", inBoth, numberRule, "5000", "QuorumCnxManager", needless(ownElection)},
-	{"quorumCnxnTimeoutMs", "3.6", inBoth, integerRule, "-1", "QuorumPeer", needless(ownElection)},
-	{"electionPortBindRetry", "3.5", inBoth, integerRule, "3", "QuorumCnxManager.Listener",
+	{"cnxTimeout", "3.4", inFileOrFlag, numberRule, "5000", "QuorumCnxManager", needless(ownElection)},
+	{"quorumCnxnTimeoutMs", "3.6", inFileOrFlag, integerRule, "-1", "QuorumPeer", needless(ownElection)},
+	{"electionPortBindRetry", "3.5", inFileOrFlag, integerRule, "3", "QuorumCnxManager.Listener",
 		needless("the server waits until its own name resolves")},
-	{"fastleader.", "3.6", inBoth, integerRule, "", "FastLeaderElection", needless(ownElection)},
-	{"leader.maxTimeToWaitForEpoch", "3.6", inBoth, integerRule, "-1", "Leader", needless(ownElection)},
-	{"leader.maxConcurrentSnapshots", "3.5", inBoth, integerRule, "10", "LearnerSnapshotThrottler", needless(ownCatchUp)},
-	{"leader.maxConcurrentSnapshotTimeout", "3.5", inBoth, longRule, "5", "LearnerSnapshotThrottler", needless(ownCatchUp)},
-	{"leader.maxConcurrentSnapSyncs", "3.6", inBoth, integerRule, "10", "LearnerMaster", needless(ownCatchUp)},
-	{"leader.maxConcurrentDiffSyncs", "3.6", inBoth, integerRule, "100", "LearnerMaster", needless(ownCatchUp)},
-	{"leader.ackLoggingFrequency", "3.6", inBoth, integerRule, "1000", "Leader", needless(seeMetrics)},
-	{"leaderConnectDelayDuringRetryMs", "3.6", inBoth, integerRule, "100", "Learner", needless(ownElection)},
-	{"observer.reconnectDelayMs", "3.6", inBoth, longRule, "0", "Observer", needless(ownElection)},
-	{"observer.election.DelayMs", "3.6", inBoth, longRule, "200", "Observer", needless(ownElection)},
-	{"observerMaster.sizeLimit", "3.6", inBoth, integerRule, "33554432", "ObserverMaster",
+	{"fastleader.", "3.6", inFileOrFlag, integerRule, "", "FastLeaderElection", needless(ownElection)},
+	{"leader.maxTimeToWaitForEpoch", "3.6", inFileOrFlag, integerRule, "-1", "Leader", needless(ownElection)},
+	{"leader.maxConcurrentSnapshots", "3.5", inFileOrFlag, integerRule, "10", "LearnerSnapshotThrottler", needless(ownCatchUp)},
+	{"leader.maxConcurrentSnapshotTimeout", "3.5", inFileOrFlag, longRule, "5", "LearnerSnapshotThrottler", needless(ownCatchUp)},
+	{"leader.maxConcurrentSnapSyncs", "3.6", inFileOrFlag, integerRule, "10", "LearnerMaster", needless(ownCatchUp)},
+	{"leader.maxConcurrentDiffSyncs", "3.6", inFileOrFlag, integerRule, "100", "LearnerMaster", needless(ownCatchUp)},
+	{"leader.ackLoggingFrequency", "3.6", inFileOrFlag, integerRule, "1000", "Leader", needless(seeMetrics)},
+	{"leaderConnectDelayDuringRetryMs", "3.6", inFileOrFlag, integerRule, "100", "Learner", needless(ownElection)},
+	{"observer.reconnectDelayMs", "3.6", inFileOrFlag, longRule, "0", "Observer", needless(ownElection)},
+	{"observer.election.DelayMs", "3.6", inFileOrFlag, longRule, "200", "Observer", needless(ownElection)},
+	{"observerMaster.sizeLimit", "3.6", inFileOrFlag, integerRule, "33554432", "ObserverMaster",
 		needless("observers follow the leader")},
-	{"ipReachableTimeout", "3.4", inBoth, integerRule, "", "QuorumPeer.QuorumServer", needless(ownElection)},
-	{"kerberos.canonicalizeHostNames", "3.7", inBoth, trueRule, "false", "QuorumPeer.QuorumServer",
+	{"ipReachableTimeout", "3.4", inFileOrFlag, integerRule, "", "QuorumPeer.QuorumServer", needless(ownElection)},
+	{"kerberos.canonicalizeHostNames", "3.7", inFileOrFlag, trueRule, "false", "QuorumPeer.QuorumServer",
 		needless("it is for SASL between servers")},
-	{"forceSnapshotSync", "3.5", inBoth, trueRule, "false", "LearnerHandler.syncFollower", needless(forTests)},
+	{"forceSnapshotSync", "3.5", inFileOrFlag, trueRule, "false", "LearnerHandler.syncFollower", needless(forTests)},
 }

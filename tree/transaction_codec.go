@@ -69,7 +69,7 @@ func DecodeTransaction(b []byte, txn *Transaction) error {
 	if len(b) < offsetRest {
 		return fmt.Errorf("%w: %d bytes", ErrTransaction, len(b))
 	}
-	rules, err := formats.TransactionRules(b[offsetVersion])
+	rules, err := formats.TransactionRules(b[offsetVersion]) // Apply must behave as the version that wrote the transaction did
 	if err != nil {
 		return err
 	}

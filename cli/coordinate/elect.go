@@ -92,7 +92,8 @@ func (l *lockedCommand) whileElected(ctx context.Context) error {
 	}
 }
 
-// requestSuccessor ends a holder whose term is over. Its successor stands for election, unless a signal has come in the meantime.
+// requestSuccessor ends this child process, because its term is over. It asks the parent to start another one, its successor, which
+// stands for election again. It does not ask if a signal has come in the meantime.
 func (l *lockedCommand) requestSuccessor() error {
 	select {
 	case l.stopSignal = <-l.signals:

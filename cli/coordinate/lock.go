@@ -177,7 +177,7 @@ type lockedCommand struct {
 	cluster     *cluster.Cluster
 	path        string
 	args        []string
-	holder      *holder.Holder // nil unless this process is one
+	holder      *holder.Holder // set if this is the child process that holds the lock for a parent in the foreground
 	signals     chan os.Signal
 	isElection  bool      // the command is elect, not lock
 	graceWarned bool      // checkGrace has warned that --grace does not fit the session timeout

@@ -27,7 +27,7 @@ func (b *Barrier) Lift(ctx context.Context) error { return remove(ctx, b.c, b.pa
 
 // Wait blocks until the barrier is lifted.
 func (b *Barrier) Wait(ctx context.Context) error {
-	return inSessions(ctx, b.c, func(ctx context.Context) error { return untilGone(ctx, b.c, b.path) })
+	return retryInNewSession(ctx, b.c, func(ctx context.Context) error { return untilGone(ctx, b.c, b.path) })
 }
 
 // readyName is the znode that opens a double barrier.
@@ -56,7 +56,7 @@ func NewDoubleBarrier(c *client.Client, path string, count int, o LockOptions) *
 // Enter waits until all participants have entered. If ctx ends first, this
 // participant withdraws.
 func (b *DoubleBarrier) Enter(ctx context.Context) error {
-	return inSessions(ctx, b.c, func(ctx context.Context) error {
+	return retryInNewSession(ctx, b.c, func(ctx context.Context) error {
 		b.ownName = newID()
 		err := b.enter(ctx)
 		if err != nil {
@@ -145,7 +145,7 @@ func (b *DoubleBarrier) withdraw(ctx context.Context) {
 // Leave waits until all participants have left. If ctx ends first, this participant leaves
 // without waiting.
 func (b *DoubleBarrier) Leave(ctx context.Context) error {
-	err := inSessions(ctx, b.c, b.leave)
+	err := retryInNewSession(ctx, b.c, b.leave)
 	if err != nil {
 		b.withdraw(ctx)
 	}

@@ -74,7 +74,7 @@ func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 	if changed == nil {
 		changed = func(Change) {}
 	}
-	return inSessions(ctx, cache.c, func(ctx context.Context) error {
+	return retryInNewSession(ctx, cache.c, func(ctx context.Context) error {
 		var w *client.Watch
 		err := retryWhileUnknown(func() (err error) {
 			w, err = cache.c.AddWatchWith(ctx, cache.path, client.Recursive, client.WatchOptions{Replay: true})

@@ -39,7 +39,7 @@ type Leader struct {
 // Held proves leadership. Observe returns when ctx or the client ends, with the reason.
 func (e *Election) Observe(ctx context.Context, changed func(Leader)) error {
 	last := Leader{Token: -1}
-	return inSessions(ctx, e.lock.c, func(ctx context.Context) error {
+	return retryInNewSession(ctx, e.lock.c, func(ctx context.Context) error {
 		for {
 			leader, next, err := e.leader(ctx)
 			if err != nil {

@@ -22,7 +22,7 @@ var ErrValue = errors.New("not a usable value")
 //
 // Follow returns when ctx or the client ends, with the reason.
 func Follow[T any](ctx context.Context, c *client.Client, path string, apply func(value T, err error)) error {
-	return inSessions(ctx, c, func(ctx context.Context) error {
+	return retryInNewSession(ctx, c, func(ctx context.Context) error {
 		for {
 			var data []byte
 			changed, exists, err := orCreation(ctx, c, path, func() (w watch, err error) {

@@ -58,7 +58,7 @@ func (g *Group) Join(ctx context.Context) error {
 	g.mu.Lock()
 	g.joined = true
 	g.mu.Unlock()
-	err := inSessions(ctx, g.c, func(ctx context.Context) error {
+	err := retryInNewSession(ctx, g.c, func(ctx context.Context) error {
 		own := createRequest{dir: g.path, names: []string{g.ownName}, data: g.identifier}
 		return own.createUnique(ctx, g.c)
 	})

@@ -78,7 +78,7 @@ func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int6
 func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) error) error {
 	var held *Held
 	var pinnedCtx context.Context
-	err := inSessions(ctx, l.c, func(ctx context.Context) (err error) {
+	err := retryInNewSession(ctx, l.c, func(ctx context.Context) (err error) {
 		pinnedCtx = ctx
 		held, err = l.Acquire(ctx)
 		return err
@@ -110,7 +110,7 @@ func (l *Lock) TryAcquire(ctx context.Context) (*Held, error) {
 }
 
 func (l *Lock) acquire(ctx context.Context, wait func(*contender, context.Context) error) (held *Held, err error) {
-	err = inSessions(ctx, l.c, func(ctx context.Context) (err error) {
+	err = retryInNewSession(ctx, l.c, func(ctx context.Context) (err error) {
 		held, err = (&contender{Lock: l, id: newID()}).contend(ctx, wait)
 		return err
 	})

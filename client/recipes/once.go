@@ -94,7 +94,7 @@ func (o *once) removeMarker(ctx context.Context) {
 
 // writeOnce calls f in one session after the other, until one of its writes has or may have happened.
 func writeOnce(ctx context.Context, c *client.Client, f func(context.Context) error) (err error) {
-	_ = inSessions(ctx, c, func(ctx context.Context) error { // err has the result
+	_ = retryInNewSession(ctx, c, func(ctx context.Context) error { // err has the result
 		if err = f(ctx); errors.Is(err, ErrUnknown) {
 			return nil
 		}

@@ -18,7 +18,7 @@ func Register(ctx context.Context, c *client.Client, path string, data []byte) e
 	if wire.CheckPath(path) != wire.OK || path == "/" {
 		return &client.OpError{Op: "register", Path: path, Err: client.ErrBadArguments}
 	}
-	return inSessions(ctx, c, func(ctx context.Context) error {
+	return retryInNewSession(ctx, c, func(ctx context.Context) error {
 		defer func() {
 			cleanUp(ctx, c, func(ctx context.Context) error { return removeOwn(ctx, c, path) }).awaitBriefly()
 		}()

@@ -41,9 +41,9 @@ func clearNotSent(err error, sent bool) error {
 	return context.DeadlineExceeded
 }
 
-// inSessions calls f with a context that is pinned to the current session. If that expires and the client continues with a new
+// retryInNewSession calls f with a context that is pinned to the current session. If that expires and the client continues with a new
 // one, f starts over.
-func inSessions(ctx context.Context, c *client.Client, f func(context.Context) error) error {
+func retryInNewSession(ctx context.Context, c *client.Client, f func(context.Context) error) error {
 	for {
 		pinned, renews := c.PinSession(ctx)
 		if err := f(pinned); !renews || !errors.Is(err, client.ErrSessionExpired) {

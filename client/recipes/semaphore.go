@@ -59,7 +59,7 @@ func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err erro
 	if try {
 		wait = func(waiter *contender, ctx context.Context) error { return s.waitWhileFree(ctx, waiter) }
 	}
-	err = inSessions(ctx, s.c, func(ctx context.Context) error {
+	err = retryInNewSession(ctx, s.c, func(ctx context.Context) error {
 		if err := s.checkLeaseCount(ctx); err != nil {
 			return err
 		}
@@ -201,8 +201,8 @@ func (s *Semaphore) hasFree(ctx context.Context, names []string) (bool, error) {
 	if slices.Contains(names, "leases") || slices.Contains(names, "locks") {
 		return false, fmt.Errorf("%s is a semaphore of Curator, which counts its leases differently; use another path", s.path)
 	}
-	plain, err := ephemeralIDs(ctx, s.c, s.path, names)
-	return len(plain)+len(queueOf(names, infixLease)) < s.leases, err
+	kazooLeases, err := ephemeralIDs(ctx, s.c, s.path, names)
+	return len(kazooLeases)+len(queueOf(names, infixLease)) < s.leases, err
 }
 
 // take creates a lease, provided that the participant is still the head of the queue, and waits for the locks that came before it.

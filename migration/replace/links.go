@@ -33,7 +33,7 @@ const eventsMax = 100
 // events on.
 type links struct {
 	transport *peer.Transport
-	newDraft  func() (*draft, error) // for incoming histories
+	newDraft  func() (*draft, error) // creates the temporary file for an incoming history
 	events    chan func(*server)
 	failed    chan error
 	ended     chan struct{}
@@ -109,7 +109,7 @@ func (l *links) sendAll(m zab.Message) {
 	}
 }
 
-// requestHistory asks for the history that w needs. It returns false if that server is not connected.
+// requestHistory asks the server w.Copy for its history, which w.Disk describes. It returns false if that server is not connected.
 //
 // If after is not 0, the transactions after it may suffice.
 func (l *links) requestHistory(w *standin.Work, after zxid.Zxid) bool {
@@ -138,8 +138,8 @@ func (l *links) greet(h *peer.Hello) (replace bool, err error) {
 	if e := l.ensemble; h.Dialled && h.TableHash != e.Network.TableHash && h.Cluster == [16]byte{} {
 		err = e.TableDiffers(h.Server, h.TableText)
 	}
-	if own, ok := errors.AsType[*replica.MisconfiguredError](err); ok {
-		l.post(func(s *server) { s.addressMismatch = own })
+	if misconfigured, ok := errors.AsType[*replica.MisconfiguredError](err); ok {
+		l.post(func(s *server) { s.addressMismatch = misconfigured })
 		return true, nil
 	}
 	if err != nil {

@@ -67,7 +67,7 @@ func (c *Conn) refuseIfHidden(op wire.OpCode) *auth.RefusalError {
 	return c.requireAdmission(auth.Manage)
 }
 
-// isInvitation reports whether a write creates the invitation of a server.
+// isInvitation reports whether a write creates the znode that permits a new server to join the cluster.
 func isInvitation(op tree.Op, body []byte) bool {
 	if op != tree.OpCreateTTL && op != tree.OpCreate2 {
 		return false

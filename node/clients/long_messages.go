@@ -70,8 +70,8 @@ func (c *Conn) nearsFrameLimit(bytes int) bool {
 	return bytes > c.s.opt.FrameBytesMax/4*3 && !c.reader.Keeper
 }
 
-// noteLongWrite warns of a write that will soon be refused if it grows. zabkeeper's own commands fill their multis on purpose.
-// mu is held.
+// noteLongWrite warns of a write that will soon be refused if it grows. zabkeeper's own commands fill their multis on purpose,
+// and so does a live migration with the batches that it copies (OpMirror). mu is held.
 func (c *Conn) noteLongWrite(op wire.OpCode, body []byte) {
 	size := wire.RequestHeaderBytes + len(body)
 	if !c.nearsFrameLimit(size) || op == wire.OpMirror || op == wire.OpMulti && c.reader.Native {

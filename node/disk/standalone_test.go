@@ -52,7 +52,7 @@ func TestServerThatRanAloneGetsANodeTable(t *testing.T) {
 	} {
 		o := options(foundedAlone(t, test.znodes))
 		o.Server, o.Others, o.Incarnation = test.server, test.others, [16]byte{2}
-		d, _, rec, found, err := Open(o)
+		d, _, recovered, found, err := Open(o)
 		if test.wrong != "" {
 			if err == nil || !strings.Contains(err.Error(), test.wrong) {
 				t.Errorf("%s: got %v, want %q", test.name, err, test.wrong)
@@ -63,8 +63,8 @@ func TestServerThatRanAloneGetsANodeTable(t *testing.T) {
 			t.Errorf("%s: %v", test.name, err)
 			continue
 		}
-		if aside := found.SetAside != ""; aside != test.aside || (rec.Last == 0) != aside || found.Fresh != aside {
-			t.Errorf("%s: got %+v after %s, want set aside: %v", test.name, found, rec.Last, test.aside)
+		if aside := found.SetAside != ""; aside != test.aside || (recovered.Last == 0) != aside || found.Fresh != aside {
+			t.Errorf("%s: got %+v after %s, want set aside: %v", test.name, found, recovered.Last, test.aside)
 		}
 		if id := d.Identity(); id.Server != test.server {
 			t.Errorf("%s: the directory belongs to server %d", test.name, id.Server)
@@ -88,12 +88,12 @@ func TestCrashWhileADirectoryIsSetAside(t *testing.T) {
 			_, _, _, _, err := Open(o)
 			done = err == nil
 			o.FS = mem.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			d, _, rec, found, err := Open(o)
+			d, _, recovered, found, err := Open(o)
 			if err != nil {
 				t.Fatalf("power cut at %d, seed %d: %v", at, seed, err)
 			}
-			if rec.Last != 0 || !found.Fresh || d.Identity().Server != 2 {
-				t.Fatalf("power cut at %d, seed %d: got %+v after %s", at, seed, found, rec.Last)
+			if recovered.Last != 0 || !found.Fresh || d.Identity().Server != 2 {
+				t.Fatalf("power cut at %d, seed %d: got %+v after %s", at, seed, found, recovered.Last)
 			}
 			_ = d.Close(true)
 			kept := 0

@@ -164,7 +164,7 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	if err != nil {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		snapshots.retryAt = e.host.Now() + snapshotRetry
-		e.Lack(err)
+		e.Lack(err) // frees file descriptors if the server has run out of them
 		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
 		if snapshots.neededRetry.failures > 1 {
 			e.handOverForRecipients()

@@ -30,6 +30,8 @@ type followership struct {
 	redialUntil clock.Millis
 	redialAt    clock.Millis // when to dial again if there is no link; 0 for never
 
+	redialUnanswered bool // this server has dialled again at once after losing a link, and no message has arrived since
+
 	adoptsNothing bool      // the leader has said that it obeys rule renewal-adopts-nothing
 	leaderCommit  zxid.Zxid // the leader's commit point as of its last ping; only for measuring lag
 	lag           lag       // how far this server's applied records are behind leaderCommit
@@ -112,6 +114,12 @@ func (c *Core) redialSoon() {
 func (c *Core) redial() {
 	c.follow.attachment = attachment{}
 	c.enter(Discovery)
+	if c.follow.redialUnanswered {
+		// The other server closes every new link, for example because it follows this one on an older link.
+		c.redialSoon()
+		return
+	}
+	c.follow.redialUnanswered = true
 	c.ready.Dial = c.leader
 }
 
@@ -131,6 +139,7 @@ func (c *Core) tickFollower() {
 
 // stepFollower handles a message from the leader.
 func (c *Core) stepFollower(l *link, m *Message) {
+	c.follow.redialUnanswered = false
 	switch m.Kind {
 	case AskInfo:
 		c.sendInfo(l)

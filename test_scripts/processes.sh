@@ -7,7 +7,8 @@ binary=${ZABKEEPER:-$here/../bin/zabkeeper}
 launch() {
   local n=$1 i
   shift
-  rm -f "$data/$n.pid" "$data/$n.ended"
+  forget "$n"
+  rm -f "$data/$n.ended"
   (
     set -m
     (
@@ -19,11 +20,23 @@ launch() {
       wait $server
       if [ "$(cat "$data/$n.pid" 2>/dev/null)" = $server ]; then mv "$data/$n.pid" "$data/$n.ended" 2>/dev/null; fi
     ) >>"$data/$n.log" 2>&1 </dev/null &
+    echo $! >"$data/$n.shell"
   )
   for ((i = 0; i < 1000; i++)); do
     if pid "$n" >/dev/null || [ -e "$data/$n.ended" ]; then return; fi
     sleep 0.01
   done
+}
+
+# forget N removes N.pid of a server that has ended. It first waits for the shell around that server, which could otherwise
+# remove the file of the next one.
+forget() {
+  local i
+  for ((i = 0; i < 500; i++)); do
+    [ -e "$data/$1.pid" ] && kill -0 "$(cat "$data/$1.shell" 2>/dev/null)" 2>/dev/null || break
+    sleep 0.01
+  done
+  rm -f "$data/$1.pid" "$data/$1.shell"
 }
 
 # pid N prints the process ID of server N, and fails if it does not run. After a reboot, the ID may be that of another

@@ -24,7 +24,7 @@ end() {
     KILL | TERM)
       [ "$signal" = KILL ] || kill -CONT "$p" 2>/dev/null || true # a stopped server cannot end
       for ((i = 0; i < 600; i++)); do
-        if ! pid "$n" >/dev/null; then rm -f "$data/$n.pid"; return 0; fi
+        if ! pid "$n" >/dev/null; then forget "$n"; return 0; fi
         sleep 0.05
       done
       echo "server $n is still running after 30 s; try KILL" >&2

@@ -89,19 +89,17 @@ type Guest struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
 	Incarnation zab.Incarnation
-
-	unproven bool
 }
 
 // AddGuest stores a guest and reports whether the guest or its address is new.
 func (g *Greeter) AddGuest(id zxid.ServerID, in Guest) (fresh bool, err error) {
-	return g.roster().Admit(id, roster.Pass{At: in.At, Incarnation: in.Incarnation, Unproven: in.unproven})
+	return g.roster().Admit(id, roster.Pass{At: in.At, Incarnation: in.Incarnation})
 }
 
 // Guest returns a guest.
 func (g *Greeter) Guest(id zxid.ServerID) (Guest, bool) {
 	pass, exists := g.roster().Guest(id)
-	return Guest{At: pass.At, Incarnation: pass.Incarnation, unproven: pass.Unproven}, exists
+	return Guest{At: pass.At, Incarnation: pass.Incarnation}, exists
 }
 
 // RemoveGuest removes a guest and reports whether it existed.

@@ -96,6 +96,9 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 	if v, err := r.Greet(&guest); err != nil || !v.Replace {
 		t.Errorf("the guest after the outsider: %+v, %v", v, err)
 	}
+	if v, err := r.Greet(&guest); err != nil || !v.Replace { // its first handshake may have failed, so the outsider is still connected
+		t.Errorf("the guest's second attempt: %+v, %v", v, err)
+	}
 	if _, err := r.Greet(&outsider); err == nil {
 		t.Error("the outsider has displaced the guest")
 	}

@@ -48,6 +48,7 @@ type directory struct {
 	latestRun   uint64    // the newest run that has answered at the server's address
 	runs        []uint64  // the last runs that were accepted
 	progress    zxid.Zxid // the highest progress that it has reported as durable
+	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
 }
 
 const (

@@ -186,7 +186,8 @@ func (r *Roster) wrongAddress(h *Hello, claimed *parsedLine) error {
 // displaces reports whether a server may replace the connection of another data directory with the same number.
 func (r *Roster) displaces(h *Hello) bool {
 	record := r.find(h.Server)
-	if record.relation == Guest && record.pass.Unproven && !h.empty() {
+	present := record.directory(h.Present)
+	if record.relation == Guest && present != nil && present.unproven && !h.empty() {
 		return true
 	}
 	switch record.preferredDirectory() {
@@ -235,19 +236,24 @@ func (r *Roster) greetGuest(h *Hello, claimed *parsedLine) (isNew bool, err erro
 		}
 		pass.At = listed.server
 	}
+	unproven := false
 	switch {
 	case r.mayFollow(h):
 		pass.Incarnation = h.Incarnation
 	case listed == nil && h.isEarlierWithoutToken():
 		return false, errEarlierWithoutToken
 	case !h.Follows:
-		pass.Unproven = h.empty()
+		unproven = h.empty()
 	case listed != nil && len(h.Proof) == 0:
 		return false, r.wrongAddress(h, claimed)
 	default:
 		return false, &UninvitedError{Hello: h}
 	}
-	return r.Admit(h.Server, pass)
+	isNew, err = r.Admit(h.Server, pass)
+	if err == nil {
+		r.record(h.Server).noteDirectory(h.Incarnation).unproven = unproven
+	}
+	return isNew, err
 }
 
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no

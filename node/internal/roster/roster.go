@@ -91,8 +91,6 @@ type Pass struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
 	Incarnation zab.Incarnation
-	// Unproven is set if the guest has neither permission nor data of this cluster.
-	Unproven bool
 }
 
 // New returns the roster of a server that knows no configuration yet.

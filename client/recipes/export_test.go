@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// SetLeaseCountRetention changes leaseCountRetention until the test ends.
-func SetLeaseCountRetention(t *testing.T, d time.Duration) {
+// KeepNumbersFor changes leaseCountRetention until the test ends. The tests of earlier releases call it by this name.
+func KeepNumbersFor(t *testing.T, d time.Duration) {
 	before := leaseCountRetention
 	leaseCountRetention = d
 	t.Cleanup(func() { leaseCountRetention = before })

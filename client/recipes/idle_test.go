@@ -168,12 +168,12 @@ func TestUnusedSemaphoreAcceptsAnotherLeaseCount(t *testing.T) {
 	w := &fixture{T: t}
 	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})
 	three := recipes.NewSemaphore(c, "/s", 3, recipes.LockOptions{})
-	recipes.SetLeaseCountRetention(t, time.Hour)
+	recipes.KeepNumbersFor(t, time.Hour)
 	w.must(joinRecipe["semaphore"](w, c, "/s")(t.Context()))
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("a new semaphore: got %v", err)
 	}
-	recipes.SetLeaseCountRetention(t, 0)
+	recipes.KeepNumbersFor(t, 0)
 	leave := joinRecipe["semaphore"](w, c, "/s")
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("beside a holder: got %v", err)

@@ -146,8 +146,8 @@ func (z *zooCfg) finishTable() {
 	}
 }
 
-// decideWhoMayJoin sets JoinWithoutToken. A follower gets all znodes, whatever their ACLs. A ZooKeeper ensemble lets anyone follow, but
-// a standalone ZooKeeper does not, and access rules would be worthless that way.
+// decideWhoMayJoin sets JoinWithoutToken. By default anyone may follow, as in a ZooKeeper ensemble. But a follower gets all znodes,
+// so it needs a token if there are access rules, or if a standalone ZooKeeper would have kept these ports closed.
 func (z *zooCfg) decideWhoMayJoin() {
 	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
 		z.config.JoinWithoutToken = open

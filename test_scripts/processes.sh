@@ -33,7 +33,8 @@ launch() {
 forget() {
   local i
   for ((i = 0; i < 500; i++)); do
-    [ -e "$data/$1.pid" ] && kill -0 "$(cat "$data/$1.shell" 2>/dev/null)" 2>/dev/null || break
+    [ -e "$data/$1.pid" ] || break
+    kill -0 "$(cat "$data/$1.shell" 2>/dev/null)" 2>/dev/null || break
     sleep 0.01
   done
   rm -f "$data/$1.pid" "$data/$1.shell"

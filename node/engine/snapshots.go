@@ -135,6 +135,9 @@ func (e *Engine) needSnapshot() {
 
 // startSnapshot takes an exact image of the current state. A worker writes it while the server continues.
 func (e *Engine) startSnapshot() {
+	if e.state.Current().Zxid == 0 {
+		return // records can be logged long before the first one is applied, and until then there is nothing to save
+	}
 	snapshots := &e.snapshots
 	snapshots.jitter = 0
 	e.state.Lock()

@@ -48,6 +48,17 @@ func TestFailedSnapshotIsRetriedRarely(t *testing.T) {
 	}
 }
 
+// TestNoSnapshotBeforeTheFirstRecord: zxid 0 means that there is no snapshot, so such a file would be of no use to anyone.
+func TestNoSnapshotBeforeTheFirstRecord(t *testing.T) {
+	snapshots := 0
+	m := bootMachine(t, countingSnapshots(&snapshots, nil), nil, tableRow(1), tableRow(2), tableRow(3))
+	m.e.Post(m.e.needSnapshot)
+	m.run(time.Second)
+	if snapshots != 0 {
+		t.Errorf("%d snapshots on a server that has applied nothing, want none", snapshots)
+	}
+}
+
 // TestSnapshotsFollowTheSize: what snapshots cost for each write depends neither on the size of the tree nor on that of
 // the values.
 func TestSnapshotsFollowTheSize(t *testing.T) {

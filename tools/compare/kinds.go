@@ -23,6 +23,9 @@ const (
 	floor     = "floor" // tools/floor: what no replicated server can avoid
 )
 
+// zooKeeperVersion is the release that is fetched from Maven Central.
+const zooKeeperVersion = "3.9.6"
+
 // peerNames lists all peers in the order of the table.
 var peerNames = []string{zabkeeper, zooKeeper, etcd, floor}
 
@@ -47,11 +50,11 @@ func (l *lab) kinds() map[string]*kind {
 		zooKeeper: {name: zooKeeper, role: (*processes.Server).Mode, probe: probeZooKeeper,
 			command: func(e *ensemble, s *processes.Server) ([]string, error) {
 				err := writeZooCfg(e, s)
-				flags := []string{"-Djava.awt.headless=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+				flags := []string{"-Djava.awt.headless=true"}
 				if mib := e.options.memoryMiB; mib > 0 {
 					flags = append(flags, fmt.Sprintf("-Xmx%dm", mib*3/4)) // the rest is for the JVM itself
 				}
-				return s.ZooKeeperArgs("", flags...), err
+				return s.ZooKeeperArgs(l.zooKeeperJars, flags...), err
 			}},
 		etcd: {name: etcd, role: etcdRole, probe: probeEtcd, command: etcdCommand},
 		floor: {name: floor, role: func(*processes.Server) string { return floor }, probe: probeZooKeeper,

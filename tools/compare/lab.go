@@ -30,6 +30,7 @@ type lab struct {
 	zabkeeper      string // path of the program
 	etcdLoad       string // path of the program
 	floor          string // path of the program
+	zooKeeperJars  string // the class path
 	kindByPeer     map[string]*kind
 	loaded         map[string]*ensemble // the ensembles that stay up, by peer
 	ensembleCount  int                  // how many were created
@@ -57,6 +58,9 @@ func openLab(ctx context.Context, p plan, out io.Writer) (*lab, error) {
 	if err == nil && slices.Contains(p.peers, floor) {
 		err = build(ctx, filepath.Join(p.root, "tools", "floor"), l.floor)
 	}
+	if err == nil && slices.Contains(p.peers, zooKeeper) {
+		l.zooKeeperJars, err = fetchZooKeeper(ctx, p.root, out)
+	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -70,6 +74,17 @@ func build(ctx context.Context, module, out string) error {
 		return fmt.Errorf("build %s: %w\n%s", module, err, text)
 	}
 	return nil
+}
+
+// fetchZooKeeper returns ZooKeeper's class path. Maven writes its messages to out.
+func fetchZooKeeper(ctx context.Context, root string, out io.Writer) (string, error) {
+	cmd := exec.CommandContext(ctx, filepath.Join(root, "systemtest", "compatibility", "zookeeper_jars.sh"), zooKeeperVersion)
+	cmd.Stderr = out
+	jars, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("fetch ZooKeeper %s: %w; run tools/compare/install_servers.sh if Java or Maven is missing", zooKeeperVersion, err)
+	}
+	return string(jars), nil
 }
 
 // close stops all ensembles and removes the directory.

@@ -63,7 +63,7 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 	for _, peer := range p.peers {
 		switch peer {
 		case zooKeeper:
-			m.Versions[zooKeeper] = firstLine(ctx, p.root, "dpkg-query", "-W", "-f", "${Version}", "zookeeper")
+			m.Versions[zooKeeper] = zooKeeperVersion
 			m.Versions["java"] = firstLine(ctx, p.root, "java", "-version")
 		case etcd:
 			m.Versions[etcd] = strings.TrimPrefix(firstLine(ctx, p.root, "etcd", "--version"), "etcd Version: ")

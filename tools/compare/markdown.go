@@ -101,7 +101,7 @@ func writeConditions(b *strings.Builder, results *report) {
 	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
 	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
-		fmt.Fprintf(b, "; ZooKeeper %s (Debian) with its default heap on %s", v,
+		fmt.Fprintf(b, "; ZooKeeper %s with its default heap on %s", v,
 			strings.ReplaceAll(m.Versions["java"], `"`, ""))
 	}
 	if v := m.Versions[etcd]; v != "" {

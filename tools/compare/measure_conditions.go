@@ -14,7 +14,7 @@ import (
 var (
 	// roundTrips are the distances between servers, in milliseconds. They descend, because zabkeeper averages the round trips that it
 	// measures, and would need seconds to notice a step from 0 to 2.
-	roundTrips = []int{80, 30, 2, 0}
+	roundTrips = []int{30, 2, 0}
 	// syncDelays are added to every sync, in milliseconds.
 	syncDelays = []int{2, 10}
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// sizes are the numbers of znodes with which servers are measured. Only zabkeeper gets the last one.
-var sizes = []int{10_000, 100_000, million, 10 * million}
+// sizes are the numbers of znodes with which servers are measured.
+var sizes = []int{10_000, million}
 
 // million is the number of nodes in the other measures with many nodes.
 const million = 1_000_000
@@ -24,9 +24,6 @@ const nodesWritten = 100_000
 func takeGrowth(ctx context.Context, l *lab, servers *ensemble, add func(values)) error {
 	existing := 0
 	for _, n := range sizes {
-		if n > million && servers.kind.name != zabkeeper {
-			return nil
-		}
 		if err := l.fill(ctx, servers, n-existing); err != nil {
 			return err
 		}

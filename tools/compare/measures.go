@@ -70,8 +70,6 @@ var measures = append([]measure{
 		take: underLoad(withCPUTime("get-wide", "cpu-read-wide"), "get", "--connections", "200", "--in-flight", "100")},
 	{id: "list", title: "list of 100 children, 50 x 10", setup: plain, peers: zooKeepers, take: underLoad(perSecond("list"), "list")},
 	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", setup: plain, take: underLoad(perSecond("mixed"), "mixed")},
-	{id: "mixed-wide", title: "90 % get, 10 % set, 200 x 10", setup: plain,
-		take: underLoad(perSecond("mixed-wide"), "mixed", "--connections", "200")},
 	{id: "set-single", title: "set, 200 x 1", setup: plain, peers: zooKeepers,
 		take: underLoad(perSecond("set-single"), "set", oneRequestEach...)},
 	{id: "get-single", title: "get, 200 x 1", setup: plain, peers: zooKeepers,

@@ -79,7 +79,7 @@ func TestFiguresAndRatiosAsText(t *testing.T) {
 // TestChartScales: rows that share a scale can be compared, and others are as long as possible.
 func TestChartScales(t *testing.T) {
 	p := &report{Rows: []summary{{Row: "cpu-10000", Medians: map[string]float64{zabkeeper: 5}},
-		{Row: "cpu-100000", Medians: map[string]float64{zabkeeper: 10}},
+		{Row: "cpu-1000000", Medians: map[string]float64{zabkeeper: 10}},
 		{Row: "start-10000", Medians: map[string]float64{zabkeeper: 70}}}}
 	s := &sections[slices.IndexFunc(sections, func(s section) bool { return s.chart == "growth" })]
 	for _, r := range s.rows {

@@ -43,7 +43,6 @@ var sections = []section{
 		{id: "get-tls", measure: "get-tls", title: "get 50x10, TLS", unit: perSecondUnit},
 		{id: "list", measure: "list", title: "list of 100 children 50x10", unit: perSecondUnit},
 		{id: "mixed", measure: "mixed", title: "90 % get, 10 % set 50x10", unit: perSecondUnit},
-		{id: "mixed-wide", measure: "mixed-wide", title: "90 % get, 10 % set 200x10", unit: perSecondUnit},
 	}},
 	{"Latency", "latency", []tableRow{
 		{id: "latency-p50", measure: "latency", title: "set, one at a time, p50", unit: "ms", digits: 3, lowerIsBetter: true},
@@ -82,7 +81,6 @@ var sections = []section{
 	{"Many sessions", "sessions", []tableRow{
 		{id: "sessions-open", measure: "idle-sessions", title: "sessions open", unit: ""},
 		{id: "sessions-rate", measure: "sessions", title: "sessions opened", unit: perSecondUnit},
-		{id: "sessions-without", measure: "sessions", title: "set 50x10 without them", unit: perSecondUnit},
 		{id: "sessions-with", measure: "sessions", title: "set 50x10 with them", unit: perSecondUnit},
 		{id: "sessions-share", measure: "sessions", title: "set 50x10 with them, to without", unit: ratioUnit},
 	}},

@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	process.MayStartAgain = true
+	process.CanReexec = true
 	args := os.Args[1:]
 	if name := filepath.Base(os.Args[0]); strings.HasSuffix(name, ".sh") { // a link for one of ZooKeeper's scripts
 		args = append([]string{name}, args...)

@@ -22,7 +22,7 @@ func listenWithTLS(t *testing.T) string {
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
 		t.Fatal(err)
 	}
-	keeper, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem")})
+	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func listenWithTLS(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { plain.Close() })
-	l := keeper.Listener(plain, false)
+	l := certs.Listener(plain, false)
 	go func() {
 		for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
 			go func() {

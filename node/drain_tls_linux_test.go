@@ -22,16 +22,16 @@ import (
 // tlsServer is a lone server whose handshakes a test can observe and delay.
 type tlsServer struct {
 	*Node
-	keeper   *certificates.Keeper
+	certs    *certificates.Manager
 	accepted chan net.Conn // the server's socket of each connection
 	delay    sync.Mutex    // while it is held, the server completes no handshake
 }
 
 func serveTLS(t *testing.T) *tlsServer {
-	s := &tlsServer{keeper: newKeeper(t, nil), accepted: make(chan net.Conn, 1)}
+	s := &tlsServer{certs: newCertManager(t, nil), accepted: make(chan net.Conn, 1)}
 	config := &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		s.accepted <- hello.Conn.(interface{ NetConn() net.Conn }).NetConn()
-		own, err := s.keeper.Server().GetConfigForClient(hello)
+		own, err := s.certs.Server().GetConfigForClient(hello)
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +61,7 @@ func (s *tlsServer) dial(t *testing.T) *tlsClient {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	nc, err := s.keeper.Dial(ctx, "tcp", s.SecureAddr().String())
+	nc, err := s.certs.Dial(ctx, "tcp", s.SecureAddr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

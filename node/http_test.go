@@ -41,9 +41,9 @@ func fetch(t *testing.T, n *Node, path string) (int, string) {
 // TestClientCertificatesOverHTTP: the port for both kinds of connections passes certificates on, too.
 func TestClientCertificatesOverHTTP(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: keeper.Listener})
+	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: certs.Listener})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestClientCertificatesOverHTTP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: keeper.Client("127.0.0.1")}}).Do(req)
+		resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: certs.Client("127.0.0.1")}}).Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -77,9 +77,9 @@ func liveBytes() int64 {
 // TestTLSSessionsUseTheEstimatedMemory measures idle sessions, before and after they have sent long records.
 func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 	const sessions = 200
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 1, func(o *Options) {
-		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"}
+		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
 		o.ClientsPerHost = 3 * sessions
 		o.RoomBytes = 1 // so that all buffers count
 		o.Log = zerolog.Nop()
@@ -88,7 +88,7 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 	n := c.nodes[0]
 	// open returns only the socket, so that the client's side of TLS is not measured.
 	open := func(requestBytes int) net.Conn {
-		nc, err := keeper.Dial(t.Context(), "tcp", n.SecureAddr().String())
+		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

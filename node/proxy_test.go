@@ -18,10 +18,10 @@ import (
 // the proxy's own connections normally.
 func TestClientsOfProxy(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 1, func(o *Options) {
 		o.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"}
+		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
 	})
 	c.awaitServing()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -40,7 +40,7 @@ func TestClientsOfProxy(t *testing.T) {
 		want string
 	}{
 		"plain":     {n.ClientAddr(), through, "10.1.2.3"},
-		"encrypted": {n.SecureAddr(), encryptedOver(keeper, through), "10.1.2.3"},
+		"encrypted": {n.SecureAddr(), encryptedOver(certs, through), "10.1.2.3"},
 		"direct":    {n.ClientAddr(), nil, "127.0.0.1"},
 	} {
 		session, err := client.Dial(ctx, client.Options{Servers: []string{route.at.String()}, Dialer: route.dial})
@@ -55,12 +55,12 @@ func TestClientsOfProxy(t *testing.T) {
 }
 
 // encryptedOver adds TLS to the connections that dial makes.
-func encryptedOver(keeper *certificates.Keeper, dial func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
+func encryptedOver(certs *certificates.Manager, dial func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		nc, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return tls.Client(nc, keeper.Client("127.0.0.1")), nil
+		return tls.Client(nc, certs.Client("127.0.0.1")), nil
 	}
 }

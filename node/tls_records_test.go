@@ -13,10 +13,10 @@ import (
 func TestEachReplyHasItsOwnRecord(t *testing.T) {
 	t.Parallel()
 	const pings, replyBytes = 5000, 20
-	keeper := newKeeper(t, nil)
-	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"} })
+	certs := newCertManager(t, nil)
+	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"} })
 	c.awaitServing()
-	nc, err := keeper.Dial(t.Context(), "tcp", c.nodes[0].SecureAddr().String())
+	nc, err := certs.Dial(t.Context(), "tcp", c.nodes[0].SecureAddr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

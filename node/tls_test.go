@@ -27,14 +27,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// newKeeper creates a certificate for servers on loopback and for clients, and returns a keeper for all of
+// newCertManager creates a certificate for servers on loopback and for clients, and returns a Manager for all of
 // them.
-func newKeeper(t *testing.T, change func(*certificates.Options)) *certificates.Keeper {
+func newCertManager(t *testing.T, change func(*certificates.Options)) *certificates.Manager {
 	t.Helper()
-	return newKeeperFor(t, "127.0.0.1", change)
+	return newCertManagerFor(t, "127.0.0.1", change)
 }
 
-func newKeeperFor(t *testing.T, host string, change func(*certificates.Options)) *certificates.Keeper {
+func newCertManagerFor(t *testing.T, host string, change func(*certificates.Options)) *certificates.Manager {
 	t.Helper()
 	dir := t.TempDir()
 	err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "all", Hosts: []string{host}}})
@@ -45,11 +45,11 @@ func newKeeperFor(t *testing.T, host string, change func(*certificates.Options))
 	if change != nil {
 		change(&o)
 	}
-	keeper, err := certificates.New(o)
+	certs, err := certificates.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return keeper
+	return certs
 }
 
 // TestEverythingEncrypted: three servers use TLS between each other. Clients use it on a separate port, and
@@ -58,11 +58,11 @@ func newKeeperFor(t *testing.T, host string, change func(*certificates.Options))
 // covers: X01, X02, X03
 func TestEverythingEncrypted(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 3, func(o *Options) {
 		o.Auth = auth.Options{X509: true}
-		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0", Unified: true}
-		o.DialPeer, o.PeerListener = keeper.Dial, func(l net.Listener) net.Listener { return keeper.Listener(l, false) }
+		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0", Unified: true}
+		o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 	})
 	c.awaitServing()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -73,8 +73,8 @@ func TestEverythingEncrypted(t *testing.T) {
 		dial func(context.Context, string, string) (net.Conn, error)
 		ids  []string
 	}{
-		"encrypted":              {n.SecureAddr(), keeper.Dial, []string{"ip", "x509"}},
-		"encrypted, shared port": {n.ClientAddr(), keeper.Dial, []string{"ip", "x509"}},
+		"encrypted":              {n.SecureAddr(), certs.Dial, []string{"ip", "x509"}},
+		"encrypted, shared port": {n.ClientAddr(), certs.Dial, []string{"ip", "x509"}},
 		"plain, shared port":     {n.ClientAddr(), nil, []string{"ip"}},
 	} {
 		session, err := client.Dial(ctx, client.Options{Servers: []string{route.at.String()}, Dialer: route.dial})
@@ -107,16 +107,16 @@ func TestEverythingEncrypted(t *testing.T) {
 // TLS.
 func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
-	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"} })
+	certs := newCertManager(t, nil)
+	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"} })
 	c.awaitServing()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if nc, err := newKeeper(t, nil).Dial(ctx, "tcp", c.nodes[0].SecureAddr().String()); err == nil {
+	if nc, err := newCertManager(t, nil).Dial(ctx, "tcp", c.nodes[0].SecureAddr().String()); err == nil {
 		t.Error("a client trusts a server with a certificate from another authority")
 		_ = nc.Close()
 	}
-	outsider := newKeeper(t, nil)
+	outsider := newCertManager(t, nil)
 	config := outsider.Client("127.0.0.1")
 	config.VerifyConnection = nil // this client accepts any server
 	nc, err := tls.Dial("tcp", c.nodes[0].SecureAddr().String(), config)
@@ -130,7 +130,7 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	if !errors.As(err, &alert) && !errors.As(err, &refused) {
 		t.Errorf("a client with a certificate of another authority got %v, want an alert", err)
 	}
-	if nc, err := keeper.Dial(ctx, "tcp", c.nodes[0].ClientAddr().String()); err == nil {
+	if nc, err := certs.Dial(ctx, "tcp", c.nodes[0].ClientAddr().String()); err == nil {
 		t.Error("a plain port accepts TLS")
 		_ = nc.Close()
 	}
@@ -141,7 +141,7 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 func TestCertificatesForOtherHosts(t *testing.T) {
 	t.Parallel()
 	for _, anyHost := range []bool{false, true} {
-		keeper := newKeeperFor(t, "127.9.9.9", func(o *certificates.Options) { o.AnyHost = anyHost })
+		certs := newCertManagerFor(t, "127.9.9.9", func(o *certificates.Options) { o.AnyHost = anyHost })
 		logs := t.TempDir()
 		c := newCluster(t, 2, func(o *Options) {
 			log, err := os.Create(filepath.Join(logs, fmt.Sprint(o.ID)))
@@ -149,7 +149,7 @@ func TestCertificatesForOtherHosts(t *testing.T) {
 				t.Fatal(err)
 			}
 			o.Log = zerolog.New(log)
-			o.DialPeer, o.PeerListener = keeper.Dial, func(l net.Listener) net.Listener { return keeper.Listener(l, false) }
+			o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 		})
 		if anyHost {
 			c.awaitServing()
@@ -172,10 +172,10 @@ func TestCertificatesForOtherHosts(t *testing.T) {
 // TestOneServerWithoutTLS: it and the others say so.
 func TestOneServerWithoutTLS(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 2, func(o *Options) {
 		if o.ID == 1 {
-			o.DialPeer, o.PeerListener = keeper.Dial, func(l net.Listener) net.Listener { return keeper.Listener(l, false) }
+			o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 		}
 	})
 	for i, want := range []string{"the other server does not use TLS", "the other server encrypts its connections"} {
@@ -189,11 +189,11 @@ func TestOneServerWithoutTLS(t *testing.T) {
 // random data, or silent. When the leader is lost, the others must still elect a new one and serve clients.
 func TestHostileHandshakes(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 3, func(o *Options) {
 		o.Log = zerolog.Nop()
-		o.TLS = TLS{Config: keeper.Server(), Unified: true}
-		o.DialPeer, o.PeerListener = keeper.Dial, func(l net.Listener) net.Listener { return keeper.Listener(l, false) }
+		o.TLS = TLS{Config: certs.Server(), Unified: true}
+		o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 	})
 	c.awaitServing()
 	var ports []string
@@ -273,12 +273,12 @@ func clientHello(t *testing.T) []byte {
 // TestMetricsWithTLS: one address accepts both kinds of connections, and another one only TLS.
 func TestMetricsWithTLS(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, func(o *certificates.Options) { o.ClientAuth = tls.NoClientCert })
+	certs := newCertManager(t, func(o *certificates.Options) { o.ClientAuth = tls.NoClientCert })
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	for _, plain := range []string{address, ""} {
-		c := newCluster(t, 1, func(o *Options) { o.HTTPAddress, o.HTTPS = plain, HTTPS{Address: address, Wrap: keeper.Listener} })
+		c := newCluster(t, 1, func(o *Options) { o.HTTPAddress, o.HTTPS = plain, HTTPS{Address: address, Wrap: certs.Listener} })
 		for scheme, want := range map[string]bool{"https": true, "http": plain != ""} {
-			h := http.Client{Transport: &http.Transport{TLSClientConfig: keeper.Client("127.0.0.1"), DisableKeepAlives: true}, Timeout: time.Minute}
+			h := http.Client{Transport: &http.Transport{TLSClientConfig: certs.Client("127.0.0.1"), DisableKeepAlives: true}, Timeout: time.Minute}
 			resp, err := h.Get(scheme + "://" + address + "/livez")
 			if err == nil {
 				_ = resp.Body.Close()
@@ -294,8 +294,8 @@ func TestMetricsWithTLS(t *testing.T) {
 // TestOnlyFailedHandshakesCount: a client that hangs up, such as a health check, says nothing about certificates.
 func TestOnlyFailedHandshakesCount(t *testing.T) {
 	t.Parallel()
-	keeper := newKeeper(t, nil)
-	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: keeper.Server(), Unified: true} })
+	certs := newCertManager(t, nil)
+	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: certs.Server(), Unified: true} })
 	c.awaitServing()
 	failures := &c.nodes[0].clients.Counters.BadHandshakes
 	dial := func() *net.TCPConn {

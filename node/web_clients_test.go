@@ -15,7 +15,7 @@ import (
 func TestWebClientsNeedAClientPortAtTheSameAddress(t *testing.T) {
 	t.Parallel()
 	plain := newCluster(t, 1, func(*Options) {}).nodes[0]
-	both := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: newKeeper(t, nil).Server(), Address: ":0"} }).nodes[0]
+	both := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: newCertManager(t, nil).Server(), Address: ":0"} }).nodes[0]
 	for _, c := range []struct {
 		n        *Node
 		at       string

@@ -98,9 +98,9 @@ func (p *Plan) ProbeTarget() (string, client.Dialer, error) {
 	if !p.Config.TLS.Required {
 		return address, nil, nil
 	}
-	keeper, err := (&encryption{c: p.Config, log: zerolog.Nop()}).forClients(&p.Config.TLS.Certificates)
+	certs, err := (&encryption{c: p.Config, log: zerolog.Nop()}).forClients(&p.Config.TLS.Certificates)
 	return address, func(ctx context.Context, network, address string) (net.Conn, error) {
-		settings := keeper.Client("localhost")
+		settings := certs.Client("localhost")
 		settings.VerifyConnection = nil // the other end is on this machine, and gets no secrets
 		return (&tls.Dialer{Config: settings}).DialContext(ctx, network, address)
 	}, err

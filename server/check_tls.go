@@ -28,11 +28,11 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 		}
 	}
 	for _, files := range forClients {
-		keeper, err := e.forClients(files)
+		certs, err := e.forClients(files)
 		if err != nil {
 			continue
 		}
-		if err := keeper.RehearseWithClient(ctx); err != nil {
+		if err := certs.RehearseWithClient(ctx); err != nil {
 			mistakes = append(mistakes, config.Problem{Value: "TLS for clients", What: err.Error()})
 		}
 	}
@@ -40,18 +40,18 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 	if !serverTLS.Enabled && !serverTLS.Unified || serverTLS.SecretFile != "" || !hasPortsForServers(p.Table) {
 		return mistakes, warnings
 	}
-	keeper, err := e.forServers(serverTLS, p.Table)
+	certs, err := e.forServers(serverTLS, p.Table)
 	if err != nil {
 		return mistakes, warnings
 	}
-	if err = keeper.Rehearse(ctx, p.dialledAs()); err == nil {
+	if err = certs.Rehearse(ctx, p.dialledAs()); err == nil {
 		return mistakes, warnings
 	}
 	problem := config.Problem{Value: "TLS between servers", What: err.Error()}
 	switch {
 	case !serverTLS.Enabled:
 		problem.Fix = "correct that before the servers begin to use TLS"
-	case errors.Is(err, certificates.ErrNotTrusted) && keeper.MayTrustOthersOnly(len(p.Table.Rows)):
+	case errors.Is(err, certificates.ErrNotTrusted) && certs.MayTrustOthersOnly(len(p.Table.Rows)):
 		problem.Fix = "make sure that the other servers trust it"
 	default:
 		return append(mistakes, problem), warnings

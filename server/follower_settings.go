@@ -67,10 +67,10 @@ func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool)
 	if encrypted || !secure && !c.TLS.Required {
 		return nil
 	}
-	keeper, err := (&encryption{c: c, log: zerolog.Nop()}).keeper(&c.TLS.Certificates, func(*certificates.Options) {})
+	certs, err := (&encryption{c: c, log: zerolog.Nop()}).loadCertificates(&c.TLS.Certificates, func(*certificates.Options) {})
 	if err != nil {
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
-	client.DefaultDialer = keeper.Dial
+	client.DefaultDialer = certs.Dial
 	return nil
 }

@@ -20,7 +20,7 @@ func TestOtherEncryption(t *testing.T) {
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
 		t.Fatal(err)
 	}
-	keeper, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
+	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
 		ClientAuth: tls.RequireAndVerifyClientCert})
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestOtherEncryption(t *testing.T) {
 	for _, encrypts := range []bool{true, false} {
 		l := listenLoopback(t)
 		if encrypts {
-			l = keeper.Listener(l, false)
+			l = certs.Listener(l, false)
 		}
 		go func() {
 			for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {

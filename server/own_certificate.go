@@ -16,11 +16,11 @@ func ownDialer(c *config.Config) client.Dialer {
 	if !c.TLS.Enabled() {
 		return nil
 	}
-	keeper, err := (&encryption{c: c, log: zerolog.Nop()}).keeper(&c.TLS.Certificates, func(*certificates.Options) {})
+	certs, err := (&encryption{c: c, log: zerolog.Nop()}).loadCertificates(&c.TLS.Certificates, func(*certificates.Options) {})
 	if err != nil {
 		return nil // the server reports it when it opens its ports
 	}
-	return keeper.Dial
+	return certs.Dial
 }
 
 // askWithOwnCertificate lets a server that joins use its certificate at the cluster's client ports, if they demand TLS or a login.

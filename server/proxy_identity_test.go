@@ -151,19 +151,19 @@ func TestKerberosClientsAreRefused(t *testing.T) {
 func TestCertificatesOfTheLeader(t *testing.T) {
 	dir := t.TempDir()
 	hosts := map[string][]string{"own": {"127.0.0.1"}, "both": {"127.0.0.1", "zk2"}, "other": {"zk2"}}
-	keepers := map[string]*certificates.Keeper{}
+	managers := map[string]*certificates.Manager{}
 	for name := range hosts {
 		err := certificates.Make(dir, time.Hour, []certificates.Request{{File: name, Name: name, Hosts: hosts[name]}})
 		if err == nil {
-			keepers[name], err = certificates.New(certificates.Options{Certificate: dir + "/" + name, Trusted: dir + "/ca.pem"})
+			managers[name], err = certificates.New(certificates.Options{Certificate: dir + "/" + name, Trusted: dir + "/ca.pem"})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	for name, want := range map[string]string{"both": "Mode: leader", "other": "Mode: follower"} {
-		plan, port := proxyWithLeader(t, keepers["own"].Server())
-		l := keepers[name].Listener(listenLoopback(t), true)
+		plan, port := proxyWithLeader(t, managers["own"].Server())
+		l := managers[name].Listener(listenLoopback(t), true)
 		go func() {
 			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 				if _, err := io.ReadFull(c, make([]byte, 4)); err == nil {
@@ -174,7 +174,7 @@ func TestCertificatesOfTheLeader(t *testing.T) {
 		}()
 		setLeader(plan, port, l.Addr().String())
 		processes.Eventually(t, "a client that verifies the server's name gets "+want, func() bool {
-			c, err := keepers["own"].Dial(t.Context(), "tcp", port.address)
+			c, err := managers["own"].Dial(t.Context(), "tcp", port.address)
 			if err != nil {
 				return false
 			}

@@ -65,9 +65,9 @@ func clientDialer(c *config.Config) (client.Dialer, error) {
 	if o == nil {
 		return nil, err
 	}
-	keeper, err := certificates.New(*o)
+	certs, err := certificates.New(*o)
 	if err != nil {
 		return nil, err
 	}
-	return keeper.Dial, nil
+	return certs.Dial, nil
 }

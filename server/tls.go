@@ -18,11 +18,11 @@ import (
 
 // encryption opens the certificates of a server.
 type encryption struct {
-	c       *config.Config
-	log     zerolog.Logger
-	strict  bool // an expired certificate for clients is an error
-	keepers []*certificates.Keeper
-	node    *atomic.Pointer[node.Node] // see serverNames
+	c        *config.Config
+	log      zerolog.Logger
+	strict   bool // an expired certificate for clients is an error
+	managers []*certificates.Manager
+	node     *atomic.Pointer[node.Node] // see serverNames
 	// skipped is called for a trusted certificate that cannot be read; nil to log it.
 	skipped func(error)
 }
@@ -32,11 +32,11 @@ func (e *encryption) apply(o *node.Options, t *config.Table) error {
 	c := e.c
 	o.Certificates = e.expiries
 	if c.TLS.Enabled() {
-		keeper, err := e.forClients(&c.TLS.Certificates)
+		certs, err := e.forClients(&c.TLS.Certificates)
 		if err != nil {
 			return fmt.Errorf("TLS for clients: %w", err)
 		}
-		o.TLS = node.TLS{Config: keeper.Server(), Address: c.TLS.Address, Unified: c.TLS.Unified, Required: c.TLS.Required}
+		o.TLS = node.TLS{Config: certs.Server(), Address: c.TLS.Address, Unified: c.TLS.Unified, Required: c.TLS.Required}
 	}
 	var err error
 	if o.HTTPS, err = e.https(&c.HTTPTLS); err != nil {
@@ -55,13 +55,13 @@ func (e *encryption) apply(o *node.Options, t *config.Table) error {
 	if !s.Enabled && !s.Unified {
 		return nil
 	}
-	keeper, err := e.forServers(s, t)
+	certs, err := e.forServers(s, t)
 	if err != nil {
 		return fmt.Errorf("TLS between servers: %w", err)
 	}
-	o.PeerListener = func(l net.Listener) net.Listener { return keeper.Listener(l, s.Unified) }
+	o.PeerListener = func(l net.Listener) net.Listener { return certs.Listener(l, s.Unified) }
 	if s.Enabled {
-		o.DialPeer = keeper.Dial
+		o.DialPeer = certs.Dial
 	}
 	return nil
 }
@@ -70,17 +70,17 @@ func (e *encryption) https(h *config.HTTPS) (node.HTTPS, error) {
 	if h.Address == "" {
 		return node.HTTPS{}, nil
 	}
-	keeper, err := e.forClients(h.Effective(&e.c.TLS.Certificates))
+	certs, err := e.forClients(h.Effective(&e.c.TLS.Certificates))
 	if err != nil {
 		return node.HTTPS{}, fmt.Errorf("TLS for %s: %w", h.Address, err)
 	}
-	return node.HTTPS{Address: h.Address, Wrap: keeper.Listener}, nil
+	return node.HTTPS{Address: h.Address, Wrap: certs.Listener}, nil
 }
 
 // forClients opens certificates that clients see. An expired one does not keep the server from starting, because the
 // cluster and other clients may need it.
-func (e *encryption) forClients(c *config.Certificates) (*certificates.Keeper, error) {
-	return e.keeper(c, func(o *certificates.Options) {
+func (e *encryption) forClients(c *config.Certificates) (*certificates.Manager, error) {
+	return e.loadCertificates(c, func(o *certificates.Options) {
 		if !e.strict {
 			o.Expired = func(err error) {
 				e.log.Error().Err(err).Msg("clients will refuse TLS until the certificate is replaced")
@@ -89,12 +89,12 @@ func (e *encryption) forClients(c *config.Certificates) (*certificates.Keeper, e
 	})
 }
 
-func (e *encryption) forServers(s *config.ServerTLS, t *config.Table) (*certificates.Keeper, error) {
+func (e *encryption) forServers(s *config.ServerTLS, t *config.Table) (*certificates.Manager, error) {
 	if s.SecretFile != "" {
 		return certificates.FromSecret(s.SecretFile, logReload(s.SecretFile, e.log))
 	}
 	servers := serverNames{c: e.c, table: t, node: e.node}
-	return e.keeper(&s.Certificates, func(o *certificates.Options) {
+	return e.loadCertificates(&s.Certificates, func(o *certificates.Options) {
 		if s.CheckHosts {
 			o.CheckClient = servers.checkCaller
 		}
@@ -104,7 +104,7 @@ func (e *encryption) forServers(s *config.ServerTLS, t *config.Table) (*certific
 	})
 }
 
-func (e *encryption) keeper(c *config.Certificates, change func(*certificates.Options)) (*certificates.Keeper, error) {
+func (e *encryption) loadCertificates(c *config.Certificates, change func(*certificates.Options)) (*certificates.Manager, error) {
 	own, trusted, err := c.Passwords()
 	if err != nil {
 		return nil, err
@@ -113,11 +113,11 @@ func (e *encryption) keeper(c *config.Certificates, change func(*certificates.Op
 		TrustedPassword: trusted, ClientAuth: c.ClientAuth(), VersionMin: c.Version(), Ciphers: c.CipherSuites(),
 		Changed: logReload(c.Certificate, e.log), Skipped: e.skip}
 	change(&o)
-	keeper, err := certificates.New(o)
+	certs, err := certificates.New(o)
 	if err == nil {
-		e.keepers = append(e.keepers, keeper)
+		e.managers = append(e.managers, certs)
 	}
-	return keeper, err
+	return certs, err
 }
 
 func (e *encryption) skip(why error) {
@@ -132,8 +132,8 @@ const notTrusted = "a certificate of the trust store is left out"
 
 // expiries returns when the certificates expire, once for each file.
 func (e *encryption) expiries() (all []certificates.Expiry) {
-	for _, keeper := range e.keepers {
-		if expiry, ok := keeper.Expiry(); ok && !slices.ContainsFunc(all, func(o certificates.Expiry) bool { return o.File == expiry.File }) {
+	for _, certs := range e.managers {
+		if expiry, ok := certs.Expiry(); ok && !slices.ContainsFunc(all, func(o certificates.Expiry) bool { return o.File == expiry.File }) {
 			all = append(all, expiry)
 		}
 	}

@@ -21,9 +21,9 @@ type Reader struct {
 	Identities    Identities
 	Settings      Settings
 	ReplyBytesMax int
-	ReadBytesMax  int // raises the constant of that name, and ReadCostMax in proportion
-	Keeper        bool
-	Native        bool
+	ReadBytesMax  int           // raises the constant of that name, and ReadCostMax in proportion
+	Keeper        bool          // the client is ClickHouse
+	Native        bool          // the client is zabkeeper's own
 	Guard         *access.Guard // applies the access rules; nil for none
 }
 

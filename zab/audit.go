@@ -83,7 +83,7 @@ func (c *Core) auditLeadership() error {
 		return errors.New("a pull is left over")
 	case lead.donor != 0 && lead.link(lead.donor) == nil:
 		return errors.New("it waits for a donor whose link has ended")
-	case established && lead.foundingConfig != nil:
+	case established && lead.foundingConfig != nil: // only the bootstrap of a new cluster sets it
 		return errors.New("a foundation is left over")
 	case established && c.last.Epoch() != c.epoch:
 		return fmt.Errorf("it is established in epoch %d, but its log ends at %s", c.epoch, c.last)
@@ -187,7 +187,7 @@ func (c *Core) auditLeader(l *link, leader *Core) error {
 	if leader.role != Leading || leader.epoch != c.epoch {
 		return nil // the beliefs are about an epoch that it has given up
 	}
-	if c.follow.aligned && !leader.has(c.last) {
+	if c.follow.aligned && !leader.has(c.last) { // aligned: this log is a prefix of the leader's
 		return fmt.Errorf("it is aligned, but its leader lacks %s", c.last)
 	}
 	if l.leaderAcked.Epoch() == c.epoch && !leader.hasOnDisk(l.leaderAcked) {

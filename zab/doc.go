@@ -44,7 +44,8 @@
 //  3. A follower promises the epoch, unless it has accepted a higher one (onNewEpoch). Once the promise is on
 //     disk, it describes its log in AckEpoch (answerEpoch).
 //  4. With the promises of a quorum, the leader looks for the most recent log among them (maybeEstablish). If that is
-//     not its own, it copies it in the extra phase Pull (adoption.go), and counts the promises again.
+//     not its own, it copies it from that follower, the donor, in the extra phase Pull (adoption.go), and counts
+//     the promises again.
 //  5. The leader is now established, and appends the epoch record (e,0) to its log (establish). It finds the
 //     last record that it shares with each follower, has the follower drop what comes after that, and sends
 //     the rest of its log (openCursor, sendProposals).

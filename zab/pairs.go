@@ -36,8 +36,8 @@ func (c *Core) acknowledgeTo(l *link) {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// onLeaderAcknowledge notes that the leader's disk has the records up to z. The leader says so to the
-// other server of a pair, and to a donor.
+// onLeaderAcknowledge notes that the leader's disk has the records up to z. The leader says so to the other server of
+// a pair, and to a donor: a follower whose more recent log it copies before it leads (adoption.go).
 func (c *Core) onLeaderAcknowledge(l *link, z zxid.Zxid) {
 	l.freeWindow(z)
 	l.leaderAcked = z

@@ -49,7 +49,7 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 		err = fmt.Errorf("%s: remove the path from the address, because this command works on whole clusters", c)
 	}
 	if err == nil {
-		c.Patient = true // the copier decides when to give up
+		c.Patient = true // keep retrying: the copier decides when to give up
 	}
 	return c, err
 }

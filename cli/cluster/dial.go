@@ -35,7 +35,7 @@ type Cluster struct {
 
 	name                string
 	scheme, credentials string
-	guessed             bool // the user named no server, so this is the one on this machine
+	autodetected        bool // the user named no server, so this is the one on this machine
 	table               *config.Table
 }
 
@@ -78,9 +78,9 @@ func (c *Cluster) At(servers []string) *Cluster {
 
 // UnreachableError tells why no server could be reached.
 type UnreachableError struct {
-	servers []string
-	reasons map[string]string // by server
-	guessed bool
+	servers      []string
+	reasons      map[string]string // by server
+	autodetected bool
 }
 
 // Error names the servers and the reason for each.
@@ -94,7 +94,7 @@ func (e *UnreachableError) Error() string {
 			text += fmt.Sprintf("; %s: %s", s, e.reasons[s])
 		}
 	}
-	if e.guessed && strings.HasSuffix(text, syscall.ECONNREFUSED.Error()) {
+	if e.autodetected && strings.HasSuffix(text, syscall.ECONNREFUSED.Error()) {
 		text += e.adviceForOwnServer()
 	}
 	return text
@@ -138,7 +138,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 		user, _, _ := strings.Cut(c.credentials, ":")
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("the servers refused the login of %q; check user and password", user))
 	case err != nil && dialing.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
-		return nil, &UnreachableError{o.Servers, attempts.reasons(context.WithoutCancel(ctx), o.Servers), c.guessed}
+		return nil, &UnreachableError{o.Servers, attempts.reasons(context.WithoutCancel(ctx), o.Servers), c.autodetected}
 	case err != nil:
 		return nil, err
 	}
@@ -194,6 +194,7 @@ var errOtherPort = errors.New("this port serves no clients, or needs --tls")
 // wordTimeout is how long a nearby client port may take to answer a four-letter word.
 const wordTimeout = time.Second
 
+// ignoresWords reports whether a port accepts a connection, but does not answer a four-letter word in time.
 func ignoresWords(ctx context.Context, server string) bool {
 	_, err := Word(ctx, server, "ruok", wordTimeout) // servers that do not allow the word say so
 	return Mute(err) && ctx.Err() == nil

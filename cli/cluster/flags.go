@@ -103,7 +103,7 @@ type Flags struct {
 	ca, cert, key      string
 	encrypted          bool
 	plain              bool // see DropInheritedTLS
-	guess              guess
+	notice             autodetectNotice
 }
 
 // Defaults are a login and encryption from ZooKeeper's settings. They apply unless flags, clusters.toml or variables name others.
@@ -175,7 +175,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
 	given := cmp.Or(address, f.server, p.Servers, getenv("ZABKEEPER_SERVERS"))
-	c := &Cluster{guessed: given == ""}
+	c := &Cluster{autodetected: given == ""}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
 		own := findOwnServer()
@@ -190,7 +190,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		return nil, err
 	}
 	c.name = shortName(c)
-	f.guess.record(c)
+	f.notice.record(c)
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
@@ -298,9 +298,9 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	} else if !named && !f.tls && !p.TLS {
 		return nil
 	}
-	keeper, err := certificates.New(o)
+	certs, err := certificates.New(o)
 	if err == nil {
-		client.DefaultDialer, f.encrypted = keeper.Dial, true
+		client.DefaultDialer, f.encrypted = certs.Dial, true
 	}
 	return err
 }

@@ -5,32 +5,32 @@ import (
 	"io"
 )
 
-// guess is the address that Find has chosen although the user has named none, unless it is the usual localhost:2181.
-type guess struct {
+// autodetectNotice tells the user which server Find has chosen if the user named none. It omits the usual localhost:2181.
+type autodetectNotice struct {
 	address string
 	out     io.Writer // nil unless the command changes something
 	printed bool
 }
 
-// NameGuess prints to w, once, which server Find has guessed or will guess. Commands call it before they change anything, because a
-// script may be meant for a test server that is down.
+// NameGuess prints to w, once, which server Find has autodetected or will autodetect. Commands call it before they change anything,
+// because a script may be meant for a test server that is down.
 func (f *Flags) NameGuess(w io.Writer) {
-	f.guess.out = w
-	f.guess.printOnce()
+	f.notice.out = w
+	f.notice.printOnce()
 }
 
-func (g *guess) record(c *Cluster) {
-	g.address = ""
-	if c.guessed && c.Servers[0] != defaultAddress {
-		g.address = c.Servers[0]
+func (n *autodetectNotice) record(c *Cluster) {
+	n.address = ""
+	if c.autodetected && c.Servers[0] != defaultAddress {
+		n.address = c.Servers[0]
 	}
-	g.printOnce()
+	n.printOnce()
 }
 
-func (g *guess) printOnce() {
-	if g.address == "" || g.out == nil || g.printed {
+func (n *autodetectNotice) printOnce() {
+	if n.address == "" || n.out == nil || n.printed {
 		return
 	}
-	g.printed = true
-	_, _ = fmt.Fprintf(g.out, "zabkeeper: using this machine's server at %s; name one with --server\n", g.address)
+	n.printed = true
+	_, _ = fmt.Fprintf(n.out, "zabkeeper: using this machine's server at %s; name one with --server\n", n.address)
 }

@@ -7,9 +7,9 @@ import (
 
 func TestOnlyAGuessedAddressIsPrinted(t *testing.T) {
 	for _, test := range []struct {
-		address string
-		guessed bool
-		want    int
+		address      string
+		autodetected bool
+		want         int
 	}{{"n1:2181", true, 1}, {"n1:2181", false, 0}, {defaultAddress, true, 0}} {
 		for _, early := range []bool{false, true} {
 			var f Flags
@@ -17,7 +17,7 @@ func TestOnlyAGuessedAddressIsPrinted(t *testing.T) {
 			if early {
 				f.NameGuess(&out)
 			}
-			f.guess.record(&Cluster{Servers: []string{test.address}, guessed: test.guessed})
+			f.notice.record(&Cluster{Servers: []string{test.address}, autodetected: test.autodetected})
 			f.NameGuess(&out)
 			if strings.Count(out.String(), test.address) != test.want {
 				t.Errorf("%+v: got %q", test, &out)

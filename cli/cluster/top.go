@@ -103,7 +103,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 		}
 		reasons[got.server] = printable.Line(reason)
 	}
-	unreachable := &UnreachableError{c.Servers, reasons, c.guessed}
+	unreachable := &UnreachableError{c.Servers, reasons, c.autodetected}
 	switch {
 	case refusing != "":
 		if check.Quiet = r.Quiet; !r.Quiet {

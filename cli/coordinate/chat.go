@@ -45,7 +45,7 @@ command line, 3 if no server could be reached.`,
 			}
 			dial := func(ctx context.Context, onState func(client.StateChange)) (*client.Client, error) {
 				zk, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState})
-				c.Patient = true // when it reconnects
+				c.Patient = true // later calls retry even if all servers refuse connections
 				return zk, err
 			}
 			err = room.Visit(cmd.Context(), env.Streams, roomName, name, dial)

@@ -65,8 +65,8 @@ reached, 126 if the command cannot be run, 127 if it was not found.`,
 // command ends by itself.
 func (l *lockedCommand) whileElected(ctx context.Context) error {
 	l.isElection = true
-	if l.holder.IsSuccessor() {
-		l.cluster.Patient = true
+	if l.holder.IsSuccessor() { // an earlier holder process (see runLocked) has connected and has checked --grace
+		l.cluster.Patient = true // retry even if all servers refuse connections
 		l.graceWarned = true
 	}
 	defer l.catchSignals()()
@@ -92,8 +92,8 @@ func (l *lockedCommand) whileElected(ctx context.Context) error {
 	}
 }
 
-// requestSuccessor ends this child process, because its term is over. It asks the parent to start another one, its successor, which
-// stands for election again. It does not ask if a signal has come in the meantime.
+// requestSuccessor ends this holder process, because its term is over. It asks the supervisor to start another one, its successor,
+// which stands for election again. It does not ask if a signal has come in the meantime.
 func (l *lockedCommand) requestSuccessor() error {
 	select {
 	case l.stopSignal = <-l.signals:

@@ -137,11 +137,12 @@ func withoutDashes(args []string) []string {
 	return args
 }
 
-// runLocked calls run in this process, or in a holder if job control could stop this one.
+// runLocked calls run in this process, unless job control (Ctrl-Z) could stop it. In that case this process only supervises a copy
+// of itself, the holder process, which calls run and holds the lock. See package holder.
 func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args []string, run func(*lockedCommand, context.Context) error) error {
 	h := holder.Current()
-	if h == nil && process.MayStartAgain && holder.IsNeeded() {
-		status, err := holder.RunFront()
+	if h == nil && process.CanReexec && holder.IsNeeded() {
+		status, err := holder.Supervise()
 		if err != nil {
 			status = statusLockError
 		}
@@ -177,7 +178,7 @@ type lockedCommand struct {
 	cluster     *cluster.Cluster
 	path        string
 	args        []string
-	holder      *holder.Holder // set if this is the child process that holds the lock for a parent in the foreground
+	holder      *holder.Holder // nil unless this is a holder process; see runLocked
 	signals     chan os.Signal
 	isElection  bool      // the command is elect, not lock
 	graceWarned bool      // checkGrace has warned that --grace does not fit the session timeout
@@ -201,7 +202,7 @@ func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
 	holder.Catch(l.signals, holder.EndSignals...)
 	l.holder.Relay(l.signals)
-	brokenPipes := make(chan os.Signal, 1) // writing a message to a closed pipe must not kill the holder
+	brokenPipes := make(chan os.Signal, 1) // writing a message to a closed pipe must not kill this process
 	holder.Catch(brokenPipes, syscall.SIGPIPE)
 	return func() {
 		signal.Stop(l.signals)
@@ -237,7 +238,7 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 			return nil, nil, err
 		}
 		l.checkGrace(c.SessionTimeout())
-		l.cluster.Patient = true // the address is right, so keep trying from now on
+		l.cluster.Patient = true // the address is right, so retry from now on, even if all servers refuse connections
 		held, err := l.acquireWith(ctx, c)
 		if err == nil {
 			return c, held, nil

@@ -50,15 +50,15 @@ func (f *quorumFlags) secure(observer *learner.Learner) error {
 		}
 		observer.User, observer.Password = user, password
 	}
-	keeper, err := f.keeper()
-	if err == nil && keeper != nil {
-		observer.Dialer = keeper.Dial
+	certs, err := f.loadCertificates()
+	if err == nil && certs != nil {
+		observer.Dialer = certs.Dial
 	}
 	return err
 }
 
-// keeper returns the certificates for connections between ZooKeeper's servers, or nil if these do not use TLS.
-func (f *quorumFlags) keeper() (*certificates.Keeper, error) {
+// loadCertificates returns the certificates for connections between ZooKeeper's servers, or nil if these do not use TLS.
+func (f *quorumFlags) loadCertificates() (*certificates.Manager, error) {
 	if f.ca == "" && f.cert == "" {
 		return nil, nil //nolint:nilnil // certificates are optional
 	}

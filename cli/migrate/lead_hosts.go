@@ -18,12 +18,12 @@ import (
 // certificates if there are any, and otherwise addresses.
 func (f *quorumFlags) guardPorts(env *cluster.Environment, ensemble []wire.EnsembleServer,
 	accepted []string) (func(net.Listener) net.Listener, error) {
-	keeper, err := f.keeper()
+	certs, err := f.loadCertificates()
 	if err != nil {
 		return nil, err
 	}
-	if keeper != nil {
-		return func(l net.Listener) net.Listener { return keeper.Listener(l, false) }, nil
+	if certs != nil {
+		return func(l net.Listener) net.Listener { return certs.Listener(l, false) }, nil
 	}
 	var extra []netip.Prefix
 	for _, text := range accepted {

@@ -219,7 +219,7 @@ func anyServer(ctx context.Context, env *cluster.Environment) (*cluster.ServerSe
 		if err == nil {
 			return self, nil
 		}
-		if cluster.Mute(err) && !env.Cluster.Encrypted() {
+		if cluster.Mute(err) && !env.Cluster.Encrypted() { // connected, but the answer timed out
 			err = fmt.Errorf("%s is silent; if clients need TLS there, add --ca and --cert", a)
 		}
 		problems = append(problems, err)

@@ -69,7 +69,7 @@ const refusalByRules = "refused: this server has access rules"
 // ask sends a word to a server, as an operator if the server refuses it to others.
 func ask(c *cobra.Command, server, word string) (string, error) {
 	answer, err := cluster.Word(c.Context(), server, word, cluster.AskTime)
-	if cluster.Mute(err) {
+	if cluster.Mute(err) { // connected, but the answer timed out
 		return "", errors.New(cluster.ReasonOrTLS(c.Context(), server, err))
 	}
 	if err != nil {

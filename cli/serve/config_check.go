@@ -87,6 +87,7 @@ func askRunning(ctx context.Context, env *cluster.Environment, address string) (
 	if !cluster.Mute(askErr) {
 		return self, askErr
 	}
+	// The server accepted the connection, but its answer timed out. A port that waits for TLS does that.
 	if _, err := env.Cluster.Find(address); err != nil {
 		return nil, err
 	}

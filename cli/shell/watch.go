@@ -79,7 +79,7 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 		}
 		_, _ = fmt.Fprintln(sh.Stderr, "the session expired; continuing with a new one")
 		sh.disconnect()
-		sh.cluster.Patient = true
+		sh.cluster.Patient = true // retry even if all servers refuse connections
 		if err := sh.connect(ctx); err != nil && ctx.Err() == nil {
 			return result{}, err
 		}

@@ -37,7 +37,7 @@ func newCertificates(t *testing.T) string {
 }
 
 // testHandshake connects client to server and returns whose certificate the client got.
-func testHandshake(t *testing.T, server, client *Keeper, allowPlain bool) (*x509.Certificate, error) {
+func testHandshake(t *testing.T, server, client *Manager, allowPlain bool) (*x509.Certificate, error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -106,13 +106,13 @@ func TestFormats(t *testing.T) {
 	for name, files := range writeJavaStores(t, dir, "changeit") {
 		o := Options{Certificate: filepath.Join(dir, files[0]), Password: "changeit", Trusted: filepath.Join(dir, files[1]), TrustedPassword: "changeit",
 			ClientAuth: tls.RequireAndVerifyClientCert}
-		k, err := New(o)
+		m, err := New(o)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		for _, allowPlain := range []bool{false, true} {
-			if seen, err := testHandshake(t, k, k, allowPlain); err != nil || seen.Subject.CommonName != "own" {
+			if seen, err := testHandshake(t, m, m, allowPlain); err != nil || seen.Subject.CommonName != "own" {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -213,17 +213,17 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	dir := newCertificates(t)
 	own := filepath.Join(dir, "own.pem")
 	var changes []error
-	k, err := New(Options{Certificate: own, Trusted: filepath.Join(dir, AuthorityFile), Changed: func(err error) { changes = append(changes, err) }})
+	m, err := New(Options{Certificate: own, Trusted: filepath.Join(dir, AuthorityFile), Changed: func(err error) { changes = append(changes, err) }})
 	must(t, err)
-	before, err := testHandshake(t, k, k, false)
+	before, err := testHandshake(t, m, m, false)
 	must(t, err)
 	replace := func(change func()) *x509.Certificate {
 		t.Helper()
 		change()
 		at := time.Now().Add(time.Minute)
 		must(t, os.Chtimes(own, at, at)) // for file systems with a coarse clock
-		k.lastCheck = time.Time{}
-		seen, err := testHandshake(t, k, k, false)
+		m.lastCheck = time.Time{}
+		seen, err := testHandshake(t, m, m, false)
 		must(t, err)
 		return seen
 	}
@@ -233,7 +233,7 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	if renewed.Equal(before) || len(changes) != 1 || changes[0] != nil {
 		t.Errorf("the new certificate is not in use: %v", changes)
 	}
-	k.options.Changed = func(err error) { changes = append(changes, err) }
+	m.options.Changed = func(err error) { changes = append(changes, err) }
 	kept := replace(func() { must(t, os.WriteFile(own, []byte("-----BEGIN nonsense"), 0o600)) })
 	if !kept.Equal(renewed) || len(changes) != 2 || changes[1] == nil {
 		t.Errorf("a damaged file replaced a good one: %v", changes)
@@ -242,20 +242,20 @@ func TestChangedFilesAreUsed(t *testing.T) {
 
 func TestRefusedCertificates(t *testing.T) {
 	dir, other := newCertificates(t), newCertificates(t)
-	open := func(dir string, change func(*Options)) *Keeper {
+	open := func(dir string, change func(*Options)) *Manager {
 		o := Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert}
 		if change != nil {
 			change(&o)
 		}
-		k, err := New(o)
+		m, err := New(o)
 		must(t, err)
-		return k
+		return m
 	}
-	k := open(dir, nil)
-	for name, pair := range map[string][2]*Keeper{
-		"another authority":          {k, open(other, nil)},
-		"no certificate":             {k, open(dir, func(o *Options) { o.Certificate = "" })},
-		"a client that is no server": {open(dir, func(o *Options) { o.CheckClient = func(*x509.Certificate, string) error { return errNoCertificate } }), k},
+	m := open(dir, nil)
+	for name, pair := range map[string][2]*Manager{
+		"another authority":          {m, open(other, nil)},
+		"no certificate":             {m, open(dir, func(o *Options) { o.Certificate = "" })},
+		"a client that is no server": {open(dir, func(o *Options) { o.CheckClient = func(*x509.Certificate, string) error { return errNoCertificate } }), m},
 	} {
 		if _, err := testHandshake(t, pair[0], pair[1], false); err == nil {
 			t.Errorf("%s: connected", name)
@@ -287,32 +287,32 @@ func TestRefusedCertificates(t *testing.T) {
 
 // TestSecret: only programs with the same secret can connect.
 func TestSecret(t *testing.T) {
-	keeper := func(secret string) *Keeper {
+	withSecret := func(secret string) *Manager {
 		t.Helper()
 		path := filepath.Join(t.TempDir(), "secret")
 		must(t, os.WriteFile(path, []byte(secret+"\n"), 0o600))
-		k, err := FromSecret(path, nil)
+		m, err := FromSecret(path, nil)
 		must(t, err)
-		return k
+		return m
 	}
 	const secret = "3b9ac1e9a4f0d2c87715e6f0a9b8c7d6e5f40312233445566778899aabbccddee"
-	server := keeper(secret)
-	if _, err := testHandshake(t, server, keeper(secret), false); err != nil {
+	server := withSecret(secret)
+	if _, err := testHandshake(t, server, withSecret(secret), false); err != nil {
 		t.Errorf("the same secret: %v", err)
 	}
-	if _, err := testHandshake(t, server, keeper(secret+"0"), false); err == nil {
+	if _, err := testHandshake(t, server, withSecret(secret+"0"), false); err == nil {
 		t.Error("a program with another secret could connect")
 	}
 	// While the secret is being replaced, both are accepted.
-	both := keeper(secret + "\n" + secret + "0")
-	for name, other := range map[string]*Keeper{"the old one": server, "the new one": keeper(secret + "0\n" + secret), "the same": both} {
+	both := withSecret(secret + "\n" + secret + "0")
+	for name, other := range map[string]*Manager{"the old one": server, "the new one": withSecret(secret + "0\n" + secret), "the same": both} {
 		if _, err := testHandshake(t, both, other, false); err != nil {
 			t.Errorf("two secrets, and %s: %v", name, err)
 		}
 	}
 	must(t, os.WriteFile(both.options.Trusted, []byte(secret+"1"), 0o600))
 	both.lastCheck = time.Time{}
-	if _, err := testHandshake(t, both, keeper(secret+"1"), false); err != nil {
+	if _, err := testHandshake(t, both, withSecret(secret+"1"), false); err != nil {
 		t.Errorf("a changed file: %v", err)
 	}
 	path := filepath.Join(t.TempDir(), "short")
@@ -349,10 +349,10 @@ func TestHosts(t *testing.T) {
 // TestExpiry: a certificate is due for renewal in the last quarter of its lifetime, or of its authority's if that ends first.
 func TestExpiry(t *testing.T) {
 	dir := newCertificates(t) // valid for an hour, and dated back by another one
-	open := func(file string) *Keeper {
-		k, err := New(Options{Certificate: filepath.Join(dir, file), Trusted: filepath.Join(dir, AuthorityFile)})
+	open := func(file string) *Manager {
+		m, err := New(Options{Certificate: filepath.Join(dir, file), Trusted: filepath.Join(dir, AuthorityFile)})
 		must(t, err)
-		return k
+		return m
 	}
 	if expiry, ok := open("own.pem").Expiry(); !ok || expiry.Due || time.Until(expiry.At) > time.Hour {
 		t.Errorf("a new certificate: %+v, %t", expiry, ok)
@@ -361,7 +361,7 @@ func TestExpiry(t *testing.T) {
 	if expiry, ok := open("late.pem").Expiry(); !ok || !expiry.Due || !strings.Contains(expiry.String(), "late.pem expires on ") {
 		t.Errorf("ten minutes before the end: %+v, %t", expiry, ok)
 	}
-	if _, ok := (&Keeper{}).Expiry(); ok {
+	if _, ok := (&Manager{}).Expiry(); ok {
 		t.Error("no certificate expires")
 	}
 }

@@ -8,7 +8,7 @@ import (
 // currentConfig returns the configuration that a server would use for its next client.
 func currentConfig(server *tls.Config) *tls.Config {
 	if server.GetConfigForClient != nil {
-		if c, _ := server.GetConfigForClient(&tls.ClientHelloInfo{}); c != nil { // a Keeper for clients never fails
+		if c, _ := server.GetConfigForClient(&tls.ClientHelloInfo{}); c != nil { // a Manager for clients never fails
 			return c
 		}
 	}

@@ -20,7 +20,7 @@ const recordHandshake = 0x16
 func IsTLS(first byte) bool { return first == recordHandshake }
 
 // Dial connects to a server with TLS.
-func (k *Keeper) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (m *Manager) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -29,14 +29,14 @@ func (k *Keeper) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	host = cmp.Or(k.sharedHost, host)
-	tlsConn := tls.Client(nc, k.clientFor(host, func(c *x509.Certificate) error {
+	host = cmp.Or(m.sharedHost, host)
+	tlsConn := tls.Client(nc, m.clientFor(host, func(c *x509.Certificate) error {
 		err := ValidFor(c, host)
-		if err != nil && k.options.AlsoValid != nil && k.options.AlsoValid(c, host) {
+		if err != nil && m.options.AlsoValid != nil && m.options.AlsoValid(c, host) {
 			return nil
 		}
 		remoteHost, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-		if err != nil && k.options.ByAddress && ValidAt(ctx, c, remoteHost) {
+		if err != nil && m.options.ByAddress && ValidAt(ctx, c, remoteHost) {
 			return nil
 		}
 		return err
@@ -86,8 +86,8 @@ func explain(address string, err error) error {
 
 // Listener returns l with TLS on every connection. If plain is set, clients may also connect without TLS. The
 // first Read makes the handshake.
-func (k *Keeper) Listener(l net.Listener, plain bool) net.Listener {
-	return &listener{Listener: l, config: k.Server(), plain: plain}
+func (m *Manager) Listener(l net.Listener, plain bool) net.Listener {
+	return &listener{Listener: l, config: m.Server(), plain: plain}
 }
 
 type listener struct {
@@ -129,7 +129,7 @@ func (c *sniffingConn) Read(b []byte) (int, error) {
 	return c.inner.Read(b)
 }
 
-// ClientState returns the state of TLS on a connection of a Keeper's Listener, or nil if it is not encrypted. The
+// ClientState returns the state of TLS on a connection of a Manager's Listener, or nil if it is not encrypted. The
 // connection must have been read.
 func ClientState(conn net.Conn) *tls.ConnectionState {
 	t, ok := conn.(*tls.Conn)

@@ -29,24 +29,24 @@ func (e Expiry) String() string {
 
 // Expiry returns until when the program's own certificate is valid. It returns false if there is none, or if it comes from
 // a secret.
-func (k *Keeper) Expiry() (Expiry, bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refresh()
-	if k.own == nil || k.sharedHost != "" {
+func (m *Manager) Expiry() (Expiry, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refresh()
+	if m.own == nil || m.sharedHost != "" {
 		return Expiry{}, false
 	}
-	earliest := k.own.Leaf
-	for _, der := range k.own.Certificate[1:] {
+	earliest := m.own.Leaf
+	for _, der := range m.own.Certificate[1:] {
 		if c, err := x509.ParseCertificate(der); err == nil && c.NotAfter.Before(earliest.NotAfter) {
 			earliest = c
 		}
 	}
-	for _, c := range k.trusted {
-		if k.own.Leaf.CheckSignatureFrom(c) == nil && c.NotAfter.Before(earliest.NotAfter) {
+	for _, c := range m.trusted {
+		if m.own.Leaf.CheckSignatureFrom(c) == nil && c.NotAfter.Before(earliest.NotAfter) {
 			earliest = c
 		}
 	}
 	renewalWindow := min(renewalWindowMax, earliest.NotAfter.Sub(earliest.NotBefore)/4)
-	return Expiry{File: k.options.Certificate, At: earliest.NotAfter, Due: time.Until(earliest.NotAfter) < renewalWindow}, true
+	return Expiry{File: m.options.Certificate, At: earliest.NotAfter, Due: time.Until(earliest.NotAfter) < renewalWindow}, true
 }

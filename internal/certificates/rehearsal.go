@@ -20,22 +20,22 @@ var ErrNotTrusted = errors.New("it is not signed by one of the trusted certifica
 
 // Rehearse tests the files with an in-memory handshake, in which they serve both the dialing and the accepting side. host
 // is the name by which other servers dial this one, or "" if that is unknown.
-func (k *Keeper) Rehearse(ctx context.Context, host string) error {
+func (m *Manager) Rehearse(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
-	server := k.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
-	return k.rehearse(ctx, server, k.clientFor(host, func(c *x509.Certificate) error {
+	server := m.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
+	return m.rehearse(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
 		if host == "" {
 			return nil
 		}
-		return k.validAs(ctx, c, host)
+		return m.validAs(ctx, c, host)
 	}))
 }
 
 // validAs checks a certificate's names as Dial does, trying every address of the host.
-func (k *Keeper) validAs(ctx context.Context, c *x509.Certificate, host string) error {
+func (m *Manager) validAs(ctx context.Context, c *x509.Certificate, host string) error {
 	err := ValidFor(c, host)
-	if err == nil || !k.options.ByAddress {
+	if err == nil || !m.options.ByAddress {
 		return err
 	}
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // without any, only the name counts
@@ -49,22 +49,22 @@ func (k *Keeper) validAs(ctx context.Context, c *x509.Certificate, host string) 
 
 // RehearseWithClient tests the files with an in-memory handshake with a client that trusts this program's certificate. Real
 // clients have their own trust stores and certificates, so those are not tried.
-func (k *Keeper) RehearseWithClient(ctx context.Context) error {
+func (m *Manager) RehearseWithClient(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
-	if k.own == nil {
+	if m.own == nil {
 		return errNoKey
 	}
 	roots := x509.NewCertPool()
-	roots.AddCert(k.own.Leaf)
-	server := k.server.Clone()
+	roots.AddCert(m.own.Leaf)
+	server := m.server.Clone()
 	server.ClientAuth = tls.NoClientCert
-	return k.rehearse(ctx, server, &tls.Config{MinVersion: server.MinVersion,
+	return m.rehearse(ctx, server, &tls.Config{MinVersion: server.MinVersion,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection:   func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, roots) }})
 }
 
-func (k *Keeper) rehearse(ctx context.Context, server, client *tls.Config) error {
+func (m *Manager) rehearse(ctx context.Context, server, client *tls.Config) error {
 	clientEnd, serverEnd := bufferedPipe()
 	server.SessionTicketsDisabled = true
 	serverDone := make(chan error, 1)
@@ -77,10 +77,10 @@ func (k *Keeper) rehearse(ctx context.Context, server, client *tls.Config) error
 	_ = clientEnd.Close()
 	serverErr := <-serverDone
 	if op, is := errors.AsType[*net.OpError](clientErr); clientErr != nil && (!is || op.Op != "remote error") {
-		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", k.options.Certificate, cause(clientErr))
+		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", m.options.Certificate, cause(clientErr))
 	}
 	if err := cmp.Or(serverErr, clientErr); err != nil {
-		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", k.options.Certificate, cause(err))
+		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", m.options.Certificate, cause(err))
 	}
 	return nil
 }
@@ -132,6 +132,6 @@ func cause(err error) error {
 
 // MayTrustOthersOnly reports whether the files look as if each of a number of servers had signed its own certificate, and trusted
 // those of the others.
-func (k *Keeper) MayTrustOthersOnly(servers int) bool {
-	return k.own != nil && bytes.Equal(k.own.Leaf.RawIssuer, k.own.Leaf.RawSubject) && len(k.trusted) >= servers-1
+func (m *Manager) MayTrustOthersOnly(servers int) bool {
+	return m.own != nil && bytes.Equal(m.own.Leaf.RawIssuer, m.own.Leaf.RawSubject) && len(m.trusted) >= servers-1
 }

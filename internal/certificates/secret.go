@@ -26,19 +26,19 @@ const (
 	secretValidity = 10 * 365 * 24 * time.Hour
 )
 
-// FromSecret returns a Keeper for programs that share a secret in a file. The key of a certificate authority
+// FromSecret returns a Manager for programs that share a secret in a file. The key of a certificate authority
 // is derived from the secret. Each program signs its own certificate with that key, and accepts only
 // certificates signed by it. Certificates from the secrets on later lines are accepted too, so the secret can
 // be replaced while the programs run. For changed, see Options.Changed.
-func FromSecret(path string, changed func(error)) (*Keeper, error) {
-	k := &Keeper{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
-	k.fileVersions = k.options.fileVersions()
-	return k, k.load()
+func FromSecret(path string, changed func(error)) (*Manager, error) {
+	m := &Manager{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
+	m.fileVersions = m.options.fileVersions()
+	return m, m.load()
 }
 
 // loadSecrets is load for a file with secrets.
-func (k *Keeper) loadSecrets() error {
-	text, err := readFile(k.options.Trusted)
+func (m *Manager) loadSecrets() error {
+	text, err := readFile(m.options.Trusted)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (k *Keeper) loadSecrets() error {
 	for i, secret := range strings.Fields(string(text)) {
 		if len(secret) < secretBytesMin {
 			return fmt.Errorf("%s: a secret of %d characters can be guessed; make one with 'openssl rand -hex 32'",
-				k.options.Trusted, len(secret))
+				m.options.Trusted, len(secret))
 		}
 		authority, key, err := authorityFrom(secret)
 		if err != nil {
@@ -70,10 +70,10 @@ func (k *Keeper) loadSecrets() error {
 		own = &tls.Certificate{Certificate: [][]byte{cert}, PrivateKey: ownKey}
 	}
 	if own == nil {
-		return fmt.Errorf("%s is empty; make a secret with 'openssl rand -hex 32'", k.options.Trusted)
+		return fmt.Errorf("%s is empty; make a secret with 'openssl rand -hex 32'", m.options.Trusted)
 	}
-	k.own, k.roots = own, roots
-	k.server = &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots,
+	m.own, m.roots = own, roots
+	m.server = &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots,
 		Certificates: []tls.Certificate{*own}}
 	return nil
 }

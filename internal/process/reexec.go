@@ -1,5 +1,5 @@
 package process
 
-// MayStartAgain says that starting this program again with the same arguments repeats its command, and nothing else. Only zabkeeper's
+// CanReexec says that starting this program again with the same arguments repeats its command, and nothing else. Only zabkeeper's
 // main sets it: another program that calls cli.Execute may have done anything before.
-var MayStartAgain bool
+var CanReexec bool

@@ -87,7 +87,7 @@ func (c *Conn) advance() {
 		if !c.answerable(r) {
 			break
 		}
-		c.forecastRead(r.op, r.body)
+		c.setLookahead(r.op, r.body)
 		if c.queue.writes == 0 && (c.outputFull() || c.cost >= stepCostMax || c.lacksReplyMemory()) {
 			c.flow.Defer(true)
 			break
@@ -149,7 +149,7 @@ func (c *Conn) execute(r *request) (answered bool) {
 	c.out.buf = wire.EndFrame(c.out.buf, start)
 	size := len(c.out.buf) - start
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
-	if c.forecast.shared != nil {
+	if c.lookahead.shared != nil {
 		size += c.appendSharedBody(r, start)
 	}
 

@@ -139,7 +139,7 @@ type stepState struct {
 	cost        int         // of reading the state, in the tree's units
 	large       int         // size of the request if it is a large one
 	pending     submission  // transactions that go to the event loop together, at the end of the step
-	forecast    forecast    // for the read that is answered next
+	lookahead   lookahead   // for the read that is answered next
 	stat        encodedStat // of the znode of that read
 
 	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again; see replyTime.

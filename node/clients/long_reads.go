@@ -11,8 +11,8 @@ import (
 // A long reply is admitted before it is encoded: it needs a permit. While clients have too much unread output, only shared
 // replies get one. So a full network makes reads wait, and only a client that reads nothing loses its connection.
 
-// forecast is what the server knows about a read before it answers it. It is valid while the state stays locked.
-type forecast struct {
+// lookahead is what the server knows about a read before it answers it. It is valid while the state stays locked.
+type lookahead struct {
 	long   bool
 	shared *sharedReply    // the body of the reply; nil if it must be encoded
 	result tree.ReadResult // of the read, if its reply is shared
@@ -25,11 +25,11 @@ const (
 	longNameBytes  = 2 << 10
 )
 
-// forecastRead sets c.forecast for a read. That takes an additional lookup, so it finds nothing unless the server has had long
-// replies lately. The state is locked, and mu is held.
-func (c *Conn) forecastRead(op wire.OpCode, body []byte) {
-	c.forecast.long = false
-	c.forecast.shared = nil
+// setLookahead sets c.lookahead for a read. That takes an additional lookup, so it finds nothing unless the server has had
+// long replies lately. The state is locked, and mu is held.
+func (c *Conn) setLookahead(op wire.OpCode, body []byte) {
+	c.lookahead.long = false
+	c.lookahead.shared = nil
 	overLimit := c.s.replyMemoryIsLow()
 	if !overLimit && !c.s.replies.inUse.Load() {
 		return
@@ -43,18 +43,18 @@ func (c *Conn) forecastRead(op wire.OpCode, body []byte) {
 		op, body = inner.Op, inner.Body
 	}
 	if isShareable(op) {
-		c.forecastShareable(op, body)
+		c.setShareableLookahead(op, body)
 	} else {
-		c.forecast.long = canBeLong(op) && (overLimit || c.queue.answerBytes >= c.s.opt.LongBytes)
+		c.lookahead.long = canBeLong(op) && (overLimit || c.queue.answerBytes >= c.s.opt.LongBytes)
 	}
 	// A wrong guess usually costs a moment, but memory can be scarce for seconds. Some programs make all their reads as multiReads.
-	if overLimit && c.forecast.long && c.forecast.shared == nil {
-		c.forecast.long = !c.s.state.Current().Tree.ReadFits(op, body, &c.reader, c.s.opt.LongBytes)
+	if overLimit && c.lookahead.long && c.lookahead.shared == nil {
+		c.lookahead.long = !c.s.state.Current().Tree.ReadFits(op, body, &c.reader, c.s.opt.LongBytes)
 	}
 }
 
-// forecastShareable guesses the length of a reply from the Stat of its znode, and looks for it in the cache.
-func (c *Conn) forecastShareable(op wire.OpCode, body []byte) {
+// setShareableLookahead guesses the length of a reply from the Stat of its znode, and looks for it in the cache.
+func (c *Conn) setShareableLookahead(op wire.OpCode, body []byte) {
 	result := c.readStat(body)
 	if result.Err != wire.OK {
 		return
@@ -71,15 +71,15 @@ func (c *Conn) forecastShareable(op wire.OpCode, body []byte) {
 		return
 	}
 	last := c.s.replies.find(op, result.Path)
-	c.forecast.long = last != nil || usualBytes >= int64(c.s.opt.LongBytes)
+	c.lookahead.long = last != nil || usualBytes >= int64(c.s.opt.LongBytes)
 	if last == nil || last.body == nil || last.stat != c.stat || !c.accepts(len(last.body)) {
 		return
 	}
 	if op != wire.OpGetData && result.Watch != tree.WatchNone {
 		result.Watch = tree.WatchChild
 	}
-	c.forecast.shared = last
-	c.forecast.result = result
+	c.lookahead.shared = last
+	c.lookahead.result = result
 }
 
 // isShareable reports whether all clients that may read a znode get the same reply to op.
@@ -101,8 +101,8 @@ func (c *Conn) accepts(bodyBytes int) bool {
 	return bodyBytes <= c.reader.BytesMax()
 }
 
-// offerReply lets other clients share the reply that began at start, if it is long.
-func (c *Conn) offerReply(op wire.OpCode, request []byte, start int) {
+// cacheReply passes the reply that began at start to the reply cache if it is long, so that other clients can share it.
+func (c *Conn) cacheReply(op wire.OpCode, request []byte, start int) {
 	body := c.out.buf[start+wire.FrameHeaderBytes+wire.ReplyHeaderBytes:]
 	if len(body) < c.s.opt.LongBytes || !isShareable(op) {
 		return
@@ -116,25 +116,25 @@ func (c *Conn) offerReply(op wire.OpCode, request []byte, start int) {
 // readMustWait returns why a read cannot be answered in this step, and requests the permit that it needs. The state is
 // locked, and mu is held.
 func (c *Conn) readMustWait(op wire.OpCode, body []byte) flow.Reason {
-	c.forecastRead(op, body)
-	if !c.forecast.long {
+	c.setLookahead(op, body)
+	if !c.lookahead.long {
 		return c.shortReadMustWait()
 	}
 	awaitsReplyPermit := c.permit != nil && c.permit.from == &c.s.replyPermits // it began to wait before the reply became shared
-	if c.forecast.shared != nil && !awaitsReplyPermit {
+	if c.lookahead.shared != nil && !awaitsReplyPermit {
 		return c.acquire(&c.s.readPermits)
 	}
 	return c.acquire(&c.s.replyPermits)
 }
 
-// lacksReplyMemory reports whether the queued read in c.forecast must wait. It then requests a permit, and the sender
+// lacksReplyMemory reports whether the queued read in c.lookahead must wait. It then requests a permit, and the sender
 // continues when that is granted. Queued reads need no permit otherwise, because only the event loop and the sender answer
 // them. mu is held.
 func (c *Conn) lacksReplyMemory() bool {
-	if !c.forecast.long {
+	if !c.lookahead.long {
 		return c.queuedShortReadMustWait()
 	}
-	return c.forecast.shared == nil && c.awaitReplyMemory()
+	return c.lookahead.shared == nil && c.awaitReplyMemory()
 }
 
 // awaitReplyMemory requests a permit for a queued read if memory is low, and reports whether the read must wait for it. mu is held.

@@ -34,14 +34,14 @@ func (c *Conn) appendBody(r *request, start int) {
 
 // appendRead appends the result of a read. It registers a watch only if the client gets the result.
 func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
-	// The forecast has only asked for the Stat, which the access rules also show of the parents of a client's subtree.
-	if guard := c.guard(); c.forecast.shared != nil && !guard.Allows(c.forecast.result.Path, access.Read) {
-		c.forecast.shared = nil
+	// The lookahead has only asked for the Stat, which the access rules also show of the parents of a client's subtree.
+	if guard := c.guard(); c.lookahead.shared != nil && !guard.Allows(c.lookahead.result.Path, access.Read) {
+		c.lookahead.shared = nil
 	}
-	if shared := c.forecast.shared; shared != nil {
+	if shared := c.lookahead.shared; shared != nil {
 		c.reportRead(op)
-		c.cost += c.forecast.result.Cost
-		c.finishRead(op, &c.forecast.result, start, len(shared.body))
+		c.cost += c.lookahead.result.Cost
+		c.finishRead(op, &c.lookahead.result, start, len(shared.body))
 		return
 	}
 	out, res := c.s.state.Current().Tree.Read(op, body, &c.reader, c.out.buf)
@@ -60,7 +60,7 @@ func (c *Conn) appendRead(r *request, op wire.OpCode, body []byte, start int) {
 		c.refuseReply(r, start, limit, code)
 		return
 	}
-	c.offerReply(op, body, start)
+	c.cacheReply(op, body, start)
 	bodyBytes := c.payloadBytes(start) - wire.ReplyHeaderBytes
 	if op == wire.OpGetData && string(res.Path) == configPath {
 		c.showMemberList(start)
@@ -82,11 +82,11 @@ func (c *Conn) finishRead(op wire.OpCode, res *tree.ReadResult, start, bodyBytes
 	}
 }
 
-// appendSharedBody completes the frame that began at start with the body in c.forecast, and returns the length of that. A read that
+// appendSharedBody completes the frame that began at start with the body in c.lookahead, and returns the length of that. A read that
 // was refused gets none.
 func (c *Conn) appendSharedBody(r *request, start int) int {
-	shared := c.forecast.shared
-	c.forecast = forecast{}
+	shared := c.lookahead.shared
+	c.lookahead = lookahead{}
 	if r.code != wire.OK {
 		return 0
 	}
@@ -111,6 +111,7 @@ func (c *Conn) failRead(op wire.OpCode, body []byte, res *tree.ReadResult, start
 func (c *Conn) refuseLongRead(op wire.OpCode, body []byte, res *tree.ReadResult, start int) {
 	c.s.Counters.ReplyRefused.Add(1)
 	r := refusal{client: c.remote, limit: int64(c.reader.BytesMax()), setting: "read_bytes_max", metric: "large_replies_refused"}
+	// zabkeeper's own client (Native) and ClickHouse (Keeper) get the error instead.
 	if op == wire.OpMultiRead && !c.reader.Native && !c.reader.Keeper && hasSeveralReads(body) {
 		c.failReply(start, errNoAnswer)
 		c.s.refused("a client was disconnected, because the result of its multiRead is too long", r)

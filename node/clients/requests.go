@@ -48,7 +48,7 @@ func (c *Conn) serve() worker.State {
 	c.stateLocked = false
 	submitted := c.submit()
 	c.countQueue()
-	c.forecast.shared = nil
+	c.lookahead.shared = nil
 	c.mu.Unlock()
 	if reads {
 		c.s.state.RUnlock()
@@ -151,7 +151,7 @@ func (c *Conn) requests() worker.State {
 		}
 		c.in.skip(c.in.need)
 		c.request(payload)
-		c.forecast.shared = nil // a request that is ignored has not used it
+		c.lookahead.shared = nil // a request that is ignored has not used it
 		c.releaseLarge(&c.large)
 	}
 	return worker.Again

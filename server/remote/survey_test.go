@@ -32,23 +32,23 @@ func FuzzSrvr(f *testing.F) {
 	})
 }
 
-// newKeeper returns the certificates of a new CA.
-func newKeeper(t *testing.T) *certificates.Keeper {
+// newCertManager returns the certificates of a new CA.
+func newCertManager(t *testing.T) *certificates.Manager {
 	dir := t.TempDir()
 	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
 		t.Fatal(err)
 	}
-	keeper, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), AnyHost: true,
+	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), AnyHost: true,
 		Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return keeper
+	return certs
 }
 
 // TestCauseIsDiagnosedOnlyWithEvidence: a frozen server and a port for TLS are equally silent at first.
 func TestCauseIsDiagnosedOnlyWithEvidence(t *testing.T) {
-	ours := newKeeper(t)
+	ours := newCertManager(t)
 	serve := func(l net.Listener, answer string) {
 		for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
 			go func() {
@@ -74,7 +74,7 @@ func TestCauseIsDiagnosedOnlyWithEvidence(t *testing.T) {
 		{"stopped", func(l net.Listener) { l.Close() }, nil, time.Minute, diagnosis.ServerDown, "connection refused"},
 		{"full", func(l net.Listener) { go serve(l, "") }, nil, time.Minute, diagnosis.NoAnswer, "closes the connection"},
 		{"TLS, asked without", encrypted, nil, 4 * time.Second, diagnosis.TLSFailed, "accepts only TLS"},
-		{"another CA", encrypted, newKeeper(t).Dial, time.Minute, diagnosis.TLSFailed, "unknown authority"},
+		{"another CA", encrypted, newCertManager(t).Dial, time.Minute, diagnosis.TLSFailed, "unknown authority"},
 		{"TLS", encrypted, ours.Dial, time.Minute, "", ""},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -141,7 +141,7 @@ func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 		{"/commands/snapshot", "digest " + superLogin, secret},
 		{"/commands/snapshot", "x509", "only clients that have logged in"},
 	} {
-		if got := fetch(t.Context(), site.keeper.Dial, http.MethodGet, admin+c.path, c.login); !strings.Contains(got, c.want) {
+		if got := fetch(t.Context(), site.certs.Dial, http.MethodGet, admin+c.path, c.login); !strings.Contains(got, c.want) {
 			t.Errorf("%s as %s: %.200q", c.path, c.login, got)
 		}
 	}
@@ -150,7 +150,7 @@ func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 			t.Errorf("%s without anything: %.200q", path, got)
 		}
 	}
-	if got, err := client.Ask(t.Context(), site.keeper.Dial, site.address("client_port"), "oper conf\n"); !strings.Contains(got,
+	if got, err := client.Ask(t.Context(), site.certs.Dial, site.address("client_port"), "oper conf\n"); !strings.Contains(got,
 		"dataDir=") {
 		t.Errorf("the server's user is no operator: %q, %v", got, err)
 	}

@@ -26,7 +26,7 @@ type site struct {
 	endpoints map[string]string // by address, with the names of docs/operate/security.md
 	first     map[string]string // the address of each endpoint that was opened first
 	running   map[string]*process.Process
-	keeper    *certificates.Keeper // of a client that the servers trust
+	certs     *certificates.Manager // of a client that the servers trust
 	owner     *client.Client
 }
 
@@ -60,10 +60,10 @@ trusted = "tls/ca.pem"
 	s.start("server", "serving the web page", "serve", "--id", "1", "--nodes", s.path("nodes"), "--data", s.path("data"),
 		"--config", s.path("server.toml"), "--pprof", s.open("--pprof"))
 	var err error
-	if s.keeper, err = certificates.New(certificates.Options{Certificate: s.path("tls/client.pem"), Trusted: s.path("tls/ca.pem")}); err != nil {
+	if s.certs, err = certificates.New(certificates.Options{Certificate: s.path("tls/client.pem"), Trusted: s.path("tls/ca.pem")}); err != nil {
 		t.Fatal(err)
 	}
-	s.owner = processes.Connect(t, client.Options{Servers: []string{s.address("tls.address")}, Dialer: s.keeper.Dial,
+	s.owner = processes.Connect(t, client.Options{Servers: []string{s.address("tls.address")}, Dialer: s.certs.Dial,
 		SASL: &client.SASL{User: "owner", Password: "password"}})
 	_, err = s.owner.Create(t.Context(), "/secret", []byte(secret), client.CreateOptions{})
 	s.must(err)

@@ -220,7 +220,7 @@ func (e *randomEnsemble) probe(m *machine) {
 	e.await(m, "is a "+want, func() bool { return m.Mode() == want })
 	if e.TLS == "per host" {
 		e.await(m, "is a "+want+" over TLS", func() bool {
-			self, err := client.Status(e.t.Context(), e.keeper().Dial, m.secure)
+			self, err := client.Status(e.t.Context(), e.loadCertificates().Dial, m.secure)
 			return err == nil && self.Mode == want
 		})
 	}
@@ -306,7 +306,7 @@ func (e *randomEnsemble) compare(want map[string]string, when string) {
 	}
 }
 
-func (e *randomEnsemble) keeper() *certificates.Keeper {
+func (e *randomEnsemble) loadCertificates() *certificates.Manager {
 	e.t.Helper()
 	k, err := certificates.New(certificates.Options{Certificate: e.dir + "/app.pem", Trusted: e.dir + "/ca.pem"})
 	if err != nil {
@@ -325,7 +325,7 @@ func (e *randomEnsemble) client(number int, secure bool, servers ...*machine) *c
 	o := client.Options{SessionTimeout: sessionTimeout, Dialer: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).DialContext}
 	for _, m := range servers {
 		if o.Servers = append(o.Servers, m.Client); secure {
-			o.Servers[len(o.Servers)-1], o.Dialer = m.secure, e.keeper().Dial
+			o.Servers[len(o.Servers)-1], o.Dialer = m.secure, e.loadCertificates().Dial
 		}
 	}
 	ctx, cancel := context.WithTimeout(e.t.Context(), time.Minute)

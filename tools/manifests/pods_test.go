@@ -26,8 +26,8 @@ import (
 // deployment is a release of the chart, with a client that keeps writing.
 type deployment struct {
 	*fakeKubernetes
-	certificates string                              // the directory of 'zabkeeper cert'
-	keys         atomic.Pointer[certificates.Keeper] // the client's; nil until it uses TLS
+	certificates string                               // the directory of 'zabkeeper cert'
+	keys         atomic.Pointer[certificates.Manager] // the client's; nil until it uses TLS
 	client       *client.Client
 
 	mu           sync.Mutex
@@ -85,7 +85,7 @@ func (d *deployment) connect() *client.Client {
 }
 
 // dial connects to a pod, with TLS unless keys is nil.
-func (d *deployment) dial(ctx context.Context, i int, port string, keys *certificates.Keeper) (net.Conn, error) {
+func (d *deployment) dial(ctx context.Context, i int, port string, keys *certificates.Manager) (net.Conn, error) {
 	address := d.addressOf(i)
 	if address == "" {
 		return nil, syscall.ECONNREFUSED
@@ -185,7 +185,7 @@ func (d *deployment) checkUntrustedClients() {
 	t.Helper()
 	anonymous, err := certificates.New(certificates.Options{Trusted: filepath.Join(d.certificates, "ca.pem")})
 	d.must(err)
-	for port, keys := range map[string]*certificates.Keeper{"2181": anonymous, "2888": d.keys.Load(), "3888": d.keys.Load()} {
+	for port, keys := range map[string]*certificates.Manager{"2181": anonymous, "2888": d.keys.Load(), "3888": d.keys.Load()} {
 		nc, err := d.dial(t.Context(), 0, port, keys)
 		if err == nil { // with TLS 1.3, the refusal follows the handshake
 			d.must(nc.SetDeadline(time.Now().Add(time.Minute)))

@@ -13,15 +13,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/job"
 )
 
-// Holder is this process, if a front has started it.
+// Holder is this process, if a supervisor has started it.
 type Holder struct {
 	link         *os.File
-	group        int  // of the front
+	group        int  // of the supervisor
 	predecessors int  // how many holders came before it
 	forwarded    byte // how many relayed signals it has handled, modulo 256
 }
 
-// Current returns nil unless a front has started this process. Call it once, before any other program is started.
+// Current returns nil unless a supervisor has started this process. Call it once, before any other program is started.
 func Current() *Holder {
 	h := &Holder{group: syscall.Getpgrp()}
 	var link int
@@ -30,14 +30,14 @@ func Current() *Holder {
 	}
 	_ = os.Unsetenv(linkVariable) // the name is valid
 	syscall.CloseOnExec(link)
-	h.link = os.NewFile(uintptr(link), "front")
+	h.link = os.NewFile(uintptr(link), "supervisor")
 	return h
 }
 
-// IsSuccessor reports whether the front has had another holder before.
+// IsSuccessor reports whether the supervisor has had another holder before.
 func (h *Holder) IsSuccessor() bool { return h != nil && h.predecessors > 0 }
 
-// Relay delivers the front's signals from now on.
+// Relay delivers the supervisor's signals from now on.
 func (h *Holder) Relay(to chan<- os.Signal) {
 	if h == nil {
 		return
@@ -69,7 +69,7 @@ func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 // Shield calls start, which may start a command, and keeps job control from stopping this process from then on. The command may use
 // the terminal at once, which stops its whole group if that is in the background.
 func (h *Holder) Shield(start func()) {
-	if h != nil || !IsNeeded() { // on a terminal without a front, the shell expects this process to stop
+	if h != nil || !IsNeeded() { // on a terminal without a supervisor, the shell expects this process to stop
 		dropStopSignals()
 	}
 	start()
@@ -78,9 +78,9 @@ func (h *Holder) Shield(start func()) {
 	}
 }
 
-// AskForSuccessor makes the front start another holder when this one has ended.
+// AskForSuccessor makes the supervisor start another holder when this one has ended.
 func (h *Holder) AskForSuccessor() {
-	_, _ = h.link.Write([]byte{h.forwarded}) // it fails if the front has died
+	_, _ = h.link.Write([]byte{h.forwarded}) // it fails if the supervisor has died
 }
 
 // Resume continues a job that is suspended, so that it can act on a signal.

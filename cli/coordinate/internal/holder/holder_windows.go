@@ -13,8 +13,8 @@ type Holder struct{}
 // IsNeeded reports false.
 func IsNeeded() bool { return false }
 
-// RunFront fails.
-func RunFront() (status int, err error) { return 0, errors.ErrUnsupported }
+// Supervise fails.
+func Supervise() (status int, err error) { return 0, errors.ErrUnsupported }
 
 // Current returns nil.
 func Current() *Holder { return nil }

@@ -19,10 +19,10 @@ func Catch(to chan<- os.Signal, signals ...os.Signal) {
 // EndSignals ask a lock to end. It passes them on to its command.
 var EndSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT}
 
-// relayed is a signal that the front has received.
+// relayed is a signal that the supervisor has received.
 type relayed struct {
 	number  syscall.Signal
-	toGroup bool // the terminal has sent it to the front's whole process group
+	toGroup bool // the terminal has sent it to the supervisor's whole process group
 }
 
 func (r relayed) Signal()        {}

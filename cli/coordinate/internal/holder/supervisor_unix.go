@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/sidecar"
 )
 
-// The front and its holder share a pair of sockets. The front sends a byte for each signal. The holder sends at most one byte, to ask
-// for a successor: the number of relayed signals that it has forwarded, modulo 256.
+// The supervisor and its holder share a pair of sockets. The supervisor sends a byte for each signal. The holder sends at most one byte,
+// to ask for a successor: the number of relayed signals that it has forwarded, modulo 256.
 const (
 	// linkVariable tells a holder the descriptor of its socket, and how many holders came before it.
 	linkVariable = "ZABKEEPER_HOLDER"
@@ -25,19 +25,19 @@ const (
 // IsNeeded reports whether job control can stop this process.
 func IsNeeded() bool { return sidecar.HasTerminal() }
 
-// RunFront runs this program again as a holder, with the same arguments and descriptors, and returns its exit status.
-func RunFront() (status int, err error) {
-	f := front{signals: make(chan os.Signal, len(EndSignals))}
-	Catch(f.signals, EndSignals...)
-	defer signal.Stop(f.signals)
-	f.witness = sidecar.StartWitness()
-	defer func() { f.witness.Stop() }()
+// Supervise runs this program again as a holder, with the same arguments and descriptors, and returns its exit status.
+func Supervise() (status int, err error) {
+	sup := supervisor{signals: make(chan os.Signal, len(EndSignals))}
+	Catch(sup.signals, EndSignals...)
+	defer signal.Stop(sup.signals)
+	sup.witness = sidecar.StartWitness()
+	defer func() { sup.witness.Stop() }()
 	for predecessors := 0; ; predecessors++ {
 		cmd, link, err := startHolder(predecessors)
 		if err != nil {
 			return 0, fmt.Errorf("start the process that holds the lock: %w", err)
 		}
-		status, again := f.relayUntilExit(cmd, link)
+		status, again := sup.relayUntilExit(cmd, link)
 		_ = link.Close() // the holder has ended
 		if !again {
 			return status, nil
@@ -45,7 +45,7 @@ func RunFront() (status int, err error) {
 	}
 }
 
-type front struct {
+type supervisor struct {
 	signals chan os.Signal
 	witness sidecar.Witness
 }
@@ -82,7 +82,7 @@ func ownProgram() (string, error) {
 }
 
 // relayUntilExit relays signals until a holder has ended. It returns its exit status, and whether a successor must follow.
-func (f *front) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again bool) {
+func (sup *supervisor) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again bool) {
 	ended := make(chan struct{})
 	go func() {
 		_ = cmd.Wait() // ProcessState has the result
@@ -92,10 +92,10 @@ func (f *front) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again 
 	var last syscall.Signal
 	for {
 		select {
-		case s := <-f.signals:
+		case s := <-sup.signals:
 			last = Number(s)
 			sent++
-			f.relay(last, link)
+			sup.relay(last, link)
 		case <-ended:
 			var forwarded [1]byte
 			if _, err := io.ReadFull(link, forwarded[:]); err != nil {
@@ -109,9 +109,9 @@ func (f *front) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again 
 	}
 }
 
-func (f *front) relay(s syscall.Signal, link io.Writer) {
+func (sup *supervisor) relay(s syscall.Signal, link io.Writer) {
 	message := byte(s)
-	if f.witness.SentToGroup(s) {
+	if sup.witness.SentToGroup(s) {
 		message |= toGroupBit
 	}
 	_, _ = link.Write([]byte{message}) // it fails if the holder has ended

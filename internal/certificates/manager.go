@@ -45,8 +45,8 @@ type Options struct {
 	Changed func(err error)
 }
 
-// Keeper holds the certificates in use. It is safe for concurrent use.
-type Keeper struct {
+// Manager holds the certificates in use. It is safe for concurrent use.
+type Manager struct {
 	options    Options
 	sharedHost string // with FromSecret, the host name in the certificates of all servers; otherwise empty
 
@@ -63,30 +63,30 @@ type Keeper struct {
 const checkEvery = time.Second
 
 // New reads the files.
-func New(o Options) (*Keeper, error) {
-	k := &Keeper{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions()}
-	return k, k.load()
+func New(o Options) (*Manager, error) {
+	m := &Manager{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions()}
+	return m, m.load()
 }
 
 // load reads the files and starts using them.
-func (k *Keeper) load() error {
-	if k.sharedHost != "" {
-		return k.loadSecrets()
+func (m *Manager) load() error {
+	if m.sharedHost != "" {
+		return m.loadSecrets()
 	}
-	own, err := k.readOwn()
+	own, err := m.readOwn()
 	if err != nil {
 		return fmt.Errorf("certificate: %w", err)
 	}
 	var roots *x509.CertPool
 	var trusted []*x509.Certificate
-	if k.options.Trusted != "" {
-		s, err := readStore(k.options.Trusted, k.options.TrustedPassword)
+	if m.options.Trusted != "" {
+		s, err := readStore(m.options.Trusted, m.options.TrustedPassword)
 		if err != nil {
 			return fmt.Errorf("trusted certificates: %w", err)
 		}
 		for _, why := range s.unreadable {
-			if k.options.Skipped != nil {
-				k.options.Skipped(fmt.Errorf("%s: %w", k.options.Trusted, why))
+			if m.options.Skipped != nil {
+				m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, why))
 			}
 		}
 		roots = x509.NewCertPool()
@@ -94,21 +94,21 @@ func (k *Keeper) load() error {
 		for _, c := range trusted {
 			roots.AddCert(c)
 		}
-		if err := s.checkIssuers(roots); err != nil && k.options.Skipped != nil {
-			k.options.Skipped(fmt.Errorf("%s: %w", k.options.Trusted, err))
+		if err := s.checkIssuers(roots); err != nil && m.options.Skipped != nil {
+			m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, err))
 		}
 	}
-	server := &tls.Config{MinVersion: max(k.options.VersionMin, tls.VersionTLS12), CipherSuites: k.options.Ciphers,
-		ClientAuth: k.options.ClientAuth, ClientCAs: roots}
+	server := &tls.Config{MinVersion: max(m.options.VersionMin, tls.VersionTLS12), CipherSuites: m.options.Ciphers,
+		ClientAuth: m.options.ClientAuth, ClientCAs: roots}
 	if own != nil {
 		server.Certificates = []tls.Certificate{*own}
 	}
-	k.own, k.roots, k.trusted, k.server = own, roots, trusted, server
+	m.own, m.roots, m.trusted, m.server = own, roots, trusted, server
 	return nil
 }
 
-func (k *Keeper) readOwn() (*tls.Certificate, error) {
-	o := &k.options
+func (m *Manager) readOwn() (*tls.Certificate, error) {
+	o := &m.options
 	if o.Certificate == "" {
 		return nil, nil //nolint:nilnil // there need not be one
 	}
@@ -142,7 +142,7 @@ func (k *Keeper) readOwn() (*tls.Certificate, error) {
 	}
 	if time.Now().After(own.Leaf.NotAfter) {
 		err := fmt.Errorf("%s: it expired on %s", o.Certificate, own.Leaf.NotAfter.Format(time.DateOnly))
-		if o.Expired == nil || k.server != nil { // keep the certificate in use
+		if o.Expired == nil || m.server != nil { // keep the certificate in use
 			return nil, err
 		}
 		o.Expired(err)
@@ -178,57 +178,57 @@ func (o *Options) fileVersions() string {
 }
 
 // refresh reads changed files. mu is held.
-func (k *Keeper) refresh() {
-	if time.Since(k.lastCheck) < checkEvery {
+func (m *Manager) refresh() {
+	if time.Since(m.lastCheck) < checkEvery {
 		return
 	}
-	k.lastCheck = time.Now()
-	versions := k.options.fileVersions()
-	if versions == k.fileVersions {
+	m.lastCheck = time.Now()
+	versions := m.options.fileVersions()
+	if versions == m.fileVersions {
 		return
 	}
-	k.fileVersions = versions
-	err := k.load()
-	if k.options.Changed != nil {
-		k.options.Changed(err)
+	m.fileVersions = versions
+	err := m.load()
+	if m.options.Changed != nil {
+		m.options.Changed(err)
 	}
 }
 
 // Server returns a configuration for accepting connections. It always uses the latest files.
-func (k *Keeper) Server() *tls.Config {
+func (m *Manager) Server() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
-			k.mu.Lock()
-			defer k.mu.Unlock()
-			k.refresh()
-			if k.options.CheckClient == nil {
-				return k.server, nil
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			m.refresh()
+			if m.options.CheckClient == nil {
+				return m.server, nil
 			}
-			c := k.server.Clone()
+			c := m.server.Clone()
 			address := h.Conn.RemoteAddr().String()
 			c.VerifyConnection = func(s tls.ConnectionState) error {
 				if len(s.PeerCertificates) == 0 {
 					return nil // ClientAuth allows it
 				}
-				return k.options.CheckClient(s.PeerCertificates[0], address)
+				return m.options.CheckClient(s.PeerCertificates[0], address)
 			}
 			return c, nil
 		}}
 }
 
 // Client returns a configuration for connecting to host with the current files.
-func (k *Keeper) Client(host string) *tls.Config {
-	host = cmp.Or(k.sharedHost, host)
-	return k.clientFor(host, func(c *x509.Certificate) error { return ValidFor(c, host) })
+func (m *Manager) Client(host string) *tls.Config {
+	host = cmp.Or(m.sharedHost, host)
+	return m.clientFor(host, func(c *x509.Certificate) error { return ValidFor(c, host) })
 }
 
 // clientFor is Client with another check of the names in the server's certificate.
-func (k *Keeper) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refresh()
-	roots, anyHost := k.roots, k.options.AnyHost
-	c := &tls.Config{MinVersion: k.server.MinVersion, CipherSuites: k.options.Ciphers, ServerName: host,
+func (m *Manager) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refresh()
+	roots, anyHost := m.roots, m.options.AnyHost
+	c := &tls.Config{MinVersion: m.server.MinVersion, CipherSuites: m.options.Ciphers, ServerName: host,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection: func(s tls.ConnectionState) error {
 			err := verifyChain(s.PeerCertificates, roots)
@@ -240,8 +240,8 @@ func (k *Keeper) clientFor(host string, checkNames func(*x509.Certificate) error
 			}
 			return nil
 		}}
-	if k.own != nil {
-		own := k.own
+	if m.own != nil {
+		own := m.own
 		// Send the certificate even if the server does not list its authority.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	}

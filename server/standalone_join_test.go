@@ -1,0 +1,96 @@
+package server
+
+import (
+	"context"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// TestStandaloneServerNeedsAToken: a standalone ZooKeeper keeps the ports in its server line closed, so operators do not guard them.
+func TestStandaloneServerNeedsAToken(t *testing.T) {
+	t.Setenv(TokenVariable, "")
+	for name, test := range map[string]struct {
+		setting    string
+		getsZnodes bool
+	}{
+		"by default":            {"", false},
+		"with joinWithoutToken": {"joinWithoutToken=true\n", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			address := startReachableStandalone(t, test.setting)
+			session := processes.Connect(t, client.Options{Servers: []string{address}})
+			if _, err := session.Create(t.Context(), "/secret", nil, client.CreateOptions{}); err != nil {
+				t.Fatal(err)
+			}
+
+			follower := startFollowerWithoutToken(t, address)
+			processes.Eventually(t, "the follower has the znode, or is refused for lack of a token", func() bool {
+				status, err := client.Status(t.Context(), follower.DialInternal, thisProcess)
+				return holdsZnode(follower, "/secret") || err == nil && strings.Contains(status.Why, "has no token")
+			})
+			if got := holdsZnode(follower, "/secret"); got != test.getsZnodes {
+				t.Errorf("the follower has the znode: %v, want %v", got, test.getsZnodes)
+			}
+			if !test.getsZnodes && follower.Applied() != 0 {
+				t.Errorf("the follower has applied transactions up to %s, want none", follower.Applied())
+			}
+		})
+	}
+}
+
+// startReachableStandalone starts a server whose zoo.cfg opens its ports to other machines, and returns its address for clients.
+func startReachableStandalone(t *testing.T, setting string) string {
+	t.Helper()
+	// With no operators, a follower on this machine cannot invite itself, just like one on another machine.
+	p, err := Resolve(writeOneLine(t, t.TempDir(), "127.0.0.1", "quorumListenOnAllIPs=true\noperators=\n"+setting))
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The file has already decided who may join, so the test can keep the ports on loopback.
+	p.Config.ServerAddress, p.Config.LeaderAddress = p.own().ServerAddress(), p.own().LeaderAddress()
+
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := start(ctx, p, zerolog.Nop()); err != nil {
+			t.Errorf("the server stopped: %v", err)
+		}
+	})
+	t.Cleanup(func() {
+		stop()
+		running.Wait()
+	})
+	processes.Eventually(t, "the server is ready", func() bool { return t.Failed() || reportsAMode(p.clientAddress()) })
+	if t.Failed() {
+		t.FailNow()
+	}
+	return p.clientAddress()
+}
+
+// startFollowerWithoutToken starts a follower as a backup does. Unlike Follow, it does not wait until the follower is admitted.
+func startFollowerWithoutToken(t *testing.T, address string) *node.Node {
+	t.Helper()
+	f := Flags{ID: newHelperNumber(), Join: address, Data: t.TempDir(), helper: true}
+	f.Find = func(string) (remote.Cluster, error) { return clusterAt{address}, nil }
+	follower, _, err := f.openFollower(t.Context(), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = follower.Close() })
+	return follower
+}
+
+func holdsZnode(n *node.Node, path string) (exists bool) {
+	n.Locked(func(s *replica.State) { _, exists = s.Tree.Subtree(path) })
+	return exists
+}

@@ -142,10 +142,17 @@ func (OS) Lock(name string) (io.Closer, error) {
 		err = f.Truncate(int64(len(holder)))
 	}
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(err, fileLock{f}.Close())
 	}
-	return f, nil
+	return fileLock{f}, nil
 }
+
+// fileLock is a lock that this process holds.
+type fileLock struct{ file *os.File }
+
+// Close releases the lock. Closing the file is not enough: a child process that is just starting has a copy of every descriptor,
+// and would keep the lock for a moment.
+func (l fileLock) Close() error { return errors.Join(unlock(l.file), l.file.Close()) }
 
 // zeroFill reserves space by writing zeros, which is slow.
 func zeroFill(f *os.File, from, to int64) error {

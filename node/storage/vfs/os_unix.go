@@ -22,6 +22,8 @@ const errWouldBlock = unix.EWOULDBLOCK
 
 func tryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
 
+func unlock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // Free returns the free disk space for dir in bytes.
 func (OS) Free(dir string) (int64, error) {
 	var st unix.Statfs_t

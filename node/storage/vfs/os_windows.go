@@ -54,6 +54,10 @@ func tryLock(f *os.File) error {
 		&windows.Overlapped{Offset: math.MaxInt32})
 }
 
+func unlock(f *os.File) error {
+	return windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, &windows.Overlapped{Offset: math.MaxInt32})
+}
+
 // Free returns the free disk space for dir in bytes.
 func (OS) Free(dir string) (int64, error) {
 	name, err := windows.UTF16PtrFromString(dir)

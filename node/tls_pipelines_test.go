@@ -26,10 +26,10 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 		readers     = 16
 		reads       = 300 // enough for several turns with the permit
 	)
-	keeper := newKeeper(t, nil)
+	certs := newCertManager(t, nil)
 	c := newCluster(t, 1, func(o *Options) {
 		o.FS, o.DataDir = vfs.NewMemory(), "/data"
-		o.TLS = TLS{Config: keeper.Server(), Address: "127.0.0.1:0"}
+		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
 	})
 	c.awaitServing()
 	n := c.nodes[0]
@@ -42,7 +42,7 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 	}
 	var sessions []*frames.Conn
 	for range readers {
-		nc, err := keeper.Dial(t.Context(), "tcp", n.SecureAddr().String())
+		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,6 +26,8 @@ func Unlinked(open io.Closer, name string) bool {
 		f.m.mu.Lock()
 		defer f.m.mu.Unlock()
 		return f.m.names[path.Clean(name)] != f.n
+	case fileLock:
+		return Unlinked(f.file, name)
 	case *os.File:
 		same, err := leadsTo(name, f)
 		return err == nil && !same

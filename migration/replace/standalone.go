@@ -154,8 +154,10 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 		o.Log.Warn().Str("what", skipped).Msg("skipped, as ZooKeeper does")
 	}
 	if errors.Is(err, files.ErrMissing) {
-		err = fmt.Errorf("%w; if dataLogDir in zoo.cfg is a disk of its own, mount it; to accept the loss, start with another "+
-			"dataDir, and run 'zabkeeper import --incomplete %s'", err, o.Data)
+		// A follower stores the leader's snapshot before the transactions that came with it, so nothing need be lost.
+		err = fmt.Errorf("%w; if ZooKeeper was stopped while it was catching up with its leader, run it again until it serves; "+
+			"if dataLogDir in zoo.cfg is a disk of its own, mount it; "+
+			"to accept the loss, start with another dataDir, and run 'zabkeeper import --incomplete %s'", err, o.Data)
 	}
 	if err != nil {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)

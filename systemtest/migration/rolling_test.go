@@ -3,6 +3,7 @@ package migration
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ var smallJava = append([]string{"-Xmx128m"}, quickJava...)
 // hosts are the machines of an ensemble. Each runs ZooKeeper or zabkeeper, with the same zoo.cfg and files.
 type hosts struct {
 	t        *testing.T
+	dir      string // has a folder for each machine
 	old, new []*compatibility.Server
 	running  []*compatibility.Server // what runs on each machine; only the test's own goroutine changes it
 	locks    []sync.Mutex            // for each machine; held while its program ends and starts
@@ -51,7 +53,7 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 	}
 	configuration.Lines += fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxSessionTimeout=%d\n", sessionTimeout.Milliseconds())
 	old, err := compatibility.StartZooKeepers(dir, ports, configuration)
-	p := &hosts{t: t, old: old, running: slices.Clone(old), locks: make([]sync.Mutex, size)}
+	p := &hosts{t: t, dir: dir, old: old, running: slices.Clone(old), locks: make([]sync.Mutex, size)}
 	t.Cleanup(func() { p.failures.Wait(); kill(p.old); kill(p.new) })
 	if err == nil {
 		p.new, err = compatibility.Zabkeepers(dir, ports, configuration)
@@ -62,6 +64,19 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 	return p
 }
 
+// checkFiles reads ZooKeeper's files on machine i.
+func (p *hosts) checkFiles(i int) (files.Found, error) {
+	directory, err := files.Find(fmt.Sprintf("%s/%d/data", p.dir, i+1), fmt.Sprintf("%s/%d/logs", p.dir, i+1))
+	if err != nil {
+		return files.Found{}, err
+	}
+	directory.WithoutLog = true
+	return directory.Check()
+}
+
+// stoppedTooEarly matches the log of a server that has ended because its ZooKeeper had not logged all that its snapshot has.
+var stoppedTooEarly = regexp.MustCompile(`but a snapshot shows that .* run it again until it serves.*\s*$`)
+
 // swap replaces the program on machine i by the other one, and waits until that serves.
 func (p *hosts) swap(i int) {
 	p.t.Helper()
@@ -69,6 +84,32 @@ func (p *hosts) swap(i int) {
 	if p.running[i] == to {
 		to = p.old[i]
 	}
+	serves := p.switchTo(i, to)
+	if !serves && stoppedTooEarly.MatchString(to.LogTail()) {
+		p.t.Logf("ZooKeeper %d was still catching up, so it runs again, as the message advises", i+1)
+		serves = p.catchUp(i) && p.switchTo(i, to)
+	}
+	if !serves {
+		p.t.Fatalf("server %d, %s, ended: %s", i+1, p.running[i].Name, p.running[i].LogTail())
+	}
+}
+
+// catchUp runs ZooKeeper on machine i until it serves, and has logged what its leader has sent. That takes a few more milliseconds.
+func (p *hosts) catchUp(i int) (serves bool) {
+	p.t.Helper()
+	if !p.switchTo(i, p.old[i]) {
+		return false
+	}
+	processes.Eventually(p.t, "ZooKeeper's log is complete", func() bool {
+		_, err := p.checkFiles(i)
+		return err == nil
+	})
+	return true
+}
+
+// switchTo runs another program on machine i, and waits until that serves or ends.
+func (p *hosts) switchTo(i int, to *compatibility.Server) (serves bool) {
+	p.t.Helper()
 	began := time.Now()
 	if err := p.run(i, to); err != nil {
 		p.t.Fatalf("server %d: %v", i+1, err)
@@ -76,12 +117,13 @@ func (p *hosts) swap(i int) {
 	processes.Within(p.t, 3*time.Minute, fmt.Sprintf("server %d serves", i+1), func() bool {
 		p.locks[i].Lock()
 		defer p.locks[i].Unlock()
-		if to.Ended() {
-			p.t.Fatalf("server %d, %s, ended: %s", i+1, to.Name, to.LogTail())
-		}
-		return processes.Status(to.Address, "Mode") != ""
+		serves = processes.Status(to.Address, "Mode") != ""
+		return serves || to.Ended()
 	})
-	p.t.Logf("server %d runs %s, after %d ms", i+1, to.Name, time.Since(began).Milliseconds())
+	if serves {
+		p.t.Logf("server %d runs %s, after %d ms", i+1, to.Name, time.Since(began).Milliseconds())
+	}
+	return serves
 }
 
 // run ends the program on machine i, and starts another one there.

@@ -179,7 +179,7 @@ func TestUpgradeOfPackages(t *testing.T) {
 	for _, version := range releases.Compared(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			old := filepath.Base(releases.Package(t, version))
+			old := releases.Package(t, version)
 			page := releases.Files(t, version, manualPage)[firstCluster]
 			r := readerOf(t, version, firstCluster, page)
 			r.start()
@@ -189,7 +189,8 @@ func TestUpgradeOfPackages(t *testing.T) {
 					t.Fatalf("%s\nexit status %d:\n%s", commands, status, readOutput(r.session, output))
 				}
 			}
-			must("mv bin/packages bin/todays && mkdir bin/packages && cp bin/releases/" + old + " bin/packages")
+			processes.Must(t, "cp", old, filepath.Join(r.session.root, "opt"))
+			must("mv bin/packages bin/todays && mkdir bin/packages && mv /opt/" + filepath.Base(old) + " bin/packages")
 			r.read(section(t, page, "Install it"))
 			r.read(section(t, page, "The first backup"))
 			must(workThroughUpgrade)

@@ -4,8 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // addAddresses is a script that gives the reader's machine the addresses and names of servers in the pages.
@@ -63,12 +65,28 @@ echo StrictHostKeyChecking accept-new >/root/.ssh/config
 printf 'ControlMaster auto\nControlPath /root/.ssh/%%h\nControlPersist yes\n' >>/root/.ssh/config # saves most of the time
 `
 
+// copySources is a script that copies the project, with what 'make packages' has built, to the new directory $1.
+const copySources = `
+mkdir -p "$1/bin"
+cd ../..
+tar -c --exclude=./bin --exclude=./run --exclude=./data . | tar -x -C "$1"
+cp -a bin/packages bin/root bin/server.toml bin/zabkeeper "$1/bin"
+`
+
+// sources returns a copy of the project that never changes. An overlay is undefined if its lower directory does, and other checks
+// write to bin at the same time.
+var sources = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(filepath.Dir(processes.Binary), "sources") // processes.Main removes it
+	_, err := processes.Command("", "bash", "-o", "pipefail", "-ec", copySources, "bash", dir)
+	return dir, err
+})
+
 // start boots the reader's machine before the first command. It is a copy of this one, with the sources in the current directory.
 func (r *reader) start() {
 	if r.session != nil {
 		return
 	}
-	src, err := filepath.Abs("../..")
+	src, err := sources()
 	if err != nil {
 		r.Fatal(err)
 	}

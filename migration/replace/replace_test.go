@@ -185,3 +185,35 @@ func TestPowerCutEverywhere(t *testing.T) {
 		}
 	}
 }
+
+// TestAdviceForMissingTransactions: ZooKeeper should only run again if it has its logs, and a leader that sends it the rest.
+func TestAdviceForMissingTransactions(t *testing.T) {
+	const runAgain, mount = "run it again", "mount it"
+	for _, c := range []struct {
+		name                     string
+		isMember, logDiskMissing bool
+		want, unwanted           string
+	}{
+		{"member", true, false, runAgain, mount},
+		{"member without its log disk", true, true, mount, runAgain},
+		{"standalone", false, false, mount, runAgain},
+	} {
+		opts := stoppedZooKeeper(t, vfs.OS{}, "3.4.14")
+		in := func(name string) string { return filepath.Join(folder(opts.Data), name) }
+		err := errors.Join(os.Remove(in("log.1")), os.Remove(in("log.19")), os.Remove(in("log.3e")),
+			os.Rename(in("snapshot.3c"), in("snapshot.17")))
+		if c.isMember {
+			err = errors.Join(err, os.WriteFile(in(currentEpochFile), []byte("1"), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.logDiskMissing {
+			opts.Logs = t.TempDir()
+		}
+		_, _, err = opts.load()
+		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), c.unwanted) {
+			t.Errorf("%s: got %v, want the advice %q", c.name, err, c.want)
+		}
+	}
+}

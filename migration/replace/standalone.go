@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -154,10 +155,8 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 		o.Log.Warn().Str("what", skipped).Msg("skipped, as ZooKeeper does")
 	}
 	if errors.Is(err, files.ErrMissing) {
-		// A follower stores the leader's snapshot before the transactions that came with it, so nothing need be lost.
-		err = fmt.Errorf("%w; if ZooKeeper was stopped while it was catching up with its leader, run it again until it serves; "+
-			"if dataLogDir in zoo.cfg is a disk of its own, mount it; "+
-			"to accept the loss, start with another dataDir, and run 'zabkeeper import --incomplete %s'", err, o.Data)
+		err = fmt.Errorf("%w; %s; to accept the loss, start with another dataDir, and run 'zabkeeper import --incomplete %s'",
+			err, o.remedyForMissing(dir, &found), o.Data)
 	}
 	if err != nil {
 		return nil, found, fmt.Errorf("ZooKeeper's data was not changed, but cannot be read: %w", err)
@@ -172,6 +171,19 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 	o.members, o.logged, o.survey = loader.members, loader.logged, loader.survey
 	o.stamp = loader.stamp
 	return newState(loader.Tree()), found, nil
+}
+
+// remedyForMissing says how to get back the transactions that ZooKeeper's log lacks.
+//
+// A follower stores its leader's snapshot before the transactions that came with it, and gets those again at its next start. That
+// start is only safe if the disk with the logs is there: without it, ZooKeeper would continue from the snapshot alone.
+func (o *Options) remedyForMissing(dir *files.Directory, found *files.Found) string {
+	isMember := exists(filepath.Join(folder(o.Data), currentEpochFile)) && !o.epochIsFenced()
+	hasLogDisk := dir.WithoutLog // see findOn
+	if isMember && hasLogDisk && found.Snapshot != "" {
+		return "if ZooKeeper was stopped while it was catching up with its leader, run it again until it has served for a few seconds"
+	}
+	return "if dataLogDir in zoo.cfg is on a separate disk, mount it"
 }
 
 // epochs reads the accepted and the current epoch of a server whose history ends with last.

@@ -67,9 +67,10 @@ printf 'ControlMaster auto\nControlPath /root/.ssh/%%h\nControlPersist yes\n' >>
 
 // copySources is a script that copies the project, with what 'make packages' has built, to the new directory $1.
 const copySources = `
-mkdir -p "$1/bin"
 cd ../..
-tar -c --exclude=./bin --exclude=./run --exclude=./data . | tar -x -C "$1"
+git clone --quiet --no-checkout . "$1" # some pages fetch the project's module from there
+tar -c --exclude=./{.git,bin,run,data} . | tar -x -C "$1"
+mkdir "$1/bin"
 cp -a bin/packages bin/root bin/server.toml bin/zabkeeper "$1/bin"
 `
 

@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // TestSnapshotAheadOfLog replaces a ZooKeeper that was killed after it had stored its leader's snapshot, and before it had logged
@@ -25,28 +26,33 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	processes.Eventually(t, "the follower has written a snapshot", func() bool {
 		found, _ := hosts.checkFiles(follower) // the log is still being written
 		snapshot = found.Snapshot
-		return snapshot != "" && zxidOfSnapshot(t, snapshot) > 1<<32+100
+		return snapshot != "" && zxid.Zxid(zxidOfSnapshot(t, snapshot)).Counter() > 100
 	})
 	load.stop(t)
 	hosts.old[follower].Kill()
 	backdate(t, snapshot, 50)
 
-	hosts.swap(follower)
-	if log := hosts.new[follower].LogTail(); !strings.Contains(log, "run it again until it serves") {
-		t.Errorf("the server has not refused the files:\n%s", log)
+	refusing := hosts.new[follower]
+	if err := refusing.Launch(); err != nil {
+		t.Fatal(err)
 	}
+	processes.Eventually(t, "the server refuses the files", refusing.Ended)
+	if log := refusing.LogTail(); !strings.Contains(log, "run it again until it has served") {
+		t.Errorf("the server gives no advice:\n%s", log)
+	}
+	hosts.swap(follower) // which follows that advice
 	noDifference(t, "following the advice", hosts.old[leader].Address, hosts.new[follower].Address)
 }
 
-func zxidOfSnapshot(t *testing.T, path string) (zxid int64) {
+func zxidOfSnapshot(t *testing.T, path string) (last int64) {
 	t.Helper()
-	if _, err := fmt.Sscanf(filepath.Base(path), "snapshot.%x", &zxid); err != nil {
+	if _, err := fmt.Sscanf(filepath.Base(path), "snapshot.%x", &last); err != nil {
 		t.Fatal(err)
 	}
-	return zxid
+	return last
 }
 
-// backdate lets ZooKeeper's log end some transactions before a snapshot, and names the snapshot after that end.
+// backdate makes ZooKeeper's log end some transactions before a snapshot, and names the snapshot after that end.
 func backdate(t *testing.T, snapshot string, transactions int64) {
 	t.Helper()
 	content, err := os.ReadFile(snapshot)

@@ -1,9 +1,9 @@
 package migration
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -74,9 +74,6 @@ func (p *hosts) checkFiles(i int) (files.Found, error) {
 	return directory.Check()
 }
 
-// stoppedTooEarly matches the log of a server that has ended because its ZooKeeper had not logged all that its snapshot has.
-var stoppedTooEarly = regexp.MustCompile(`but a snapshot shows that .* run it again until it serves.*\s*$`)
-
 // swap replaces the program on machine i by the other one, and waits until that serves.
 func (p *hosts) swap(i int) {
 	p.t.Helper()
@@ -84,32 +81,6 @@ func (p *hosts) swap(i int) {
 	if p.running[i] == to {
 		to = p.old[i]
 	}
-	serves := p.switchTo(i, to)
-	if !serves && stoppedTooEarly.MatchString(to.LogTail()) {
-		p.t.Logf("ZooKeeper %d was still catching up, so it runs again, as the message advises", i+1)
-		serves = p.catchUp(i) && p.switchTo(i, to)
-	}
-	if !serves {
-		p.t.Fatalf("server %d, %s, ended: %s", i+1, p.running[i].Name, p.running[i].LogTail())
-	}
-}
-
-// catchUp runs ZooKeeper on machine i until it serves, and has logged what its leader has sent. That takes a few more milliseconds.
-func (p *hosts) catchUp(i int) (serves bool) {
-	p.t.Helper()
-	if !p.switchTo(i, p.old[i]) {
-		return false
-	}
-	processes.Eventually(p.t, "ZooKeeper's log is complete", func() bool {
-		_, err := p.checkFiles(i)
-		return err == nil
-	})
-	return true
-}
-
-// switchTo runs another program on machine i, and waits until that serves or ends.
-func (p *hosts) switchTo(i int, to *compatibility.Server) (serves bool) {
-	p.t.Helper()
 	began := time.Now()
 	if err := p.run(i, to); err != nil {
 		p.t.Fatalf("server %d: %v", i+1, err)
@@ -117,13 +88,12 @@ func (p *hosts) switchTo(i int, to *compatibility.Server) (serves bool) {
 	processes.Within(p.t, 3*time.Minute, fmt.Sprintf("server %d serves", i+1), func() bool {
 		p.locks[i].Lock()
 		defer p.locks[i].Unlock()
-		serves = processes.Status(to.Address, "Mode") != ""
-		return serves || to.Ended()
+		if to.Ended() {
+			p.t.Fatalf("server %d, %s, ended: %s", i+1, to.Name, to.LogTail())
+		}
+		return processes.Status(to.Address, "Mode") != ""
 	})
-	if serves {
-		p.t.Logf("server %d runs %s, after %d ms", i+1, to.Name, time.Since(began).Milliseconds())
-	}
-	return serves
+	p.t.Logf("server %d runs %s, after %d ms", i+1, to.Name, time.Since(began).Milliseconds())
 }
 
 // run ends the program on machine i, and starts another one there.
@@ -135,8 +105,28 @@ func (p *hosts) run(i int, s *compatibility.Server) error {
 	} else {
 		p.running[i].Kill()
 	}
+	if p.running[i] == p.old[i] {
+		p.completeLog(i)
+	}
 	p.running[i] = s
 	return s.Launch()
+}
+
+// completeLog does what the manual says if the ZooKeeper on machine i was stopped while it was catching up with its leader.
+func (p *hosts) completeLog(i int) {
+	p.t.Helper()
+	if _, err := p.checkFiles(i); !errors.Is(err, files.ErrMissing) {
+		return
+	}
+	p.t.Logf("ZooKeeper %d was still catching up, so it runs again", i+1)
+	if err := p.old[i].Start(); err != nil {
+		p.t.Fatal(err)
+	}
+	processes.Eventually(p.t, "ZooKeeper's log is complete", func() bool {
+		_, err := p.checkFiles(i)
+		return err == nil
+	})
+	p.old[i].Kill()
 }
 
 // leader returns the index of the ZooKeeper that leads.

@@ -165,8 +165,9 @@ func TestNothingMeasuredIsAnError(t *testing.T) {
 		}
 		return clienttest.Answer
 	})
-	if _, err := Run(t.Context(), quickOptions(Set, servers)); err == nil ||
-		!strings.Contains(err.Error(), "no request was answered") {
+	o := quickOptions(Set, servers)
+	o.InFlight, o.Rate = 0, 100 // an open loop sends its requests even if a busy machine lets the measured time pass first
+	if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "no request was answered") {
 		t.Errorf("got %v", err)
 	}
 	mustBeClean(t, s)

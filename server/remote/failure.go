@@ -25,13 +25,19 @@ var (
 // because it waits for a fifth byte. So halfway through the timeout, srvr checks whether the port wants TLS.
 func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+	checked := make(chan struct{})
 	check := time.AfterFunc(a.Timeout/2, func() {
+		defer close(checked)
 		if a.AcceptsOnlyTLS(ctx, address) {
 			cancel(errOnlyTLS)
 		}
 	})
-	defer check.Stop()
+	defer func() {
+		cancel(nil)
+		if !check.Stop() {
+			<-checked // so that nothing dials after this call has returned
+		}
+	}()
 	answer, err := a.word(ctx, address, "srvr")
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errOnlyTLS):

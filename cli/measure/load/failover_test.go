@@ -50,6 +50,9 @@ func TestALostWriteIsFound(t *testing.T) {
 				acked.CompareAndSwap(nil, &r.Path)
 			}
 		case wire.OpSync:
+			if acked.Load() == nil { // on a stalled machine the run has ended before its first write, and mustRun repeats it
+				break
+			}
 			once.Do(func() {
 				c, err := dial(context.Background(), servers[0], &o, nil)
 				if err != nil {

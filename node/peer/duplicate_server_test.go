@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -44,6 +45,8 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 	former.start(t)
 	one.start(t)
 	former.awaitConnection(t)
+	one.SendElection(2, &election.Message{Kind: election.Election, From: 1})
+	<-former.election // so the dial has ended, and only the replacement's own connection can make server 1 dial again
 
 	replacement.start(t)
 	replacement.awaitConnection(t)

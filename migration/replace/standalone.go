@@ -179,8 +179,9 @@ func (o *Options) load() (*replica.State, files.Found, error) {
 // start is only safe if the disk with the logs is there: without it, ZooKeeper would continue from the snapshot alone.
 func (o *Options) remedyForMissing(dir *files.Directory, found *files.Found) string {
 	isMember := exists(filepath.Join(folder(o.Data), currentEpochFile)) && !o.epochIsFenced()
-	hasLogDisk := dir.WithoutLog // see findOn
-	if isMember && hasLogDisk && found.Snapshot != "" {
+	hasLogDisk := dir.WithoutLog // findOn sets it only if that disk is certainly there
+	hasSnapshot := found.Snapshot != ""
+	if isMember && hasLogDisk && hasSnapshot {
 		return "if ZooKeeper was stopped while it was catching up with its leader, run it again until it has served for a few seconds"
 	}
 	return "if dataLogDir in zoo.cfg is on a separate disk, mount it"

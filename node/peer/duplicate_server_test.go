@@ -45,8 +45,9 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 	former.start(t)
 	one.start(t)
 	former.awaitConnection(t)
+	// Once a message has arrived, the first dial is complete. Then only the replacement's connection can make server 1 dial again.
 	one.SendElection(2, &election.Message{Kind: election.Election, From: 1})
-	<-former.election // so the dial has ended, and only the replacement's own connection can make server 1 dial again
+	<-former.election
 
 	replacement.start(t)
 	replacement.awaitConnection(t)

@@ -74,8 +74,8 @@ mkdir "$1/bin"
 cp -a bin/packages bin/root bin/server.toml bin/zabkeeper "$1/bin"
 `
 
-// sources returns a copy of the project that never changes. An overlay is undefined if its lower directory does, and other checks
-// write to bin at the same time.
+// sources returns a copy of the project for the machines' overlays. The lower directory of an overlay must not change while it is
+// mounted, and other checks keep writing to the checkout's bin.
 var sources = sync.OnceValues(func() (string, error) {
 	dir := filepath.Join(filepath.Dir(processes.Binary), "sources") // processes.Main removes it
 	_, err := processes.Command("", "bash", "-o", "pipefail", "-ec", copySources, "bash", dir)

@@ -14,8 +14,8 @@ import (
 )
 
 // Run runs a workload. If the servers refused requests or lost connections, Run still
-// succeeds and counts them in Result.Errors. Run returns an error if it measured nothing, or
-// if it could not remove the nodes that it created.
+// succeeds and counts them in Result.Errors. Run returns an error if it lost a connection
+// and measured nothing, or if it could not remove the nodes that it created.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	res, err := o.begin()
 	if err != nil {

@@ -228,10 +228,20 @@ func (l *lockedCommand) waitContext(ctx context.Context) (context.Context, conte
 	return ctx, func() { cancel(); <-done }
 }
 
-// acquire waits for the lock. If the session expires, it continues with a new one.
+// acquire waits for the lock, until a signal comes or --timeout has passed.
 func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.Held, error) {
-	ctx, cancel := l.waitContext(ctx)
-	defer cancel()
+	ctx, stopWaiting := l.waitContext(ctx)
+	c, held, err := l.queue(ctx)
+	stopWaiting()
+	if err == nil && l.stopSignal != nil { // the signal came together with the lock, and no command would receive it
+		cluster.Close(c)
+		return nil, nil, context.Canceled
+	}
+	return c, held, err
+}
+
+// queue asks for the lock until it is granted. If the session expires, it continues with a new one.
+func (l *lockedCommand) queue(ctx context.Context) (*client.Client, *recipes.Held, error) {
 	for {
 		c, err := l.dial(ctx)
 		if err != nil {

@@ -73,19 +73,19 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	defer j.Close()
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	signaled := false
+	forwarded := map[int]os.Signal{} // by the exit status of a command that the signal ends
 	for {
 		select {
 		case err := <-done:
 			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
-			terminated := signaled || l.stopSignal != nil || endedBySignal(err) || j.WasInterrupted()
+			terminated := len(forwarded) > 0 || l.stopSignal != nil || endedBySignal(err) || j.WasInterrupted()
 			if terminated && j.Running() {
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
 			}
 			status, err := commandStatus(cmd, err)
 			return status, false, err
 		case s := <-l.signals:
-			signaled = true
+			forwarded[128+int(holder.Number(s))] = s
 			if holder.Number(s) == syscall.SIGTERM {
 				l.stopSignal = s
 			}
@@ -94,7 +94,10 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			j.Handle(s)
 		case <-held.Lost():
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
-				<-done // the exit status of a command that was stopped does not matter
+				// The user's signal may have ended the command first. Then elect must not stand again, as it would after a reload.
+				if status, _ := commandStatus(cmd, <-done); forwarded[status] != nil {
+					l.stopSignal = forwarded[status]
+				}
 			}
 			return statusLost, true, nil
 		}

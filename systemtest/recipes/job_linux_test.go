@@ -208,6 +208,55 @@ func TestKillComesBeforeTheNextHolder(t *testing.T) {
 	}
 }
 
+// TestSignalEndsAnElectionWhoseLeadIsLost: elect must not stand again just because it notices the loss before the command's end.
+func TestSignalEndsAnElectionWhoseLeadIsLost(t *testing.T) {
+	t.Parallel()
+	cluster := processes.New(t, 1)
+	session := cluster.Connect(t)
+	for _, test := range []struct {
+		name        string
+		signal      syscall.Signal
+		end         string // how the command ends, when it has had the signal and the lead is lost
+		standsAgain bool
+	}{
+		{"killed", syscall.SIGHUP, `trap - HUP; kill -HUP $$`, false},
+		{"exits", syscall.SIGQUIT, `exit 131`, false},
+		{"reloaded", syscall.SIGHUP, `trap - TERM; kill -TERM $$`, true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			dir, path := t.TempDir(), "/"+test.name
+			// The tests may have inherited ignored signals, which a shell cannot undo.
+			cmd := exec.Command("env", "--default-signal", processes.Binary, "elect", "--server", cluster.Addresses()[0],
+				"--grace", "1m", "--session-timeout", "40s", path, "sh", "-c", `[ -e started ] && exit 7
+				trap 'echo 1 >signaled' HUP QUIT; trap '`+test.end+`' TERM
+				echo 1 >started
+				while :; do sleep 0.05; done`)
+			cmd.Dir = dir
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			defer cmd.Process.Kill()
+			awaitNumber(t, filepath.Join(dir, "started"))
+			if err := cmd.Process.Signal(test.signal); err != nil {
+				t.Fatal(err)
+			}
+			awaitNumber(t, filepath.Join(dir, "signaled"))
+			if _, err := session.DeleteAll(t.Context(), path, 10); err != nil {
+				t.Fatal(err)
+			}
+			want := 123
+			if test.standsAgain {
+				want = 7
+			}
+			if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != want {
+				t.Errorf("got %v, want status %d", cmd.ProcessState, want)
+			}
+		})
+	}
+}
+
 func awaitNumber(t *testing.T, file string) (n int) {
 	t.Helper()
 	processes.Eventually(t, file+" has a number", func() bool {

@@ -31,8 +31,11 @@ leaves a fifth of --session-timeout at most. The machine then stands for electio
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
 every new leader. 'zabkeeper elect --list PATH' shows who leads and who is next.
 
-Exit status: the command's own (128+N if signal N ended it), 125 if no server could be
-reached, 126 if the command cannot be run, 127 if it was not found.`,
+Exit status: the command's own (128+N if signal N ended it), or
+  123  a signal ended the election just as the leadership was lost
+  125  no server could be reached
+  126  the command cannot be run
+  127  the command was not found`,
 		Example: `  zabkeeper elect /leaders/mailer -- ./mailer --send
   zabkeeper elect --list /leaders/mailer`,
 		Args: func(cmd *cobra.Command, args []string) error {

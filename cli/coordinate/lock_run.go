@@ -73,19 +73,20 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	defer j.Close()
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	forwarded := map[int]os.Signal{} // by the exit status of a command that the signal ends
+	forwarded := map[syscall.Signal]bool{}
 	for {
 		select {
 		case err := <-done:
 			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
-			terminated := len(forwarded) > 0 || l.stopSignal != nil || endedBySignal(err) || j.WasInterrupted()
+			_, killed := fatalSignal(err)
+			terminated := len(forwarded) > 0 || killed || j.WasInterrupted()
 			if terminated && j.Running() {
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
 			}
-			status, err := commandStatus(cmd, err)
+			status, err := commandStatus(err)
 			return status, false, err
 		case s := <-l.signals:
-			forwarded[128+int(holder.Number(s))] = s
+			forwarded[holder.Number(s)] = true
 			if holder.Number(s) == syscall.SIGTERM {
 				l.stopSignal = s
 			}
@@ -94,9 +95,9 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			j.Handle(s)
 		case <-held.Lost():
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
-				// The user's signal may have ended the command first. Then elect must not stand again, as it would after a reload.
-				if status, _ := commandStatus(cmd, <-done); forwarded[status] != nil {
-					l.stopSignal = forwarded[status]
+				// If a forwarded signal has killed the command, elect exits. If the command caught it, as in a reload, elect stands again.
+				if s, killed := fatalSignal(<-done); killed && forwarded[s] {
+					l.stopSignal = s
 				}
 			}
 			return statusLost, true, nil
@@ -160,22 +161,26 @@ func startStatus(err error) int {
 	return 126
 }
 
-func endedBySignal(err error) bool {
+// fatalSignal returns the signal that has killed a command, given the result of its Wait.
+func fatalSignal(err error) (s syscall.Signal, killed bool) {
 	failed, ok := errors.AsType[*exec.ExitError](err)
-	return ok && !failed.Exited()
+	if !ok {
+		return 0, false
+	}
+	status, ok := failed.Sys().(syscall.WaitStatus)
+	return status.Signal(), ok && status.Signaled()
 }
 
 // commandStatus returns the exit status for the way the command ended.
-func commandStatus(cmd *exec.Cmd, err error) (int, error) {
-	var failed *exec.ExitError
-	switch {
-	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+func commandStatus(err error) (int, error) {
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return 0, nil
-	case !errors.As(err, &failed):
-		return statusLockError, err
 	}
-	if ws, ok := failed.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-		return 128 + int(ws.Signal()), nil
+	if s, killed := fatalSignal(err); killed {
+		return 128 + int(s), nil
 	}
-	return cmd.ProcessState.ExitCode(), nil
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return failed.ExitCode(), nil
+	}
+	return statusLockError, err
 }

@@ -220,8 +220,9 @@ func TestSignalEndsAnElectionWhoseLeadIsLost(t *testing.T) {
 		standsAgain bool
 	}{
 		{"killed", syscall.SIGHUP, `trap - HUP; kill -HUP $$`, false},
-		{"exits", syscall.SIGQUIT, `exit 131`, false},
+		{"interrupted", syscall.SIGINT, `trap - INT; kill -INT $$`, false},
 		{"reloaded", syscall.SIGHUP, `trap - TERM; kill -TERM $$`, true},
+		{"wrapper", syscall.SIGHUP, `exit 129`, true}, // the status of a wait that the reload has interrupted
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -229,7 +230,7 @@ func TestSignalEndsAnElectionWhoseLeadIsLost(t *testing.T) {
 			// The tests may have inherited ignored signals, which a shell cannot undo.
 			cmd := exec.Command("env", "--default-signal", processes.Binary, "elect", "--server", cluster.Addresses()[0],
 				"--grace", "1m", "--session-timeout", "40s", path, "sh", "-c", `[ -e started ] && exit 7
-				trap 'echo 1 >signaled' HUP QUIT; trap '`+test.end+`' TERM
+				trap 'echo 1 >signaled' HUP INT; trap '`+test.end+`' TERM
 				echo 1 >started
 				while :; do sleep 0.05; done`)
 			cmd.Dir = dir

@@ -30,8 +30,9 @@ scripts_and_clusters() {
 in_background scripts_and_clusters >bin/test/clusters.log 2>&1
 clusters_pid=$!
 
-# These only compute, and no timeout depends on them, so they get the processor time that is left. The tests of node/sim run seeds 1 to 6.
-in_background nice -n 19 sh -c "go vet ./... && bin/zabkeeper simulate --from 7 --seeds 4" >bin/test/vet.log 2>&1
+# These only compute, and no timeout depends on them, so they have a low priority. At the lowest, they would starve on a busy machine.
+# The tests of node/sim run seeds 1 to 6.
+in_background nice -n 10 sh -c "go vet ./... && bin/zabkeeper simulate --from 7 --seeds 4" >bin/test/vet.log 2>&1
 vet_pid=$!
 
 # All steps run to their end, so that one failure does not hide another.

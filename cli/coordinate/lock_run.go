@@ -77,8 +77,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	for {
 		select {
 		case err := <-done:
-			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
 			_, killed := fatalSignal(err)
+			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
 			terminated := len(forwarded) > 0 || killed || j.WasInterrupted()
 			if terminated && j.Running() {
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
@@ -95,8 +95,9 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			j.Handle(s)
 		case <-held.Lost():
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
+				result := <-done
 				// If a forwarded signal has killed the command, elect exits. If the command caught it, as in a reload, elect stands again.
-				if s, killed := fatalSignal(<-done); killed && forwarded[s] {
+				if s, killed := fatalSignal(result); killed && forwarded[s] {
 					l.stopSignal = s
 				}
 			}

@@ -222,7 +222,7 @@ func TestSignalEndsAnElectionWhoseLeadIsLost(t *testing.T) {
 		{"killed", syscall.SIGHUP, `trap - HUP; kill -HUP $$`, false},
 		{"interrupted", syscall.SIGINT, `trap - INT; kill -INT $$`, false},
 		{"reloaded", syscall.SIGHUP, `trap - TERM; kill -TERM $$`, true},
-		{"wrapper", syscall.SIGHUP, `exit 129`, true}, // the status of a wait that the reload has interrupted
+		{"wrapper", syscall.SIGHUP, `exit 129`, true}, // a script may report 128+HUP although it has survived that signal
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
